@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -20,6 +19,7 @@ import (
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
 	"port67/cluster/transport"
+	"port67/internal/bubble"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
@@ -54,7 +54,7 @@ type seat struct {
 // inVirtualTime runs f with three nodes of which the first, at first, leads.
 func inVirtualTime(t *testing.T, f func(*testing.T, *trio)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { withTrio(t, f) })
+	bubble.Test(t, func(t *testing.T) { withTrio(t, f) })
 }
 
 // withTrio runs f with three nodes in the time that there is. Use it for what leaves goroutines behind: a

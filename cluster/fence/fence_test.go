@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"port67/cluster/policy"
+	"port67/internal/bubble"
 	"port67/storage"
 )
 
@@ -79,7 +80,7 @@ func TestConfirm_WhenItOpens_P15(t *testing.T) {
 		{"the silent one has no vote any more", three(map[storage.NodeID]reply{"n2": {0, later}}), time.Millisecond, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				f, done := New(), make(chan error, 1)
 				go func() { done <- f.Confirm(ctx, c.node, timeout) }()
@@ -108,7 +109,7 @@ func TestConfirm_WhenItOpens_P15(t *testing.T) {
 // TestConfirm_LostData has a member remember more than the node has, which it says after the fence has
 // opened.
 func TestConfirm_LostData_P15(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		lost := Answer{Mark: policy.LogPosition{Term: 3, Index: 51}}
 		node := three(map[storage.NodeID]reply{"n2": {}, "n3": {100 * time.Millisecond, lost}})
 		f := New()

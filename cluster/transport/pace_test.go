@@ -3,11 +3,11 @@ package transport
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"port67/internal/bubble"
 	"port67/storage"
 )
 
@@ -69,7 +69,7 @@ func TestPace_WhoIsNotNeededHearsOfSeveralEntriesTogether(t *testing.T) {
 		{"both catch up", quick, slow, CallEntries, true, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				g, _ := leading(c.n2, c.n3)
 				calls := make(chan int)
 				go func() { calls <- feed(g, "n2", c.entries) }()
@@ -88,7 +88,7 @@ func TestPace_WhoIsNotNeededHearsOfSeveralEntriesTogether(t *testing.T) {
 }
 
 func TestPace_NobodyRestsWhileANeededFollowerHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		g, f := leading(500*time.Microsecond, 900*time.Microsecond)
 		feed(g, "n2", 1)
 		f.take["n2"] = 2 * time.Second

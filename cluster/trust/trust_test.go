@@ -12,8 +12,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"port67/internal/bubble"
 )
 
 const cluster = "0c6f6e0e-8f0e-4b8e-9d8a-4f5f2f0f6767"
@@ -280,7 +281,7 @@ func TestPort_StrangersHoldFewConnections(t *testing.T) {
 func TestPort_JoiningEnds(t *testing.T) {
 	ours := newAuthority(t, cluster)
 	keeper := newIdentity(t, ours, node("n1"), ours)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		listener, done := newProtocolListener(&net.TCPAddr{}), make(chan error)
 		ctx, cancel := context.WithCancel(t.Context())
 		p := NewPort(keeper, listener, nil)

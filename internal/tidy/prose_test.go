@@ -168,3 +168,13 @@ func TestProse_ExampleNames(t *testing.T) {
 		}
 	})
 }
+
+// synctest.Test can crash the race detector; the comment of internal/bubble says why.
+func TestProse_VirtualTimeThroughBubble(t *testing.T) {
+	r := load(t)
+	for _, f := range r.files {
+		if f.dir() != "internal/bubble" && strings.Contains(f.src, "synctest."+"Test(") {
+			t.Errorf("%s: call bubble.Test instead of synctest.Test", f.path)
+		}
+	}
+}

@@ -6,8 +6,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"port67/internal/bubble"
 )
 
 func TestLimiter_OncePerMinuteAndCause(t *testing.T) {
@@ -53,7 +54,7 @@ func TestLimiter_SoManyPlacesAMinute(t *testing.T) {
 }
 
 func TestLimit_TheTextAndAPlaceAreTheCause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		log := Limit(slog.New(slog.NewTextHandler(&out, nil)), slog.LevelWarn)
 		for i := range 3 {

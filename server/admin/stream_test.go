@@ -3,12 +3,13 @@ package admin
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"port67/internal/bubble"
 )
 
 // untaken is a stream whose caller reads nothing. A message that is sent waits until the call has ended.
@@ -23,7 +24,7 @@ func (u untaken) SendMsg(any) error {
 }
 
 func TestStream_WhoTakesNothingLosesItsPlace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		over := make(chan struct{})
 		defer close(over)
 		began := time.Now()

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -205,7 +205,7 @@ func first(got []string) (out []string) {
 // A receiver gets everything, in order, from one leader after the other. Of what the first one was told that has no note yet, it gets
 // some again.
 func TestNotifier_GoesOnWithTheNextLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		defer w.run(1)()
 		defer w.run(2)()
@@ -248,7 +248,7 @@ func TestNotifier_GoesOnWithTheNextLeader(t *testing.T) {
 
 // An event that the receiver cannot read is left out, and counted, if it takes others. If it takes none, nothing is.
 func TestNotifier_ARefusedEventHoldsUpNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		w.happen(50, history.Bound)
 		bad, all := w.ids()[20], true
@@ -277,7 +277,7 @@ func TestNotifier_ARefusedEventHoldsUpNobody(t *testing.T) {
 // A receiver that needs a second for each event gets no more of them together than it can take in time. Else it would be sent the same
 // ones for ever.
 func TestNotifier_ASlowReceiverGetsFewerTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		w.slow = time.Second
 		w.happen(300, history.Bound)
@@ -291,7 +291,7 @@ func TestNotifier_ASlowReceiverGetsFewerTogether(t *testing.T) {
 
 // A receiver that wants no more events is left alone until an operator resumes it, and then has missed nothing.
 func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		asked, gone := 0, true
 		w.answer = func([]*adminv1.Event) error {
@@ -322,7 +322,7 @@ func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
 // Gaps are told and counted, alarms begin and end once, also with another leader, leases expire in their place in the order, and what the
 // receiver does not want costs it nothing.
 func TestNotifier_WhatStandsInNoEntry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		w.happen(2, history.Renewed)
 		w.journal = append(w.journal, history.Record{

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"port67/cluster/feed"
+	"port67/internal/bubble"
 	"port67/server/dnsupdate"
 	"port67/server/dnsupdate/client"
 	"port67/server/dnsupdate/zonetest"
@@ -270,7 +270,7 @@ func (w *world) judge(byHand []string, marked bool) {
 func TestWriter_ModelOfClientsServersAndLeaders(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { play(t, seed) })
+			bubble.Test(t, func(t *testing.T) { play(t, seed) })
 		})
 	}
 }

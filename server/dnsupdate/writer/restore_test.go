@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"port67/internal/bubble"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -69,7 +69,7 @@ func (w *world) backup() []byte {
 // came after the backup has its name with its next renewal, also where no DHCID says whose it is.
 func TestWriter_AfterARestore(t *testing.T) {
 	for _, marked := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, 1, func(c *config.Config) {
 				long(c)
 				c.Zones[0].DHCID = &marked

@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"port67/internal/bubble"
 	"port67/server/dnsupdate/zonetest"
 	"port67/storage"
 	"port67/storage/config"
@@ -28,7 +28,7 @@ func (w *world) everything() []string {
 
 // A building comes back after a power cut: names go together, in messages to the servers and in the log.
 func TestWriter_ManyNamesAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const clients = 2000
 		w := newWorld(t, 1, long)
 		for n := range clients {
@@ -46,7 +46,7 @@ func TestWriter_ManyNamesAtOnce(t *testing.T) {
 
 // Telephones are called by their model. All addresses have the name, which leads to the last that came.
 func TestWriter_ManyClientsOfOneName(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, long)
 		for n := range 500 {
 			w.bind(n, "telephone")
@@ -62,7 +62,7 @@ func TestWriter_ManyClientsOfOneName(t *testing.T) {
 
 // A zone that was restored from an old copy has its names again after a day; nothing is written more often.
 func TestWriter_ALostZoneHeals(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, long)
 		defer w.run(1)()
 		for n := range 20 {
@@ -85,7 +85,7 @@ func TestWriter_ALostZoneHeals(t *testing.T) {
 
 // A server that does not answer is asked about one name now and then, and holds up no other zone.
 func TestWriter_TroubleOfOneZone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *config.Config) {
 			long(c)
 			c.Zones = append(c.Zones, config.DNSZone{Zone: "lab.example.org", Servers: c.Zones[0].Servers})
@@ -122,7 +122,7 @@ func TestWriter_TroubleOfOneZone(t *testing.T) {
 
 // Somebody deletes what was written by hand, and does not want to wait for a day.
 func TestWriter_RetriesWhenAsked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, long)
 		printer := zonetest.Address("printer.example.org", "10.67.0.7")
 		w.zones[forwardZone].Add(printer)
@@ -146,7 +146,7 @@ func TestWriter_RetriesWhenAsked(t *testing.T) {
 }
 
 func TestWriter_DoesNothingWithoutZones(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *config.Config) { c.Zones = nil })
 		stop := w.run(1)
 		w.bind(1, "laptop")
@@ -162,7 +162,7 @@ func TestWriter_DoesNothingWithoutZones(t *testing.T) {
 
 // A host shows a hardware address by DHCPv4 and a DUID by DHCPv6. Neither protocol takes the name from the other.
 func TestWriter_BothFamiliesOfAHost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *config.Config) {
 			long(c)
 			c.Zones[0].Conflict = config.ConflictFirst

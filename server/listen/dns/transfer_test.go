@@ -8,8 +8,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"port67/internal/bubble"
 )
 
 // A secondary server that asks for a zone and does not read it, or reads a little now and then, is given up. The
@@ -37,7 +38,7 @@ func TestListener_SlowSecondary(t *testing.T) {
 		{"three read slowly", []func(net.Conn){slowly, slowly, slowly}, []string{"busy", "slow", "slow"}, transferPatience * patience},
 		{"three never read", []func(net.Conn){never, never, never}, []string{"slow", "slow", "slow"}, 2 * patience},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			results := make(chan string, len(c.read))
 			l := New(Options{
 				Answers:     func([]byte, netip.Addr) (iter.Seq[[]byte], bool) { return slices.Values(zone), true },
