@@ -64,6 +64,7 @@ func (b *behind) Propose(_ context.Context, c storage.Command) (storage.Result, 
 }
 
 func (b *behind) Upper() (lease.Instant, bool) { return b.ahead.At, true }
+func (b *behind) Leader() storage.NodeID       { return "n1" }
 
 // catchUp applies here what was committed.
 func (b *behind) catchUp() {
@@ -201,6 +202,57 @@ func TestServe4_V4_170_ABusyNode(t *testing.T) {
 	o := server.Serve4(t.Context(), Datagram{Payload: payload, Ingress: in, Heard: b.Now().Add(-time.Second / 2)})
 	if o != outcome.Declined {
 		t.Errorf("%v, want %v", o, outcome.Declined)
+	}
+}
+
+// outrun is a Timekeeper whose bound is ten seconds ahead of cluster time, because the node has missed an election
+// during which cluster time stood still.
+type outrun struct {
+	Timekeeper
+	inTouch bool
+	leader  storage.NodeID
+}
+
+func (o outrun) Upper() (lease.Instant, bool) {
+	upper, ok := o.Timekeeper.Upper()
+	return upper + 10, ok
+}
+func (o outrun) InTouch() bool          { return o.inTouch }
+func (o outrun) Leader() storage.NodeID { return o.leader }
+
+// A client releases its address at a node that has missed an election, and gets the address again from the new leader
+// before that node proposes the RELEASE. With early-reuse, a RELEASE that took effect would free the address for others.
+func TestServe4_P8_ReleaseAcrossAnElection(t *testing.T) {
+	for name, c := range map[string]struct {
+		waited time.Duration
+		time   outrun
+	}{
+		"paused":           {time.Second / 2, outrun{inTouch: true, leader: "n1"}},
+		"out of touch":     {0, outrun{leader: "n2"}},
+		"without a leader": {0, outrun{inTouch: true}},
+	} {
+		b, server := newBehind(t, "10.67.1.99", func(c *config.Config) { c.Subnets[0].EarlyReuse = true })
+		_, a := b.hear(t, server, 1, 1, "DISCOVER")
+		b.hear(t, server, 1, 2, "REQUEST sid=10.67.0.2 ip="+a.String())
+		b.catchUp()
+		bind := storage.Bind{Addr: a, Mode: storage.InitReboot}
+		b.Read(func(v storage.View) { l, _ := v.Lease(a); bind.Client.Key = l.Client })
+		b.ahead.At++
+		if r := b.ahead.Apply(bind); r.Refusal != storage.Granted {
+			t.Fatalf("%s: the client does not get its address again: %+v", name, r)
+		}
+		c.time.Timekeeper = b
+		server = New(Options{
+			Self: "n1", Cluster: "test", Reader: b, Proposer: b, Timekeeper: c.time, Notifier: b, Sender: b, Observer: b,
+			Clock: b, Logger: slog.New(slog.DiscardHandler),
+		})
+		payload, in := parseScript(t, strings.Fields("RELEASE xid=3 cid=00000001 sid=10.67.0.2 ciaddr="+a.String()))
+		o := server.Serve4(t.Context(), Datagram{Payload: payload, Ingress: in, Heard: b.Now().Add(-c.waited)})
+		b.ahead.Read(func(v storage.View) {
+			if l, _ := v.Lease(a); o != outcome.NotHolder || l.Status != lease.Bound {
+				t.Errorf("%s: outcome %v, and the lease is %v; want it bound", name, o, l.Status)
+			}
+		})
 	}
 }
 

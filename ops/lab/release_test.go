@@ -74,6 +74,7 @@ subnets:
 	}
 	metrics, err := paused.Metrics(ctx)
 	if err != nil || !regexp.MustCompile(`port67_packets_total\{.*outcome="not_holder".*\} 1`).MatchString(metrics) {
-		t.Errorf("%v: the old RELEASE was not ignored\n%s", err, metrics)
+		counted := regexp.MustCompile(`port67_packets_total\{.*"release"\} [1-9].*`).FindAllString(metrics, -1)
+		t.Errorf("%v: the old RELEASE was not ignored: %q", err, counted)
 	}
 }

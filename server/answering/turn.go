@@ -36,7 +36,8 @@ type Offer struct {
 type Peers interface {
 	// Unanswered says that the client of x has sent the like before and nobody answered.
 	Unanswered(x Exchange) bool
-	// Silent says that a node did not answer what came by p when it was its turn: it does not seem to hear it.
+	// Silent says that a node did not answer what came by p when it was its turn: it does not seem to hear
+	// it.
 	Silent(p Path, node storage.NodeID) bool
 	// Busy says that a node answers clients, but later than usual, because so many ask it.
 	Busy(node storage.NodeID) bool
@@ -108,6 +109,19 @@ func Order(view storage.View, first storage.NodeID, bucket uint8) []storage.Node
 
 // LateMin is how late a message counts that has waited for less than a second at a busy node.
 const LateMin lease.Seconds = 3
+
+// Arrival returns about when a RELEASE or DECLINE arrived, in cluster time. now is the result of Present,
+// late is how long the message has waited, and inTouch reports whether this node is in touch with a leader.
+//
+// Cluster time can stand still during an election, so now is too late on a node that may have missed one.
+// Such a node counts back from the clock of its state, which is never ahead. Otherwise an old message could
+// seem newer than the binding that its client has got from the next leader (safety.md P8).
+func Arrival(view storage.View, now lease.Instant, late lease.Seconds, inTouch bool) lease.Instant {
+	if late > 0 || !inTouch {
+		now = view.Clock()
+	}
+	return now - lease.Instant(late)
+}
 
 // LastTold returns when the client of a was last told something, as far as this node knows by now. If it
 // keeps a for the client, it has just given it, and that may not be in the state yet.

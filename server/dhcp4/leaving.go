@@ -94,7 +94,8 @@ func (c *chooser) release() Decision {
 // leaving returns about when the message arrived, and when the client of a was last told something by then.
 func (c *chooser) leaving(a netip.Addr) (heard, knew lease.Instant) {
 	now := answering.Present(c.view, c.self.Upper, c.self.Anchored)
-	return now - lease.Instant(c.self.Late), answering.LastTold(c.view, a, c.onHold(a), now)
+	heard = answering.Arrival(c.view, now, c.self.Late, c.self.InTouch && c.self.Leader != "")
+	return heard, answering.LastTold(c.view, a, c.onHold(a), now)
 }
 
 // inform answers a client that has an address by other means with everything but a lease (RFC 2131 §4.3.5,

@@ -4,7 +4,6 @@ import (
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage"
-	"port67/storage/lease"
 )
 
 // confirm says whether a client that may have moved can go on with its addresses (RFC 9915 §18.3.3). That
@@ -33,7 +32,7 @@ func (c *chooser) confirm() Decision {
 func (c *chooser) leave() Decision {
 	d := Decision{Reply: Reply}
 	now := answering.Present(c.view, c.self.Upper, c.self.Anchored)
-	heard := now - lease.Instant(c.self.Late)
+	heard := answering.Arrival(c.view, now, c.self.Late, c.self.InTouch && c.self.Leader != "")
 	for i := range c.query.IAs {
 		a := Answer{Key: c.query.key(&c.query.IAs[i]), ia: &c.query.IAs[i]}
 		if c.query.Type == Decline && a.ia.Kind == IAPD {
