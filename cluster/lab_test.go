@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -92,6 +93,29 @@ func newMember(t *testing.T, name string) *member {
 	}
 }
 
+// testLog writes to the output of a test until the test ends. A goroutine that a hung disk has held up may log later,
+// which the package testing does not allow.
+type testLog struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+func newTestLog(t *testing.T) *testLog {
+	l := &testLog{to: t.Output()}
+	t.Cleanup(func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.to = io.Discard
+	})
+	return l
+}
+
+func (l *testLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.to.Write(p)
+}
+
 // start opens and runs the node; it is stopped when the test ends, if not before.
 func (m *member) start() {
 	m.t.Helper()
@@ -101,7 +125,7 @@ func (m *member) start() {
 		o.Timing = quick()
 	}
 	if testing.Verbose() {
-		o.Logger = slog.New(slog.NewTextHandler(m.t.Output(), nil))
+		o.Logger = slog.New(slog.NewTextHandler(newTestLog(m.t), nil))
 	}
 	o.OnHandled = func(_ storage.NodeID, h Handled) {
 		m.heard.mu.Lock()
