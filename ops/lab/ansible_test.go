@@ -53,6 +53,7 @@ for d in /dev /proc %s; do mount --bind $d own/root$d; done
 mount -t tmpfs port67 own/root/run
 rm -rf own/root/etc/port67 own/root/var/lib/port67
 rm -f own/root/var/lib/man-db/auto-update # Nobody reads manuals there.
+rm -f own/root/var/lib/apt/lists/*Packages* # Each task of apt would parse them, and none downloads anything.
 cp systemctl own/root/usr/bin/systemctl
 echo ready
 exec chroot own/root sleep infinity`, n.Dir, n.lab.Dir()))
@@ -100,7 +101,7 @@ func TestAnsible(t *testing.T) {
 		t.Helper()
 		out, err := run(ctx, "sh", "-ec", fmt.Sprintf("cd ../deploy/ansible && "+
 			"ANSIBLE_REMOTE_TEMP=%s ANSIBLE_PIPELINING=1 ansible-playbook -i hosts.yaml -i %s %s "+
-			"-e port67_package=../../../build/packages/port67_%s_amd64.deb site.yaml", l.Dir(), file, more, release))
+			"-e port67_package=%s site.yaml", l.Dir(), file, more, debOf(t, release)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -116,11 +117,9 @@ func TestAnsible(t *testing.T) {
 		}
 		return out
 	}
-	pack(t, "../..", "0.0.4", "deb")
-	play("0.0.4", "")
-	if out := play("0.0.4", "--limit n2.example.org"); !strings.Contains(out, "changed=0 ") {
+	play(olderRelease, "")
+	if out := play(olderRelease, "--limit n2.example.org"); !strings.Contains(out, "changed=0 ") {
 		t.Errorf("the second time it changes something:\n%s", out)
 	}
-	pack(t, "../..", "0.0.5", "deb")
-	play("0.0.5", "")
+	play(newerRelease, "")
 }

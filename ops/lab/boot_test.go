@@ -97,7 +97,7 @@ func testBootpc(t *testing.T, l *Lab, link Link, hw, prefix, wantFile string) {
 	}
 	var first string
 	for range 2 {
-		out, err := h.Exec(ctx, "bootpc", "--dev", "eth0", "--bootfile", "unix", "--serverbcast", "--returniffail")
+		out, err := h.execConfined(ctx, "bootpc", "--dev", "eth0", "--bootfile", "unix", "--serverbcast", "--returniffail")
 		if err != nil {
 			t.Fatalf("bootpc: %v\n%s", err, out)
 		}

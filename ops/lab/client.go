@@ -57,7 +57,7 @@ func (l *Lab) StartClient(h *Host, kind ClientKind, leaseSeconds int, words ...s
 	if err != nil {
 		return nil, err
 	}
-	c.proc, err = h.StartBackground(argv[0], argv[1:]...)
+	c.proc, err = h.startConfined(argv...)
 	return c, err
 }
 
@@ -80,7 +80,7 @@ func (l *Lab) StartRoamer(h *Host, remembered netip.Addr) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.proc, err = h.StartBackground(argv[0], argv[1:]...)
+	c.proc, err = h.startConfined(argv...)
 	return c, err
 }
 
@@ -101,7 +101,7 @@ func (l *Lab) startDhcpcd(h *Host, words ...string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.proc, err = h.StartBackground(argv[0], argv[1:]...)
+	c.proc, err = h.startConfined(argv...)
 	return c, err
 }
 
@@ -151,10 +151,7 @@ func (c *Client) command(leaseSeconds int, words ...string) ([]string, error) {
 		for _, w := range words {
 			conf += w + "\n"
 		}
-		// It keeps state in fixed places: they are made empty for it, in a mount namespace of its own.
-		run := "for d in /run /var/lib/dhcpcd; do mkdir -p $d; mount -t tmpfs none $d; done; " +
-			"mkdir -p /run/dhcpcd; exec dhcpcd -B -f " + c.file("conf") + " eth0"
-		return []string{"unshare", "-m", "sh", "-c", run}, os.WriteFile(c.file("conf"), []byte(conf), 0o644)
+		return []string{"dhcpcd", "-B", "-f", c.file("conf"), "eth0"}, os.WriteFile(c.file("conf"), []byte(conf), 0o644)
 	}
 	return nil, fmt.Errorf("client %q: use udhcpc, dhclient or dhcpcd", c.Kind)
 }
@@ -226,7 +223,7 @@ func (c *Client) Release(ctx context.Context) error {
 			return errors.Join(errors.New("it has not heard the signal"), c.proc.Signal(syscall.SIGALRM))
 		})
 	}
-	_, err := c.Exec(ctx, "dhclient", "-4", "-r", "-sf", c.file("script"), "-cf", c.file("conf"),
+	_, err := c.execConfined(ctx, "dhclient", "-4", "-r", "-sf", c.file("script"), "-cf", c.file("conf"),
 		"-lf", c.file("leases"), "-pf", c.file("pid"), "eth0")
 	return err
 }

@@ -57,7 +57,7 @@ func (l *Lab) AddRouter(ctx context.Context, name string, link Link) (*Host, err
 // its own. It needs no router advertisement.
 func (l *Lab) StartClient6(h *Host, kind ClientKind, needs Needs) (*Client6, error) {
 	c := &Client6{Host: h, Kind: kind, needs: needs, dir: filepath.Join(l.dir, h.Name)}
-	if err := os.MkdirAll(c.file("run"), 0o755); err != nil {
+	if err := os.MkdirAll(c.dir, 0o755); err != nil {
 		return nil, err
 	}
 	configure := "no"
@@ -72,7 +72,7 @@ func (l *Lab) StartClient6(h *Host, kind ClientKind, needs Needs) (*Client6, err
 	if err != nil {
 		return nil, err
 	}
-	c.proc, err = h.StartBackground(argv[0], argv[1:]...)
+	c.proc, err = h.startConfined(argv...)
 	return c, err
 }
 
@@ -94,7 +94,7 @@ func (c *Client6) command() ([]string, error) {
 		conf = "ipv6only\nnoipv6rs\nduid\noption dhcp6_name_servers\nscript " + c.file("script") + "\ninterface eth0\n"
 		add(Address, "ia_na 1\n")
 		add(Prefix, "ia_pd 2 lan0/1\n")
-		run = "mkdir -p /run/dhcpcd; exec dhcpcd -B -f " + c.file("conf") + " eth0"
+		run = "exec dhcpcd -B -f " + c.file("conf") + " eth0"
 	case Dhcp6c:
 		conf = "interface eth0 {\nrequest domain-name-servers;\nscript \"" + c.file("script") + "\";\n"
 		add(Address, "send ia-na 1;\n")
@@ -120,16 +120,13 @@ func (c *Client6) command() ([]string, error) {
 		run = "mkdir -p /run/systemd/network /run/systemd/netif; chown systemd-network /run/systemd/netif; " +
 			"cp " + c.file("conf") + " /run/systemd/network/eth0.network; " +
 			"cp " + c.file("lan0.network") + " /run/systemd/network; " +
-			"printf '%s' " + c.Name + " | md5sum | cut -c1-32 >/run/machine-id; " +
-			"mount --bind /run/machine-id /etc/machine-id; mount -o remount,ro /sys; " +
+			"printf '%s' " + c.Name + " | md5sum | cut -c1-32 >/etc/machine-id; " +
+			"mount -o remount,ro /sys; " +
 			"exec /lib/systemd/systemd-networkd"
 	default:
 		return nil, fmt.Errorf("client %q: use dhclient, dhcpcd, dhcp6c or systemd-networkd", c.Kind)
 	}
-	// They keep state in fixed places: they are made empty for them, in a mount namespace of its own.
-	run = "mount --bind " + c.file("run") + " /run; " +
-		"for d in /var/lib/dhcpcd /var/lib/dhcpv6; do mkdir -p $d; mount -t tmpfs none $d; done; " + run
-	return []string{"unshare", "-m", "sh", "-c", run}, os.WriteFile(c.file("conf"), []byte(conf), 0o644)
+	return []string{"sh", "-c", run}, os.WriteFile(c.file("conf"), []byte(conf), 0o644)
 }
 
 // dhclient returns the arguments by which dhclient knows its lease again.
@@ -177,7 +174,7 @@ func (c *Client6) KnowsDNS(addr string) bool {
 func (c *Client6) Release(ctx context.Context) error {
 	switch c.Kind {
 	case Dhclient:
-		_, err := c.Exec(ctx, "dhclient", append([]string{"-r"}, c.dhclient()...)...)
+		_, err := c.execConfined(ctx, append([]string{"dhclient", "-r"}, c.dhclient()...)...)
 		return err
 	case Dhcpcd:
 		return c.proc.Signal(syscall.SIGALRM)

@@ -21,7 +21,8 @@ import (
 // pageTime is how long the console may take for anything, a commit and an election included.
 const pageTime = 40 * time.Second
 
-// browser is a tab of Chromium that looks at the console of a node. Its pictures are kept in build/console.
+// browser is a tab of Chromium that looks at the console of a node. Its pictures are kept in build/console;
+// with -short, as in make verify, only the picture of a failure.
 type browser struct {
 	t   *testing.T
 	ctx context.Context
@@ -36,7 +37,7 @@ func newBrowser(t *testing.T, listen func(event any)) *browser {
 		t.Fatal(err)
 	}
 	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithListener(listen),
-		chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox, chromedp.IgnoreCertErrors))
+		chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU, chromedp.IgnoreCertErrors))
 	t.Cleanup(cancel)
 	if err := chromedp.Do(ctx); err != nil { // Chromium lives as long as the context that it is started with.
 		t.Fatal(err)
@@ -154,6 +155,9 @@ func (b *browser) judge(name string, l look) {
 	found, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](complaints))
 	for _, c := range found {
 		b.t.Errorf("%s on a %s: %s", name, l.name, c)
+	}
+	if err == nil && testing.Short() && name != "failed" {
+		return // Pictures are for people, and drawing them takes much of the browser's time.
 	}
 	png, failed := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 	if err = errors.Join(err, failed); err == nil {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -33,10 +34,7 @@ func (b box) exec(command string) string {
 // token goes from container to container by a pipe, and clients are served.
 func TestContainer(t *testing.T) {
 	ctx := t.Context()
-	const archive = "../../build/packages/port67_0.0.3_amd64.image.tar"
-	if _, err := run(ctx, "env", "RELEASE=0.0.3", "../deploy/build", "image"); err != nil {
-		t.Fatal(err)
-	}
+	archive := filepath.Join(packaged(t, newerRelease), "port67_"+newerRelease+"_"+runtime.GOARCH+".image.tar")
 	l, err := New(ctx, Options{Nodes: 2, Members: -1, Log: t.Output()})
 	if err != nil {
 		t.Fatal(err)

@@ -66,7 +66,7 @@ func TestDoctorCommand(t *testing.T) {
 	// Another release is started, and takes a new certificate.
 	p.must(n3.Terminate(ctx))
 	n3.Daemon = filepath.Join(l.Dir(), "port67d-99")
-	buildDaemon(t, "../..", n3.Daemon, "-ldflags", "-X main.release=99.0.0")
+	buildDaemon(t, "../..", n3.Daemon, "-ldflags", "-w -X main.release=99.0.0")
 	p.must(n3.Start())
 	p.must(l.WaitServing(ctx, 3))
 	p.finds(1, "versions", "the nodes run", "the same release on every node")

@@ -39,8 +39,6 @@ func TestFlood_W_053(t *testing.T) {
 		_, err := n.Exec(t.Context(), "ip", "route", "add", "10.71.0.0/16", "via", "10.67.0.9")
 		r.must(err)
 	}
-	old := r.load.Add(load.Group{Clients: 300, Rate: 300, Plan: load.Plan{RenewAfter: 2 * time.Second}})
-	r.holding(old, 300)
 	calm := r.load.Add(load.Group{Clients: 500, Rate: 50})
 	r.holding(calm, 500)
 	c := calm.Report()
@@ -49,7 +47,7 @@ func TestFlood_W_053(t *testing.T) {
 
 	total := make([]int, len(r.Nodes()))
 	for _, helpers := range [][]int{{1, 2, 3}, {1, 2}, {1}} {
-		sent := r.underFlood(old, helpers)
+		sent := r.underFlood(helpers)
 		for _, i := range helpers {
 			total[i-1] += sent
 		}
@@ -61,8 +59,12 @@ func TestFlood_W_053(t *testing.T) {
 
 // underFlood has clients bind and renew while the other relay agent floods the nodes that it has as helper
 // addresses, and returns how many messages each of these was sent.
-func (r *rig) underFlood(old *load.Crowd, helpers []int) int {
+func (r *rig) underFlood(helpers []int) int {
 	r.t.Helper()
+	// Each flood has its own clients that renew: a client whose renewal was lost in an earlier flood tries again only
+	// after half of the time until T2 (RFC 2131 §4.4.5).
+	old := r.load.Add(load.Group{Clients: 300, Rate: 300, Plan: load.Plan{RenewAfter: 2 * time.Second}})
+	r.holding(old, 300)
 	sent, stop := r.flood(load.Flood{Relay: via("10.71.0.1", helpers...), Rate: floodRate})
 	r.pass(4 * time.Second) // What the relay agent may send at once is used up by now.
 	before := old.Report()

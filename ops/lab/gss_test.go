@@ -124,7 +124,9 @@ func awaitPorts(t *testing.T, host *Host, ports ...string) {
 }
 
 func (d *domain) with(command ...string) []string {
-	return append([]string{"KRB5_CONFIG=" + d.dir + "/krb5.conf", "KRB5_KDC_PROFILE=" + d.dir + "/kdc.conf"}, command...)
+	return append([]string{
+		"KRB5_CONFIG=" + d.dir + "/krb5.conf", "KRB5_KDC_PROFILE=" + d.dir + "/kdc.conf", "KRB5RCACHEDIR=" + d.dir,
+	}, command...)
 }
 
 func (d *domain) run(command ...string) {

@@ -42,7 +42,7 @@ func TestIdentity_V4_082_V4_085_W_024_W_040(t *testing.T) {
 	// obtain returns the address that machine i gets under an identifier and a vendor class, which it then keeps.
 	obtain := func(i int, id, vendor string) string {
 		t.Helper()
-		out, err := machines[i].Exec(ctx, "udhcpc", "-f", "-q", "-n", "-i", "eth0", "-s", script, "-t", "8", "-T", "1",
+		out, err := machines[i].execConfined(ctx, "udhcpc", "-f", "-q", "-n", "-i", "eth0", "-s", script, "-t", "8", "-T", "1",
 			"-C", "-x", "0x3d:"+id, "-V", vendor)
 		_, after, found := strings.Cut(out, "got ")
 		if err != nil || !found {

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -167,35 +166,6 @@ func (l *Lab) watchInterrupt() {
 		}
 		os.Exit(130)
 	}
-}
-
-// shared is where all labs of a process have their programs built, if that is set: Go links again only what has
-// changed.
-var shared string
-
-// build makes the programs that Options does not name.
-func (l *Lab) build(ctx context.Context) error {
-	for _, p := range []struct {
-		path  *string
-		name  string
-		flags []string
-	}{{&l.opts.Daemon, "port67d", l.opts.Build}, {&l.opts.Ctl, "dhcpctl", nil}} {
-		if *p.path != "" {
-			continue
-		}
-		*p.path = filepath.Join(cmp.Or(shared, l.dir), strings.Join(l.opts.Build, " "), p.name)
-		l.logf("build %s", p.name)
-		args := slices.Concat([]string{"go", "build", "-trimpath", "-o", *p.path}, p.flags,
-			[]string{"port67/cmd/" + p.name})
-		cgo := "CGO_ENABLED=0" // as a release is made
-		if slices.Contains(p.flags, "-race") {
-			cgo = "CGO_ENABLED=1" // The race detector needs a C compiler.
-		}
-		if _, err := run(ctx, "env", append([]string{cgo}, args...)...); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (l *Lab) makeNetwork(ctx context.Context) error {

@@ -174,16 +174,20 @@ func startAsUnit(cmd *exec.Cmd) error {
 	const slack = time.Millisecond
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	own, err := unix.SchedGetAttr(0, 0)
+	if err != nil {
+		return err
+	}
 	if err := errors.Join(
 		unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0),
-		unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_BATCH}, 0),
+		unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_BATCH, Nice: own.Nice}, 0),
 	); err != nil {
 		return err
 	}
 	return errors.Join(
 		cmd.Start(),
 		unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0),
-		unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_NORMAL}, 0),
+		unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_NORMAL, Nice: own.Nice}, 0),
 	)
 }
 
@@ -276,8 +280,27 @@ func (n *Node) Terminate(ctx context.Context) error {
 	return n.Wait(ctx)
 }
 
-// Stop makes the node stand still (SIGSTOP): its sockets stay open and fill up.
-func (n *Node) Stop() error { return n.signal(syscall.SIGSTOP) }
+// Stop pauses the node (SIGSTOP): its sockets stay open and fill up. Stop returns when all threads have stopped,
+// because on a busy machine they continue for a while after the signal.
+func (n *Node) Stop() error {
+	if err := n.signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	n.mu.Lock()
+	pid := n.proc.cmd.Process.Pid
+	n.mu.Unlock()
+	return Poll(context.Background(), n.Name+" stops", time.Minute, func(context.Context) error {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // The pattern is valid.
+		for _, file := range threads {
+			// A thread that has ended meanwhile has no file, or is a zombie.
+			b, err := os.ReadFile(file)
+			if err == nil && !bytes.Contains(b, []byte("State:\tT")) && !bytes.Contains(b, []byte("State:\tZ")) {
+				return fmt.Errorf("%s: the thread still runs", file)
+			}
+		}
+		return nil
+	})
+}
 
 // Cont lets a stopped node go on (SIGCONT).
 func (n *Node) Cont() error { return n.signal(syscall.SIGCONT) }

@@ -3,63 +3,89 @@
 package lab
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
 
-// pack makes packages of the tree in folder and returns the SHA-256 of each by its name. The tree may be a
-// copy without history, so the programs do not say which commit they are of.
-func pack(t *testing.T, folder, release string, kinds ...string) map[string]string {
-	t.Helper()
-	pattern := filepath.Join(folder, "build/packages/*"+release+"*")
-	old, _ := filepath.Glob(pattern)
-	for _, file := range old {
-		if err := os.Remove(file); err != nil {
-			t.Fatal(err)
-		}
+// The tests share two releases of this source: an older package for Debian, and all kinds of a newer one.
+const olderRelease, newerRelease = "0.0.1", "0.0.2"
+
+func kindsOf(release string) []string {
+	if release == olderRelease {
+		return []string{"deb"}
 	}
-	argv := append([]string{
-		"RELEASE=" + release, "SOURCE_DATE_EPOCH=1767225600", "GOFLAGS=-buildvcs=false",
-		filepath.Join(folder, "ops/deploy/build"),
-	}, kinds...)
-	if _, err := run(t.Context(), "env", argv...); err != nil {
-		t.Fatal(err)
-	}
-	files, err := filepath.Glob(pattern)
-	if err != nil || len(files) != len(kinds) {
-		t.Fatalf("packages %v, %v, want one for each of %v", files, err, kinds)
-	}
-	sums := map[string]string{}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		sums[filepath.Base(file)] = fmt.Sprintf("%x", sha256.Sum256(text))
-	}
-	return sums
+	return []string{"deb", "image", "rpm"}
 }
 
-// The same files make the same packages and the same image, octet by octet, wherever they are.
-func testReproducible(t *testing.T, release string, want map[string]string, kinds ...string) {
-	folder := filepath.Join(t.TempDir(), "elsewhere")
-	_, err := run(t.Context(), "sh", "-ec", "mkdir "+folder+" && cd ../.. && "+
-		"git ls-files -z --cached --others --exclude-standard | tar --null -cf - -T - | tar -xf - -C "+folder)
+// packaged returns the folder with the packages of a release. The first test that needs them builds them.
+func packaged(t *testing.T, release string) (folder string) {
+	t.Helper()
+	folder = filepath.Join(os.Getenv(programsVariable), "packages-"+release)
+	if err := locked(folder+".lock", func() error {
+		if _, err := os.Stat(folder); err == nil {
+			return nil
+		}
+		return pack(t.Context(), folder, release)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return folder
+}
+
+// pack builds the packages of a release in a copy of the source tree, and moves them to a new folder. The
+// copy has no history, so the programs do not name a commit.
+func pack(ctx context.Context, folder, release string) error {
+	_, err := run(ctx, "sh", append([]string{"-ec", `mkdir -p "$0.source"
+git -C ../.. ls-files -z --cached --others --exclude-standard |
+	tar -C ../.. --ignore-failed-read --null -cf - -T - | tar -xf - -C "$0.source"
+release=$1; shift
+RELEASE=$release SOURCE_DATE_EPOCH=1767225600 GOFLAGS=-buildvcs=false "$0.source/ops/deploy/build" "$@"
+mv "$0.source/build/packages" "$0"
+rm -r "$0.source"`, folder, release}, kindsOf(release)...)...)
+	return err
+}
+
+// debOf returns the path of the package for Debian.
+func debOf(t *testing.T, release string) string {
+	t.Helper()
+	return filepath.Join(packaged(t, release), "port67_"+release+"_"+runtime.GOARCH+".deb")
+}
+
+// sums returns the SHA-256 of each file in a folder by its name.
+func sums(t *testing.T, folder string) map[string]string {
+	t.Helper()
+	files, err := os.ReadDir(folder)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := pack(t, folder, release, kinds...); !maps.Equal(got, want) {
-		t.Errorf("packages\n%v\nof one folder, of another\n%v", want, got)
+	all := map[string]string{}
+	for _, file := range files {
+		all[file.Name()] = fmt.Sprintf("%x", sha256.Sum256([]byte(readFile(t, filepath.Join(folder, file.Name())))))
+	}
+	return all
+}
+
+// The same files make the same packages and the same image, byte for byte, wherever they are.
+func testReproducible(t *testing.T) {
+	folder := filepath.Join(t.TempDir(), "elsewhere")
+	if err := pack(t.Context(), folder, newerRelease); err != nil {
+		t.Fatal(err)
+	}
+	got, want := sums(t, folder), sums(t, packaged(t, newerRelease))
+	if !maps.Equal(got, want) || len(got) != len(kindsOf(newerRelease)) {
+		t.Errorf("packages from one folder:\n%v\nfrom another folder:\n%v\nwant the same %v", want, got, kindsOf(newerRelease))
 	}
 }
 
-// TestPackages installs the package for Debian into a folder of its own, upgrades and removes it. The unit has
-// few rights, and data stays.
+// TestPackages installs the package for Debian into a folder of its own, upgrades and removes it. The unit
+// has few rights, and data stays.
 func TestPackages(t *testing.T) {
 	root := t.TempDir()
 	for name, content := range map[string]string{
@@ -93,11 +119,8 @@ func TestPackages(t *testing.T) {
 		}, args...)...)
 	}
 	data := filepath.Join(root, "var/lib/port67/node-id")
-	kinds := map[string][]string{"0.0.1": {"deb"}, "0.0.2": {"deb", "image", "rpm"}}
-	var sums map[string]string
-	for _, release := range []string{"0.0.1", "0.0.2"} {
-		sums = pack(t, "../..", release, kinds[release]...)
-		dpkg("--install", "../../build/packages/port67_"+release+"_amd64.deb")
+	for _, release := range []string{olderRelease, newerRelease} {
+		dpkg("--install", debOf(t, release))
 		for _, program := range []string{"port67d", "dhcpctl"} {
 			if out := do(filepath.Join(root, "usr/bin", program), "version"); !strings.Contains(out, " v"+release) {
 				t.Errorf("%s of %s says it is %s", program, release, out)
@@ -114,12 +137,18 @@ func TestPackages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	t.Run("reproducible", func(t *testing.T) { testReproducible(t, "0.0.2", sums, kinds["0.0.2"]...) })
+	t.Run("reproducible", testReproducible)
 	if users, _ := os.ReadFile(filepath.Join(root, "etc/passwd")); !strings.Contains(string(users), "\nport67:") {
 		t.Errorf("no user port67 among\n%s", users)
 	}
-	do("systemd-analyze", "--root="+root, "--recursive-errors=no", "--man=no", "verify", "port67.service")
-	do("systemd-analyze", "--root="+root, "--offline=true", "--threshold=20", "security", "port67.service")
+	analyze := func(args ...string) { // It leaves a file in /run.
+		t.Helper()
+		do("unshare", append([]string{
+			"--mount", "sh", "-ec", `mount -t tmpfs port67 /run; exec systemd-analyze "$@"`, "sh", "--root=" + root,
+		}, args...)...)
+	}
+	analyze("--recursive-errors=no", "--man=no", "verify", "port67.service")
+	analyze("--offline=true", "--threshold=20", "security", "port67.service")
 	dpkg("--remove", "port67")
 	if _, err := os.Stat(filepath.Join(root, "usr/bin/port67d")); !os.IsNotExist(err) {
 		t.Errorf("the program after its removal: %v", err)

@@ -6,28 +6,33 @@ import (
 	"time"
 )
 
-// pollEvery is how often Poll looks. Looking may start a process, so it is not arbitrarily short.
-const pollEvery = 100 * time.Millisecond
+// The pause between two looks of Poll is three times as long as the last look took, within these limits. A
+// look may start a process, and on a busy machine such looks would otherwise slow down the nodes that they
+// wait for.
+const (
+	pollMin = 100 * time.Millisecond
+	pollMax = time.Second
+)
 
 // Poll calls look until it returns nil, and gives up when within has passed or ctx ends. The error it then
 // returns says what was waited for and what look said last.
 func Poll(ctx context.Context, what string, within time.Duration, look func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
-	last := look(ctx)
-	for last != nil {
+	var last error
+	for {
+		began := time.Now()
+		err := look(ctx)
+		if err == nil {
+			return nil
+		}
+		if last == nil || ctx.Err() == nil { // Otherwise the error only says that the look was cut short.
+			last = err
+		}
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%s: not within %v: %w", what, within, last)
-		case <-tick.C:
-		}
-		if err := look(ctx); ctx.Err() == nil {
-			last = err
-		} else if err == nil {
-			return nil
+		case <-time.After(min(max(3*time.Since(began), pollMin), pollMax)):
 		}
 	}
-	return nil
 }

@@ -1,4 +1,4 @@
-//go:build lab
+//go:build lab || failover
 
 package lab
 
@@ -53,15 +53,17 @@ func via(giaddr string, nodes ...int) load.Relay {
 
 func addrOf(node int) netip.Addr { return netip.AddrFrom4([4]byte{10, 67, 0, byte(node + 1)}) }
 
+// TestMain lets the tests share their programs, unless the caller has named a folder for that.
 func TestMain(m *testing.M) {
-	var err error
-	shared, err = os.MkdirTemp("", spacePrefix+strconv.Itoa(os.Getpid())+"-programs-")
-	if err != nil {
-		panic(err)
+	if os.Getenv(programsVariable) == "" {
+		folder, err := os.MkdirTemp("", spacePrefix+strconv.Itoa(os.Getpid())+"-programs-")
+		if err != nil {
+			panic(err)
+		}
+		defer os.RemoveAll(folder)
+		os.Setenv(programsVariable, folder)
 	}
-	code := m.Run()
-	_ = os.RemoveAll(shared)
-	os.Exit(code)
+	m.Run()
 }
 
 // newRig makes a lab and a load that runs until the test ends.
@@ -207,6 +209,13 @@ func (r *rig) restart(i int) {
 	r.t.Helper()
 	r.must(r.Node(i).Start())
 	r.must(r.WaitServing(r.t.Context(), i))
+}
+
+// steady waits until node i says that one more can be stopped: all take part, and have come to the same (P9, L2).
+func (r *rig) steady(i int) {
+	r.t.Helper()
+	_, err := r.Ctl(r.t.Context(), i, "cluster", "upgrade", "wait", "--steady", "1s", "--within", "1m")
+	r.must(err)
 }
 
 // removed waits until a node that is no member any more ends by itself, and wants it to say why.

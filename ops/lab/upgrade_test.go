@@ -19,7 +19,7 @@ import (
 // under load, with a way back until the feature level is raised, and none after that.
 func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	before, now := lastRelease(t), filepath.Join(t.TempDir(), "port67d")
-	buildDaemon(t, "../..", now, "-tags", "faults,grpcnotrace", "-ldflags", "-X main.release=99.0.0")
+	buildDaemon(t, "../..", now, "-tags", "faults,grpcnotrace", "-ldflags", "-w -X main.release=99.0.0")
 	r := newRig(t, Options{Daemon: before, IPv6: true}, load.Options{
 		// A message that only one node hears is lost while that is stopped; here all hear all.
 		NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},
@@ -127,13 +127,6 @@ func (r *rig) exchange(i int, daemon string) {
 	r.restart(i)
 }
 
-// steady waits until node i says that one more can be stopped: all take part, and have come to the same (P9, L2).
-func (r *rig) steady(i int) {
-	r.t.Helper()
-	_, err := r.Ctl(r.t.Context(), i, "cluster", "upgrade", "wait", "--steady", "1s", "--within", "1m")
-	r.must(err)
-}
-
 // refused wants dhcpctl on n2 to be refused with these words.
 func (r *rig) refused(why string, args ...string) {
 	r.t.Helper()
@@ -177,8 +170,8 @@ func (r *rig) tooOld(i int, daemon string) {
 }
 
 // lastRelease builds port67d of the last release, whose version and commit .ci/release names. The clone may be without
-// history and without a way to get it. Then this source takes the place of the release, and the figures say so: all
-// but the two being different programs is tested then.
+// history and without a way to get it. Then this source takes the place of the release, and the test counts as
+// skipped unless it fails.
 func lastRelease(t *testing.T) (daemon string) {
 	t.Helper()
 	const root = "../.."
@@ -202,8 +195,9 @@ func lastRelease(t *testing.T) (daemon string) {
 			t.Fatalf(".ci/release names %s, which is no commit of this history", commit)
 		}
 		if _, err := git("fetch", "--quiet", "--no-tags", "--depth=1", "origin", commit); err != nil {
-			t.Logf("FIGURE upgrade from %s: NOT TESTED, this clone has no history and gets none; upgraded the source to itself",
-				version)
+			t.Cleanup(func() {
+				t.Skipf("this clone has no history, so the test has upgraded the source to itself, not from %s", version)
+			})
 			source = root
 		}
 	}
@@ -216,7 +210,7 @@ func lastRelease(t *testing.T) (daemon string) {
 			t.Fatal(err)
 		}
 	}
-	buildDaemon(t, source, daemon, "-tags", "grpcnotrace", "-ldflags", "-X main.release="+version)
+	buildDaemon(t, source, daemon, "-tags", "grpcnotrace", "-ldflags", "-w -X main.release="+version)
 	return daemon
 }
 

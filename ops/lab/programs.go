@@ -1,0 +1,74 @@
+package lab
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// programsVariable is the environment variable that names a folder in which labs share their programs. The
+// first lab that needs a program builds it, so the folder must be empty at the start of a test run.
+const programsVariable = "LAB_PROGRAMS"
+
+// build builds the programs that Options does not name.
+func (l *Lab) build(ctx context.Context) error {
+	folder := cmp.Or(os.Getenv(programsVariable), l.dir)
+	for _, p := range []struct {
+		path  *string
+		name  string
+		flags []string
+	}{{&l.opts.Daemon, "port67d", l.opts.Build}, {&l.opts.Ctl, "dhcpctl", nil}} {
+		if *p.path != "" {
+			continue
+		}
+		*p.path = filepath.Join(folder, strings.Join(p.flags, " "), p.name)
+		err := locked(*p.path+".lock", func() error {
+			if _, err := os.Stat(*p.path); err == nil {
+				return nil
+			}
+			l.logf("build %s", p.name)
+			return buildProgram(ctx, p.name, *p.path, p.flags)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// buildProgram builds a program of this module as a release is built, but with additional flags. The file at
+// path is complete or missing, even if the build is interrupted.
+func buildProgram(ctx context.Context, name, path string, flags []string) error {
+	cgo := "CGO_ENABLED=0"
+	if slices.Contains(flags, "-race") {
+		cgo = "CGO_ENABLED=1" // The race detector needs a C compiler.
+	}
+	// Without DWARF data, linking takes half as long. Stack traces do not need the data.
+	args := slices.Concat([]string{cgo, "go", "build", "-trimpath", "-ldflags=-w", "-o", path + ".new"}, flags,
+		[]string{"port67/cmd/" + name})
+	if _, err := run(ctx, "env", args...); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
+}
+
+// locked calls f while it holds a lock on the file, which it creates. The lock excludes other processes, too.
+func locked(file string, f func() error) error {
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	lock, err := os.Create(file)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+		return err
+	}
+	return f()
+}
