@@ -1,13 +1,15 @@
 # make            print the verbs
 # make run        a three-node cluster in network namespaces, and a client that gets a lease from it (root)
 # make check      what to run while working: format, lint, unit tests without the race detector
-# make test       everything CI checks: format, vet, lint, tests, fuzzing, the lab, chaos (root)
+# make test       all unit tests, a sample of the simulator, and a real cluster that loses its leader (root)
+# make verify     all other checks: race detector, linter, lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
 # make build      bin/port67d, bin/dhcpctl and its manual pages in build/man
 # make install    copies them below PREFIX, which is /usr/local if nothing is said (root)
 # make lint       golangci-lint; changes nothing
 # make alerts     the alert rules for Prometheus, by its own tool
 # make format     gofmt
-# make lab        only the tests with real clients and processes in network namespaces (root)
+# make lab        only the tests with real clients and processes in network namespaces; some: make lab LAB=TestClients (root)
+# make race       only the unit tests under the race detector
 # make fuzz       every fuzz target for a minute each, or so long: make fuzz TIME=10m; one: make fuzz FUZZ=logcodec
 # make inputs     every fuzz target with changed inputs, the same each time; others: make inputs SEED=67
 # make corpora    keeps what fuzzing has found worth trying, for the next run anywhere
@@ -33,14 +35,14 @@ SHELL := /bin/bash -o pipefail
 # sudo forgets where Go was installed.
 export PATH := $(PATH):/usr/local/go/bin
 GO    ?= go
-# LAB narrows the lab down: make lab LAB=TestClients
+# LAB selects tests of the lab: make lab LAB=TestClients. JOBS limits how many of them run at the same time.
 LAB   ?= .
 TIME  ?= 1m
 FUZZ  ?= .
 
-.PHONY: help run check test build install lint alerts format lab lab-1 lab-2 lab-3 chaos-and-lab-3 fuzz inputs corpora sim chaos bench \
-	stages conformance mutants golden release \
-	formatted leftover packages image terraform test-terraform manifests vulnerabilities proto docs clauses clean packages-run packages-test
+.PHONY: help run check test verify race race-build build install lint alerts format lab fuzz inputs corpora sim chaos bench \
+	stages conformance mutants golden release formatted packages image terraform tofu test-terraform manifests \
+	vulnerabilities proto docs clauses clean packages-run packages-test packages-verify
 
 help:
 	@sed -n 's/^# make /make /p' Makefile
@@ -67,36 +69,20 @@ formatted:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not formatted, run make format:'; \
 		gofmt -l $$(git ls-files '*.go'); exit 1; }
 
-# All that make test compiles is compiled as a release is (ops/deploy/build): else each library would be compiled twice.
-# Only the race detector needs cgo.
-test: export GOFLAGS = $(shell $(GO) env GOFLAGS) -trimpath -tags=grpcnotrace
-test: export CGO_ENABLED = 0
-test: packages-test formatted
-	$(MAKE) lint alerts manifests test-terraform
-	-timeout 5m $(MAKE) vulnerabilities
-	$(GO) test ./internal/sim/... $(PURE)
-	$(GO) test -run '$(ALONE)' ./cmd/dhcpctl ./storage/backup
-	CGO_ENABLED=1 .ci/race $(GO) test -race -run '$(BESIDE)' ./storage
-	@# Many of these wait for clocks and disks.
-	CGO_ENABLED=1 .ci/race $(GO) test -race -p 3 -timeout 15m -skip '$(ALONE)' $$($(GO) list ./... | grep -vxF -e port67/internal/sim $(PURE:./%=-e port67/%))
-	@# What lives in namespaces waits most of its time. The others have the lowest priority, and take what is left over.
-	@MAKE='$(MAKE)' .ci/beside leftover lab-1 lab-2 chaos-and-lab-3
+# internal/suite runs the parts of these targets. They compile everything with the flags of a release (ops/deploy/build),
+# so that they share one copy of each library in the build cache. Only the race detector needs cgo and a second copy.
+SUITES := test verify lab race
+$(SUITES): export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -tags=grpcnotrace
+$(SUITES): export CGO_ENABLED = 0
+$(SUITES): export PATH := $(PATH):$(CURDIR)/build/bin
+$(SUITES):
+	@[ "$$(id -u)" != 0 ] || [ -e /etc/ssl/certs/ca-certificates.crt ] || ! command -v apt-get >/dev/null || .ci/packages ca-certificates
+	@GOGC=400 $(GO) build -o build/suite ./internal/suite
+	@exec build/suite $(if $(JOBS),-jobs $(JOBS)) -run '$(LAB)' $@
 
-# Packages that say so are pure, and start no goroutine; internal/tidy sees to it. The race detector finds nothing there,
-# and takes six times as long. The same holds for tests that derive keys from passphrases.
-PURE   = $(sort $(shell grep -rlE --include='*.go' 'This package is (pure|a codec)\.' . | xargs -n 1 dirname))
-ALONE := ^TestScripts$$/^backup$$|^TestRestore_ByPassphrase$$
-# Tests that read the state of storage while it goes on.
-BESIDE := ^Test(Views_BesideEachOther|Apply_AnyHistory)_
-
-leftover:
-	$(MAKE) inputs
-	$(MAKE) mutants
-
-# A sample of what chaos does at length.
-chaos-and-lab-3:
-	$(MAKE) chaos SEED='67 68' TIME=3m
-	$(MAKE) lab-3
+# Compiles what make race and make chaos need, so that make verify can do this while the lab waits.
+race-build:
+	CGO_ENABLED=1 $(GO) list -race -export -f '{{/* no output */}}' -deps -test ./cluster/... ./server/... ./cmd/... ./ops/chaos
 
 lint:
 	$(GO) tool -modfile=.ci/tools.mod golangci-lint run --config .ci/golangci.yml --timeout 15m ./...
@@ -109,22 +95,6 @@ alerts:
 
 format:
 	gofmt -w $$(git ls-files '*.go')
-
-LABS := $(GO) test -tags lab,grpcnotrace -v -p 1 -count 1 -timeout 75m ./ops/lab/... ./ops/conformance/... ./ops/takeover
-lab: packages-test
-	$(LABS) -run '$(LAB)' 2>&1 | awk -f .ci/lab.awk
-
-# Three parts. Chaos goes before the last, which is smaller. Those that build packages are in one of them.
-FIRST := ^Test(Active|B|Ca|Chaos|Cl)
-LAST  := ^Test(D|E|F|I|R)
-lab-1:
-	$(LABS) -run '$(FIRST)' 2>&1 | awk -f .ci/lab.awk
-
-lab-2:
-	$(LABS) -skip '$(FIRST)|$(LAST)' 2>&1 | awk -f .ci/lab.awk
-
-lab-3:
-	$(LABS) -run '$(LAST)' 2>&1 | awk -f .ci/lab.awk
 
 fuzz:
 	@GO=$(GO) .ci/fuzz $(TIME) '$(FUZZ)'
@@ -153,13 +123,13 @@ chaos: packages-run
 	@.ci/packages gcc libc6-dev isc-dhcp-relay
 	@for seed in $(SEED); do $(GO) run ./ops/chaos -time $(TIME) -seed $$seed || exit; done
 
-bench: packages-test
+bench: packages-verify
 	$(GO) run ./ops/bench -rounds 3 -v -page docs/performance.md
 
 stages:
 	@GO=$(GO) .ci/stages
 
-conformance: packages-test
+conformance: packages-verify
 	$(GO) test -tags conformance,grpcnotrace -count 1 -timeout 10m -p 1 -run TestMatrix ./ops/conformance/...
 
 mutants:
@@ -181,9 +151,11 @@ image:
 	@GO=$(GO) RELEASE=$(RELEASE) ops/deploy/build image
 
 # A module of its own, which go vet and go test do not see from here.
-test-terraform:
-	@.ci/tofu
+test-terraform: tofu
 	cd ops/terraform && $(GO) vet ./... && PATH="$$PATH:$(CURDIR)/build/bin" $(GO) test ./...
+
+tofu:
+	@.ci/tofu
 
 PLUGINS ?= $(HOME)/.terraform.d/plugins
 terraform:
@@ -195,7 +167,7 @@ manifests:
 	@.ci/packages ansible-lint
 	cd ops/deploy/ansible && ansible-lint --offline --strict -q site.yaml
 
-# make test tells what this finds and goes on: no change is at fault for what became known, or for a database out of
+# make verify tells what this finds and goes on: no change is at fault for what became known, or for a database out of
 # reach. 3: something was found.
 DB ?= https://vuln.go.dev
 vulnerabilities:
@@ -222,8 +194,12 @@ clean:
 packages-run:
 	@.ci/packages ca-certificates udhcpc iproute2 nftables
 
+# On other distributions it is enough that these programs are there.
 packages-test:
+	@type git ip udhcpc >/dev/null 2>&1 || .ci/packages git iproute2 udhcpc
+
+packages-verify:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client bird2 \
 		curl tshark nftables iproute2 kea-admin age bootpc dnsmasq-base nsd unbound qemu-system-x86 ipxe-qemu nmap systemd chromium \
 		kea-dhcp4-server kea-dhcp6-server kea-ctrl-agent isc-dhcp-server prometheus ansible-core python3-apt bind9 krb5-kdc \
-		krb5-admin-server samba-ad-dc samba-ad-provision bind9-dnsutils knot rsyslog rsyslog-gnutls tinyproxy
+		krb5-admin-server samba-ad-dc samba-ad-provision bind9-dnsutils knot rsyslog rsyslog-gnutls tinyproxy ansible-lint

@@ -350,6 +350,7 @@ var table = []row{
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "when something was told last, under a mutex"},
 	{"internal/mutants", machinery, []string{"internal/sim"}, nil, ""},
 	{"internal/inputs", machinery, nil, nil, ""},
+	{"internal/suite", machinery, nil, []string{"golang.org/x/sync/semaphore"}, "a limit for the tests that run at a time"},
 	{"internal/bubble", machinery, nil, nil, ""},
 	{"internal/tidy", machinery, nil, nil, ""},
 }

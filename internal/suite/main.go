@@ -1,0 +1,49 @@
+// Command suite runs the parts of make test, make verify and make lab. It prints one line when a part starts,
+// one line when the part ends, and a summary with a command that repeats each failed test. The full output of
+// each part is in build/logs.
+//
+//	main.go     the command line
+//	plan.go     which parts there are, and which of them run at the same time
+//	part.go     runs one part, and the commands in it
+//	gotest.go   reads the results of go test
+//	lab.go      runs the tests of the lab, several at a time
+//	host.go     checks that the tests have not changed the machine
+//	summary.go  the end of the output
+//
+// This package is test machinery.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+	"time"
+)
+
+func main() {
+	// A lab test mostly waits: on average it needs a sixth of a processor.
+	jobs := flag.Int("jobs", min(4*runtime.NumCPU(), 16), "how many tests of the lab run at the same time")
+	only := flag.String("run", ".", "with lab: only the tests that match this `pattern`, as in go test -run")
+	flag.Parse()
+	s := &suite{out: os.Stdout, logs: "build/logs", jobs: max(*jobs, 1)}
+	plan := map[string]func(context.Context){
+		"test": s.test, "verify": s.verify, "race": func(ctx context.Context) { s.play(ctx, race()) },
+		"lab": func(ctx context.Context) { s.labAlone(ctx, *only) },
+	}[flag.Arg(0)]
+	if plan == nil || flag.NArg() != 1 {
+		fmt.Fprintln(os.Stderr, "usage: suite [-jobs N] [-run PATTERN] test|verify|race|lab")
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	began := time.Now()
+	plan(ctx)
+	interrupted := ctx.Err() != nil
+	stop()
+	if !summarize(s.out, s.results, time.Since(began)) || interrupted {
+		os.Exit(1)
+	}
+}

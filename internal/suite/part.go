@@ -1,0 +1,169 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// status is how a test has ended.
+type status int
+
+const (
+	passed status = iota
+	failed
+	skipped
+)
+
+// result is the result of one test, or of a part that has no separate tests.
+type result struct {
+	name   string
+	status status
+	output string // what a failed test printed, or why a test was skipped
+	repeat string // the command that runs only this test
+	log    string // the file with the full output of the part
+}
+
+// part is a step of a run with its own lines in the output and its own log.
+type part struct {
+	name string
+	run  func(ctx context.Context, log io.Writer) []result
+}
+
+// suite is one run. Its methods may be called from several goroutines.
+type suite struct {
+	out  io.Writer
+	logs string // folder
+	jobs int
+
+	mu      sync.Mutex
+	results []result
+}
+
+// play runs parts one after the other, and reports whether none of them has failed.
+func (s *suite) play(ctx context.Context, parts ...part) bool {
+	ok := true
+	for _, p := range parts {
+		if ctx.Err() != nil {
+			s.record(result{name: p.name, status: skipped, output: "the run was interrupted"})
+			ok = false
+			continue
+		}
+		s.printf("start  %s\n", p.name)
+		began := time.Now()
+		results := s.logged(ctx, p)
+		s.record(results...)
+		n := count(results)
+		tests := ""
+		if len(results) > 1 {
+			tests = "  " + n.String()
+		}
+		s.printf("%-6s %-15s %6s%s\n", n.word(), p.name, time.Since(began).Round(time.Second), tests)
+		ok = ok && n[failed] == 0
+	}
+	return ok
+}
+
+// logged runs a part with its log file.
+func (s *suite) logged(ctx context.Context, p part) []result {
+	file := filepath.Join(s.logs, p.name+".log")
+	_ = os.MkdirAll(s.logs, 0o755) // Create reports a missing folder.
+	log, err := os.Create(file)
+	if err != nil {
+		return []result{{name: p.name, status: failed, output: err.Error(), repeat: "sudo make clean"}}
+	}
+	defer log.Close()
+	results := p.run(ctx, log)
+	for i := range results {
+		results[i].log = file
+	}
+	return results
+}
+
+func (s *suite) record(results ...result) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.results = append(s.results, results...)
+}
+
+func (s *suite) printf(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	fmt.Fprintf(s.out, format, args...)
+}
+
+// together calls the functions at the same time and waits for all of them.
+func together(lanes ...func()) {
+	var all sync.WaitGroup
+	for _, lane := range lanes {
+		all.Go(lane)
+	}
+	all.Wait()
+}
+
+// command prepares a command that gets time to clean up when the run is interrupted.
+func command(ctx context.Context, argv ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.Env = append(os.Environ(), "NO_COLOR=1")
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = time.Minute
+	return cmd
+}
+
+// computing prefixes a command that only computes. Its low priority leaves the processors to tests that run
+// against the real clock. With less garbage collection, Go's tools need more memory and less time.
+func computing(argv ...string) []string {
+	return append([]string{"nice", "-n", "10", "env", "GOGC=400"}, argv...)
+}
+
+// makeArgs returns the command line that calls make with these targets and variables.
+func makeArgs(args ...string) []string {
+	return append([]string{"make", "--no-print-directory"}, args...)
+}
+
+// step is a part that consists of one command and counts as one test.
+func step(name, repeat string, argv []string) part {
+	return part{name, func(ctx context.Context, log io.Writer) []result {
+		var out bytes.Buffer
+		cmd := command(ctx, argv...)
+		cmd.Stdout = io.MultiWriter(log, &out)
+		cmd.Stderr = cmd.Stdout
+		r := result{name: name, repeat: repeat}
+		if err := cmd.Run(); err != nil {
+			r.status, r.output = failed, out.String()+err.Error()
+		}
+		return []result{r}
+	}}
+}
+
+// target is a step that makes one target of the Makefile, which only computes.
+func target(name string) part { return step(name, "make "+name, computing(makeArgs(name)...)) }
+
+// skip is a part that cannot run here.
+func skip(name, why string) part {
+	return part{name, func(context.Context, io.Writer) []result {
+		return []result{{name: name, status: skipped, output: why}}
+	}}
+}
+
+// advisory turns a failure of p into a skipped test, with the output as the reason.
+func advisory(p part) part {
+	return part{p.name, func(ctx context.Context, log io.Writer) []result {
+		results := p.run(ctx, log)
+		for i, r := range results {
+			if r.status == failed {
+				results[i].status = skipped
+				results[i].output = "this check never fails a run\n" + strings.TrimSpace(r.output)
+			}
+		}
+		return results
+	}}
+}
