@@ -22,10 +22,11 @@ func (s *suite) test(ctx context.Context) {
 		return
 	}
 	host := unchanged(watched(), "sudo make test")
-	s.play(ctx, unit, goTest{
+	failover := goTest{
 		flags: []string{"-tags=failover,grpcnotrace"}, filter: []string{"-run=^TestFailover"},
 		packages: []string{"./ops/lab"}, prefix: "sudo ",
-	}.part("failover"), host)
+	}.part("failover")
+	s.play(ctx, unit, failover, host)
 }
 
 // verify is make verify. Tests that run against the real clock take turns in the first lane, so that they

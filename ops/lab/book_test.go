@@ -90,6 +90,11 @@ func TestBook(t *testing.T) {
 	}
 	machines := l.followReadme(t, all)
 	first := machines[0]
+	t.Cleanup(func() {
+		if log, err := os.ReadFile(filepath.Join(first.root, "home/log")); err == nil && t.Failed() {
+			t.Logf("the node that systemctl has started wrote:\n%s", log)
+		}
+	})
 	if out, err := first.do(ctx, "leases", twoLeases); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

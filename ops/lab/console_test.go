@@ -37,7 +37,8 @@ func newBrowser(t *testing.T, listen func(event any)) *browser {
 		t.Fatal(err)
 	}
 	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithListener(listen),
-		chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU, chromedp.IgnoreCertErrors))
+		chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU, chromedp.IgnoreCertErrors,
+			chromedp.Env("TMPDIR="+os.Getenv(programsVariable)))) // Chromium leaves files behind when it is killed.
 	t.Cleanup(cancel)
 	if err := chromedp.Do(ctx); err != nil { // Chromium lives as long as the context that it is started with.
 		t.Fatal(err)

@@ -238,24 +238,31 @@ func removeSpace(ctx context.Context, space string) error {
 	return err
 }
 
-// endAll ends all processes in a namespace.
+// endAll kills all processes in a namespace and waits until they are gone. Until then they hold their ports and files,
+// and a process that was just starting another one may leave that one behind.
 func endAll(ctx context.Context, space string) error {
-	pids, err := run(ctx, "ip", "netns", "pids", space)
-	if err != nil {
-		return err
-	}
-	for _, word := range strings.Fields(pids) {
-		if pid, err := strconv.Atoi(word); err == nil && pid != os.Getpid() {
-			// One that has ended meanwhile is no error.
-			_ = syscall.Kill(pid, syscall.SIGKILL)
+	return Poll(ctx, "the end of the processes in "+space, time.Minute, func(ctx context.Context) error {
+		pids, err := run(ctx, "ip", "netns", "pids", space)
+		if err != nil {
+			return err
 		}
-	}
-	return nil
+		for _, word := range strings.Fields(pids) {
+			if pid, bad := strconv.Atoi(word); bad == nil && pid != os.Getpid() {
+				_ = syscall.Kill(pid, syscall.SIGKILL) // It may have ended meanwhile.
+				err = fmt.Errorf("process %d is still there", pid)
+			}
+		}
+		return err
+	})
 }
 
 // sweep removes what labs left behind whose process is gone, because it was killed or ran into the time limit
-// of go test. The number of the process stands in the names.
+// of go test. The number of the process stands in the names. Labs that start at the same time take turns.
 func sweep(ctx context.Context) error {
+	return locked(os.TempDir(), func() error { return sweepAlone(ctx) })
+}
+
+func sweepAlone(ctx context.Context) error {
 	list, err := run(ctx, "ip", "netns", "list")
 	if err != nil {
 		return err

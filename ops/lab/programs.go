@@ -57,12 +57,12 @@ func buildProgram(ctx context.Context, name, path string, flags []string) error 
 	return os.Rename(path+".new", path)
 }
 
-// locked calls f while it holds a lock on the file, which it creates. The lock excludes other processes, too.
-func locked(file string, f func() error) error {
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+// locked calls f while it holds a lock on a folder, which it creates. The lock excludes other processes, too.
+func locked(folder string, f func() error) error {
+	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
-	lock, err := os.Create(file)
+	lock, err := os.Open(folder)
 	if err != nil {
 		return err
 	}
