@@ -237,6 +237,27 @@ func TestListener_ActiveSlowReader(t *testing.T) {
 	}
 }
 
+// The kernel gives up a requester that reads nothing, while the node has nothing more to write. The requester has not
+// ended the query, so the query does not count as answered.
+func TestListener_ActiveRequesterTimesOut(t *testing.T) {
+	r := newRig(t, 1, Options{Stall: 300 * time.Millisecond}, "127.0.0.0/8")
+	conn := r.dial()
+	_ = conn.SetReadBuffer(4096)
+	write(t, conn, activeQuery(7))
+	wantSaid(t, conn, 7, said{status, 6, ""})
+	for {
+		r.bind(5) // So slowly that the send buffer of the node never fills.
+		select {
+		case o := <-r.ended:
+			if o != outcome.LeaseQueryAborted {
+				t.Errorf("the query ends as %v, want %v", o, outcome.LeaseQueryAborted)
+			}
+			return
+		case <-time.After(2 * time.Millisecond):
+		}
+	}
+}
+
 func TestListener_ActiveEndsWithTheNodeAndThePermission(t *testing.T) {
 	for name, do := range map[string]func(r *rig){
 		"the node stops": func(r *rig) { r.stop() }, "nobody may ask": func(r *rig) { r.allow(r.t) },

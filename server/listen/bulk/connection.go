@@ -34,6 +34,7 @@ type connection struct {
 	local     netip.Addr
 	queries   chan server.LeaseQuery4 // closed by the reader
 	busy      atomic.Int32            // queries that have not ended
+	timedOut  bool                    // the kernel has given up the requester; set before queries is closed
 }
 
 // run serves the connection to its end, and closes it.
@@ -125,6 +126,7 @@ func (c *connection) read(ctx context.Context) {
 		n, err := c.receive(ctx, buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+n]
 		if err != nil {
+			c.timedOut = errors.Is(err, unix.ETIMEDOUT) || errors.Is(err, unix.EHOSTUNREACH)
 			return
 		}
 	}
@@ -235,6 +237,9 @@ func (c *connection) take(ctx context.Context, w *writer) bool {
 		}
 		idle = false
 		w.add(q)
+	}
+	if w.over && c.timedOut {
+		return false
 	}
 	if w.over && w.active != nil && ctx.Err() == nil { // Its requester has closed its side.
 		w.active.Finish()
