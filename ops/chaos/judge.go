@@ -97,7 +97,7 @@ func (s *experiment) look(ctx context.Context) {
 	}
 	for _, c := range k.Complaints() {
 		// Nodes that were cut off or away may not know yet what the others have on offer, or was declined.
-		if !moves(c.Addr) && !s.wasBroken(c.At) && !s.wasBroken(c.Declined) {
+		if !moves(c.Addr) && !s.wasBroken(c.At) && !s.wasBroken(c.Declined) && !s.wasStalled(c.At, c.Declined) {
 			s.report(ctx, c.Client, c.Addr, "clients: %v", c)
 		}
 	}

@@ -150,7 +150,11 @@ func TestBackup_FromTheSurvivor(t *testing.T) {
 	r.must(r.WaitServing(t.Context(), 1))
 	r.must(r.Grow(t.Context(), 2))
 	r.renewed(old, 100)
-	_, err := r.Ctl(t.Context(), 1, "cluster", "recovery", "end", "--probe", "--yes")
+	// The host of the clients has all addresses of the pool. If it answered the probes, one node would take an address
+	// out of service while the other offers it.
+	_, err := r.host.Exec(t.Context(), "sh", "-c", "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
+	r.must(err)
+	_, err = r.Ctl(t.Context(), 1, "cluster", "recovery", "end", "--probe", "--yes")
 	r.must(err)
 	r.bound(r.load.Add(load.Group{Clients: 20, Rate: 20}), 20)
 }

@@ -277,6 +277,25 @@ func (c *crowd6) bound() int {
 	return len(c.bindings)
 }
 
+// started returns how many routers have started, which is also the number of the next one.
+func (c *crowd6) started() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.renewals)
+}
+
+// boundFrom returns how many routers with the number first or higher have their leases.
+func (c *crowd6) boundFrom(first int) (n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for router := range c.since {
+		if router >= first {
+			n++
+		}
+	}
+	return n
+}
+
 // awaitBound waits until so many more routers have what they need.
 func (c *crowd6) awaitBound(t *testing.T, more int) {
 	t.Helper()

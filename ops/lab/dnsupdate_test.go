@@ -381,6 +381,17 @@ func TestDNSUpdates(t *testing.T) {
 	s.startBIND()
 	c.every(t, some(most/2, most*3/4), func(n int) error { return c.bind(ctx, n, fmt.Sprint("client-", n)) })
 
+	// A RELEASE has no answer, and the killed leader has taken some with it. Those clients keep their leases and names.
+	leases, lost := (&rig{Lab: l, t: t}).leases(leader%3+1), 0
+	for _, n := range some(1, most/4) {
+		if addr := c.server[n].YourIPAddr.String(); leases[addr].Status == "LEASE_STATUS_BOUND" {
+			c.names[n], c.addrs[n] = fmt.Sprint("client-", n), netip.MustParseAddr(addr)
+			lost++
+		}
+	}
+	if t.Logf("%d of %d RELEASEs were lost", lost, most/4-1); lost == most/4-1 {
+		t.Error("no RELEASE has taken effect")
+	}
 	forward, reverse := c.zones()
 	s.await(ctx, "10.67.0.53", "example.org", forward)
 	s.await(ctx, "10.67.0.54", "67.10.in-addr.arpa", reverse)

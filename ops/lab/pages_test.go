@@ -3,14 +3,18 @@
 package lab
 
 import (
+	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/performance"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -20,8 +24,7 @@ import (
 )
 
 const (
-	// openMax is how long any page may take from the click until all of it is there, on a machine that does
-	// nothing else.
+	// openMax is the time that a page may take from the click until it is complete, on an idle machine.
 	openMax = time.Second
 
 	crowdedLeases       = 50_000
@@ -101,16 +104,18 @@ func TestPages(t *testing.T) {
 	b.openLink(l.Node(1), link)
 	b.see("Response time of")
 	faults.take() // Nobody was logged in at first.
-	b.do("measure", chromedp.Evaluate[chromedp.Void](settle))
+	b.do("measure", chromedp.Evaluate[chromedp.Void](settle),
+		func(ctx context.Context, _ *chromedp.Target) (none chromedp.Void, err error) {
+			_, err = chromedp.Call(ctx, performance.Enable, performance.EnableParams{})
+			return none, err
+		})
 	took := map[string][]time.Duration{}
 	for _, size := range []look{{"phone", "", 390, 844}, {"tablet", "", 820, 1180}, {"desktop", "", 1440, 900}} {
 		for _, scheme := range []string{"light", "dark"} {
 			size := look{size.name + "-" + scheme, scheme, size.width, size.height}
 			b.wear(size)
 			for _, p := range crowdedPages {
-				ms, err := chromedp.Run(b.ctx, chromedp.Evaluate[float64]("opened(() => { "+p.act+" })", chromedp.EvalAwaitPromise))
-				must(err)
-				took[p.name] = append(took[p.name], time.Duration(ms)*time.Millisecond)
+				took[p.name] = append(took[p.name], b.timeToOpen(l.Node(1), p.act))
 				text, err := chromedp.Run(b.ctx, chromedp.Text("main"))
 				must(err)
 				if !strings.Contains(text, p.text) {
@@ -124,12 +129,50 @@ func TestPages(t *testing.T) {
 		}
 	}
 	for _, p := range crowdedPages {
-		least := slices.Min(took[p.name]) // What other programs on this machine delayed says nothing.
+		least := slices.Min(took[p.name])
 		t.Logf("FIGURE %s is there after %v, %v at most", p.name, least, slices.Max(took[p.name]))
 		if least > openMax {
 			t.Errorf("%s is there after %v; want %v at most", p.name, least, openMax)
 		}
 	}
+}
+
+// timeToOpen opens a page and estimates how long that takes on an idle machine. The elapsed time alone depends on other
+// programs, so the estimate is the larger of two times: the processor time of the tab and the node, and the elapsed time
+// in which no program was waiting for a processor.
+func (b *browser) timeToOpen(n *Node, act string) time.Duration {
+	b.t.Helper()
+	worked, stalled := b.processorTime(n), stallTime()
+	ms, err := chromedp.Run(b.ctx, chromedp.Evaluate[float64]("opened(() => { "+act+" })", chromedp.EvalAwaitPromise))
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	elapsed := time.Duration(ms)*time.Millisecond - (stallTime() - stalled)
+	return max(b.processorTime(n)-worked, elapsed).Round(time.Millisecond)
+}
+
+// processorTime returns how long the main thread of the tab and the node have computed so far.
+func (b *browser) processorTime(n *Node) time.Duration {
+	b.t.Helper()
+	tab, err := chromedp.Run(b.ctx, func(ctx context.Context, _ *chromedp.Target) (performance.GetMetricsResult, error) {
+		return chromedp.Call(ctx, performance.GetMetrics, cdp.Empty{})
+	})
+	node, failed := n.CPUTime()
+	i := slices.IndexFunc(tab.Metrics, func(m *performance.Metric) bool { return m.Name == "ThreadTime" })
+	if err != nil || failed != nil || i < 0 {
+		b.t.Fatalf("processor time: %v, %v, %d metrics of the tab", err, failed, len(tab.Metrics))
+	}
+	return node + time.Duration(tab.Metrics[i].Value*float64(time.Second))
+}
+
+// stallTime returns for how long at least one program has waited for a processor since the start of the machine, or 0 if
+// the kernel does not count that.
+func stallTime() time.Duration {
+	text, _ := os.ReadFile("/proc/pressure/cpu")
+	_, total, _ := strings.Cut(string(text), "total=")
+	var microseconds time.Duration
+	fmt.Sscan(total, &microseconds)
+	return microseconds * time.Microsecond
 }
 
 // faultList is what went wrong in a browser: errors of scripts and requests.

@@ -110,16 +110,27 @@ func TestReceivers(t *testing.T) {
 	}
 
 	c := newCrowd4(t, l)
-	come := func(from, to int) {
-		var some []int
+	bind := func(from, to int) (some []int) {
 		for n := from; n < to; n++ {
 			some = append(some, n)
 		}
 		c.every(t, some, func(n int) error { return c.bind(ctx, n, fmt.Sprint("client-", n)) })
-		c.every(t, some[:len(some)/3], c.release)
+		return some
 	}
-	come(1, 200)
+	come := func(from, to int) { c.every(t, bind(from, to)[:(to-from)/3], c.release) }
+	first := bind(1, 200)
+	// Syslog has no acknowledgements, so a killed rsyslogd loses the events that it has received and not yet written.
+	if err := Poll(ctx, "the first events in the file", time.Minute, func(context.Context) error {
+		text, _ := os.ReadFile(dir + "/events") // There is no file before the first event.
+		if n := strings.Count(string(text), "\n"); n < len(first) {
+			return fmt.Errorf("%d of %d", n, len(first))
+		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
 	log.Kill()
+	c.every(t, first[:len(first)/3], c.release)
 	leader, err := l.Leader(ctx)
 	if err != nil {
 		t.Fatal(err)

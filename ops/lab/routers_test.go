@@ -64,11 +64,11 @@ func TestRouters_P1_NodesFail(t *testing.T) {
 	at = time.Since(crowd.start)
 	r.must(r.Node(leader).Kill())
 	r.must(r.Node(follower).Kill())
-	before := crowd.bound()
+	earlier := crowd.started()
 	if one := crowd.awaitRenewed(t, at, 2); one >= 0 {
 		r.saidOf(one)
 	}
-	if n := crowd.bound() - before; n > 1 { // One may have been on its way.
+	if n := crowd.boundFrom(earlier); n > 0 { // The replies to earlier routers may have been on their way.
 		t.Errorf("P10: %d new routers were bound without a quorum", n)
 	}
 	cancel()
