@@ -38,7 +38,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: suite [-jobs N] [-run PATTERN] test|verify|race|lab")
 		os.Exit(2)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	began := time.Now()
 	plan(ctx)
 	interrupted := ctx.Err() != nil
