@@ -47,7 +47,7 @@ func (s *suite) verify(ctx context.Context) {
 		s.play(ctx, target("race-build"), target("tofu"))
 		close(compiled)
 		s.play(ctx, target("formatted"), target("lint"), target("alerts"), target("manifests"), target("mutants"),
-			terraform(), advisory(target("vulnerabilities")))
+			terraform(), vulnerabilities())
 	})
 	// This part writes inputs into the source tree for a moment, where other parts would find them.
 	s.play(ctx, target("inputs"), host)
@@ -80,6 +80,12 @@ func install(target string) part { return step("packages", "sudo make "+target, 
 func chaos(seed string) part {
 	args := []string{"chaos", "SEED=" + seed, "TIME=3m"}
 	return step("chaos-"+seed, "sudo make "+strings.Join(args, " "), makeArgs(args...))
+}
+
+// vulnerabilities asks a database on the internet, so it has a time limit and never fails a run.
+func vulnerabilities() part {
+	const name = "vulnerabilities"
+	return advisory(step(name, "make "+name, append([]string{"timeout", "5m"}, computing(makeArgs(name)...)...)))
 }
 
 func terraform() part {

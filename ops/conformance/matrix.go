@@ -149,6 +149,6 @@ The tables do not show what a packet and its reply do not show: what happens on 
 interface, with a changed configuration, or without a reply. [protocol.md](protocol.md) names the tests of
 these rules.
 
-To repeat the tests, run make conformance as root on Debian 12; it writes this page. make verify runs the
+To repeat the tests, run make conformance as root on Debian 12; it writes this page. make test runs the
 same tables against the protocol code, and make lab against port67d.
 `
