@@ -56,7 +56,7 @@ func (g goTest) repeat(pkg, test string) string {
 }
 
 // event is a line of go test -json; see go doc test2json.
-type event struct{ Action, Package, Test, Output, ImportPath, FailedBuild string }
+type event struct{ Action, Package, Test, Output, FailedBuild string }
 
 // testID names a top-level test, or a whole package if test is empty.
 type testID struct{ pkg, test string }

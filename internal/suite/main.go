@@ -25,7 +25,7 @@ import (
 )
 
 func main() {
-	// A lab test mostly waits: on average it needs a sixth of a processor.
+	// A lab test waits most of the time, and needs on average a sixth of a processor.
 	jobs := flag.Int("jobs", min(4*runtime.NumCPU(), 16), "how many tests of the lab run at the same time")
 	only := flag.String("run", ".", "with lab: only the tests that match this `pattern`, as in go test -run")
 	flag.Parse()

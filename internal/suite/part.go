@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// status is how a test has ended.
+// status is the verdict on one test.
 type status int
 
 const (

@@ -10,7 +10,7 @@ const (
 	// stallMin is the duration from which an exchange shows that its node was stalled. A node waits half as
 	// long at most for its turn.
 	stallMin = time.Second
-	// stallMargin is how long before and after such an exchange the nodes count as stalled.
+	// stallMargin extends a stall to the time before and after the slow exchange.
 	stallMargin = 2 * time.Second
 )
 

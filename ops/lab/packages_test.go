@@ -28,12 +28,7 @@ func kindsOf(release string) []string {
 func packaged(t *testing.T, release string) (folder string) {
 	t.Helper()
 	folder = filepath.Join(os.Getenv(programsVariable), "packages-"+release)
-	if err := locked(folder+".lock", func() error {
-		if _, err := os.Stat(folder); err == nil {
-			return nil
-		}
-		return pack(t.Context(), folder, release)
-	}); err != nil {
+	if err := createOnce(folder, func() error { return pack(t.Context(), folder, release) }); err != nil {
 		t.Fatal(err)
 	}
 	return folder

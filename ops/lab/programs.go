@@ -27,10 +27,7 @@ func (l *Lab) build(ctx context.Context) error {
 			continue
 		}
 		*p.path = filepath.Join(folder, strings.Join(p.flags, " "), p.name)
-		err := locked(*p.path+".lock", func() error {
-			if _, err := os.Stat(*p.path); err == nil {
-				return nil
-			}
+		err := createOnce(*p.path, func() error {
 			l.logf("build %s", p.name)
 			return buildProgram(ctx, p.name, *p.path, p.flags)
 		})
@@ -48,13 +45,23 @@ func buildProgram(ctx context.Context, name, path string, flags []string) error 
 	if slices.Contains(flags, "-race") {
 		cgo = "CGO_ENABLED=1" // The race detector needs a C compiler.
 	}
-	// Without DWARF data, linking takes half as long. Stack traces do not need the data.
+	// Without DWARF data, linking is faster. Stack traces do not need the data.
 	args := slices.Concat([]string{cgo, "go", "build", "-trimpath", "-ldflags=-w", "-o", path + ".new"}, flags,
 		[]string{"port67/cmd/" + name})
 	if _, err := run(ctx, "env", args...); err != nil {
 		return err
 	}
 	return os.Rename(path+".new", path)
+}
+
+// createOnce calls create unless path exists. Callers in other processes wait until create has returned.
+func createOnce(path string, create func() error) error {
+	return locked(path+".lock", func() error {
+		if _, err := os.Stat(path); err == nil {
+			return nil
+		}
+		return create()
+	})
 }
 
 // locked calls f while it holds a lock on a folder, which it creates. The lock excludes other processes, too.
