@@ -24,7 +24,8 @@ import (
 //	   and a client may leave out its identifier now and then; leases of IPv6; a lease keeps
 //	   its name when its client sends none; names in the zones of DNS servers; reservations beside the
 //	   configuration
-const Level uint32 = 3
+//	4  the bookings in a backup still hold after a restore
+const Level uint32 = 4
 
 // MinLevel returns the feature level that a member needs to read c; the highest number for a kind unknown
 // here.

@@ -34,7 +34,7 @@ var (
 // golden is what a release wrote: its log, one entry a line with its kinds and its octets in hex (.log);
 // what came of each entry, by refusal, and the digest of the state in the end (.state); and a snapshot of
 // that state (.snapshot). Files of releases are never changed, those of the next one grow until it is made:
-// make golden RELEASE=1.2.3.
+// make golden RELEASE=1.2.3. The files named level3 were written by software whose highest level was 3.
 func golden(name, ext string) string { return "../testdata/releases/" + name + ext }
 
 const next = "next"
@@ -72,6 +72,8 @@ func story() []storage.Entry {
 	later.Level = 2
 	latest := later
 	latest.Level = 3
+	level4 := latest
+	level4.Level = 4
 	host, router := clients[0], clients[0]
 	host.Key = lease.AddressesKey(1, []byte("\x00\x04duid"))
 	router.Key = lease.PrefixesKey(1, []byte("\x00\x04duid"))
@@ -213,6 +215,7 @@ func story() []storage.Entry {
 				Why: "no answer from 10.67.0.80:443", Since: t + 400, Stopped: true, Dropped: 2,
 			}}},
 			storage.ResumeReceiver{Receiver: "ipam"}, storage.DeleteReceiverKey{Receiver: "ipam"}),
+		one(t+450, storage.PutNode{Node: level4}, storage.SetLevel{Level: 4}),
 	}
 }
 

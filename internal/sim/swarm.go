@@ -262,9 +262,10 @@ const sparesMax = 3
 
 // makeNodes makes the hosts. Those that are members from the beginning have a log that says so.
 func (c *cluster) makeNodes() {
-	first, level := record{term: 1, conf: conf{voters: 1<<c.o.Nodes - 1, since: 1}}, 1+uint32(c.w.chance.IntN(3))
+	first := record{term: 1, conf: conf{voters: 1<<c.o.Nodes - 1, since: 1}}
+	level := 1 + uint32(c.w.chance.IntN(int(storage.Level)))
 	if len(c.machines) > 0 && c.w.oneIn(2) {
-		level = ipv6Level
+		level = max(level, ipv6Level)
 	}
 	for i := range c.o.Nodes + sparesMax {
 		n := &node{
