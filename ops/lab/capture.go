@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// Capture is a running tshark that writes what an interface sees to a file.
+// Capture is a running dumpcap that writes what an interface sees to a file. tshark would start the same program,
+// after it has spent more than a second of processor time on its dissectors.
 type Capture struct {
 	File string // pcapng
 	cmd  *exec.Cmd
@@ -33,16 +34,16 @@ func (l *Lab) CaptureLink(ctx context.Context, link Link) (*Capture, error) {
 func (l *Lab) startCapture(ctx context.Context, space, ifname, file string) (*Capture, error) {
 	h := &Host{Name: space, Space: space, lab: l}
 	// A bridge whose interface listens to everything is shown what it forwards between its ports.
-	cmd := h.Command(context.WithoutCancel(ctx), "tshark", "-q", "-i", ifname, "-w", file,
+	cmd := h.Command(context.WithoutCancel(ctx), "dumpcap", "-q", "-i", ifname, "-w", file,
 		"-f", "udp port 67 or udp port 68 or udp port 546 or udp port 547 or rarp")
 	var said syncBuffer
 	cmd.Stderr = &said
 	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("tshark: %w (Debian package tshark)", err)
+		return nil, fmt.Errorf("dumpcap: %w (Debian package tshark)", err)
 	}
 	err := Poll(ctx, "capture on "+ifname, 20*time.Second, func(context.Context) error {
-		if text := said.String(); !strings.Contains(text, "Capture started") {
-			return fmt.Errorf("tshark said %q", text)
+		if text := said.String(); !strings.Contains(text, "File: ") {
+			return fmt.Errorf("dumpcap said %q", text)
 		}
 		return nil
 	})

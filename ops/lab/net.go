@@ -259,7 +259,7 @@ func endAll(ctx context.Context, space string) error {
 // sweep removes what labs left behind whose process is gone, because it was killed or ran into the time limit
 // of go test. The names contain the ID of that process. Labs that start at the same time take turns.
 func sweep(ctx context.Context) error {
-	return locked(os.TempDir(), func() error { return sweepAlone(ctx) })
+	return locked("/run", func() error { return sweepAlone(ctx) })
 }
 
 func sweepAlone(ctx context.Context) error {
