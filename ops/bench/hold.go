@@ -42,6 +42,32 @@ func hold(ctx context.Context, name string, b *bed, opts options) error {
 	return nil
 }
 
+// idle prints the share of a core that each node uses without clients.
+func idle(ctx context.Context, name string, b *bed, period time.Duration) error {
+	before, err := cpuTimes(b.nodes)
+	if err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(period):
+	}
+	after, err := cpuTimes(b.nodes)
+	if err != nil {
+		return err
+	}
+	total := 0.0
+	fmt.Printf("%s: without clients:", name)
+	for i, n := range b.nodes {
+		share := 100 * (after[i] - before[i]).Seconds() / period.Seconds()
+		fmt.Printf(" %s %.2f %%,", n.Name, share)
+		total += share
+	}
+	fmt.Printf(" together %.2f %% of a core\n", total)
+	return nil
+}
+
 func cpuTimes(nodes []*lab.Node) (all []time.Duration, err error) {
 	for _, n := range nodes {
 		t, err := n.CPUTime()

@@ -19,6 +19,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"time"
 
@@ -32,7 +33,7 @@ func main() {
 	flag.IntVar(&opts.last, "last", 60000, "no rate above this one")
 	flag.IntVar(&opts.rounds, "rounds", 1, "how often every server is measured, in turn; medians are told")
 	flag.StringVar(&opts.only, "only", "",
-		"measure only servers whose name contains one of these, as in one node,Kea single")
+		"measure only servers whose name matches one of these regular expressions, as in ^one node$,Kea single")
 	flag.StringVar(&opts.page, "page", "", "write the table into this page, between its marks")
 	flag.StringVar(&opts.keep, "keep", "", "add what is found to this file, and tell all that it has")
 	flag.IntVar(&opts.hold, "hold", 0, "only hold this rate, and write profiles of the nodes to the folder of -profiles")
@@ -41,6 +42,7 @@ func main() {
 	flag.StringVar(&opts.bin, "bin", "", "measure port67d and dhcpctl of this folder; empty: build them")
 	flag.BoolVar(&opts.rates, "rates", false, "look for the clean rate only")
 	flag.BoolVar(&opts.delays, "delays", false, "measure only how long clients wait, at equal rates")
+	flag.DurationVar(&opts.idle, "idle", 0, "measure only the processor time of our nodes without clients, for so long")
 	flag.BoolVar(&opts.verbose, "v", false, "print every run")
 	flag.Parse()
 	if err := run(context.Background(), opts); err != nil {
@@ -64,13 +66,14 @@ type options struct {
 	leases   int
 	bin      string
 	hold     int
+	idle     time.Duration
 	profiles string
 }
 
 // wants says whether a subject is to be measured.
 func (o *options) wants(name string) bool {
 	for part := range strings.SplitSeq(o.only, ",") {
-		if strings.Contains(name, part) {
+		if matches, _ := regexp.MatchString(part, name); matches {
 			return true
 		}
 	}
@@ -81,10 +84,13 @@ func (o *options) wants(name string) bool {
 type subject struct {
 	name   string
 	commit string // what has happened to a lease when its ACK leaves
-	start  func(ctx context.Context, opts options) (*bed, error)
+	start  starterFunc
 	needs  string // a program that may be missing
 	waits  bool   // only its delays at equal rates are of interest
 }
+
+// starterFunc starts a subject.
+type starterFunc = func(ctx context.Context, opts options) (*bed, error)
 
 // bed is a running subject with a host beside it on which perfdhcp runs.
 type bed struct {
@@ -115,13 +121,20 @@ func subjects() []subject {
 		{name: "three nodes, load spread", commit: "quorum, fsynced", start: startCluster(3, spread)},
 		{name: "three nodes, broadcast", commit: "quorum, fsynced", start: startCluster(3, broadcast)},
 		{name: "one node", commit: "fsynced", start: startCluster(1, toOne)},
+		{name: "one node, " + limited, start: withQuota(startCluster(1, broadcast))},
+		{name: "three nodes, " + limited + " each", start: withQuota(startCluster(3, broadcast))},
+		{name: "five nodes, " + limited + " each", start: withQuota(startCluster(5, broadcast))},
 		{name: blind, commit: "forgotten", start: startBlind},
 		{name: syncing, start: startSyncing, waits: true},
 		{name: keaSingle, commit: "written, not fsynced", start: starter(1, false, startKea), needs: "kea-dhcp4"},
 		{name: keaPair, commit: "partner's memory", start: starter(2, false, startKea), needs: "kea-dhcp4"},
 		{name: dhcpd, commit: "fsynced", start: starter(1, false, startDhcpd), needs: "dhcpd"},
-		{name: six + "three nodes", commit: "quorum, fsynced", start: startCluster6(3)},
-		{name: six + "one node", commit: "fsynced", start: startCluster6(1)},
+		{name: six + "three nodes", commit: "quorum, fsynced", start: startCluster6(3, toOne6)},
+		{name: six + "three nodes, multicast", commit: "quorum, fsynced", start: startCluster6(3, multicast)},
+		{name: six + "one node", commit: "fsynced", start: startCluster6(1, toOne6)},
+		{name: six + "one node, " + limited, start: withQuota(startCluster6(1, multicast))},
+		{name: six + "three nodes, " + limited + " each", start: withQuota(startCluster6(3, multicast))},
+		{name: six + "five nodes, " + limited + " each", start: withQuota(startCluster6(5, multicast))},
 		{name: six + keaSingle, commit: "written, not fsynced", start: starter(1, true, startKea), needs: "kea-dhcp6"},
 		{name: six + keaPair, commit: "partner's memory", start: starter(2, true, startKea), needs: "kea-dhcp6"},
 		{name: six + dhcpd, commit: "fsynced", start: starter(1, true, startDhcpd), needs: "dhcpd"},
@@ -140,7 +153,7 @@ func run(ctx context.Context, opts options) (err error) {
 	}
 	for round := range opts.rounds {
 		for _, s := range subjects() {
-			if !opts.wants(s.name) || s.waits && opts.rates {
+			if !opts.wants(s.name) || s.waits && opts.rates || strings.Contains(s.name, limited) && opts.delays {
 				continue
 			}
 			if _, err := exec.LookPath(s.needs); s.needs != "" && err != nil {
@@ -157,7 +170,7 @@ func run(ctx context.Context, opts options) (err error) {
 			}
 		}
 	}
-	if opts.hold > 0 {
+	if opts.hold > 0 || opts.idle > 0 {
 		return nil
 	}
 	return tell(found, opts)
@@ -213,8 +226,15 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	if err != nil {
 		return figures{}, err
 	}
+	if opts.idle > 0 {
+		return figures{}, errors.Join(idle(ctx, s.name, b, opts.idle), b.stop())
+	}
 	if opts.hold > 0 {
 		return figures{}, errors.Join(hold(ctx, s.name, b, opts), b.stop())
+	}
+	if strings.Contains(s.name, limited) {
+		rate, err := capacity(ctx, s.name, b, opts)
+		return figures{Clean: rate}, errors.Join(err, b.stop())
 	}
 	waited := figures{}
 	if !opts.rates {

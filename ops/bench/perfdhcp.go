@@ -30,6 +30,8 @@ type one struct {
 	ackDrops   float64
 	offer, ack []time.Duration // delays
 	acked      []time.Duration // when ACKs came
+	clients    int             // that have sent a message; only if all messages were captured
+	whole      []time.Duration // from the first message of a client to its ACK; likewise
 }
 
 // String is what -v prints.

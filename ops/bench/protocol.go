@@ -39,15 +39,21 @@ const (
 type format struct {
 	filter []bpf.Instruction
 	size   int // how much is kept of each message, headers of IP and UDP included
+	client int // offset of the last four octets of the identifier in a message of a client
 	read   func(b []byte) (xid uint32, is what)
 }
 
-// formatOf returns the format of DHCPv4, or of DHCPv6 behind a relay agent.
-func formatOf(six bool) format {
-	if six {
-		return format{oneInSixteen6, size6, read6}
+// formatOf returns the format of DHCPv4, or of DHCPv6 behind a relay agent. Its filter passes one exchange
+// in sixteen if sparse is true, and otherwise all.
+func formatOf(six, sparse bool) format {
+	var mask uint32
+	if sparse {
+		mask = 15
 	}
-	return format{oneInSixteen, size4, read4}
+	if six {
+		return format{filter6(mask << 1), size6, size6 - 4, read6}
+	}
+	return format{filter4(mask), size4, atDHCP + 28 + 2, read4}
 }
 
 // Places in a packet, from the IP header on.
@@ -58,7 +64,7 @@ const (
 	// atRelayed is the client's message in that of a relay agent: behind 34 octets and the head of option 9 (RFC 9915
 	// §9). The relay agents of perfdhcp send no other option, and so get none.
 	atRelayed = atRelay + 34 + 4
-	size6     = atRelayed + 4
+	size6     = atRelayed + 4 + 4 + 14 // The first option of perfdhcp is a DUID of 14 octets.
 )
 
 func read4(b []byte) (xid uint32, is what) {
@@ -88,32 +94,36 @@ func read6(b []byte) (xid uint32, is what) {
 	return xid, nothing
 }
 
-// oneInSixteen passes UDP datagrams over IPv4 from or to port 67 whose transaction id ends in four zero bits.
-var oneInSixteen = []bpf.Instruction{
-	bpf.LoadAbsolute{Off: 9, Size: 1},
-	bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.IPPROTO_UDP, SkipTrue: 8},
-	bpf.LoadMemShift{Off: 0}, // the length of that header
-	bpf.LoadIndirect{Off: 0, Size: 2},
-	bpf.JumpIf{Cond: bpf.JumpEqual, Val: 67, SkipTrue: 2},
-	bpf.LoadIndirect{Off: 2, Size: 2},
-	bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: 67, SkipTrue: 3},
-	bpf.LoadIndirect{Off: 8 + 4, Size: 4},
-	bpf.JumpIf{Cond: bpf.JumpBitsSet, Val: 15, SkipTrue: 1},
-	bpf.RetConstant{Val: size4},
-	bpf.RetConstant{Val: 0},
+// filter4 passes UDP datagrams over IPv4 from or to port 67 whose transaction id has none of the bits of mask.
+func filter4(mask uint32) []bpf.Instruction {
+	return []bpf.Instruction{
+		bpf.LoadAbsolute{Off: 9, Size: 1},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.IPPROTO_UDP, SkipTrue: 8},
+		bpf.LoadMemShift{Off: 0}, // the length of that header
+		bpf.LoadIndirect{Off: 0, Size: 2},
+		bpf.JumpIf{Cond: bpf.JumpEqual, Val: 67, SkipTrue: 2},
+		bpf.LoadIndirect{Off: 2, Size: 2},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: 67, SkipTrue: 3},
+		bpf.LoadIndirect{Off: 8 + 4, Size: 4},
+		bpf.JumpIf{Cond: bpf.JumpBitsSet, Val: mask, SkipTrue: 1},
+		bpf.RetConstant{Val: size4},
+		bpf.RetConstant{Val: 0},
+	}
 }
 
-// oneInSixteen6 is the same for IPv6 and port 547. A relay agent sends and hears at that port. The last bit of the
+// filter6 is the same for IPv6 and port 547. A relay agent sends and hears at that port. The last bit of the
 // transaction id may be set: perfdhcp counts up by one for each SOLICIT and each REQUEST, often by turns.
-var oneInSixteen6 = []bpf.Instruction{
-	bpf.LoadAbsolute{Off: 0, Size: 1},
-	bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: 6 << 4, SkipTrue: 6},
-	bpf.LoadAbsolute{Off: 6, Size: 1},
-	bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.IPPROTO_UDP, SkipTrue: 4},
-	bpf.LoadAbsolute{Off: 40 + 2, Size: 2},
-	bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: 547, SkipTrue: 2},
-	bpf.LoadAbsolute{Off: atRelayed, Size: 4},
-	bpf.JumpIf{Cond: bpf.JumpBitsNotSet, Val: 30, SkipTrue: 1},
-	bpf.RetConstant{Val: 0},
-	bpf.RetConstant{Val: size6},
+func filter6(mask uint32) []bpf.Instruction {
+	return []bpf.Instruction{
+		bpf.LoadAbsolute{Off: 0, Size: 1},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: 6 << 4, SkipTrue: 6},
+		bpf.LoadAbsolute{Off: 6, Size: 1},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.IPPROTO_UDP, SkipTrue: 4},
+		bpf.LoadAbsolute{Off: 40 + 2, Size: 2},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: 547, SkipTrue: 2},
+		bpf.LoadAbsolute{Off: atRelayed, Size: 4},
+		bpf.JumpIf{Cond: bpf.JumpBitsNotSet, Val: mask, SkipTrue: 1},
+		bpf.RetConstant{Val: 0},
+		bpf.RetConstant{Val: size6},
+	}
 }

@@ -28,7 +28,9 @@ failover: how long nobody is given an address when the leader is killed at 80 % 
 func tell(found map[string][]figures, opts options) error {
 	var tables []table.Writer
 	for _, dhcp6 := range []bool{false, true} {
-		for _, t := range []table.Writer{rates(found, dhcp6), moments(found, dhcp6), waits(found, dhcp6)} {
+		for _, t := range []table.Writer{
+			capacities(found, dhcp6), rates(found, dhcp6), moments(found, dhcp6), waits(found, dhcp6),
+		} {
 			if t.Length() > 0 {
 				tables = append(tables, t)
 			}

@@ -24,7 +24,16 @@ const sampleRoom = 256 << 20
 
 // sampled begins a sample beside a server, runs a load, and adds to what came of it what the sample has.
 func sampled(b *bed, run func() (one, error)) (one, error) {
-	s := sample{format: formatOf(b.six)}
+	return observed(b, formatOf(b.six, true), run)
+}
+
+// captured is sampled with all messages. It needs more processor time, so it suits only low rates.
+func captured(b *bed, run func() (one, error)) (one, error) {
+	return observed(b, formatOf(b.six, false), run)
+}
+
+func observed(b *bed, f format, run func() (one, error)) (one, error) {
+	s := sample{format: f}
 	if err := b.load.In(s.open); err != nil {
 		return one{}, fmt.Errorf("sample of messages: %w", err)
 	}
@@ -57,10 +66,17 @@ func (s *sample) open() error {
 	return nil
 }
 
+// question is a message of a client that has no answer yet.
+type question struct {
+	at     time.Duration
+	client uint32
+}
+
 // tell writes down when ACKs came, and how long the first answer to each DISCOVER and REQUEST took; likewise
 // for DHCPv6.
 func (s *sample) tell(into *one) error {
-	asked := map[uint32]time.Duration{}
+	asked := map[uint32]question{}
+	first := map[uint32]time.Duration{} // by client
 	b, oob := make([]byte, s.size), make([]byte, 128)
 	for {
 		n, oobn, _, _, err := unix.Recvmsg(s.fd, b, oob, 0)
@@ -78,17 +94,23 @@ func (s *sample) tell(into *one) error {
 			return err
 		}
 		xid, is := s.read(b)
-		began, known := asked[xid]
+		q, known := asked[xid]
 		switch {
 		case is == asks:
-			asked[xid] = at
+			q = question{at, binary.BigEndian.Uint32(b[s.client:])}
+			if _, again := first[q.client]; !again {
+				first[q.client] = at
+				into.clients++
+			}
+			asked[xid] = q
 			continue
-		case !known:
+		case !known, is == offers && q.at != first[q.client]: // A second OFFER is not the answer to a REQUEST.
 			continue
 		case is == offers:
-			into.offer = append(into.offer, at-began)
+			into.offer = append(into.offer, at-q.at)
 		case is == confirms:
-			into.ack = append(into.ack, at-began)
+			into.ack = append(into.ack, at-q.at)
+			into.whole = append(into.whole, at-first[q.client])
 			into.acked = append(into.acked, at)
 		}
 		delete(asked, xid)

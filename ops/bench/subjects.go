@@ -77,14 +77,19 @@ func broadcast(context.Context, *lab.Lab, *lab.Host) ([]string, error) {
 	return []string{"-l", "eth0", "all"}, nil
 }
 
+// multicast is a relay agent of DHCPv6 that sends to all servers (RFC 9915 §7.1).
+func multicast(context.Context, *lab.Lab, *lab.Host) ([]string, error) {
+	return []string{"ff05::1:3"}, nil
+}
+
 // startCluster returns a starter of so many of our nodes.
 func startCluster(nodes int, aim aim) func(context.Context, options) (*bed, error) {
 	return startNodes(lab.Options{Nodes: nodes, Config: config, LogLevel: "warn"}, aim)
 }
 
 // startCluster6 is the same for DHCPv6.
-func startCluster6(nodes int) func(context.Context, options) (*bed, error) {
-	return startNodes(lab.Options{Nodes: nodes, Config: config6, LogLevel: "warn", IPv6: true}, toOne6)
+func startCluster6(nodes int, aim aim) func(context.Context, options) (*bed, error) {
+	return startNodes(lab.Options{Nodes: nodes, Config: config6, LogLevel: "warn", IPv6: true}, aim)
 }
 
 func startNodes(o lab.Options, aim aim) func(context.Context, options) (*bed, error) {

@@ -165,6 +165,13 @@ func (n *Node) Start() error {
 	return nil
 }
 
+// PID returns the ID of the node's last process. The node must have been started.
+func (n *Node) PID() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.proc.cmd.Process.Pid
+}
+
 // Began returns when the node was started last.
 func (n *Node) Began() time.Time { return time.Unix(0, n.began.Load()) }
 
