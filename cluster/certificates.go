@@ -4,10 +4,14 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"time"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
 
 	"port67/cluster/members"
 	"port67/cluster/trust"
@@ -148,4 +152,48 @@ func (s *service) Renew(ctx context.Context, in *peerv1.RenewRequest) (*peerv1.R
 		return nil, toStatus(err)
 	}
 	return &peerv1.RenewReply{Certificate: cert}, nil
+}
+
+// authInfo is the identity of a connection's peer, verified by the peer port's TLS handshake.
+type authInfo struct{ id trust.Identity }
+
+// AuthType is part of credentials.AuthInfo.
+func (authInfo) AuthType() string { return "port67" }
+
+// tlsDone is the transport credentials for connections that trust.Port has authenticated already.
+type tlsDone struct{}
+
+// ServerHandshake is part of credentials.TransportCredentials.
+func (tlsDone) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	known, ok := c.(*trust.Conn)
+	if !ok {
+		return nil, nil, errors.New("connection without an identity")
+	}
+	return c, authInfo{known.Peer}, nil
+}
+
+// ClientHandshake is part of credentials.TransportCredentials.
+func (tlsDone) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return nil, nil, errors.New("for servers only")
+}
+
+// Info is part of credentials.TransportCredentials.
+func (tlsDone) Info() credentials.ProtocolInfo {
+	return credentials.ProtocolInfo{SecurityProtocol: "port67"}
+}
+
+// Clone is part of credentials.TransportCredentials.
+func (h tlsDone) Clone() credentials.TransportCredentials { return h }
+
+// OverrideServerName is part of credentials.TransportCredentials.
+func (tlsDone) OverrideServerName(string) error { return nil }
+
+// callerOf returns the node that makes a call.
+func callerOf(ctx context.Context) storage.NodeID {
+	if p, ok := peer.FromContext(ctx); ok {
+		if s, ok := p.AuthInfo.(authInfo); ok && s.id.Role == trust.RoleNode {
+			return storage.NodeID(s.id.Name)
+		}
+	}
+	return ""
 }

@@ -9,6 +9,7 @@ import (
 
 	"port67/cluster/logcodec"
 	"port67/cluster/policy"
+	"port67/internal/beat"
 	"port67/storage"
 	"port67/storage/disk"
 )
@@ -84,8 +85,6 @@ func (d *dataFolder) measureDisk(allowed bool) error {
 
 // watch is the goroutine that looks after the disk: free space, writes that hang, writes that failed.
 func (d *dataFolder) watch(ctx context.Context) error {
-	ticker := time.NewTicker(min(spaceEvery, d.timing.DiskHung/4))
-	defer ticker.Stop()
 	reading := make(chan struct{}, 1) // has an element during an update, which never ends on a disk that hangs
 	running := gapDetector{gap: d.timing.DiskHung / 2}
 	for {
@@ -95,7 +94,7 @@ func (d *dataFolder) watch(ctx context.Context) error {
 		case <-d.store.Failed(): // G4: after the first error nobody knows what is stored.
 			return fmt.Errorf("data folder %s: %w; free some space or replace the disk, then start again",
 				d.folder.Dir(), d.store.Err())
-		case <-ticker.C:
+		case <-beat.After(min(spaceEvery, d.timing.DiskHung/4)):
 		}
 		if stuck := min(d.store.Stuck(), running.since(time.Now())); stuck > d.timing.DiskHung { // G3
 			return fmt.Errorf("data folder %s: %w: a write has been hanging for %v", d.folder.Dir(), errDiskHung,

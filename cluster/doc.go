@@ -16,7 +16,7 @@
 //	node.go options.go     what a Node consists of; its start and end
 //	localnode.go           localNode: who this node is, and whether it serves clients
 //	datafolder.go          dataFolder: the disk and its free space; what is refused without it
-//	certificates.go        certificates: those of nodes, issued and renewed
+//	certificates.go        certificates: those of nodes, issued and renewed; which node a caller is
 //	propose.go forward.go  proposer: the way of a command, on the leader, and from other nodes to it
 //	replica.go             replica: this node's copy of the state
 //	                       stateComparison: whether the others have the same

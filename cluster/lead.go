@@ -8,12 +8,13 @@ import (
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/policy"
+	"port67/internal/beat"
 	"port67/storage"
 	"port67/storage/lease"
 )
 
 const (
-	leaderEvery   = 100 * time.Millisecond // between two rounds of a leader
+	leaderEvery   = 125 * time.Millisecond // between two rounds of a leader
 	leaderCallMax = time.Second            // for one proposal of the leader's own
 	// transferAgain is how long a leader without disk space waits before it tries again to transfer leadership.
 	transferAgain = 30 * time.Second
@@ -28,8 +29,6 @@ func (n *Node) follow(ctx context.Context) error {
 	})
 	n.raft.RegisterObserver(observer)
 	defer n.raft.DeregisterObserver(observer)
-	ticker := time.NewTicker(n.timing.ElectionTimeout) // An observation may be lost.
-	defer ticker.Stop()
 	stop := func() {}
 	defer func() { stop() }()
 	var known raft.ServerID
@@ -44,7 +43,7 @@ func (n *Node) follow(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-seen:
-		case <-ticker.C:
+		case <-beat.After(n.timing.ReportInterval): // An observation may be lost.
 		case leads := <-n.raft.leaderCh:
 			stop()
 			stop = func() {}
@@ -87,7 +86,7 @@ func (n *Node) lead(ctx context.Context) {
 	n.leader.setReady(n.id, true)
 	now := time.Now()
 	l := &leaderLoop{n: n, began: now, listening: now, lastRound: now, checked: now}
-	for sleep(ctx, leaderEvery) {
+	for sleep(ctx, beat.Until(leaderEvery)) {
 		l.round(ctx)
 	}
 	n.data.space.setShort(false)

@@ -23,11 +23,12 @@ type localNode struct {
 	cluster string // ID of the cluster
 	process string // made anew at each start, so that others recognise a restart or a copy of this node
 
-	timing       Timing
-	machineClock ctime.Clock
-	observer     Observer
-	logger       *slog.Logger
-	perMinute    *slog.Logger // for warnings that can repeat: each cause once a minute
+	timing        Timing
+	machineClock  ctime.Clock
+	answeredTotal func() uint64 // Options.Answered
+	observer      Observer
+	logger        *slog.Logger
+	perMinute     *slog.Logger // for warnings that can repeat: each cause once a minute
 	*lifecycle
 
 	infoMu sync.Mutex // protects info.Addresses

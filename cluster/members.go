@@ -15,6 +15,7 @@ import (
 	"port67/cluster/members"
 	"port67/cluster/policy"
 	"port67/cluster/trust"
+	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/lease"
@@ -348,7 +349,7 @@ func (n *Node) loadMembers() error {
 
 // saveKnowledge is the goroutine that writes down what this node knows about the other members.
 func (n *Node) saveKnowledge(ctx context.Context) error {
-	for sleep(ctx, saveEvery) {
+	for sleep(ctx, beat.Until(saveEvery)) {
 		if err := errors.Join(n.fence.saveMarks(), n.saveMembers()); err != nil {
 			n.perMinute.Warn("the positions of the other nodes in the log could not be stored",
 				"folder", n.data.folder.Dir(), "error", err, "remedy", "free some space, and check the disk")

@@ -84,7 +84,7 @@ func newNode(o Options) *Node {
 	n := &Node{
 		localNode: &localNode{
 			process: uuid.NewString(), info: o.Node, timing: timing, machineClock: o.Clock, observer: o.observer(),
-			lifecycle: newLifecycle(),
+			answeredTotal: o.Answered, lifecycle: newLifecycle(),
 		},
 		raft:    &raftNode{leaderCh: make(chan bool, 16)},
 		replica: newReplica(),
@@ -168,6 +168,7 @@ func (n *Node) loadIdentity(o Options) error {
 	})
 	n.peers = newPeers(n.id, identity.Dial, n.members.Addr, n.leader)
 	n.peers.onHandled, n.peers.onConnected, n.peers.hasHeard = o.OnHandled, o.OnConnected, o.HasHeard
+	n.peers.load, n.peers.onLoad = o.Load, o.OnLoad
 	if o.OnOffer != nil {
 		n.peers.onOffer = o.OnOffer
 	}
@@ -217,15 +218,16 @@ func (n *Node) addParts() {
 // guards returns what the transport needs to know about this node.
 func (n *Node) guards() transport.Guards {
 	return transport.Guards{
-		Stuck:      n.data.store.Stuck,
-		SlowDisk:   n.timing.DiskSlow,
-		Stored:     n.data.store.Stored,
-		Fenced:     func() bool { return !n.fence.IsOpen() },
-		StillLeads: n.raft.leadsIn,
-		Voters:     func() map[storage.NodeID]bool { return n.members.Voters() },
-		OnInstalls: n.reporter.repeatedInstall,
-		OnAck:      n.fence.noteAck,
-		OnVote:     n.fence.noteVote,
+		Stuck:         n.data.store.Stuck,
+		SlowDisk:      n.timing.DiskSlow,
+		IdleHeartbeat: n.timing.ElectionTimeout * 3 / 10,
+		Stored:        n.data.store.Stored,
+		Fenced:        func() bool { return !n.fence.IsOpen() },
+		StillLeads:    n.raft.leadsIn,
+		Voters:        func() map[storage.NodeID]bool { return n.members.Voters() },
+		OnInstalls:    n.reporter.repeatedInstall,
+		OnAck:         n.fence.noteAck,
+		OnVote:        n.fence.noteVote,
 	}
 }
 
@@ -244,11 +246,13 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	n.port = trust.NewPort(n.certificates.identity, listener, n.members.Admit)
 	n.openJournal(historyMax)
 	n.addParts()
+	n.proposer.busy = o.Busy
 	network := transport.NewNetwork(n.port.Raft(), n.port.Dial, n.fence.Opened(), n.members, logger)
 	n.raft.transport = transport.New(network, n.guards())
 	n.replica.stored = n.data.store.WaitStored
 	n.data.store.SendAhead(n.raft.leadsOthers)
-	if err := n.raft.start(settings, n.replica, n.data.store, n.data.store, states); err != nil {
+	if err := n.raft.start(settings, n.replica, watchedLog{n.data.store, n.raft.transport}, n.data.store,
+		states); err != nil {
 		_ = n.raft.transport.Close()
 		return fmt.Errorf("data folder %s: %w", n.data.folder.Dir(), err)
 	}
@@ -343,7 +347,9 @@ func (n *Node) close(hung bool) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = n.raft.Shutdown().Error()
+		shutdown := n.raft.Shutdown()
+		n.raft.transport.Refresh() // The library waits for the calls that are held.
+		_ = shutdown.Error()
 		_ = n.fence.saveMarks()
 		if err := n.journal.Close(); err != nil {
 			n.logger.Warn("the newest history of leases could not be written, and dhcpctl history lacks it",

@@ -55,6 +55,12 @@ type Handled struct {
 	Earlier bool
 }
 
+// Load is a node's report about its queue of client messages. It is sent with each batch of Handled.
+type Load struct {
+	Delay    time.Duration // mean time for which messages wait
+	Handover uint8         // number of buckets that a leader leaves to its followers
+}
+
 // Options is what a Node needs from outside.
 type Options struct {
 	// Dir is the data folder, made by Found or Join.
@@ -71,6 +77,14 @@ type Options struct {
 	// OnOffer returns the open offers of this node, each with Earlier set. They are sent to each node that has
 	// just connected. nil: nothing.
 	OnOffer func() []Handled
+	// Load returns this node's Load, and OnLoad receives the Load of another node. Neither may block; both may
+	// be nil.
+	Load   func() Load
+	OnLoad func(from storage.NodeID, l Load)
+	// Busy reports whether the cluster is short of processor time; nil: never. It must not block.
+	Busy func() bool
+	// Answered returns the number of leases that this process has granted or renewed; nil: none.
+	Answered func() uint64
 	// Observer gets measurements; nil: nobody does.
 	Observer Observer
 	// HistoryMax is how many octets of what happened to leases the node keeps; 0: none.

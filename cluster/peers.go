@@ -14,9 +14,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"port67/cluster/ctime"
@@ -48,6 +46,8 @@ type peers struct {
 	// onOffer returns what is sent first on each new stream of exchanges.
 	onOffer func() []Handled
 
+	load        func() Load                       // nil: this node reports none
+	onLoad      func(from storage.NodeID, l Load) // nil: reports are ignored
 	onConnected func(from storage.NodeID, is bool)
 	hasHeard    func(h Handled) bool
 	asking      chan struct{} // has a place for each question that is under way
@@ -100,7 +100,7 @@ func (p *peers) link(id storage.NodeID) (*link, error) {
 			},
 			MinConnectTimeout: 2 * time.Second,
 		}),
-		grpc.WithNoProxy(),
+		grpc.WithNoProxy(), grpc.WithStaticStreamWindowSize(flowWindow), grpc.WithStaticConnWindowSize(flowWindow),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("node %s: %w", id, err)
@@ -156,7 +156,7 @@ func (p *peers) keep(ctx context.Context, wg *sync.WaitGroup, ids map[storage.No
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
-			l.tell(ctx, bound, p.onOffer)
+			l.tell(ctx, func() *peerv1.ExchangesRequest { return p.newBatch(bound()) }, p.onOffer)
 		}()
 	}
 	p.mu.Lock()
@@ -197,12 +197,24 @@ func (p *peers) tellAll(h Handled) {
 	}
 }
 
+// newBatch returns a message for exchanges, with this node's bound of cluster time and its load.
+func (p *peers) newBatch(bound int64) *peerv1.ExchangesRequest {
+	var l Load
+	if p.load != nil {
+		l = p.load()
+	}
+	return &peerv1.ExchangesRequest{
+		TimeBoundMillis: bound, DelayMicros: uint32(min(l.Delay, time.Hour).Microseconds()),
+		Handover: uint32(l.Handover),
+	}
+}
+
 // tell sends the queued exchanges until ctx ends, and connects again when the stream breaks.
-func (l *link) tell(ctx context.Context, bound func() int64, onOffer func() []Handled) {
+func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesRequest, onOffer func() []Handled) {
 	for ctx.Err() == nil {
 		stream, err := peerv1.NewPeerClient(l.conn).Tell(ctx)
 		if err == nil && tellFirst(stream, onOffer()) {
-			l.tellOn(ctx, stream, bound)
+			l.tellOn(ctx, stream, newBatch)
 		}
 		timer := time.NewTimer(200 * time.Millisecond)
 		select {
@@ -231,12 +243,11 @@ func tellFirst(stream tellStream, earlier []Handled) bool {
 }
 
 // tellOn sends exchanges on one stream until it breaks.
-func (l *link) tellOn(ctx context.Context, stream tellStream, bound func() int64) {
+func (l *link) tellOn(ctx context.Context, stream tellStream, newBatch func() *peerv1.ExchangesRequest) {
 	for {
-		var message peerv1.ExchangesRequest
+		var first Handled
 		select {
-		case h := <-l.tells:
-			message.Exchanges = append(message.Exchanges, h.proto())
+		case first = <-l.tells:
 		case <-stream.Context().Done(): // The connection broke: no need to wait for a tell to notice.
 			return
 		case <-ctx.Done():
@@ -249,11 +260,12 @@ func (l *link) tellOn(ctx context.Context, stream tellStream, bound func() int64
 			case <-ctx.Done():
 			}
 		}
+		message := newBatch()
+		message.Exchanges = append(message.Exchanges, first.proto())
 		for len(l.tells) > 0 && len(message.Exchanges) < batchMax {
 			message.Exchanges = append(message.Exchanges, (<-l.tells).proto())
 		}
-		message.TimeBoundMillis = bound()
-		if err := stream.Send(&message); err != nil {
+		if err := stream.Send(message); err != nil {
 			return
 		}
 	}
@@ -280,6 +292,9 @@ func handledOf(x *peerv1.Exchange) Handled {
 // Tell reports to the other nodes that this one has answered an exchange. It does not wait.
 func (n *Node) Tell(h Handled) { n.peers.tellAll(h) }
 
+// flowWindow is the fixed flow-control window. To adapt a window, gRPC follows nearly every message with a ping.
+const flowWindow = 1 << 20
+
 // messageMax bounds one message between nodes: a configuration must fit, a flood must not.
 const messageMax = 32 << 20
 
@@ -287,50 +302,6 @@ const messageMax = 32 << 20
 type service struct {
 	peerv1.UnimplementedPeerServer
 	n *Node
-}
-
-// authInfo is the identity of a connection's peer, verified by the peer port's TLS handshake.
-type authInfo struct{ id trust.Identity }
-
-// AuthType is part of credentials.AuthInfo.
-func (authInfo) AuthType() string { return "port67" }
-
-// tlsDone is the transport credentials for connections that trust.Port has authenticated already.
-type tlsDone struct{}
-
-// ServerHandshake is part of credentials.TransportCredentials.
-func (tlsDone) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	known, ok := c.(*trust.Conn)
-	if !ok {
-		return nil, nil, errors.New("connection without an identity")
-	}
-	return c, authInfo{known.Peer}, nil
-}
-
-// ClientHandshake is part of credentials.TransportCredentials.
-func (tlsDone) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nil, nil, errors.New("for servers only")
-}
-
-// Info is part of credentials.TransportCredentials.
-func (tlsDone) Info() credentials.ProtocolInfo {
-	return credentials.ProtocolInfo{SecurityProtocol: "port67"}
-}
-
-// Clone is part of credentials.TransportCredentials.
-func (h tlsDone) Clone() credentials.TransportCredentials { return h }
-
-// OverrideServerName is part of credentials.TransportCredentials.
-func (tlsDone) OverrideServerName(string) error { return nil }
-
-// callerOf returns the node that makes a call.
-func callerOf(ctx context.Context) storage.NodeID {
-	if p, ok := peer.FromContext(ctx); ok {
-		if s, ok := p.AuthInfo.(authInfo); ok && s.id.Role == trust.RoleNode {
-			return storage.NodeID(s.id.Name)
-		}
-	}
-	return ""
 }
 
 // mayCall refuses the calls of nodes that were removed after they had connected, with an error that tells
@@ -354,6 +325,7 @@ func newPeerServer(n *Node) *grpc.Server {
 		grpc.Creds(tlsDone{}),
 		grpc.MaxRecvMsgSize(messageMax),
 		grpc.MaxConcurrentStreams(256),
+		grpc.StaticStreamWindowSize(flowWindow), grpc.StaticConnWindowSize(flowWindow),
 		grpc.UnaryInterceptor(func(ctx context.Context, in any, call *grpc.UnaryServerInfo, next grpc.UnaryHandler,
 		) (any, error) {
 			if err := s.mayCall(ctx, call.FullMethod); err != nil {
@@ -407,6 +379,9 @@ func (s *service) Tell(stream grpc.ClientStreamingServer[peerv1.ExchangesRequest
 		}
 		for _, x := range in.GetExchanges() {
 			s.n.peers.onHandled(from, handledOf(x))
+		}
+		if s.n.peers.onLoad != nil {
+			s.n.peers.onLoad(from, Load{time.Duration(in.GetDelayMicros()) * time.Microsecond, uint8(in.GetHandover())})
 		}
 	}
 }

@@ -72,6 +72,7 @@ type proposer struct {
 	space       *space              // refuses some when the disk fills up
 	observer    Observer
 	serving     func() bool     // a node that does not serve proposes nothing
+	busy        func() bool     // Options.Busy
 	done        <-chan struct{} // closed when nobody takes proposals from queue any more
 	extendAfter time.Duration   // how long extensions are collected
 
@@ -149,14 +150,20 @@ func (pr *proposer) await(p *proposal) (storage.Result, error) {
 // Each entry costs every node a sync, and processor time whatever it contains. When many clients wait, fewer
 // and larger entries serve them sooner: then entries begin entryEvery after each other. The size of the last
 // entry shows how many wait; fewer than crowd are kept waiting for less.
+// A cluster that is short of processor time collects commands for busyEntryEvery, whatever their number.
 const (
-	entryEvery = 2 * time.Millisecond
-	crowd      = 16
+	entryEvery     = 2 * time.Millisecond
+	crowd          = 16
+	busyEntryEvery = 25 * time.Millisecond
 )
 
 // waitNextEntry waits until the next entry may begin after the last one, which had so many commands.
-func waitNextEntry(ctx context.Context, last time.Time, commands int) {
-	pause := entryEvery*time.Duration(min(commands, crowd))/crowd - time.Since(last)
+func (pr *proposer) waitNextEntry(ctx context.Context, last time.Time, commands int) {
+	pause := entryEvery * time.Duration(min(commands, crowd)) / crowd
+	if commands < batchMax && pr.busy != nil && pr.busy() {
+		pause = busyEntryEvery
+	}
+	pause -= time.Since(last)
 	if pause <= 0 {
 		return
 	}
@@ -183,12 +190,12 @@ func (pr *proposer) run(ctx context.Context) error {
 		case leader.ready && pr.serving():
 			begun := time.Now()
 			again = pr.commit(ctx, batch)
-			waitNextEntry(ctx, begun, len(batch))
+			pr.waitNextEntry(ctx, begun, len(batch))
 		case leader.id != "" && leader.id != pr.self:
 			begun := time.Now()
 			pr.beginForward(ctx, batch, leader)
 			again = nil
-			waitNextEntry(ctx, begun, len(batch))
+			pr.waitNextEntry(ctx, begun, len(batch))
 		default:
 			pr.replica.progress.noteRequest()
 			again = giveBack(batch)

@@ -17,6 +17,7 @@ import (
 
 	"port67/cluster/policy"
 	"port67/cluster/transport"
+	"port67/internal/beat"
 	"port67/internal/warnings"
 	"port67/storage"
 	"port67/storage/disk"
@@ -69,6 +70,21 @@ func (r *raftNode) start(c *raft.Config, state raft.FSM, logs raft.LogStore, sta
 	r.Raft, err = raft.NewRaft(c, state, logs, stable, snapshots, r.transport)
 	if err == nil {
 		r.started.Store(r.Raft)
+	}
+	return err
+}
+
+// watchedLog is a log that reports its new entries to the transport.
+type watchedLog struct {
+	*disk.Log
+	transport *transport.Transport
+}
+
+// StoreLogs is part of raft.LogStore. The library stores all entries with it.
+func (l watchedLog) StoreLogs(entries []*raft.Log) error {
+	err := l.Log.StoreLogs(entries)
+	if err == nil && len(entries) > 0 {
+		l.transport.Appended(entries[len(entries)-1].Index)
 	}
 	return err
 }
@@ -128,7 +144,7 @@ type snapshotter struct {
 // the disk before a snapshot were due.
 func (s *snapshotter) run(ctx context.Context) error {
 	wait, crowded := trimEvery, false
-	for sleep(ctx, wait) {
+	for sleep(ctx, wait-trimEvery+beat.Until(trimEvery)) {
 		wait = trimEvery
 		octets := s.replica.unsaved()
 		applied, newest := s.raft.AppliedIndex(), s.snapshots.NewestIndex()

@@ -18,6 +18,7 @@ import (
 	"port67/cluster/members"
 	"port67/cluster/policy"
 	"port67/cluster/transport"
+	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
@@ -338,7 +339,7 @@ type stateComparison struct {
 // from the leader's.
 func (c *stateComparison) watch(ctx context.Context) error {
 	compared := uint64(0)
-	for sleep(ctx, c.timing.ReportInterval) {
+	for sleep(ctx, beat.Until(c.timing.ReportInterval)) {
 		var index uint64
 		var parted bool
 		c.replica.read(func(v storage.View) { index, _, _, parted = v.Divergence() })

@@ -17,6 +17,7 @@ import (
 	"port67/cluster/health"
 	"port67/cluster/members"
 	"port67/cluster/policy"
+	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -29,7 +30,8 @@ const (
 )
 
 // reporter reports this node's health to the leader, and takes in what the answers say: cluster time, the
-// health of the other members, and who belongs to the cluster. All fields are constant but offerIndex.
+// health of the other members, and who belongs to the cluster. All fields are constant but the last
+// three.
 type reporter struct {
 	*localNode
 	data         *dataFolder
@@ -46,18 +48,27 @@ type reporter struct {
 	// offerIndex is the log index that this node must have applied before it makes offers: nearly all that the
 	// leader had when it answered last.
 	offerIndex atomic.Uint64
+	confirmed  atomic.Bool   // a report has had the leadership confirmed since the last round
+	window     health.Window // of answeredTotal
+}
+
+// answered returns the number of leases that this node has granted or renewed in the last ten minutes.
+func (r *reporter) answered() *uint64 {
+	var count uint64
+	if r.answeredTotal != nil {
+		count = r.window.Increase(r.answeredTotal(), time.Now())
+	}
+	return &count
 }
 
 // run is the goroutine that reports this node's health to the leader, or to all members while none is known.
 func (r *reporter) run(ctx context.Context) error {
-	ticker := time.NewTicker(r.timing.ReportInterval)
-	defer ticker.Stop()
 	for {
 		r.reportOnce(ctx)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-ticker.C:
+		case <-beat.After(r.timing.ReportInterval):
 		case <-r.leader.current().changed:
 			// Report to a new leader at once, but not more often than it can answer.
 			select {
@@ -74,7 +85,11 @@ func (r *reporter) reportOnce(ctx context.Context) {
 	defer cancel()
 	switch leader := r.leader.current(); {
 	case leader.ready:
-		_, _, _, _ = r.verified(ctx)
+		r.answered() // The window moves also if no other node asks.
+		// The reports of followers have the same effect, and each confirmation costs a round of heartbeats.
+		if !r.confirmed.Swap(false) {
+			_, _, _, _ = r.verified(ctx)
+		}
 	case leader.id != "" && leader.id != r.id:
 		first, cancel := context.WithTimeout(ctx, reportMax/2)
 		_, err := r.reportTo(first, leader.id)
@@ -119,6 +134,10 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 		return nil, err
 	}
 	r.health.Answer(id, reply.GetApplied(), seenByLeader(reply.GetHealth()), time.Now())
+	r.health.SetAnswered(id, reply.Answered)
+	for _, h := range reply.GetHealth() {
+		r.health.SetAnswered(storage.NodeID(h.GetId()), h.Answered)
+	}
 	if at := r.replica.position().index; reply.GetMembersIndex() > at && r.members.Learn(reply.GetMembers()) {
 		r.members.NoteChange()
 	}
@@ -146,6 +165,7 @@ func (r *reporter) healthReport() *peerv1.HealthReportRequest {
 		DiskLow:         r.data.space.low(),
 		ProcessId:       r.process,
 		TimeBoundMillis: r.boundMillis(),
+		Answered:        r.answered(),
 	}
 }
 
@@ -226,6 +246,7 @@ func (r *reporter) verified(ctx context.Context) (at ctime.Millis, term, index u
 // leader by then.
 func (r *reporter) leads() error {
 	since := time.Now()
+	r.raft.transport.Hurry()
 	for {
 		err := r.raft.VerifyLeader().Error()
 		if err != nil || r.raft.transport.LeadsSince(since, r.members.Voters()) {
@@ -297,6 +318,7 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 		ID: caller, Process: in.GetProcessId(), Applied: in.GetApplied(), Trouble: in.GetTrouble(),
 		DiskLow: in.GetDiskLow(),
 	}, time.Now())
+	n.health.SetAnswered(caller, in.Answered)
 	if in.GetTrouble() == "" {
 		n.members.Report(members.FromProto(in.GetSelf()))
 	}
@@ -305,10 +327,11 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 	}
 	position := n.replica.position()
 	reply := &peerv1.HealthReportReply{
-		Leader:  string(n.leader.current().id),
-		Term:    n.raft.CurrentTerm(),
-		Applied: position.index,
-		Commit:  n.raft.CommitIndex(),
+		Leader:   string(n.leader.current().id),
+		Term:     n.raft.CurrentTerm(),
+		Applied:  position.index,
+		Commit:   n.raft.CommitIndex(),
+		Answered: n.reporter.answered(),
 	}
 	if position.index > in.GetApplied() {
 		reply.MembersIndex = position.index
@@ -316,6 +339,7 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 	}
 	if at, term, index, err := n.reporter.verified(ctx); err == nil {
 		reply.Leading, reply.Term, reply.TimeMillis, reply.Applied = true, term, int64(at), index
+		n.reporter.confirmed.Store(true)
 		reply.Health = n.reporter.healthOfOthers()
 		reply.UnusableSnapshot = n.health.StuckSnapshot(caller)
 	}
@@ -331,7 +355,7 @@ func (r *reporter) healthOfOthers() []*peerv1.MemberHealth {
 		p := r.health.Peer(m.ID)
 		h := &peerv1.MemberHealth{
 			Id: string(m.ID), Applied: p.Applied, Trouble: p.Trouble, Voter: voters[m.ID], LastContactMillis: -1,
-			Mark: fence.ToProto(m.ID, r.fence.marks.Get(m.ID)),
+			Mark: fence.ToProto(m.ID, r.fence.marks.Get(m.ID)), Answered: p.Answered,
 		}
 		if !p.LastContact.IsZero() {
 			h.LastContactMillis = time.Since(p.LastContact).Milliseconds()

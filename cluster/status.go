@@ -52,6 +52,8 @@ type MemberStatus struct {
 	LastSeen time.Duration // since; 0 for oneself
 	Lag      uint64        // entries behind the leader; 0 if unknown
 	Buckets  int
+	// Answered is the number of leases that it has granted or renewed in the last ten minutes; nil: unknown.
+	Answered *uint64
 	// Trouble is why a node does not serve, in words; empty if all is well.
 	Trouble string
 }
@@ -94,7 +96,7 @@ func (n *Node) Status() Status {
 func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) MemberStatus {
 	m := MemberStatus{Node: node, Leader: node.ID == leader.id}
 	if node.ID == n.id {
-		m.Alive, m.Trouble = true, n.trouble()
+		m.Alive, m.Trouble, m.Answered = true, n.trouble(), n.reporter.answered()
 		m.Lag = top - min(top, n.replica.position().index)
 		return m
 	}
@@ -103,6 +105,9 @@ func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) Me
 		m.LastSeen = time.Since(p.LastContact)
 		m.Alive = m.LastSeen < aliveMax
 		m.Lag = top - min(top, p.Applied)
+	}
+	if m.Alive {
+		m.Answered = p.Answered
 	}
 	m.Trouble = n.health.Problem(node.ID)
 	return m

@@ -16,6 +16,7 @@ import (
 	"port67/cluster/health"
 	"port67/cluster/members"
 	"port67/cluster/policy"
+	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -139,10 +140,11 @@ func (l *leadership) silence(s policy.Successor) string {
 }
 
 // transferTargets returns what is known about the other voters, after each has acknowledged this node's log
-// anew, or has had an election timeout to do so. An idle log is acknowledged every few milliseconds, too.
+// anew, or has had an election timeout to do so.
 func (l *leadership) transferTargets() (all []policy.Successor) {
 	asked, voters := time.Now(), l.members.Voters()
 	delete(voters, l.id)
+	l.raft.transport.Refresh()
 	for time.Since(asked) < l.timing.ElectionTimeout && !l.raft.transport.Acknowledged(asked, voters) {
 		time.Sleep(l.timing.ElectionTimeout / 60)
 	}
@@ -211,7 +213,7 @@ func (d *commitProgress) idleFor() time.Duration {
 func (l *leadership) watchCommits(ctx context.Context) error {
 	var s policy.StallDetector
 	began := time.Now()
-	for sleep(ctx, l.timing.ElectionTimeout) {
+	for sleep(ctx, beat.Until(min(l.timing.ElectionTimeout, l.timing.ReportInterval))) {
 		sending := l.raft.transport.LongestTransfer(l.members.Voters()).Milliseconds()
 		lasts := s.Observe(l.observe(time.Since(began))) - sending
 		if policy.StallIsFinal(lasts, l.timing.ElectionTimeout.Milliseconds(), l.replica.progress.proven.Load()) {

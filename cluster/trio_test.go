@@ -111,7 +111,7 @@ func (s *seat) begin(id string) {
 	s.wire = &wire{Network: transport.NewNetwork(s.lane, s.of.dial, s.fence.Opened(), s.members, logger), seat: s}
 	s.raft.transport = transport.New(s.wire, guards)
 	config := raftConfig(id, s.timing, logger, nil) // Nobody would read who leads, and the library waits for it.
-	if err := s.raft.start(config, s.fsm, s.data.store, s.data.store, s.snaps); err != nil {
+	if err := s.raft.start(config, s.fsm, watchedLog{s.data.store, s.raft.transport}, s.data.store, s.snaps); err != nil {
 		s.of.t.Fatal(err)
 	}
 }
@@ -120,7 +120,9 @@ func (s *seat) begin(id string) {
 func (s *seat) end() {
 	s.logs.gate.open()
 	s.fsm.gate.open()
-	_ = s.raft.Shutdown().Error()
+	shutdown := s.raft.Shutdown()
+	s.raft.transport.Refresh()
+	_ = shutdown.Error()
 	s.wire.Network.(*raft.NetworkTransport).CloseStreams()
 	_ = s.raft.transport.Close()
 	s.lane.hangUp()
@@ -323,6 +325,7 @@ func (r *gatedReplica) Restore(from io.ReadCloser) error {
 // answer that is lost.
 type wire struct {
 	transport.Network
+	appends      atomic.Int64 // how many calls of AppendEntries were made
 	installs     atomic.Int64 // how many snapshots were sent
 	seat         *seat
 	onTimeoutNow func() // right before another node is told to take over
@@ -357,6 +360,7 @@ func (w *wire) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, args *ra
 func (w *wire) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest,
 	reply *raft.AppendEntriesResponse,
 ) error {
+	w.appends.Add(1)
 	return w.call(id, func() error { return w.Network.AppendEntries(id, to, args, reply) })
 }
 

@@ -7,15 +7,17 @@
 // goes, wire4 encodes it, the sender puts it on the wire, and the other nodes are told. A REQUEST differs in
 // one step: its command is committed by the cluster first, and the reply is made from the committed result.
 //
-// A node whose turn it is not waits between deciding and acting, and stays silent if another node answers
-// meanwhile (package answering, dhcp4/responder.go). What a node remembers of exchanges is in package
-// exchange.
+// If another node should answer first, this node waits between deciding and acting, and stays silent if the
+// other node answers meanwhile (package answering, dhcp4/responder.go). Once the other node is known to
+// receive the same messages, StandBy takes them before Serve4. Package exchange holds this node's memory of
+// exchanges.
 //
 // Read serve4.go first, then dhcp4/decision.go and dhcp4/decide.go.
 //
 //	serve4.go                 a datagram, from the wire to its reply
 //	serve6.go                 the same for DHCPv6, with package dhcp6
 //	server.go                 what a Server is made of, and its ports to the world
+//	standby.go                messages that another node should answer, held without a full parse
 //	classes.go                the expressions of classes, compiled once for a configuration
 //	classes6.go               what they read of a DHCPv6 message
 //	probes.go                 whether an address is in use

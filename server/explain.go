@@ -37,6 +37,7 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explana
 		Sender: r, Observer: r, Clock: r, Logger: slog.New(slog.DiscardHandler),
 	})
 	double.trace, double.classes, double.offers = &x.Trace, s.classes, s.offers.Copy()
+	double.balancer = s.balancer
 	double.probes = s.probes.copied(r, r)
 	double.peers = s.peers.Copy(exchangeOf(s.cluster, &x.Query, key), r)
 	x.Outcome, x.Err = double.exchange4(ctx, &buffers4{in: in, query: x.Query})

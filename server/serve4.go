@@ -34,6 +34,7 @@ const (
 // keeps no reference to in.Payload.
 func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 	began := s.clock.Now()
+	s.observeDelay(&in, began)
 	b := s.buffers.Get().(*buffers4) // Not given back by a panic.
 	b.in = in
 	o, err := outcome.Malformed, wire4.ParseInto(&b.query, in.Payload)
@@ -77,6 +78,9 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if s.peers.Overtaken(b.exchange, in.Heard) {
 		return outcome.HandledElsewhere, nil
 	}
+	if query.Type == dhcp4.Discover && s.congested() {
+		return outcome.Overloaded, nil
+	}
 	s.decide4(b, false)
 	s.watchClones(decision, query, in)
 	if decision.Irregular != 0 {
@@ -99,7 +103,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 		s.peers.Note(b.exchange, in.Heard, decision.Path)
 	}
 	if len(decision.Ahead) > 0 {
-		if s.awaitAhead(waiting, b.exchange, in.Heard, decision.Path, decision.Ahead) {
+		if s.awaitAhead(waiting, b.exchange, in, decision.Path, decision.Ahead) {
 			return outcome.HandledElsewhere, nil
 		}
 		s.decide4(b, true)
@@ -141,7 +145,7 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 	d := &b.decision
 	for range offerTries {
 		now := s.clock.Now()
-		self.Late = late(now.Sub(b.in.Heard))
+		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.balancer.Handover(self.Leader, now)
 		offers := s.offers.At(now, b.exchange)
 		self.Offers = offers
 		s.look4(b, offers)
@@ -237,19 +241,23 @@ func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result
 func (s *Server) propose(ctx context.Context, c storage.Command) (storage.Result, error) {
 	s.turns.Rest()
 	defer s.turns.Resume(true)
+	began := s.clock.Now()
+	s.backlog.Enter(began)
+	defer s.backlog.Leave(began)
 	return s.proposer.Propose(ctx, c)
 }
 
 // awaitAhead gives the nodes ahead their time, and others their turn.
-func (s *Server) awaitAhead(ctx context.Context, x answering.Exchange, heard time.Time, p answering.Path,
+func (s *Server) awaitAhead(ctx context.Context, x answering.Exchange, in *Datagram, p answering.Path,
 	ahead []storage.NodeID,
 ) bool {
+	s.standby.learn(x, in, p)
 	if ask := s.peers.ToAsk(p, ahead); len(ask) > 0 {
 		s.notifier.Ask(x, ask)
 	}
 	s.turns.Rest()
 	defer s.turns.Resume(false)
-	return s.peers.Await(ctx, x, heard, p, ahead)
+	return s.peers.AwaitRest(ctx, x, in.Heard, p, ahead, in.stoodBy)
 }
 
 // reply4 builds the reply, if the client gets one, and sends it, then tells the other nodes. o is what the

@@ -25,6 +25,7 @@ const (
 // the other protocol: the steps are the same, in the same order.
 func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 	began := s.clock.Now()
+	s.observeDelay(&in, began)
 	b := s.buffers6.Get().(*buffers6) // Not given back by a panic.
 	b.in = in
 	o, err := outcome.Malformed, wire6.ParseInto(&b.query, in.Payload)
@@ -53,8 +54,7 @@ type buffers6 struct {
 // exchange6 is the straight line from a parsed message to its reply. The error is for people.
 func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, error) {
 	query, in, decision := &b.query, &b.in, &b.decision
-	b.exchange = answering.ExchangeOf(s.cluster, dhcp6.Machine(query), query.Type.Kind(), query.XID,
-		query.Path())
+	b.exchange = exchangeOf6(s.cluster, query)
 	if o := s.inProgress.Enter(b.exchange); o != 0 {
 		return o, nil
 	}
@@ -64,6 +64,9 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 	}
 	if s.peers.Overtaken(b.exchange, in.Heard) {
 		return outcome.HandledElsewhere, nil
+	}
+	if query.Type == dhcp6.Solicit && s.congested() {
+		return outcome.Overloaded, nil
 	}
 	s.decide6(b, false, false)
 	if decision.Silence != 0 {
@@ -79,7 +82,7 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 		s.peers.Note(b.exchange, in.Heard, decision.Path)
 	}
 	if len(decision.Ahead) > 0 {
-		if s.awaitAhead(waiting, b.exchange, in.Heard, decision.Path, decision.Ahead) {
+		if s.awaitAhead(waiting, b.exchange, in, decision.Path, decision.Ahead) {
 			return outcome.HandledElsewhere, nil
 		}
 		s.decide6(b, true, false)
@@ -123,7 +126,7 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 	self.Upper, self.Anchored = s.time.Upper()
 	for range offerTries {
 		now := s.clock.Now()
-		self.Late = late(now.Sub(b.in.Heard))
+		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.balancer.Handover(self.Leader, now)
 		offers := s.offers.At(now, b.exchange)
 		self.Offers = offers
 		s.look6(b, offers)
@@ -251,4 +254,9 @@ func destination6(q *dhcp6.Query, in *answering.Ingress) answering.Dest {
 		}
 	}
 	return to
+}
+
+// exchangeOf6 names the message q.
+func exchangeOf6(cluster string, q *dhcp6.Query) answering.Exchange {
+	return answering.ExchangeOf(cluster, dhcp6.Machine(q), q.Type.Kind(), q.XID, q.Path())
 }

@@ -1,12 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/netip"
 	"sync"
 	"time"
 
+	"port67/internal/recent"
 	"port67/internal/warnings"
 	"port67/server/answering"
 	"port67/server/dhcp4"
@@ -24,6 +26,8 @@ type Datagram struct {
 	// Heard is the kernel's wall-clock time of receipt. It is used for nothing but the packet's age
 	// (safety.md P11): the clock may step, and a packet from the future counts as old.
 	Heard time.Time
+
+	stoodBy time.Duration // how long the message has already waited for other nodes; set by Sweep
 }
 
 // Reader lends a View of the replicated state. f must be short and must not call a port.
@@ -152,6 +156,9 @@ type Options struct {
 	ExchangesMax int // exchanges under way at once; 16 384
 	MessagesMax  int // clients' messages remembered to tell retransmissions; 65 536
 	WatchedMax   int // clients whose rate of messages is known; 65 536
+
+	BalanceInterval time.Duration // over which the queueing delay is averaged; exchange.BalanceInterval
+	BalanceMessages int           // in an interval, below which a node is not busy; exchange.BalanceMessages
 }
 
 // Server answers clients. Its methods may be called from any number of goroutines.
@@ -180,6 +187,9 @@ type Server struct {
 	limits     *exchange.Limits
 	topSenders exchange.TopSenders
 	peers      *exchange.Peers
+	standby    standby
+	backlog exchange.Backlog
+	balancer   *exchange.Balancer
 	warnings   warnings.Limiter
 	probes     *probes
 	foreign    foreign
@@ -212,6 +222,12 @@ func New(o Options) *Server {
 		clones:     exchange.NewClones(watched),
 		peers:      exchange.NewPeers(limit(o.MessagesMax, 65_536), o.Clock),
 		probes:     newProbes(o.Clock, o.Prober),
+		standby: standby{
+			paths:  recent.NewMap[origin, answering.Path](originsMax),
+			unused: sync.Pool{New: func() any { return &pendingMessage{} }},
+		},
+		balancer: exchange.NewBalancer(o.Self, cmp.Or(o.BalanceInterval, exchange.BalanceInterval),
+			limit(o.BalanceMessages, exchange.BalanceMessages)),
 	}
 }
 

@@ -37,6 +37,8 @@ type Peer struct {
 	Applied uint64
 	Trouble string
 	DiskLow bool
+	// Answered is the number of leases that it has granted or renewed within a Window; nil: unknown.
+	Answered *uint64
 
 	// process sent the last report that was used.
 	process string
@@ -132,6 +134,15 @@ func (t *Table) Answer(from storage.NodeID, applied uint64, others []Seen, now t
 	p := t.peers[from]
 	p.LastContact, p.Applied = now, max(p.Applied, applied)
 	t.peers[from] = p
+}
+
+// SetAnswered records the number of leases that a member has granted or renewed within a Window.
+func (t *Table) SetAnswered(id storage.NodeID, count *uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.peers[id]
+	p.Answered = count
+	t.peers[id] = p
 }
 
 // RunsTwice reports whether two processes have reported as one member since a moment: one of them runs on a

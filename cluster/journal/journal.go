@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"port67/internal/beat"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/history"
@@ -137,8 +138,6 @@ func (j *Journal) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	ticker := time.NewTicker(clockEvery)
-	defer ticker.Stop()
 	writing := make(chan struct{}, 1) // has one while a write is under way: on a disk that hangs it never ends
 	flushed := j.opt.Now()
 	for {
@@ -148,7 +147,7 @@ func (j *Journal) Run(ctx context.Context) error {
 			return ctx.Err()
 		case <-j.store.Waiting():
 			due = true
-		case <-ticker.C:
+		case <-beat.After(clockEvery):
 			j.compare()
 			due = j.opt.Now().Sub(flushed).Abs() >= flushEvery
 		}

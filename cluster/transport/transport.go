@@ -1,6 +1,6 @@
 // Package transport carries the calls of the Raft library between nodes. Around the library's own network
-// transport it has the guards of safety.md §5 against what the library does wrong: G1, G2, G3, G5, G9, G17
-// and G21.
+// transport it has the guards of safety.md §5 against what the library does wrong: G1, G2, G3, G5, G9, G11,
+// G17 and G21.
 //
 // This package is a shell.
 package transport
@@ -41,6 +41,8 @@ type Guards struct {
 	// (G3).
 	Stuck    func() time.Duration
 	SlowDisk time.Duration
+	// IdleHeartbeat is the interval between two heartbeats while the log does not grow; 0: as in the library.
+	IdleHeartbeat time.Duration
 	// Stored returns up to which index this node's own disk has the log (G22).
 	Stored func() uint64
 	// Fenced reports that this node must not ask for votes yet.
@@ -62,8 +64,9 @@ type Guards struct {
 // It also knows what the answers prove: who follows this node, and how far.
 type Transport struct {
 	Network
-	guards Guards
-	pace   *pace
+	guards  Guards
+	pace    *pace
+	repeats repeats
 
 	mu sync.Mutex // for all below; the maps have an entry for each node that was called since the start
 	// installs counts how often in a row a node was sent the same snapshot.
@@ -96,7 +99,7 @@ var _ Network = (*Transport)(nil)
 // New returns a Transport over n.
 func New(n Network, g Guards) *Transport {
 	return &Transport{
-		Network: n, guards: g, pace: newPace(g.Voters),
+		Network: n, guards: g, pace: newPace(g.Voters), repeats: repeats{confirmed: map[raft.ServerID]confirmation{}},
 		installs: map[raft.ServerID]installs{}, lastContact: map[raft.ServerID]time.Time{},
 		acks: map[raft.ServerID]Ack{}, failed: map[raft.ServerID]time.Time{},
 		transferTimes: map[raft.ServerID]time.Duration{},
@@ -133,6 +136,9 @@ func (t *Transport) mayVote() error {
 func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	args *raft.AppendEntriesRequest, reply *raft.AppendEntriesResponse,
 ) error {
+	if isHeartbeat(args) {
+		t.delayHeartbeat(id, args.Term)
+	}
 	if err := t.checkDisk(); err != nil {
 		return err
 	}
@@ -147,6 +153,13 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.guards.Stored())
 	t.noteTransferTime(id, args.Entries)
 	if len(args.Entries) == 0 {
+		if t.hold(id, args) {
+			*reply = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
+			return nil
+		}
+		if err := t.checkDisk(); err != nil {
+			return err
+		}
 		return t.callNoted(id, to, args, reply)
 	}
 	t.pace.begin(id)
@@ -204,12 +217,13 @@ func (t *Transport) append(id raft.ServerID, to raft.ServerAddress,
 ) error {
 	began := time.Now()
 	err := t.Network.AppendEntries(id, to, args, reply)
+	index := args.PrevLogEntry
+	if n := len(args.Entries); n > 0 {
+		index = args.Entries[n-1].Index
+	}
+	t.repeats.note(id, args, index, began, err == nil && reply.Success)
 	if err == nil && reply.Success {
 		t.noteContact(id, began)
-		index := args.PrevLogEntry
-		if n := len(args.Entries); n > 0 {
-			index = args.Entries[n-1].Index
-		}
 		if !isHeartbeat(args) {
 			t.noteAck(id, Ack{began, index})
 		}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"port67/internal/beat"
 )
 
 const (
@@ -48,9 +50,9 @@ func closeUnresponsive(c net.Conn) {
 			_ = tcp.Close()
 			return
 		}
-		time.AfterFunc(ackCheckEvery, look)
+		time.AfterFunc(beat.Until(ackCheckEvery), look)
 	}
-	time.AfterFunc(ackCheckEvery, look)
+	time.AfterFunc(beat.Until(ackCheckEvery), look)
 }
 
 // ackWatch measures for how long the peer of a connection has owed an acknowledgement.

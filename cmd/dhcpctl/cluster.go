@@ -38,9 +38,9 @@ func (t *tool) clusterStatus() *cobra.Command {
 quorum.
 
 The line quorum says how many more nodes may fail. In the table, * marks the node that
-answers, LAG is how many log entries a node is behind the leader, and BUCKETS how many
-of the 256 groups of clients it serves. Nodes that have applied the same log entry must
-have the same digest.`,
+answers this command. LAG is how many log entries a node is behind the leader. ANSWERED
+is the node's share of the leases that were granted or renewed in the last ten minutes.
+Nodes that have applied the same log entry must have the same digest.`,
 		Example: `  dhcpctl cluster status
   dhcpctl cluster status -o json | jq .failure_tolerance`,
 		Args: exactly(),

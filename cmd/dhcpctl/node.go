@@ -39,14 +39,27 @@ func (t *tool) nodeList() *cobra.Command {
 // nodeTable prints nodes for people.
 func (t *tool) nodeTable(nodes []*adminv1.Node, wide bool) error {
 	table := columns{names: []string{
-		"NODE", "ROLE", "STATUS", "LAG", "BUCKETS", "SEEN", "+VERSION", "+PEER", "+ADMIN", "+ADDRESSES", "+ID",
+		"NODE", "ROLE", "STATUS", "LAG", "ANSWERED", "SEEN", "+VERSION", "+PEER", "+ADMIN", "+ADDRESSES", "+ID",
+		"+BUCKETS",
 	}}
+	var total uint64
 	for _, n := range nodes {
-		table.add(nodeName(n), enumWord(n.GetRole(), "NODE_ROLE_"), nodeStatus(n), n.GetLag(), n.GetBuckets(),
-			nodeSeen(n), orNone(n.GetVersion()), orNone(n.GetPeerAddress()), orNone(n.GetAdminAddress()),
-			orNone(joinWords(n.GetAddresses())), n.GetId())
+		total += n.GetAnswered()
+	}
+	for _, n := range nodes {
+		table.add(nodeName(n), enumWord(n.GetRole(), "NODE_ROLE_"), nodeStatus(n), n.GetLag(),
+			answeredShare(n, total), nodeSeen(n), orNone(n.GetVersion()), orNone(n.GetPeerAddress()),
+			orNone(n.GetAdminAddress()), orNone(joinWords(n.GetAddresses())), n.GetId(), n.GetBuckets())
 	}
 	return table.print(t.out, wide)
+}
+
+// answeredShare returns a node's share of the total leases that the nodes have granted or renewed recently.
+func answeredShare(n *adminv1.Node, total uint64) string {
+	if n.Answered == nil || total == 0 {
+		return none
+	}
+	return fmt.Sprintf("%d%%", (100*n.GetAnswered()+total/2)/total)
 }
 
 // nodeName is a node's name, marked if it is the one that answers.
@@ -115,6 +128,9 @@ func (t *tool) nodeShow() *cobra.Command {
 				p.add("status", nodeStatus(n))
 				p.add("seen", nodeSeen(n))
 				p.add("lag", fmt.Sprint(n.GetLag()))
+				if n.Answered != nil {
+					p.add("answered", fmt.Sprintf("%d in the last 10 minutes", n.GetAnswered()))
+				}
 				p.add("buckets", fmt.Sprint(n.GetBuckets()))
 				p.add("version", n.GetVersion())
 				p.add("feature level", fmt.Sprint(n.GetLevel()))

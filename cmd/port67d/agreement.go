@@ -9,6 +9,7 @@ import (
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/answering"
+	"port67/server/exchange"
 	"port67/server/metrics"
 	"port67/storage"
 )
@@ -64,7 +65,7 @@ func onOffer(s *server.Server) (out []cluster.Handled) {
 	return out
 }
 
-func exchange(h cluster.Handled) (x answering.Exchange, offered netip.Addr) {
+func exchangeOf(h cluster.Handled) (x answering.Exchange, offered netip.Addr) {
 	if h.Offered != [4]byte{} {
 		offered = netip.AddrFrom4(h.Offered)
 	}
@@ -75,7 +76,7 @@ func exchange(h cluster.Handled) (x answering.Exchange, offered netip.Addr) {
 
 // handledBy passes on the word of another node that it has answered an exchange.
 func (n *node) handledBy(from storage.NodeID, h cluster.Handled) {
-	x, offered := exchange(h)
+	x, offered := exchangeOf(h)
 	switch {
 	case h.Earlier:
 		n.spine.OfferedElsewhere(x, offered)
@@ -84,12 +85,30 @@ func (n *node) handledBy(from storage.NodeID, h cluster.Handled) {
 	}
 }
 
+// load returns this node's load for the other nodes.
+func (n *node) load() cluster.Load {
+	l := n.spine.Load()
+	return cluster.Load{Delay: l.Delay, Handover: uint8(l.Handover)}
+}
+
+// loadOf passes on the load of another node.
+func (n *node) loadOf(from storage.NodeID, l cluster.Load) {
+	n.spine.LoadOf(from, exchange.Load{Delay: l.Delay, Handover: answering.Handover(l.Handover)})
+}
+
+// standby implements listen.Standby with the server, which is built after the listener.
+type standby struct{ n *node }
+
+func (s standby) StandBy(in server.Datagram) bool  { return s.n.spine.StandBy(in) }
+func (s standby) Sweep() ([]server.Datagram, bool) { return s.n.spine.Sweep() }
+func (s standby) Busy() bool                       { return s.n.spine.Busy() }
+
 // connected notes that the connection from another node has begun or ended.
 func (n *node) connected(from storage.NodeID, is bool) { n.spine.Connected(from, is) }
 
 // hasHeard says whether this node has heard the message of an exchange.
 func (n *node) hasHeard(h cluster.Handled) bool {
-	x, _ := exchange(h)
+	x, _ := exchangeOf(h)
 	return n.spine.Heard(x)
 }
 
@@ -110,7 +129,7 @@ func (a agreement) Status() admin.ClusterStatus {
 	for _, m := range s.Members {
 		out.Members = append(out.Members, admin.MemberStatus{
 			Node: m.Node, Voter: m.Voter, Leader: m.Leader, Alive: m.Alive, LastSeen: m.LastSeen, Lag: m.Lag,
-			Buckets: m.Buckets, Trouble: m.Trouble,
+			Buckets: m.Buckets, Trouble: m.Trouble, Answered: m.Answered,
 		})
 	}
 	return out

@@ -19,6 +19,7 @@ import (
 
 	"port67/cluster"
 	"port67/cluster/leaselog"
+	"port67/internal/beat"
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/gate"
@@ -82,6 +83,7 @@ func (n *node) open() (err error) {
 	n.agreement.Node, err = cluster.Open(breakable(cluster.Options{
 		Dir: s.Data, Node: info(s, n.listener.Addresses()), Logger: log, Observer: n.counts,
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
+		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard,
 		OnOffer: func() []cluster.Handled { return onOffer(n.spine) },
 	}))
@@ -149,7 +151,7 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 		Tap:      messages,
 		Overhear: func(r server.OverheardReply) { n.spine.Overhear(r) },
 		Admit:    func(in server.Datagram) bool { return n.spine.Admit(in) },
-		Observer: n.counts, LinksOf: n.linksOf,
+		Observer: n.counts, LinksOf: n.linksOf, Standby: standby{n},
 		RARP: listen.RARPOptions{
 			Wanted: func() bool { return n.rarp.Wanted() },
 			Serve:  func(ctx context.Context, in server.RARPFrame) outcome.Outcome { return n.rarp.Serve(ctx, in) },
@@ -317,11 +319,12 @@ func (n *node) followAddresses(ctx context.Context) error {
 	}
 }
 
+// holdEvery is the interval at which a node compares its service addresses with the state.
+const holdEvery = 125 * time.Millisecond
+
 // holdAddresses has this machine have the service addresses that are its turn. Who is out of touch with the
 // leader gives them up: somebody else has them by then.
 func (n *node) holdAddresses(ctx context.Context) error {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	told := ""
 	for {
 		var mine []netip.Addr
@@ -339,20 +342,18 @@ func (n *node) holdAddresses(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-beat.After(holdEvery):
 		}
 	}
 }
 
 // probeAhead probes the addresses that this node would offer next, every second.
 func (n *node) probeAhead(ctx context.Context) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-beat.After(time.Second):
 			if n.agreement.Serving() {
 				n.spine.ProbeAhead(ctx)
 			}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"port67/internal/beat"
 )
 
 const (
@@ -90,8 +92,6 @@ func (r *readiness) stop() error {
 
 // run keeps the file true until ctx ends.
 func (r *readiness) run(ctx context.Context) error {
-	tick := time.NewTicker(readyEvery)
-	defer tick.Stop()
 	told := ""
 	for {
 		trouble := ""
@@ -106,7 +106,7 @@ func (r *readiness) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return r.stop()
-		case <-tick.C:
+		case <-beat.After(readyEvery):
 		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"port67/server"
 	"port67/server/answering"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -68,9 +67,10 @@ type node struct {
 	written      time.Duration // when it saved its high-water marks last
 	lastSync     time.Duration // when its last exchange with a leader began
 
-	tasks   []*task          // exchanges that are being handled, and some that have ended
-	waits   []*wait          // of those the ones that wait for other nodes to answer first
-	extends []storage.Extend // bookings to extend, collected for one proposal
+	tasks   []*task                      // exchanges that are being handled, and some that have ended
+	waits   []*wait                      // of those the ones that wait for other nodes to answer first
+	standby map[datagramID]time.Duration // true arrival times of the datagrams that the server holds
+	extends []storage.Extend             // bookings to extend, collected for one proposal
 }
 
 // wait is an exchange that lets other nodes answer first.
@@ -125,7 +125,7 @@ func (n *node) start() {
 	}
 	n.restore(n.saved)
 	n.commit = n.saved.index
-	n.tasks, n.waits, n.extends = nil, nil, nil
+	n.tasks, n.waits, n.extends, n.standby = nil, nil, nil, map[datagramID]time.Duration{}
 	n.health = health.NewTable(contactTimeout)
 	n.reports, n.leads = map[storage.NodeID]storage.Node{}, leadership{}
 	n.clusterClock = ctime.New(n.clocks)
@@ -133,7 +133,9 @@ func (n *node) start() {
 	if n.c.smallTables {
 		exchanges, offers, talks = 2, 2, 4
 	}
+	interval, messages := n.c.balancing()
 	n.server = server.New(server.Options{
+		BalanceInterval: interval, BalanceMessages: messages,
 		ExchangesMax: exchanges, OffersMax: offers, MessagesMax: talks,
 		Self: n.id, Cluster: "sim", Reader: n, Proposer: n, Timekeeper: n, Notifier: n, Sender: n,
 		Sender6: n, Prober: n, Observer: n.c.judge, Clock: n,
@@ -174,28 +176,12 @@ func (n *node) hear(payload []byte, in answering.Ingress) {
 		return
 	}
 	heard := n.clocks.wallTime() // The kernel's time: it counts while the process stands still.
-	life, x := n.life, &exchange{heard: n.c.w.now}
-	n.whenAwake(life, func() {
-		if n.fence.shut {
-			return
-		}
-		in := server.Datagram{Payload: payload, Heard: heard, Ingress: in}
-		serve := n.server.Serve4
-		if in.Ingress.Src.Addr().Is6() {
-			serve = n.server.Serve6
-		} else if !n.server.Admit(in) {
-			n.c.judge.ended(n, outcome.RateLimited)
-			return
-		}
-		n.tasks = slices.DeleteFunc(n.tasks, func(t *task) bool { return t.on == nil })
-		t := n.c.w.begin(x, func(do func()) { n.whenAwake(life, do) }, func() {
-			o := serve(context.Background(), in)
-			n.c.judge.ended(n, o)
-		})
-		if t.on != nil {
-			n.tasks = append(n.tasks, t)
-		}
-	})
+	datagram, arrived := server.Datagram{Payload: payload, Heard: heard, Ingress: in}, n.c.w.now
+	if n.c.busy() {
+		n.later(n.c.w.between(0, queueMax), func() { n.read(datagram, arrived) })
+		return
+	}
+	n.whenAwake(n.life, func() { n.read(datagram, arrived) })
 }
 
 // Read implements server.Reader.
@@ -253,9 +239,15 @@ func (n *node) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAn
 // Handled implements server.Notifier. What nodes tell each other gathers for a while.
 func (n *node) Handled(x answering.Exchange, offered netip.Addr) {
 	n.later(n.c.w.between(0, tellEvery), func() {
+		load := n.server.Load()
 		for _, to := range n.c.nodes {
 			if to != n {
-				n.send(to, func() { to.takeHandled(n, x, offered) })
+				n.send(to, func() {
+					to.takeHandled(n, x, offered)
+					if min(n.level, to.level) >= reportsLoad {
+						to.server.LoadOf(n.id, load)
+					}
+				})
 			}
 		}
 	})

@@ -22,6 +22,8 @@ import (
 // broken (safety.md §1). What the log does is judged here, what clients are told in claims.go. It implements
 // server.Observer.
 type judge struct {
+	stoodBy, duringHandover int // see Verdict
+
 	c        *cluster
 	failures []string
 

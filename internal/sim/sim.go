@@ -48,6 +48,9 @@ type Verdict struct {
 	NodeTime time.Duration // that nodes were up
 	// How often each occurred.
 	Faults, Outcomes, Refusals map[string]int
+	// StoodBy counts the messages that a node has left to another one without a full decision. DuringHandover
+	// counts the exchanges of followers while the leader handed clients over.
+	StoodBy, DuringHandover int
 
 	injected int // how often something went wrong, or was spared
 }
@@ -135,6 +138,7 @@ func play(o Options, words bool) (v Verdict) {
 	v = Verdict{
 		Seed: o.Seed, World: c.o, Schedule: c.faults.schedule, injected: c.faults.injected,
 		Failures: c.judge.failures, Trace: c.w.trace.sum, Tail: c.w.trace.tail(), ACKs: c.judge.acks,
+		StoodBy: c.judge.stoodBy, DuringHandover: c.judge.duringHandover,
 		Reuses: c.judge.reuses, Entries: len(c.judge.log), Faults: c.faults.counts, Outcomes: map[string]int{},
 		Refusals: map[string]int{}, Simmed: c.w.now, Leases: c.judge.checked,
 	}

@@ -50,6 +50,9 @@ func TestSeeds(t *testing.T) {
 	if tally.ACKs == 0 || tally.Reuses == 0 {
 		t.Error("nobody was served, or no address was ever used again: the worlds prove nothing")
 	}
+	if tally.StoodBy == 0 || tally.DuringHandover == 0 {
+		t.Error("no node stood by, or no leader handed clients over")
+	}
 }
 
 func report(t *testing.T, v *Verdict) {

@@ -15,6 +15,7 @@ import (
 // Tally counts what has occurred in many worlds.
 type Tally struct {
 	Worlds, ACKs, Leases, Reuses, Entries int
+	StoodBy, DuringHandover               int
 	Simmed, NodeTime                      time.Duration
 	Faults, Outcomes, Refusals            map[string]int
 }
@@ -26,6 +27,8 @@ func (t *Tally) Add(v *Verdict) {
 	t.Leases += v.Leases
 	t.Reuses += v.Reuses
 	t.Entries += v.Entries
+	t.StoodBy += v.StoodBy
+	t.DuringHandover += v.DuringHandover
 	t.Simmed += v.Simmed
 	t.NodeTime += v.NodeTime
 	add := func(to *map[string]int, from map[string]int) {
@@ -51,6 +54,8 @@ func (t *Tally) Print(w io.Writer) {
 	row("ACKs, each held against all others", t.ACKs)
 	row("leases judged after an entry", t.Leases)
 	row("addresses used again by another", t.Reuses)
+	row("messages left to another node", t.StoodBy)
+	row("followers' exchanges in a handover", t.DuringHandover)
 	for _, part := range []struct {
 		head  string
 		count map[string]int

@@ -74,7 +74,7 @@ var table = []row{
 	},
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
 	{"cluster/policy", pure, []string{"storage", "storage/lease"}, nil, ""},
-	{"cluster/trust", shell, nil, []string{"golang.org/x/sys/unix"}, "certificates and tokens; knows no cluster"},
+	{"cluster/trust", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; knows no cluster"},
 	{"cluster/health", spine, []string{"cluster/policy", "storage"}, nil, ""},
 	{
 		"cluster/members", shell, []string{"cluster/trust", "proto/peer/v1", "storage"},
@@ -83,7 +83,7 @@ var table = []row{
 	{"cluster/fence", shell, []string{"cluster/policy", "proto/peer/v1", "storage"}, []string{"google.golang.org/protobuf/..."}, "high-water marks are protobuf"},
 	{"cluster/transport", shell, []string{"cluster/trust", "storage"}, []string{"github.com/hashicorp/raft", "github.com/hashicorp/go-hclog"}, "Raft's calls, with guards"},
 	{"cluster/feed", shell, nil, nil, "a ring under a mutex; it starts nothing and waits for nobody"},
-	{"cluster/journal", shell, []string{"storage", "storage/disk", "storage/history", "storage/lease"}, nil, ""},
+	{"cluster/journal", shell, []string{"internal/beat", "storage", "storage/disk", "storage/history", "storage/lease"}, nil, ""},
 	{
 		"cluster/leaselog", shell,
 		[]string{"cluster/journal", "storage/config", "storage/history", "storage/lease"}, nil, "",
@@ -92,7 +92,7 @@ var table = []row{
 		"cluster", shell,
 		[]string{
 			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/journal", "cluster/logcodec",
-			"cluster/members", "cluster/policy", "cluster/transport", "cluster/trust", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
+			"cluster/members", "cluster/policy", "cluster/transport", "cluster/trust", "internal/beat", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 		},
 		[]string{
 			"github.com/google/uuid", "github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
@@ -125,13 +125,13 @@ var table = []row{
 	{
 		"server/dnsupdate/writer", shell,
 		[]string{
-			"server/dnsupdate", "server/dnsupdate/client", "server/names", "storage", "storage/config", "storage/lease",
+			"internal/beat", "server/dnsupdate", "server/dnsupdate/client", "server/names", "storage", "storage/config", "storage/lease",
 			"storage/reservation", "storage/zone",
 		}, nil, "",
 	},
 	{
 		"server/notify", shell,
-		[]string{"internal/apijson", "proto/admin/v1", "storage", "storage/config", "storage/history", "storage/lease", "storage/receiver"},
+		[]string{"internal/apijson", "internal/beat", "proto/admin/v1", "storage", "storage/config", "storage/history", "storage/lease", "storage/receiver"},
 		[]string{"golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "events are those of the API; what TCP has confirmed",
 	},
 	{"server/timers", pure, []string{"storage/config", "storage/lease"}, nil, ""},
@@ -158,15 +158,15 @@ var table = []row{
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads what the kernel says of processes"},
 	{
 		"server/listen", shell,
-		[]string{"internal/recent", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
+		[]string{"internal/beat", "internal/recent", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
 		[]string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix", "github.com/mdlayher/packet", "golang.org/x/net/..."},
 		"sockets and interfaces",
 	},
 	{
-		"server/listen/bulk", shell, []string{"internal/warnings", "server", "server/dhcp4", "server/outcome", "server/wire4"},
+		"server/listen/bulk", shell, []string{"internal/beat", "internal/warnings", "server", "server/dhcp4", "server/outcome", "server/wire4"},
 		[]string{"golang.org/x/sys/unix"}, "connections for bulk and active leasequery",
 	},
-	{"server/listen/dns", shell, []string{"internal/warnings"}, nil, "sockets for questions about names"},
+	{"server/listen/dns", shell, []string{"internal/beat", "internal/warnings"}, nil, "sockets for questions about names"},
 	{
 		"server/dnsupdate/gss", shell, []string{"storage/config", "storage/zone"},
 		[]string{"github.com/jcmturner/gokrb5/v8/...", "github.com/miekg/dns", "golang.org/x/sync/singleflight"}, "Kerberos",
@@ -220,7 +220,7 @@ var table = []row{
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{
 		"cmd/port67d", shell,
-		[]string{"client", "cluster/...", "internal/origin", "internal/progress", "internal/synopsis", "ops/importer/...", "proto/...", "server/...", "storage/..."},
+		[]string{"client", "cluster/...", "internal/beat", "internal/origin", "internal/progress", "internal/synopsis", "ops/importer/...", "proto/...", "server/...", "storage/..."},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -346,6 +346,7 @@ var table = []row{
 	{"internal/synopsis", codec, nil, []string{"github.com/spf13/cobra"}, "both programs say how they are used"},
 	{"internal/apijson", codec, nil, []string{"google.golang.org/protobuf/..."}, "messages of the API as JSON"},
 	{"internal/progress", shell, nil, []string{"golang.org/x/term"}, "both programs show it, on terminals only"},
+	{"internal/beat", shell, nil, nil, "timers on the wall clock"},
 	{"internal/recent", pure, nil, nil, ""},
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "when something was told last, under a mutex"},
 	{"internal/mutants", machinery, []string{"internal/sim"}, nil, ""},

@@ -4,15 +4,23 @@ package lab
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
+	"regexp"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"port67/ops/load"
 )
 
-// TestTurn has 1,500 distinct clients come that all three nodes hear. The leader answers them, and when another
-// node leads, that one does. A DISCOVER gets at most 1.05 OFFERs on average (HA-002, HA-003, adr/0074).
+// busyLeader is the line that a leader logs when it begins to hand clients over.
+const busyLeader = "the leader is busy"
+
+// TestTurn sends new clients to all three nodes. The leader answers them, also after a change of the leader. When the
+// leader gets only a part of its processor time, the followers take their share, and cluster status shows it (HA-002,
+// HA-003).
 func TestTurn(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Log: t.Output()})
@@ -50,17 +58,60 @@ func TestTurn(t *testing.T) {
 		}
 		r := crowd.Report()
 		t.Logf("\n%v", r)
-		if got := r.BoundBy[netip.MustParseAddr(l.Node(leader).Addr)]; got < want*95/100 {
+		// On a crowded machine the leader can be busy even at this rate.
+		calm := !strings.Contains(l.Node(leader).Log(), busyLeader)
+		if got := r.BoundBy[netip.MustParseAddr(l.Node(leader).Addr)]; calm && got < want*95/100 {
 			t.Errorf("%s leads, and bound %d of %d clients, want nearly all", l.Node(leader).Name, got, want)
 		}
 		// No division, which would round in our favour.
-		if 100*r.Offers > 105*r.Discovers {
+		if calm && 100*r.Offers > 105*r.Discovers {
 			t.Errorf("%d OFFERs for %d DISCOVERs, want at most 1.05 for one", r.Offers, r.Discovers)
 		}
 		for _, v := range r.Violations {
 			t.Error(v)
 		}
 	}
+	checkHandover(ctx, t, l, clients)
 	cancel()
 	<-ran
+}
+
+// checkHandover stops n2, which leads, for half of the time. The pauses are much shorter than the time after which
+// another node answers in its place, so only a handover gives clients to the followers.
+func checkHandover(ctx context.Context, t *testing.T, l *Lab, clients *load.Load) {
+	const want, pause = 1200, 60 * time.Millisecond
+	crowd := clients.Add(load.Group{Clients: want, Rate: 300, Direct: true})
+	bound := make(chan error, 1)
+	go func() { bound <- crowd.WaitBound(ctx, want) }()
+	for len(bound) == 0 {
+		for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT} {
+			if err := syscall.Kill(l.Node(2).PID(), signal); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(pause)
+		}
+	}
+	r := crowd.Report()
+	if err := <-bound; err != nil || len(r.Violations) > 0 {
+		t.Fatalf("%v\n%v", err, r)
+	}
+	t.Logf("with a slow leader: %v\n%v", r.BoundBy, r)
+	for _, follower := range []int{1, 3} {
+		if got := r.BoundBy[netip.MustParseAddr(l.Node(follower).Addr)]; got < want/10 {
+			t.Errorf("n%d bound %d of %d clients of a slow leader, want at least a tenth", follower, got, want)
+		}
+	}
+	if !strings.Contains(l.Node(2).Log(), busyLeader) {
+		t.Errorf("the log of n2 does not say %q", busyLeader)
+	}
+	err := Poll(ctx, "the share of each node", 20*time.Second, func(ctx context.Context) error {
+		out, err := l.Ctl(ctx, 1, "cluster", "status")
+		if shares := regexp.MustCompile(` [1-9][0-9]?% `).FindAllString(out, -1); err == nil && len(shares) != 3 {
+			err = fmt.Errorf("no three shares in:\n%s", out)
+		}
+		return err
+	})
+	if err != nil {
+		t.Error(err)
+	}
 }

@@ -143,7 +143,7 @@ func nodeOf(m *MemberStatus, self storage.NodeID) *adminv1.Node {
 	n := &adminv1.Node{
 		Id: string(m.Node.ID), Name: m.Node.Name, Role: roleOf(m),
 		Alive: m.Alive, Drained: m.Node.Drained, LastSeen: durationpb.New(m.LastSeen),
-		Lag: m.Lag, Buckets: int32(m.Buckets), Trouble: m.Trouble,
+		Lag: m.Lag, Buckets: int32(m.Buckets), Trouble: m.Trouble, Answered: m.Answered,
 		Version: m.Node.Version, Level: m.Node.Level,
 		PeerAddress: m.Node.PeerAddr, AdminAddress: m.Node.AdminAddr,
 		Self: m.Node.ID == self,

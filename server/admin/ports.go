@@ -145,6 +145,8 @@ type MemberStatus struct {
 	LastSeen time.Duration // since; 0 for oneself
 	Lag      uint64        // entries behind the leader; 0 if unknown
 	Buckets  int
+	// Answered is the number of leases that it has granted or renewed in the last ten minutes; nil: unknown.
+	Answered *uint64
 	// Trouble is why a node does not serve, in words; empty if all is well.
 	Trouble string
 }

@@ -2,6 +2,7 @@
 // which way the answer goes.
 //
 //	turn.go      which nodes answer before this one, and what is on offer to clients
+//	handover.go  which clients a busy leader leaves to its followers
 //	exchange.go  by which name nodes tell each other of a message
 //	kind.go      what kind of message that is
 //	glance.go    what a message shows before it is parsed

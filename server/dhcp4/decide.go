@@ -29,6 +29,8 @@ type Self struct {
 	InTouch bool
 	// Leader is the node that leads, as far as this one knows; it may be empty.
 	Leader storage.NodeID
+	// Handover is the number of buckets that the leader leaves to its followers.
+	Handover answering.Handover
 	// Waited says that the nodes ahead have had their time: it is this node's turn whoever they are.
 	Waited bool
 	// Trace is told how the decision and the reply to it came about; nil if nobody wants to know.

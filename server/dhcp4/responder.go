@@ -41,7 +41,7 @@ func (c *chooser) first() (id storage.NodeID, leads bool) {
 	if c.probed() {
 		leader = ""
 	}
-	return answering.First(c.view, leader, c.Key.Bucket(), c.Path, c.self.Peers)
+	return answering.Responder(c.view, leader, c.self.Handover, c.Key.Bucket(), c.Path, c.self.Peers)
 }
 
 // chosen returns the node whose own address the client named as its server, if that node still serves.
@@ -61,4 +61,28 @@ func (c *chooser) chosen() (storage.NodeID, bool) {
 		return "", false
 	}
 	return id, true
+}
+
+// WaitsFor returns the other node that should answer a DISCOVER or REQUEST that came by p. It returns the
+// empty ID if this node should answer, or if only Decide can tell. q needs only the header, the message
+// type, and the identifiers of client and server.
+func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Path, t answering.Turn,
+) storage.NodeID {
+	key, identified := q.ClientKey()
+	if q.Type != Discover && q.Type != Request || !identified || q.secs() >= secsPatient ||
+		!q.Relayed() && addressed(in) || view.Config() == nil {
+		return ""
+	}
+	c := chooser{
+		view: view, self: &Self{Node: t.Node, Leader: t.Leader, Handover: t.Handover, Peers: t.Peers},
+		Sender: Sender{Key: key, Path: p, Config: view.Config(), query: q, ingress: in},
+	}
+	first, ok := c.chosen()
+	if !ok {
+		first, _ = c.first()
+	}
+	if first == t.Node || q.Type == Request && c.otherServer() {
+		return ""
+	}
+	return first
 }

@@ -1,6 +1,7 @@
 package dhcp4
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -121,6 +122,36 @@ func TestResponder_OrderIsTheSameOnAllNodes(t *testing.T) {
 	} {
 		if got := answering.Order(w.view(), c.first, c.bucket); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestResponder_HA_002_BusyLeaderHandsOver(t *testing.T) {
+	for name, c := range map[string]struct {
+		level    uint32
+		handover answering.Handover
+		deaf     storage.NodeID
+		want     map[storage.NodeID]int // buckets
+	}{
+		"the leader keeps up":               {4, 0, "", map[storage.NodeID]int{n2: 256}},
+		"the leader is busy":                {4, 160, "", map[storage.NodeID]int{n1: 80, n2: 96, n3: 80}},
+		"a follower receives no messages":   {4, 160, n3, map[storage.NodeID]int{n1: 80, n2: 176}},
+		"a node may run an earlier release": {3, 160, "", map[storage.NodeID]int{n2: 256}},
+	} {
+		w := newWorld(t, testConfig())
+		w.own(func(b int) storage.NodeID { return []storage.NodeID{n1, n2, n3}[b%3] })
+		w.raise(c.level)
+		w.self.Leader, w.self.Handover, w.deaf[c.deaf] = n2, c.handover, true
+		got := map[storage.NodeID]int{}
+		for i := range 256 { // The hash of RFC 3074 gives these clients one bucket each.
+			first := storage.NodeID(n1)
+			if d := w.decide(query(Discover, byte(i)), heard("", "")); len(d.Ahead) > 0 {
+				first = d.Ahead[0]
+			}
+			got[first]++
+		}
+		if !maps.Equal(got, c.want) {
+			t.Errorf("%s: buckets %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -22,6 +22,7 @@ type Self struct {
 	Late     lease.Seconds
 	InTouch  bool
 	Leader   storage.NodeID
+	Handover answering.Handover
 	Waited   bool
 	// OfferOnly says that nothing is bound at once: more strangers want that than may.
 	OfferOnly bool
@@ -217,12 +218,29 @@ func (c *chooser) ahead() []storage.NodeID {
 		return nil
 	}
 	bucket := c.Key.Bucket()
-	first, _ := answering.First(c.view, c.self.Leader, bucket, c.Path, c.self.Peers)
+	first, _ := answering.Responder(c.view, c.self.Leader, c.self.Handover, bucket, c.Path, c.self.Peers)
 	long := c.query.elapsed() >= patientFor || c.self.Peers.Unanswered(c.self.Exchange)
 	if first == c.self.Node || long && !c.self.Peers.Busy(first) {
 		return nil
 	}
 	return answering.Ahead(c.view, c.self.Node, first, bucket, c.Path, c.self.Peers)
+}
+
+// WaitsFor returns the other node that should answer a message that came by p. It returns the empty ID if
+// this node should answer, or if only Decide can tell. q needs only the relay agents, the header, the client
+// identifier and the elapsed time.
+func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Path, t answering.Turn,
+) storage.NodeID {
+	wantsLease := q.Type == Solicit || q.Type == Request || q.Type == Renew || q.Type == Rebind
+	if !wantsLease || q.ClientID == nil || q.elapsed() >= patientFor ||
+		len(q.Relays) == 0 && !in.Dst.IsMulticast() {
+		return ""
+	}
+	first, _ := answering.Responder(view, t.Leader, t.Handover, Machine(q).Bucket(), p, t.Peers)
+	if first == t.Node {
+		return ""
+	}
+	return first
 }
 
 // elapsed returns for how long the client has been trying, in hundredths of a second.

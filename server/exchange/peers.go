@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// takeoverStep is how long a node waits for each node that should answer before it (safety.md §3).
-	takeoverStep = 250 * time.Millisecond
+	// TakeoverStep is how long a node waits for each node that should answer before it (safety.md §3).
+	TakeoverStep = 250 * time.Millisecond
 	// retryWindow is how long a client's message is remembered: the like of it within this time, after no
 	// answer, is a retransmission.
 	retryWindow = time.Minute
@@ -50,6 +50,7 @@ type Peers struct {
 	gone     map[storage.NodeID]bool    // nodes whose connection to this one has ended
 	pace     map[uint64]pace            // of nodes, by their hashes
 	seed     maphash.Seed               // of the hashes in peerPath
+	silences uint64                     // see Silences
 	clock    Clock
 }
 
@@ -85,9 +86,21 @@ type wait struct {
 // peerPath is a node and a path by which messages may reach it, both by their hashes.
 type peerPath struct{ path, node uint64 }
 
-// pace is how long the last client had waited that a node answered, in nanoseconds, and when this node heard
-// of that.
-type pace struct{ at, waited int64 }
+// pace is how long clients wait for a node. All values are nanoseconds.
+type pace struct {
+	at       int64 // arrival of the node's last notice
+	waited   int64 // the longest recent wait: an OFFER can be prompt while an ACK waits for the log
+	waitedAt int64 // arrival of the notice about that wait
+}
+
+// with returns p after a notice about a client that has waited.
+func (p pace) with(waited, now int64) pace {
+	if waited >= p.waited || now-p.waitedAt > int64(TakeoverStep) {
+		return pace{now, waited, now}
+	}
+	p.at = now
+	return p
+}
 
 // NewPeers returns a Peers that remembers so many messages.
 func NewPeers(limit int, clock Clock) *Peers {
@@ -221,6 +234,7 @@ func (n *Peers) Connected(id storage.NodeID, is bool) {
 
 // release ends the waiting of those that only waited for a node.
 func (n *Peers) release(id storage.NodeID, which func(*wait) bool) {
+	n.silences++
 	for t, w := range n.waits { //tidy:sorted each wait by itself
 		if !which(w) {
 			continue
@@ -261,6 +275,13 @@ func (n *Peers) Note(x answering.Exchange, heard time.Time, p answering.Path) {
 func (n *Peers) Await(ctx context.Context, x answering.Exchange, heard time.Time, p answering.Path,
 	ahead []storage.NodeID,
 ) bool {
+	return n.AwaitRest(ctx, x, heard, p, ahead, 0)
+}
+
+// AwaitRest is Await for a message that has already waited for the nodes ahead.
+func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.Time, p answering.Path,
+	ahead []storage.NodeID, waited time.Duration,
+) bool {
 	t, w := conversationOf(x), &wait{path: n.path(p), done: make(chan struct{})}
 	n.mu.Lock()
 	if n.reported(x, heard) {
@@ -279,7 +300,7 @@ func (n *Peers) Await(ctx context.Context, x answering.Exchange, heard time.Time
 	}
 	n.mu.Unlock()
 
-	n.clock.Wait(ctx, time.Duration(steps)*takeoverStep+late, w.done)
+	n.clock.Wait(ctx, max(0, time.Duration(steps)*TakeoverStep+late-waited), w.done)
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -301,7 +322,7 @@ func (n *Peers) Await(ctx context.Context, x answering.Exchange, heard time.Time
 // is 0 if the node has not answered anybody just now.
 func (n *Peers) late(id storage.NodeID) time.Duration {
 	p := n.pace[n.node(id)]
-	if p.waited < int64(lateFrom) || n.clock.Now().UnixNano()-p.at > int64(takeoverStep) {
+	if p.waited < int64(lateFrom) || n.clock.Now().UnixNano()-p.at > int64(TakeoverStep) {
 		return 0
 	}
 	return min(time.Duration(p.waited), lateMax)
@@ -363,14 +384,14 @@ func (n *Peers) AnsweredBy(from storage.NodeID, x answering.Exchange) {
 		return
 	}
 	m.answered = true
-	n.pace[m.by] = pace{now, now - m.heard}
+	n.pace[m.by] = n.pace[m.by].with(now-m.heard, now)
 	n.hears(peerPath{m.path, m.by})
 	w := n.waits[t]
 	if w == nil {
 		return
 	}
 	for i, id := range w.ahead {
-		if id == from || now-m.heard < int64(i+1)*int64(takeoverStep)*3/4 {
+		if id == from || now-m.heard < int64(i+1)*int64(TakeoverStep)*3/4 {
 			break
 		}
 		n.missed(peerPath{m.path, n.node(id)})
@@ -390,6 +411,9 @@ func (n *Peers) hears(e peerPath) {
 func (n *Peers) missed(e peerPath) {
 	misses, _ := n.misses.Get(e)
 	n.misses.Put(e, misses+1)
+	if misses+1 == silentAfter {
+		n.silences++
+	}
 }
 
 // Copy returns what is known of the neighbours and was heard of x, to be changed without effect.

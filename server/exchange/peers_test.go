@@ -50,7 +50,7 @@ func newTestNeighbours() (*Peers, *testClock) {
 }
 
 func TestNeighbours_Await(t *testing.T) {
-	const wait = 2 * takeoverStep
+	const wait = 2 * TakeoverStep
 	ahead := []storage.NodeID{"n2", "n3"}
 	for _, c := range []struct {
 		name  string
@@ -236,12 +236,12 @@ func TestPeers_NobodyWaitsForWhoHasNotHeard(t *testing.T) {
 		"one has heard": {func(n *Peers, x answering.Exchange) {
 			n.HeardBy("n2", x, false)
 			n.HeardBy("n3", x, true)
-		}, 2 * takeoverStep},
+		}, 2 * TakeoverStep},
 		"a word about another message": {func(n *Peers, x answering.Exchange) {
 			x.XID++
 			n.HeardBy("n2", x, false)
 			n.HeardBy("n3", x, false)
-		}, 2 * takeoverStep},
+		}, 2 * TakeoverStep},
 	} {
 		n, clock := newTestNeighbours()
 		_, _, x := said("c", 1)
@@ -282,12 +282,12 @@ func TestPeers_WhoIsLate(t *testing.T) {
 		n.AnsweredBy("n2", x)
 	}
 	for i, step := range []struct{ after, want time.Duration }{
-		{30 * time.Millisecond, takeoverStep},
-		{700 * time.Millisecond, takeoverStep + 700*time.Millisecond},
-		{5 * time.Second, takeoverStep + lateMax},
+		{30 * time.Millisecond, TakeoverStep},
+		{700 * time.Millisecond, TakeoverStep + 700*time.Millisecond},
+		{5 * time.Second, TakeoverStep + lateMax},
 	} {
 		answer("a", step.after)
-		if busy := step.want > takeoverStep; n.Busy("n2") != busy {
+		if busy := step.want > TakeoverStep; n.Busy("n2") != busy {
 			t.Errorf("answered after %v: busy is %v", step.after, !busy)
 		}
 		if got := took("b", uint32(i)); got != step.want {
@@ -296,9 +296,9 @@ func TestPeers_WhoIsLate(t *testing.T) {
 		answer("a", 0) // It hears what comes this way.
 	}
 	answer("a", 700*time.Millisecond)
-	c.now = c.now.Add(takeoverStep + 1)
-	if got := took("c", 1); got != takeoverStep {
-		t.Errorf("it has said nothing for a while: the next waits %v, want %v", got, takeoverStep)
+	c.now = c.now.Add(TakeoverStep + 1)
+	if got := took("c", 1); got != TakeoverStep {
+		t.Errorf("it has said nothing for a while: the next waits %v, want %v", got, TakeoverStep)
 	}
 }
 
@@ -348,7 +348,7 @@ func TestNeighbours_ThirdLearnsWhomTheSecondReplaced(t *testing.T) {
 		heard := clock.now
 		n.Note(x, heard, relayPath)
 		clock.meanwhile = func(time.Duration) {
-			clock.now = clock.now.Add(takeoverStep + time.Millisecond)
+			clock.now = clock.now.Add(TakeoverStep + time.Millisecond)
 			n.AnsweredBy("n3", x)
 		}
 		if !n.Await(t.Context(), x, heard, relayPath, ahead) {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"port67/internal/beat"
 	"port67/internal/warnings"
 	"port67/server"
 	"port67/server/answering"
@@ -59,6 +60,8 @@ type Options struct {
 	// Admit says whether a datagram may become an exchange; nil lets all. It is called from one goroutine,
 	// before anything is spent on the datagram, and must not block. What it refuses it has counted.
 	Admit func(server.Datagram) bool
+	// Standby takes the datagrams that other nodes should answer; nil: all datagrams are served.
+	Standby Standby
 	// LinksOf names interfaces on whose links an address is, for subnets in which this node has no address; nil:
 	// there are none.
 	LinksOf func(netip.Addr) []string
@@ -111,6 +114,7 @@ type Listener struct {
 	buffers sync.Pool // of *packet
 	frames  sync.Pool // of *[]byte
 	changed chan struct{}
+	pending chan struct{} // has an element if Standby has taken a datagram since sweep last looked
 	closed  sync.Once
 
 	summed    *os.File // raw IPv4 socket; nil without the right to have one
@@ -142,8 +146,8 @@ func Open(opt Options) (*Listener, error) {
 		opt.Observer = nobody{}
 	}
 	l := &Listener{
-		opt: opt, changed: make(chan struct{}, 1), holdings: map[netip.Addr]*holding{},
-		perMinute: warnings.Limit(opt.Log, slog.LevelWarn),
+		opt: opt, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1),
+		holdings: map[netip.Addr]*holding{}, perMinute: warnings.Limit(opt.Log, slog.LevelWarn),
 	}
 	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * runtime.GOMAXPROCS(0)}
 	l.buffers.New = func() any { return newPacket() }
@@ -206,8 +210,12 @@ func (l *Listener) Run(ctx context.Context) error {
 		defer stopWatch()
 		heard <- l.hear(ctx)
 	})
+	var sweeper sync.WaitGroup
+	sweeper.Go(func() { l.sweep(serve) })
 	l.watchLinks(watch) // Not in a goroutine of its own: it opens sockets where the caller is (setns(2)).
 	err := <-heard
+	close(l.pending)
+	sweeper.Wait()
 	l.pool.dismiss()
 	l.drain(stop)
 	return err
@@ -278,7 +286,7 @@ func (l *Listener) watchLinks(ctx context.Context) {
 // most. It returns false when the listener closes.
 func (l *Listener) awaitChange(octets []byte) bool {
 	for until := time.Now().Add(refreshEvery); time.Now().Before(until) && !l.turn6(); {
-		if changed, open := awaitEvent(l.events, octets, wantedEvery); changed || !open {
+		if changed, open := awaitEvent(l.events, octets, beat.Until(wantedEvery)); changed || !open {
 			return open
 		}
 	}

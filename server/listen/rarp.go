@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"port67/internal/beat"
 	"port67/server"
 	"port67/server/answering"
 	"port67/server/outcome"
@@ -49,8 +50,6 @@ func (l *Listener) runRARP(ctx context.Context) {
 	if o.Every <= 0 {
 		o.Every = wantedEvery
 	}
-	tick := time.NewTicker(o.Every)
-	defer tick.Stop()
 	warned := false
 	for {
 		if o.Wanted() {
@@ -66,7 +65,7 @@ func (l *Listener) runRARP(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-beat.After(o.Every):
 		}
 	}
 }

@@ -72,6 +72,7 @@ type batch struct {
 	}
 	packets  [batchMax]*packet // nil where one was handed on
 	messages [batchMax]ipv4.Message
+	pacer    pacer
 }
 
 func newBatch(from *socket) *batch {
@@ -123,6 +124,9 @@ func (l *Listener) read(ctx context.Context, from *socket) error {
 		l.reading.Lock()
 		l.handOn(b, n, from)
 		l.reading.Unlock()
+		if n < batchMax {
+			b.pacer.pause(l.opt.Standby)
+		}
 	}
 }
 
@@ -140,17 +144,22 @@ func (l *Listener) handOn(b *batch, n int, from *socket) {
 			continue
 		}
 		l.showHeard(b.packets[i])
-		if l.opt.Admit == nil || l.opt.Admit(b.packets[i].in) {
-			p := b.take(i)
-			sort(p)
-			if waiting >= compactFrom {
-				p = l.compact(p)
-			}
-			if p != nil {
-				l.admit(l.serve, p)
-			}
-		} else {
+		if l.opt.Admit != nil && !l.opt.Admit(b.packets[i].in) {
 			endExchange(b.packets[i].shown, outcome.RateLimited)
+			continue
+		}
+		standby := l.standBy(b.packets[i])
+		b.pacer.note(b.packets[i].in.Heard, standby)
+		if standby {
+			continue
+		}
+		p := b.take(i)
+		sort(p)
+		if waiting >= compactFrom {
+			p = l.compact(p)
+		}
+		if p != nil {
+			l.admit(l.serve, p)
 		}
 	}
 }

@@ -58,6 +58,7 @@ type Metrics struct {
 	exchanges   atomic.Uint64
 	answers     atomic.Uint64 // of exchanges, those with an offer, an ACK or a NAK
 	answerTime  atomic.Int64  // of answers, in nanoseconds
+	leases      atomic.Uint64 // granted or renewed
 	untaken     atomic.Uint64 // offers since the last ACK
 	untakenFrom atomic.Int64  // when the first of them was made, in nanoseconds
 	packets     *prometheus.CounterVec
@@ -227,9 +228,13 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 		}
 	case outcome.Acknowledged, outcome.Renewed, outcome.RenewedWithoutQuorum:
 		m.untaken.Store(0)
+		m.leases.Add(1)
+	case outcome.AnsweredByBOOTP:
+		m.leases.Add(1)
 	}
 	m.packets.WithLabelValues(word, o.String()).Inc()
-	if o != outcome.Overloaded && (o != outcome.RateLimited || took > 0) { // Else it was never begun.
+	dropsEarly := o == outcome.RateLimited || o == outcome.HandledElsewhere || o == outcome.Duplicate
+	if o != outcome.Overloaded && (!dropsEarly || took > 0) { // Otherwise the exchange was never begun.
 		m.seconds.WithLabelValues(word).Observe(took.Seconds())
 	}
 	if wantsAddress(kind) && withoutAddress(o) {
@@ -242,6 +247,9 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 func (m *Metrics) Exchanges() (ended, answers uint64, took time.Duration) {
 	return m.exchanges.Load(), m.answers.Load(), time.Duration(m.answerTime.Load())
 }
+
+// Leases returns the number of replies that have granted or renewed a lease.
+func (m *Metrics) Leases() uint64 { return m.leases.Load() }
 
 // Untaken returns how many offers were made since a client was last given an address or renewed one, and how
 // long ago the first of them was.

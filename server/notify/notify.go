@@ -19,6 +19,7 @@ import (
 	"reflect"
 	"time"
 
+	"port67/internal/beat"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -102,8 +103,6 @@ func New(o Options) *Notifier {
 
 // Run tells receivers until ctx ends. It costs nothing while none is configured.
 func (n *Notifier) Run(ctx context.Context) error {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
 	for {
 		if n.opt.Leads() && len(n.wanted()) > 0 {
 			n.lead(ctx)
@@ -111,7 +110,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-beat.After(lookEvery):
 		}
 	}
 }

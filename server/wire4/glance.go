@@ -1,6 +1,8 @@
 package wire4
 
 import (
+	"bytes"
+	"iter"
 	"net/netip"
 
 	"port67/server/answering"
@@ -19,20 +21,8 @@ func Look(b []byte) answering.Glance {
 	}
 	g.Hardware = CHAddr(b)
 	g.Client = g.Hardware
-	rest := b[headerLen:]
-	if len(rest) < cookieLen || string(rest[:cookieLen]) != magicCookie {
-		return g
-	}
-	for rest = rest[cookieLen:]; len(rest) >= 2; {
-		if rest[0] == optPad {
-			rest = rest[1:]
-			continue
-		}
-		n := 2 + int(rest[1])
-		if rest[0] == optEnd || n > len(rest) {
-			break
-		}
-		switch data := rest[2:n]; rest[0] {
+	for code, data := range plainOptions(b) {
+		switch code {
 		case optMessageType:
 			if len(data) == 1 {
 				t := dhcp4.MessageType(data[0])
@@ -45,9 +35,53 @@ func Look(b []byte) answering.Glance {
 		case optRelayAgentInfo:
 			g.Circuit, _ = lease.RelayOption(data, lease.SubOptionCircuitID)
 		}
-		rest = rest[n:]
 	}
 	return g
+}
+
+// Skim reads the header, the message type and the identifiers of client and server into q, which is valid
+// while b is unchanged. It returns false if b is not a DHCP request, or if only ParseInto can find these
+// options, because one of them is split (RFC 3396) or may be in another field (RFC 2132 §9.3).
+func Skim(q *dhcp4.Query, b []byte) bool {
+	options := q.Options
+	options.Clear()
+	*q = dhcp4.Query{Options: options}
+	if len(b) < headerLen || b[opAt] != bootRequest || b[hLenAt] > 16 {
+		return false
+	}
+	parseHeader(q, b)
+	for code, data := range plainOptions(b) {
+		if code != optMessageType && code != optServerID && code != optClientID && code != optOverload {
+			continue
+		}
+		if _, split := q.Options.Get(code); split || code == optOverload {
+			return false
+		}
+		q.Options.Append(code, data)
+	}
+	if t, _ := q.Options.Get(optMessageType); len(t) == 1 {
+		q.Type = dhcp4.MessageType(t[0])
+	}
+	return q.Type != 0
+}
+
+// plainOptions returns the options in the options field of b, up to the first malformed one. b has a whole
+// header.
+func plainOptions(b []byte) iter.Seq2[uint8, []byte] {
+	return func(yield func(uint8, []byte) bool) {
+		rest, ok := bytes.CutPrefix(b[headerLen:], []byte(magicCookie))
+		for ok && len(rest) >= 2 {
+			if rest[0] == optPad {
+				rest = rest[1:]
+				continue
+			}
+			n := 2 + int(rest[1])
+			if rest[0] == optEnd || n > len(rest) || !yield(rest[0], rest[2:n:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
 }
 
 // bound says whether the client of b has its address already (ciaddr).

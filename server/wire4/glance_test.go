@@ -46,5 +46,17 @@ func TestLook(t *testing.T) {
 
 func FuzzLook(f *testing.F) {
 	f.Add(make([]byte, 300))
-	f.Fuzz(func(_ *testing.T, b []byte) { Look(b) })
+	f.Add(append(append([]byte{1, 1, 6}, make([]byte, headerLen-3)...), magicCookie+"\x35\x01\x01\x3d\x02ab\xff"...))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		Look(b)
+		var skimmed dhcp4.Query
+		parsed, err := Parse(b)
+		if !Skim(&skimmed, b) || err != nil || parsed.Broken > 0 {
+			return
+		}
+		got, _ := skimmed.ClientKey()
+		if want, _ := parsed.ClientKey(); got != want || skimmed.Type != parsed.Type || skimmed.XID != parsed.XID {
+			t.Errorf("Skim finds type %d of client %v, Parse type %d of %v", skimmed.Type, got, parsed.Type, want)
+		}
+	})
 }

@@ -85,22 +85,51 @@ func ParseInto(q *dhcp6.Query, b []byte) error {
 	return nil
 }
 
+// Skim reads the relay agents, the header, the client identifier and the elapsed time into q, which is valid
+// while b is unchanged. It returns false if one of these parts is malformed.
+func Skim(q *dhcp6.Query, b []byte) bool {
+	q.Clear()
+	rest, err := parseHeaders(q, b)
+	for err == nil && len(rest) > 0 {
+		o, behind, ok := cut(rest)
+		switch {
+		case !ok:
+			return false
+		case o.Code == optClientID:
+			if q.ClientID != nil || len(o.Data) < duidMin || len(o.Data) > duidMax {
+				return false
+			}
+			q.ClientID = o.Data
+		case o.Code == optElapsed:
+			q.Options = append(q.Options, o)
+		}
+		rest = behind
+	}
+	return err == nil
+}
+
 func parse(q *dhcp6.Query, b []byte) error {
+	options, err := parseHeaders(q, b)
+	if err != nil || q.Type == dhcp6.RelayReply {
+		return err
+	}
+	return parseOptions(q, options)
+}
+
+// parseHeaders reads the relay agents and the header of the client's message, and returns its options.
+func parseHeaders(q *dhcp6.Query, b []byte) (options []byte, err error) {
 	for len(b) > 0 && dhcp6.MessageType(b[0]) == dhcp6.RelayForward {
 		relayed, err := parseRelay(q, b)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		b = relayed
 	}
 	if len(b) < headerLen {
-		return ErrShort
+		return nil, ErrShort
 	}
 	q.Type, q.XID = dhcp6.MessageType(b[0]), binary.BigEndian.Uint32(b)&0xffffff
-	if q.Type == dhcp6.RelayReply {
-		return nil
-	}
-	return parseOptions(q, b[headerLen:])
+	return b[headerLen:], nil
 }
 
 // parseRelay reads what one relay agent has written, and returns the message in it.

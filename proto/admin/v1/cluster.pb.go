@@ -91,7 +91,7 @@ type Node struct {
 	LastSeen *durationpb.Duration `protobuf:"bytes,6,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
 	// lag is how many log entries it is behind the leader; 0 also if that is not known.
 	Lag uint64 `protobuf:"varint,7,opt,name=lag,proto3" json:"lag,omitempty"`
-	// buckets is how many of the 256 buckets of clients the node serves.
+	// buckets is how many of the 256 buckets the node owns. It offers the free addresses of these buckets first.
 	Buckets int32 `protobuf:"varint,8,opt,name=buckets,proto3" json:"buckets,omitempty"`
 	// trouble is the reason why the node does not serve clients; empty if it does.
 	Trouble string `protobuf:"bytes,9,opt,name=trouble,proto3" json:"trouble,omitempty"`
@@ -103,7 +103,10 @@ type Node struct {
 	// addresses are its own on the links it serves: server identifiers that count as the cluster's.
 	Addresses []string `protobuf:"bytes,14,rep,name=addresses,proto3" json:"addresses,omitempty"`
 	// self says that it is the node that answers.
-	Self          bool `protobuf:"varint,15,opt,name=self,proto3" json:"self,omitempty"`
+	Self bool `protobuf:"varint,15,opt,name=self,proto3" json:"self,omitempty"`
+	// answered is the number of leases that the node has granted or renewed in the last ten minutes. It is not
+	// set if the node is silent, or if its release or the leader's release does not report the number.
+	Answered      *uint64 `protobuf:"varint,16,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -241,6 +244,13 @@ func (x *Node) GetSelf() bool {
 		return x.Self
 	}
 	return false
+}
+
+func (x *Node) GetAnswered() uint64 {
+	if x != nil && x.Answered != nil {
+		return *x.Answered
+	}
+	return 0
 }
 
 type GetStatusRequest struct {
@@ -2312,7 +2322,7 @@ var File_admin_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x03\n" +
+	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdf\x03\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12-\n" +
@@ -2329,7 +2339,9 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\fpeer_address\x18\f \x01(\tR\vpeerAddress\x12#\n" +
 	"\radmin_address\x18\r \x01(\tR\fadminAddress\x12\x1c\n" +
 	"\taddresses\x18\x0e \x03(\tR\taddresses\x12\x12\n" +
-	"\x04self\x18\x0f \x01(\bR\x04self\"\x12\n" +
+	"\x04self\x18\x0f \x01(\bR\x04self\x12\x1f\n" +
+	"\banswered\x18\x10 \x01(\x04H\x00R\banswered\x88\x01\x01B\v\n" +
+	"\t_answered\"\x12\n" +
 	"\x10GetStatusRequest\"\xbe\b\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
@@ -2624,6 +2636,7 @@ func file_admin_v1_cluster_proto_init() {
 	if File_admin_v1_cluster_proto != nil {
 		return
 	}
+	file_admin_v1_cluster_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -197,6 +197,7 @@ type HealthReportRequest struct {
 	Trouble         string                 `protobuf:"bytes,5,opt,name=trouble,proto3" json:"trouble,omitempty"`                                           // why the sender does not serve clients; empty: it serves them
 	DiskLow         bool                   `protobuf:"varint,6,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`                           // too little free space for new bindings
 	ProcessId       string                 `protobuf:"bytes,7,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`                      // made anew at each start of the sender
+	Answered        *uint64                `protobuf:"varint,8,opt,name=answered,proto3,oneof" json:"answered,omitempty"`                                  // ACKs and REPLYs with a lease in the last ten minutes; unset in earlier releases
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -280,6 +281,13 @@ func (x *HealthReportRequest) GetProcessId() string {
 	return ""
 }
 
+func (x *HealthReportRequest) GetAnswered() uint64 {
+	if x != nil && x.Answered != nil {
+		return *x.Answered
+	}
+	return 0
+}
+
 type HealthReportReply struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Leading         bool                   `protobuf:"varint,1,opt,name=leading,proto3" json:"leading,omitempty"` // the fields marked (leader) are valid, and a majority has confirmed the leadership
@@ -293,7 +301,8 @@ type HealthReportReply struct {
 	MembersIndex    uint64                 `protobuf:"varint,9,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"` // the log index that members is of
 	Health          []*MemberHealth        `protobuf:"bytes,10,rep,name=health,proto3" json:"health,omitempty"`                                 // (leader) how the leader sees the other members
 	// (leader) The index of a snapshot that the caller was sent repeatedly and cannot use; 0: none.
-	UnusableSnapshot uint64 `protobuf:"varint,12,opt,name=unusable_snapshot,json=unusableSnapshot,proto3" json:"unusable_snapshot,omitempty"`
+	UnusableSnapshot uint64  `protobuf:"varint,12,opt,name=unusable_snapshot,json=unusableSnapshot,proto3" json:"unusable_snapshot,omitempty"`
+	Answered         *uint64 `protobuf:"varint,13,opt,name=answered,proto3,oneof" json:"answered,omitempty"` // of the answering node, as in HealthReportRequest
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -401,6 +410,13 @@ func (x *HealthReportReply) GetHealth() []*MemberHealth {
 func (x *HealthReportReply) GetUnusableSnapshot() uint64 {
 	if x != nil {
 		return x.UnusableSnapshot
+	}
+	return 0
+}
+
+func (x *HealthReportReply) GetAnswered() uint64 {
+	if x != nil && x.Answered != nil {
+		return *x.Answered
 	}
 	return 0
 }
@@ -738,6 +754,7 @@ type MemberHealth struct {
 	Trouble           string                 `protobuf:"bytes,4,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	Voter             bool                   `protobuf:"varint,5,opt,name=voter,proto3" json:"voter,omitempty"`
 	Mark              *HighWaterMark         `protobuf:"bytes,6,opt,name=mark,proto3" json:"mark,omitempty"`
+	Answered          *uint64                `protobuf:"varint,7,opt,name=answered,proto3,oneof" json:"answered,omitempty"` // as in HealthReportRequest
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -812,6 +829,13 @@ func (x *MemberHealth) GetMark() *HighWaterMark {
 		return x.Mark
 	}
 	return nil
+}
+
+func (x *MemberHealth) GetAnswered() uint64 {
+	if x != nil && x.Answered != nil {
+		return *x.Answered
+	}
+	return 0
 }
 
 type ForwardRequest struct {
@@ -967,6 +991,8 @@ type ExchangesRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Exchanges       []*Exchange            `protobuf:"bytes,1,rep,name=exchanges,proto3" json:"exchanges,omitempty"`
 	TimeBoundMillis int64                  `protobuf:"varint,2,opt,name=time_bound_millis,json=timeBoundMillis,proto3" json:"time_bound_millis,omitempty"` // the sender's upper bound of cluster time; 0: it has none
+	DelayMicros     uint32                 `protobuf:"varint,3,opt,name=delay_micros,json=delayMicros,proto3" json:"delay_micros,omitempty"`               // mean time for which messages of clients wait at the sender
+	Handover        uint32                 `protobuf:"varint,4,opt,name=handover,proto3" json:"handover,omitempty"`                                        // (leader) number of buckets whose clients the followers answer
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1011,6 +1037,20 @@ func (x *ExchangesRequest) GetExchanges() []*Exchange {
 func (x *ExchangesRequest) GetTimeBoundMillis() int64 {
 	if x != nil {
 		return x.TimeBoundMillis
+	}
+	return 0
+}
+
+func (x *ExchangesRequest) GetDelayMicros() uint32 {
+	if x != nil {
+		return x.DelayMicros
+	}
+	return 0
+}
+
+func (x *ExchangesRequest) GetHandover() uint32 {
+	if x != nil {
+		return x.Handover
 	}
 	return 0
 }
@@ -1925,7 +1965,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05level\x18\x06 \x01(\rR\x05level\x12\x18\n" +
 	"\aversion\x18\a \x01(\tR\aversion\x12\x18\n" +
 	"\adrained\x18\b \x01(\bR\adrained\x12\x18\n" +
-	"\aremoved\x18\t \x01(\bR\aremoved\"\xfa\x01\n" +
+	"\aremoved\x18\t \x01(\bR\aremoved\"\xa8\x02\n" +
 	"\x13HealthReportRequest\x12*\n" +
 	"\x04self\x18\x01 \x01(\v2\x16.port67.peer.v1.MemberR\x04self\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x1d\n" +
@@ -1935,7 +1975,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\atrouble\x18\x05 \x01(\tR\atrouble\x12\x19\n" +
 	"\bdisk_low\x18\x06 \x01(\bR\adiskLow\x12\x1d\n" +
 	"\n" +
-	"process_id\x18\a \x01(\tR\tprocessId\"\x98\x03\n" +
+	"process_id\x18\a \x01(\tR\tprocessId\x12\x1f\n" +
+	"\banswered\x18\b \x01(\x04H\x00R\banswered\x88\x01\x01B\v\n" +
+	"\t_answered\"\xc6\x03\n" +
 	"\x11HealthReportReply\x12\x18\n" +
 	"\aleading\x18\x01 \x01(\bR\aleading\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x12\n" +
@@ -1949,7 +1991,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\rmembers_index\x18\t \x01(\x04R\fmembersIndex\x124\n" +
 	"\x06health\x18\n" +
 	" \x03(\v2\x1c.port67.peer.v1.MemberHealthR\x06health\x12+\n" +
-	"\x11unusable_snapshot\x18\f \x01(\x04R\x10unusableSnapshotJ\x04\b\v\x10\f\"_\n" +
+	"\x11unusable_snapshot\x18\f \x01(\x04R\x10unusableSnapshot\x12\x1f\n" +
+	"\banswered\x18\r \x01(\x04H\x00R\banswered\x88\x01\x01B\v\n" +
+	"\t_answeredJ\x04\b\v\x10\f\"_\n" +
 	"\rHighWaterMark\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x14\n" +
@@ -1969,14 +2013,16 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x04node\x18\x02 \x01(\v2\x16.port67.peer.v1.MemberR\x04node\"b\n" +
 	"\fReplaceReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x120\n" +
-	"\amembers\x18\x02 \x03(\v2\x16.port67.peer.v1.MemberR\amembers\"\xcb\x01\n" +
+	"\amembers\x18\x02 \x03(\v2\x16.port67.peer.v1.MemberR\amembers\"\xf9\x01\n" +
 	"\fMemberHealth\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12.\n" +
 	"\x13last_contact_millis\x18\x03 \x01(\x03R\x11lastContactMillis\x12\x18\n" +
 	"\atrouble\x18\x04 \x01(\tR\atrouble\x12\x14\n" +
 	"\x05voter\x18\x05 \x01(\bR\x05voter\x121\n" +
-	"\x04mark\x18\x06 \x01(\v2\x1d.port67.peer.v1.HighWaterMarkR\x04mark\",\n" +
+	"\x04mark\x18\x06 \x01(\v2\x1d.port67.peer.v1.HighWaterMarkR\x04mark\x12\x1f\n" +
+	"\banswered\x18\a \x01(\x04H\x00R\banswered\x88\x01\x01B\v\n" +
+	"\t_answered\",\n" +
 	"\x0eForwardRequest\x12\x1a\n" +
 	"\bcommands\x18\x01 \x03(\fR\bcommands\"I\n" +
 	"\fForwardReply\x129\n" +
@@ -1984,10 +2030,12 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x0fForwardedResult\x127\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x1f.port67.peer.v1.ForwardedStatusR\x06status\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\fR\x06result\x12\x16\n" +
-	"\x06detail\x18\x03 \x01(\tR\x06detail\"v\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\"\xb5\x01\n" +
 	"\x10ExchangesRequest\x126\n" +
 	"\texchanges\x18\x01 \x03(\v2\x18.port67.peer.v1.ExchangeR\texchanges\x12*\n" +
-	"\x11time_bound_millis\x18\x02 \x01(\x03R\x0ftimeBoundMillis\"\x94\x01\n" +
+	"\x11time_bound_millis\x18\x02 \x01(\x03R\x0ftimeBoundMillis\x12!\n" +
+	"\fdelay_micros\x18\x03 \x01(\rR\vdelayMicros\x12\x1a\n" +
+	"\bhandover\x18\x04 \x01(\rR\bhandover\"\x94\x01\n" +
 	"\bExchange\x12\x16\n" +
 	"\x06client\x18\x01 \x01(\x04R\x06client\x12\x10\n" +
 	"\x03xid\x18\x02 \x01(\rR\x03xid\x12\x12\n" +
@@ -2167,6 +2215,9 @@ func file_peer_v1_peer_proto_init() {
 	if File_peer_v1_peer_proto != nil {
 		return
 	}
+	file_peer_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[2].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

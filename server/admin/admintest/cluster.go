@@ -326,6 +326,7 @@ func (c *Cluster) Status() admin.ClusterStatus {
 		alive := c.lost == nil || n.ID == Self
 		m := admin.MemberStatus{
 			Node: n, Voter: true, Leader: n.ID == c.leader, Alive: alive, Buckets: 85,
+			Answered: new(uint64(100 * (len(st.Members) + 1))),
 		}
 		if n.ID != Self {
 			m.LastSeen = 120 * time.Millisecond
@@ -334,7 +335,7 @@ func (c *Cluster) Status() admin.ClusterStatus {
 			m.Trouble = c.ails[n.Name]
 		}
 		if !alive {
-			m.LastSeen, m.Buckets = 42*time.Second, 0
+			m.LastSeen, m.Buckets, m.Answered = 42*time.Second, 0, nil
 		}
 		st.Members = append(st.Members, m)
 	}

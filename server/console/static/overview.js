@@ -98,14 +98,15 @@ function curve(values) {
 }
 
 function nodesOf(status) {
-  return table("Nodes", ["Node", "Status", "Role", "#Log entries behind", "Last contact", "#-Share of clients", "-Version"], status.nodes.map((n) => [
+  const total = status.nodes.reduce((sum, n) => sum + Number(n.answered ?? 0), 0);
+  return table("Nodes", ["Node", "Status", "Role", "#Log entries behind", "Last contact", "#-Clients answered, 10 min", "-Version"], status.nodes.map((n) => [
     [n.name, n.self ? el("span.faint", {}, " this one") : ""],
     n.trouble ? el("span.bad", {}, n.trouble) : !n.alive ? el("span.bad", {}, "not heard from")
       : n.drained ? el("span.warn", {}, "drained") : el("span.good", {}, "alive"),
     word(n.role, "NODE_ROLE_"),
     n.alive ? count(n.lag) : "–",
     n.self ? "–" : parseFloat(n.last_seen) < 1 ? "now" : span(n.last_seen) + " ago",
-    `${Math.round(n.buckets / 2.56)} %`,
+    total && n.answered != null ? `${Math.round(100 * n.answered / total)} %` : "–",
     n.version,
   ]));
 }

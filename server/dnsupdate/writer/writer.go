@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"port67/internal/beat"
 	"port67/server/dnsupdate"
 	"port67/server/dnsupdate/client"
 	"port67/storage"
@@ -86,8 +87,6 @@ const lookEvery = 250 * time.Millisecond
 
 // Run writes names until ctx ends. It costs nothing while no zone is configured and none was written.
 func (w *Writer) Run(ctx context.Context) error {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
 	for {
 		if w.opt.Leads() && w.hasZones() {
 			w.lead(ctx)
@@ -95,7 +94,7 @@ func (w *Writer) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-beat.After(lookEvery):
 		}
 	}
 }

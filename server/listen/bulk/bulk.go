@@ -20,6 +20,7 @@ import (
 	"sync"
 	"time"
 
+	"port67/internal/beat"
 	"port67/internal/warnings"
 	"port67/server"
 	"port67/server/dhcp4"
@@ -119,8 +120,6 @@ func New(o Options) *Listener {
 // the port: their queries are told that this node cannot go on. That the port cannot be opened is no reason
 // to serve no clients: it is logged, and tried again.
 func (l *Listener) Run(ctx context.Context) error {
-	tick := time.NewTicker(l.opt.Look)
-	defer tick.Stop()
 	warned := false
 	for {
 		if l.opt.Server.AnswersLeaseQueries() {
@@ -134,7 +133,7 @@ func (l *Listener) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-beat.After(l.opt.Look):
 		}
 	}
 }
@@ -171,13 +170,11 @@ func (l *Listener) serve(ctx context.Context) error {
 
 // watch returns when ctx ends or nobody may ask any more.
 func (l *Listener) watch(ctx context.Context) {
-	tick := time.NewTicker(l.opt.Look)
-	defer tick.Stop()
 	for l.opt.Server.AnswersLeaseQueries() {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-beat.After(l.opt.Look):
 		}
 	}
 	l.opt.Log.Info("bulk leasequery is not served any more: nobody may ask, or this node must not serve")

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"port67/internal/beat"
 	"port67/internal/warnings"
 )
 
@@ -89,8 +90,6 @@ func New(o Options) *Listener {
 // Run keeps the port open at the node's addresses while there are names, until ctx ends. An address at which
 // another server has the port is no reason to be silent at the others: it is logged, and tried again.
 func (l *Listener) Run(ctx context.Context) error {
-	tick := time.NewTicker(l.opt.Look)
-	defer tick.Stop()
 	for {
 		var wanted []netip.Addr
 		if ctx.Err() == nil && l.opt.Wanted() {
@@ -102,7 +101,7 @@ func (l *Listener) Run(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-		case <-tick.C:
+		case <-beat.After(l.opt.Look):
 		}
 	}
 }

@@ -7,11 +7,13 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"port67/internal/beat"
 )
 
 const (
 	// notifyLook is how often the zones are looked at: secondary servers have a new name within a second.
-	notifyLook = 200 * time.Millisecond
+	notifyLook = 250 * time.Millisecond
 	// notifyPatience is how long a secondary server has to answer.
 	notifyPatience = 500 * time.Millisecond
 	// notifyRest is for how long one is left alone that does not answer, or does not have the zone. It asks for
@@ -55,13 +57,11 @@ func NewNotifier(notices func() []Notice) *Notifier {
 
 // Run tells of changes until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
-	tick := time.NewTicker(notifyLook)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-beat.After(notifyLook):
 			n.look(ctx, time.Now())
 		}
 	}

@@ -1,0 +1,40 @@
+package answering
+
+import "port67/storage"
+
+// Handover is the number of buckets whose clients a busy leader leaves to its followers: buckets 0 to
+// Handover-1. The leader sets it, and sends it to the followers with its notices about answered clients.
+type Handover uint8
+
+// handoverLevel is the feature level from which a Handover applies. Nodes of earlier releases would wait for
+// the leader while the leader waits for them.
+const handoverLevel = 4
+
+// Responder returns the node that answers a client of the bucket if the client has chosen no server. This is
+// the result of First, unless the leader has handed the bucket over to a follower that receives messages
+// from p. leads reports whether the result is the leader in its role as leader.
+func Responder(view storage.View, leader storage.NodeID, h Handover, bucket uint8, p Path, peers Peers,
+) (id storage.NodeID, leads bool) {
+	id, leads = First(view, leader, bucket, p, peers)
+	serving, _ := view.Serving()
+	if !leads || bucket >= uint8(h) || len(serving) < 2 || view.Level() < handoverLevel {
+		return id, leads
+	}
+	// The followers are all serving nodes but the leader, so the last node takes the leader's place.
+	follower := serving[int(bucket)%(len(serving)-1)]
+	if follower == leader {
+		follower = serving[len(serving)-1]
+	}
+	if peers.Silent(p, follower) {
+		return leader, true
+	}
+	return follower, false
+}
+
+// Turn is the input, in addition to the state, from which a node derives which node answers first.
+type Turn struct {
+	Node     storage.NodeID // this node
+	Leader   storage.NodeID // empty if unknown
+	Handover Handover
+	Peers    Peers
+}

@@ -1,0 +1,151 @@
+package exchange
+
+import (
+	"sync"
+	"time"
+
+	"port67/server/answering"
+	"port67/storage"
+)
+
+const (
+	// BalanceInterval is the default time over which a node averages the queueing delay of messages.
+	BalanceInterval = 200 * time.Millisecond
+	// BalanceMessages is the default number of messages in an interval below which a node is not busy. With
+	// fewer messages, a delay comes from a pause of the process and not from load.
+	BalanceMessages = 20
+
+	// A node is busy at a mean queueing delay of busyDelay or more, and has spare capacity below calmDelay.
+	busyDelay, calmDelay = 12 * time.Millisecond, 8 * time.Millisecond
+	// A leader that becomes busy hands over handoverFirst buckets, about the share of two followers. Then it
+	// adjusts by handoverStep. It keeps some buckets, because the handover travels with its notices.
+	handoverFirst, handoverStep, handoverMax = 160, 16, 240
+	// calmIntervals is the number of calm intervals in a row after which the leader takes two steps back.
+	calmIntervals = 5
+	// reportIntervals is the number of intervals for which the Load of another node is valid.
+	reportIntervals = 5
+)
+
+// Load is a node's report about its own queue.
+type Load struct {
+	Delay    time.Duration      // mean queueing delay in the last interval
+	Handover answering.Handover // 0 unless the node leads
+}
+
+// Balancer measures how long messages wait at this node, and derives the leader's Handover from the delays
+// of all nodes. Nodes that disagree about the Handover for a moment answer a client twice or late. Both
+// are safe, because only the log assigns addresses.
+type Balancer struct {
+	self     storage.NodeID
+	interval time.Duration
+	minimum  int // messages in an interval
+
+	mu       sync.Mutex
+	start    time.Time // of the current interval
+	messages int
+	delays   time.Duration // their sum
+	calm     int           // intervals in a row
+	own      Load
+	others   map[storage.NodeID]loadReport
+}
+
+// loadReport is the Load of another node, and when it arrived.
+type loadReport struct {
+	Load
+	at time.Time
+}
+
+// NewBalancer returns a Balancer that averages over interval, and ignores intervals with fewer than minimum
+// messages.
+func NewBalancer(self storage.NodeID, interval time.Duration, minimum int) *Balancer {
+	return &Balancer{self: self, interval: interval, minimum: minimum, others: map[storage.NodeID]loadReport{}}
+}
+
+// Observe records a message that arrived at heard and is read at now. It reports whether this node leads and
+// has just become busy.
+func (b *Balancer) Observe(leader storage.NodeID, heard, now time.Time) (becameBusy bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if elapsed := now.Sub(b.start); elapsed >= b.interval || elapsed < 0 {
+		before := b.own.Handover
+		b.endInterval(leader == b.self, now)
+		becameBusy = before == 0 && b.own.Handover > 0
+	}
+	b.messages++
+	b.delays += max(0, now.Sub(heard))
+	return becameBusy
+}
+
+func (b *Balancer) endInterval(leads bool, now time.Time) {
+	var next Load
+	if b.messages >= b.minimum && b.recent(b.start, now) {
+		next.Delay = b.delays / time.Duration(b.messages)
+		if leads {
+			next.Handover = b.nextHandover(next.Delay, b.followersDelay(now))
+		}
+	}
+	b.own, b.start, b.messages, b.delays = next, now, 0, 0
+}
+
+// nextHandover moves buckets towards the side with the shorter delay. A calm leader takes buckets back,
+// because its clients wait least.
+func (b *Balancer) nextHandover(own, followers time.Duration) answering.Handover {
+	h := int(b.own.Handover)
+	if b.calm++; own >= calmDelay {
+		b.calm = 0
+	}
+	switch {
+	case own >= busyDelay && own >= followers:
+		h = max(h+handoverStep, handoverFirst)
+	case followers >= busyDelay && followers > 2*own:
+		h -= handoverStep
+	case b.calm >= calmIntervals:
+		h, b.calm = h-2*handoverStep, 0
+	}
+	return answering.Handover(min(max(h, 0), handoverMax))
+}
+
+// followersDelay returns the longest delay that another node has reported recently.
+func (b *Balancer) followersDelay(now time.Time) (longest time.Duration) {
+	for id, r := range b.others { //tidy:sorted the maximum is the same in any order
+		if b.recent(r.at, now) {
+			longest = max(longest, r.Delay)
+		} else {
+			delete(b.others, id)
+		}
+	}
+	return longest
+}
+
+func (b *Balancer) recent(at, now time.Time) bool {
+	age := now.Sub(at)
+	return age >= 0 && age < reportIntervals*b.interval
+}
+
+// Load returns this node's report for the other nodes.
+func (b *Balancer) Load() Load {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.own
+}
+
+// Reported records the Load of another node.
+func (b *Balancer) Reported(from storage.NodeID, l Load, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.others[from] = loadReport{l, now}
+}
+
+// Handover returns the leader's Handover, or 0 if this node has no recent one.
+func (b *Balancer) Handover(leader storage.NodeID, now time.Time) answering.Handover {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r := b.others[leader]
+	if leader == b.self {
+		r = loadReport{b.own, b.start}
+	}
+	if !b.recent(r.at, now) {
+		return 0
+	}
+	return r.Handover
+}

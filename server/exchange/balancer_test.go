@@ -1,0 +1,91 @@
+package exchange
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"port67/server/answering"
+)
+
+func TestBalancer_Handover(t *testing.T) {
+	const ms = time.Millisecond
+	type interval struct {
+		messages       int
+		own, followers time.Duration
+	}
+	busy, calm := interval{100, 30 * ms, 0}, interval{100, ms, 0}
+	for name, c := range map[string]struct {
+		intervals []interval
+		want      answering.Handover
+	}{
+		"the leader keeps up":             {[]interval{calm, calm}, 0},
+		"a pause with few clients":        {[]interval{{BalanceMessages - 1, 200 * ms, 0}}, 0},
+		"the leader gets busy":            {[]interval{calm, busy}, 160},
+		"it stays busy":                   {[]interval{busy, busy}, 176},
+		"it keeps some buckets":           {slices.Repeat([]interval{busy}, 20), 240},
+		"followers are a little busier":   {[]interval{busy, {100, 30 * ms, 40 * ms}}, 160},
+		"followers are much busier":       {[]interval{busy, {100, 15 * ms, 40 * ms}}, 144},
+		"it is calm for a moment":         {[]interval{busy, calm, calm, calm, calm}, 160},
+		"it is calm for a second":         {[]interval{busy, calm, calm, calm, calm, calm}, 128},
+		"it is calm for five seconds":     {append([]interval{busy}, slices.Repeat([]interval{calm}, 25)...), 0},
+		"nearly no clients come any more": {[]interval{busy, {1, 0, 0}}, 0},
+	} {
+		b, now := NewBalancer("n1", BalanceInterval, BalanceMessages), time.Unix(1_000_000, 0)
+		for _, i := range c.intervals {
+			for range i.messages {
+				b.Observe("n1", now.Add(-i.own), now)
+			}
+			b.Reported("n2", Load{Delay: i.followers}, now)
+			now = now.Add(BalanceInterval)
+		}
+		b.Observe("n1", now, now)
+		if got := b.Handover("n1", now); got != c.want || b.Load().Handover != c.want {
+			t.Errorf("%s: handover %d, reported %d, want %d", name, got, b.Load().Handover, c.want)
+		}
+	}
+}
+
+func TestBalancer_FollowerUsesTheLeadersRecentReport(t *testing.T) {
+	b, now := NewBalancer("n1", BalanceInterval, 1), time.Unix(1_000_000, 0)
+	b.Observe("n2", now.Add(-time.Second), now)
+	now = now.Add(BalanceInterval)
+	b.Observe("n2", now, now)
+	if got := b.Load(); got != (Load{Delay: time.Second}) {
+		t.Errorf("a busy follower reports %+v, want its delay and no handover", got)
+	}
+	b.Reported("n2", Load{Handover: 160}, now)
+	got := []answering.Handover{b.Handover("n2", now), b.Handover("n3", now), b.Handover("n2", now.Add(time.Second))}
+	if want := []answering.Handover{160, 0, 0}; !slices.Equal(got, want) {
+		t.Errorf("handover of the leader, of the next leader, and a second later: %v, want %v", got, want)
+	}
+}
+
+// An OFFER that comes at once must not hide that ACKs are late, or all nodes would propose the same REQUESTs.
+func TestPeers_PromptOfferAfterALateACK(t *testing.T) {
+	n, clock := newTestNeighbours()
+	for i, waited := range []time.Duration{200 * time.Millisecond, 0} {
+		_, _, x := said(string(rune('a'+i))+"client", 1)
+		n.Note(x, clock.now.Add(-waited), relayPath)
+		n.AnsweredBy("n2", x)
+	}
+	if !n.Busy("n2") {
+		t.Error("n2 does not count as busy")
+	}
+}
+
+func TestBacklog_Age(t *testing.T) {
+	var b Backlog
+	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
+	b.Enter(at(1))
+	b.Enter(at(2))
+	b.Enter(at(3))
+	got := []time.Duration{b.Age(at(5))}
+	for began := range int64(3) {
+		b.Leave(at(began + 1))
+		got = append(got, b.Age(at(5)))
+	}
+	if want := []time.Duration{4 * time.Second, 4 * time.Second, 3 * time.Second, 0}; !slices.Equal(got, want) {
+		t.Errorf("ages %v, want %v", got, want)
+	}
+}

@@ -1,0 +1,248 @@
+package server
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"port67/internal/recent"
+	"port67/internal/warnings"
+	"port67/server/answering"
+	"port67/server/dhcp4"
+	"port67/server/dhcp6"
+	"port67/server/exchange"
+	"port67/server/outcome"
+	"port67/server/wire4"
+	"port67/server/wire6"
+	"port67/storage"
+)
+
+const (
+	// SweepEvery is the interval at which the caller of StandBy calls Sweep while messages are pending.
+	SweepEvery = 25 * time.Millisecond
+	// standbyMax and standbyOctetsMax bound the number and the size of pending messages.
+	standbyMax, standbyOctetsMax = 32_768, 1500
+	originsMax                   = 4096
+)
+
+// standby holds the messages that other nodes should answer. It only saves work: a message that it does not
+// hold, or that no node answers in time, goes through Serve4 or Serve6.
+type standby struct {
+	mu      sync.Mutex
+	paths   *recent.Map[origin, answering.Path] // from the last full decision to wait
+	pending []*pendingMessage                   // oldest first
+	unused  sync.Pool                           // of *pendingMessage
+
+	// The values at the last sweep. Only Sweep uses them.
+	roles    roles
+	silences uint64
+}
+
+// origin is the part of a Path that is known without a decision.
+type origin struct {
+	relay   netip.Addr
+	ifIndex int
+	family  answering.Family
+}
+
+// roles is the input from the cluster that decides which node answers first.
+type roles struct {
+	leader   storage.NodeID
+	handover answering.Handover
+}
+
+// pendingMessage is a message that the node first should answer, according to roles.
+type pendingMessage struct {
+	in       Datagram
+	exchange answering.Exchange
+	path     answering.Path
+	roles    roles
+	first    storage.NodeID
+	payload  []byte // memory for in.Payload
+}
+
+// StandBy reports whether another node should answer the datagram. In this case the server keeps a copy until
+// Sweep counts it or returns it; otherwise the caller serves the datagram. StandBy reads only the header
+// and the identifiers, and does not wait.
+func (s *Server) StandBy(in Datagram) bool {
+	if !s.standby.open() || len(in.Payload) > standbyOctetsMax {
+		return false
+	}
+	m, now := s.standby.unused.Get().(*pendingMessage), s.clock.Now()
+	m.in, m.roles = in, s.roles(now)
+	progress := exchange.Due
+	if s.assign(m); m.first != "" && s.time.InTouch() {
+		progress = s.peers.StandBy(m.exchange, in.Heard, m.path, m.first)
+	}
+	switch progress {
+	case exchange.Due:
+		s.standby.unused.Put(m)
+		return false
+	case exchange.Answered:
+		s.count(m, outcome.HandledElsewhere)
+	case exchange.Repeated:
+		s.count(m, outcome.Duplicate)
+	case exchange.Pending:
+		m.payload = append(m.payload[:0], in.Payload...)
+		m.in.Payload = m.payload
+		s.standby.add(m)
+	}
+	s.observeDelay(&in, now)
+	return true
+}
+
+// Sweep counts the pending messages that other nodes have answered, and returns those that the caller has to
+// serve now. more reports whether any message is still pending. Calls of Sweep must not overlap.
+//
+// Sweep usually examines a message once, when the first node has had its time. It examines all messages if
+// roles have changed, or if a node has turned out to be silent.
+func (s *Server) Sweep() (due []Datagram, more bool) {
+	b, now := &s.standby, s.clock.Now()
+	current, silences := s.roles(now), s.peers.Silences()
+	all := current != b.roles || silences != b.silences
+	b.roles, b.silences = current, silences
+	var kept []*pendingMessage
+	for _, m := range b.take(all, now) {
+		progress := s.peers.Progress(m.exchange, m.in.Heard, m.path, m.first, now)
+		if progress == exchange.Pending && m.roles != current {
+			m.roles = current
+			s.assign(m)
+			progress = s.peers.Progress(m.exchange, m.in.Heard, m.path, m.first, now)
+		}
+		switch progress {
+		case exchange.Pending:
+			kept = append(kept, m)
+		case exchange.Answered, exchange.Repeated:
+			s.count(m, outcome.HandledElsewhere)
+		case exchange.Due:
+			m.in.stoodBy = max(1, now.Sub(m.in.Heard))
+			due = append(due, m.in)
+		}
+	}
+	return due, b.putBack(kept)
+}
+
+// count ends a message that this node does not serve.
+func (s *Server) count(m *pendingMessage, o outcome.Outcome) {
+	s.observer.Ended(m.exchange.Kind, o, 0)
+	s.standby.unused.Put(m)
+}
+
+// assign sets the exchange, the path and the first node of m. first is empty unless another node should
+// answer.
+func (s *Server) assign(m *pendingMessage) {
+	m.first = ""
+	turn := answering.Turn{Node: s.self, Leader: m.roles.leader, Handover: m.roles.handover, Peers: s.peers}
+	if m.in.Ingress.Dst.Is6() {
+		b := s.buffers6.Get().(*buffers6)
+		defer s.buffers6.Put(b)
+		if wire6.Skim(&b.query, m.in.Payload) && s.standby.locate(m, exchangeOf6(s.cluster, &b.query)) {
+			s.reader.Read(func(v storage.View) { m.first = dhcp6.WaitsFor(v, &b.query, &m.in.Ingress, m.path, turn) })
+		}
+		return
+	}
+	b := s.buffers.Get().(*buffers4)
+	defer s.buffers.Put(b)
+	if !wire4.Skim(&b.query, m.in.Payload) {
+		return
+	}
+	if key, _ := b.query.ClientKey(); s.standby.locate(m, exchangeOf(s.cluster, &b.query, key)) {
+		s.reader.Read(func(v storage.View) { m.first = dhcp4.WaitsFor(v, &b.query, &m.in.Ingress, m.path, turn) })
+	}
+}
+
+// locate sets the exchange and the path of m, and reports whether the path is known.
+func (b *standby) locate(m *pendingMessage, x answering.Exchange) (known bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	m.exchange = x
+	m.path, known = b.paths.Get(originOf(x, &m.in))
+	return known
+}
+
+// open reports whether any path is known, and whether there is room for another message.
+func (b *standby) open() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.paths.Len() > 0 && len(b.pending) < standbyMax
+}
+
+func (b *standby) add(m *pendingMessage) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.pending = append(b.pending, m)
+}
+
+// take removes all messages, or those whose first node has had its time. After the clock was set back, a
+// message can be from the future, and is removed too.
+func (b *standby) take(all bool, now time.Time) []*pendingMessage {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	end := slices.IndexFunc(b.pending, func(m *pendingMessage) bool {
+		age := now.Sub(m.in.Heard)
+		return age >= 0 && age < exchange.TakeoverStep
+	})
+	if all || end < 0 {
+		end = len(b.pending)
+	}
+	taken := b.pending[:end:end]
+	b.pending = b.pending[end:]
+	return taken
+}
+
+// putBack returns messages from take to the front, and reports whether any message is pending.
+func (b *standby) putBack(kept []*pendingMessage) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(kept) > 0 {
+		b.pending = append(kept, b.pending...)
+	}
+	return len(b.pending) > 0
+}
+
+// learn records the path that a full decision has found for messages with the origin of x.
+func (b *standby) learn(x answering.Exchange, in *Datagram, p answering.Path) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.paths.Put(originOf(x, in), p)
+}
+
+func originOf(x answering.Exchange, in *Datagram) origin {
+	return origin{x.Relay, in.Ingress.IfIndex, x.Kind.Family}
+}
+
+func (s *Server) roles(now time.Time) roles {
+	leader := s.time.Leader()
+	return roles{leader, s.balancer.Handover(leader, now)}
+}
+
+// observeDelay records how long a datagram has waited in this node's queues. StandBy has done so already for
+// a datagram that comes from Sweep.
+func (s *Server) observeDelay(in *Datagram, now time.Time) {
+	if in.stoodBy > 0 || !s.balancer.Observe(s.time.Leader(), in.Heard, now) {
+		return
+	}
+	if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "busy"}, now); due {
+		s.log.Info("the leader is busy; it leaves a share of the new clients to its followers, if it has any",
+			"delay", s.balancer.Load().Delay, "left_out", leftOut)
+	}
+}
+
+// Busy reports whether the leader is so busy that it hands clients over, or would if it had followers.
+func (s *Server) Busy() bool { return s.roles(s.clock.Now()).handover > 0 }
+
+// backlogMax is the wait for the log beyond which a busy cluster makes no more offers.
+const backlogMax = 500 * time.Millisecond
+
+// congested reports whether new clients have to be shed. Each offer causes a proposal. If proposals wait for
+// more than a second, the other nodes make the same proposals, and soon none is committed in time.
+func (s *Server) congested() bool { return s.backlog.Age(s.clock.Now()) > backlogMax && s.Busy() }
+
+// Load returns this node's load, which is sent with each batch of notices.
+func (s *Server) Load() exchange.Load { return s.balancer.Load() }
+
+// LoadOf records the load that another node has sent.
+func (s *Server) LoadOf(from storage.NodeID, l exchange.Load) {
+	s.balancer.Reported(from, l, s.clock.Now())
+}
