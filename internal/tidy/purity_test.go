@@ -24,7 +24,7 @@ var pureStd = []string{
 
 // pureMore is what single pure packages may import beyond that.
 var pureMore = []struct{ dir, path, why string }{
-	{"storage/config", "encoding/json", "the form of a Config in log and snapshots; depends on its input alone (adr/0002)"},
+	{"storage/config", "encoding/json", "the form of a Config in log and snapshots; depends on its input alone (design/configuration.md#stored-form)"},
 	{"storage/lease", "hash/maphash", "where an index keeps a value, as in a map; it is looked up and never walked"},
 	{"storage/reservation", "hash/maphash", "the same"},
 	{"storage/reservation", "sync", "replies are made from a configuration while the log may go on; nothing that is found depends on it"},
