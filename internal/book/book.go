@@ -275,8 +275,9 @@ func once(help, command string, shown map[string]string) string {
 // anew.
 func Reference(root *cobra.Command, docs string, update bool, sections ...string) error {
 	var page, help bytes.Buffer
-	fmt.Fprintf(&page, "# %s\n\nThe `--help` of every command; shared flags are shown once. "+
-		"Generated from\n`cmd/%[1]s` by `make docs`.\n", root.Name())
+	fmt.Fprintf(&page, "# %s\n\nThe `--help` of every command. Global flags are shown only once. If a command "+
+		"shares ten or more flags\nwith an earlier command, it refers to that command. "+
+		"Generated from `cmd/%[1]s` by `make docs`.\n", root.Name())
 	root.SetOut(&help)
 	var err error
 	shown := map[string]string{}
