@@ -28,7 +28,7 @@ var errNotLeader = errors.New("another node leads")
 // only its hash.
 func (n *Node) CreateToken(ctx context.Context, validFor time.Duration) (string, error) {
 	if validFor <= 0 || validFor > 30*24*time.Hour {
-		return "", fmt.Errorf("%w: a token is valid for more than nothing and at most 720h, not %v",
+		return "", fmt.Errorf("%w: a join token cannot be valid for %v: use a duration between 1s and 168h",
 			storage.ErrRefused, validFor)
 	}
 	var ca []byte

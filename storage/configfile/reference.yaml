@@ -580,8 +580,6 @@ reservation-identifiers: [class, circuit-id, remote-id, relay-id, client-id, har
 reservations-global: on
 reservations-in-subnet: on
 
-# ddns is kept for a later release, and refused until then.
-
 # ---- IPv6 -------------------------------------------------------------------------------------------------
 # Subnets of both versions of IP stand in one list, and can be in one shared network. Most keys mean the same for
 # both. The cluster has to be at feature level 3, as a new one is. To serve hosts, and with the second pool routers:
