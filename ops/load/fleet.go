@@ -165,7 +165,7 @@ func (f *fleet) drain() []parcel {
 
 // send is part of world.
 func (f *fleet) send(c *client, r request, unicast bool) {
-	r.identifier = c.shown(r.kind)
+	r.identifier, r.hostname = c.shown(r.kind), c.plan.Hostname
 	c.group.tally.sent(r)
 	p := parcel{relay: c.relay, hw: c.hw}
 	if unicast && f.unicast && c.server.IsValid() {

@@ -28,6 +28,8 @@ const (
 // Habits are what real clients do beside the RFCs, or make of the liberties that these leave.
 type Habits struct {
 	Identity Identity
+	// Hostname is the name that the client sends in option 12. If it is empty, the client sends no name.
+	Hostname string
 	// Declines is how many of the addresses that it is given the client finds in use by somebody else. It declines
 	// them, and begins again after ten seconds (RFC 2131 §3.1 step 5).
 	Declines int

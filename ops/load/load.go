@@ -15,6 +15,9 @@ type Options struct {
 	Relays []Relay
 	// Interface is the one that direct clients are on; empty: no direct clients.
 	Interface string
+	// Send replaces all sockets: it gets each message of a client, and Load.Deliver passes the replies back.
+	// For a broadcast, from and to are invalid. Send must not block. Relays and Interface must be empty.
+	Send func(from, to netip.Addr, payload []byte) error
 	// NoUnicast makes clients renew as they rebind, by broadcast or through their relay agent. Without it
 	// they send from their own addresses, and the machine has to take these for its own.
 	NoUnicast bool
@@ -61,7 +64,7 @@ type Load struct {
 
 // Open opens the sockets. Close closes them.
 func Open(o Options) (*Load, error) {
-	if len(o.Relays) == 0 && o.Interface == "" {
+	if len(o.Relays) == 0 && o.Interface == "" && o.Send == nil {
 		return nil, errors.New("load: neither a relay agent nor an interface")
 	}
 	for _, r := range o.Relays {
@@ -151,6 +154,12 @@ func (l *Load) Run(ctx context.Context) error {
 			timer.Reset(max(0, wait-l.Now()))
 		}
 	}
+}
+
+// Deliver passes a server's reply to the clients of a load that uses Options.Send. It does not keep payload.
+func (l *Load) Deliver(from netip.Addr, payload []byte) {
+	l.hear(datagram{from: from, payload: append([]byte(nil), payload...)})
+	l.wake() // The reply may have moved the client's next timer.
 }
 
 // hear gives a datagram to its client.

@@ -21,6 +21,7 @@ type request struct {
 	requested  netip.Addr // option 50
 	server     netip.Addr // option 54
 	identifier []byte     // option 61; none if empty
+	hostname   string     // option 12; none if empty
 	broadcast  bool       // it hears broadcasts only
 	params     []byte     // option 55; some usual ones if empty
 }
@@ -48,6 +49,9 @@ func (r *request) encode(giaddr netip.Addr, circuit string) []byte {
 		m.UpdateOption(dhcpv4.OptClientIdentifier(r.identifier))
 	}
 	if r.kind != dhcpv4.MessageTypeRelease && r.kind != dhcpv4.MessageTypeDecline {
+		if r.hostname != "" {
+			m.UpdateOption(dhcpv4.OptHostName(r.hostname))
+		}
 		params := r.params
 		if len(params) == 0 {
 			params = paramsUsual

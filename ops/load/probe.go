@@ -63,6 +63,7 @@ func (p Probe) Run(ctx context.Context, tell func(Said)) error {
 	if err != nil {
 		return err
 	}
+	s.ownFrames = s.ifi != nil && string(s.ifi.HardwareAddr) == string(p.Hardware[:])
 	ctx, cancel := context.WithCancel(ctx)
 	x := &exchange{Probe: p, sockets: s, heard: make(chan datagram, 64), tell: tell}
 	read := make(chan error, 1)

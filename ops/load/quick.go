@@ -35,7 +35,7 @@ type stamp struct {
 
 // encode returns what r.encode returns.
 func (q *quick) encode(r *request, giaddr netip.Addr, circuit string) []byte {
-	if len(r.params) > 0 {
+	if len(r.params) > 0 || r.hostname != "" {
 		return r.encode(giaddr, circuit)
 	}
 	f := form{

@@ -41,6 +41,8 @@ type sockets struct {
 	uniUDP *net.UDPConn
 	raw    *packet.Conn
 	ifi    *net.Interface
+	// ownFrames makes readRaw accept frames to the interface's own address, for a Probe with that address.
+	ownFrames bool
 
 	closing sync.Once
 }
@@ -62,7 +64,7 @@ func openSockets(o Options) (s *sockets, err error) {
 			return s, fmt.Errorf("relay agent %v: %w", r.GIAddr, err)
 		}
 	}
-	if !o.NoUnicast {
+	if !o.NoUnicast && o.Send == nil {
 		if err := s.openUnicast(); err != nil {
 			return s, err
 		}
@@ -207,7 +209,7 @@ func (s *sockets) readRaw(h chan<- datagram, done <-chan struct{}) error {
 }
 
 func (s *sockets) parseFrame(b []byte) (from netip.Addr, payload []byte, ok bool) {
-	if len(b) < 14+20+8 || string(b[:6]) == string(s.ifi.HardwareAddr) ||
+	if len(b) < 14+20+8 || !s.ownFrames && string(b[:6]) == string(s.ifi.HardwareAddr) ||
 		binary.BigEndian.Uint16(b[12:]) != etherIPv4 {
 		return from, nil, false
 	}
@@ -227,6 +229,8 @@ func (s *sockets) parseFrame(b []byte) (from netip.Addr, payload []byte, ok bool
 // send puts a parcel on the wire. What the kernel refuses is lost, and the error says why.
 func (s *sockets) send(p parcel) error {
 	switch {
+	case s.opts.Send != nil:
+		return s.opts.Send(p.from, p.to, p.payload)
 	case p.to.IsValid():
 		_, err := s.uni.WriteTo(p.payload, &ipv4.ControlMessage{Src: p.from.AsSlice()},
 			&net.UDPAddr{IP: p.to.AsSlice(), Port: serverPort})

@@ -205,6 +205,10 @@ func TestParseFrame(t *testing.T) {
 	if _, _, ok := s.parseFrame(toClient); ok {
 		t.Error("a frame to the interface itself is heard twice")
 	}
+	s.ownFrames = true
+	if _, _, ok := s.parseFrame(toClient); !ok {
+		t.Error("a probe with the interface's own address misses a unicast reply")
+	}
 	if _, _, ok := s.parseFrame(broadcastFrame([6]byte{}, []byte("discover"))); ok {
 		t.Error("what clients send is taken for a reply")
 	}
