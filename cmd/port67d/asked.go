@@ -8,7 +8,6 @@ import (
 	"port67/cluster/feed"
 	"port67/server"
 	"port67/server/answering"
-	"port67/server/listen"
 	"port67/server/listen/dns"
 	"port67/server/names/zones"
 	"port67/storage"
@@ -29,7 +28,7 @@ func (a asked) AnswersLeaseQueries() bool {
 // explainer is the server and its interfaces as the admin API sees them.
 type explainer struct {
 	*server.Server
-	listener  *listen.Listener
+	listener  clientListener
 	agreement agreement
 }
 

@@ -43,7 +43,7 @@ type node struct {
 	agreement agreement
 	spine     *server.Server
 	rarp      *server.RARP
-	listener  *listen.Listener
+	listener  clientListener
 	bulk      *bulk.Listener
 	admin     *admin.Server
 	counts    *metrics.Metrics
@@ -146,7 +146,7 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 		}
 		serve, serve6 = n.tracer.Serve(serve), n.tracer.Serve(serve6)
 	}
-	n.listener, err = listen.Open(listen.Options{
+	n.listener, err = n.openListener(listen.Options{
 		Interfaces: n.settings.Interfaces, Serve: serve, Serve6: serve6, Wanted6: n.wanted6, Log: n.log,
 		Tap:      messages,
 		Overhear: func(r server.OverheardReply) { n.spine.Overhear(r) },

@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -362,83 +361,6 @@ func checkHost(s nodeSettings) error {
 		wrong = append(wrong, fmt.Errorf("peer.listen: %v: no address of this host; see: ip address", s.PeerListen))
 	}
 	return errors.Join(wrong...)
-}
-
-func devCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "dev [--interface IF]", Short: "Try out port67d with a temporary cluster",
-		Long: `Run a temporary cluster of one node, with a sample configuration for the subnet of the
-interface. It prints a link that opens the web console, on this machine only. Everything
-is removed when it ends.
-
-It answers all DHCP clients on that link, so do not use it on a link with another DHCP
-server.`,
-		Example: "  port67d dev --interface eth1",
-		Args:    noArguments,
-	}
-	name := cmd.Flags().String("interface", "", "interface to serve (default: the only suitable one)")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
-		link, err := findDevLink(*name)
-		if err != nil {
-			return err
-		}
-		dir, err := os.MkdirTemp("", "port67-dev-")
-		if err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-		return serveSample(cmd, link, dir)
-	}
-	return cmd
-}
-
-func serveSample(cmd *cobra.Command, link devLink, dir string) error {
-	peer, err := freePort()
-	if err != nil {
-		return err
-	}
-	console, err := freePort()
-	if err != nil {
-		return err
-	}
-	s := nodeSettings{
-		Name: "dev", Data: filepath.Join(dir, "data"), Interfaces: []string{link.Interface}, PeerListen: peer,
-		PeerAdvertise: peer.String(), AdminSocket: filepath.Join(dir, "admin.sock"), AdminListen: console.String(),
-		HistorySize: sizeMin, AllowSlowDisk: true,
-	}
-	file := filepath.Join(dir, "dhcp.yaml")
-	if err := os.WriteFile(file, []byte(link.sampleConfig()), 0o600); err != nil {
-		return err
-	}
-	source, conf, err := readConfig(file)
-	if err != nil {
-		return err
-	}
-	if _, err := found(s, source, conf, nil); err != nil {
-		return err
-	}
-	fmt.Fprintf(cmd.OutOrStdout(), "Serving %v on %s. In another terminal:\n  dhcpctl%s lease list\n"+
-		"Press Ctrl-C to stop; this removes the folder %s.\n", link.Prefix, link.Interface, socketFlag(s), dir)
-	ctx, stop := context.WithCancel(cmd.Context())
-	told := make(chan struct{})
-	go func() {
-		defer close(told)
-		showConsole(ctx, s.AdminSocket, cmd.OutOrStdout())
-	}()
-	err = serve(cmd.Context(), s, newLogger(s, cmd.ErrOrStderr()))
-	stop()
-	<-told
-	return err
-}
-
-// freePort returns a port of the loopback address that nobody listened on a moment ago.
-func freePort() (netip.AddrPort, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("port for the node itself: %w", err)
-	}
-	defer l.Close()
-	return netip.ParseAddrPort(l.Addr().String())
 }
 
 // commandLine is another command for the same node, to be pasted.

@@ -33,7 +33,7 @@ func showConsole(ctx context.Context, socket string, out io.Writer) {
 		resp, err := adminv1.NewAccessServiceClient(conn).CreateLoginLink(ctx, &adminv1.CreateLoginLinkRequest{},
 			grpc.WaitForReady(true))
 		if err == nil {
-			fmt.Fprintf(out, "The web console, for the next ten minutes and once:\n  %s\n", resp.GetUrl())
+			fmt.Fprintf(out, "Open the web console with this link, which works once within ten minutes:\n  %s\n", resp.GetUrl())
 			return
 		}
 		select {

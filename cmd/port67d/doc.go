@@ -13,7 +13,9 @@
 //	found.go await.go           a new cluster; a node that waits for its data folder
 //	nodefile.go settings.go yaml.go nearest.go  what a node knows of itself, from file, flags and environment
 //	signin.go                   the part of it that is about an identity provider
-//	sample.go devconsole.go     the network of port67d dev, and the way into its console
+//	listener.go                 the choice between real sockets and the virtual link
+//	dev.go sample.go            port67d dev, and its configuration for a real link
+//	devconsole.go               the link to the console that port67d dev prints
 //	kea.go                      the commands of Kea, for programs that were made for it
 //	foreign.go                  port67d check, for a configuration of Kea
 //	faults.go nofaults.go       what tests break in a node, built in by a tag (adr/0030)

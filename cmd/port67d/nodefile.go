@@ -27,6 +27,7 @@ type nodeSettings struct {
 	Name          string
 	Data          string
 	Interfaces    []string // empty: all that are up and have an address
+	VirtualLink   bool     // replaces Interfaces; only port67d dev sets it
 	PeerListen    netip.AddrPort
 	PeerAdvertise string // host:port
 	AdminListen   string // empty: socket only

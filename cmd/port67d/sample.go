@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -12,12 +11,11 @@ import (
 	"strings"
 )
 
-// devLink is where a node of port67d dev serves: an interface and one of its prefixes.
+// devLink holds the addresses of the real link that port67d dev serves.
 type devLink struct {
-	Interface string
-	Own       netip.Addr
-	Prefix    netip.Prefix
-	Gateways  []netip.Addr // of this host's default routes; they may lie elsewhere
+	Own      netip.Addr
+	Prefix   netip.Prefix
+	Gateways []netip.Addr // of this host's default routes; they may lie elsewhere
 }
 
 // routesFile is where Linux lists the IPv4 routes.
@@ -45,54 +43,28 @@ func defaultGateways(routes string) []netip.Addr {
 	return out
 }
 
-// findDevLink returns the link on the named interface, or on the only one that is fit if name is empty: up, no
-// loopback, with an IPv4 prefix of at least eight addresses.
+// findDevLink returns the link of the named interface. The interface must be up, and have an IPv4 prefix of
+// at least eight addresses.
 func findDevLink(name string) (devLink, error) {
 	list, err := net.Interfaces()
 	if err != nil {
 		return devLink{}, fmt.Errorf("interfaces of this host: %w", err)
 	}
-	var fit []devLink
 	var names []string
 	for _, i := range list {
-		if i.Flags&net.FlagLoopback != 0 && name == "" {
-			continue
-		}
 		names = append(names, i.Name)
-		if name != "" && i.Name != name || i.Flags&net.FlagUp == 0 {
+		if i.Name != name || i.Flags&net.FlagUp == 0 {
 			continue
 		}
-		addrs, err := i.Addrs()
-		if err != nil {
-			return devLink{}, fmt.Errorf("interface %s: %w", i.Name, err)
-		}
-		for _, a := range addrs {
-			p, err := netip.ParsePrefix(a.String())
-			if err == nil && p.Addr().Is4() && p.Bits() <= 29 {
-				fit = append(fit, devLink{Interface: i.Name, Own: p.Addr(), Prefix: p.Masked()})
-				break
+		for _, p := range prefixesOf(i) {
+			if p.Bits() <= 29 {
+				routes, _ := os.ReadFile(routesFile) // Without the file, no gateway is excluded from the pool.
+				return devLink{Own: p.Addr(), Prefix: p.Masked(), Gateways: defaultGateways(string(routes))}, nil
 			}
 		}
 	}
-	switch {
-	case len(fit) == 1:
-		// Without the file there is no gateway that could be known.
-		routes, _ := os.ReadFile(routesFile)
-		fit[0].Gateways = defaultGateways(string(routes))
-		return fit[0], nil
-	case name != "":
-		return devLink{}, fmt.Errorf("interface %s: not up with an IPv4 prefix of /29 or larger; this host has %s",
-			name, strings.Join(names, ", "))
-	case len(fit) == 0:
-		return devLink{}, errors.New("no interface that is up has an IPv4 prefix of /29 or larger; give one an " +
-			"address (ip addr add 10.67.0.1/16 dev IF)")
-	}
-	names = nil
-	for _, f := range fit {
-		names = append(names, f.Interface)
-	}
-	return devLink{}, fmt.Errorf("several interfaces are suitable: choose one with --interface: %s",
-		strings.Join(names, ", "))
+	return devLink{}, fmt.Errorf("interface %s: not up with an IPv4 prefix of /29 or larger; this host has %s",
+		name, strings.Join(names, ", "))
 }
 
 // sampleConfig is a configuration to play with on l: short leases, and the upper half of the prefix, at most

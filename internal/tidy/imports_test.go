@@ -220,7 +220,7 @@ var table = []row{
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{
 		"cmd/port67d", shell,
-		[]string{"client", "cluster/...", "internal/beat", "internal/origin", "internal/progress", "internal/synopsis", "ops/importer/...", "proto/...", "server/...", "storage/..."},
+		[]string{"client", "cluster/...", "internal/beat", "internal/origin", "internal/progress", "internal/synopsis", "ops/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -285,6 +285,11 @@ var table = []row{
 		"ops/load", shell, []string{"internal/ippacket"},
 		[]string{"github.com/mdlayher/packet", "golang.org/x/net/...", "golang.org/x/sys/unix", "github.com/insomniacslk/dhcp/..."},
 		"clients by the thousand; they read and write through another codec than the servers",
+	},
+	{
+		"ops/sandbox", shell, []string{"ops/load", "server/..."},
+		[]string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"},
+		"the standard library does not report the carrier of an interface",
 	},
 	{
 		"ops/lab", machinery, nil,

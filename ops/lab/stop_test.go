@@ -62,10 +62,10 @@ func TestStop_Drains(t *testing.T) {
 	}
 }
 
-// port67d dev serves a link out of nothing, and leaves nothing behind.
+// port67d dev serves a real link unless another server answers there, and leaves nothing behind.
 func TestDev(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 1, Members: -1, Log: t.Output()})
+	l, err := New(ctx, Options{Nodes: 2, Members: -1, Log: t.Output()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,17 @@ func TestDev(t *testing.T) {
 	if err := l.build(ctx); err != nil {
 		t.Fatal(err)
 	}
-	dev, err := l.Node(1).StartBackground("env", "TMPDIR="+l.Node(1).Dir, l.opts.Daemon, "dev")
+	dev, err := l.Node(1).StartBackground("env", "TMPDIR="+l.Node(1).Dir, l.opts.Daemon, "dev",
+		"--interface", "eth0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = Poll(ctx, "a link to the console", time.Minute, func(context.Context) error {
+		if !strings.Contains(dev.Output(), "https://127.0.0.1:") || !strings.Contains(dev.Output(), "/#/link/p67_") {
+			return errors.New(dev.Output())
+		}
+		return nil
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,14 +104,10 @@ func TestDev(t *testing.T) {
 		t.Errorf("bound to %s by %s, want an address of the sample by %s", bound.Address, bound.Server,
 			l.Node(1).Addr)
 	}
-	err = Poll(ctx, "a link to the console", 30*time.Second, func(context.Context) error {
-		if !strings.Contains(dev.Output(), "https://127.0.0.1:") || !strings.Contains(dev.Output(), "/#/link/p67_") {
-			return errors.New(dev.Output())
-		}
-		return nil
-	})
-	if err != nil {
-		t.Error(err)
+	out, err := l.Node(2).Exec(ctx, "env", "TMPDIR="+l.Node(2).Dir, l.opts.Daemon, "dev", "--interface", "eth0")
+	want := "another DHCP server answers on this link, from " + l.Node(1).Addr
+	if err == nil || !strings.Contains(out, want) {
+		t.Errorf("a second port67d dev on the link: %v\n%s\nwant %q", err, out, want)
 	}
 	if err := dev.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
