@@ -4,7 +4,7 @@
 # make test       all unit tests, a sample of the simulator, and a real cluster that loses its leader (root)
 # make verify     all other checks: race detector, linter, lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
 # make build      bin/port67d, bin/dhcpctl and its manual pages in build/man
-# make install    copies them below PREFIX, which is /usr/local if nothing is said (root)
+# make install    copies them and the documentation below PREFIX, by default /usr/local (root)
 # make lint       golangci-lint; changes nothing
 # make alerts     the alert rules for Prometheus, by its own tool
 # make format     gofmt
@@ -57,6 +57,7 @@ install: build
 	install -d '$(DESTDIR)$(PREFIX)/bin' '$(DESTDIR)$(PREFIX)/share/man/man1'
 	install bin/port67d bin/dhcpctl '$(DESTDIR)$(PREFIX)/bin'
 	install -m 644 build/man/*.1 '$(DESTDIR)$(PREFIX)/share/man/man1'
+	ops/deploy/pages '$(DESTDIR)$(PREFIX)/share/doc/port67'
 
 run: packages-run build
 	$(GO) build -o build/demo ./ops/lab/demo

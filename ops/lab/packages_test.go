@@ -133,6 +133,7 @@ func TestPackages(t *testing.T) {
 		}
 	}
 	t.Run("reproducible", testReproducible)
+	do("diff", "--recursive", "--brief", "../../docs", filepath.Join(root, "usr/share/doc/port67/docs"))
 	if users, _ := os.ReadFile(filepath.Join(root, "etc/passwd")); !strings.Contains(string(users), "\nport67:") {
 		t.Errorf("no user port67 among\n%s", users)
 	}
