@@ -23,7 +23,7 @@ contents:
   - {src: ops/deploy/port67.service, dst: /usr/lib/systemd/system/port67.service}
   - {src: ops/deploy/port67.sysusers, dst: /usr/lib/sysusers.d/port67.conf}
   - {src: ops/deploy/port67.needrestart, dst: /etc/needrestart/conf.d/port67.conf, type: config|noreplace, packager: deb}
-  - {src: build/stage/doc/, dst: /usr/share/doc/port67/}
+  - {src: build/stage/doc, dst: /usr/share/doc/port67, type: tree}
   - {src: build/stage/port67d.cdx.json, dst: /usr/share/doc/port67/port67d.cdx.json}
   - {src: build/stage/dhcpctl.cdx.json, dst: /usr/share/doc/port67/dhcpctl.cdx.json}
   - {src: LICENSE, dst: /usr/share/doc/port67/copyright}
