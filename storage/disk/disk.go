@@ -151,12 +151,12 @@ func (f *Folder) occupy() error {
 // checkEmpty says why the folder is not fit for a new node, nil if it is.
 func (f *Folder) checkEmpty() error {
 	if f.Has(formatFile) {
-		return fmt.Errorf("data folder %s: %w; choose another one, or remove it if that node is gone for ever",
-			f.dir, ErrTaken)
+		return fmt.Errorf("data folder %s: %w; choose another folder, or move this one aside if its node is "+
+			"no longer needed", f.dir, ErrTaken)
 	}
 	if f.Has(logFile) || f.Has(segmentsDir) {
-		return fmt.Errorf("data folder %s: holds a log but no finished node; empty the folder and start again",
-			f.dir)
+		return fmt.Errorf("data folder %s: holds a log but no finished node; the log may contain leases, so "+
+			"move the folder aside, and start again", f.dir)
 	}
 	entries, err := os.ReadDir(f.dir)
 	if err != nil {
@@ -176,6 +176,10 @@ func Open(dir string, newest uint32) (*Folder, error) {
 	f := &Folder{dir: dir}
 	format, err := f.format()
 	switch {
+	case errors.Is(err, fs.ErrNotExist) && (f.Has(logFile) || f.Has(segmentsDir)):
+		// The other files show that the format is a later one.
+		return nil, fmt.Errorf("data folder %s: %w, but there is a log, so do not empty the folder; if a node "+
+			"has run here, replace its missing file: echo 'port67 data 1' > %s", dir, ErrNone, f.Path(formatFile))
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("data folder %s: %w; if one should, mount its disk first; if not, make one "+
 			"with init or join", dir, ErrNone)

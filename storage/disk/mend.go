@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -191,41 +190,4 @@ func (c *survey) read(dir string, entries []entryAt, f func(*raft.Log) error) er
 		}
 	}
 	return nil
-}
-
-// Remains returns what a damaged folder still has: the newest snapshot that can be read, nil if there is
-// none, and the entries of the log behind it, up to the first that cannot.
-func (f *Folder) Remains() (snapshot io.ReadCloser, entries []*raft.Log, err error) {
-	newest, err := f.covered()
-	if err != nil {
-		return nil, nil, err
-	}
-	dir := f.Path(segmentsDir)
-	list, _, _ := readList(dir) // Without it all files count.
-	found, err := surveyLog(dir, list, newest.index)
-	if err != nil {
-		return nil, nil, err
-	}
-	var behind []entryAt
-	for _, e := range found.entries {
-		if e.index <= newest.index {
-			continue
-		}
-		if e.index != newest.index+uint64(len(behind))+1 {
-			break
-		}
-		behind = append(behind, e)
-	}
-	err = found.read(dir, behind, func(entry *raft.Log) error {
-		entries = append(entries, entry)
-		return nil
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	if newest.id == "" {
-		return nil, entries, nil
-	}
-	snapshot, err = os.Open(f.Path(snapshotsDir + "/" + newest.id + "/state.bin"))
-	return snapshot, entries, err
 }
