@@ -24,6 +24,28 @@ func (j *Journal) Follow(after history.Position) (next func() ([]history.Entry, 
 	if !whole {
 		return nil, fmt.Errorf("%w: its history begins later", history.ErrMissed)
 	}
+	return j.reader(at, after), nil
+}
+
+// FollowOldest is Follow from the oldest event in the journal. Older events may be missing because they were
+// deleted, or because the node began with a snapshot, as every node of a restored cluster does.
+func (j *Journal) FollowOldest() (next func() ([]history.Entry, error), err error) {
+	if j == nil {
+		return nil, ErrOff
+	}
+	if err := j.store.Flush(false); err != nil {
+		j.notWritten(err)
+	}
+	var after history.Position
+	if segments := j.store.Segments(); len(segments) > 0 && segments[len(segments)-1].Gap {
+		after.Index = segments[len(segments)-1].First.Index
+	}
+	at, _ := j.store.Seek(0)
+	return j.reader(at, after), nil
+}
+
+// reader returns the function of Follow. at is a place before the first event that comes after the position.
+func (j *Journal) reader(at disk.Place, after history.Position) func() ([]history.Entry, error) {
 	return func() ([]history.Entry, error) {
 		if err := j.store.Flush(false); err != nil {
 			j.notWritten(err)
@@ -48,7 +70,7 @@ func (j *Journal) Follow(after history.Position) (next func() ([]history.Entry, 
 			}
 			at = reached
 		}
-	}, nil
+	}
 }
 
 // appendAfter appends the events of a frame that come after a position.

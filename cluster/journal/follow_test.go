@@ -119,3 +119,39 @@ func TestFollow_WithoutJournal(t *testing.T) {
 		t.Errorf("got %v, want ErrOff", err)
 	}
 }
+
+// FollowOldest starts after a snapshot or a deleted segment, and still reports a later gap.
+func TestFollowOldest(t *testing.T) {
+	w := newWorld(t)
+	w.max = 1
+	_ = w.Close()
+	w.start() // This journal keeps only its newest segment.
+	oldest := func() follower {
+		next, err := w.FollowOldest()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return follower{t, next}
+	}
+	w.Restored(1, 1000)
+	w.bind(2, 1000, 1)
+	if got := oldest().positions(); !slices.Equal(got, []history.Position{{Index: 2}}) {
+		t.Errorf("after a restore: %v, want the event of entry 2", got)
+	}
+	index := uint64(2)
+	for w.store.Segments()[0].First.Index == 1 || len(w.store.Segments()) > 1 {
+		index++
+		w.bind(index, 1000, 1, 2, 3, 4, 5, 6, 7, 8)
+		if err := w.store.Flush(false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f, want := oldest(), history.Position{Index: w.store.Segments()[0].First.Index}
+	if got := f.positions(); len(got) == 0 || got[0] != want {
+		t.Errorf("after a segment was deleted: %v, want events from %v on", got, want)
+	}
+	w.Restored(index+10, 1001)
+	if _, err := f.next(); !errors.Is(err, history.ErrMissed) {
+		t.Errorf("at a later gap: %v, want ErrMissed", err)
+	}
+}
