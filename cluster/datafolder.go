@@ -52,6 +52,8 @@ type dataFolder struct {
 	store     *disk.Log // without entries if damaged is set
 	damaged   error     // why the log cannot be used; the node then only asks to become a new member
 	snapshots *disk.Snapshots
+	// lastAtStart is the index of the last entry that the log had when this node started.
+	lastAtStart uint64
 	// snapshotter takes snapshots, and has the log behind them deleted.
 	snapshotter *snapshotter
 	space       *space // free disk space

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
+	"port67/cluster/salvage"
 	"port67/cluster/trust"
 	"port67/storage"
 	"port67/storage/config"
@@ -61,39 +61,13 @@ func Revive(dir string, info NodeInfo, first *FirstConfig, old *storage.State) (
 	return createCluster(dir, info, first, old)
 }
 
-// Salvage returns the state that a damaged data folder still has, for Revive: everything up to the first log
-// entry that cannot be read. No process may use the folder.
-func Salvage(dir string) (s *storage.State, err error) {
-	f, err := disk.Open(dir, storage.Level)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	snapshot, entries, err := f.Remains()
-	if err != nil {
-		return nil, fmt.Errorf("data folder %s: %w", dir, err)
-	}
-	s = storage.New()
-	if snapshot != nil {
-		defer snapshot.Close()
-		if s, err = storage.Restore(bufio.NewReader(snapshot)); err != nil {
-			return nil, fmt.Errorf("data folder %s: %w", dir, err)
-		}
-	}
-	for _, l := range entries {
-		if l.Type != raft.LogCommand {
-			continue // The library's own.
-		}
-		entry, err := logcodec.Decode(l.Data)
-		if err != nil {
-			return nil, fmt.Errorf("data folder %s: log entry %d: %w", dir, l.Index, err)
-		}
-		s.Apply(l.Index, entry)
-	}
-	if storage.ViewOf(s).ClusterID() == "" {
-		return nil, fmt.Errorf("data folder %s: too little of it can be read: restore a backup", dir)
-	}
-	return s, nil
+// ReadFolder returns everything that the data folder of a stopped node contains, for Revive.
+func ReadFolder(dir string) (salvage.Result, error) { return salvage.Read(dir, commitMax) }
+
+// Salvage is ReadFolder without the report of damage.
+func Salvage(dir string) (*storage.State, error) {
+	r, err := ReadFolder(dir)
+	return r.State, err
 }
 
 func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.State,

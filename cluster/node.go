@@ -238,6 +238,9 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 		return err
 	}
 	n.data.snapshots = snapshots
+	if n.data.lastAtStart, err = n.data.store.LastIndex(); err != nil {
+		return err
+	}
 	settings := raftConfig(string(n.id), n.timing, logger, n.raft.leaderCh)
 	states, historyMax := raft.SnapshotStore(snapshots), o.HistoryMax
 	if n.data.damaged != nil {

@@ -365,7 +365,7 @@ func (pr *proposer) admitted(batch []*proposal) []*proposal {
 }
 
 // commitEntry stamps commands, proposes them as one entry and waits until it is applied here. It must only be
-// called while this node leads.
+// called while this node leads. Calls must not overlap: package salvage relies on that.
 func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command) ([]storage.Result, error) {
 	if len(commands) == 0 {
 		return nil, nil

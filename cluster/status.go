@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -27,11 +28,14 @@ type Status struct {
 	Term         uint64
 	CommitIndex  uint64
 	AppliedIndex uint64
-	Digest       [32]byte // of the state at AppliedIndex
-	Clock        lease.Instant
-	Level        uint32
-	BucketEpoch  uint64
-	Revision     uint64
+	// Unapplied is the number of entries that were in the log when this node started, and that it has not
+	// applied yet. It applies them only when a leader confirms them.
+	Unapplied   uint64
+	Digest      [32]byte // of the state at AppliedIndex
+	Clock       lease.Instant
+	Level       uint32
+	BucketEpoch uint64
+	Revision    uint64
 	// LossesBearable is how many more voters can die before the quorum is gone; -1: it is gone now.
 	LossesBearable int
 	// CommitWait is for how long nothing was committed although this node has a proposal.
@@ -78,6 +82,11 @@ func (n *Node) Status() Status {
 		}
 		nodes = v.Nodes()
 	})
+	stored := min(n.data.lastAtStart, n.raft.LastIndex())
+	s.Unapplied = stored - min(stored, n.raft.AppliedIndex())
+	if s.Unapplied > 0 || s.AppliedIndex == 0 {
+		nodes = n.withUnapplied(nodes)
+	}
 	voters := n.members.Voters()
 	top := max(s.AppliedIndex, n.health.Peer(leader.id).Applied)
 	alive := 0
@@ -91,6 +100,24 @@ func (n *Node) Status() Status {
 	}
 	s.LossesBearable = max(-1, alive-(len(voters)/2+1))
 	return s
+}
+
+// withUnapplied adds the members that are missing in the state because this node has not applied its log.
+func (n *Node) withUnapplied(nodes []storage.Node) []storage.Node {
+	nodes = slices.Clone(nodes)
+	for _, m := range append([]storage.Node{n.describe()}, n.members.Others()...) {
+		if !slices.ContainsFunc(nodes, func(known storage.Node) bool { return known.ID == m.ID }) {
+			m.Name = cmp.Or(m.Name, string(m.ID))
+			nodes = append(nodes, m)
+		}
+	}
+	return nodes
+}
+
+// LogEnd returns the term and the index of the last entry in this node's log.
+func (n *Node) LogEnd() (term, index uint64) {
+	end := n.raft.end()
+	return end.Term, end.Index
 }
 
 func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) MemberStatus {
@@ -149,17 +176,15 @@ func (n *Node) openJournal(most int64) {
 	if most == 0 {
 		return
 	}
-	old, err := n.data.store.LastIndex()
-	if err == nil {
-		n.journal, err = journal.Open(journal.Options{
-			Folder: n.data.folder, Max: most, Old: old, Room: n.data.space.room,
-			Logger: n.perMinute.With("folder", n.data.folder.Dir()),
-			Present: func() (lease.Instant, bool) {
-				upper, ok := n.clusterClock.UpperBound()
-				return upper.Floor(), ok
-			},
-		})
-	}
+	var err error
+	n.journal, err = journal.Open(journal.Options{
+		Folder: n.data.folder, Max: most, Old: n.data.lastAtStart, Room: n.data.space.room,
+		Logger: n.perMinute.With("folder", n.data.folder.Dir()),
+		Present: func() (lease.Instant, bool) {
+			upper, ok := n.clusterClock.UpperBound()
+			return upper.Floor(), ok
+		},
+	})
 	if err != nil {
 		n.logger.Warn("this node keeps no history of leases, and dhcpctl history shows none",
 			"folder", n.data.folder.Dir(), "error", err,
@@ -176,8 +201,12 @@ func (n *Node) History(ctx context.Context, q history.Query) (history.Page, erro
 	return n.journal.Find(ctx, q)
 }
 
-// Follow returns what reads on in this node's journal after a position; see journal.Journal.
+// Follow returns a function that reads this node's journal after a position; see journal.Journal. With index
+// 0 it starts at the oldest event that this node knows.
 func (n *Node) Follow(after history.Position) (next func() ([]history.Entry, error), err error) {
+	if after.Index == 0 {
+		return n.journal.FollowOldest()
+	}
 	return n.journal.Follow(after)
 }
 

@@ -82,6 +82,10 @@ var table = []row{
 	},
 	{"cluster/fence", shell, []string{"cluster/policy", "proto/peer/v1", "storage"}, []string{"google.golang.org/protobuf/..."}, "high-water marks are protobuf"},
 	{"cluster/transport", shell, []string{"cluster/trust", "storage"}, []string{"github.com/hashicorp/raft", "github.com/hashicorp/go-hclog"}, "Raft's calls, with guards"},
+	{
+		"cluster/salvage", shell, []string{"cluster/logcodec", "storage", "storage/disk", "storage/lease"},
+		[]string{"github.com/hashicorp/raft"}, "reads Raft's log",
+	},
 	{"cluster/feed", shell, nil, nil, "a ring under a mutex; it starts nothing and waits for nobody"},
 	{"cluster/journal", shell, []string{"internal/beat", "storage", "storage/disk", "storage/history", "storage/lease"}, nil, ""},
 	{
@@ -92,7 +96,7 @@ var table = []row{
 		"cluster", shell,
 		[]string{
 			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/journal", "cluster/logcodec",
-			"cluster/members", "cluster/policy", "cluster/transport", "cluster/trust", "internal/beat", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
+			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 		},
 		[]string{
 			"github.com/google/uuid", "github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",

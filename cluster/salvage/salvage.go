@@ -1,0 +1,157 @@
+// Package salvage reads the state from the data folder of a stopped node, so that a new cluster can continue
+// with it. It applies the whole log, including the newest entries, which may not have been committed. The
+// reasons are in safety.md §6.
+//
+// This package is a shell.
+package salvage
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"port67/cluster/logcodec"
+	"port67/storage"
+	"port67/storage/disk"
+	"port67/storage/lease"
+)
+
+// Result is the content of a data folder.
+type Result struct {
+	// State is only for storage.State.Revive.
+	State *storage.State
+	// Damage names the log entries that cannot be read. State ends before the first of them. Damage is nil if
+	// the log is complete.
+	Damage *disk.Damage
+}
+
+// Read returns the content of the data folder dir, which no process may use. commitTimeout is the time after
+// which a leader stops waiting for the commit of an entry.
+func Read(dir string, commitTimeout time.Duration) (r Result, err error) {
+	f, err := disk.Open(dir, storage.Level)
+	if err != nil {
+		return r, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	r.State, err = stateOf(f, commitTimeout)
+	if err == nil {
+		r.Damage, err = f.Damage()
+	}
+	if err != nil {
+		return Result{}, fmt.Errorf("data folder %s: %w", dir, err)
+	}
+	return r, nil
+}
+
+// stateOf restores the newest snapshot of f, and applies the log after it.
+func stateOf(f *disk.Folder, commitTimeout time.Duration) (*storage.State, error) {
+	snapshot, log, err := f.Remains()
+	if err != nil {
+		return nil, err
+	}
+	s := storage.New()
+	if snapshot != nil {
+		defer snapshot.Close()
+		if s, err = storage.Restore(bufio.NewReader(snapshot)); err != nil {
+			return nil, err
+		}
+	}
+	var entries []entry
+	for _, l := range log {
+		if l.Type != raft.LogCommand {
+			continue // The library's own entries do not change the state.
+		}
+		e, err := logcodec.Decode(l.Data)
+		if err != nil {
+			return nil, fmt.Errorf("log entry %d: %w", l.Index, err)
+		}
+		entries = append(entries, entry{e, l.Index, l.Term})
+	}
+	replay(s, entries, lastCommitted(entries, commitTimeout))
+	if storage.ViewOf(s).ClusterID() == "" {
+		return nil, errors.New("the beginning of the log is missing: use another node's data folder, or a backup")
+	}
+	return s, nil
+}
+
+// entry is a log entry with its position.
+type entry struct {
+	storage.Entry
+	index, term uint64
+}
+
+// lastCommitted returns the index of the newest entry that the log proves to be committed, or 0.
+//
+// A checkpoint proves it for the entry that it names. Also, a leader proposes an entry only when its previous
+// entry is committed, or when commitTimeout has passed. So an entry was committed if the same leader proposed
+// the next one sooner.
+func lastCommitted(entries []entry, commitTimeout time.Duration) (index uint64) {
+	// Entries have their time in whole seconds, and cluster time may run a little slow.
+	soon := lease.Instant(commitTimeout/time.Second) - 2
+	for i, e := range entries {
+		if i > 0 && e.term == entries[i-1].term && e.At-entries[i-1].At <= soon {
+			index = max(index, entries[i-1].index)
+		}
+		for _, c := range e.Commands {
+			if c, ok := c.(storage.Checkpoint); ok {
+				index = max(index, c.Index)
+			}
+		}
+	}
+	return index
+}
+
+// replay applies all entries to s. Then it takes back the bookings of the entries after committed, because a
+// later leader may have replaced these entries and given the addresses to other clients. The leases stay, and
+// the recovery outlasts them.
+func replay(s *storage.State, entries []entry, committed uint64) {
+	earlier := map[netip.Addr]lease.Lease{} // as of the entry committed
+	var booked []netip.Addr
+	for _, e := range entries {
+		if e.index <= committed {
+			s.Apply(e.index, e.Entry)
+			continue
+		}
+		noteLeases(earlier, storage.ViewOf(s), e.Commands)
+		flat, results := storage.Flat(e.Entry, s.Apply(e.index, e.Entry))
+		for i, c := range flat.Commands {
+			if _, books := bookedAddr(c); books && results[i].Refusal == storage.Granted {
+				booked = append(booked, results[i].Lease.Addr)
+			}
+		}
+		s.Foresee(e.Entry)
+	}
+	for _, a := range booked {
+		s.RevertBooking(a, earlier[a])
+	}
+}
+
+// noteLeases adds the leases of the addresses that commands may book, unless leases has the address already.
+func noteLeases(leases map[netip.Addr]lease.Lease, v storage.View, commands []storage.Command) {
+	for _, c := range commands {
+		if joint, ok := storage.Bare(c).(storage.Joint); ok {
+			noteLeases(leases, v, joint.Commands)
+		}
+		a, books := bookedAddr(c)
+		if _, noted := leases[a]; books && !noted {
+			leases[a], _ = v.Lease(a)
+		}
+	}
+}
+
+// bookedAddr returns the address that c asks to book, and false if c books nothing.
+func bookedAddr(c storage.Command) (netip.Addr, bool) {
+	switch c := storage.Bare(c).(type) {
+	case storage.Bind:
+		return c.Addr, true
+	case storage.Extend:
+		return c.Addr, true
+	case storage.TakeLease:
+		return c.Addr, true
+	}
+	return netip.Addr{}, false
+}
