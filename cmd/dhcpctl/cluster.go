@@ -66,9 +66,11 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	if st.GetLeaderId() != "" {
 		leader = nameOr(st.GetLeaderName(), st.GetLeaderId())
 	}
-	config := "none yet: dhcpctl config apply FILE"
-	if st.GetRevision() > 0 {
-		config = fmt.Sprintf("revision %d", st.GetRevision())
+	config := fmt.Sprintf("revision %d", st.GetRevision())
+	if findings.Unconfigured(st) {
+		config = "none yet: dhcpctl config apply FILE"
+	} else if st.GetRevision() == 0 {
+		config = "unknown until this node has applied the log"
 	}
 	var p pairs
 	p.add("cluster", st.GetClusterId())

@@ -96,8 +96,8 @@ func (t *tool) explainStatus(s *status.Status) int {
 	switch {
 	case reason == "NO_QUORUM":
 		fmt.Fprintf(t.err, "dhcpctl: %s\n", s.Message())
-		fmt.Fprintln(t.err, "dhcpctl cluster status and lists with --stale still work. If only this node has lost "+
-			"contact, use another one.")
+		fmt.Fprintln(t.err, "dhcpctl cluster status still works, and lists with --stale show what this node has "+
+			"applied. If only this node has lost contact, use another one.")
 		t.showWayBack()
 		return exitUnreachable
 	case s.Code() == codes.Unavailable && reason == "" && t.link.trustErr.Load() != nil:

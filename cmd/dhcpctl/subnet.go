@@ -79,6 +79,10 @@ func (t *tool) allSubnets(c *cobra.Command, stale bool) (*adminv1.ListSubnetsRes
 
 // subnetTable prints subnets for people.
 func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
+	if len(subnets) == 0 && t.stale {
+		fmt.Fprintln(t.err, "no subnets in this node's copy, which may be out of date: see dhcpctl cluster status")
+		return nil
+	}
 	if len(subnets) == 0 {
 		fmt.Fprintln(t.err, "no subnets: add them to the configuration, see dhcpctl config apply")
 		return nil

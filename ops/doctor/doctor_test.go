@@ -97,7 +97,7 @@ func TestExamine_Broken(t *testing.T) {
 		"node in trouble": {func(f *Facts) { f.Status.Nodes[1].Trouble = "diverged" }, "cluster", findings.Problem, "n2 does not serve: diverged"},
 		"node behind":     {func(f *Facts) { f.Status.Nodes[2].Lag = 5000 }, "cluster", findings.Warning, "n3 is 5000 log entries behind"},
 		"node drained":    {func(f *Facts) { f.Status.Nodes[2].Drained = true }, "cluster", findings.Warning, "n3 is drained"},
-		"no config":       {func(f *Facts) { f.Status.Revision = 0 }, "cluster", findings.Problem, "no configuration"},
+		"no config":       {func(f *Facts) { f.Status.Revision, f.Status.AppliedIndex = 0, 5 }, "cluster", findings.Problem, "no configuration"},
 		"mixed releases":  {func(f *Facts) { f.Status.Nodes[0].Version = "1.1" }, "versions", findings.Warning, "1.1, 1.0"},
 		"level behind":    {func(f *Facts) { f.Status.LevelCommon = 4 }, "versions", findings.Warning, "level 4"},
 		"interface down":  {func(f *Facts) { f.Machine.Down = []string{"dummy0", "eth0"} }, "interfaces", findings.Problem, "interface eth0 is down"},

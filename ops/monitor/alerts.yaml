@@ -95,7 +95,7 @@ groups:
             remove the node, and let it join again. Then restart the other nodes one by one, which clears this alarm.
 
       - alert: Port67NoConfig
-        expr: port67_config_revision == 0
+        expr: port67_config_revision == 0 and on (instance) port67_raft_leader_known == 1
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -127,6 +127,20 @@ tests:
             exp_annotations:
               summary: The cluster has no quorum
               description: New clients get no address, and existing leases expire one by one. Start nodes until a majority runs.
+  - name: a node without a configuration is reported only if it has a leader
+    interval: 1m
+    input_series:
+      - {series: 'port67_config_revision{job="port67", instance="n1"}', values: 0x20}
+      - {series: 'port67_raft_leader_known{job="port67", instance="n1"}', values: 0x10 1x10}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: Port67NoConfig}
+      - eval_time: 20m
+        alertname: Port67NoConfig
+        exp_alerts:
+          - exp_labels: {severity: critical, job: port67, instance: n1}
+            exp_annotations:
+              summary: n1 has no configuration
+              description: It answers no client. Apply a configuration with dhcpctl config apply FILE.
   - name: a pool fills up
     interval: 1m
     input_series:

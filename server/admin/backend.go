@@ -37,15 +37,37 @@ type backend struct {
 	log     *slog.Logger
 }
 
-// read lends the state to f: as of now, or, if stale, as this node happens to know it.
+// read lends the state to f: the current one, or, if stale, this node's copy.
 func (b backend) read(ctx context.Context, stale bool, f func(storage.View)) error {
-	if !stale {
-		if err := b.barrier(ctx); err != nil {
-			return err
-		}
+	if err := b.readable(ctx, stale); err != nil {
+		return err
 	}
 	b.cluster.Read(f)
 	return nil
+}
+
+// readable waits until this node's copy is current, unless stale. It refuses a copy that is empty only
+// because the node has not applied its log, since the caller would conclude that the data is gone.
+func (b backend) readable(ctx context.Context, stale bool) error {
+	if stale {
+		return b.errUnapplied()
+	}
+	return b.barrier(ctx)
+}
+
+// errUnapplied returns an error if this node's state has no configuration although the cluster may have one,
+// in log entries that this node has not applied.
+func (b backend) errUnapplied() error {
+	var revision uint64
+	b.cluster.Read(func(v storage.View) { revision = v.Revision() })
+	if revision > 0 {
+		return nil
+	}
+	if st := b.cluster.Status(); st.Unapplied == 0 && st.AppliedIndex > 0 {
+		return nil
+	}
+	return errReason(codes.Unavailable, reasonNoQuorum,
+		"this node knows neither leases nor the configuration, because it has not applied the log yet")
 }
 
 // barrier waits until this node has applied everything that was committed before the call.

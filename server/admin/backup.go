@@ -4,11 +4,13 @@ import (
 	"bufio"
 	"context"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"strings"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
@@ -47,7 +49,12 @@ func (s *backups) create(req *adminv1.CreateBackupRequest,
 	if len(req.GetSealed()) > sealedLenMax {
 		return errField("sealed", "%d octets, more than %d", len(req.GetSealed()), sealedLenMax)
 	}
-	for _, m := range s.cluster.Status().Members {
+	st := s.cluster.Status()
+	if req.GetStale() && st.Unapplied > 0 {
+		return errReason(codes.Unavailable, reasonNoQuorum, fmt.Sprintf("%s: a backup would lack %d log "+
+			"entries, so none was created", unappliedText, st.Unapplied))
+	}
+	for _, m := range st.Members {
 		if m.Node.ID == s.cluster.Self() && m.Trouble != "" {
 			return errState("STATE", m.Node.Name, "node "+m.Node.Name+": its state may be wrong: "+m.Trouble+
 				": create the backup on another node")

@@ -103,6 +103,8 @@ func (s *clusters) GetStatus(context.Context, *adminv1.GetStatusRequest) (*admin
 // quorumMargin says in words how many more voters can fail.
 func quorumMargin(st ClusterStatus) string {
 	switch n := st.LossesBearable; {
+	case n < 0 && st.Unapplied > 0:
+		return "quorum lost: this node serves no client"
 	case n < 0:
 		return "quorum lost: new clients get no address, existing ones can renew until their booking ends"
 	case st.Leader == "":

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"net/netip"
@@ -50,8 +51,8 @@ func (s *explanations) Explain(ctx context.Context, req *adminv1.ExplainRequest,
 		own = n.Addresses
 	})
 	if conf == nil {
-		return nil, errState("CONFIG", "config", "no configuration is in force: apply one with dhcpctl config "+
-			"apply")
+		return nil, cmp.Or(s.errUnapplied(),
+			errState("CONFIG", "config", "no configuration is in force: apply one with dhcpctl config apply"))
 	}
 	d := described{
 		req: req, config: conf, own: own, served: s.explainer.Served(), relay: req.GetRelay(), link: req.GetLink(),

@@ -28,12 +28,16 @@ const (
 // The kinds of an Impairment.
 const (
 	ImpairedCommits = "commits"
+	ImpairedLog     = "log"
 	ImpairedOffers  = "offers"
 	ImpairedSubnet  = "subnet"
 	ImpairedZone    = "zone"
 
 	ImpairedReceiver = "receiver"
 )
+
+// unappliedText describes a node whose ClusterStatus.Unapplied is not 0.
+const unappliedText = "this node has restarted, and cannot apply its log without a quorum"
 
 // Impairment is something that clients notice while every node may call itself well.
 type Impairment struct {
@@ -53,6 +57,12 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 			fmt.Sprintf("nothing has been committed for %v, although there are requests: new clients get no address",
 				st.CommitWait.Round(time.Second)),
 			"a leader that cannot commit stops by itself; if this one does not, restart it and read its log",
+		})
+	}
+	if st.Unapplied > 0 && st.Leader == "" {
+		out = append(out, Impairment{
+			ImpairedLog, "log", unappliedText + ", so it serves no client, and shows old data or none",
+			"start nodes until a majority runs; the leases and the configuration are still on the disk",
 		})
 	}
 	if e.Untaken >= untakenMin && e.UntakenFor > untakenTime {
@@ -101,6 +111,7 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 func CountImpairments(list []Impairment) map[string]int {
 	count := map[string]int{
 		ImpairedCommits: 0, ImpairedOffers: 0, ImpairedSubnet: 0, ImpairedZone: 0, ImpairedReceiver: 0,
+		ImpairedLog: 0,
 	}
 	for i := range list {
 		count[list[i].Kind]++

@@ -46,10 +46,8 @@ func (s *leases) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest,
 	if ended {
 		return &adminv1.ListLeasesResponse{}, nil
 	}
-	if !req.GetStale() {
-		if err := s.barrier(ctx); err != nil {
-			return nil, err
-		}
+	if err := s.readable(ctx, req.GetStale()); err != nil {
+		return nil, err
 	}
 	filter, err := s.filterFor(req, req.GetFamily(), req.GetClient())
 	if err != nil {

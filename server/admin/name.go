@@ -41,10 +41,8 @@ func (s *dnsNames) ListNames(ctx context.Context, req *adminv1.ListNamesRequest,
 	if err != nil {
 		return nil, err
 	}
-	if !req.GetStale() {
-		if err := s.barrier(ctx); err != nil {
-			return nil, err
-		}
+	if err := s.readable(ctx, req.GetStale()); err != nil {
+		return nil, err
 	}
 	resp, search := &adminv1.ListNamesResponse{}, strings.ToLower(strings.TrimSpace(req.GetSearch()))
 	for found := range s.walkNames(ctx, last) {

@@ -133,7 +133,10 @@ type ClusterStatus struct {
 	LossesBearable int
 	// CommitWait is for how long nothing was committed although somebody asked this node.
 	CommitWait time.Duration
-	Members    []MemberStatus
+	// Unapplied is the number of entries that were in the log when the node started, and that it has not
+	// applied yet.
+	Unapplied uint64
+	Members   []MemberStatus
 }
 
 // MemberStatus is one member as a node sees it.

@@ -80,7 +80,7 @@ type Options struct {
 	Traffic func() []Traffic
 	// Examine looks at the machine of this node; nil: nobody does.
 	Examine func() (Examination, error)
-	// WayBack returns the commands that make a new cluster of what this node knows; nil: nobody can say.
+	// WayBack returns the commands that make a new cluster from this node's data; nil: nobody can say.
 	WayBack func() []string
 	// CheckZone asks the servers of a zone whether they take updates that are signed with key, which is nil if
 	// the cluster does not have it; nil: nobody can ask.

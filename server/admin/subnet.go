@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"math"
 
@@ -24,15 +23,21 @@ func (s *subnets) ListSubnets(ctx context.Context, req *adminv1.ListSubnetsReque
 	resp := &adminv1.ListSubnetsResponse{}
 	var page []*config.CompiledSubnet
 	var pageErr error
-	err := s.read(ctx, req.GetStale(), func(v storage.View) {
+	// Unlike other lists, this one works before the node has applied its log, because the doctor needs it.
+	if !req.GetStale() {
+		if err := s.barrier(ctx); err != nil {
+			return nil, err
+		}
+	}
+	s.cluster.Read(func(v storage.View) {
 		resp.Revision = v.Revision()
 		if v.Config() != nil {
 			page, resp.NextPageToken, pageErr = pageOf(v.Config().Subnets(), req.GetPageToken(), req.GetPageSize(),
 				func(sub *config.CompiledSubnet) string { return sub.Prefix.String() })
 		}
 	})
-	if err = cmp.Or(err, pageErr); err != nil {
-		return nil, err
+	if pageErr != nil {
+		return nil, pageErr
 	}
 	for _, sub := range page { // Each by itself: to count all of them takes long, and the log goes on.
 		s.cluster.Read(func(v storage.View) { resp.Subnets = append(resp.Subnets, s.subnetOf(v, sub)) })

@@ -37,8 +37,11 @@ func checkCluster(f *Facts, r *Report) {
 			if s.GetHasQuorum() { // Else nobody can be removed.
 				remedy += "; if it is lost: dhcpctl cluster remove " + n.GetName()
 			}
-			r.Add(Problem, remedy, "node %s has not been heard from for %v", n.GetName(),
-				n.GetLastSeen().AsDuration().Round(time.Second))
+			silence := "for " + n.GetLastSeen().AsDuration().Round(time.Second).String()
+			if n.GetLastSeen().AsDuration() == 0 {
+				silence = "since " + s.GetNodeName() + " started"
+			}
+			r.Add(Problem, remedy, "node %s has not been heard from %s", n.GetName(), silence)
 		case n.GetTrouble() != "":
 			r.Add(Problem, "read the log of "+n.GetName(), "node %s does not serve: %s", n.GetName(), n.GetTrouble())
 		case n.GetLag() > lagMax:
@@ -63,7 +66,7 @@ func checkCluster(f *Facts, r *Report) {
 		r.Add(Warning, "wait until the recovery ends. docs/operations/backup.md says when you can end it early, "+
 			"with dhcpctl cluster recovery end --probe", "%s", s.GetRecovery())
 	}
-	if s.GetRevision() == 0 {
+	if Unconfigured(s) {
 		r.Add(Problem, "dhcpctl config apply FILE", "there is no configuration, so no client is served")
 	}
 	r.Fine("%d nodes, %s", len(s.GetNodes()), s.GetQuorumMargin())

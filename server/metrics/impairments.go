@@ -11,7 +11,8 @@ type impairments struct {
 func newImpairments(count func() map[string]int) *impairments {
 	const help = "Problems that clients notice while all nodes may look healthy, by kind: commits (nothing is " +
 		"committed), offers (clients do not accept the offers of this node), subnet (no node serves its link), " +
-		"zone (no names are written into a zone of DNS servers), receiver (one gets no events)."
+		"zone (no names are written into a zone of DNS servers), receiver (one gets no events), log (this node " +
+		"has restarted, and cannot apply its log without a quorum)."
 	return &impairments{count, newGauge("impairments", help, "kind")}
 }
 

@@ -129,7 +129,10 @@ var outcomes = [...]entry{
 			"relay-trust drops such messages.",
 		"If a switch adds it, set direct: take. Otherwise find the sender.",
 	},
-	NoConfig: {"no_config", "The cluster has no configuration yet.", "Apply one: dhcpctl config apply FILE."},
+	NoConfig: {
+		"no_config", "This node knows no configuration: it has not applied the log yet, or the cluster has none.",
+		"dhcpctl doctor says which of the two is the case, and what to do.",
+	},
 	NoIdentifier: {
 		"no_identifier", "This node has no address on the interface that it could use as server identifier.",
 		"Give the interface an address in its subnet.",

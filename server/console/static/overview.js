@@ -19,8 +19,9 @@ export async function overview(place, _, __, left) {
   let recovery = "";
   let back = []; // what to type when the quorum is lost
   const draw = () => fill(trouble, recovery && el("li", {}, recovery), back.length > 0 && el("li", {},
-    "The quorum is lost. Start nodes until a majority runs; then no data is lost. Only if the other nodes are lost permanently, create a new cluster " +
-    "from the data of this node. Run here, as root:", el("pre", {}, back.join("\n")), "Then let new nodes join, with empty data folders. None of the old nodes may run again."), [...alarms].map(([subject, text]) =>
+    "The quorum is lost. Start nodes until a majority runs; then no data is lost. Check the other machines first: if they still serve clients, only this node " +
+    "is cut off. Only if the majority is lost permanently, create a new cluster from one surviving node. If several have survived, stop the others, and use the " +
+    "node whose log ends in the highest term, and then with the highest entry. To use this node, run here, as root:", el("pre", {}, back.join("\n")), "Then let new nodes join, with empty data folders. None of the old nodes may run again."), [...alarms].map(([subject, text]) =>
     subject !== "quorum" && el("li", {}, `${subject}: ${text} `, el("a", { href: "#/doctor", "aria-label": `What to do about ${subject}` }, "What to do")))); // That one stands above.
   const hear = (status) => {
     seen.push([performance.now(), Number(status.exchanges), Number(status.answers), parseFloat(status.answer_time ?? 0)]);
@@ -84,7 +85,7 @@ function figuresOf(status, seen) {
     figure(`Messages to ${status.node_name}`, count(Math.round(rates.at(-1) ?? 0)), [el("small", {}, "per second"), curve(rates)]),
     figure(`Response time of ${status.node_name}`, times.length ? duration(times.at(-1)) : "–",
       [el("small", {}, times.length ? "on average" : "no messages"), curve(times)]),
-    figure("Configuration", el("a", { href: "#/configuration" }, Number(status.revision) ? `revision ${status.revision}` : "create the first")),
+    figure("Configuration", el("a", { href: "#/configuration" }, Number(status.revision) ? `revision ${status.revision}` : status.has_quorum ? "create the first" : "unknown without a quorum")),
   ];
 }
 
