@@ -124,7 +124,7 @@ func (a agreement) Status() admin.ClusterStatus {
 		ClusterID: s.ClusterID, Self: s.Self, Leader: s.Leader, Term: s.Term, CommitIndex: s.CommitIndex,
 		AppliedIndex: s.AppliedIndex, Digest: s.Digest, Clock: s.Clock, Level: s.Level,
 		BucketEpoch: s.BucketEpoch, Revision: s.Revision, LossesBearable: s.LossesBearable,
-		CommitWait: s.CommitWait,
+		CommitWait: s.CommitWait, Unapplied: s.Unapplied,
 	}
 	for _, m := range s.Members {
 		out.Members = append(out.Members, admin.MemberStatus{

@@ -111,7 +111,7 @@ func (n *node) open() (err error) {
 		Identity: n.agreement.identity, Log: log, Explainer: explainer{n.spine, n.listener, n.agreement},
 		Unserved: n.listener.Unserved, Recaller: n.spine, Tap: messages, Web: web, SignIn: provider,
 		Other:     keaPort(&s),
-		WayBack:   func() []string { return wayBack(s, os.Args, unitFile) },
+		WayBack:   n.rebuildCommands,
 		Denied:    n.counts.Denied,
 		Missed:    n.counts.Missed,
 		Exchanges: n.exchanges, Examine: n.examine, Traffic: n.traffic, CheckZone: checkZone, CheckKey: checkKey,

@@ -37,9 +37,8 @@ authority, and certificates for the node and for a first administrator. If the n
 or the configuration has an error, nothing is created. Start the node afterwards with
 port67d run.
 
-With --restore, the new cluster continues from a backup of a lost cluster, with its
-leases, configuration and accounts; or from the damaged data folder of its last node, as
-far as that can be read.`,
+With --restore, the new cluster continues with the leases, configuration and accounts of
+a lost cluster. It reads them from a backup, or from the data folder of a stopped node.`,
 		Example: `  port67d init --config dhcp.yaml
   port67d init --restore port67.backup --identity backup.key`,
 		Args: noArguments,
@@ -48,7 +47,7 @@ far as that can be read.`,
 	file := cmd.Flags().String("config", "", "configuration of the cluster (default: none; use dhcpctl config "+
 		"apply later)")
 	archive := cmd.Flags().String("restore", "",
-		"continue from this backup, with the incremental backups beside it, or from a damaged data folder")
+		"continue from this backup, with the incremental backups beside it, or from a data folder")
 	wish := backup.Wish{Decode: logcodec.Decode}
 	cmd.Flags().StringVar(&wish.Identity, "identity", "",
 		"file with an identity of age (private key) to decrypt the backup")
@@ -72,11 +71,12 @@ far as that can be read.`,
 		var old *storage.State
 		var from string
 		if info, err := os.Stat(*archive); err == nil && info.IsDir() {
-			if old, err = cluster.Salvage(*archive); err != nil {
+			if !wish.Until.IsZero() {
+				return usage(errors.New("--until needs a backup: a data folder is always restored to its end"))
+			}
+			if old, from, err = readFolder(&s, *archive, cmd.ErrOrStderr()); err != nil {
 				return err
 			}
-			from = fmt.Sprintf("what could be read in %s: everything up to log entry %d", *archive,
-				storage.ViewOf(old).Index())
 		} else if *archive != "" {
 			if saved, err = restore(*archive, wish, progress.On(cmd.ErrOrStderr())); err != nil {
 				return err

@@ -11,6 +11,7 @@
 //	serve.go stop.go            how a node is begun, and how its parts run and end
 //	ready.go notify.go          who is told that clients may come
 //	found.go await.go           a new cluster; a node that waits for its data folder
+//	rebuild.go                  the commands that make a new cluster from the data of this node
 //	nodefile.go settings.go yaml.go nearest.go  what a node knows of itself, from file, flags and environment
 //	signin.go                   the part of it that is about an identity provider
 //	listener.go                 the choice between real sockets and the virtual link

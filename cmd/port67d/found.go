@@ -82,35 +82,6 @@ func awaitSocket(name string, most time.Duration) {
 	}
 }
 
-// wayBack returns what makes a new cluster of what this node knows, when the others are gone for good: none
-// of it needs a quorum. args are those that the node runs with, the program first.
-func wayBack(s nodeSettings, args []string, unit string) []string {
-	program, flags := args[0], ""
-	for _, a := range args[min(2, len(args)):] {
-		if strings.ContainsAny(a, " '\"$") {
-			a = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
-		}
-		flags += " " + a
-	}
-	pid := os.Getpid()
-	stop := fmt.Sprintf("kill %d; while kill -0 %d 2>/dev/null; do sleep 1; done", pid, pid)
-	start := program + " run" + flags
-	if startLine(s, "port67d run"+flags, unit) != "port67d run"+flags {
-		stop, start = "systemctl stop port67", "systemctl start port67"
-	}
-	data := filepath.Clean(s.Data)
-	saved := data + "-survivor"
-	return []string{
-		"(umask 077; head -c 24 /dev/urandom | base64 > " + saved + ".key)",
-		"dhcpctl" + socketFlag(s) + " backup create " + saved + ".backup --stale --passphrase-file " + saved +
-			".key",
-		stop,
-		"mkdir -m 700 " + data + "-lost && mv " + data + "/* " + data + "-lost/",
-		program + " init" + flags + " --restore " + saved + ".backup --passphrase-file " + saved + ".key",
-		start,
-	}
-}
-
 // printFounded says what was made and what comes next.
 func printFounded(cmd *cobra.Command, s nodeSettings, f cluster.Founded, configured bool) error {
 	ctl := "dhcpctl" + socketFlag(s)

@@ -47,8 +47,10 @@ func (s standing) unready() error {
 	switch {
 	case s.trouble != "":
 		return errors.New(s.trouble)
+	case !s.configured && !s.inTouch:
+		return errors.New("out of touch with the leader: this node has not applied the log yet, and serves no client")
 	case !s.configured:
-		return errors.New("no configuration: apply one with dhcpctl config apply, or wait for the cluster's")
+		return errors.New("no configuration: apply one with dhcpctl config apply FILE")
 	case !s.inTouch:
 		return errors.New("out of touch with the leader: leases are renewed, but new clients get no address here")
 	case s.drained:

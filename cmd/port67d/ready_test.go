@@ -21,6 +21,7 @@ func TestStanding_Unready(t *testing.T) {
 		{"all is well", func(*standing) {}, ""},
 		{"it serves nobody", func(s *standing) { s.trouble = "removed" }, "removed"},
 		{"new, and without a configuration", func(s *standing) { *s = standing{inTouch: true} }, "no configuration"},
+		{"restarted without a quorum", func(s *standing) { *s = standing{} }, "has not applied the log"},
 		{"no leader", func(s *standing) { s.inTouch = false }, "out of touch"},
 		{"drained", func(s *standing) { s.drained, s.shares = true, false }, "drained"},
 		{"joined a moment ago", func(s *standing) { s.shares = false }, "no part of the addresses yet"},

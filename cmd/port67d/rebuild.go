@@ -1,0 +1,162 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"port67/cluster"
+	"port67/storage"
+)
+
+// process describes how this port67d was started, so that printed commands can stop it and start it again.
+type process struct {
+	pid     int
+	args    []string // the program first
+	environ []string
+	dir     string // working directory
+	cgroup  string // the content of /proc/self/cgroup
+}
+
+// thisProcess returns the running process.
+func thisProcess() process {
+	dir, _ := os.Getwd()                          // It is only needed for relative paths.
+	cgroup, _ := os.ReadFile("/proc/self/cgroup") // Without /proc there is no systemd.
+	return process{os.Getpid(), os.Args, os.Environ(), dir, string(cgroup)}
+}
+
+// serviceName finds the systemd service in the cgroup of a process.
+var serviceName = regexp.MustCompile(`(?m)/([^/\n]+)\.service$`)
+
+// service returns the systemd service that runs p, or "". A process that somebody has started by hand may be
+// in the cgroup of another service, such as ssh.
+func (p *process) service() string {
+	m := serviceName.FindStringSubmatch(p.cgroup)
+	if m != nil && (m[1] == "port67" || slices.Contains(p.environ, "SYSTEMD_EXEC_PID="+strconv.Itoa(p.pid))) {
+		return m[1]
+	}
+	return ""
+}
+
+// command returns the command line of port67d with another verb, and with the settings of p.
+func (p *process) command(verb string) string {
+	var words []string
+	for _, pair := range p.environ {
+		if strings.HasPrefix(pair, variablePrefix) {
+			words = append(words, pair)
+		}
+	}
+	if len(words) > 0 {
+		words = slices.Insert(words, 0, "env")
+	}
+	flags := slices.Clone(p.args[1:])
+	if i := slices.Index(flags, "run"); i >= 0 {
+		flags = slices.Delete(flags, i, i+1)
+	}
+	flags = slices.DeleteFunc(flags, func(f string) bool { return f == "--wait" || strings.HasPrefix(f, "--wait=") })
+	words = slices.Concat(words, []string{p.args[0], verb}, flags)
+	for i := range words {
+		words[i] = shellWord(words[i])
+	}
+	return strings.Join(words, " ")
+}
+
+// hasRelativePath reports whether the program or the node file of p is relative to the working directory.
+// All other paths of a node are absolute.
+func (p *process) hasRelativePath() bool {
+	for i, arg := range p.args {
+		file, isNode := strings.CutPrefix(arg, "--node=")
+		isPath := isNode || i == 0 && strings.Contains(arg, "/") || i > 0 && p.args[i-1] == "--node"
+		if isPath && !filepath.IsAbs(file) {
+			return true
+		}
+	}
+	return false
+}
+
+// plainWord matches words that have no special meaning to a shell.
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// shellWord quotes a word for a shell, if necessary.
+func shellWord(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// survivor is what a node without a quorum knows of its own data.
+type survivor struct {
+	cluster     string // ID
+	term, index uint64 // of the last entry in its log
+	trouble     string // why it serves no clients; empty if its data is intact
+}
+
+// rebuildCommands returns the commands that make a new cluster from the data folder of this node.
+func (n *node) rebuildCommands() []string {
+	v := survivor{cluster: n.agreement.ClusterID(), trouble: n.agreement.trouble()}
+	v.term, v.index = n.agreement.LogEnd()
+	p := thisProcess()
+	return rebuildCommands(&n.settings, &p, v)
+}
+
+// rebuildCommands returns lines for a shell. They read the data folder, because a node without a quorum does
+// not apply the end of its log, and after a restart applies none of it. The lines delete nothing. If they are
+// typed twice, mkdir and init fail, and the new cluster stays as it is.
+func rebuildCommands(s *nodeSettings, p *process, v survivor) []string {
+	lines := []string{fmt.Sprintf("# The log of %s ends in term %d with entry %d.", s.Name, v.term, v.index)}
+	switch {
+	case v.trouble != "":
+		lines[0] = "# The data of " + s.Name + " may be incomplete. Prefer another node, or a newer backup."
+	case v.index == 0:
+		return []string{"# " + s.Name + " has not received any data yet. Use another node, or a backup."}
+	}
+	if p.pid == 1 { // A container ends with this process, and its image has no shell.
+		return append(lines, "# "+s.Name+" runs in a container: see docs/operations/backup.md, Containers.")
+	}
+	stop := fmt.Sprintf("kill %d; while kill -0 %[1]d 2>/dev/null; do sleep 1; done", p.pid)
+	start := p.command("run")
+	if service := p.service(); service != "" {
+		stop, start = "systemctl stop "+shellWord(service), "systemctl start "+shellWord(service)
+	}
+	if p.hasRelativePath() {
+		lines = append(lines, "cd "+shellWord(p.dir))
+	}
+	data := filepath.Clean(s.Data)
+	id, _, _ := strings.Cut(v.cluster, "-")
+	old := shellWord(data + "-old-" + id)
+	return append(lines,
+		stop,
+		"mkdir -m 700 "+old+" && mv "+shellWord(data)+"/* "+old+"/",
+		p.command("init")+" --restore "+old,
+		start)
+}
+
+// readFolder returns the state in the data folder dir of a stopped node, and a description of its origin. It
+// warns if a part of the log cannot be read.
+func readFolder(s *nodeSettings, dir string, warnings io.Writer) (*storage.State, string, error) {
+	source, err := os.Stat(dir)
+	if err != nil {
+		return nil, "", err
+	}
+	if target, err := os.Stat(s.Data); err == nil && os.SameFile(source, target) {
+		return nil, "", fmt.Errorf("--restore %s: this is the data folder of the new node: move its content "+
+			"to another folder, and restore from there", dir)
+	}
+	r, err := cluster.ReadFolder(dir)
+	if err != nil {
+		return nil, "", err
+	}
+	if r.Damage != nil {
+		fmt.Fprintf(warnings, "Warning: %v. All changes from entry %d on are missing. The data folder of another "+
+			"node, or a backup, may have them.\n", r.Damage, r.Damage.From)
+	}
+	v := storage.ViewOf(r.State)
+	return r.State, fmt.Sprintf("the data folder %s: everything up to log entry %d (leases: %d, configuration "+
+		"revision: %d)", dir, v.Index(), v.LeaseCount(), v.Revision()), nil
+}
