@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -48,6 +49,7 @@ type clusterKey struct{}
 //	ipv6          the cluster gets subnets and leases of IPv6, too
 //	zones         names of clients are written into zones of DNS servers
 //	exits N CMD…  dhcpctl ends with this exit code
+//	follow RE     runs the dhcpctl command that the last exits has printed and RE matches, and answers yes
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata",
@@ -66,6 +68,7 @@ func TestScripts(t *testing.T) {
 				clusterOf(ts).Part(strings.Join(args, ""))
 			},
 			"exits":  exits,
+			"follow": follow,
 			"own":    own,
 			"busy":   busy,
 			"forget": func(ts *testscript.TestScript, _ bool, _ []string) { clusterOf(ts).Forget() },
@@ -207,6 +210,16 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 	if args[0] != string(rune('0'+code)) {
 		ts.Fatalf("exit code %d, want %s", code, args[0])
 	}
+}
+
+// follow runs a command that the product has printed as a remedy, as it stands.
+func follow(ts *testscript.TestScript, _ bool, args []string) {
+	printed := ts.ReadFile("out") + ts.ReadFile("err")
+	words := strings.Fields(regexp.MustCompile(strings.Join(args, " ")).FindString(printed))
+	if len(words) < 2 || words[0] != "dhcpctl" {
+		ts.Fatalf("no command %q in:\n%s", args, printed)
+	}
+	exits(ts, false, append([]string{"0", "answer=y"}, words[1:]...))
 }
 
 // resolve makes the names of the script's files absolute: this process does not stand in its folder.

@@ -139,6 +139,11 @@ func longest(words []string) string {
 
 // Start runs port67d. It returns when the process runs, not when it serves; see Lab.WaitServing.
 func (n *Node) Start() error {
+	return n.start(cmp.Or(n.Daemon, n.lab.opts.Daemon), "run", "--node", n.NodeFile())
+}
+
+// start is Start with a command whose process becomes port67d.
+func (n *Node) start(name string, args ...string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.proc != nil && !n.proc.ended() {
@@ -150,7 +155,7 @@ func (n *Node) Start() error {
 	}
 	defer log.Close()
 	// The process outlives every context: only Kill, Terminate and Close end it.
-	cmd := n.Command(context.Background(), cmp.Or(n.Daemon, n.lab.opts.Daemon), "run", "--node", n.NodeFile())
+	cmd := n.Command(context.Background(), name, args...)
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := startAsUnit(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", n.Name, err)

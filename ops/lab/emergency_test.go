@@ -1,0 +1,271 @@
+//go:build lab
+
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"port67/ops/load"
+)
+
+const (
+	addReservation = "dhcpctl reservation add --address 10.67.0.77 --hardware 02:67:00:00:05:09"
+	tokenCommand   = "dhcpctl cluster token"
+)
+
+// holders returns the hardware address of each lease that node i knows.
+func (r *rig) holders(i int) map[string]string {
+	r.t.Helper()
+	all := map[string]string{}
+	for addr, l := range r.leases(i) {
+		all[addr] = l.Hardware
+	}
+	return all
+}
+
+// stillHas checks that node i has the leases, the reservation and the configuration from before an emergency.
+func (r *rig) stillHas(i int, before map[string]string) {
+	r.t.Helper()
+	now := r.holders(i)
+	missing := maps.Clone(before)
+	maps.DeleteFunc(missing, func(addr, client string) bool { return now[addr] == client })
+	if len(before) == 0 || len(missing) > 0 {
+		r.t.Errorf("n%d lacks %d of %d leases: %v", i, len(missing), len(before), missing)
+	}
+	r.at(i).sees("dhcpctl reservation list", `10\.67\.0\.77`)
+	r.at(i).sees("dhcpctl config show", `10\.70\.1\.0-10\.70\.255\.250`)
+}
+
+// claims returns the lease that each client believes to have.
+func (r *rig) claims() map[string]load.Claim {
+	all := map[string]load.Claim{}
+	for _, c := range r.load.Checker().Held(r.load.Now()) {
+		all[c.Client] = c
+	}
+	return all
+}
+
+// renewAll waits until every client has extended the lease that it had before. The clients send their request
+// every ten seconds, because by themselves they would repeat it only after many minutes.
+func (r *rig) renewAll(crowd *load.Crowd, before map[string]load.Claim) {
+	r.t.Helper()
+	var due time.Duration
+	r.must(Poll(r.t.Context(), "every client renews", 2*time.Minute, func(context.Context) error {
+		if now := r.load.Now(); now >= due {
+			crowd.Renew(200)
+			due = now + 10*time.Second
+		}
+		now := r.claims()
+		for client, c := range before {
+			if now[client].Until <= c.Until {
+				return fmt.Errorf("%s has not renewed %v", client, c.Addr)
+			}
+		}
+		return nil
+	}))
+}
+
+// TestEmergency_PowerCut is the drill: three nodes lose power while clients come, and only one disk survives. The
+// cluster is too young for a snapshot. The operator types what the survivor prints, and no client loses its address.
+func TestEmergency_PowerCut(t *testing.T) {
+	r := newRig(t, Options{}, load.Options{NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
+	n1, n2, n3 := r.at(1), r.at(2), r.at(3)
+	n1.types(addReservation)
+	crowd := r.load.Add(load.Group{Clients: 1000, Rate: 50})
+	r.bound(crowd, 150)
+	onDisk := r.holders(2)
+	r.must(errors.Join(n2.node.Kill(), n1.node.Kill(), n3.node.Kill(), os.RemoveAll(n1.node.Data())))
+
+	r.must(n2.node.Start())
+	commands := indented(n2.sees("dhcpctl cluster status", "The quorum is lost: "), 4)
+	n2.admitsItsUnappliedLog(commands)
+	before := r.claims()
+	n2.types(commands)
+	r.stillHas(2, onDisk)
+
+	// Typed a second time, the commands that change data fail.
+	for line := range strings.Lines(commands) {
+		if strings.HasPrefix(line, "mkdir") || strings.Contains(line, " init ") {
+			if _, err := n2.try(line); err == nil {
+				t.Errorf("%s succeeds a second time", line)
+			}
+		}
+	}
+
+	// The disk of n3 turns up again. That node must neither serve clients nor disturb the new cluster.
+	r.must(n3.node.Start())
+	n3.sees("dhcpctl cluster status", "belongs to a cluster that was replaced")
+	r.renewAll(crowd, before)
+	r.must(n3.node.Kill())
+	n3.moveDataAside()
+	n1.joins(n2.types(tokenCommand))
+	n3.joins(n2.types(tokenCommand))
+	for _, o := range []operator{n2, n3} {
+		o.sees("dhcpctl events --after 0 --kind lease --count 1", `lease +10\.70\.`)
+	}
+
+	// The host of the clients has all addresses of the pool, and must not answer probes for free ones.
+	_, err := r.host.Exec(t.Context(), "sh", "-c", "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
+	r.must(err)
+	n2.types(n2.sees("dhcpctl doctor", `(dhcpctl cluster recovery end(?: --probe)?)`))
+	r.bound(r.load.Add(load.Group{Clients: 20, Rate: 20}), 20)
+	after := r.claims()
+	for client, c := range before {
+		if after[client].Addr != c.Addr {
+			t.Errorf("%s had %v, and has %v", client, c.Addr, after[client].Addr)
+		}
+	}
+	r.stillHas(3, onDisk)
+	t.Logf("FIGURE %d clients have compared their addresses before and after the power cut", len(before))
+}
+
+// admitsItsUnappliedLog checks a node that has restarted without a quorum: it prints the same commands everywhere,
+// never claims that there is no configuration, and creates no backup.
+func (o operator) admitsItsUnappliedLog(commands string) {
+	o.t.Helper()
+	ready, _ := o.node.get(o.t.Context(), o.node.MetricsURL()+"/readyz") // The node is not ready.
+	outputs := map[string]string{"/readyz": ready}
+	for _, line := range []string{
+		"dhcpctl cluster status", "dhcpctl doctor", "dhcpctl config show --stale", "dhcpctl config history --stale",
+		"dhcpctl lease list --stale", "dhcpctl reservation list --stale",
+		"dhcpctl explain --hardware 02:67:00:00:00:09 --link 10.70.0.0/16",
+		"echo secret >key; dhcpctl backup create stale.backup --stale --passphrase-file key",
+	} {
+		if outputs[line], _ = o.try(line); indented(outputs[line], 4) != commands {
+			o.t.Errorf("%s does not print the commands:\n%s", line, outputs[line])
+		}
+	}
+	outputs["subnet list"], _ = o.try("dhcpctl subnet list --stale")
+	for line, out := range outputs {
+		if strings.Contains(out, "no configuration") || strings.Contains(out, "config apply") {
+			o.t.Errorf("%s advises a new configuration:\n%s", line, out)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(o.node.Dir, "stale.backup")); err == nil {
+		o.t.Error("the node has created a backup without its log")
+	}
+	o.sees("dhcpctl doctor", `cannot apply its log(?s:.*)still on the disk`)
+}
+
+// TestEmergency_OneClusterManyFaults follows the advice for faults that cost no data, one after the other.
+func TestEmergency_OneClusterManyFaults(t *testing.T) {
+	r := newRig(t, Options{Nodes: 4, Members: 3}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
+	n1, n2, n3, n4 := r.at(1), r.at(2), r.at(3), r.at(4)
+	n1.types(addReservation)
+	r.holding(r.load.Add(load.Group{Clients: 30, Rate: 100}), 30)
+	before := r.holders(1)
+
+	t.Log("The wrong configuration was applied.")
+	n1.types("echo 'subnets: [{prefix: 10.67.0.0/16}]' >wrong.yaml\ndhcpctl config apply wrong.yaml --yes")
+	n1.types(n1.page("dhcpctl config rollback"))
+	r.stillHas(1, before)
+
+	t.Log("A node was left drained.")
+	n1.types("dhcpctl node drain n2")
+	n1.types(n1.sees("dhcpctl doctor", `→ (dhcpctl node undrain \S+)`))
+	r.must(r.WaitVoters(t.Context(), 1, 3))
+
+	t.Log("Two nodes are down, and one of them starts again.")
+	r.must(errors.Join(n2.node.Kill(), n3.node.Kill()))
+	n1.sees("dhcpctl doctor", "start nodes until a majority runs")
+	start := n3.sees("dhcpctl doctor", `start port67d: (systemctl start port67)`)
+	if page := n3.page("^systemctl start"); page != start+"\n" {
+		t.Errorf("doctor says %q, and the page %q", start, page)
+	}
+	n3.types(start)
+	r.stillHas(3, before)
+
+	t.Log("A node is removed as lost, comes back, and is replaced.")
+	remove, page := n1.sees("dhcpctl doctor", `if it is lost: (dhcpctl cluster remove n2)`), n1.page("cluster token")
+	if !strings.HasPrefix(page, remove) {
+		t.Errorf("doctor says %q, and the page %q", remove, page)
+	}
+	r.must(r.WaitVoters(t.Context(), 1, 2))
+	token := n1.types(page)
+	r.must(n2.node.Start())
+	r.removed(2)
+	n2.moveDataAside()
+	n2.joins(token)
+	r.stillHas(2, before)
+
+	t.Log("A node is cloned.")
+	r.must(r.WaitVoters(t.Context(), 1, 3))
+	r.must(n3.node.Kill())
+	r.must(os.CopyFS(n4.node.Data(), os.DirFS(n3.node.Data())))
+	n3.types(start)
+	r.holding(r.load.Add(load.Group{Clients: 5}), 5)
+	r.steady(1)
+	r.must(n4.node.Start())
+	n4.sees("cat log", "empty the folder here, and join as a node of its own")
+	_ = n4.node.Wait(t.Context()) // The clone ends with the error that the log has.
+	n4.moveDataAside()
+	n4.joins(n1.types(tokenCommand))
+	r.stillHas(4, before)
+	r.stillHas(3, before)
+}
+
+// TestEmergency_SingleNode follows the advice on a node that is alone, from its first start to a damaged disk.
+func TestEmergency_SingleNode(t *testing.T) {
+	r := newRig(t, Options{Nodes: 1, Members: -1}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})
+	r.must(r.build(t.Context()))
+	o := r.at(1)
+
+	t.Log("The cluster has no configuration.")
+	start, _, _ := strings.Cut(indented(o.types("port67d init"), 2), "\n")
+	o.types(start)
+	r.must(os.WriteFile(filepath.Join(o.node.Dir, "FILE"),
+		[]byte(rigConfig+"  - {prefix: 10.68.0.0/24, pools: [10.68.0.10-10.68.0.10]}\n"), 0o600))
+	o.sees("dhcpctl cluster status", "none yet: dhcpctl config apply FILE")
+	o.types(o.sees("dhcpctl doctor", `→ (dhcpctl config apply FILE)`) + "\n" + addReservation)
+	r.must(r.WaitServing(t.Context(), 1))
+	r.holding(r.load.Add(load.Group{Clients: 30, Rate: 100}), 30)
+	before := r.holders(1)
+
+	t.Log("The interface is down.")
+	o.types("ip link set eth0 down")
+	o.types(o.sees("dhcpctl doctor", `(ip link set \S+ up)`))
+	o.sees("dhcpctl doctor", `(?m)^ok +interfaces`)
+
+	t.Log("The only address of a link is in quarantine.")
+	o.types("dhcpctl lease quarantine 10.68.0.10")
+	o.types(o.sees("dhcpctl doctor", `(dhcpctl lease clear-declined (?:--all|[\d.]+\d))`))
+	o.sees("dhcpctl doctor", `(?m)^ok +pools`)
+
+	t.Log("The certificate of an administrator has expired.")
+	remote := "dhcpctl --server " + o.node.Addr + ":6702 --ca data/ca.crt --cert %[1]s.crt --key %[1]s.key lease list"
+	o.types("dhcpctl user add ada --role administrator --no-password\ndhcpctl user certificate ada --valid-for 1s --out old")
+	help := o.sees(fmt.Sprintf(remote, "old"), `expired on (?s:.*)see (dhcpctl user certificate --help)`)
+	o.types(o.sees(help, `(dhcpctl user certificate ada .*)`) + "\n" + fmt.Sprintf(remote, "ada"))
+
+	t.Log("The data folder is not mounted.")
+	r.must(o.node.Kill())
+	o.moveDataAside()
+	o.sees("port67d run", "mount its disk first")
+	r.must(os.Rename(o.node.Data()+".aside", o.node.Data()))
+
+	t.Log("The file that marks a complete data folder is missing.")
+	o.types("rm data/format")
+	o.types(o.sees("port67d run", `(echo .*)`) + "\n" + start)
+	r.stillHas(1, before)
+
+	t.Log("The log is damaged, after the entries of the first clients.")
+	o.types("dhcpctl reservation add --address 10.67.0.78 --hardware 02:67:00:00:05:0a --hostname unreadable\n" +
+		"dhcpctl reservation add --address 10.67.0.79 --hardware 02:67:00:00:05:0b")
+	r.must(o.node.Kill())
+	o.types(`sed -i s/unreadable/unreadablE/ data/log/*.wal`)
+	r.must(o.node.Start())
+	o.sees("cat log", `cannot be read.*backup\.md`)
+	_ = o.node.Wait(t.Context()) // The node ends with the error that the log has.
+	if out := o.types(o.page("port67d init --restore")); !strings.Contains(out, "Warning: ") {
+		t.Errorf("init does not warn of the damage:\n%s", out)
+	}
+	r.stillHas(1, before)
+}
