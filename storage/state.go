@@ -21,8 +21,8 @@
 //	apply_receiver.go      who is told what happens, and how far
 //	apply_cluster.go       nodes, buckets, tokens, levels
 //	recovery.go            how a cluster begins that is restored from a backup, until it knows all clients
-//	uncommitted.go         bookings in the last entries of a surviving node's log
 //	view.go                what those see who decide or show; how a search for an address went
+//	uncommitted.go         bookings in the last entries of a surviving node's log
 //	snapshot.go encode.go  the state as octets
 //	digest.go              whether two nodes have the same state, and whether it can be true
 //

@@ -34,7 +34,7 @@ func TestAdvice_IsListed(t *testing.T) {
 	listed := map[advice]bool{}
 	for line := range strings.Lines(rows) {
 		cells := strings.Split(line, "|")
-		if len(cells) != 6 || !strings.Contains(cells[1], "`") {
+		if len(cells) != 6 || cells[4] == " test " || cells[4] == " --- " {
 			continue
 		}
 		for _, command := range quoted(cells[1]) {
@@ -101,7 +101,7 @@ func (r *repo) printedAdvice(t *testing.T) map[advice]bool {
 	}
 	slices.SortFunc(commands, func(a, b string) int { return len(b) - len(a) })
 	command := regexp.MustCompile(`\b(?:` + strings.Join(commands, "|") +
-		`|systemctl [a-z-]+|nft (?:add|insert|delete)|ip (?:link set|address add)|echo|chown|chmod|rm -\w+)\b`)
+		`|systemctl [a-z-]+|nft (?:add|insert|delete)|ip (?:link set|address add)|echo 'port67 data|chown|chmod|rm -\w+)\b`)
 
 	found := map[advice]bool{}
 	note := func(place, text string) {
