@@ -59,8 +59,8 @@ func (c *certificates) authority() (*trust.Authority, error) {
 }
 
 // keepRenewed is the goroutine that renews this node's certificate through the leader when less than a third
-// of its life is left, or when the node has another address. Other nodes accept an expired one (adr/0038),
-// but dhcpctl and browsers do not.
+// of its life is left, or when the node has another address. Other nodes accept an expired one
+// (design/cluster.md#expired-certificates), but dhcpctl and browsers do not.
 func (c *certificates) keepRenewed(ctx context.Context) error {
 	for {
 		left, err := c.identity.Left(c.Time())

@@ -226,7 +226,7 @@ func TestTell_ReachesTheOthers(t *testing.T) {
 	}
 }
 
-// A node that was away learns first what the others have on offer (adr/0062).
+// A node that was away learns first what the others have on offer (design/answering.md#offers).
 func TestTell_BeginsWithWhatIsOnOffer(t *testing.T) {
 	members := three(t)
 	h := Handled{Client: 1, XID: 2, Type: 1, Offered: [4]byte{10, 67, 1, 9}, Earlier: true}

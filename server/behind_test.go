@@ -114,7 +114,7 @@ func TestServe4_V4_106_OnHoldUntilApplied(t *testing.T) {
 }
 
 // What another node has on offer is offered to its client only, until that has an address or the hold has ended
-// (adr/0062).
+// (design/answering.md#offers).
 func TestServe4_V4_106_OnOfferByAnotherNode(t *testing.T) {
 	b, server := newBehind(t, "10.67.1.1", func(*config.Config) {})
 	first, second := netip.MustParseAddr("10.67.1.0"), netip.MustParseAddr("10.67.1.1")

@@ -231,8 +231,9 @@ func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result
 	}
 	if !b.decision.Private {
 		s.peers.Answered(b.exchange)
-		// Other nodes are not told what is on offer, as for DHCPv4 (adr/0062): who is offered what another client
-		// gets has another address with the same REPLY, where a NAK would send it back to the beginning.
+		// Other nodes are not told what is on offer, as for DHCPv4 (design/dhcpv6.md#identity-associations): who is
+		// offered what another client gets has another address with the same REPLY, where a NAK would send it back
+		// to the beginning.
 		s.notifier.Handled(b.exchange, netip.Addr{})
 	}
 	return o, nil

@@ -53,7 +53,8 @@ type RARPOptions struct {
 }
 
 // RARP answers devices that ask for their address by RARP (RFC 903). It commits nothing and asks nobody: what
-// it tells stands in the configuration (adr/0013). Its methods may be called from any number of goroutines.
+// it tells stands in the configuration (design/dhcpv4.md#rarp). Its methods may be called from any number of
+// goroutines.
 type RARP struct {
 	o        RARPOptions
 	warnings warnings.Limiter

@@ -19,7 +19,7 @@ const (
 
 // doubtFor is for how long an address is out of service that was declined by one who is not believed, or that
 // nobody else could have. Others wait for the end of its booking all the same, so that who declines takes no
-// more out of a pool than who binds (adr/0049).
+// more out of a pool than who binds (design/pools.md#declined-addresses).
 const doubtFor lease.Seconds = 600
 
 // A client that declines one address after the other gets others until it has so many out of service; and the

@@ -325,7 +325,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	}
 	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
 	// Nobody else can have been promised the address under the same Key since the booking began, not even by a
-	// node that is behind (adr/0021).
+	// node that is behind (design/clients.md#firmware-handover).
 	l.Firmware = from.Firmware && !c.bootp && !l.BOOTP && (l.Firmware || l.Reusable <= now)
 	l.BOOTP = c.bootp || l.BOOTP && sameHost
 	key := from.Key

@@ -174,7 +174,7 @@ func (c *linkClient) matchesHardware(l *lease.Lease) (mine, decided bool) {
 }
 
 // omitsIdentifier says whether l is the client's although one of them shows an identifier and the other
-// none: the client was seen to leave it out (adr/0057).
+// none: the client was seen to leave it out (design/clients.md#missing-identifiers).
 func (c *linkClient) omitsIdentifier(l *lease.Lease) bool {
 	switch {
 	case c.hardware == "" || !l.Has(c.htype, c.chaddr):
@@ -187,7 +187,8 @@ func (c *linkClient) omitsIdentifier(l *lease.Lease) bool {
 
 // replaces says whether the client is at a place of which the administrator says that there is only one
 // device at a time, and l is the lease of the address of that place, granted to a device that was there:
-// then that device is gone (adr/0019). A lease that was granted elsewhere is not concerned.
+// then that device is gone (design/clients.md#reservations). A lease that was granted elsewhere is not
+// concerned.
 func (c *linkClient) replaces(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	r := c.reservation
 	if r == nil || !r.OneDevice || r.Subnet != sub && !c.router {
@@ -201,7 +202,8 @@ func (c *linkClient) replaces(sub *config.CompiledSubnet, l *lease.Lease) bool {
 }
 
 // mayTakeOver says whether the client may take over l, which is not its own, before its booking has passed:
-// who has it is the same machine, and speaks no more or speaks as this client now (adr/0021).
+// who has it is the same machine, and speaks no more or speaks as this client now
+// (design/clients.md#firmware-handover).
 //
 // What firmware holds goes to whatever the machine boots (W-024). A client that shows an identifier and one
 // that shows none are one only where the administrator says so (V4-082). Two circuits are two machines,
@@ -218,7 +220,7 @@ func (c *linkClient) mayTakeOver(l *lease.Lease) bool {
 
 // selectsOffer says whether l is no more than an offer to the same machine under another name, which the
 // client selects: nothing is promised by it, and a REQUEST may show another identifier than the DISCOVER
-// (adr/0057).
+// (design/clients.md#missing-identifiers).
 func (c *linkClient) selectsOffer(mode Mode, l *lease.Lease) bool {
 	return c.s.level >= 3 && !c.ia && mode == Selecting && l.Status == lease.Offered &&
 		l.Reusable <= c.s.clock && l.Has(c.htype, c.chaddr)

@@ -27,7 +27,7 @@ const (
 // pace decides which followers hear of entries at once. Each call costs both nodes processor time, and the
 // follower a sync, but an entry is committed as soon as a majority has it. So the quickest followers that
 // make up a majority with the leader are needed. The others hear of several entries at a time, some
-// milliseconds later, unless one that is needed takes too long (adr/0072).
+// milliseconds later, unless one that is needed takes too long (design/replication.md#pacing-followers).
 type pace struct {
 	voters func() map[storage.NodeID]bool // the leader included
 

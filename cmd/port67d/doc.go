@@ -19,7 +19,7 @@
 //	devconsole.go               the link to the console that port67d dev prints
 //	kea.go                      the commands of Kea, for programs that were made for it
 //	foreign.go                  port67d check, for a configuration of Kea
-//	faults.go nofaults.go       what tests break in a node, built in by a tag (adr/0030)
+//	faults.go nofaults.go       what tests break in a node, built in by a tag (design/testing.md)
 //
 // Exit status: 0 done, or stopped after draining; 1 refused or failed, with the reason on standard error; 2
 // wrong usage; 3 this node was removed from its cluster.

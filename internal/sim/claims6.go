@@ -110,7 +110,7 @@ func reserved6(c *config.Config, l *lease.Lease) bool {
 }
 
 // firmware says whether a and b are IAs of one machine that has a new one at each start: what it had before
-// is its own then (adr/0021).
+// is its own then (design/clients.md).
 func (j *judge) firmware(a, b lease.Key) bool {
 	return a.DUID() == b.DUID() && slices.ContainsFunc(j.c.machines, func(m *machine) bool {
 		return m.renumbers && string(m.duid.ToBytes()) == a.DUID()

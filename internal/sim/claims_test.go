@@ -10,7 +10,7 @@ import (
 
 // TestWaiting_AsTheClientShowsItself has the only address of a link booked for a device that shows its
 // identifier. When it asks without it, it is another client below feature level 3, for whom nothing is free
-// (adr/0057).
+// (design/clients.md#missing-identifiers).
 func TestWaiting_AsTheClientShowsItself(t *testing.T) {
 	for _, test := range []struct {
 		name     string

@@ -13,7 +13,7 @@ import (
 // TestOffers_ToldToTheOtherNodes has new clients come all at once, over a network that loses a fifth of what
 // they say and hear, to a pool that has hardly more addresses than they need, and counts who hears a NAK of
 // what it was just offered: while nodes of release 0.1.0 run, which do not tell each other what they have on
-// offer, and after that (adr/0062).
+// offer, and after that (design/answering.md#offers).
 func TestOffers_ToldToTheOtherNodes(t *testing.T) {
 	const worlds, clients = 5, 200
 	for _, test := range []struct {

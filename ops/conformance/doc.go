@@ -10,7 +10,7 @@
 //
 // A Vector is independent of all others: its clients have hardware addresses that no other vector uses, so
 // that on the wire many are played at once, for silence has to be waited for. An expectation follows the
-// row; where our answer differs on purpose, the vector says by which ADR.
+// row; where our answer differs on purpose, its note links to the design page with the reason.
 //
 // Start with vector.go; the table stands in the files table*_test.go. What BOOTP, RARP and single kinds of
 // clients need beside the rest is in bootp.go, rarp.go and clients.go.

@@ -5,7 +5,7 @@ import "time"
 // renewals is the REQUEST of a client with an address (rows V4-150 to V4-163).
 func renewals() []Vector {
 	const unknown = "RFC 2131 §4.3.2 does not cover this case. The others grant the address if it is free. But a renewal does not " +
-		"show on which link the client is, and another server may have given the address (ADR 0007)."
+		"show on which link the client is, and another server may have given the address ([design: Protocol settings](design/dhcpv4.md#protocol-settings))."
 	far := by("10.68.0.1")
 	return []Vector{
 		{Rows: "V4-150", Asks: "RENEWING: extended by the whole lease time", Steps: then(bound(),
@@ -42,9 +42,9 @@ func renewals() []Vector {
 		{Rows: "V4-162", Asks: "the same on a link that is not authoritative: silence", Note: "dnsmasq is authoritative either for all links or for none.", Steps: then(
 			rebind(own(0), by("10.71.0.1")).silent())},
 		{Rows: "V4-163", Asks: "REBINDING, unknown client, authoritative: NAK", Steps: then(rebind(own(0)).want(nak())),
-			Note: "RFC 2131 §4.3.2 does not cover this case; the row is our choice (ADR 0007). The others grant the address if " +
+			Note: "RFC 2131 §4.3.2 does not cover this case; the row is our choice ([design: NAK or silence](design/dhcpv4.md#nak-or-silence)). The others grant the address if " +
 				"it is free, as we do with `adopt-unknown` on authoritative links."},
-		{Rows: "V4-163", Asks: "REBINDING, unknown client, not authoritative: silence", Note: "RFC 2131 §4.3.2 does not cover this case; the row is our choice (ADR 0007). The others grant the address if " +
+		{Rows: "V4-163", Asks: "REBINDING, unknown client, not authoritative: silence", Note: "RFC 2131 §4.3.2 does not cover this case; the row is our choice ([design: NAK or silence](design/dhcpv4.md#nak-or-silence)). The others grant the address if " +
 			"it is free, as we do with `adopt-unknown` on authoritative links.", Steps: then(
 			rebind(is("10.71.0.201"), by("10.71.0.1")).silent())},
 		{Rows: "V4-163", Asks: "REBINDING an address that another has: NAK", Steps: then(bound(),

@@ -27,7 +27,7 @@ func reception() []Vector {
 		{Rows: "V4-001 V4-117", Asks: "the same from 0.0.0.0: OFFER", Known: "silent", Steps: then(
 			discover(unicast(zero)).want(offer())),
 			Note: "RFC 2131 §4.4.4 allows this to clients that know the server. Linux drops a unicast datagram from 0.0.0.0 " +
-				"before it reaches a UDP socket; only servers with a packet socket receive it (ADR 0017)."},
+				"before it reaches a UDP socket; only servers with a packet socket receive it ([design: Receiving](design/sockets.md#receiving))."},
 		{Rows: "V4-002", Asks: "op 2: silence", Note: "RFC 951 §7.2: op 2 is a reply, which is not meant for servers.", Steps: then(
 			discover(set(func(d *Draft) { d.Op = 2 })).silent())},
 		{Rows: "V4-003", Asks: "235 octets: silence", Steps: then(discover(cut(235)).silent())},

@@ -15,7 +15,7 @@ func leaseTimes() []Vector {
 		{Rows: "V4-071", Asks: "with a lease: the default again", Steps: then(bound(leaseOf(1200)),
 			discover().want(lasts(3600)...)),
 			Note: "RFC 2131 §4.3.1 requires the remaining time, which ISC dhcpd sends. Our default causes no problems for " +
-				"clients (ADR 0007: `keep-expiry`)."},
+				"clients ([design: Protocol settings](design/dhcpv4.md#protocol-settings): `keep-expiry`)."},
 		{Rows: "V4-072", Asks: "1200 s asked for: 1200 s", Steps: then(discover(leaseOf(1200)).want(lasts(1200)...),
 			selecting(leaseOf(1200)).want(ack(), valueOf(optLease, 1200)))},
 		{Rows: "V4-072", Asks: "60 s asked for: the least, 600 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(discover(leaseOf(60)).want(lasts(600)...))},
@@ -168,11 +168,11 @@ func reboots() []Vector {
 			Note: "dnsmasq is authoritative either for all links or for none."},
 		{Rows: "V4-143", Asks: "unknown client, authoritative: NAK", Steps: then(reboot(own(0)).want(nak())),
 			Note: "RFC 2131 §4.3.2: without a record of the client the server MUST be silent. An authoritative server knows all " +
-				"records of its link, so it sends a NAK, and the client need not wait (ADR 0004)."},
+				"records of its link, so it sends a NAK, and the client need not wait ([design: NAK or silence](design/dhcpv4.md#nak-or-silence))."},
 		{Rows: "V4-143", Asks: "unknown client, not authoritative: silence", Note: "RFC 2131 §4.3.2: without a record of the client the server MUST be silent.", Steps: then(
 			reboot(is("10.71.0.200"), quiet).silent())},
 		{Rows: "V4-144", Asks: "relay of an unknown link: silence", Steps: then(reboot(is("10.99.0.9"), by("10.99.0.1")).silent()),
-			Note: "Our choice (ADR 0007); a global setting sends a NAK instead."},
+			Note: "Our choice ([design: NAK or silence](design/dhcpv4.md#nak-or-silence)); a global setting sends a NAK instead."},
 		{Rows: "V4-145", Asks: "expired, still free: ACK", Only: InProcess, Steps: then(bound(),
 			Step{Pass: 30 * time.Hour}, reboot(leased).want(ack(), yours(leased)))},
 		{Rows: "V4-146 V4-170", Asks: "an address that it has declined: NAK", Note: "RFC 2131 §4.3.2, §3.1 (4): a wrong address SHOULD be denied. With silence the client retransmits in vain.", Steps: then(bound(),

@@ -15,7 +15,7 @@ type Vector struct {
 	Rows  string // the ids of the rows that it shows, parted by spaces
 	Asks  string // what is sent and what shall come, in a few words
 	Steps []Step
-	// Note says who is right where others deviate, or by which ADR we do; it is printed below the matrix.
+	// Note says who is right where others deviate, or why we do; it is printed below the matrix.
 	Note string
 	// Known is what port67d is seen to do instead, on the wire only, as long as it does; the note says why.
 	Known string

@@ -21,7 +21,7 @@ import (
 	"port67/storage/text"
 )
 
-// Reservations beside the configuration, which the log changes one by one (adr/0070).
+// Reservations beside the configuration, which the log changes one by one (design/clients.md).
 
 // problemsMax is how many problems of changes are told at once.
 const problemsMax = 1000

@@ -63,8 +63,9 @@ type Transaction struct {
 const leaderFirst = 3
 
 // First returns who answers a client of the bucket that has chosen nobody and comes by p: the leader, as far
-// as this node knows it. It alone has nobody else to ask before it can have a lease committed (adr/0074). If
-// it does not serve, or does not hear what comes by p, the owner of the bucket answers, and leads is false.
+// as this node knows it. It alone has nobody else to ask before it can have a lease committed
+// (design/answering.md#leader-first). If it does not serve, or does not hear what comes by p, the owner of
+// the bucket answers, and leads is false.
 func First(view storage.View, leader storage.NodeID, bucket uint8, p Path, peers Peers,
 ) (id storage.NodeID, leads bool) {
 	serves := leader != "" && view.BucketsOf(leader) != (lease.BucketSet{})

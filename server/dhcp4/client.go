@@ -87,9 +87,10 @@ func (q *Query) transaction(k lease.Key) answering.Transaction {
 }
 
 // recognised returns the client as it is known if it was offered a under another name: some firmware shows an
-// identifier in its DISCOVER and none in its REQUEST, or the other way round (adr/0057). It is the same
-// client if it goes on with the transaction from the same hardware address; and if the log made the offer, if
-// the address was held for the same machine. From then on its identifier is what it is known by.
+// identifier in its DISCOVER and none in its REQUEST, or the other way round
+// (design/clients.md#missing-identifiers). It is the same client if it goes on with the transaction from the
+// same hardware address; and if the log made the offer, if the address was held for the same machine. From
+// then on its identifier is what it is known by.
 func (c *chooser) recognised(a netip.Addr) Sender {
 	s := c.Sender
 	if c.view.Level() < 3 || len(s.query.Hardware()) == 0 {

@@ -80,7 +80,8 @@ func (d *Decision) options(m *Message, g *grant, room *Room) []ReplyOption {
 }
 
 // bootFileLast puts the name of the boot file behind everything but relay agent information: there a NUL can
-// follow it without a Pad between options, which Zephyr and others stumble over (adr/0058).
+// follow it without a Pad between options, which Zephyr and others stumble over
+// (design/dhcpv4.md#boot-file-option).
 func bootFileLast(list []ReplyOption) {
 	for i := 0; i+1 < len(list) && list[i+1].Code != optRelayInfo; i++ {
 		if list[i].Code == optBootFile {

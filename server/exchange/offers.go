@@ -14,8 +14,9 @@ import (
 
 // Offers is the addresses that this node has on offer, and those of which other nodes have said that they
 // have them on offer: each held for one client for a while, so that it is offered to no other (V4-106,
-// adr/0062). It is memory only. A hold that is lost costs a client another DISCOVER at worst, for the log
-// alone gives an address away. The table is bounded; the oldest hold makes room for a new one.
+// design/answering.md#offers). It is memory only. A hold that is lost costs a client another DISCOVER at
+// worst, for the log alone gives an address away. The table is bounded; the oldest hold makes room for a new
+// one.
 type Offers struct {
 	mu       sync.Mutex
 	byClient map[Client]offer

@@ -3,7 +3,7 @@
 //
 // With the ACK the client gets a nonce; the DHCPFORCERENEW carries a digest made with it. Nothing is kept for
 // that: a nonce follows from a secret that all nodes have, the client's address and its exchange, so that any
-// node can make it again (adr/0027).
+// node can make it again (design/dhcpv4.md#forcerenew).
 //
 // This package is pure.
 package forcerenew

@@ -15,7 +15,7 @@ const (
 	// (RFC 7724 §5.3).
 	quietUsual = 60
 	// slack is by how many seconds a catch-up begins before it is asked for: what the node that was heard last
-	// did not know yet then (adr/0015), and a clock or two that differ a little.
+	// did not know yet then (design/leasequery.md#queries), and a clock or two that differ a little.
 	slack = 5
 	// LapsePage is how many leases one call of Lapsed looks at.
 	LapsePage = 1024

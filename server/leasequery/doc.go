@@ -4,7 +4,7 @@
 //
 // Read udp.go, then bulk.go and active.go; selector.go says what can be asked for, options.go what is told of
 // a lease. Nothing here changes anything, and nothing is asked of the log: answers come from this node's copy
-// of the state (adr/0015, adr/0024).
+// of the state (design/leasequery.md).
 //
 // This package is pure.
 package leasequery

@@ -23,7 +23,8 @@ import (
 	"port67/server/outcome"
 )
 
-// The source is kept but for its hardware address, which a UDP socket does not tell (docs/adr/0003).
+// The source is kept but for its hardware address, which a UDP socket does not tell
+// (docs/design/sockets.md#receiving).
 func TestListener_V4_001_BroadcastAndIngress(t *testing.T) {
 	w := newWorld(t)
 	_, calls := w.listener(Options{})

@@ -126,9 +126,9 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 }
 
 // sendUDP sends by the routing table. The checksum is ours: the kernel leaves it to the interface, and
-// between machines on one host nobody makes it then (adr/0050). Where the kernel chooses the source,
-// which the checksum covers, there is none. Without the right to raw sockets the reply leaves by the
-// socket on which requests come in, without a checksum, too.
+// between machines on one host nobody makes it then (design/sockets.md#udp-checksums). Where the kernel
+// chooses the source, which the checksum covers, there is none. Without the right to raw sockets the reply
+// leaves by the socket on which requests come in, without a checksum, too.
 func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to answering.Dest) error {
 	at := netip.AddrPortFrom(to.Addr, to.Port)
 	if !to.Addr.Is4() {

@@ -31,7 +31,7 @@ type place struct {
 
 // sockets are those on which requests come in. A node that names interfaces has one for each, bound to it:
 // then another DHCP server can have the port on other interfaces of this machine, as those of virtual
-// networks do (adr/0051). Otherwise there is one for all.
+// networks do (design/sockets.md#sharing-port-67). Otherwise there is one for all.
 type sockets struct {
 	mu       sync.Mutex
 	apart    bool     // one for each interface

@@ -1,7 +1,7 @@
 // Package names knows which names clients have in the DNS.
 //
-// Nothing is stored for that: names follow from the leases and the configuration (adr/0065). So every node
-// answers alike, and a failover is nothing to notice.
+// Nothing is stored for that: names follow from the leases and the configuration
+// (design/dns.md#names-from-leases). So every node answers alike, and a failover is nothing to notice.
 //
 //	names.go     who has a name
 //	host.go      which of several clients with one name has it

@@ -3,7 +3,8 @@
 //
 // Each receiver has a goroutine and a queue: what it was not told yet, in the order of the log (queue.go).
 // It gets the next events when it has confirmed those before (stream.go). How far it was told is noted in the
-// log every few seconds, so that the next leader goes on from there, and may repeat a little (adr/0073).
+// log every few seconds, so that the next leader goes on from there, and may repeat a little
+// (design/history.md#webhooks-and-syslog).
 //
 //	notify.go   which receivers there are, and the notes
 //	queue.go    what comes next for one of them

@@ -155,8 +155,8 @@ var outcomes = [...]entry{
 		"Nothing, unless it happens often: then check the disks and the network between the nodes.",
 	},
 	Overloaded: {
-		"overloaded", "This node is already handling as many messages as it can.",
-		"Look for a flood of messages. If there is none, add nodes.",
+		"overloaded", "This node or the cluster's log is already handling as many messages as it can.",
+		"Look for a flood of messages. If there is none, give the nodes more processors or faster disks.",
 	},
 	TooOld: {
 		"too_old",

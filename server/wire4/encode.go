@@ -147,7 +147,7 @@ func optionLen(n int) int {
 // endsWithBootFile says whether the name of the boot file is the last option, and has no NUL of its own. Much
 // firmware reads it up to a NUL, whatever its length says, and asks for a file whose name goes on with what
 // follows. A Pad, which is 0, ends the name for it, and means nothing to those who go by the length
-// (adr/0058).
+// (design/dhcpv4.md#boot-file-option).
 func endsWithBootFile(options []dhcp4.ReplyOption) bool {
 	i := len(options) - 1
 	for i >= 0 && options[i].Code == optRelayAgentInfo {

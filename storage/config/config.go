@@ -154,7 +154,7 @@ type Option struct {
 	Code uint8  `json:"code"`
 	Data []byte `json:"data"`
 	// Space says that Data is sub-options of this space, or by enterprise. They are inherited one by one;
-	// Data without a Space is inherited as a whole (adr/0012).
+	// Data without a Space is inherited as a whole (design/configuration.md#sub-options).
 	Space string `json:"space,omitempty"`
 }
 

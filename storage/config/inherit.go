@@ -17,7 +17,7 @@ import (
 //	T1, T2     one half and seven eighths of the lease time (RFC 2131 §4.4.5)
 //	authoritative     a roaming client is told at once that its old address is wrong (RFC 2131 §4.3.2)
 //	echo of option 61 RFC 6842 §3
-//	identity          RFC 2131 §4.2, but firmware hands its address to what it boots (adr/0021)
+//	identity          RFC 2131 §4.2, but firmware hands its address to what it boots (design/clients.md)
 //	layout            what RFC 1542 §2.1 and RFC 2131 §4.1 say; a default route beside those of option 121,
 //	                  since clients that follow it ignore option 3 (RFC 3442)
 func defaultSettings() *Effective {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Identity says which messages come from one client (adr/0021). An empty field inherits.
+// Identity says which messages come from one client (design/clients.md#client-keys). An empty field inherits.
 type Identity struct {
 	Match Match `json:"match,omitempty"`
 	// FirmwareHandover lets what a machine boots have the address of its firmware (W-024).

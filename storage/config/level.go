@@ -11,8 +11,8 @@ const (
 	namedMaxLevel2   = 4096
 )
 
-// Level returns the feature level that a member needs to read c (adr/0002), and what it is of c that needs
-// it, in words; 1 and nothing for what every release reads.
+// Level returns the feature level that a member needs to read c (design/configuration.md#stored-form), and
+// what it is of c that needs it, in words; 1 and nothing for what every release reads.
 func (c *Config) Level() (level uint32, why string) {
 	n := need{level: 1}
 	for i := range settings {

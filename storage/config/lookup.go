@@ -184,7 +184,7 @@ func Origin(levels []Level, set func(*Settings) bool) string {
 
 // OptionOrigins returns the names of the levels from which the value of an option for a client of these
 // classes comes, the innermost first; none if it is set nowhere. There are several only where sub-options are
-// put together (adr/0012).
+// put together (design/configuration.md#sub-options).
 func OptionOrigins(levels []Level, code uint8, classes []string) []string {
 	guarded, unguarded := optionLayers(levels, code, classes)
 	var out []string

@@ -10,8 +10,8 @@ import (
 type Moment int64
 
 // Period is when new clients are given addresses; an empty end is open. Whoever answers judges by its own
-// clock, and the log by what the command says of it (adr/0020): the classes before@FROM and after@UNTIL,
-// which have no definition.
+// clock, and the log by what the command says of it (design/pools.md#opening-times): the classes before@FROM
+// and after@UNTIL, which have no definition.
 type Period struct {
 	From  Moment `json:"from,omitempty"`
 	Until Moment `json:"until,omitempty"`

@@ -11,7 +11,8 @@ import (
 	"port67/storage/lease"
 )
 
-// Reservation is an address or settings promised to a client. It is for one of three (adr/0019):
+// Reservation is an address or settings promised to a client. It is for one of three
+// (design/clients.md#reservations):
 //
 //	a device   Hardware, ClientID and DUID: a client that shows any of them is the client, and all of them are
 //	           one client

@@ -16,7 +16,8 @@ type Key struct {
 	Source  string // the clause that it follows or departs from: RFC 2131 §4.3.1
 	Family  Family
 	Levels  Levels
-	// Since is the feature level from which on all members can read the key (adr/0002); 0 if every release can.
+	// Since is the feature level from which on all members can read the key
+	// (design/configuration.md#stored-form); 0 if every release can.
 	Since uint32
 }
 

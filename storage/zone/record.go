@@ -1,6 +1,6 @@
 // Package zone has what the cluster has written into the zones of DNS servers, and the keys by which it may.
-// What is to stand there is not here: that follows from leases and the configuration (adr/0065). The
-// difference of both is what the leader still has to write.
+// What is to stand there is not here: that follows from leases and the configuration
+// (design/dns.md#names-from-leases). The difference of both is what the leader still has to write.
 //
 // This package is pure.
 package zone

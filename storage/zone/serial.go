@@ -4,7 +4,7 @@ import "encoding/binary"
 
 // Serials are the serial numbers of the zones for which the nodes answer themselves. They are replicated:
 // all nodes tell the same, they rise whenever a name comes, changes or goes, and a secondary server that
-// asks for a zone in which nothing changed transfers nothing (adr/0067).
+// asks for a zone in which nothing changed transfers nothing (design/dns.md#serial-numbers).
 //
 // Each subnet has its own, by its number in the configuration; of many subnets some share one. A zone has the
 // highest of its subnets. The zero Serials are those of a cluster whose clients have no names.

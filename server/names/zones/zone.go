@@ -121,8 +121,8 @@ func (z *zone) soa(v storage.View) *dnsmessage.SOAResource {
 }
 
 // serial returns the serial number, which rises whenever a name changes and stays as it is otherwise
-// (adr/0067). It rises also when a cluster has recovered after a restore: the names of those clients end that
-// were not heard from since.
+// (design/dns.md#serial-numbers). It rises also when a cluster has recovered after a restore: the names of
+// those clients end that were not heard from since.
 func (z *zone) serial(v storage.View) uint32 {
 	var highest uint64
 	for _, sub := range v.Config().Subnets() {
