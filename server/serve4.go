@@ -177,6 +177,7 @@ func (s *Server) look4(b *buffers4, offers *exchange.OffersAt) {
 				return
 			}
 			s.limits.Follow(v.Config())
+			s.canHandOver.Store(answering.CanHandOver(v))
 			if offers.Behind {
 				s.offers.Applied(v)
 			}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"port67/internal/recent"
@@ -194,6 +195,8 @@ type Server struct {
 	probes     *probes
 	foreign    foreign
 	clones     *exchange.Clones
+
+	canHandOver atomic.Bool // answering.CanHandOver at the last decision
 }
 
 // New returns a Server on the ports of o.

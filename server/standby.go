@@ -220,16 +220,16 @@ func (s *Server) roles(now time.Time) roles {
 // observeDelay records how long a datagram has waited in this node's queues. StandBy has done so already for
 // a datagram that comes from Sweep.
 func (s *Server) observeDelay(in *Datagram, now time.Time) {
-	if in.stoodBy > 0 || !s.balancer.Observe(s.time.Leader(), in.Heard, now) {
+	if in.stoodBy > 0 || !s.canHandOver.Load() || !s.balancer.Observe(s.time.Leader(), in.Heard, now) {
 		return
 	}
 	if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "busy"}, now); due {
-		s.log.Info("the leader is busy; it leaves a share of the new clients to its followers, if it has any",
+		s.log.Info("the leader is busy, so its followers answer a share of the new clients",
 			"delay", s.balancer.Load().Delay, "left_out", leftOut)
 	}
 }
 
-// Busy reports whether the leader is so busy that it hands clients over, or would if it had followers.
+// Busy reports whether the leader is so busy that it hands clients over.
 func (s *Server) Busy() bool { return s.roles(s.clock.Now()).handover > 0 }
 
 // backlogMax is the wait for the log beyond which a busy cluster makes no more offers.

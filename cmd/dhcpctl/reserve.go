@@ -38,7 +38,7 @@ the hardware address may change, as with phones, or if several hosts share one; 
 both to accept either. --place reserves the address for any device at the same switch
 port, as reported by the relay agent.
 
-This creates a new revision of the configuration; see dhcpctl reservation.`,
+The reservation is stored like one from dhcpctl reservation add.`,
 		Example: "  dhcpctl lease reserve 10.67.1.5 --dry-run\n" +
 			"  dhcpctl lease reserve 10.67.1.5 --hostname printer",
 		Args: exactly("ADDRESS"),

@@ -10,16 +10,22 @@ type Handover uint8
 // the leader while the leader waits for them.
 const handoverLevel = 4
 
+// CanHandOver reports whether a leader has followers that can take clients from it.
+func CanHandOver(view storage.View) bool {
+	serving, _ := view.Serving()
+	return len(serving) > 1 && view.Level() >= handoverLevel
+}
+
 // Responder returns the node that answers a client of the bucket if the client has chosen no server. This is
 // the result of First, unless the leader has handed the bucket over to a follower that receives messages
 // from p. leads reports whether the result is the leader in its role as leader.
 func Responder(view storage.View, leader storage.NodeID, h Handover, bucket uint8, p Path, peers Peers,
 ) (id storage.NodeID, leads bool) {
 	id, leads = First(view, leader, bucket, p, peers)
-	serving, _ := view.Serving()
-	if !leads || bucket >= uint8(h) || len(serving) < 2 || view.Level() < handoverLevel {
+	if !leads || bucket >= uint8(h) || !CanHandOver(view) {
 		return id, leads
 	}
+	serving, _ := view.Serving()
 	// The followers are all serving nodes but the leader, so the last node takes the leader's place.
 	follower := serving[int(bucket)%(len(serving)-1)]
 	if follower == leader {
