@@ -209,12 +209,12 @@ func (l *leaderLoop) tick(ctx context.Context, now time.Time) {
 // own (G14). Then it asks the others for theirs, because a leader never differs from itself.
 func (l *leaderLoop) commitCheckpoint(ctx context.Context, now time.Time) {
 	n := l.n
-	var index uint64
-	var digest [32]byte
-	n.replica.read(func(v storage.View) { index, digest = v.Index(), v.Digest() })
+	var checkpoint storage.Checkpoint
+	n.replica.read(func(v storage.View) { checkpoint = v.Checkpoint(now.Unix()) })
+	index := checkpoint.Index
 	since, interval := now.Sub(l.checked).Milliseconds(), n.timing.Checkpoint.Milliseconds()
 	if !policy.CheckpointDue(index-min(index, l.checkpoint), since, interval) ||
-		!l.propose(ctx, storage.Checkpoint{Index: index, Digest: digest}) {
+		!l.propose(ctx, checkpoint) {
 		return
 	}
 	// The checkpoint is an entry itself. If it counted, an idle cluster would commit one after the other.

@@ -102,3 +102,53 @@ func TestServe6_P13_OnlyTheClusterDenies(t *testing.T) {
 		}
 	}
 }
+
+// outOfTouch is cutOff a few seconds later, when the node has noticed that there is no leader.
+type outOfTouch struct{ cutOff }
+
+func (outOfTouch) InTouch() bool { return false }
+
+func (s *site6) loseLeader() {
+	alone := outOfTouch{cutOff{s.site}}
+	s.server = New(Options{
+		Self: "n1", Cluster: "test", Reader: s, Proposer: alone, Timekeeper: alone, Notifier: s, Sender: alone,
+		Sender6: s, Observer: s, Clock: alone, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
+	})
+}
+
+// A router that boots without a quorum gets its address and its prefix for the rest of their bookings. An IA without a
+// booking is left out of the answers, and a new client gets no answer.
+func TestServe6_HA_012_BootWithoutQuorum(t *testing.T) {
+	for name, lose := range map[string]func(*site6){"just lost": (*site6).loseQuorum, "noticed": (*site6).loseLeader} {
+		s := newSite6(t, floor6)
+		had, server := s.bind(1, na(1), pd(1))
+		s.alone.Pass(100 * time.Minute)
+		lose(s)
+		if got, _ := gets(s.say(message(dhcpv6.MessageTypeSolicit, 1, na(1), pd(1)))); !slices.Equal(got, had) {
+			t.Errorf("%s: advertised %v (%v), want %v", name, got, s.ended, had)
+		}
+		r := s.say(message(dhcpv6.MessageTypeRequest, 1, server, na(1, had[0]), pd(1, had[1]), na(2)))
+		if got, codes := gets(r); !slices.Equal(got, had) || len(codes) > 0 || s.ended != outcome.RenewedWithoutQuorum {
+			t.Fatalf("%s: got %v with statuses %v (%v), want %v", name, got, codes, s.ended, had)
+		}
+		if valid := r.Options.OneIANA().Options.OneAddress().ValidLifetime; valid != 20*time.Minute {
+			t.Errorf("%s: valid for %v, want the 20 minutes that are booked", name, valid)
+		}
+		if r := s.say(message(dhcpv6.MessageTypeRequest, 2, server, na(1, had[0]))); r != nil {
+			t.Errorf("%s: another client gets %v", name, r)
+		}
+	}
+}
+
+func TestServe6_P10_NoOfferWithoutABooking(t *testing.T) {
+	s := newSite6(t, floor6)
+	s.bind(1, na(1))
+	s.loseLeader()
+	if r := s.say(message(dhcpv6.MessageTypeSolicit, 2, na(1))); r != nil || s.ended != outcome.OutOfTouch {
+		t.Errorf("a new client gets %v (%v)", r, s.ended)
+	}
+	s.alone.Pass(119*time.Minute + 30*time.Second)
+	if r := s.say(message(dhcpv6.MessageTypeSolicit, 1, na(1))); r != nil || s.ended != outcome.OutOfTouch {
+		t.Errorf("a client with 30 s of its booking left gets %v (%v)", r, s.ended)
+	}
+}

@@ -177,6 +177,9 @@ func (s *scene) do(words []string) {
 		s.late = arg == "late"
 	case "touch": // there, lost
 		s.touch = arg == "there"
+	case "restored": // from a backup of unknown age; then the recovery is ended with --probe
+		s.State.Revive(storage.Found{ClusterID: "restored", Node: storagetest.Member("n1", "10.67.0.2")}, 0)
+		s.Apply(storage.EndRecovery{Probe: true})
 	case "anchor": // there, lost
 		s.anchor = arg == "there"
 	case "buckets": // the nodes that own them

@@ -215,6 +215,9 @@ func (s *Server) limitStranger(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) 
 // will have, or that of an exchange that ends here with an error.
 func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result, outcome.Outcome, error) {
 	if d.Proposal.Command == nil {
+		if d.Answer.Booked {
+			return d.Answer.Result, outcome.RenewedWithoutQuorum, nil
+		}
 		if d.Answer.Extend != nil {
 			s.proposer.Extend(*d.Answer.Extend)
 		}

@@ -169,6 +169,7 @@ func (s *State) dispatchCluster(c Command) Result {
 		return s.setLevel(c.Level)
 	case Checkpoint:
 		s.digestHistory.compare(c.Index, c.Digest)
+		s.noteWall(c.Wall)
 		return Result{}
 	}
 	return refuse(Internal, "command of an unknown kind")
@@ -207,6 +208,7 @@ func (s *State) advanceTime(c AdvanceTime) Result {
 		return refuse(Internal, "cluster time cannot advance without end")
 	}
 	s.clock = min(s.clock.Add(c.By), clockMax)
+	s.dated.advance(c.By)
 	s.prune()
 	s.letGo()
 	return Result{}

@@ -24,7 +24,8 @@ import (
 //	   and a client may leave out its identifier now and then; leases of IPv6; a lease keeps
 //	   its name when its client sends none; names in the zones of DNS servers; reservations beside the
 //	   configuration
-//	4  the bookings in a backup still hold after a restore
+//	4  the bookings in a backup still hold after a restore, and each pool has its own recovery; the state has
+//	   the wall time of a recent entry
 const Level uint32 = 4
 
 // MinLevel returns the feature level that a member needs to read c; the highest number for a kind unknown
@@ -72,9 +73,14 @@ func MinLevel(c Command) uint32 {
 			return 3
 		}
 		return 1
+	case Checkpoint:
+		if c.Wall != 0 {
+			return restoreLevel
+		}
+		return 1
 	case Conflict, Tick, ClearDeclined, AdvanceTime, SetBuckets, Found,
 		PutNode, RemoveNode, ReplaceNode, DrainNode,
-		AddToken, UseToken, SetLevel, Checkpoint, PutAccount, DeleteAccount, AddAPIToken, RevokeAPIToken:
+		AddToken, UseToken, SetLevel, PutAccount, DeleteAccount, AddAPIToken, RevokeAPIToken:
 		return 1
 	}
 	return ^uint32(0)

@@ -76,6 +76,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	if s.level >= 3 {
 		s.history = s.history[tooLarge(s.history):]
 	}
+	s.noteWall(c.Wall)
 	s.leases.IndexFacets(facetsWanted(compiled)...)
 	if len(compiled.NameDomains()) > 0 {
 		s.serials.Begin(c.Wall)

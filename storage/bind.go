@@ -117,9 +117,11 @@ type candidate struct {
 	// given it back.
 	free        bool
 	quarantined bool // the address was found in use, and the client cannot have it back yet
-	// uncertain says that nothing is booked, but that the cluster was restored from a backup: it may have
-	// promised the address to anybody since that was taken.
+	// uncertain says that the cluster was restored from a backup, has not booked the address itself, and does
+	// not know that the client is the only one that can be using it.
 	uncertain bool
+	// kept says that the backup has a booking of the address that certainly outlasted the old cluster.
+	kept bool
 
 	leases []lease.Lease // the client's on the link, living and past
 	// latest is the address of the link that the client had last, if it names one when it reboots; zero if it
@@ -144,7 +146,9 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	k.free = !k.held || k.own || k.handover || givenBack(sub, l)
 	k.quarantined = k.held && l.Status == lease.Declined && !c.returns(sub, l)
 	// Below level 3 a BOOTP client got what it had when the backup was taken, whoever has it by now.
-	k.uncertain = l.Reusable <= now && !c.certain(b.Addr) && (b.Mode != BOOTP || c.s.level >= 3)
+	k.uncertain = (l.Reusable <= now || l.Restored != lease.NotRestored) &&
+		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= 3)
+	k.kept = isKept(sub, l)
 	if !k.allowed && !k.reservedToOther {
 		k.whyNotOpen = c.s.whyNotOpen(b.Addr)
 	}
@@ -217,7 +221,8 @@ func judge(k *candidate) judgement {
 	case k.uncertain:
 		// A client that renews an address has it: the old cluster has promised it to no other. Any other client,
 		// even the one that had it when the backup was taken, may ask for what another client has by now.
-		if !k.allowed || !renews {
+		// If the address is kept for another client, the lease that this one renews has ended long ago.
+		if !k.allowed || !renews || k.kept {
 			return judgement{refusal: HolderWaits, detail: untold}
 		}
 		return judgeLimit(k)
@@ -338,7 +343,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 		l.RelayInfo = from.RelayInfo
 	}
 	l.Addr, l.Bits, l.Client, l.Status, l.Withheld, l.Last = k.addr, k.length, key, lease.Bound, 0, now
-	l.HType, l.CHAddr, l.Hostname = from.HType, from.CHAddr, from.Hostname
+	l.HType, l.CHAddr, l.Hostname, l.Restored = from.HType, from.CHAddr, from.Hostname, lease.NotRestored
 	l.Unnamed = from.Unnamed || from.Hostname == "" && k.own && l.Unnamed
 	if l.Hostname == "" && s.keepsNames() {
 		l.Hostname = k.knownName(from)

@@ -166,14 +166,15 @@ func exchange(e *config.Effective, xid uint32) uint32 {
 }
 
 // renewal is View.Renewal. What firmware has is for the log to renew, so that it hears as soon as another
-// speaks under the same Key: that one is not gone when the next comes (design/clients.md#firmware-handover).
+// speaks under the same Key: that one is not gone when the next comes (adr/0021). So is a lease
+// from a backup, which stays marked until the log has heard from its client.
 func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
 	l, has := s.leases.Get(v.addr)
 	if !has || l.Bits != v.bits || s.config == nil || l.Status != lease.Bound || l.Firmware {
 		return 0, false, false, 0
 	}
 	sub, has := s.config.SubnetOf(v.addr)
-	if !has {
+	if !has || l.Restored != lease.NotRestored && !isKept(sub, &l) {
 		return 0, false, false, 0
 	}
 	q := s.renewingClient(v.client, sub.Link, l.Addr)
@@ -186,7 +187,7 @@ func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, re
 	remaining = min(span, left)
 	_, moved := q.reservedAddress(v.addr)
 	switch {
-	case !t.allowed || moved && t.pool != nil:
+	case !t.allowed || moved && t.pool != nil || l.Restored != lease.NotRestored:
 		return 0, false, false, remaining
 	case span == lease.Infinite:
 		return remaining, false, left == lease.Infinite, remaining
@@ -202,4 +203,44 @@ type renewalQuery struct {
 	client *Client
 	asked  lease.Seconds
 	upper  lease.Instant
+}
+
+// transferable reports whether the log can give the address of l, in sub, to another client before R without
+// an operator: after a RELEASE with early-reuse, from firmware to the system that it boots, or to the next
+// device at a place with one-device. An outdated copy of such a lease does not prove who has the address.
+func transferable(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	r, reserved := sub.ReservationAt(l.Addr)
+	return sub.EarlyReuse || l.Firmware || reserved && r.OneDevice
+}
+
+// RestOfBooking returns what a node may tell client c, which boots on link, when the log cannot be asked:
+// the lease that is bound to c, and as Told min(L, B − upper), with upper and L as in Renewal. If named is
+// valid, only that address is considered. The result is false if nothing may be told, or less than
+// PromiseMin (safety.md §3).
+func (v View) RestOfBooking(c *Client, link string, named netip.Addr, asked lease.Seconds,
+	upper lease.Instant,
+) (r Result, ok bool) {
+	on, known := v.s.link(link)
+	if !known || v.s.config.Renewals == config.RenewalsCommitted {
+		return Result{}, false
+	}
+	if l, _ := v.s.leases.Get(named); named.IsValid() && l.Status != lease.Bound {
+		return Result{}, false // Most clients that name an address are new.
+	}
+	q := v.s.clientOn(c, on)
+	for _, l := range q.leases() {
+		if l.Status != lease.Bound || named.IsValid() && l.Addr != named || ok && l.Last <= r.Lease.Last {
+			continue
+		}
+		sub, _ := q.subnet(l.Addr)
+		if l.Restored == lease.Uncertain || transferable(sub, &l) {
+			continue
+		}
+		e := q.entitlementTo(sub, l.Addr, l.Bits)
+		told := min(v.s.leaseTime(q.effective(e), e, asked), upper.Until(l.Booked))
+		if e.allowed && !q.denied() && told >= PromiseMin {
+			r, ok = Result{Lease: l, Told: told, Known: true}, true
+		}
+	}
+	return r, ok
 }

@@ -38,7 +38,8 @@ func (s *State) suitableBOOTP(c Client, link string, wish netip.Addr, owned *lea
 // it once more promises nothing new.
 func (c *linkClient) standing(a netip.Addr) bool {
 	l, ok := c.s.leases.Get(a)
-	if !ok || l.Status != lease.Bound || l.Booked != lease.Never || !l.BOOTP || l.Client != c.key {
+	if !ok || l.Status != lease.Bound || l.Booked != lease.Never || !l.BOOTP || l.Client != c.key ||
+		l.Restored != lease.NotRestored {
 		return false
 	}
 	sub, ok := c.subnet(a)

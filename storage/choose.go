@@ -93,7 +93,7 @@ func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *
 	if a, ok := c.lastOfHardware(ofHardware, taken); ok {
 		return a, true
 	}
-	if c.s.recovering() {
+	if c.s.recovering() && c.s.level < restoreLevel { // From that level on each pool has its own recovery.
 		return netip.Addr{}, false
 	}
 	if a, ok := c.anyFree(owned, taken, c.outOfService(held)); ok {
@@ -133,7 +133,7 @@ func (c *linkClient) anyFree(owned *lease.BucketSet, taken *lease.Space, decline
 func (c *linkClient) freeIn(pool *config.CompiledPool, owned *lease.BucketSet, taken *lease.Space,
 	declined uint64,
 ) (netip.Addr, bool) {
-	shut := !c.open(pool) || c.declinedTooMany(pool, declined) || c.s.isSlow(pool)
+	shut := !c.open(pool) || c.declinedTooMany(pool, declined) || c.s.isClosed(pool)
 	if !shut && !c.s.isFull(pool) {
 		w := lease.Wanted{
 			Ranges: pool.Ranges, Bits: pool.Length, Start: c.startIn(pool), Buckets: lease.AllBuckets(),
@@ -162,7 +162,8 @@ func (c *linkClient) own(held []lease.Lease, taken *lease.Space) (netip.Addr, bo
 			c.passed(RungOwn, sub, l.Addr)
 			continue
 		}
-		if taken.HasPrefix(l.Addr, l.Bits) && (l.FreeFrom() <= c.s.clock || givenBack(sub, &l)) {
+		if taken.HasPrefix(l.Addr, l.Bits) &&
+			(l.FreeFrom() <= c.s.clock || givenBack(sub, &l) || l.Restored == lease.Uncertain) {
 			c.passed(RungOwn, sub, l.Addr)
 			continue
 		}

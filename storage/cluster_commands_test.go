@@ -261,13 +261,13 @@ func TestCheckpoint_P9(t *testing.T) {
 	w := newWorld(t, office())
 	at, digest := w.n, w.s.Digest()
 	w.must(selecting(1, "10.67.0.12"))
-	w.must(Checkpoint{at, digest})
-	w.must(Checkpoint{at + 1000, [32]byte{1}})
+	w.must(Checkpoint{Index: at, Digest: digest})
+	w.must(Checkpoint{Index: at + 1000, Digest: [32]byte{1}})
 	if _, _, _, parted := w.view().Divergence(); parted {
 		t.Error("parted from itself")
 	}
 	before := w.s.Digest()
-	w.must(Checkpoint{at, [32]byte{1}})
+	w.must(Checkpoint{Index: at, Digest: [32]byte{1}})
 	index, theirs, ours, parted := w.view().Divergence()
 	if !parted || index != at || theirs != [32]byte{1} || ours != digest {
 		t.Errorf("divergence at %d: %x, %x, %t", index, theirs, ours, parted)

@@ -195,8 +195,7 @@ type (
 		Author string
 	}
 
-	// EndRecovery ends the time in which a cluster that was restored from a backup gives addresses only to who
-	// uses them, on an operator's word.
+	// EndRecovery opens all pools of a restored cluster. The leases from the backup stay with their clients.
 	EndRecovery struct {
 		Author string
 		// Probe has addresses that this cluster does not know of probed before somebody new gets them, for as long
@@ -300,6 +299,7 @@ type (
 	Checkpoint struct {
 		Index  uint64
 		Digest [32]byte
+		Wall   int64 // the leader's wall time in seconds since 1970, for a restore (level 4); 0 if unknown
 	}
 )
 

@@ -40,7 +40,7 @@ func (s *State) Digest() [32]byte {
 	if !s.receivers.Empty() { // Likewise.
 		b = append(b, s.receiversDigest.digest[:]...)
 	}
-	return sha256.Sum256(s.appendMoving(b))
+	return sha256.Sum256(s.appendMoving(s.dated.append(b)))
 }
 
 // digest is Digest for readers, who may not fill the cache.
@@ -51,7 +51,7 @@ func (s *State) digest() [32]byte {
 	reader := State{
 		clock: s.clock, anomalies: s.anomalies, leases: s.leases, declines: s.declines, access: s.access,
 		trail: s.trail, zones: s.zones, serials: s.serials, reservations: s.reservations, receivers: s.receivers,
-		settled: cache{valid: true, digest: sha256.Sum256(s.appendSettled(nil))},
+		dated: s.dated, settled: cache{valid: true, digest: sha256.Sum256(s.appendSettled(nil))},
 	}
 	return reader.Digest()
 }

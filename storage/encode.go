@@ -50,6 +50,9 @@ func writeIdentity(s *State, b []byte) []byte {
 			b = appendText(b, p.Last.AsSlice())
 			b = binary.AppendVarint(b, int64(p.Until))
 		}
+		if s.level >= restoreLevel {
+			b = s.waits.append(b)
+		}
 		if len(s.identity.uuid) > 0 {
 			b = appendText(b, s.identity.uuid)
 		}
@@ -69,6 +72,9 @@ func parseIdentity(s *State, p *parser) {
 			s.slowPools = append(s.slowPools, SlowPool{
 				lease.Range{First: p.addr(), Last: p.addr()}, lease.Instant(p.varint()),
 			})
+		}
+		if s.level >= restoreLevel {
+			s.waits = parseWaits(p)
 		}
 		if len(p.rest) > 0 {
 			s.identity.uuid = p.octets()

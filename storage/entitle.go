@@ -122,7 +122,9 @@ func (c *linkClient) free(sub *config.CompiledSubnet, a netip.Addr, bits uint8) 
 	l, ok := c.at(a, bits)
 	switch {
 	case !ok || l.FreeFrom() <= c.s.clock:
-		return c.certain(a) && !c.full(sub, a)
+		return c.certain(sub, a, bits, &l) && !c.full(sub, a)
+	case l.Restored != lease.NotRestored && !c.certain(sub, a, bits, &l):
+		return false
 	case l.Status == lease.Declined:
 		return c.returns(sub, &l)
 	}

@@ -9,9 +9,12 @@ import (
 	"port67/storage/lease"
 )
 
+// restoreLevel is the feature level from which the bookings in a backup still hold after a restore.
+const restoreLevel = 4
+
 // Foresee looks at an entry that comes after s and is not to be applied, because s is restored as it was
 // before. Leases that were granted in it, by a configuration in it, or taken in from another server, are out:
-// the recovery that follows lasts until they end.
+// the recovery that follows lasts until they end. A booking that the entry may have ended early is uncertain.
 func (s *State) Foresee(e Entry) {
 	for _, c := range e.Commands {
 		switch c := Bare(c).(type) {
@@ -22,9 +25,8 @@ func (s *State) Foresee(e Entry) {
 				continue
 			}
 			if compiled, _, why := compile(c.Config, s.level); why == "" {
-				s.recovery = max(s.recovery, s.out(compiled, compiled.UsualLease()))
-				s.doubt = max(s.doubt, s.out(compiled, compiled.LongestLease()))
-				s.awaitBOOTP(compiled)
+				s.awaitLeases(compiled)
+				s.distrustTransferable(compiled)
 			}
 		case Bind:
 			s.foreseeLease(c.AskedLease)
@@ -32,19 +34,24 @@ func (s *State) Foresee(e Entry) {
 			s.foreseeLease(c.AskedLease)
 		case TakeLease:
 			if s.config != nil {
-				s.recovery = max(s.recovery, s.restOfTaken(s.clock.Add(c.Left), &c))
+				s.closeAll(s.restOfTaken(s.clock.Add(c.Left), &c))
 			}
+		case DeleteLease:
+			if l, ok := s.leases.Get(c.Addr); ok && c.Force {
+				s.distrust(l)
+			}
+		case AdvanceTime:
+			s.dated.advance(c.By)
 		}
 	}
 }
 
 // Revive makes s, the state of a backup, that of a new cluster of one. It is done once, to a state that is
-// in no log yet, which begins at index 1. wall is wall time in seconds since 1970.
+// in no log yet, which begins at index 1. wall is wall time in seconds since 1970, 0 if it is unknown.
 //
-// What the old cluster granted after the backup is not known, and clients use it. So every booking of the
-// backup counts as over, and until each lease that may be out has ended nobody gets an address but who uses
-// it, as recovering says (safety.md §6). Bookings without end stay. What somebody had whose address is
-// reserved to another by now is withheld from that one until the booking would have ended.
+// What the old cluster granted after the backup is not known, and clients use it. So each pool is closed to
+// new clients until every lease has ended that it may have given (waits.go). The leases of the backup stay
+// with their clients (restored.go). safety.md §6 has the argument.
 //
 // Configuration, its history and accounts stay as they were. The members, their buckets, addresses and
 // tokens are the old cluster's: should that come back, it is a stranger. The feature level is that of the
@@ -57,6 +64,8 @@ func (s *State) Revive(f Found, wall int64) Result {
 		return refuse(Internal, "reviving wants a cluster of another name and a living first node")
 	case f.Node.Level < s.level:
 		return refuse(WrongLevel, "the backup is of a later release")
+	case f.Node.Level < restoreLevel:
+		return refuse(WrongLevel, "a restore needs a node that reads feature level 4")
 	}
 	s.index, s.digestHistory, s.level = 1, digestHistory{}, f.Node.Level
 	s.reassign(func() []netip.Addr { return nil }) // Forgets those of an earlier recovery.
@@ -65,43 +74,17 @@ func (s *State) Revive(f Found, wall int64) Result {
 	s.receivers.Restart(s.receiverStart())
 	s.receiversDigest.changed()
 	s.noteIdentity()
-	told := s.clock
-	if s.config != nil {
-		told = s.out(s.config, s.told())
-		s.awaitBOOTP(s.config)
-	}
 	s.nodes, s.tokens, s.formers, s.declines = nil, nil, nil, nil
 	s.buckets, s.epoch = [lease.Buckets]NodeID{}, 0
-	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
-		if l.Status != lease.Declined {
-			l.Withheld = min(l.Withheld, s.clock)
-			if s.level >= 2 && s.isPromisedAway(&l) {
-				l.Withheld = l.Reusable
-			}
-		}
-		if l.Reusable != lease.Never {
-			if l.Reusable > s.slowUntil(l.Addr) { // Longer than the configuration allows by now, or taken in.
-				s.recovery = max(s.recovery, l.Reusable)
-			}
-			l.Booked, l.Reusable = min(l.Booked, s.clock), min(l.Reusable, s.clock)
-		}
-		s.leases.Put(l)
-	}
-	s.leases.Advance(s.clock, s.leases.Len()+1)
 	if s.config != nil {
-		s.doubt = max(s.doubt, s.out(s.config, s.config.LongestLease()))
-		s.recovery = max(s.recovery, told)
-		if s.level < 3 { // Older releases neither probe because of doubt nor remember it.
-			s.recovery, s.doubt = max(s.recovery, s.doubt), 0
-			for _, p := range s.slowPools {
-				s.recovery = max(s.recovery, p.Until)
-			}
-			s.slowPools = nil
-		}
+		s.awaitLeases(s.config)
+		s.keepBookings(s.dated.latest(wall, s.clock))
 		if len(s.config.NameDomains()) > 0 {
 			s.serials.Begin(wall)
 		}
 	}
+	s.dated = dated{}
+	s.noteWall(wall)
 	return s.putNode(f.Node)
 }
 
@@ -110,27 +93,7 @@ func (s *State) foreseeLease(asked lease.Seconds) {
 	if s.config == nil || asked == 0 {
 		return
 	}
-	s.recovery = max(s.recovery, s.out(s.config, min(asked, s.config.LongestLease())))
-}
-
-// told returns for how long leases may be out that the backup does not know: as long as clients are told that
-// ask for no time, and as long as any that asked for one was told by all that s remembers. An address that is
-// reserved and booked for ever says nothing about others, and a BOOTP client only about its pool.
-func (s *State) told() lease.Seconds {
-	longest := s.config.UsualLease()
-	for l := range s.leases.All(netip.Addr{}) {
-		sub, ok := s.config.SubnetOf(l.Addr)
-		switch {
-		case l.Status == lease.Declined || l.Status == lease.Offered || l.BOOTP || !ok:
-		case l.Told != lease.Infinite:
-			longest = max(longest, l.Told)
-		default:
-			if _, reserved := sub.ReservationAt(l.Addr); !reserved {
-				return lease.Infinite
-			}
-		}
-	}
-	return longest
+	s.closeAll(s.out(s.config, min(asked, s.config.LongestLease())))
 }
 
 // out returns the moment at which a lease has ended that is granted now for span, by c, and renewed as often
@@ -143,9 +106,8 @@ func (s *State) out(c *config.Compiled, span lease.Seconds) lease.Instant {
 	return rest(s.clock+lease.Instant(uint64(span)*factor/100), s.clock, &c.Booking)
 }
 
-// recovering says whether clients may hold addresses of which this cluster knows nothing, because it was
-// restored from a backup. Until that is over, an address that is not booked goes only to who renews or
-// rebinds it, since the old cluster has promised it to no other, and to whose device it is reserved.
+// recovering reports whether clients may hold addresses of which this cluster knows nothing, because it was
+// restored from a backup. For some addresses that ends earlier: see closedUntil.
 func (s *State) recovering() bool { return s.clock < s.recovery }
 
 // isPromisedAway says whether the address of l is reserved to another than who has it.
@@ -163,9 +125,14 @@ func (s *State) isPromisedAway(l *lease.Lease) bool {
 	return promised && !(has && own.Is(r))
 }
 
-// certain says whether an address that is not booked can be nobody else's than the client's.
-func (c *linkClient) certain(a netip.Addr) bool {
-	if !c.s.recovering() && c.s.clock >= c.s.slowUntil(a) {
+// certain reports whether no other client can be using address a of sub, or the prefix of that length that
+// begins there, by a lease of the cluster that this one was restored from. l is what is known of a; it is not
+// a booking of this cluster.
+func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint8, l *lease.Lease) bool {
+	if c.s.clock >= c.s.closedUntil(a, bits) && c.s.clock >= c.s.slowUntil(a) {
+		return true
+	}
+	if isKept(sub, l) && (c.holds(sub, l) || c.mayTakeOver(l)) {
 		return true
 	}
 	r := c.reservation
@@ -173,9 +140,13 @@ func (c *linkClient) certain(a netip.Addr) bool {
 	if !ok || promised != a || len(r.Keys) == 0 && !r.OneDevice || c.s.isReassigned(a) {
 		return false
 	}
-	l, ok := c.s.leases.Get(a) // Who had it before it was reserved may use it still.
-	return c.s.level < 2 || !ok || l.Withheld <= c.s.clock || l.Status == lease.Declined ||
-		c.holds(r.Subnet, &l)
+	// The client that had the address before it was reserved may still use it.
+	if l.Restored != lease.NotRestored && l.FreeFrom() > c.s.clock {
+		return c.holds(r.Subnet, l)
+	}
+	last, ok := c.s.leases.Get(a)
+	return c.s.level < 2 || !ok || last.Withheld <= c.s.clock || last.Status == lease.Declined ||
+		c.holds(r.Subnet, &last)
 }
 
 // isReassigned says whether the backup had no such reservation of a: the old cluster may have given the
@@ -204,9 +175,9 @@ func (s *State) reassign(find func() []netip.Addr) {
 const untold = "the cluster was restored from a backup, and another client may use the address"
 
 // endRecovery ends the recovery on the word of an operator who knows that no client uses an address that this
-// cluster does not know of, or who takes the risk.
+// cluster does not know of, or who takes the risk. The leases from the backup stay with their clients.
 func (s *State) endRecovery(c EndRecovery) Result {
-	s.recovery = 0
+	s.recovery, s.waits = 0, nil
 	for _, p := range s.slowPools {
 		s.doubt = max(s.doubt, p.Until)
 	}

@@ -17,12 +17,18 @@ import (
 // it.
 func revived(t rapid.TB, snapshot []byte, later ...Command) *world {
 	t.Helper()
+	return revivedAt(t, 0, snapshot, later...)
+}
+
+// revivedAt is revived on a machine whose clock shows wall.
+func revivedAt(t rapid.TB, wall int64, snapshot []byte, later ...Command) *world {
+	t.Helper()
 	s, err := Restore(bytes.NewReader(snapshot))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Foresee(Entry{At: s.clock, Commands: later})
-	r := s.Revive(Found{ClusterID: "another", CACert: []byte{3}, CAKey: []byte{4}, Node: node(nodeB)}, 0)
+	r := s.Revive(Found{ClusterID: "another", CACert: []byte{3}, CAKey: []byte{4}, Node: node(nodeB)}, wall)
 	if r.Refusal != Granted {
 		t.Fatalf("refused as %d: %s", r.Refusal, r.Detail)
 	}
@@ -243,12 +249,14 @@ func reviveP1(t *testing.T, longest lease.Seconds) {
 		conf.Lease.Max = ptrTo(longest * modelLease)
 		conf.Booking.FactorPercent = 100 * uint32(1+r.Intn(2))
 		w, beliefs := newWorld(t, conf), make([]belief, 14)
-		now, backup := w.s.clock, w.snapshot()
+		now := w.s.clock
+		w.after(0, Checkpoint{Wall: int64(now)})
+		backup := w.snapshot()
 		run := func(w *world, steps int) {
 			for range steps {
 				d := lease.Seconds(r.Intn(2) * r.Intn(300))
 				now = now.Add(d)
-				if w.after(d, Tick{}); r.Intn(20) == 0 {
+				if w.after(d, Checkpoint{Wall: int64(now) * int64(r.Intn(2))}); r.Intn(20) == 0 {
 					backup = w.snapshot()
 				}
 				if one(t, r, w, beliefs, now) && w.view().Recovery() > 0 {
@@ -260,7 +268,7 @@ func reviveP1(t *testing.T, longest lease.Seconds) {
 		saved := backup
 		run(w, r.Intn(60))
 		now = now.Add(lease.Seconds(r.Intn(2) * r.Intn(2000)))
-		run(revived(t, saved), 120)
+		run(revivedAt(t, int64(now)-int64(r.Intn(int(conf.Booking.Grace))), saved), 120)
 	})
 	if adopted == 0 {
 		t.Error("nobody was bound while a cluster recovered: this tests nothing")
@@ -318,10 +326,12 @@ func TestRevive_P1_WhoHadAReservedAddress(t *testing.T) {
 	old := newWorld(t, office(bootp(86400)))
 	old.must(selecting(3, a))
 	old.must(SetConfig{Expected: 1, Config: office(bootp(86400), printer(a))})
-	for _, mode := range []Mode{Selecting, InitReboot, Rapid, BOOTP} {
+	for mode, refusal := range map[Mode]Refusal{
+		Selecting: HolderWaits, InitReboot: HolderWaits, Rapid: Exhausted, BOOTP: Exhausted,
+	} {
 		w := revived(t, old.snapshot())
 		w.must(SetConfig{Expected: w.s.revision, Config: office(bootp(86400))})
-		w.want(HolderWaits, Bind{Client: client(3), Link: link, Addr: addr(a), Mode: mode})
+		w.want(refusal, Bind{Client: client(3), Link: link, Addr: addr(a), Mode: mode})
 	}
 }
 
@@ -349,6 +359,10 @@ func TestRevive_P1_ReservedAfterTheBackup(t *testing.T) {
 			w = revived(t, old.snapshot())
 			w.must(reserve)
 			w.must(EndRecovery{})
+			if known { // Its lease from the backup still holds.
+				w.want(InUse, selecting(1, a))
+				w.after(w.s.clock.Until(w.lease(a).Reusable), Tick{})
+			}
 			w.must(selecting(1, a))
 		}
 	}

@@ -34,6 +34,7 @@ const (
 	recordsSection  = "records"
 
 	receiversSection = "receivers" // of events, with their keys
+	datedSection     = "wall"      // the wall time of a recent entry
 
 	leasesPerSection = 4096
 	sectionNameMax   = 32
@@ -69,6 +70,7 @@ func (s *State) Freeze() Frozen {
 			identity: s.identity, level: s.level, revision: s.revision, text: s.text,
 			history:  s.history, // never changed in place
 			recovery: s.recovery, doubt: s.doubt, slowPools: s.slowPools, reassigned: s.reassigned,
+			waits: s.waits, dated: s.dated,
 			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(),
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
 		},
@@ -102,6 +104,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if !f.receivers.Empty() {
 		w.section(receiversSection, appendReceivers(nil, &f.receivers))
+	}
+	if b := f.settled.dated.append(nil); len(b) > 0 {
+		w.section(datedSection, b)
 	}
 	w.section(endSection, f.digest[:])
 	return w.n, w.err
@@ -262,11 +267,14 @@ func (r *restorer) take(name string, payload []byte) error {
 		}
 	case name == receiversSection && r.settled == len(settled):
 		r.state.receivers = p.receivers()
+	case name == datedSection && r.settled == len(settled):
+		r.state.dated = dated{lease.Instant(p.varint()), p.varint()}
 	case name == endSection && r.settled == len(settled):
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
 	case slices.Contains([]string{
-		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, endSection,
+		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
+		endSection,
 	}, name) || known(name):
 		return errors.New("in the wrong place")
 	default:

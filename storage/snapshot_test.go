@@ -45,9 +45,9 @@ func (w *world) snapshot() []byte {
 func everything(t testing.TB) *State {
 	s := New()
 	fill(t, reflect.ValueOf(&s.identity).Elem())
-	s.clock, s.index, s.anomalies, s.level, s.epoch, s.revision, s.recovery, s.doubt = 2_000_000, 77, 3, 3, 5, 9, 2_000_100, 2_000_200
+	s.clock, s.index, s.anomalies, s.level, s.epoch, s.revision, s.recovery, s.doubt = 2_000_000, 77, 3, Level, 5, 9, 2_000_100, 2_000_200
 	s.slowPools = []SlowPool{{lease.Range{First: addr("10.67.0.30"), Last: addr("10.67.0.39")}, lease.Never}}
-	s.reassigned = []netip.Addr{addr("10.67.0.30"), addr("2001:db8:67::30")}
+	s.reassigned, s.waits, s.dated = []netip.Addr{addr("10.67.0.30"), addr("2001:db8:67::30")}, waits{{addr("10.67.0.10"), 67}}, dated{67, 68}
 	for i := range s.buckets {
 		s.buckets[i] = NodeID(fmt.Sprint("node ", i%3))
 	}
@@ -137,7 +137,7 @@ func TestEverything_P14(t *testing.T) {
 			}
 			continue
 		}
-		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, declined{}, former{}, zone.Serials{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
+		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, declined{}, former{}, wait{}, dated{}, zone.Serials{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
 		if diff := cmp.Diff(a.Interface(), b.Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}
@@ -157,7 +157,7 @@ func TestEverything_P14(t *testing.T) {
 func TestDigest_SeesEveryField_P9(t *testing.T) {
 	base := everything(t).Digest()
 	changes := map[string]func(*State){
-		"clock":     func(s *State) { s.clock++ },
+		"clock": func(s *State) { s.clock++ }, "dated": func(s *State) { s.dated.wall++ }, "waits": func(s *State) { s.waits[0].until++ },
 		"anomalies": func(s *State) { s.anomalies++ }, "level": func(s *State) { s.level++ },
 		"declines": func(s *State) { s.declines[0].at++ },
 		"identity": func(s *State) { s.identity.caKey[0]++ },

@@ -21,6 +21,7 @@
 //	apply_receiver.go      who is told what happens, and how far
 //	apply_cluster.go       nodes, buckets, tokens, levels
 //	recovery.go            how a cluster begins that is restored from a backup, until it knows all clients
+//	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
 //	view.go                what those see who decide or show; how a search for an address went
 //	uncommitted.go         bookings in the last entries of a surviving node's log
 //	snapshot.go encode.go  the state as octets
@@ -48,6 +49,7 @@ type State struct {
 	clock     lease.Instant
 	index     uint64
 	anomalies uint64 // commands that could not be
+	dated     dated  // the wall time of a recent entry, for a restore (level 4)
 
 	leases   *lease.Table
 	declines []declined // of the last day, oldest first
@@ -67,6 +69,8 @@ type State struct {
 	// recovery is until when clients may hold addresses that this cluster does not know of; 0 if it was never
 	// restored from a backup.
 	recovery lease.Instant
+	// waits has the addresses for which the recovery ends earlier (level 4). It is never changed in place.
+	waits waits
 	// doubt is until when such clients may have leases that are longer than any that was known: addresses are
 	// probed before somebody new gets them (level 3).
 	doubt lease.Instant

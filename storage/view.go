@@ -72,7 +72,7 @@ func (v View) SuitableIA(c Client, link string, wish netip.Addr, bits uint8, own
 // none.
 func (v View) FreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, bool) {
-	if v.s.recovering() || v.s.isSlow(p) {
+	if v.s.isClosed(p) {
 		return netip.Addr{}, false
 	}
 	return v.s.leases.Free(lease.Wanted{
@@ -254,8 +254,8 @@ func (v View) Buckets() (owners [lease.Buckets]NodeID, epoch uint64) { return v.
 // Anomalies returns how many commands were refused as Internal.
 func (v View) Anomalies() uint64 { return v.s.anomalies }
 
-// Recovery returns until when the cluster, which was restored from a backup, gives addresses only to who
-// uses them; Never if until an operator ends it, and 0 if that is over or never was.
+// Recovery returns when the recovery after a restore ends for the last address; Never if an operator has to
+// end it, and 0 if it is over or never was. Pools may open earlier: see ClosedUntil.
 func (v View) Recovery() lease.Instant {
 	if !v.s.recovering() {
 		return 0
@@ -303,6 +303,15 @@ func (v View) NextDue() (lease.Instant, bool) {
 
 // Digest returns the digest of the state.
 func (v View) Digest() [32]byte { return v.s.digest() }
+
+// Checkpoint returns the command by which a leader has its digest compared. wall is its wall time in seconds
+// since 1970.
+func (v View) Checkpoint(wall int64) Checkpoint {
+	if v.s.level < restoreLevel {
+		wall = 0
+	}
+	return Checkpoint{Index: v.s.index, Digest: v.Digest(), Wall: wall}
+}
 
 // DigestAt returns the digest after an entry, if this node applied it and remembers.
 func (v View) DigestAt(index uint64) ([32]byte, bool) { return v.s.digestHistory.at(index) }
@@ -409,7 +418,7 @@ func (c *linkClient) obstacle(sub *config.CompiledSubnet, a netip.Addr) string {
 		return "on offer to another client by this node"
 	}
 	l, _ := c.s.leases.At(a, e.bits, c.s.clock)
-	if l.FreeFrom() <= c.s.clock {
+	if l.FreeFrom() <= c.s.clock || l.Restored != lease.NotRestored && c.holds(sub, &l) {
 		return untold
 	}
 	if l.Status != lease.Declined {
@@ -449,6 +458,8 @@ func (c *linkClient) passedPool(pool *config.CompiledPool, shut bool) {
 		why = "not open to the client's classes"
 	case shut && c.s.isSlow(pool):
 		why = "restored from a backup, and BOOTP clients may use addresses of it"
+	case shut && c.s.isClosed(pool):
+		why = "none is given while the pool recovers after a restore"
 	case shut:
 		why = "not for BOOTP"
 	case t.Everywhere:

@@ -210,7 +210,9 @@ func (d *decoder) clusterCommand(m *raftlogv1.Command) storage.Command {
 		return storage.SetLevel{Level: k.SetLevel.Level}
 	case *raftlogv1.Command_Checkpoint:
 		d.check("Checkpoint", k.Checkpoint)
-		return storage.Checkpoint{Index: k.Checkpoint.Index, Digest: d.hash(k.Checkpoint.Digest)}
+		return storage.Checkpoint{
+			Index: k.Checkpoint.Index, Digest: d.hash(k.Checkpoint.Digest), Wall: k.Checkpoint.Wall,
+		}
 	}
 	return d.accessCommand(m)
 }
@@ -366,7 +368,7 @@ func (d *decoder) result(m *raftlogv1.Result) storage.Result {
 		Last:  lease.Instant(l.Last), Told: lease.Seconds(l.Told), HType: d.octet("htype", l.Htype),
 		CHAddr: string(l.Chaddr), Hostname: string(l.Hostname), RelayInfo: string(l.RelayInfo),
 		BOOTP: l.Bootp, Counted: string(l.Counted), Class: string(l.Class), Firmware: l.Firmware,
-		Varies: l.Varies, Unnamed: l.Unnamed,
+		Varies: l.Varies, Unnamed: l.Unnamed, Restored: lease.Restored(d.octet("restored", l.Restored)),
 		XID: l.Xid, ReleaseXID: l.ReleaseXid,
 	}
 	for _, one := range m.Reserved {

@@ -157,7 +157,7 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 		m.Kind = &raftlogv1.Command_SetLevel{SetLevel: &raftlogv1.SetLevel{Level: c.Level}}
 	case storage.Checkpoint:
 		m.Kind = &raftlogv1.Command_Checkpoint{Checkpoint: &raftlogv1.Checkpoint{
-			Index: c.Index, Digest: c.Digest[:],
+			Index: c.Index, Digest: c.Digest[:], Wall: c.Wall,
 		}}
 	default:
 		e.fail(fmt.Errorf("command %T: has no place in the log", c))
@@ -280,7 +280,7 @@ func encodeResult(r storage.Result) (*raftlogv1.Result, error) {
 			Chaddr: []byte(r.Lease.CHAddr), Hostname: []byte(r.Lease.Hostname),
 			RelayInfo: []byte(r.Lease.RelayInfo), Bootp: r.Lease.BOOTP,
 			Counted: []byte(r.Lease.Counted), Class: []byte(r.Lease.Class), Firmware: r.Lease.Firmware,
-			Varies: r.Lease.Varies, Unnamed: r.Lease.Unnamed,
+			Varies: r.Lease.Varies, Unnamed: r.Lease.Unnamed, Restored: uint32(r.Lease.Restored),
 			Xid: r.Lease.XID, ReleaseXid: r.Lease.ReleaseXID,
 		},
 	}

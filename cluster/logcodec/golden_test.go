@@ -216,6 +216,7 @@ func story() []storage.Entry {
 			}}},
 			storage.ResumeReceiver{Receiver: "ipam"}, storage.DeleteReceiverKey{Receiver: "ipam"}),
 		one(t+450, storage.PutNode{Node: level4}, storage.SetLevel{Level: 4}),
+		one(t+451, storage.Checkpoint{Index: 3, Digest: hash, Wall: 1_800_000_451}),
 	}
 }
 

@@ -376,8 +376,9 @@ func (t *tool) clusterRecoveryEnd() *cobra.Command {
 		Use:   "end",
 		Short: "Let new clients get addresses after a restore",
 		Long: `End the recovery after a restore, so that new clients get addresses at once. Without
-this command the recovery ends when every lease has expired that the lost cluster may
-have given after the backup; dhcpctl cluster status shows when.
+this command each pool opens when every lease has expired that it may have given after
+the backup; dhcpctl cluster status shows when. The leases in the backup stay with their
+clients in any case.
 
 This is safe if no device uses an address that this cluster does not know: all devices
 were off, or all have renewed since the restore. Otherwise two devices may get the same

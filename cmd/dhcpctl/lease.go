@@ -180,7 +180,11 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 		"REUSABLE", "+CIRCUIT", "+REMOTE", "+RESERVED",
 	}}
 	for _, l := range all.GetLeases() {
-		table.add(l.GetAddress(), enumWord(l.GetStatus(), "LEASE_STATUS_"), hardwareOf(l),
+		status := enumWord(l.GetStatus(), "LEASE_STATUS_")
+		if l.GetFromBackup() {
+			status += "*"
+		}
+		table.add(l.GetAddress(), status, hardwareOf(l),
 			orNone(l.GetHostname()), leaseUntil(l), l.GetClient(), orNone(clock(l.GetStartTime())),
 			orNone(clock(l.GetLastTime())), spanOrInfinite(l.GetLeaseTime()), orNone(clock(l.GetReusableTime())),
 			orNone(l.GetCircuitId()), orNone(l.GetRemoteId()), yesNo(l.GetReserved()))
@@ -203,13 +207,22 @@ func hardwareOf(l *adminv1.Lease) string {
 	return orNone(l.GetHardwareAddress())
 }
 
+// fromBackup describes a lease that the restored cluster has not granted itself.
+const fromBackup = "from the backup, not renewed yet"
+
 // keptNotes says why addresses that nobody uses are kept from others, and what frees them.
 func (t *tool) keptNotes(leases []*adminv1.Lease) {
-	kept := map[adminv1.LeaseStatus]int{}
+	kept, restored := map[adminv1.LeaseStatus]int{}, 0
 	for _, l := range leases {
+		if l.GetFromBackup() {
+			restored++
+		}
 		if l.GetReusableTime().AsTime().After(time.Now()) {
 			kept[l.GetStatus()]++
 		}
+	}
+	if restored > 0 {
+		fmt.Fprintf(t.err, "%d marked *: %s; kept for their clients until REUSABLE\n", restored, fromBackup)
 	}
 	if n := kept[adminv1.LeaseStatus_LEASE_STATUS_RELEASED]; n > 0 {
 		fmt.Fprintf(t.err, "%d released: kept for the last client until REUSABLE; with early-reuse: on in the "+
@@ -267,7 +280,11 @@ func (t *tool) getLease(c *cobra.Command, address string) (*adminv1.Lease, error
 func (t *tool) leasePairs(l *adminv1.Lease) error {
 	var p pairs
 	p.add("address", l.GetAddress())
-	p.add("status", enumWord(l.GetStatus(), "LEASE_STATUS_"))
+	status := enumWord(l.GetStatus(), "LEASE_STATUS_")
+	if l.GetFromBackup() {
+		status += " (" + fromBackup + ")"
+	}
+	p.add("status", status)
 	p.add("client", l.GetClient())
 	p.add("hardware", l.GetHardwareAddress())
 	p.add("DUID", l.GetDuid())

@@ -59,6 +59,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"lose":    func(ts *testscript.TestScript, _ bool, _ []string) { clusterOf(ts).Lose(storage.ErrNoLeader) },
 			"heal":    func(ts *testscript.TestScript, _ bool, _ []string) { clusterOf(ts).Lose(nil) },
+			"restore": func(ts *testscript.TestScript, _ bool, _ []string) { clusterOf(ts).Restore() },
 			"fail":    fail,
 			"upgrade": upgrade,
 			"older": func(ts *testscript.TestScript, _ bool, args []string) {

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -106,12 +107,13 @@ Next:
 // clients.
 func printRevived(cmd *cobra.Command, s *storage.State, r *backup.Restored, from string) error {
 	v := storage.ViewOf(s)
-	until := "until you end it"
-	if end := v.Recovery(); end != lease.Never {
-		left := time.Duration(v.Clock().Until(end)) * time.Second
-		until = "for " + left.String() + " of service, or until you end it"
-		if len(v.SlowPools()) > 0 {
-			until += " (until you end it in pools of BOOTP clients)"
+	kept, certain := 0, 0
+	for l := range v.Leases(netip.Addr{}) {
+		if l.Restored != lease.NotRestored && l.Status == lease.Bound {
+			kept++
+			if l.Restored == lease.Certain {
+				certain++
+			}
 		}
 	}
 	if r != nil {
@@ -120,9 +122,12 @@ func printRevived(cmd *cobra.Command, s *storage.State, r *backup.Restored, from
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), `Restored from %s.
 Make sure that no node of the old cluster runs, now and later.
-Clients that renew keep their addresses. New clients get none, and clients that boot only reserved ones,
-%s: dhcpctl cluster recovery end --probe
+Clients that renew keep their addresses. The %d leases in the backup stay with their clients.
+%d of these certainly still run, so their devices also get them back when they boot. That relies on
+the clock of this machine, %s: if it is behind, set it, empty the data folder and restore again.
+New clients wait until their pool has recovered; dhcpctl cluster status shows how long.
+If they cannot wait: dhcpctl cluster recovery end --probe
 
-`, from, until)
+`, from, kept, certain, time.Now().UTC().Format(time.RFC3339))
 	return err
 }

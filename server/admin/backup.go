@@ -16,6 +16,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/backup"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -154,26 +155,56 @@ func (c chunks) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// closedPoolsNamed is the maximum number of closed pools that the status names.
+const closedPoolsNamed = 3
+
 // recovery says that the cluster recovers after it was restored from a backup, and when that ends.
 func (s *clusters) recovery() (words string, end *timestamppb.Timestamp) {
 	var until, doubt lease.Instant
-	var slow []storage.SlowPool
-	s.cluster.Read(func(v storage.View) { until, doubt, slow = v.Recovery(), v.Doubt(), v.SlowPools() })
-	switch {
-	case until == 0 && len(slow) > 0:
-		var ranges []string
-		for _, p := range slow {
-			ranges, until = append(ranges, p.First.String()+"-"+p.Last.String()), max(until, p.Until)
+	var closed []string
+	var pools int
+	s.cluster.Read(func(v storage.View) {
+		until, doubt = v.Recovery(), v.Doubt()
+		for _, p := range v.SlowPools() {
+			until = max(until, p.Until)
 		}
-		return "restored from a backup: BOOTP clients may use addresses of " + strings.Join(ranges, ", ") +
-			" that the cluster does not know of, and new clients get none of these", s.wall(until)
+		if until == 0 {
+			return
+		}
+		for _, p := range v.Config().AllPools() {
+			pools++
+			if v.ClosedUntil(p) != 0 {
+				closed = append(closed, closedPoolWords(v, p))
+			}
+		}
+	})
+	const restored = "restored from a backup: "
+	switch n := len(closed); {
+	case n > 0:
+		if n > closedPoolsNamed {
+			closed = append(closed[:closedPoolsNamed], fmt.Sprintf("and %d more", n-closedPoolsNamed))
+		}
+		return fmt.Sprintf(restored+"clients keep their addresses, but new clients get none from %d of %d "+
+			"pools (%s)", n, pools, strings.Join(closed, "; ")), s.wall(until)
 	case until == 0 && doubt == 0:
 		return "", nil
-	case until == 0:
-		return "restored from a backup: an address is probed before a new client gets it", s.wall(doubt)
 	}
-	return "restored from a backup: only clients that renew, and those with a reservation, get addresses",
-		s.wall(until)
+	return restored + "an address is probed before a new client gets it", s.wall(max(until, doubt))
+}
+
+// closedPoolWords names a pool that is closed to new clients, and says for how many minutes.
+func closedPoolWords(v storage.View, p *config.CompiledPool) string {
+	words := p.Range.First.String() + "-" + p.Range.Last.String()
+	if until := v.ClosedUntil(p); until != lease.Never {
+		minutes := (int64(v.Clock().Until(until)) + 59) / 60
+		words += " for " + strings.TrimSuffix((time.Duration(minutes)*time.Minute).String(), "0s")
+	} else {
+		words += " until you end the recovery"
+	}
+	if v.IsSlow(p) {
+		words += ", because BOOTP clients do not renew"
+	}
+	return words
 }
 
 // EndRecovery ends that on an operator's word.

@@ -416,6 +416,7 @@ func (b backend) leaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instan
 		BookedTime:      b.wall(l.Booked),
 		ReusableTime:    b.wall(l.FreeFrom()),
 		Permanent:       l.Booked == lease.Never,
+		FromBackup:      l.Restored != lease.NotRestored && l.Status == lease.Bound && l.FreeFrom() > now,
 		CircuitId:       circuit,
 		RemoteId:        remote,
 		RelayAgentInfo:  []byte(l.RelayInfo),

@@ -58,6 +58,8 @@ type Answer struct {
 	// Hold asks to keep the address for the client before the OFFER leaves. Firm says that it is the client's
 	// already, or reserved for it: if it is on hold for another client, that hold gives way.
 	Hold, Firm bool
+	// Booked says that Result is the rest of a booking, for a client that boots while the log cannot be asked.
+	Booked bool
 	// Extend raises the booking of a renewal after the answer; nil if that is not needed.
 	Extend *storage.Extend
 	// Instead is what an OFFER says that is one of no address, and settings what it is made from.

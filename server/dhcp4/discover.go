@@ -57,7 +57,7 @@ func (c *chooser) discover() Decision {
 		return noAnswer(outcome.TooEarly)
 	}
 	if !c.self.InTouch {
-		return noAnswer(outcome.OutOfTouch)
+		return c.offerBooked(minSecs)
 	}
 	if ahead := c.ahead(minSecs); len(ahead) > 0 {
 		return Decision{Ahead: ahead}
@@ -99,6 +99,23 @@ func (c *chooser) discover() Decision {
 		}}
 	}
 	return d
+}
+
+// offerBooked decides about a DISCOVER while this node is out of touch with the leader. Only a client with a
+// booking gets an offer: the rest of that booking (HA-012).
+func (c *chooser) offerBooked(minSecs lease.Seconds) Decision {
+	client := c.client()
+	answer := c.restOfBooking(&client, netip.Addr{})
+	if !answer.Booked {
+		return noAnswer(outcome.OutOfTouch)
+	}
+	if ahead := c.ahead(minSecs); len(ahead) > 0 {
+		return Decision{Ahead: ahead}
+	}
+	if instead, settings := c.without(answer.Result.Lease.Addr); instead != 0 { // V4-105
+		return Decision{Reply: OfferMsg, Answer: Answer{Instead: instead, settings: settings}}
+	}
+	return Decision{Reply: OfferMsg, Answer: answer}
 }
 
 // plenty says whether the pool of a has plentyFree.
@@ -205,10 +222,11 @@ func (c *chooser) spare(client storage.Client, a, wish netip.Addr, own *lease.Bu
 	return a, false
 }
 
-// current says whether a is what the client has now: then it may well answer, and is not probed (V4-109).
+// current says whether a is what the client has now: then it may well answer, and is not probed (V4-109). An
+// uncertain lease from a backup does not count, because another client may have got the address since.
 func (c *chooser) current(a netip.Addr) bool {
 	l, ok := c.view.Lease(a)
-	if !ok || l.Status == lease.Offered || l.FreeFrom() <= c.view.Clock() {
+	if !ok || l.Status == lease.Offered || l.FreeFrom() <= c.view.Clock() || l.Restored == lease.Uncertain {
 		return false
 	}
 	firm, _ := c.firm(a)

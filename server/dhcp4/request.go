@@ -69,16 +69,31 @@ func (c *chooser) request() Decision {
 	}}
 }
 
-// selecting decides about a client that takes an offer, of this node or of another one.
+// selecting decides about a client that takes an offer, of this node or of another one. If the address is
+// booked for the client and the log cannot be asked, the client gets the rest of the booking (HA-012).
 func (c *chooser) selecting(bind storage.Bind) Decision {
+	answer := c.restOfBooking(&bind.Client, bind.Addr)
+	if answer.Booked && !c.self.InTouch {
+		return Decision{Reply: ACK, Answer: answer}
+	}
 	held, ok := c.self.Offers.Of(c.Holder, c.Path.Link)
 	offered := ok && held.Addr == bind.Addr
 	if offered && held.Config != nil && held.Config != c.Config {
 		c.Config, c.Classes = held.Config, held.Classes // The reply is made as the OFFER was (V4-067, HA-014).
 	}
-	return Decision{Reply: ACK, Drop: true, Proposal: Proposal{
-		Command: bind, Stranger: !offered && !c.holds(bind.Addr),
+	return Decision{Reply: ACK, Drop: true, Answer: answer, Proposal: Proposal{
+		Command: bind, Stranger: !offered && !c.holds(bind.Addr), Fallback: answer.Booked,
 	}}
+}
+
+// restOfBooking returns what a client that boots can be told without the log, about the address named or, if
+// that is invalid, about any. It returns the zero Answer if there is nothing.
+func (c *chooser) restOfBooking(client *storage.Client, named netip.Addr) (answer Answer) {
+	if c.self.Anchored {
+		answer.Result, answer.Booked = c.view.RestOfBooking(client, c.Path.Link, named, c.query.asked(),
+			c.self.Upper)
+	}
+	return answer
 }
 
 // news says whether the log has to hear of a renewal although the booking is long enough: the relay agent

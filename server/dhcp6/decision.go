@@ -32,6 +32,8 @@ type Decision struct {
 	Reply MessageType
 	// Rapid says that what a client solicits is bound to it at once (RFC 9915 §18.3.1).
 	Rapid bool
+	// Booked says that a client that boots gets the rest of its bookings, because the log cannot be asked.
+	Booked bool
 	// IAs is what becomes of each IA, in the order of the message.
 	IAs []Answer
 	// onLink says of a CONFIRM whether all its addresses are on the client's link.

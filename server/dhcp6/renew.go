@@ -67,6 +67,9 @@ func (c *chooser) ask(a *Answer) {
 
 // name finds out which leases of an IA are to be answered: those that the client names or, if it names none,
 // those that it has. It says whether the IA has any on the link, as far as this node knows.
+//
+// An uncertain lease from a backup does not count. A router also rebinds when it boots, and a client may name
+// nothing, so neither message proves that the client still has that lease.
 func (c *chooser) name(a *Answer) (known bool) {
 	for _, l := range a.ia.Leases {
 		valid := a.ia.Kind == IANA && !l.Addr.IsUnspecified() || lease.ValidPrefix(l.Addr, l.Bits)
@@ -76,7 +79,7 @@ func (c *chooser) name(a *Answer) (known bool) {
 	}
 	names := len(a.named) > 0
 	for _, l := range c.view.Held(a.Key) {
-		if l.FreeFrom() <= c.view.Clock() || !c.link.Contains(l.Addr) {
+		if l.FreeFrom() <= c.view.Clock() || !c.link.Contains(l.Addr) || l.Restored == lease.Uncertain {
 			continue
 		}
 		known = true
@@ -118,10 +121,10 @@ func (c *chooser) renewal(a *Answer) (enough bool) {
 	return enough
 }
 
-// WithoutCluster makes of d the answer to a renewal when the cluster could not be asked: what is left of the
-// bookings, where that is worth telling. It is false if nothing is.
+// WithoutCluster makes of d the answer to a renewal or a REQUEST when the cluster could not be asked: what is
+// left of the bookings, where that is worth telling. It is false if nothing is.
 func (d *Decision) WithoutCluster() bool {
-	if d.query.Type != Renew && d.query.Type != Rebind {
+	if d.query.Type != Renew && d.query.Type != Rebind && d.query.Type != Request {
 		return false
 	}
 	left := false

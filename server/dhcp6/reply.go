@@ -105,6 +105,8 @@ func (d *Decision) leases(out *Made, r *storage.Result) (first netip.Addr) {
 		out.Outcome = outcome.ExhaustedTold
 	case d.Reply == Advertise:
 		out.Outcome = outcome.Offered
+	case d.Booked:
+		out.Outcome = outcome.RenewedWithoutQuorum
 	case r == nil:
 		out.Outcome = outcome.Renewed
 	default:

@@ -35,6 +35,9 @@ func (c *chooser) answer(ia *IA) (a Answer, wish netip.Addr, bits uint8) {
 // from this node's own part is held here; otherwise the log is asked, as in DHCPv4.
 func (c *chooser) solicit() Decision {
 	if !c.self.InTouch {
+		if d, ok := c.booked(Advertise); ok {
+			return d
+		}
 		return noAnswer(outcome.OutOfTouch)
 	}
 	d := Decision{Reply: Advertise, IAs: make([]Answer, 0, len(c.query.IAs))}
@@ -83,6 +86,32 @@ func (c *chooser) solicit() Decision {
 	return d
 }
 
+// booked answers a client that boots while this node is out of touch with the leader: each IA gets the rest
+// of its booking, and the reply leaves out the IAs that have none (HA-012). It is false if no IA has one.
+func (c *chooser) booked(reply MessageType) (d Decision, ok bool) {
+	d = Decision{Reply: reply, Booked: true}
+	for i := range c.query.IAs {
+		a, wish, _ := c.answer(&c.query.IAs[i])
+		if reply == Advertise {
+			wish = netip.Addr{} // In a SOLICIT it is only a hint.
+		}
+		a.Results = c.restOfBooking(a.Key, wish)
+		ok = ok || a.Results[0].Refusal == storage.Granted
+		d.IAs = append(d.IAs, a)
+	}
+	return d, ok
+}
+
+// restOfBooking returns the one Result that an IA which boots can be told without the log, about the address
+// named or, if that is invalid, about any.
+func (c *chooser) restOfBooking(k lease.Key, named netip.Addr) []storage.Result {
+	client := c.client(k)
+	if r, ok := c.view.RestOfBooking(&client, c.Path.Link, named, 0, c.self.Upper); ok && c.self.Anchored {
+		return []storage.Result{r}
+	}
+	return []storage.Result{{Refusal: storage.HolderWaits}}
+}
+
 // bindAtOnce has the cluster bind what the client would be offered (V6-031).
 func (c *chooser) bindAtOnce(d *Decision) {
 	d.Reply = Reply
@@ -98,8 +127,13 @@ func (c *chooser) bindAtOnce(d *Decision) {
 
 // request binds an address or a prefix to each IA. What the client names is a wish, like that of who is bound
 // at once: there is no NAK that would send it back to the beginning. But it is told if all that it names
-// belongs to another link (V6-041).
+// belongs to another link (V6-041). If the log cannot be asked, an IA gets the rest of its booking (HA-012).
 func (c *chooser) request() Decision {
+	if !c.self.InTouch {
+		if d, ok := c.booked(Reply); ok {
+			return d
+		}
+	}
 	d := Decision{Reply: Reply, IAs: make([]Answer, 0, len(c.query.IAs))}
 	for i := range c.query.IAs {
 		a, wish, bits := c.answer(&c.query.IAs[i])
@@ -108,6 +142,7 @@ func (c *chooser) request() Decision {
 			mode = storage.Selecting
 		}
 		a.commands = []storage.Command{c.bind(a.Key, wish, bits, mode)}
+		a.Results = c.restOfBooking(a.Key, wish)
 		held, offered := c.self.Offers.Of(a.Key, c.Path.Link)
 		d.Stranger = d.Stranger || !(offered && held.Addr == wish) && !c.holds(a.Key, wish)
 		d.IAs = append(d.IAs, a)

@@ -93,7 +93,8 @@ func (x *Explanation) Lines() []Line {
 	}
 	add("reservation", x.promise())
 	if x.Recovery != 0 {
-		add("recovery", "the cluster was restored from a backup: new clients get no address until it has recovered")
+		add("recovery", "the cluster was restored from a backup: new clients get no address from a pool "+
+			"until the pool has recovered")
 	}
 	for i := range x.Leases {
 		add("lease", x.leaseWords(&x.Leases[i]))

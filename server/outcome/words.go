@@ -19,7 +19,8 @@ var outcomes = [...]entry{
 	},
 	RenewedWithoutQuorum: {
 		"renewed_without_quorum",
-		"A client renewed its lease while the cluster had no quorum. It was told the time that remains.",
+		"A client renewed its lease, or booted, while the cluster had no quorum. It got the time that remains of " +
+			"its booking.",
 		"Start nodes until a majority runs: leases expire one by one. See dhcpctl cluster status.",
 	},
 	Denied: {
@@ -139,8 +140,8 @@ var outcomes = [...]entry{
 	},
 	OutOfTouch: {
 		"out_of_touch",
-		"This node has not heard from the leader for some seconds, so it makes no offers and answers no " +
-			"leasequery.",
+		"This node has not heard from the leader for some seconds, so it offers addresses only to clients " +
+			"that have a booking, and answers no leasequery.",
 		"Check the network between the nodes: dhcpctl cluster status.",
 	},
 	NoQuorum: {
@@ -174,8 +175,8 @@ var outcomes = [...]entry{
 	HolderWaits: {
 		"holder_waits",
 		"The client may not have its last address any more, but the address is not free for others yet either. " +
-			"So it gets neither ACK nor NAK.",
-		"Nothing. It ends when the address becomes free.",
+			"So it gets neither ACK nor NAK. After a restore from a backup: another client may use the address.",
+		"Nothing. It ends when the address becomes free, or when its pool has recovered: dhcpctl cluster status.",
 	},
 	UnknownClient: {
 		"unknown_client",

@@ -243,3 +243,50 @@ func (c *Compiled) longest(asked lease.Seconds) lease.Seconds {
 	}
 	return longest
 }
+
+// UsualLeases is UsualLease for each pool of each subnet and, with a nil pool, for the subnet outside its
+// pools. Classes and global reservations apply everywhere, and other reservations on their whole link.
+func (c *Compiled) UsualLeases(each func(*CompiledSubnet, *CompiledPool, lease.Seconds)) {
+	var everywhere lease.Seconds
+	for i := range c.Config.Classes {
+		everywhere = max(everywhere, c.Config.Classes[i].longestDefault())
+	}
+	for i := range c.Config.Reservations {
+		everywhere = max(everywhere, c.Config.Reservations[i].longestDefault())
+	}
+	for _, link := range c.Links {
+		onLink := everywhere
+		for _, sub := range link.Subnets {
+			for i := range sub.Reservations {
+				onLink = max(onLink, sub.Reservations[i].longestDefault())
+			}
+		}
+		for _, sub := range link.Subnets {
+			each(sub, nil, max(onLink, sub.Effective.longestDefault()))
+			for _, pool := range sub.Pools {
+				each(sub, pool, max(onLink, pool.Effective.longestDefault()))
+			}
+		}
+	}
+}
+
+// longestDefault returns the longest default lease time that s sets for any class; 0 if it sets none.
+func (s *Settings) longestDefault() (longest lease.Seconds) {
+	for one := range s.all {
+		if one.Lease.Default != nil {
+			longest = max(longest, *one.Lease.Default)
+		}
+	}
+	return longest
+}
+
+// longestDefault returns the default lease time, or a longer one that the levels of e set for some classes.
+func (e *Effective) longestDefault() lease.Seconds {
+	longest := e.LeaseDefault
+	for v := e.varying; v != nil; v = v.outer.varying {
+		for i := range v.level.ByClass {
+			longest = max(longest, v.level.ByClass[i].longestDefault())
+		}
+	}
+	return longest
+}

@@ -34,6 +34,9 @@ func (l *Lease) Append(b []byte) []byte {
 	if l.ReleaseXID != 0 {
 		b = binary.BigEndian.AppendUint32(b, l.ReleaseXID)
 	}
+	if l.Restored != NotRestored {
+		b = append(b, byte(l.Restored))
+	}
 	return b
 }
 
@@ -46,7 +49,7 @@ const (
 	flagPrefix   = 16 // the length of the prefix follows
 	flagReleased = 32 // the ReleaseXID follows
 	flagUnnamed  = 64
-	flagsAll     = 127
+	flagRestored = 128 // Restored follows
 )
 
 func (l *Lease) flags() (f uint8) {
@@ -70,6 +73,9 @@ func (l *Lease) flags() (f uint8) {
 	}
 	if l.Unnamed {
 		f |= flagUnnamed
+	}
+	if l.Restored != NotRestored {
+		f |= flagRestored
 	}
 	return f
 }
@@ -117,9 +123,6 @@ func (p *parser) lease() (l Lease) {
 	l.HType = p.octet()
 	l.CHAddr, l.Hostname, l.RelayInfo, l.Counted, l.Class = p.text(), p.text(), p.text(), p.text(), p.text()
 	flags := p.octet()
-	if flags > flagsAll {
-		p.fail(errFlags)
-	}
 	l.BOOTP, l.Firmware, l.Varies = flags&flagBOOTP != 0, flags&flagFirmware != 0, flags&flagVaries != 0
 	l.Unnamed = flags&flagUnnamed != 0
 	if flags&flagXID != 0 {
@@ -132,6 +135,11 @@ func (p *parser) lease() (l Lease) {
 	}
 	if flags&flagReleased != 0 {
 		l.ReleaseXID = p.xid()
+	}
+	if flags&flagRestored != 0 {
+		if l.Restored = Restored(p.octet()); l.Restored != Uncertain && l.Restored != Certain {
+			p.fail(errFlags)
+		}
 	}
 	return l
 }

@@ -19,6 +19,8 @@ func full(t testing.TB) Lease {
 			f.Set(reflect.ValueOf(netip.MustParseAddr("2000::"))) // A prefix of any length can begin there.
 		case Status:
 			f.Set(reflect.ValueOf(Declined))
+		case Restored:
+			f.Set(reflect.ValueOf(Certain))
 		case Instant:
 			f.SetInt(int64(1000 + i))
 		case Seconds, uint8, uint32:
@@ -63,10 +65,10 @@ func TestParseLease_RefusesWhatIsNoLease(t *testing.T) {
 			t.Errorf("a prefix of length %d: refused: %t", bits, bits == 0)
 		}
 	}
-	l.XID, l.ReleaseXID, l.Bits = 0, 0, 0
+	l.XID, l.ReleaseXID, l.Bits, l.Restored = 0, 0, 0, NotRestored
 	flag := l.Append(nil)
-	if flag[len(flag)-1] = 128; !refused(flag) {
-		t.Error("a flag of 128 was taken")
+	if flag[len(flag)-1] = flagRestored; !refused(flag) || !refused(append(flag, 0)) || !refused(append(flag, 3)) {
+		t.Error("a flag for Restored was taken whose value does not follow, or is unknown")
 	}
 	if flag[len(flag)-1] = flagXID; !refused(flag) || !refused(append(flag, 0, 0, 0, 0)) {
 		t.Error("a flag for a transaction was taken that does not follow, or is 0")

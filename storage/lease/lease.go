@@ -37,6 +37,19 @@ func (s Status) String() string {
 	return "none"
 }
 
+// Restored says whether a lease is from the backup that the cluster was restored from, and has not been
+// granted again since (safety.md §6, feature level 4).
+type Restored uint8
+
+// The values of Restored. The numbers are stored in snapshots and are never reused.
+const (
+	NotRestored Restored = 0
+	// Uncertain marks a lease whose address the old cluster may have given to another client after the backup.
+	Uncertain Restored = 1
+	// Certain marks a lease whose booking outlasted the old cluster, so that no other client got the address.
+	Certain Restored = 2
+)
+
 // Lease is one address or delegated prefix and who holds it, or who held it last: a lease whose time has
 // passed stays, so that its client gets the address back (RFC 2131 §4.3.1), until another client gets it.
 type Lease struct {
@@ -46,6 +59,8 @@ type Lease struct {
 	// address.
 	Bits   uint8
 	Status Status
+
+	Restored Restored
 
 	// Booked is B: the log has promised the address to Client and to nobody else until then.
 	Booked Instant

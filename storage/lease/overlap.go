@@ -8,7 +8,7 @@ import "net/netip"
 
 // At returns what is known at now of address a or, if bits is not 0, of the prefix of that length that begins
 // there. If other leases overlap it, that is a lease of nobody's: it ends when one of them ends that has not
-// ended yet, or has ended with all of them.
+// ended yet, or has ended with all of them. That lease is Uncertain only if all that have not ended are.
 func (t *Table) At(a netip.Addr, bits uint8, now Instant) (Lease, bool) {
 	if a.Is6() {
 		return t.over(a, bits, now)
@@ -26,9 +26,12 @@ func (t *Table) over(a netip.Addr, bits uint8, now Instant) (out Lease, known bo
 		known = true
 		out = Lease{
 			Addr: a, Bits: bits, Status: Bound, Booked: max(out.Booked, l.Booked),
-			Reusable: max(out.Reusable, l.Reusable), Withheld: max(out.Withheld, l.Withheld),
+			Reusable: max(out.Reusable, l.Reusable), Withheld: max(out.Withheld, l.Withheld), Restored: out.Restored,
 		}
-		if l.FreeFrom() > now {
+		if l.FreeFrom() <= now {
+			continue
+		}
+		if out.Restored = l.Restored; l.Restored != Uncertain {
 			break
 		}
 	}

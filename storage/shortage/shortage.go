@@ -83,8 +83,8 @@ func Of(v storage.View, link *config.Link, c Client) Shortage {
 		}
 	}
 	s.Open = len(open)
-	usable := func(p *config.CompiledPool) bool { return !v.IsSlow(p) }
-	s.recovers = v.Recovery() != 0 || len(open) > 0 && !slices.ContainsFunc(open, usable)
+	usable := func(p *config.CompiledPool) bool { return v.ClosedUntil(p) == 0 }
+	s.recovers = len(open) > 0 && !slices.ContainsFunc(open, usable)
 	if s.Free == 0 {
 		s.look(v, open)
 	}

@@ -426,7 +426,10 @@ type Lease struct {
 	// duid is the DUID of the machine in hex, if it is known. DHCPv4 clients can have one, too (RFC 4361).
 	Duid string `protobuf:"bytes,17,opt,name=duid,proto3" json:"duid,omitempty"`
 	// iaid is the number of the identity association (IA) that has the lease; unset in DHCPv4.
-	Iaid          *uint32 `protobuf:"varint,18,opt,name=iaid,proto3,oneof" json:"iaid,omitempty"`
+	Iaid *uint32 `protobuf:"varint,18,opt,name=iaid,proto3,oneof" json:"iaid,omitempty"`
+	// from_backup says that the lease is from the backup that the cluster was restored from, and that its client has
+	// not renewed it yet. The address is kept for the client until reusable_time.
+	FromBackup    bool `protobuf:"varint,19,opt,name=from_backup,json=fromBackup,proto3" json:"from_backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -585,6 +588,13 @@ func (x *Lease) GetIaid() uint32 {
 		return *x.Iaid
 	}
 	return 0
+}
+
+func (x *Lease) GetFromBackup() bool {
+	if x != nil {
+		return x.FromBackup
+	}
+	return false
 }
 
 type ListLeasesRequest struct {
@@ -2334,7 +2344,7 @@ var File_admin_v1_lease_proto protoreflect.FileDescriptor
 
 const file_admin_v1_lease_proto_rawDesc = "" +
 	"\n" +
-	"\x14admin/v1/lease.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd0\x05\n" +
+	"\x14admin/v1/lease.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf1\x05\n" +
 	"\x05Lease\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x124\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1c.port67.admin.v1.LeaseStatusR\x06status\x12\x16\n" +
@@ -2358,7 +2368,9 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\tremote_id\x18\x0f \x01(\tR\bremoteId\x12(\n" +
 	"\x10relay_agent_info\x18\x10 \x01(\fR\x0erelayAgentInfo\x12\x12\n" +
 	"\x04duid\x18\x11 \x01(\tR\x04duid\x12\x17\n" +
-	"\x04iaid\x18\x12 \x01(\rH\x00R\x04iaid\x88\x01\x01B\a\n" +
+	"\x04iaid\x18\x12 \x01(\rH\x00R\x04iaid\x88\x01\x01\x12\x1f\n" +
+	"\vfrom_backup\x18\x13 \x01(\bR\n" +
+	"fromBackupB\a\n" +
 	"\x05_iaid\"\x9f\x02\n" +
 	"\x11ListLeasesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +

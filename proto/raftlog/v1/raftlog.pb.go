@@ -2348,9 +2348,11 @@ func (x *SetLevel) GetLevel() uint32 {
 }
 
 type Checkpoint struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Index  uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Digest []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	// wall is the leader's wall time in seconds since 1970. From feature level 4 on.
+	Wall          int64 `protobuf:"varint,3,opt,name=wall,proto3" json:"wall,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2397,6 +2399,13 @@ func (x *Checkpoint) GetDigest() []byte {
 		return x.Digest
 	}
 	return nil
+}
+
+func (x *Checkpoint) GetWall() int64 {
+	if x != nil {
+		return x.Wall
+	}
+	return 0
 }
 
 type PutAccount struct {
@@ -4080,6 +4089,7 @@ type Lease struct {
 	Varies        bool                   `protobuf:"varint,19,opt,name=varies,proto3" json:"varies,omitempty"`
 	ReleaseXid    uint32                 `protobuf:"varint,20,opt,name=release_xid,json=releaseXid,proto3" json:"release_xid,omitempty"`
 	Unnamed       bool                   `protobuf:"varint,21,opt,name=unnamed,proto3" json:"unnamed,omitempty"`
+	Restored      uint32                 `protobuf:"varint,22,opt,name=restored,proto3" json:"restored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4259,6 +4269,13 @@ func (x *Lease) GetUnnamed() bool {
 		return x.Unnamed
 	}
 	return false
+}
+
+func (x *Lease) GetRestored() uint32 {
+	if x != nil {
+		return x.Restored
+	}
+	return 0
 }
 
 var File_raftlog_v1_raftlog_proto protoreflect.FileDescriptor
@@ -4443,11 +4460,12 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12+\n" +
 	"\x04node\x18\x02 \x01(\v2\x17.port67.raftlog.v1.NodeR\x04node\" \n" +
 	"\bSetLevel\x12\x14\n" +
-	"\x05level\x18\x01 \x01(\rR\x05level\":\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\"N\n" +
 	"\n" +
 	"Checkpoint\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\fR\x06digest\"\xd7\x01\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\x12\x12\n" +
+	"\x04wall\x18\x03 \x01(\x03R\x04wall\"\xd7\x01\n" +
 	"\n" +
 	"PutAccount\x12\x1a\n" +
 	"\bexpected\x18\x01 \x01(\x04R\bexpected\x12\x12\n" +
@@ -4574,7 +4592,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\breserved\x18\t \x03(\v2$.port67.raftlog.v1.ReservationResultR\breserved\"E\n" +
 	"\x11ReservationResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\fR\aaddress\"\x89\x04\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xa5\x04\n" +
 	"\x05Lease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\fR\x06client\x12\x16\n" +
@@ -4599,7 +4617,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06varies\x18\x13 \x01(\bR\x06varies\x12\x1f\n" +
 	"\vrelease_xid\x18\x14 \x01(\rR\n" +
 	"releaseXid\x12\x18\n" +
-	"\aunnamed\x18\x15 \x01(\bR\aunnamedB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
+	"\aunnamed\x18\x15 \x01(\bR\aunnamed\x12\x1a\n" +
+	"\brestored\x18\x16 \x01(\rR\brestoredB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
 
 var (
 	file_raftlog_v1_raftlog_proto_rawDescOnce sync.Once

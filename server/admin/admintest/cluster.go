@@ -191,6 +191,18 @@ func (c *Cluster) Upgrade(name string) bool {
 	return c.Apply(storage.PutNode{Node: *found})[0].Refusal == storage.Granted
 }
 
+// Restore makes the cluster one that was just restored from a backup of itself, with n1 as its only node.
+func (c *Cluster) Restore() storage.Result {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	v := storage.ViewOf(c.state)
+	found := storage.Found{ClusterID: "restored"}
+	found.CACert, found.CAKey = v.CA()
+	found.Node, _ = v.Node(Self)
+	found.Node.Level = storage.Level
+	return c.state.Revive(found, 0)
+}
+
 // Configure puts a configuration into force as its author wrote it.
 func (c *Cluster) Configure(conf *config.Config, source string) storage.Result {
 	var revision uint64

@@ -36,7 +36,8 @@ export const pageOf = (address) => "#/leases/" + encodeURIComponent(address);
 
 export function statusOf(l) {
   const name = word(l.status, "LEASE_STATUS_");
-  return [el("span", { class: { bound: "good", declined: "bad" }[name] ?? "faint" }, name), l.reserved ? " · reserved" : ""];
+  return [el("span", { class: { bound: "good", declined: "bad" }[name] ?? "faint" }, name), l.reserved ? " · reserved" : "",
+    l.from_backup ? " · from the backup, not renewed yet" : ""];
 }
 
 /** lease is the page of an address. */

@@ -105,6 +105,9 @@ func TestWriter_AfterARestore(t *testing.T) {
 				}
 			})
 			w.apply(storage.EndRecovery{})
+			for _, a := range w.fromBackup() { // Their names stay for as long as their leases.
+				w.apply(storage.DeleteLease{Addr: a, Force: true})
+			}
 			<-time.After(time.Minute)
 			w.judge(nil, marked)
 			if got := w.everything(); len(got) >= len(before) {
@@ -112,4 +115,16 @@ func TestWriter_AfterARestore(t *testing.T) {
 			}
 		})
 	}
+}
+
+// fromBackup returns the addresses of the leases that were not renewed since the restore.
+func (w *world) fromBackup() (all []netip.Addr) {
+	w.Read(func(v storage.View) {
+		for l := range v.Leases(netip.Addr{}) {
+			if l.Restored != lease.NotRestored {
+				all = append(all, l.Addr)
+			}
+		}
+	})
+	return all
 }

@@ -320,6 +320,9 @@ func TestAnswer_AfterARestore(t *testing.T) {
 	)
 	recovering := s.serial("lab.example.org")
 	s.Apply(storage.EndRecovery{})
+	s.check(question{"laptop.lab.example.org", typeA, "10.67.1.2"}) // Its lease still holds.
+	s.Pass(48 * time.Hour)
+	s.Apply(storage.Tick{})
 	s.check(question{"laptop.lab.example.org", typeA, "NameError"})
 	if got := s.serial("lab.example.org"); got <= recovering {
 		t.Errorf("the serial number is %d after %d", got, recovering)
