@@ -138,8 +138,8 @@ func (j *judge) bounded(n *node) {
 	}
 }
 
-// offered judges an OFFER. A node does not offer an address to two clients at once (H), and makes no offers
-// while it is out of touch with the leader (P10).
+// offered judges an OFFER. A node does not offer an address to two clients at once (H), and while it is out
+// of touch with the leader it offers only what is bound to the client (P10).
 func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	a, _ := netip.AddrFromSlice(m.YourIPAddr.To4())
 	if m.TransactionID != d.xid || d.phase != selecting || a.IsUnspecified() {
@@ -165,7 +165,7 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 		j.broken("H: d%d at %v is offered %v", d.id, d.site.prefix, a)
 	case x.said != nil: // The log has it on offer.
 		return
-	case j.outOfTouch(n):
+	case j.outOfTouch(n) && !(l.Status == lease.Bound && d.has(&l)):
 		j.broken("P10: %s offers %v, and has not heard from a leader for %v", n.id, a, now-n.lastSync)
 	case held && !promised && !d.has(&l):
 		j.broken("H: %s offers %v to d%d, and has it on offer to d%d", n.id, a, d.id, other.d.id)

@@ -180,13 +180,13 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 		j.broken("L1: %s answers as %v, and the cluster is %v: who is bound by one node is not renewed by others",
 			n.id, d, j.duid)
 	}
-	if j.outOfTouch(n) && x.said == nil && r.MessageType == dhcpv6.MessageTypeAdvertise {
-		j.broken("P10: %s advertises, and has not heard from a leader for %v", n.id, j.c.w.now-n.lastSync)
-	}
 	told := toldIn(r)
 	j.onLink(n, m, r, told)
 	if r.MessageType == dhcpv6.MessageTypeAdvertise {
 		for i := range told {
+			if j.outOfTouch(n) && x.said == nil && !isBound6(n, m, &told[i]) {
+				j.broken("P10: %s advertises, and has not heard from a leader for %v", n.id, j.c.w.now-n.lastSync)
+			}
 			j.advertised(n, m, r, &told[i])
 		}
 		return
@@ -203,6 +203,16 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 			j.once(n, m, r, &told[i])
 		}
 	}
+}
+
+// isBound6 reports whether t gives an IA of m exactly one unit, and the node has that as bound to m.
+func isBound6(n *node, m *machine, t *told6) bool {
+	if len(t.living()) != 1 {
+		return false
+	}
+	l, _ := storage.ViewOf(n.state).Lease(t.living()[0].Addr())
+	k := (&ia{m: m, iaid: t.iaid, router: t.router}).key()
+	return l.Status == lease.Bound && has(&l, k, string(m.hw)) && unitOf(&l) == t.living()[0]
 }
 
 // promised6 judges what a REPLY says of one IA: what it may use is committed to it for so long (P2), and what

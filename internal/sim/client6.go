@@ -85,7 +85,7 @@ func (m *machine) restart(p phase) {
 		return
 	}
 	for _, a := range m.ias {
-		if !m.overstays {
+		if !m.overstays || m.c.trustsRenewals() {
 			a.has = slices.DeleteFunc(a.has, func(h holding) bool { return h.until <= m.c.w.now })
 		}
 	}
@@ -169,7 +169,7 @@ func (m *machine) timeout() {
 		m.live()
 	case m.phase == renewing && now >= m.t2:
 		m.restart(rebinding)
-	case m.phase == rebinding && now >= m.until() && (!m.overstays || m.c.w.oneIn(4)):
+	case m.phase == rebinding && now >= m.until() && (!m.overstays || m.c.trustsRenewals() || m.c.w.oneIn(4)):
 		m.restart(selecting)
 	default:
 		m.transmit()

@@ -180,7 +180,7 @@ func (n *node) commitCheckpoint() {
 	entries := v.Index() - min(v.Index(), l.checkpoint)
 	if policy.CheckpointDue(entries, since.Milliseconds(), checkEvery.Milliseconds()) {
 		l.checked, l.checkpoint = n.c.w.now, v.Index()+1
-		n.command(storage.Checkpoint{Index: v.Index(), Digest: v.Digest()})
+		n.command(v.Checkpoint(n.clocks.wallTime().Unix()))
 	}
 }
 
@@ -282,9 +282,9 @@ func (c *cluster) remove(n *node) {
 		m, known := v.Node(n.id)
 		switch {
 		case !known || m.Removed:
-			in := c.restored
+			in := c.restores
 			c.w.after(c.w.between(0, 30*time.Second), func() {
-				if c.restored == in && !c.allLost { // Else it is somebody else's host.
+				if c.restores == in && !c.allLost { // Else it is somebody else's host.
 					n.retire()
 				}
 			})

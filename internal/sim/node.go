@@ -101,10 +101,10 @@ func (n *node) whenAwake(life int, do func()) {
 
 // send has do happen at another node, if the message gets there and finds it alive.
 func (n *node) send(to *node, do func()) {
-	life, in := n.life, n.c.restored
+	life, in := n.life, n.c.restores
 	n.c.net.pass(n.index, to.index, func() {
 		// What was sent before a death may arrive after it, but no other cluster takes it.
-		if (n.life == life || n.c.w.oneIn(2)) && n.c.restored == in {
+		if (n.life == life || n.c.w.oneIn(2)) && n.c.restores == in {
 			to.whenAwake(to.life, do)
 		}
 	})

@@ -38,6 +38,8 @@ type judge struct {
 	imports bool          // the command is about a lease that another server granted, whatever is reserved here
 	ahead   time.Duration // by how much cluster time was ahead of true time when it was least
 	moved   bool          // by an operator
+	renews  bool          // the command is a Bind of a client that renews or rebinds
+	dated   wallReading   // the last wall time that the log has
 
 	claims map[netip.Addr][]claim
 	offers map[offerOf]offer
@@ -110,6 +112,9 @@ func (j *judge) happen(index int, r record) {
 		}
 		j.paced(index, e.At, r.stamped)
 		for _, c := range e.Commands {
+			if c, ok := c.(storage.Checkpoint); ok && c.Wall > 0 {
+				j.dated = wallReading{c.Wall, r.stamped}
+			}
 			results = append(results, j.carryOutParts(index, e.At, c))
 		}
 	}
@@ -183,6 +188,8 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		j.refusal(index, &c, &r)
 	}
 	_, j.imports = c.(storage.TakeLease)
+	bind, _ := c.(storage.Bind)
+	j.renews = bind.Mode == storage.Renewing || bind.Mode == storage.Rebinding
 	for _, l := range r.Cleared { // An operator has ended its quarantine.
 		j.book[l.Addr], _ = v.Lease(l.Addr)
 	}
@@ -274,7 +281,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 	l, ok := v.Lease(a)
 	if !ok {
 		delete(j.book, a)
-		if old.FreeFrom() > v.Clock() && old.Status != lease.Offered {
+		if old.FreeFrom() > v.Clock() && old.Status != lease.Offered && !(a.Is6() && outdated(v, &old)) {
 			j.broken("P3: entry %d forgets %v, which rests until %d; it is %d", index, a, old.FreeFrom(),
 				v.Clock())
 		}
@@ -282,12 +289,13 @@ func (j *judge) compare(index int, a netip.Addr) {
 	}
 	j.book[a] = l
 	same := !had || j.sameClient(&old, &l)
-	forgotten := a.Is6() && old.FreeFrom() <= v.Clock() // What is past may be, in IPv6 (P3).
+	adopted := j.renews && outdated(v, &old)
+	forgotten := a.Is6() && (old.FreeFrom() <= v.Clock() || outdated(v, &old)) // These may be, in IPv6 (P3).
 	switch {
 	case (l.Booked < old.Booked || l.Reusable < old.Reusable) && !forgotten:
 		j.broken("P3: entry %d lowers %v from %d, %d to %d, %d", index, a, old.Booked, old.Reusable, l.Booked,
 			l.Reusable)
-	case !same && old.Reusable > v.Clock() && !(j.c.trusting && old.GivenBack()):
+	case !same && old.Reusable > v.Clock() && !(j.c.trusting && old.GivenBack()) && !adopted:
 		j.broken("P6: entry %d gives %v of %v to %v at %d, before %d", index, a, old.Client, l.Client, v.Clock(),
 			old.Reusable)
 	case old.Status == lease.Declined && old.FreeFrom() > v.Clock() && !outdated(v, &old) &&
@@ -321,7 +329,8 @@ func quarantine(v storage.View) lease.Seconds {
 // outdated says whether l may be over since long: a backup had it so, and somebody may have the address
 // by now.
 func outdated(v storage.View, l *lease.Lease) bool {
-	return v.Clock() < v.Recovery() && l.Reusable <= v.Clock()
+	recovers := v.Recovery() != 0 || len(v.SlowPools()) > 0
+	return l.Restored == lease.Uncertain || recovers && l.Reusable <= v.Clock()
 }
 
 // has says whether l is that of a client, by its Key or its hardware address.

@@ -283,7 +283,7 @@ func (n *node) replicate(i int) {
 	}
 	to, term, sent := n.c.nodes[i], n.term, n.c.w.now
 	prev := n.next[i] - 1
-	unlogged := prev == 0 && n.c.restored // The log of a restored cluster begins behind a snapshot.
+	unlogged := prev == 0 && n.c.restores > 0 // The log of a restored cluster begins behind a snapshot.
 	if prev < n.applied-n.c.o.TrailingLogs && n.saved.index > prev || unlogged {
 		data, index := n.saved.data, n.saved.index
 		n.send(to, func() { to.install(n, term, index, n.termAt(index), data, sent) })

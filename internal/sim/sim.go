@@ -4,7 +4,7 @@
 // What runs is the product: server.Serve4 and everything below it, the codec of the log, Apply, snapshots,
 // cluster time. An exchange is a coroutine: it is held where it calls a port, and goes on, or dies, when the
 // world says so. Read world.go, node.go, raftlog.go and oracle.go in this order; swarm.go is how worlds
-// differ, faults.go what goes wrong in them.
+// differ, faults.go and restore.go what goes wrong in them.
 //
 // This package is test machinery.
 package sim
@@ -93,9 +93,9 @@ type cluster struct {
 	collects time.Duration
 	// squatters is how many addresses of each link, from the first on, are used by machines that never ask.
 	squatters, squatters6 int
-	// allLost says that all nodes have lost everything, restored that the cluster goes on from a backup since
-	// then.
-	allLost, restored bool
+	// allLost says that all nodes have lost everything; restores counts the restores from a backup.
+	allLost  bool
+	restores int
 	// pace is how much slower than usual the nodes' heartbeats and elections are.
 	pace time.Duration
 	// stillMax is how long a machine may stand still with all its clocks, unseen (safety.md §2).
@@ -131,6 +131,9 @@ func play(o Options, words bool) (v Verdict) {
 	c.faults.stop()
 	c.w.run(c.o.Lasts+settleFor/6, failed)
 	waiting, waiting6 := c.judge.waiting(), c.judge.waiting6()
+	if c.allLost { // What the lost cluster had available says nothing about the restored one.
+		waiting, waiting6 = nil, nil
+	}
 	c.w.run(c.o.Lasts+settleFor, failed)
 	if !failed() {
 		c.judge.atRest(waiting, waiting6)

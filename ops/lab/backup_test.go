@@ -30,8 +30,8 @@ subnets:
 `
 
 // TestBackup_P1_EverythingIsLost takes a backup while clients come, lets more of them come, has that written beside
-// it, kills all nodes and removes their data. The cluster that is made from both knows all leases, and not which of
-// them last; all clients keep their addresses, and new ones get none of these.
+// it, kills all nodes and removes their data. The cluster that is made from both knows all leases, and that they still
+// run; all clients keep their addresses, and new ones get none of these.
 func TestBackup_P1_EverythingIsLost(t *testing.T) {
 	r := newRig(t, Options{Config: shortLeases}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	old := r.load.Add(load.Group{Clients: 400, Rate: 100})
@@ -60,6 +60,9 @@ func TestBackup_P1_EverythingIsLost(t *testing.T) {
 		"--identity", identity)
 	r.must(err)
 	t.Log(out)
+	if !strings.Contains(out, "The 400 leases in the backup") || !strings.Contains(out, "400 of these certainly still run") {
+		t.Error("the restore does not say that all 400 bookings certainly still run")
+	}
 	r.restart(1)
 	var known struct{ Leases []json.RawMessage }
 	out, err = r.Ctl(t.Context(), 1, "lease", "list", "-o", "json")
@@ -67,6 +70,9 @@ func TestBackup_P1_EverythingIsLost(t *testing.T) {
 	r.must(json.Unmarshal([]byte(out), &known))
 	if n := len(known.Leases); n < 400 {
 		t.Errorf("the cluster knows %d leases, want those after the backup as well: 400", n)
+	}
+	if !strings.Contains(out, `"from_backup": true`) || strings.Contains(out, "LEASE_STATUS_EXPIRED") {
+		t.Error("the leases are not shown as bound and from the backup")
 	}
 	r.must(r.Grow(t.Context(), 2))
 	r.must(r.Grow(t.Context(), 3))

@@ -169,7 +169,7 @@ func TestChaos_P10_CutOff(t *testing.T) {
 	r.steady(1)
 }
 
-// TestChaos_HA012_NoQuorum kills two nodes of three.
+// TestChaos_HA012_NoQuorum kills two nodes of three. Clients renew, and a device that boots keeps its address.
 func TestChaos_HA012_NoQuorum(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{
 		// Renewals go to all nodes: those of the dead ones are answered by the one that lives.
@@ -177,12 +177,27 @@ func TestChaos_HA012_NoQuorum(t *testing.T) {
 	})
 	old := r.load.Add(load.Group{Clients: 100, Rate: 100, Plan: load.Plan{RenewAfter: 2 * time.Second}})
 	r.holding(old, 100)
+	host, err := r.AddHost(t.Context(), "", LAN, "")
+	r.must(err)
+	boot := func() Event { // udhcpc remembers nothing, and begins with a DISCOVER.
+		udhcpc, err := r.StartClient(host, Udhcpc, 0)
+		r.must(err)
+		defer udhcpc.End()
+		udhcpc.passed = len(udhcpc.Events())
+		bound, err := udhcpc.Await(t.Context(), "bound", 40*time.Second)
+		r.must(err)
+		return bound
+	}
+	before := boot()
 	leader, follower := r.leader(), r.follower()
 	r.must(r.Node(leader).Kill())
 	r.must(r.Node(follower).Kill())
 
 	fresh := r.load.Add(load.Group{Clients: 50, Rate: 50})
 	r.renewed(old, 400)
+	if after := boot(); after.Address != before.Address {
+		t.Errorf("without a quorum udhcpc boots with %s, want its address %s", after.Address, before.Address)
+	}
 	if rep := fresh.Report(); rep.Bound != 0 || rep.NAKs != 0 {
 		t.Errorf("without a quorum %d new clients were bound, %d refused", rep.Bound, rep.NAKs)
 	}

@@ -25,8 +25,8 @@ func (c *crowd4) renew(ctx context.Context, n int) error {
 	return err
 }
 
-// After a restore from a backup all names stay, also those of clients that came after it. When the cluster has
-// recovered, those are gone whose clients did not renew: by themselves if the backup knows them, else by the commands
+// After a restore from a backup all names stay, also those of clients that came after it. Names of clients that
+// do not renew are removed with their leases if the backup knows them, and otherwise by the commands
 // in docs/operations/backup.md.
 func TestDNSUpdates_AfterARestore(t *testing.T) {
 	ctx := t.Context()
@@ -83,7 +83,11 @@ func TestDNSUpdates_AfterARestore(t *testing.T) {
 	c.every(t, here, func(n int) error { return c.renew(ctx, n) })
 	s.await(ctx, "10.67.0.53", "example.org", forward)
 	sh("dhcpctl cluster recovery end --yes")
+	s.await(ctx, "10.67.0.53", "example.org", forward) // The leases in the backup still hold, and so do their names.
 	for _, n := range gone {
+		if n < 50 {
+			sh(fmt.Sprintf("dhcpctl lease delete %s --force --yes", c.addrs[n]))
+		}
 		delete(c.names, n)
 	}
 	page := readFile(t, "../../docs/operations/backup.md")
