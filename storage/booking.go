@@ -166,8 +166,8 @@ func exchange(e *config.Effective, xid uint32) uint32 {
 }
 
 // renewal is View.Renewal. What firmware has is for the log to renew, so that it hears as soon as another
-// speaks under the same Key: that one is not gone when the next comes (adr/0021). So is a lease
-// from a backup, which stays marked until the log has heard from its client.
+// speaks under the same Key: that one is not gone when the next comes (design/clients.md#firmware-handover).
+// So is a lease from a backup, which stays marked until the log has heard from its client.
 func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
 	l, has := s.leases.Get(v.addr)
 	if !has || l.Bits != v.bits || s.config == nil || l.Status != lease.Bound || l.Firmware {

@@ -19,5 +19,6 @@ func (s *State) RevertBooking(a netip.Addr, earlier lease.Lease) {
 	}
 	l.Booked = min(l.Booked, max(earlier.Booked, s.clock))
 	l.Reusable = min(l.Reusable, max(earlier.Reusable, s.clock))
+	l.Restored = earlier.Restored // A booking that was uncertain before these entries is uncertain again.
 	s.leases.Put(l)
 }
