@@ -103,3 +103,17 @@ func TestReplay_P1_AnUncommittedLeaseGoesToTheClientThatRenews(t *testing.T) {
 		}
 	}
 }
+
+// A second disaster strikes during a recovery. A restore books uncertain leases again for a long time, so an
+// uncommitted renewal must not make such a booking look certain.
+func TestReplay_P1_AnUncertainLeaseStaysUncertain(t *testing.T) {
+	s, l := replayed(t)
+	first := storage.Found{ClusterID: "new", Node: storagetest.Member("n1", "10.67.0.2")}
+	if r := s.Revive(first, 0); r.Refusal != storage.Granted {
+		t.Fatal(r.Detail)
+	}
+	replay(s, []entry{entryAt(2, 1, 200, bind(1, 1, storage.Renewing))}, 1)
+	if got, _ := storage.ViewOf(s).Lease(l.Addr); got.Restored != lease.Uncertain {
+		t.Errorf("%+v, want it uncertain", got)
+	}
+}
