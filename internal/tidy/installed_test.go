@@ -20,7 +20,7 @@ func TestInstall_PagesThatMessagesName(t *testing.T) {
 	installed := filepath.Join(makeInstall(t), "usr/share/doc/port67")
 	page := regexp.MustCompile(`[\w./-]*\w\.md\b`)
 	named := 0
-	for place, text := range messages(t) {
+	for place, text := range allMessages(t) {
 		for _, name := range page.FindAllString(text, -1) {
 			named++
 			_, err := os.Stat(filepath.Join(installed, name))
@@ -55,9 +55,9 @@ MAKEFLAGS= make -f "$0/Makefile" --old-file=build install DESTDIR=root PREFIX=/u
 	return filepath.Join(c.Dir, "root")
 }
 
-// messages returns the texts that users can see, by their place: the strings of the product, the console, the
+// allMessages returns the texts that users can see, by their place: the strings of the product, the console, the
 // description of the API, the alert rules, the dashboard and the example configuration.
-func messages(t *testing.T) map[string]string {
+func allMessages(t *testing.T) map[string]string {
 	t.Helper()
 	r := load(t)
 	texts := map[string]string{}
