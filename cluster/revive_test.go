@@ -49,7 +49,7 @@ func TestRevive_GoesOnFromABackup(t *testing.T) {
 			return yes
 		})
 		n.Read(func(v storage.View) {
-			if l, ok := v.Lease(bind(1).Addr); !ok || l.StatusAt(v.Clock()) != lease.Expired {
+			if l, ok := v.Lease(bind(1).Addr); !ok || l.StatusAt(v.Clock()) != lease.Bound || l.Restored != lease.Certain {
 				t.Errorf("%s: the lease of the backup is %+v", n.info.Name, l)
 			}
 			if v.Revision() != 2 || v.Recovery() == 0 || v.ClusterID() == lost.cluster {
