@@ -150,7 +150,6 @@ var kinds = []fault{
 	{"lease taken in", func(c *cluster) { c.operate(c.foreignLease) }},
 	{"power cut", func(c *cluster) { c.blackout() }},
 	{"restored from a backup", func(c *cluster) { c.loseAll() }},
-	{"recovery ended", func(c *cluster) { c.operate(c.endRecovery) }},
 	{"reservation changed", func(c *cluster) { c.operate(c.changeReservation) }},
 }
 

@@ -107,6 +107,14 @@ func (c *cluster) revive(b backup) {
 	for range 2 {
 		c.join()
 	}
+	if c.w.oneIn(2) { // No reply of the lost cluster is on its way after a minute.
+		restores := c.restores
+		c.w.after(c.w.between(time.Minute, 3*time.Minute), func() {
+			if c.restores == restores {
+				c.operate(c.endRecovery)
+			}
+		})
+	}
 }
 
 // foreseeConfigs shows s the configurations in the log after its backup, because P1 needs the restore to know
@@ -215,7 +223,7 @@ func (c *cluster) endRecovery(v storage.View) storage.Command {
 		left := time.Duration(c.judge.clusterTime().Ceil().Until(l.Booked)) * time.Second
 		return until <= c.w.now || owns(&l) && l.Status == lease.Bound && until <= c.w.now+left
 	}
-	safe := c.restores > 0
+	safe := true
 	for a, claims := range c.judge.claims {
 		for _, claim := range claims {
 			safe = safe && known(a, claim.until, claim.d.has)

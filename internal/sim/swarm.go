@@ -132,7 +132,7 @@ func (c *cluster) config() *config.Config {
 		if c.w.oneIn(4) {
 			s.Allocation = config.AllocationLowest
 		}
-		if c.w.oneIn(4) { // After a restore its pool waits longer than the others.
+		if (int(told)+i)%4 == 0 { // After a restore its pool waits longer than the others.
 			s.Lease = config.LeaseTimes{Default: new(3 * told), Max: new(3 * told)}
 		}
 		if c.w.oneIn(3) {
