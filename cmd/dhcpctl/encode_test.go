@@ -46,7 +46,8 @@ func TestWriteJSON(t *testing.T) {
       "circuit_id": "",
       "remote_id": "",
       "relay_agent_info": "AQID",
-      "duid": ""
+      "duid": "",
+      "from_backup": false
     },
     {
       "address": "10.67.1.6",
@@ -60,7 +61,8 @@ func TestWriteJSON(t *testing.T) {
       "circuit_id": "",
       "remote_id": "",
       "relay_agent_info": "",
-      "duid": ""
+      "duid": "",
+      "from_backup": false
     }
   ],
   "next_page_token": ""
