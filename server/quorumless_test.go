@@ -86,6 +86,17 @@ func TestServe6_HA_012_RenewalWithoutQuorum(t *testing.T) {
 	}
 }
 
+// With renewals: committed, the operator does not trust the clock of a node without a quorum (safety.md §2).
+func TestServe6_P10_CommittedRenewalsNeedAQuorum(t *testing.T) {
+	s := newSite6(t, "renewals: committed"+floor6)
+	got, server := s.bind(1, na(1))
+	s.alone.Pass(100 * time.Minute)
+	s.loseQuorum()
+	if r := s.say(message(dhcpv6.MessageTypeRenew, 1, server, na(1, got[0]))); r != nil {
+		t.Errorf("the client gets %v (%v), want no answer", r, s.ended)
+	}
+}
+
 // TestServe6_P13_OnlyTheClusterDenies: without a quorum nobody is told that a lease is unknown, or that an address is of
 // another link. Other nodes may know better.
 func TestServe6_P13_OnlyTheClusterDenies(t *testing.T) {

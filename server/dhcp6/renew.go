@@ -19,8 +19,7 @@ import (
 // a host that becomes a router adds one to its REBIND.
 func (c *chooser) renew() Decision {
 	d := Decision{Reply: Reply}
-	all := c.self.Anchored && c.Config.Config.Renewals != config.RenewalsCommitted
-	ours := false
+	all, ours := true, false
 	for i := range c.query.IAs {
 		a := Answer{Key: c.query.key(&c.query.IAs[i]), ia: &c.query.IAs[i]}
 		a.known = c.name(&a)
@@ -98,7 +97,7 @@ func (a *Answer) names(l Lease) bool {
 // renewal finds out what the IA can be told within what the cluster has promised, and whether that is enough
 // to answer at once. If not, it is what the client is told should the cluster be out of reach (HA-012).
 func (c *chooser) renewal(a *Answer) (enough bool) {
-	if !c.self.Anchored {
+	if !c.self.Anchored || c.Config.Config.Renewals == config.RenewalsCommitted {
 		return false
 	}
 	enough = len(a.named) > 0
