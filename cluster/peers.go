@@ -292,7 +292,7 @@ func handledOf(x *peerv1.Exchange) Handled {
 // Tell reports to the other nodes that this one has answered an exchange. It does not wait.
 func (n *Node) Tell(h Handled) { n.peers.tellAll(h) }
 
-// flowWindow is the fixed flow-control window. To adapt a window, gRPC follows nearly every message with a ping.
+// flowWindow is the flow-control window. It is fixed, because gRPC adapts a window by frequent pings.
 const flowWindow = 1 << 20
 
 // messageMax bounds one message between nodes: a configuration must fit, a flood must not.
@@ -381,7 +381,8 @@ func (s *service) Tell(stream grpc.ClientStreamingServer[peerv1.ExchangesRequest
 			s.n.peers.onHandled(from, handledOf(x))
 		}
 		if s.n.peers.onLoad != nil {
-			s.n.peers.onLoad(from, Load{time.Duration(in.GetDelayMicros()) * time.Microsecond, uint8(in.GetHandover())})
+			delay := time.Duration(in.GetDelayMicros()) * time.Microsecond
+			s.n.peers.onLoad(from, Load{delay, uint8(in.GetHandover())})
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 const (
 	// holdMax is how long a repeated call is held at most.
 	holdMax = 2 * time.Second
-	// contactMax is the age up to which a follower's last answer may stand for its answer to a repeated call. The
-	// library counts that answer as a contact, so a leader that is cut off can step down this much later.
+	// contactMax is how old a follower's last answer may be if a repeated call is left out. The library counts
+	// such a call as a contact, so a leader that is cut off can step down this much later.
 	contactMax = 120 * time.Millisecond
 )
 
@@ -58,7 +58,8 @@ func (r *repeats) wake() {
 
 // state reports whether the follower has acknowledged the same call without entries before. If so, and if the
 // log has not grown since, it also returns a channel that is closed when either may have changed.
-func (r *repeats) state(id raft.ServerID, args *raft.AppendEntriesRequest) (repeat bool, changed chan struct{}) {
+func (r *repeats) state(id raft.ServerID, args *raft.AppendEntriesRequest,
+) (repeat bool, changed chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.confirmed[id]

@@ -99,7 +99,8 @@ var _ Network = (*Transport)(nil)
 // New returns a Transport over n.
 func New(n Network, g Guards) *Transport {
 	return &Transport{
-		Network: n, guards: g, pace: newPace(g.Voters), repeats: repeats{confirmed: map[raft.ServerID]confirmation{}},
+		Network: n, guards: g, pace: newPace(g.Voters),
+		repeats:  repeats{confirmed: map[raft.ServerID]confirmation{}},
 		installs: map[raft.ServerID]installs{}, lastContact: map[raft.ServerID]time.Time{},
 		acks: map[raft.ServerID]Ack{}, failed: map[raft.ServerID]time.Time{},
 		transferTimes: map[raft.ServerID]time.Duration{},

@@ -25,7 +25,8 @@ const (
 // StandBy records that x arrived by p and that the node first should answer it. It returns Due and records
 // nothing if the message needs a full decision: if first is not known to receive messages from p, or if the
 // client repeats a message.
-func (n *Peers) StandBy(x answering.Exchange, heard time.Time, p answering.Path, first storage.NodeID) Progress {
+func (n *Peers) StandBy(x answering.Exchange, heard time.Time, p answering.Path, first storage.NodeID,
+) Progress {
 	t, path := conversationOf(x), n.path(p)
 	n.mu.Lock()
 	defer n.mu.Unlock()
