@@ -52,12 +52,15 @@ func TestOffers_ToldToTheOtherNodes(t *testing.T) {
 // burst.
 func rush(seed uint64, clients, spare int, burst time.Duration, level uint32) *cluster {
 	c := build(Options{
-		Seed: seed, Nodes: 3, Devices: clients, Pool: clients + spare, Lasts: 90 * time.Second, IPv4Only: true,
+		Seed: seed, Nodes: 3, Devices: clients, Pool: clients + spare, Lasts: 160 * time.Second, IPv4Only: true,
 	}, false)
 	c.smallTables, c.strict, c.annexed, c.squatters, c.pace = false, false, false, 0, 1
 	c.collects = 3 * time.Second
 	c.weights, c.faults.kinds = actionWeights{renews: 100}, nil
 	c.net.lost, c.net.doubled, c.net.slowIn, c.net.slow, c.net.steady = 200, 0, 0, time.Millisecond, true
+	// While packets are lost, a client can miss all its answers. So the losses end, and then each client
+	// retransmits once more, after 65 s at most.
+	c.w.after(90*time.Second, func() { c.net.lost = 0 })
 	site, told, free := c.sites[0], lease.Seconds(600), &config.Rate{}
 	pool := config.Pool{Range: config.AddrRange{First: site.nth(0), Last: site.nth(c.o.Pool - 1)}}
 	plain := config.Config{
