@@ -40,6 +40,8 @@ const (
 	flood6Text   = 64 << 10
 	flood6Data   = 16 << 20
 	flood6Memory = 64 << 20
+	// flood6Resident leaves room for a full queue, and for the stacks of 4,096 exchanges.
+	flood6Resident = 512 << 20
 )
 
 // TestFlood6 has a host behind one relay agent send SOLICITs, REQUESTs, RENEWs and REBINDs of machines that it makes
@@ -70,9 +72,9 @@ func TestFlood6(t *testing.T) {
 		// The flood alone keeps a processor busy: how long others wait is a matter of the machine.
 		crowd.pause(t, fmt.Sprint("a flood, part ", part+1), began, time.Minute)
 		for i := range now {
-			t.Logf("FIGURE n%d: memory %d MiB, log entries +%d, data +%d KiB, text +%d KiB", i+1, now[i].memory>>20,
+			t.Logf("FIGURE n%d: memory %d MiB, log entries +%d, data +%d KiB, text +%d KiB", i+1, now[i].resident>>20,
 				now[i].entries-was[i].entries, (now[i].data-was[i].data)>>10, (now[i].text-was[i].text)>>10)
-			if now[i].text-was[i].text > flood6Text || now[i].data-was[i].data > flood6Data ||
+			if now[i].text-was[i].text > flood6Text || now[i].data-was[i].data > flood6Data || now[i].resident > flood6Resident ||
 				part > 0 && now[i].memory-was[i].memory > flood6Memory {
 				t.Errorf("n%d grows with the flood: %+v, before %+v", i+1, now[i], was[i])
 			}
@@ -86,17 +88,21 @@ func TestFlood6(t *testing.T) {
 	}
 }
 
-// cost is what a node takes up.
-type cost struct{ memory, entries, data, text int }
+// cost is what a node takes up. memory is its live heap. resident also depends on how many exchanges waited at the
+// same time, and so on pauses of the machine.
+type cost struct{ resident, memory, entries, data, text int }
 
 // costs returns the memory of each node, the entries of its log, and the octets of its data folder and its text log.
 func (r *rig) costs() (out []cost) {
 	r.t.Helper()
 	for _, n := range r.Nodes() {
+		_, err := n.Profile(r.t.Context(), "heap?gc=1") // It collects the garbage.
+		r.must(err)
 		text, err := n.Metrics(r.t.Context())
 		r.must(err)
 		c := cost{
-			memory: int(sum(text, "process_resident_memory_bytes")), entries: int(sum(text, "port67_raft_commit_index")),
+			resident: int(sum(text, "process_resident_memory_bytes")),
+			memory:   int(sum(text, "go_memstats_heap_alloc_bytes")), entries: int(sum(text, "port67_raft_commit_index")),
 			text: len(n.Log()),
 		}
 		r.must(filepath.Walk(n.Data(), func(_ string, info os.FileInfo, err error) error {
