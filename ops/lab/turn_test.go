@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -76,42 +77,59 @@ func TestTurn(t *testing.T) {
 	<-ran
 }
 
-// checkHandover stops n2, which leads, for half of the time. The pauses are much shorter than the time after which
-// another node answers in its place, so only a handover gives clients to the followers.
+// checkHandover stops n2, which leads, for three quarters of the time. The pauses are much shorter than the time after
+// which another node answers in its place, so only a handover gives clients to the followers.
 func checkHandover(ctx context.Context, t *testing.T, l *Lab, clients *load.Load) {
-	const want, pause = 1200, 60 * time.Millisecond
+	const want = 1200
 	crowd := clients.Add(load.Group{Clients: want, Rate: 300, Direct: true})
 	bound := make(chan error, 1)
 	go func() { bound <- crowd.WaitBound(ctx, want) }()
-	for len(bound) == 0 {
-		for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT} {
-			if err := syscall.Kill(l.Node(2).PID(), signal); err != nil {
-				t.Fatal(err)
-			}
-			<-time.After(pause)
+	signal := func(s syscall.Signal, lasts time.Duration) {
+		if err := syscall.Kill(l.Node(2).PID(), s); err != nil {
+			t.Fatal(err)
 		}
+		<-time.After(lasts)
+	}
+	for len(bound) == 0 {
+		signal(syscall.SIGSTOP, 90*time.Millisecond)
+		signal(syscall.SIGCONT, 30*time.Millisecond)
 	}
 	r := crowd.Report()
 	if err := <-bound; err != nil || len(r.Violations) > 0 {
 		t.Fatalf("%v\n%v", err, r)
 	}
-	t.Logf("with a slow leader: %v\n%v", r.BoundBy, r)
-	for _, follower := range []int{1, 3} {
-		if got := r.BoundBy[netip.MustParseAddr(l.Node(follower).Addr)]; got < want/10 {
-			t.Errorf("n%d bound %d of %d clients of a slow leader, want at least a tenth", follower, got, want)
-		}
+	t.Logf("with a slow leader:\n%v", r)
+	if got := want - r.BoundBy[netip.MustParseAddr(l.Node(2).Addr)]; got < want/4 {
+		t.Errorf("the followers bound %d of %d clients of a slow leader, want at least a quarter", got, want)
 	}
 	if !strings.Contains(l.Node(2).Log(), busyLeader) {
 		t.Errorf("the log of n2 does not say %q", busyLeader)
 	}
-	err := Poll(ctx, "the share of each node", 20*time.Second, func(ctx context.Context) error {
-		out, err := l.Ctl(ctx, 1, "cluster", "status")
-		if shares := regexp.MustCompile(` [1-9][0-9]?% `).FindAllString(out, -1); err == nil && len(shares) != 3 {
-			err = fmt.Errorf("no three shares in:\n%s", out)
+	for _, n := range l.Nodes() {
+		if err := Poll(ctx, "the count of "+n.Name, 20*time.Second, answeredMatches(l, n)); err != nil {
+			t.Error(err)
 		}
-		return err
-	})
-	if err != nil {
-		t.Error(err)
 	}
 }
+
+// answeredMatches checks that n3 reports as many answered clients for n as the metrics of n have counted.
+func answeredMatches(l *Lab, n *Node) func(context.Context) error {
+	return func(ctx context.Context) error {
+		metrics, err := n.Metrics(ctx)
+		if err != nil {
+			return err
+		}
+		acks := 0
+		for _, m := range leaseCounts.FindAllStringSubmatch(metrics, -1) {
+			count, _ := strconv.Atoi(m[1]) // The pattern has matched digits.
+			acks += count
+		}
+		out, err := l.Ctl(ctx, 3, "node", "show", n.Name)
+		if want := fmt.Sprintf(" %d in the last 10 minutes", acks); err == nil && !strings.Contains(out, want) {
+			err = fmt.Errorf("no %q in:\n%s", want, out)
+		}
+		return err
+	}
+}
+
+var leaseCounts = regexp.MustCompile(`port67_packets_total\{outcome="(?:acknowledged|renewed\w*)".* (\d+)\n`)
