@@ -189,7 +189,7 @@ type Server struct {
 	topSenders exchange.TopSenders
 	peers      *exchange.Peers
 	standby    standby
-	backlog exchange.Backlog
+	backlog    exchange.Backlog
 	balancer   *exchange.Balancer
 	warnings   warnings.Limiter
 	probes     *probes
