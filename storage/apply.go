@@ -5,21 +5,23 @@ import (
 	"port67/storage/lease"
 )
 
-// clockMax is where the clock stops: far beyond every real moment, and far enough below Never for sums.
+// clockMax is the maximum value of the clock. It is far beyond any real time, and far enough below Never that
+// sums do not overflow.
 const clockMax lease.Instant = 1 << 60
 
-// letGoMax is how many addresses one command lets go of at most: a jump of the clock must not stall the
-// log.
+// letGoMax is the maximum number of addresses that expire per command, so that a jump of the clock does not
+// stall the log.
 const letGoMax = 4096
 
-// collectMax is how many leases one entry indexes at most when leasequery has just been allowed: some 20 ms.
+// collectMax is the maximum number of leases that one entry indexes after leasequery has been enabled. That
+// takes about 20 ms.
 const collectMax = 4096
 
-// Apply carries out one committed entry and says what came of each of its commands. It is the only way in
-// which a State changes, and the only place where an address is given away.
+// Apply applies one committed entry and returns the result of each of its commands. It is the only way to
+// change a State, and the only place where an address is assigned.
 //
-// All nodes call Apply with the same entries in the same order and end in the same State: the outcome
-// depends on s, index and e alone (see Digest). The clock follows e.At and never goes back.
+// All nodes call Apply with the same entries in the same order and reach the same State, because the outcome
+// depends only on s, index and e (see Digest). The clock follows e.At and never goes back.
 //
 // A command that cannot be carried out is not an error: it yields a Result with a Refusal and leaves
 // everything as it was. An entry whose index is not above the last one is a replay: it changes nothing, and
@@ -49,13 +51,13 @@ func (s *State) Apply(index uint64, e Entry) []Result {
 	return results
 }
 
-// letGo lets go of addresses whose time has passed.
+// letGo frees the addresses that have become reusable.
 func (s *State) letGo() {
 	s.leases.Advance(s.clock, letGoMax)
 	s.noteNames()
 }
 
-// noteNames raises the serial numbers of the zones in which the name of a client came, changed or went.
+// noteNames raises the serial numbers of the zones in which a client's name was added, changed or removed.
 func (s *State) noteNames() {
 	for _, a := range s.leases.Renamed() {
 		if sub, ok := s.config.SubnetOf(a); ok {
@@ -64,7 +66,7 @@ func (s *State) noteNames() {
 	}
 }
 
-// countMore goes on with counting the leases that were there before somebody counted.
+// countMore continues to count the leases that existed before counting was enabled.
 func (s *State) countMore(c Command) {
 	limit := countMax
 	if _, ok := c.(Tick); ok {
@@ -89,8 +91,8 @@ func (s *State) apply(c Command) Result {
 	return r
 }
 
-// record notes what came of a command. A Tick stands for what is more than one command, and is about to
-// begin.
+// record adds the outcome of a command to the audit trail. A Tick represents an operation of several commands
+// that is about to begin.
 func (s *State) record(a Audited, r Result) {
 	outcome := r.Refusal.String()
 	if _, ok := a.Command.(Tick); ok {
@@ -177,15 +179,15 @@ func (s *State) dispatchCluster(c Command) Result {
 
 func refuse(r Refusal, detail string) Result { return Result{Refusal: r, Detail: detail} }
 
-// declineWindow is for how long a DHCPDECLINE counts against its client and its pool; and declinesKept for
-// how long it is remembered, since others find the same only when the address has rested.
+// declineWindow is the time for which a DHCPDECLINE counts against its client and its pool. declinesKept is
+// the time for which it is remembered, which is longer because other clients can confirm the conflict only
+// after the quarantine.
 const (
 	declineWindow lease.Seconds = 3600
 	declinesKept  lease.Seconds = 86400
 )
 
-// prune forgets what only the clock ends: spent time of declines, tokens that expired, identifiers of long
-// ago.
+// prune removes the declines, tokens and former server identifiers that have expired.
 func (s *State) prune() {
 	n, kept := 0, declineWindow
 	if s.level >= 3 {
@@ -202,7 +204,7 @@ func (s *State) prune() {
 	s.pruneFormers()
 }
 
-// advanceTime moves the clock forward for an operator who knows that all devices were off for so long.
+// advanceTime advances the clock because an operator states that all devices were off for c.By.
 func (s *State) advanceTime(c AdvanceTime) Result {
 	if c.By == lease.Infinite {
 		return refuse(Internal, "cluster time cannot advance without end")

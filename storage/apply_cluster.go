@@ -10,26 +10,25 @@ import (
 )
 
 // Level is the highest feature level that this software can read. An entry kind is written only when every
-// member can read it (safety: a version fence), and Apply decides otherwise than before only when every
-// member does:
+// member can read it (safety: a version fence), and Apply changes its behaviour only when every member
+// supports the change:
 //
 //	1  release 0.1.0
-//	2  a reserved address is never one too many for its client; who takes over an address counts for no more
-//	   than who had it; while a restored cluster recovers, nobody gets a reserved address that the backup knows
-//	   to be another's still
-//	3  configurations with what config.Config.Level names, and with texts of more than 4 MiB; what is said of
-//	   one value of a template counts before what is said of all of them; a lease that had ended when it was
-//	   taken in from another server keeps its address from nobody; large configurations are packed in the log,
-//	   and only as many are remembered as have 64 MiB of text; nobody is offered again what it has declined,
-//	   and a client may leave out its identifier now and then; leases of IPv6; a lease keeps
-//	   its name when its client sends none; names in the zones of DNS servers; reservations beside the
-//	   configuration
+//	2  a reserved address never exceeds the limit of addresses per client; taking over an address adds nothing
+//	   to the counts of its previous holder; during a recovery, no client gets a reserved address that another
+//	   client still holds according to the backup
+//	3  configurations with the features that config.Config.Level lists, and with texts of more than 4 MiB;
+//	   settings for one value of a template take precedence over those for all values; a lease that had
+//	   already expired when it was imported does not block its address; large configurations are compressed in
+//	   the log, and the history keeps at most 64 MiB of text; a client is not offered an address that it has
+//	   declined, and may omit its identifier at times; IPv6 leases; a lease keeps its name when its client
+//	   sends none; names in the zones of DNS servers; reservations outside the configuration
 //	4  the bookings in a backup still hold after a restore, and each pool has its own recovery; the state has
 //	   the wall time of a recent entry
 const Level uint32 = 4
 
-// MinLevel returns the feature level that a member needs to read c; the highest number for a kind unknown
-// here.
+// MinLevel returns the feature level that a member needs to read c, or the maximum uint32 for an unknown
+// kind.
 func MinLevel(c Command) uint32 {
 	switch c := Bare(c).(type) {
 	case SetConfig:
@@ -86,10 +85,10 @@ func MinLevel(c Command) uint32 {
 	return ^uint32(0)
 }
 
-// tokensMax bounds how many tokens can be out at a time.
+// tokensMax is the maximum number of join tokens that exist at one time.
 const tokensMax = 1024
 
-// found makes the cluster what it is: its first command.
+// found applies the first command of a cluster, which sets its identity and its first member.
 func (s *State) found(c Found) Result {
 	switch {
 	case s.founded():
@@ -103,8 +102,8 @@ func (s *State) found(c Found) Result {
 	return s.putNode(c.Node)
 }
 
-// putNode adds a member or changes what is known of it. Whether it is drained only DrainNode changes, and
-// whom it has replaced nothing.
+// putNode adds a member or updates its record. An update keeps Drained, which only DrainNode changes, and
+// keeps Was and Replaced.
 func (s *State) putNode(n Node) Result {
 	i, known := s.findNode(n.ID)
 	switch {
@@ -129,8 +128,8 @@ func (s *State) putNode(n Node) Result {
 	return Result{}
 }
 
-// removeNode ends a membership. The record stays: its certificate is refused and its identifiers are ours
-// for ever.
+// removeNode removes a member. Its record is kept permanently, so that its certificate stays refused and its
+// server identifiers remain the cluster's.
 func (s *State) removeNode(id NodeID) Result {
 	i, known := s.findNode(id)
 	if !known {
@@ -150,12 +149,11 @@ func (s *State) removeNode(id NodeID) Result {
 	return Result{}
 }
 
-// ReplaceWait is how long the node of a name is not replaced again: what makes it lose its state twice is not
-// mended by a third.
+// ReplaceWait is the minimum time between two replacements of a node with the same name. If a node loses its
+// state twice, another replacement will not fix the cause.
 const ReplaceWait lease.Seconds = 3600
 
-// replaceNode ends a membership and begins another for the same host. To replace it twice by the same is to
-// replace it once.
+// replaceNode removes a member and adds a new one for the same host. Repeating the command has no effect.
 func (s *State) replaceNode(c ReplaceNode) Result {
 	old, known := s.findNode(c.Old)
 	if !known {
@@ -197,7 +195,7 @@ func (s *State) drainNode(c DrainNode) Result {
 	return Result{}
 }
 
-// setBuckets says which node owns which clients and free addresses.
+// setBuckets assigns clients and free addresses to nodes.
 func (s *State) setBuckets(c SetBuckets) Result {
 	if c.Epoch != s.epoch+1 {
 		return refuse(WrongEpoch, fmt.Sprintf("the table is at epoch %d", s.epoch))
@@ -221,7 +219,8 @@ func (s *State) findToken(hash [32]byte) (int, bool) {
 	})
 }
 
-// addToken admits one new node for a while. To add it twice is to add it once.
+// addToken adds a join token, which admits one new node until it expires. Repeating the command has no
+// effect.
 func (s *State) addToken(c AddToken) Result {
 	i, known := s.findToken(c.Hash)
 	switch {
@@ -239,7 +238,7 @@ func (s *State) addToken(c AddToken) Result {
 	return Result{}
 }
 
-// useToken spends a token for a node. The same node may spend it again: it did not hear the answer.
+// useToken spends a token for a node. The same node may spend it again, in case the answer was lost.
 func (s *State) useToken(c UseToken) Result {
 	i, known := s.findToken(c.Hash)
 	switch {
@@ -264,7 +263,7 @@ func (s *State) pruneTokens() {
 	}
 }
 
-// changeAccess changes who may call the admin API.
+// changeAccess changes the accounts and tokens of the admin API.
 func (s *State) changeAccess(c Command) Result {
 	why, refusal := "", Granted
 	switch c := c.(type) {
@@ -284,8 +283,9 @@ func (s *State) changeAccess(c Command) Result {
 	return Result{}
 }
 
-// setLevel raises the feature level, no further than every member can read. It never goes down: what the
-// lower level cannot read may stand in the log already. To set it twice is to set it once.
+// setLevel raises the feature level, at most to the level that every member can read. The level never falls,
+// because the log may already contain entries that a lower level cannot read. Repeating the command has no
+// effect.
 func (s *State) setLevel(level uint32) Result {
 	switch {
 	case level == 0:

@@ -9,22 +9,21 @@ import (
 	"port67/storage/lease"
 )
 
-// What is remembered of configurations, the one in force included: so many, and of large ones as many as have
-// so many octets of text together, though always the one before.
+// Limits of the configuration history, which includes the current revision: the number of revisions, and the
+// total size of their texts in bytes. The previous revision is always kept.
 const (
 	revisionsKept = 32
 	sourcesKept   = 64 << 20
 )
 
-// SourceLenMax bounds the text of a configuration, in octets: it is replicated, and kept up to revisionsKept
-// times. Below feature level 3 it is sourceLenMaxLevel2.
+// SourceLenMax is the maximum size of a configuration text in bytes. It is limited because the text is
+// replicated, and up to revisionsKept texts are kept. Below feature level 3 the limit is sourceLenMaxLevel2.
 const (
 	SourceLenMax       = 24 << 20
 	sourceLenMaxLevel2 = 4 << 20
 )
 
-// Hopeless returns the Result of c if it is the same in every state: such a command needs no place in the
-// log.
+// Hopeless returns the Result of c if c is refused in every state, so that it need not be written to the log.
 func (c SetConfig) Hopeless() (r Result, yes bool) {
 	if len(c.Source) > SourceLenMax {
 		return refuse(InvalidConfig, fmt.Sprintf("text longer than %d MiB", SourceLenMax>>20)), true
@@ -32,18 +31,18 @@ func (c SetConfig) Hopeless() (r Result, yes bool) {
 	return Result{}, false
 }
 
-// Revision is one configuration of the past or the present.
+// Revision is the current configuration or an earlier one.
 type Revision struct {
 	Revision uint64
 	Source   string // as the administrator wrote it
 	Author   string
 	Comment  string
-	Wall     int64         // wall time when it was proposed, seconds since 1970, for people
-	At       lease.Instant // cluster time when it came into force
+	Wall     int64         // wall time of the proposal in seconds since 1970, for display
+	At       lease.Instant // cluster time at which it took effect
 }
 
-// setConfig replaces the configuration if nobody else did meanwhile. Leases that it leaves without a pool
-// stay until their address is reusable.
+// setConfig replaces the configuration unless it was changed meanwhile. Leases that are no longer in a pool
+// are kept until their address is reusable.
 func (s *State) setConfig(c SetConfig) Result {
 	switch {
 	case c.Expected != s.revision:
@@ -85,7 +84,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	return Result{}
 }
 
-// facetsWanted returns by what leases are looked up under c, beside address and client.
+// facetsWanted returns the facets by which leases are looked up under c, in addition to address and client.
 func facetsWanted(c *config.Compiled) (wanted []lease.Facet) {
 	if c.AnswersLeaseQueries() {
 		wanted = append(wanted, lease.ByHardware, lease.ByRemoteID, lease.ByRelayID)
@@ -96,8 +95,8 @@ func facetsWanted(c *config.Compiled) (wanted []lease.Facet) {
 	return wanted
 }
 
-// compile returns what c means, made from the text in which snapshots keep it, so that a state that was
-// restored has the very same; or why c cannot be.
+// compile compiles c, or returns the reason why c is invalid. It compiles from the text that snapshots store,
+// so that a restored state has exactly the same configuration.
 func compile(c *config.Config, level uint32) (out *config.Compiled, text []byte, why string) {
 	text, err := c.Marshal()
 	if err != nil {
@@ -122,7 +121,7 @@ func compileText(text []byte, level uint32) (*config.Compiled, error) {
 	return compiled.AsOf(level), nil
 }
 
-// tooLarge returns how many of the oldest revisions are forgotten because their texts are too long.
+// tooLarge returns the number of oldest revisions to drop so that the texts fit into sourcesKept.
 func tooLarge(history []Revision) int {
 	total := 0
 	for i, r := range slices.Backward(history) {
@@ -133,7 +132,7 @@ func tooLarge(history []Revision) int {
 	return 0
 }
 
-// recompile makes the configuration in force mean what it does at a new feature level.
+// recompile compiles the current configuration again for a new feature level.
 func (s *State) recompile() {
 	if s.config == nil {
 		return
@@ -143,8 +142,7 @@ func (s *State) recompile() {
 	}
 }
 
-// level returns the feature level that a member needs to take c as the others do, and what it is that needs
-// it.
+// level returns the feature level that a member needs to apply c correctly, and the feature that needs it.
 func (c SetConfig) level() (level uint32, what string) {
 	if len(c.Source) > sourceLenMaxLevel2 {
 		return 3, "a text of more than 4 MiB"
@@ -158,8 +156,8 @@ func (c SetConfig) level() (level uint32, what string) {
 	return c.Config.Level()
 }
 
-// Beyond returns the Result of c if not all members of a cluster at that feature level can read it: such a
-// command is not written to their log.
+// Beyond returns the Result of c if not all members of a cluster at that feature level can read c. Such a
+// command is not written to the log.
 func (c SetConfig) Beyond(level uint32) (r Result, yes bool) {
 	needs, what := c.level()
 	if needs <= max(level, 1) {
@@ -169,7 +167,7 @@ func (c SetConfig) Beyond(level uint32) (r Result, yes bool) {
 		"run this release, dhcpctl cluster upgrade finalize raises it", what, needs, level)), true
 }
 
-// problemsError is what is wrong with a configuration, one line each.
+// problemsError lists the problems of a configuration.
 type problemsError []config.Problem
 
 // Error returns the problems, one line each.
@@ -185,13 +183,13 @@ func (p problemsError) Error() string {
 }
 
 const (
-	// zonesLevel is the feature level from which on names are written into the zones of DNS servers.
+	// zonesLevel is the first feature level at which names are written into the zones of DNS servers.
 	zonesLevel uint32 = 3
-	// NoteRecordsMax is how many records one NoteRecords has at most.
+	// NoteRecordsMax is the maximum number of records in one NoteRecords.
 	NoteRecordsMax = 500
 )
 
-// changeZones carries out what concerns the zones of DNS servers.
+// changeZones applies the commands for the zones of DNS servers.
 func (s *State) changeZones(c Command) Result {
 	if s.level < zonesLevel {
 		return refuse(WrongLevel, fmt.Sprintf("names in zones of DNS servers need feature level %d, and the "+

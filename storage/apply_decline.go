@@ -8,42 +8,42 @@ import (
 	"port67/storage/lease"
 )
 
-// What is believed of DHCPDECLINE within declineWindow, so that a rogue host that answers every ARP cannot
-// empty a pool (V4-175): so many of one client, one address in so many of a pool but at least one, and so
-// many in all.
+// Limits on the DHCPDECLINEs that are trusted within declineWindow, so that a rogue host that answers every
+// ARP request cannot empty a pool (V4-175): declinesPerClient per client, one per poolPerDecline addresses of
+// a pool but at least one, and declinesMax in total.
 const (
 	declinesPerClient = 3
 	poolPerDecline    = 100
 	declinesMax       = 4096
 )
 
-// doubtFor is for how long an address is out of service that was declined by one who is not believed, or that
-// nobody else could have. Others wait for the end of its booking all the same, so that who declines takes no
-// more out of a pool than who binds (design/pools.md#declined-addresses).
+// doubtFor is the quarantine of an address whose decline is not trusted, or that is reserved. Other clients
+// still wait until its booking ends, so a client takes no more out of a pool by declining than by binding
+// (design/pools.md#declined-addresses).
 const doubtFor lease.Seconds = 600
 
-// A client that declines one address after the other gets others until it has so many out of service; and the
-// fuller the pool, the sooner its own are left to it. declinedShares is what a pool must have left, in
-// sixteenths, for each that the client has declined.
+// A client that keeps declining gets new addresses until declinedMost of them are out of service. In a fuller
+// pool it is limited to its own addresses sooner: one sixteenth of the pool must be free for each address
+// that the client has declined, up to declinedShares sixteenths.
 const (
 	declinedMost   = 16
 	declinedShares = 8
 )
 
-// What is believed of probes within declineWindow: one address in so many of a pool, but some at least. It is
-// more than of declines, which any client can send; a device that answers for every address must still not
-// empty the pool. Of declinesMax they take half at most.
+// Limits on the probe conflicts that are trusted within declineWindow: one per poolPerConflict addresses of a
+// pool, but at least conflictsMin, and in total half of declinesMax. The limit per pool is higher than for
+// declines, which any client can send, but a device that answers for every address must not empty the pool.
 const (
 	poolPerConflict = 10
 	conflictsMin    = 4
 	conflictsMax    = declinesMax / 2
 )
 
-// foundInUse is who an address belongs to that a node has found in use.
+// foundInUse is the client key of an address that a node has found in use.
 const foundInUse = "c\x00found in use"
 
-// decline takes an address out of service because its holder found it in use (RFC 2131 §4.3.3). Its booking
-// stays.
+// decline takes an address out of service because its holder found it in use (RFC 2131 §4.3.3). The booking
+// is kept.
 func (s *State) decline(c Decline) Result {
 	client := Client{Key: c.Key, HType: c.HType, CHAddr: c.CHAddr}
 	if _, ok := checkClient(&client); !ok || !c.Addr.IsValid() || !s.fits(c.Key, c.Addr, 0) || s.config == nil {
@@ -54,9 +54,9 @@ func (s *State) decline(c Decline) Result {
 	own := has && s.heldBy(&l, &client)
 	switch {
 	case own && held && l.Status == lease.Declined:
-		return Result{Lease: l, Known: true} // Heard twice.
+		return Result{Lease: l, Known: true} // A repeated message.
 	case c.Held && held && l.Status == lease.Declined && l.Client == foundInUse:
-		return Result{Lease: l, Known: true} // A node has noticed it, too.
+		return Result{Lease: l, Known: true} // A node has found the conflict, too.
 	case own && l.Status != lease.Declined && s.overtaken(&l, c.Heard, c.Knew):
 		return refuse(NotHolder, takenAgain)
 	case own && l.Status == lease.Bound:
@@ -80,7 +80,7 @@ func (s *State) decline(c Decline) Result {
 	return Result{Lease: l, Known: own}
 }
 
-// quarantine returns for how long a declined address is out of service, for its last client, too.
+// quarantine returns the time for which a declined address is out of service, even for its last client.
 func (s *State) quarantine(a netip.Addr, believed bool) lease.Seconds {
 	full := s.config.Decline.Quarantine
 	if s.level < 3 {
@@ -94,8 +94,8 @@ func (s *State) quarantine(a netip.Addr, believed bool) lease.Seconds {
 	return min(full, doubtFor)
 }
 
-// withholdFully keeps the address of r out of service for all of the quarantine, if c took it out on an
-// operator's word.
+// withholdFully gives the address of r the full quarantine if c, an operator's command, took it out of
+// service.
 func (s *State) withholdFully(c Command, r *Result) {
 	switch c.(type) {
 	case Decline, Conflict:
@@ -106,7 +106,8 @@ func (s *State) withholdFully(c Command, r *Result) {
 	}
 }
 
-// noteDecline remembers that k, or a node, has found a in use. Of too many the oldest are forgotten.
+// noteDecline records that client k, or a node, found a in use. Beyond declinesMax, the oldest records are
+// dropped.
 func (s *State) noteDecline(a netip.Addr, k lease.Key) {
 	if len(s.declines) >= declinesMax {
 		s.declines = s.declines[len(s.declines)-declinesMax+1:]
@@ -114,8 +115,9 @@ func (s *State) noteDecline(a netip.Addr, k lease.Key) {
 	s.declines = append(s.declines, declined{s.clock, a, k})
 }
 
-// spent says whether the client of l, which it declines, is at a place or in a class that may have so many
-// addresses only and has declined as many as that, and some: what it has declined counts for them no more.
+// spent reports whether the client that declines l is at a place or in a class with a limit, and the
+// addresses out of service there have reached both that limit and declinesPerClient. The check is needed
+// because declined addresses no longer count towards the limit.
 func (s *State) spent(l *lease.Lease, c *Client) bool {
 	count := counter(s.config)
 	sub, ok := s.config.SubnetOf(l.Addr)
@@ -141,14 +143,14 @@ func (s *State) spent(l *lease.Lease, c *Client) bool {
 	return false
 }
 
-// returns says whether the client can have back what it declined: its quarantine has passed, and only its
-// booking keeps the address from others.
+// returns reports whether the client can get back the address that it declined: the quarantine is over, and
+// only the booking keeps the address from other clients.
 func (c *linkClient) returns(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return c.s.level >= 3 && l.Status == lease.Declined && l.Withheld <= c.s.clock && c.holds(sub, l)
 }
 
-// hasDeclined says whether the client was the last to have a, and found it in use: it is offered others
-// first, for as long as there are any.
+// hasDeclined reports whether the client was the last holder of a and declined it. The client is then offered
+// other addresses first, as long as there are any.
 func (c *linkClient) hasDeclined(sub *config.CompiledSubnet, a netip.Addr) bool {
 	if c.s.level < 3 || c.s.leases.Declined() == 0 {
 		return false
@@ -157,8 +159,7 @@ func (c *linkClient) hasDeclined(sub *config.CompiledSubnet, a netip.Addr) bool 
 	return ok && l.Status == lease.Declined && c.holds(sub, &l)
 }
 
-// outOfService returns how many of the client's leases are of addresses that it declined and that others
-// cannot have yet.
+// outOfService returns the number of addresses that the client declined and other clients cannot get yet.
 func (c *linkClient) outOfService(held []lease.Lease) (n uint64) {
 	if c.s.level < 3 {
 		return 0
@@ -171,7 +172,7 @@ func (c *linkClient) outOfService(held []lease.Lease) (n uint64) {
 	return n
 }
 
-// declinedTooMany says whether a client that has declined n addresses gets no other one of pool.
+// declinedTooMany reports whether a client that has declined n addresses gets no further address of pool.
 func (c *linkClient) declinedTooMany(pool *config.CompiledPool, n uint64) bool {
 	if n == 0 {
 		return false
@@ -181,8 +182,7 @@ func (c *linkClient) declinedTooMany(pool *config.CompiledPool, n uint64) bool {
 	return n >= declinedMost || left*2*declinedShares < size*min(n, declinedShares)
 }
 
-// declinedFirst returns the address that the client declined the longest time ago, of those that it can have
-// back.
+// declinedFirst returns the address that the client declined first, among the addresses that it can get back.
 func (c *linkClient) declinedFirst(held []lease.Lease, taken *lease.Space) (a netip.Addr, ok bool) {
 	var at lease.Instant
 	for i := range held {
@@ -198,8 +198,9 @@ func (c *linkClient) declinedFirst(held []lease.Lease, taken *lease.Space) (a ne
 	return a, ok
 }
 
-// conflict takes an address out of service because a node found it in use. Whoever has the address booked may
-// well answer, and what is on offer is not taken from its client (P6): that is none. Its booking stays.
+// conflict takes an address out of service because a node found it in use, and keeps its booking. A booked or
+// offered address is not a conflict: its holder may be the device that answered, and an offer is not taken
+// from its client (P6).
 func (s *State) conflict(c Conflict) Result {
 	if !c.Addr.Is4() || len(c.CHAddr) > chaddrLenMax || s.config == nil || !s.mayHold(c.Addr) {
 		return refuse(NotInPool, "the address can be offered to nobody")
@@ -230,10 +231,10 @@ func (s *State) conflict(c Conflict) Result {
 	return Result{Lease: l}
 }
 
-// htypeEthernet is the hardware type of who answers (RFC 1700, ARP parameters).
+// htypeEthernet is the hardware type of a device that answers a probe (RFC 1700, ARP parameters).
 const htypeEthernet = 1
 
-// mayConflict says whether one more conflict of the pool is believed.
+// mayConflict reports whether one more conflict in the pool of a is trusted.
 func (s *State) mayConflict(a netip.Addr) bool {
 	pool, lately := s.poolOf(a), s.declinedLately()
 	var all, ofPool uint64
@@ -251,7 +252,7 @@ func (s *State) mayConflict(a netip.Addr) bool {
 		(pool == nil || ofPool < max(conflictsMin, pool.Size()/poolPerConflict))
 }
 
-// poolOf returns the pool that a is of, or nil.
+// poolOf returns the pool that contains a, or nil.
 func (s *State) poolOf(a netip.Addr) *config.CompiledPool {
 	sub, ok := s.config.SubnetOf(a)
 	if !ok {
@@ -261,7 +262,7 @@ func (s *State) poolOf(a netip.Addr) *config.CompiledPool {
 	return pool
 }
 
-// mayHold says whether an address can be on offer to anybody.
+// mayHold reports whether an address can be offered to any client.
 func (s *State) mayHold(a netip.Addr) bool {
 	sub, ok := s.config.SubnetOf(a)
 	if !ok {
@@ -277,7 +278,7 @@ func (s *State) mayHold(a netip.Addr) bool {
 	return ok
 }
 
-// declinedLately returns what was declined within declineWindow.
+// declinedLately returns the declines within declineWindow.
 func (s *State) declinedLately() []declined {
 	n := 0
 	for n < len(s.declines) && s.declines[n].at.Add(declineWindow) <= s.clock {
@@ -286,8 +287,8 @@ func (s *State) declinedLately() []declined {
 	return s.declines[n:]
 }
 
-// mayDecline says whether one more decline of the client and the pool is believed: also beyond what is of
-// one client or pool, if another has found the same.
+// mayDecline reports whether one more decline by client k in the pool of a is trusted. The limits do not
+// apply if another client or a node has found the same address in use.
 func (s *State) mayDecline(a netip.Addr, k lease.Key) bool {
 	another := func(d declined) bool { return d.addr == a && d.key != k }
 	if s.level >= 3 && slices.ContainsFunc(s.declines, another) {
@@ -311,7 +312,7 @@ func (s *State) mayDecline(a netip.Addr, k lease.Key) bool {
 	return ofClient < declinesPerClient && (pool == nil || ofPool < max(1, pool.Size()/poolPerDecline))
 }
 
-// clearDeclined ends the quarantine of one address, or of all. What the address was booked for stays.
+// clearDeclined ends the quarantine of one address, or of all. Bookings are kept.
 func (s *State) clearDeclined(c ClearDeclined) Result {
 	if !c.Addr.IsValid() {
 		var r Result

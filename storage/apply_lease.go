@@ -6,22 +6,22 @@ import (
 	"port67/storage/lease"
 )
 
-// OfferHold is for how long an address on offer is kept for its client (V4-106), by the log or by the node
-// that offered it.
+// OfferHold is the time for which the log or the offering node keeps an offered address for its client
+// (V4-106).
 const OfferHold lease.Seconds = 120
 
-// The longest fields of a client that a command may carry: a hardware address fills its field
-// (RFC 2131 §2), an identifier one option, option 82 a few concatenated ones (RFC 3396).
+// The maximum lengths of a client's fields in a command: the chaddr field for a hardware address
+// (RFC 2131 §2), one option for an identifier, and a few concatenated options for option 82 (RFC 3396).
 const (
 	keyLenMax       = 1 + 255
 	chaddrLenMax    = 16
 	hostnameLenMax  = 255
 	relayInfoLenMax = 4096
-	classesMax      = 4096 // names of a client's classes, of so many octets on the average
+	classesMax      = 4096 // number of a client's class names; classOctetsMax limits their average length
 	classOctetsMax  = 32
 )
 
-// checkClient refuses what no client can be.
+// checkClient refuses a client that has no key or whose fields are too long.
 func checkClient(c *Client) (Result, bool) {
 	switch {
 	case c.Key == "" || len(c.Key) > keyLenMax:
@@ -34,7 +34,7 @@ func checkClient(c *Client) (Result, bool) {
 	return Result{}, true
 }
 
-// classesFit says whether a configuration could have so many classes with names of that length.
+// classesFit reports whether the number and total length of the class names are possible in a configuration.
 func classesFit(names []string) bool {
 	octets := 0
 	for _, n := range names {
@@ -43,8 +43,8 @@ func classesFit(names []string) bool {
 	return len(names) <= classesMax && octets <= classesMax*classOctetsMax
 }
 
-// offer holds an address for a client: its own, its reserved one, the one the answering node wished for,
-// the one the client asks for, or any that is free.
+// offer holds an address for a client: the client's own address, its reserved address, the answering node's
+// choice, the requested address, or any free address.
 func (s *State) offer(c Offer) Result {
 	if r, ok := checkClient(&c.Client); !ok {
 		return r
@@ -78,8 +78,8 @@ func (s *State) offer(c Offer) Result {
 	return r
 }
 
-// hold keeps address a, to which e entitles the client, for it for OfferHold and lowers no booking of it. A
-// lease that the client has or had stays as it is.
+// hold keeps address a, to which e entitles the client, for OfferHold. It lowers no booking, and a current or
+// past lease of the client keeps its status unless it is declined.
 func (c *linkClient) hold(e entitlement, a netip.Addr, from *Client) lease.Lease {
 	s, sub := c.s, e.subnet
 	until := s.clock.Add(OfferHold)
@@ -101,16 +101,16 @@ func (c *linkClient) hold(e entitlement, a netip.Addr, from *Client) lease.Lease
 	return l
 }
 
-// release marks a lease as given back by its holder (RFC 2131 §4.3.4). It lowers no booking: it may be
-// late, repeated or forged.
+// release marks a lease as released by its holder (RFC 2131 §4.3.4). It lowers no booking, because the
+// message may be late, repeated or forged.
 func (s *State) release(c Release) Result {
 	l, ok := s.leases.Get(c.Addr)
 	if !ok || l.Bits != c.Bits || !s.heldBy(&l, &Client{Key: c.Key, HType: c.HType, CHAddr: c.CHAddr}) {
 		return refuse(NotHolder, "the address is not the client's")
 	}
 	if c.XID != 0 {
-		// Several nodes may hear the message, and one of them may be slow: by then the client may have taken the
-		// address again, and early-reuse would give it to another.
+		// Several nodes may receive the message, and one may propose it late. By then the client may be bound to
+		// the address again, and early-reuse would give the address to another client.
 		if l.Status == lease.Bound && l.ReleaseXID == c.XID {
 			return refuse(NotHolder, "the message was carried out before, and the client has taken the address again")
 		}
@@ -122,27 +122,27 @@ func (s *State) release(c Release) Result {
 		}
 		sub, ok := s.config.SubnetOf(l.Addr)
 		if ok && sub.EarlyReuse && c.Heard < l.Last.Add(releaseBlur) {
-			l.Withheld = l.Reusable // Nobody knows which came first: others do not get the address early.
+			l.Withheld = l.Reusable // The order is unknown, so other clients do not get the address early.
 		}
 	}
 	return s.giveBack(l)
 }
 
-// releaseBlur is by how much Release.Heard can be later than when the client spoke.
+// releaseBlur is the maximum time by which Release.Heard can be later than the sending of the message.
 const releaseBlur lease.Seconds = 3
 
 const takenAgain = "the client has taken the address again since it sent the message"
 
-// overtaken says whether the client of l was told that it has the address after it had sent a message
-// that gives it back: a node that was paused, or had no leader, passes that on late. Within the blur of
-// heard it was overtaken if it has waited, and the node did not know what the client was told. A node that
-// is only a little behind passes it on at once.
+// overtaken reports whether the client of l was granted the address again after it sent a message that gives
+// the address up. A node that was paused or had no leader proposes such a message late. If heard is less than
+// releaseBlur after the grant, the message counts as overtaken only if it was delayed and the node did not
+// know of the grant. A node that is only slightly behind proposes the message at once.
 func (s *State) overtaken(l *lease.Lease, heard, knew lease.Instant) bool {
 	unsure := heard < l.Last.Add(releaseBlur)
 	return heard != 0 && (heard < l.Last || unsure && heard < s.clock && knew < l.Last)
 }
 
-// heldBy says whether l is held by a client, or by another identifier of the same reservation.
+// heldBy reports whether l is held by client c, or by another identifier of the same reservation.
 func (s *State) heldBy(l *lease.Lease, c *Client) bool {
 	if c.Key == "" || s.config == nil {
 		return false
@@ -167,7 +167,7 @@ func (s *State) giveBack(l lease.Lease) Result {
 	return Result{Lease: l, Known: true}
 }
 
-// releaseLease is release on an operator's word.
+// releaseLease releases a lease at an operator's request.
 func (s *State) releaseLease(c ReleaseLease) Result {
 	l, ok := s.leases.Get(c.Addr)
 	if !ok || l.Bits != c.Bits {
@@ -179,13 +179,13 @@ func (s *State) releaseLease(c ReleaseLease) Result {
 	return s.giveBack(l)
 }
 
-// anotherHas says that a lease is not the one an operator saw.
+// anotherHas returns the message for a lease whose client has changed since the operator saw it.
 func anotherHas(l *lease.Lease) string {
 	return "meanwhile the lease is that of " + l.Client.String() + ": look at it and try again"
 }
 
-// deleteLease forgets a lease. With force the operator vouches that nobody uses the address: the only way
-// in which a booking is lowered.
+// deleteLease deletes a lease. With Force, the operator vouches that no device uses the address. This is the
+// only way to lower a booking.
 func (s *State) deleteLease(c DeleteLease) Result {
 	l, ok := s.leases.Get(c.Addr)
 	switch {
@@ -200,13 +200,13 @@ func (s *State) deleteLease(c DeleteLease) Result {
 	return Result{Lease: l}
 }
 
-// declinedElsewhere is who a declined address belongs to that came without a client.
+// declinedElsewhere is the client key of a declined address that was imported without a client.
 const declinedElsewhere = "c\x00declined before"
 
-// takeLease takes in a lease that another server granted. Nothing that this cluster has promised is touched
-// by it: no booking sinks (P3), and an address that somebody else may still use is refused (P6). That the
-// address is reserved to another client, or in no pool, is no reason: its holder uses it all the same, and
-// keeps it until its booking ends (P5).
+// takeLease imports a lease that another server granted. It respects all bookings of this cluster: no booking
+// is lowered (P3), and an address that another client may still use is refused (P6). An address that is
+// reserved for another client or is in no pool is accepted, because its holder uses it anyway. The holder
+// keeps it until the booking ends (P5).
 func (s *State) takeLease(c TakeLease) Result {
 	if c.Declined && c.Client.Key == "" {
 		c.Client.Key = declinedElsewhere
@@ -214,7 +214,7 @@ func (s *State) takeLease(c TakeLease) Result {
 	if r, ok := checkClient(&c.Client); !ok {
 		return r
 	}
-	// Who declined an address elsewhere may not be known.
+	// The client that declined an address on the other server may be unknown.
 	declined := c.Client.Key == declinedElsewhere && c.Addr.Is6() && c.Bits == 0 && s.level >= ipv6Level
 	if !c.Addr.IsValid() || !declined && !s.fits(c.Client.Key, c.Addr, c.Bits) || s.config == nil {
 		return refuse(NoSuchLink, "no subnet is configured for the address")
@@ -240,17 +240,17 @@ func (s *State) takeLease(c TakeLease) Result {
 	return s.take(&c, l, own)
 }
 
-// take writes a lease that may be taken in over l, what is known of its address.
+// take stores an accepted import in place of l, the existing lease of the address.
 func (s *State) take(c *TakeLease, l lease.Lease, own bool) Result {
 	booked := s.clock.Add(c.Left)
 	quarantine := c.Declined && c.Left > 0
 	switch {
-	case c.Declined && !quarantine, // Over: there is nothing to remember.
+	case c.Declined && !quarantine, // The quarantine is over: nothing to store.
 		quarantine && own && l.Withheld >= booked,
 		!c.Declined && own && l.Status != lease.Offered && l.Booked >= booked:
 		return Result{Lease: l, Known: own}
 	case own && !c.Declined && c.Left == 0:
-		return Result{Lease: l, Known: true} // It is remembered already.
+		return Result{Lease: l, Known: true} // The lease is already stored.
 	}
 	last := max(1, s.clock-lease.Instant(c.Age))
 	next := lease.Lease{
@@ -260,7 +260,7 @@ func (s *State) take(c *TakeLease, l lease.Lease, own bool) Result {
 	}
 	switch {
 	case own && !quarantine && l.Status != lease.Offered && l.Last >= last:
-		next = l // The client was heard here since.
+		next = l // The client has contacted this cluster since.
 	case own:
 		next.Client, next.Start, next.Class = l.Client, min(l.Start, last), l.Class
 	}
@@ -272,7 +272,7 @@ func (s *State) take(c *TakeLease, l lease.Lease, own bool) Result {
 		}
 		next.Booked = max(l.Booked, booked)
 		next.Reusable = max(l.Reusable, s.restOfTaken(booked, c))
-		if c.Left == 0 && s.level >= 3 { // Of a pair the other server may know who has the address since.
+		if c.Left == 0 && s.level >= 3 { // The other server of a pair may know a later holder.
 			next.Reusable = max(l.Reusable, booked)
 		}
 	}
@@ -280,9 +280,9 @@ func (s *State) take(c *TakeLease, l lease.Lease, own bool) Result {
 	return Result{Lease: next, Known: own}
 }
 
-// restOfTaken returns the moment at which the address of a lease that was taken in may be given to another
-// client. Its client counts by its own clock from when it was told, so that the share of the grace is that
-// of the whole lease time, not of what is left.
+// restOfTaken returns the time from which the address of an imported lease may be given to another client.
+// The grace period is computed from the whole lease time rather than the remaining time, because the client
+// has timed the lease with its own clock since it was granted.
 func (s *State) restOfTaken(booked lease.Instant, c *TakeLease) lease.Instant {
 	if booked == lease.Never {
 		return lease.Never

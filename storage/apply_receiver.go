@@ -9,24 +9,24 @@ import (
 	"port67/storage/receiver"
 )
 
-// receiversLevel is the feature level from which on the cluster tells others what happens.
+// receiversLevel is the first feature level at which the cluster sends events to receivers.
 const receiversLevel uint32 = 3
 
-// receiverNotesMax is how many receivers one NoteReceivers is about at most.
+// receiverNotesMax is the maximum number of receivers in one NoteReceivers.
 const receiverNotesMax = 64
 
 type (
-	// NoteReceivers notes how far receivers of events were told, and what is wrong with them. A note that is
-	// behind what is known already changes nothing. This and what follows needs feature level 3.
+	// NoteReceivers stores the progress and the problems of event receivers. Progress that is behind the stored
+	// progress changes nothing. This and the following commands need feature level 3.
 	NoteReceivers struct{ Receivers []receiver.Receiver }
 
-	// PutReceiverKey sets what a key says, and leaves the rest of the one that there is as it was.
+	// PutReceiverKey stores the fields that are set in Key, and keeps the other fields of an existing key.
 	PutReceiverKey struct{ Key receiver.Key }
 
-	// DeleteReceiverKey forgets the key of a receiver.
+	// DeleteReceiverKey deletes the key of a receiver.
 	DeleteReceiverKey struct{ Receiver string }
 
-	// ResumeReceiver has a receiver that wanted no more events told again what happens, from where it was.
+	// ResumeReceiver resumes delivery to a receiver that asked for no more events, from where delivery stopped.
 	ResumeReceiver struct{ Receiver string }
 )
 
@@ -35,7 +35,7 @@ func (PutReceiverKey) command()    {}
 func (DeleteReceiverKey) command() {}
 func (ResumeReceiver) command()    {}
 
-// changeReceivers carries out what concerns receivers of events.
+// changeReceivers applies the commands for event receivers.
 func (s *State) changeReceivers(c Command) Result {
 	if s.level < receiversLevel {
 		return refuse(WrongLevel, fmt.Sprintf("receivers of events need feature level %d, and the cluster is at %d",
@@ -64,8 +64,8 @@ func (s *State) changeReceivers(c Command) Result {
 	return Result{}
 }
 
-// followReceivers notes which receivers a configuration has that is about to come into force. A new one is
-// told what happens from then on.
+// followReceivers updates the receivers for a configuration that is about to take effect. A new receiver gets
+// the events from then on.
 func (s *State) followReceivers(updated *config.Config) {
 	if len(updated.Receivers) == 0 && len(s.receivers.Receivers) == 0 {
 		return
@@ -89,22 +89,21 @@ func (s *State) followReceivers(updated *config.Config) {
 	s.receiversDigest.changed()
 }
 
-// receiverStart is the place of a receiver that is told what happens from now on: all events of this entry
-// are before it.
+// receiverStart returns the position of a new receiver, which is after all events of the current entry.
 func (s *State) receiverStart() receiver.Place {
 	return receiver.Place{Index: s.index, Ordinal: receiver.WholeEntry, Lapsed: s.clock}
 }
 
-// Receivers returns how far the receivers of events were told, by name. The caller does not change them.
+// Receivers returns the progress of the event receivers, sorted by name. The caller must not modify it.
 func (v View) Receivers() []receiver.Receiver { return v.s.receivers.Receivers }
 
-// ReceiverKey returns the key of a receiver of events. The caller does not change it.
+// ReceiverKey returns the key of an event receiver. The caller must not modify it.
 func (v View) ReceiverKey(name string) (receiver.Key, bool) { return v.s.receivers.Key(name) }
 
-// ReceiverKeys returns all of them, by receiver. The caller does not change them.
+// ReceiverKeys returns the keys of all event receivers, sorted by receiver. The caller must not modify them.
 func (v View) ReceiverKeys() []receiver.Key { return v.s.receivers.Keys }
 
-// appendReceivers appends all that is known of receivers, secrets included, as for zones.
+// appendReceivers appends the state of the receivers. Like appendZones, it includes the secrets.
 func appendReceivers(b []byte, t *receiver.Table) []byte {
 	b = binary.AppendUvarint(b, uint64(len(t.Receivers)))
 	for i := range t.Receivers {

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// reservationsLevel is the feature level from which on reservations stand beside the configuration.
+	// reservationsLevel is the first feature level with reservations that are stored outside the configuration.
 	reservationsLevel uint32 = 3
-	// ReservationChangesMax is how many reservations one command changes at most: some 200 ms, for which all
-	// nodes wait.
+	// ReservationChangesMax is the maximum number of reservations that one command changes. That takes about 200
+	// ms, during which all nodes wait.
 	ReservationChangesMax = 20_000
 )
 
-// ChangeReservations changes reservations that stand beside the configuration: all of them, or none (level
-// 3). The Result says which they are.
+// ChangeReservations atomically changes reservations that are stored outside the configuration (level 3).
+// Result.Reserved identifies the reservations.
 type ChangeReservations struct {
 	Changes []ReservationChange
 	Author  string
@@ -27,32 +27,32 @@ type ChangeReservations struct {
 
 func (ChangeReservations) command() {}
 
-// ReservationChange makes one reservation beside the configuration, changes it or ends it.
+// ReservationChange creates, changes or deletes one reservation outside the configuration.
 type ReservationChange struct {
-	// Record is what it is to be. Its Number is that of the record to change or delete, 0 for a new one; the
-	// log sets its Revision and its stamps.
+	// Record is the new content. Its Number identifies the record to change or delete, and is 0 for a new
+	// record. Apply sets its Revision and its stamps.
 	Record reservation.Record
 	Delete bool
-	// Choose has the log choose the address: one in a pool of the subnet that nobody has.
+	// Choose makes Apply choose a free address from a pool of the subnet.
 	Choose bool
-	// Expected is the revision of the record that the caller has seen; 0: whatever it is.
+	// Expected is the revision of the record that the caller has seen. 0 matches any revision.
 	Expected uint64
 }
 
-// ReservationResult is what came of a ReservationChange.
+// ReservationResult is the outcome of a ReservationChange.
 type ReservationResult struct {
 	Number  uint64
 	Address netip.Addr
 }
 
-// ReservationProblem is why a change cannot be made.
+// ReservationProblem is the reason why a change cannot be made.
 type ReservationProblem struct {
 	Index int // of the change
 	Why   string
-	Field reservation.Field // that it is about; empty for the whole reservation
+	Field reservation.Field // the field with the problem; empty for the whole reservation
 }
 
-// changeReservations carries out ChangeReservations: all of it, or nothing.
+// changeReservations applies all changes of a ChangeReservations, or none.
 func (s *State) changeReservations(c ChangeReservations) Result {
 	if s.level < reservationsLevel {
 		return refuse(WrongLevel, fmt.Sprintf("reservations beside the configuration need feature level %d, and "+
@@ -78,7 +78,7 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		}
 	}
 	s.reassign(func() []netip.Addr { return s.reassignedBy(c.Changes, records) })
-	for i := range records { // All that changes goes before anything comes: one may take another's address.
+	for i := range records { // Delete all old records first, because one may take another's address.
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)
 		s.reservations.Delete(n.Number)
@@ -100,7 +100,7 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 	return r
 }
 
-// reassignedBy returns the addresses that records, which come of changes, promise to others than before.
+// reassignedBy returns the addresses that records, the outcome of changes, reserve for new clients.
 func (s *State) reassignedBy(changes []ReservationChange, records []reservation.Record) (out []netip.Addr) {
 	for i := range records {
 		n := &records[i]
@@ -120,32 +120,32 @@ func (s *State) planReservations(changes []ReservationChange) ([]reservation.Rec
 	return p.Records, p.Problems
 }
 
-// ReservationPlan finds out what would come of changes. Who only wants to know that looks at some of them at
-// a time, so that the log never waits for all. Each is then judged by the state of its own moment, and all of
-// them are judged again by one state if they are made: what the log does is never half a plan.
+// ReservationPlan computes the outcome of changes. A dry run checks a few changes at a time, so that the log
+// never waits for all of them, and therefore checks each against the state of that moment. When the changes
+// are applied, all are checked again against one state, so a plan is never half applied.
 type ReservationPlan struct {
-	// Records are what the reservations would be, Problems what is wrong with the changes, in their order.
+	// Records are the resulting reservations and Problems the problems, both in the order of the changes.
 	Records  []reservation.Record
 	Problems []ReservationProblem
 
 	changes []ReservationChange
 	most    int
-	passed  int // how many changes were passed, each of them twice
+	passed  int // position in two passes over the changes
 	as      reservationPlan
 }
 
-// reservationPlan is a State, while it is lent, in which some changes are thought to be made.
+// reservationPlan is a borrowed State together with the changes that are planned so far.
 type reservationPlan struct {
 	*State
-	going     map[uint64]bool // the records that are changed or deleted: they are in nobody's way
+	going     map[uint64]bool // records to change or delete, which conflict with nothing
 	addresses map[netip.Addr]bool
 	clients   map[linkIdentity]bool
-	next      map[*config.CompiledPool]netip.Addr // where the search for a free address goes on
+	next      map[*config.CompiledPool]netip.Addr // where the search for a free address continues
 	last      uint64
 }
 
-// PlanReservations returns a plan of these changes, which are not to be changed until it is made. It ends
-// when there are as many problems as most.
+// PlanReservations returns a plan for changes, which must not be modified until the plan is complete. The
+// plan stops when the number of problems reaches most.
 func PlanReservations(changes []ReservationChange, most int) *ReservationPlan {
 	p := &ReservationPlan{
 		Records: make([]reservation.Record, len(changes)), changes: changes, most: most,
@@ -166,12 +166,12 @@ func PlanReservations(changes []ReservationChange, most int) *ReservationPlan {
 	return p
 }
 
-// stop ends a plan that makes no sense.
+// stop ends the plan with why as its only problem.
 func (p *ReservationPlan) stop(why ReservationProblem) {
 	p.Records, p.Problems, p.passed = nil, []ReservationProblem{why}, 2*len(p.changes)
 }
 
-// Go looks at up to n more changes, and says whether there are others left.
+// Go checks up to n more changes, and reports whether any are left.
 func (p *ReservationPlan) Go(v View, n int) (more bool) {
 	p.as.State = v.s
 	defer func() { p.as.State = nil }()
@@ -184,7 +184,7 @@ func (p *ReservationPlan) Go(v View, n int) (more bool) {
 	for ; p.passed < 2*len(p.changes) && len(p.Problems) < p.most; p.passed++ {
 		i, choose := p.passed%len(p.changes), p.passed >= len(p.changes)
 		c := &p.changes[i]
-		if c.Choose != choose { // What somebody names comes before what the log chooses.
+		if c.Choose != choose { // Changes that give an address come before those for which Apply chooses one.
 			continue
 		}
 		if n--; n < 0 {
@@ -205,7 +205,7 @@ type linkIdentity struct {
 	identity string
 }
 
-// take makes r what it will be, and says why it cannot, and for which part.
+// take completes r, or returns the reason why the change is impossible and the field that causes it.
 func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why string,
 	field reservation.Field,
 ) {
@@ -248,7 +248,7 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 	return p.addressFree(r, sub), reservation.FieldAddress
 }
 
-// clientsFree says which client of r has another reservation on the link already; empty if none has.
+// clientsFree returns a message if a client of r already has another reservation on the link, otherwise "".
 func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.CompiledSubnet) string {
 	if o := sub.Link.ReservedBesides(r); o != nil {
 		return "its client has another reservation on this link, in the configuration: " + o.Names()[0]
@@ -268,7 +268,8 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 	return ""
 }
 
-// addressFree says why r cannot have its address, or notes it.
+// addressFree returns the reason why r cannot have its address. Otherwise it marks the address as planned and
+// returns "".
 func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.CompiledSubnet) string {
 	a := r.Address
 	if !a.IsValid() {
@@ -294,7 +295,7 @@ func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.Compile
 	return ""
 }
 
-// choose returns an address of sub's pools that nobody has and nobody else is promised.
+// choose returns an address from the pools of sub that is neither held nor reserved.
 func (p *reservationPlan) choose(sub *config.CompiledSubnet) (netip.Addr, bool) {
 	for _, pool := range sub.Pools {
 		a, ok := p.leases.Free(lease.Wanted{
@@ -309,7 +310,7 @@ func (p *reservationPlan) choose(sub *config.CompiledSubnet) (netip.Addr, bool) 
 	return netip.Addr{}, false
 }
 
-// recordWords names a record for people.
+// recordWords returns a readable description of a record.
 func recordWords(r *reservation.Record) string {
 	words := fmt.Sprintf("reservation %d", r.Number)
 	if r.Address.IsValid() {
@@ -321,7 +322,8 @@ func recordWords(r *reservation.Record) string {
 	return words
 }
 
-// Reservations returns the reservations beside the configuration, by number. The caller only reads them.
+// Reservations returns the reservations outside the configuration, by number. The caller must not modify
+// them.
 func (v View) Reservations() *reservation.Book { return v.s.reservations }
 
 // ReservedAddresses returns the addresses of the reservations in the configuration, in no order.

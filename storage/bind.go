@@ -8,20 +8,21 @@ import (
 	"port67/storage/lease"
 )
 
-// addressesPerClient is how many addresses of one link one client may hold at a time: it changed its mind,
-// or it is two devices with one identifier. None of them is freed early (safety before thrift).
+// addressesPerClient is the maximum number of addresses that one client may hold on one link. A client holds
+// several if it changed its mind, or if two devices share one identifier. None of the addresses is freed
+// early, because safety comes first.
 const addressesPerClient = 3
 
-// PromiseMin is the shortest lease time that is worth telling to a client whose booking is not raised: it is
-// not to be, or the log cannot be asked (HA-012).
+// PromiseMin is the shortest lease time worth giving to a client whose booking is not raised, either because
+// it must not be raised or because the log is unavailable (HA-012).
 const PromiseMin lease.Seconds = 60
 
-// bind decides whether a client gets an address, and books it (RFC 2131 §4.3.2). It is a compare-and-set on
-// the address: whoever asks, and how often, an address that somebody else may still use is not given away.
+// bind decides whether a client gets an address, and books the address (RFC 2131 §4.3.2). It is a
+// compare-and-set on the address: no request, however often repeated, gets an address that another client may
+// still use.
 //
-// There are four steps. Who is the client, and which leases are its own (identity.go)? To what is it
-// entitled, and what is known of the address (assess)? Does it get the address (judge)? If so, the booking
-// (grant).
+// There are four steps: identify the client and its leases (identity.go), collect its entitlement and the
+// state of the address (assess), decide (judge), and book the address (grant).
 func (s *State) bind(b Bind) Result {
 	if r, ok := checkClient(&b.Client); !ok {
 		return r
@@ -32,11 +33,11 @@ func (s *State) bind(b Bind) Result {
 	if !s.fits(b.Client.Key, b.Addr, b.Bits) {
 		return s.refusedUnit(b.Client.Key)
 	}
-	if b.Addr.Is6() && b.Addr.IsUnspecified() { // Bits says what the client would like.
+	if b.Addr.Is6() && b.Addr.IsUnspecified() { // Bits is the length that the client prefers.
 		b.Addr = netip.Addr{}
 	}
 	wish := b.Addr
-	if b.Mode == BOOTP { // The client names no address. Addr is what the answering node would take.
+	if b.Mode == BOOTP { // The client requests no address. Addr is the answering node's choice.
 		b.Addr = netip.Addr{}
 	}
 	link, ok := s.linkOf(b.Link, b.Addr)
@@ -53,8 +54,8 @@ func (s *State) bind(b Bind) Result {
 		return c.refusedDenied(leases, b.Addr)
 	}
 	if !b.Addr.IsValid() || b.Mode == Rapid {
-		// However many nodes heard the DISCOVER or BOOTREQUEST, the first of them gives the client what it has
-		// from then on (P12). Were each to bind its own wish, the client would have as many addresses.
+		// If several nodes received the DISCOVER or BOOTREQUEST, the first Bind decides the client's address (P12).
+		// If each node bound its own choice, the client would get one address per node.
 		if b.Addr, ok = c.choose([]netip.Addr{wish}, nil, nil); !ok {
 			why := "no address of the link is free for the client"
 			if b.Mode == BOOTP {
@@ -89,51 +90,52 @@ func (s *State) requester(b *Bind, link *config.Link) linkClient {
 	return s.clientOn(&b.Client, link)
 }
 
-// candidate is an address that a client asks for, or that was chosen for it, with all that decides whether
-// the client gets it. These are plain values, found once by assess; judge looks at nothing else.
+// candidate is an address that a client requests or that was chosen for it, with all the facts that decide
+// whether the client gets it. They are plain values that assess collects once, and judge uses nothing else.
 type candidate struct {
 	addr   netip.Addr
-	length uint8 // of the prefix that begins there; 0 for an address
-	mode   Mode  // Selecting also for a client that names no address
+	length uint8 // length of the prefix that begins at addr; 0 for an address
+	mode   Mode  // Selecting also for a client that requests no address
 
 	entitlement
-	// whyNotOpen is for people: why the client is not entitled to the address, if that is reserved to nobody.
+	// whyNotOpen is a readable reason why the client is not entitled to an address that no other client has
+	// reserved.
 	whyNotOpen string
-	// reserved is another address of the link that is reserved for the client and free for it: it is to take
-	// that one. It is zero if there is none.
+	// reserved is another address on the link that is reserved and free for the client, which should move to it.
+	// It is zero if there is none.
 	reserved netip.Addr
-	// adoptable says that a client that rebinds the address, and is not known to have it, is taken at its word.
+	// adoptable is set if a rebinding client that has no known lease of the address is trusted to have it.
 	adoptable bool
 
-	lease  lease.Lease   // what is known of the address; the zero Lease if nothing is
-	booked lease.Seconds // what is left of the booking, whoever has it
-	// held says that somebody may still use the address, or that it is on offer or in quarantine.
+	lease  lease.Lease   // the lease of the address; the zero Lease if there is none
+	booked lease.Seconds // remaining time of the booking, whichever client has it
+	// held is set if a client may still use the address, or if it is on offer or in quarantine.
 	held bool
-	own  bool // lease is the client's, living or past
-	// handover says that lease is another's, who holds the address, but that one is the same machine: the
-	// client may take it over.
+	own  bool // lease is the client's current or past lease
+	// handover is set if another client holds the address but is the same machine, so that this client may take
+	// the lease over.
 	handover bool
-	// free says that nobody else may still use the address: no other holds it, or that one hands it over or has
-	// given it back.
+	// free is set if no other client may still use the address: no other client holds it, or the holder hands it
+	// over or has released it.
 	free        bool
 	quarantined bool // the address was found in use, and the client cannot have it back yet
-	// uncertain says that the cluster was restored from a backup, has not booked the address itself, and does
-	// not know that the client is the only one that can be using it.
+	// uncertain is set if the cluster was restored from a backup, has not booked the address itself, and cannot
+	// rule out that another client uses it.
 	uncertain bool
-	// kept says that the backup has a booking of the address that certainly outlasted the old cluster.
+	// kept is set if the backup has a booking of the address that certainly outlasted the old cluster.
 	kept bool
 
-	leases []lease.Lease // the client's on the link, living and past
-	// latest is the address of the link that the client had last, if it names one when it reboots; zero if it
-	// never had one.
+	leases []lease.Lease // the client's current and past leases on the link
+	// latest is the client's most recent address on the link. It is set only in INIT-REBOOT, and is zero if the
+	// client never had an address.
 	latest    netip.Addr
-	full      bool   // nobody has the address, but as many others of its pool are held as may be
+	full      bool   // the address is not held, but its pool has reached its limit of held addresses
 	tooMany   bool   // the client would hold more addresses of the link than one client may
-	overLimit string // for people: the limit of a circuit, remote-id or class that is reached; empty if none is
+	overLimit string // describes the limit of a circuit, remote ID or class that is reached; empty if none is
 }
 
-// assess finds out what decides whether the client, which has these leases on the link, gets address b.Addr
-// of sub.
+// assess collects the facts that decide whether the client gets address b.Addr of sub. leases are the
+// client's leases on the link.
 func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.Lease) (k candidate) {
 	now, l, known := c.s.clock, &k.lease, false
 	k.addr, k.mode, k.leases, k.entitlement = b.Addr, b.Mode, leases, c.entitlementTo(sub, b.Addr, b.Bits)
@@ -145,7 +147,7 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	k.handover = k.held && !k.own && (c.mayTakeOver(l) || c.selectsOffer(b.Mode, l))
 	k.free = !k.held || k.own || k.handover || givenBack(sub, l)
 	k.quarantined = k.held && l.Status == lease.Declined && !c.returns(sub, l)
-	// Below level 3 a BOOTP client got what it had when the backup was taken, whoever has it by now.
+	// Below level 3, a BOOTP client gets its address from the backup even if another client has it by now.
 	k.uncertain = (l.Reusable <= now || l.Restored != lease.NotRestored) &&
 		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= 3)
 	k.kept = isKept(sub, l)
@@ -156,12 +158,12 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	case b.Mode == InitReboot:
 		k.latest = latestAddress(leases)
 	case b.Mode == Rebinding && b.Link != "" && !k.own:
-		// Only where the client certainly is, and on a link all of whose addresses are ours to give (V4-163).
+		// Adopt only if the client's link is known, and the cluster is authoritative for it (V4-163).
 		e := c.effective(k.entitlement)
 		k.adoptable = e.AdoptUnknown && e.Authoritative
 	}
 	if !k.free && !k.uncertain {
-		return k // Another client has the address: what follows is for those who could have it.
+		return k // Another client has the address, so the remaining checks are not needed.
 	}
 	if k.allowed && k.pool != nil {
 		if a, ok := c.reservedAddress(b.Addr); ok {
@@ -174,9 +176,9 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	return k
 }
 
-// crowded says whether the client, which has these leases on the link, holds as many addresses of it as one
-// client may. One that is reserved for it is never too many: it would be offered that again and again, and
-// denied it.
+// crowded reports whether the client, with these leases on the link, has reached the limit of addresses per
+// client. A reserved address never exceeds the limit, because it would be offered and refused again and
+// again.
 func (c *linkClient) crowded(e entitlement, leases []lease.Lease) bool {
 	if c.s.level >= 2 && e.allowed && e.pool == nil {
 		return false
@@ -188,11 +190,11 @@ func (c *linkClient) crowded(e entitlement, leases []lease.Lease) bool {
 			n++
 		}
 	}
-	// The node that made an offer may have known of fewer.
+	// The node that made the offer may have known of fewer leases.
 	return n >= addressesPerClient || c.tooManyIAs() || c.outOfService(leases) >= 2*declinedMost
 }
 
-// latestAddress returns the address that a client with these leases had last; the zero Addr if it had none.
+// latestAddress returns the most recent address in a client's leases, or the zero Addr if it had none.
 func latestAddress(leases []lease.Lease) (a netip.Addr) {
 	var last lease.Instant
 	for i := range leases {
@@ -204,24 +206,24 @@ func latestAddress(leases []lease.Lease) (a netip.Addr) {
 	return a
 }
 
-// judgement is what comes of a request for an address.
+// judgement is the decision on a request for an address.
 type judgement struct {
 	refusal Refusal // Granted if the client gets the address
-	detail  string  // for people: why it does not
-	// runsOut says of a client that gets the address that its booking is not raised: the client is told what is
-	// left of it, and has to leave the address then.
+	detail  string  // readable reason for the refusal
+	// runsOut is set if the client gets the address but its booking is not raised. The client is given the
+	// remaining time of the booking, and must then leave the address.
 	runsOut bool
 }
 
-// judge decides whether a client gets an address: for DHCP and BOOTP alike, and in every state in which a
-// client asks. The first case that fits decides.
+// judge decides whether a client gets an address, for both DHCP and BOOTP and in every client state. The
+// first matching case decides.
 func judge(k *candidate) judgement {
 	renews := k.mode == Renewing || k.mode == Rebinding
 	switch {
 	case k.uncertain:
-		// A client that renews an address has it: the old cluster has promised it to no other. Any other client,
-		// even the one that had it when the backup was taken, may ask for what another client has by now.
-		// If the address is kept for another client, the lease that this one renews has ended long ago.
+		// A client that renews an address has it, so the old cluster booked it for no other client. Any other
+		// request, even from the holder in the backup, may be for an address that another client has by now. If the
+		// address is kept for another client, the lease that this client renews expired long ago.
 		if !k.allowed || !renews || k.kept {
 			return judgement{refusal: HolderWaits, detail: untold}
 		}
@@ -230,9 +232,9 @@ func judge(k *candidate) judgement {
 		return judgement{refusal: OutOfService, detail: "declined, in quarantine"}
 	case k.own && !k.allowed:
 		return judgeUnentitledHolder(k)
-	case k.own: // It keeps what it has, in whatever state it asks.
+	case k.own: // The client keeps its address in every state.
 	case k.mode == InitReboot && !k.handover && !k.latest.IsValid():
-		// Another server may know the client. Were it denied the address, it would lose that one's lease (V4-143).
+		// Another server may know the client, and a NAK would end the client's lease there (V4-143).
 		return judgement{refusal: UnknownClient, detail: "the client has no lease on the link"}
 	case k.reservedToOther:
 		return judgement{refusal: Reserved, detail: reservedToAnother}
@@ -259,12 +261,12 @@ func judge(k *candidate) judgement {
 
 const reservedToAnother = "reserved to another client"
 
-// judgeUnentitledHolder decides about a client that has, or last had, an address to which it is not entitled
-// any more: the administrator has reserved it to another client, or changed pools or classes. The client may
-// use the address for as long as it was told. Until others can have it, the client is not denied it.
+// judgeUnentitledHolder decides about the current or last holder of an address that is no longer entitled to
+// it, because the administrator reserved it for another client or changed pools or classes. The client may
+// use the address for the time that it was given, and gets no NAK until other clients can get the address.
 func judgeUnentitledHolder(k *candidate) judgement {
 	switch {
-	case k.lease.Status == lease.Offered: // Nothing was promised yet.
+	case k.lease.Status == lease.Offered: // Nothing is booked yet.
 	case k.booked >= PromiseMin: // P5, V4-079
 		return judgement{runsOut: true}
 	case k.held:
@@ -276,20 +278,20 @@ func judgeUnentitledHolder(k *candidate) judgement {
 	return judgement{refusal: NotInPool, detail: k.whyNotOpen}
 }
 
-// judgeLimit grants an address unless the client's circuit, remote-id or class has as many as it may.
+// judgeLimit grants an address unless the client's circuit, remote ID or class has reached its limit.
 func judgeLimit(k *candidate) judgement {
 	switch {
 	case k.overLimit == "":
 		return judgement{}
 	case k.own && k.held && k.mode != BOOTP:
-		// Its booking has ended, but others cannot have the address yet: it is not told so (P13).
+		// The booking has ended, but other clients cannot get the address yet, so the client gets no NAK (P13).
 		return judgement{refusal: HolderWaits, detail: k.overLimit}
 	}
 	return judgement{refusal: OverLimit, detail: k.overLimit}
 }
 
-// grant books an address for the client, ends what else was on offer to it (V4-131), and, where the
-// administrator wants that, gives back what it has on other links.
+// grant books an address for the client and withdraws its other offers (V4-131). If so configured, it also
+// releases the client's leases on other links.
 func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 	for _, other := range k.leases { // First, for the new prefix may lie over an old one that was on offer.
 		if other.Addr != k.addr && other.Status == lease.Offered {
@@ -300,8 +302,8 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 	return Result{Lease: l, Told: l.Told, Known: len(k.leases) > 0, Left: c.leaveOtherLinks(k.subnet)}
 }
 
-// knownName returns the name that a client had when it was heard from last, for a message that has none:
-// renewals mostly say no more than they must, and firmware has no name for the machine it is in.
+// knownName returns the client's last known host name, for a message that contains none. Renewals usually
+// omit optional fields, and firmware does not know the name of its machine.
 func (k *candidate) knownName(c *Client) (name string) {
 	if k.lease.Hostname != "" && k.lease.Has(c.HType, c.CHAddr) {
 		return k.lease.Hostname
@@ -315,10 +317,10 @@ func (k *candidate) knownName(c *Client) (name string) {
 	return name
 }
 
-// keepsNames says whether a lease keeps its name when its client sends none.
+// keepsNames reports whether a lease keeps its name when its client sends none.
 func (s *State) keepsNames() bool { return s.level >= 3 }
 
-// book writes the lease of a client that gets an address, with the lease time to tell.
+// book stores the lease of a client that gets an address, including the lease time for the reply.
 func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	s, from, now, e := c.s, &b.Client, c.s.clock, c.effective(k.entitlement)
 	l := k.lease
@@ -329,17 +331,17 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 		l.ReleaseXID = 0
 	}
 	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
-	// Nobody else can have been promised the address under the same Key since the booking began, not even by a
-	// node that is behind (design/clients.md#firmware-handover).
+	// Firmware is set only if nothing else can have been granted the address under the same Key since the
+	// booking began, not even by a node that is behind (design/clients.md#firmware-handover).
 	l.Firmware = from.Firmware && !c.bootp && !l.BOOTP && (l.Firmware || l.Reusable <= now)
 	l.BOOTP = c.bootp || l.BOOTP && sameHost
 	key := from.Key
 	if l.Varies = from.Varies || l.Varies && sameHost; l.Varies && key == c.hardware {
-		key = l.Client // Its identifier, which it has left out.
+		key = l.Client // Keep the identifier that the client omitted from this message.
 	}
 	renews := k.mode == Renewing || k.mode == Rebinding
 	if l.Client != key || from.RelayInfo != "" || !renews {
-		// Kept for renewals, which do not pass the relay (V4-155), until the client comes another way.
+		// Renewals bypass the relay agent, so they keep the stored value (V4-155). Other messages replace it.
 		l.RelayInfo = from.RelayInfo
 	}
 	l.Addr, l.Bits, l.Client, l.Status, l.Withheld, l.Last = k.addr, k.length, key, lease.Bound, 0, now
@@ -350,7 +352,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	}
 	l.Class, l.XID = c.reservedClass(), exchange(e, from.XID)
 	if !k.own || l.Counted == "" || k.mode == Selecting || k.mode == InitReboot {
-		l.Counted = c.limitedClasses() // Not at renewals, which look otherwise than what came by the relay.
+		l.Counted = c.limitedClasses() // Not for renewals, which differ from relayed messages.
 	}
 	span := c.timeToTell(k, e, b.AskedLease)
 	if !runsOut {
@@ -361,16 +363,16 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	return l
 }
 
-// timeToTell returns the lease time for a client that gets an address and asks for asked, 0 if it asks for
-// none.
+// timeToTell returns the lease time for a client that gets an address. asked is the requested lease time, or
+// 0 if the client requested none.
 func (c *linkClient) timeToTell(k *candidate, e *config.Effective, asked lease.Seconds) lease.Seconds {
 	if c.bootp {
-		// The client is told of no end, and never asks again while it runs. The booking is without end, too,
-		// unless the administrator vouches for another one.
+		// A BOOTP client is given no lease time and never asks again while it runs. The booking is therefore
+		// infinite, unless the administrator has configured a duration.
 		return e.BOOTP.Lease
 	}
 	if e.KeepExpiry && k.mode == Selecting && asked == 0 && k.own && k.lease.Status == lease.Bound {
-		// The client begins anew, and is to be told what is left of its lease (V4-071), if that is worth telling.
+		// The client starts again and gets the remaining time of its lease (V4-071), if that is long enough.
 		most := c.s.leaseTime(e, k.entitlement, lease.Infinite)
 		if left := min(k.lease.Remaining(c.s.clock), most, k.booked); left >= PromiseMin {
 			return left
@@ -379,8 +381,8 @@ func (c *linkClient) timeToTell(k *candidate, e *config.Effective, asked lease.S
 	return c.s.leaseTime(e, k.entitlement, asked)
 }
 
-// forgetHold ends a hold or a quarantine. What the address was booked for before stays; an address that was
-// never booked has nothing to be remembered for.
+// forgetHold ends a hold or a quarantine and keeps any earlier booking. If the address was never booked, its
+// lease is deleted.
 func (s *State) forgetHold(l lease.Lease) {
 	if l.Booked == 0 && l.Reusable == 0 {
 		s.leases.Delete(l.Addr)
@@ -390,7 +392,7 @@ func (s *State) forgetHold(l lease.Lease) {
 	s.leases.Put(l)
 }
 
-// linkOf returns the link of that name or, if it has none, the one of the subnet in which a lies.
+// linkOf returns the link with that name or, if name is empty, the link of the subnet that contains a.
 func (s *State) linkOf(name string, a netip.Addr) (*config.Link, bool) {
 	if name != "" || s.config == nil {
 		return s.link(name)
@@ -402,8 +404,8 @@ func (s *State) linkOf(name string, a netip.Addr) (*config.Link, bool) {
 	return sub.Link, true
 }
 
-// refused returns a refusal with what the answering node needs to know beside: whether the client has leases
-// on the link, and whether clients like it are ours to deny there.
+// refused returns a refusal with the facts that the answering node also needs: whether the client has leases
+// on the link, and whether the cluster is authoritative for this client there.
 func (c *linkClient) refused(leases []lease.Lease, e entitlement, r Refusal, detail string) Result {
 	if e.subnet == nil && len(c.link.Subnets) > 0 {
 		e.subnet = c.link.Subnets[0]
@@ -413,8 +415,8 @@ func (c *linkClient) refused(leases []lease.Lease, e entitlement, r Refusal, det
 	}
 }
 
-// refusedDenied answers a client that is not to be served. While address a, for which it asks, may still be
-// its own, it is not told so (P13).
+// refusedDenied refuses a client that must not be served. While the client may still hold the requested
+// address a, it gets no NAK (P13).
 func (c *linkClient) refusedDenied(leases []lease.Lease, a netip.Addr) Result {
 	const why = "the client is in a class that is not served"
 	var e entitlement
@@ -428,10 +430,10 @@ func (c *linkClient) refusedDenied(leases []lease.Lease, a netip.Addr) Result {
 	return c.refused(leases, e, Filtered, why)
 }
 
-// refusedOffLink answers a client that asks for an address of another link. The holder of an address hears
-// nothing while it may use it (P13), if that is on no link any more, or if it renews: relay agents that read
-// all that passes them, as ISC's dhcrelay does, bring renewals that were sent to a server behind them once
-// more, as if the client were on their own link.
+// refusedOffLink refuses a client that requests an address of another link. The holder of the address gets no
+// answer while it may use the address (P13), if the address is no longer on any link or if the client renews.
+// Relay agents that read all passing traffic, such as ISC's dhcrelay, relay a second copy of a unicast
+// renewal, as if the client were on their own link.
 func (c *linkClient) refusedOffLink(leases []lease.Lease, b *Bind) Result {
 	_, onLink := c.s.config.SubnetOf(b.Addr)
 	l, has := c.s.leases.Get(b.Addr)
@@ -447,8 +449,8 @@ func (c *linkClient) refusedOffLink(leases []lease.Lease, b *Bind) Result {
 	return c.refused(leases, entitlement{}, NotOnLink, "not an address of link "+c.link.Name)
 }
 
-// refusedLink answers a client whose link has no subnet (V4-144). If its address is on no link any more, it
-// is not told so before others may have it (P13).
+// refusedLink refuses a client whose link has no subnet (V4-144). If the client's address is no longer on any
+// link, the client gets no NAK until other clients can get the address (P13).
 func (s *State) refusedLink(b *Bind) Result {
 	onLink := false
 	if s.config != nil {

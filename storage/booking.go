@@ -7,8 +7,8 @@ import (
 	"port67/storage/lease"
 )
 
-// raise books l for span now: B = max(B, T + k·L), R = max(R, B + grace). It never lowers either. pool is
-// nil for a reserved address.
+// raise books l for span from now: B = max(B, T + k·L), R = max(R, B + grace). It never lowers B or R. pool
+// is nil for a reserved address.
 func (s *State) raise(l *lease.Lease, span lease.Seconds, pool *config.CompiledPool) {
 	if span == lease.Infinite {
 		l.Booked, l.Reusable = lease.Never, lease.Never
@@ -18,13 +18,13 @@ func (s *State) raise(l *lease.Lease, span lease.Seconds, pool *config.CompiledP
 	l.Reusable = max(l.Reusable, rest(l.Booked, s.clock, &s.config.Booking))
 }
 
-// rest returns the moment at which an address booked from now until booked may be given to another client:
-// after a fixed grace, the allowance for paused machines, and a share of the span for clocks that run
-// wrong.
+// rest returns the time from which an address that is booked from now until booked may be given to another
+// client. It adds a fixed grace period, the allowance for paused machines, and a share of the booking for
+// clock errors.
 //
-// GracePermille is the greatest sum e of the rate errors of a client's clock and ours, shared alike. The
-// client stops after L(1+e/2) at the latest, another gets the address after (L+G)(1−e/2) at the earliest;
-// so the share must be L·e/(1−e/2), which is a little more than L·e. It is rounded up.
+// GracePermille is the maximum sum e of the rate errors of the client's clock and ours, split equally. The
+// client stops after L(1+e/2) at the latest, and another client gets the address after (L+G)(1−e/2) at the
+// earliest. The share must therefore be L·e/(1−e/2), which is a little more than L·e. It is rounded up.
 func rest(booked, now lease.Instant, b *config.Booking) lease.Instant {
 	if booked == lease.Never || b.Grace == lease.Infinite || b.Pause == lease.Infinite {
 		return lease.Never
@@ -41,20 +41,19 @@ func rest(booked, now lease.Instant, b *config.Booking) lease.Instant {
 	return booked + grace
 }
 
-// The use of a pool at which the booking factor begins to fall, and at which it has fallen to 1; in
-// thousandths.
+// The pool usage, in thousandths, at which the booking factor begins to fall, and at which it reaches 1.
 const (
 	factorFalls  = 600
 	factorFallen = 850
 	factorOne    = 100 // percent
 )
 
-// rangesCounted is up to how many ranges of a pool are counted one by one.
+// rangesCounted is the maximum number of ranges of a pool that are counted one by one.
 const rangesCounted = 256
 
-// factor returns k in percent: the configured one while less than 60 % of the pool is in use, 1 from 85 %
-// on, and a straight line between. A reserved address is nobody else's to want, so that it gets the full
-// factor.
+// factor returns the booking factor k in percent: the configured value while less than 60 % of the pool is in
+// use, 1 at 85 % or more, and linear in between. A reserved address gets the full factor, because no other
+// client competes for it.
 func (s *State) factor(pool *config.CompiledPool) uint64 {
 	full := max(uint64(s.config.Booking.FactorPercent), factorOne)
 	size := s.sizeOf(pool)
@@ -71,7 +70,7 @@ func (s *State) factor(pool *config.CompiledPool) uint64 {
 	return full - (full-factorOne)*(use-factorFalls)/(factorFallen-factorFalls)
 }
 
-// sizeOf returns how many leases pool may have; 0 if it is nil.
+// sizeOf returns the number of leases that pool can hold, or 0 if pool is nil.
 func (s *State) sizeOf(pool *config.CompiledPool) uint64 {
 	if pool == nil {
 		return 0
@@ -89,8 +88,8 @@ func (s *State) sizeOf(pool *config.CompiledPool) uint64 {
 	return size
 }
 
-// held returns how many addresses of a pool cannot be given to another client. In a pool that is cut into
-// very many ranges, reserved addresses count as well: then the factor falls sooner, which is safe.
+// held returns the number of addresses in a pool that cannot be given to another client. If the pool has very
+// many ranges, reserved addresses are included. The factor then falls sooner, which is safe.
 func (s *State) held(pool *config.CompiledPool) uint64 {
 	promised := s.reservations.Taken()
 	if len(pool.Ranges) > rangesCounted {
@@ -103,14 +102,14 @@ func (s *State) held(pool *config.CompiledPool) uint64 {
 	return n
 }
 
-// heldMost returns what held is at most, at once. It tells of most pools of IPv6, which are large, that they
-// are far from full.
+// heldMost returns an upper bound of held in constant time. For most IPv6 pools, which are large, the bound
+// is enough to show that they are far from full.
 func (s *State) heldMost(pool *config.CompiledPool) uint64 {
 	return s.leases.HeldAnywhere(pool.Range.First.Is6(), pool.Length)
 }
 
-// extend raises the booking of a renewal that was answered within it. Whoever answered has told the client
-// no more than was booked; so a refusal harms nobody.
+// extend raises the booking after a renewal was answered within the booking. A refusal is harmless, because
+// the answering node gave the client no more time than was booked.
 func (s *State) extend(c Extend) Result {
 	client := Client{
 		Key: c.Key, HType: c.HType, CHAddr: c.CHAddr, Classes: c.Classes, RelayInfo: c.RelayInfo,
@@ -157,7 +156,7 @@ func (s *State) extend(c Extend) Result {
 	return Result{Lease: l, Told: l.Told, Known: true}
 }
 
-// exchange returns what a lease remembers of an exchange: nothing where clients get no nonce with their ACK.
+// exchange returns the transaction ID to store in a lease: xid, or 0 if clients get no nonce with their ACK.
 func exchange(e *config.Effective, xid uint32) uint32 {
 	if e.NeverSend[config.OptionNonceCapable] {
 		return 0
@@ -165,9 +164,10 @@ func exchange(e *config.Effective, xid uint32) uint32 {
 	return xid
 }
 
-// renewal is View.Renewal. What firmware has is for the log to renew, so that it hears as soon as another
-// speaks under the same Key: that one is not gone when the next comes (design/clients.md#firmware-handover).
-// So is a lease from a backup, which stays marked until the log has heard from its client.
+// renewal implements View.Renewal. A firmware lease is renewed only through the log, so that its mark is
+// removed as soon as the booted system uses the same Key. Unlike firmware, a system may still be running when
+// the next client appears (design/clients.md#firmware-handover). A lease from a backup is also renewed only
+// through the log, and stays marked until then.
 func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
 	l, has := s.leases.Get(v.addr)
 	if !has || l.Bits != v.bits || s.config == nil || l.Status != lease.Bound || l.Firmware {
@@ -213,10 +213,10 @@ func transferable(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return sub.EarlyReuse || l.Firmware || reserved && r.OneDevice
 }
 
-// RestOfBooking returns what a node may tell client c, which boots on link, when the log cannot be asked:
-// the lease that is bound to c, and as Told min(L, B − upper), with upper and L as in Renewal. If named is
-// valid, only that address is considered. The result is false if nothing may be told, or less than
-// PromiseMin (safety.md §3).
+// RestOfBooking returns the result that a node may give client c, which boots on link, while the log is
+// unavailable: the lease that is bound to c, with Told = min(L, B − upper), where upper and L are as in
+// Renewal. If named is valid, only that address is considered. ok is false if no time may be given, or less
+// than PromiseMin (safety.md §3).
 func (v View) RestOfBooking(c *Client, link string, named netip.Addr, asked lease.Seconds,
 	upper lease.Instant,
 ) (r Result, ok bool) {

@@ -8,7 +8,7 @@ import (
 	"port67/storage/lease"
 )
 
-// bootpClient is clientOn for a client that speaks BOOTP.
+// bootpClient is clientOn for a BOOTP client.
 func (s *State) bootpClient(c *Client, link *config.Link) linkClient {
 	out := s.clientOn(c, link)
 	out.bootp = true
@@ -16,7 +16,7 @@ func (s *State) bootpClient(c *Client, link *config.Link) linkClient {
 	return out
 }
 
-// suitableBOOTP is View.SuitableBOOTP.
+// suitableBOOTP implements View.SuitableBOOTP.
 func (s *State) suitableBOOTP(c Client, link string, wish netip.Addr, owned *lease.BucketSet,
 	taken *lease.Space,
 ) (a netip.Addr, booked bool, r Refusal) {
@@ -34,8 +34,8 @@ func (s *State) suitableBOOTP(c Client, link string, wish netip.Addr, owned *lea
 	return a, q.standing(a), Granted
 }
 
-// standing says whether a is booked for the BOOTP client, and recorded as its own, for ever, so that telling
-// it once more promises nothing new.
+// standing reports whether a is permanently booked for the BOOTP client and recorded under its key, so that
+// repeating the answer needs no new booking.
 func (c *linkClient) standing(a netip.Addr) bool {
 	l, ok := c.s.leases.Get(a)
 	if !ok || l.Status != lease.Bound || l.Booked != lease.Never || !l.BOOTP || l.Client != c.key ||
@@ -50,15 +50,15 @@ func (c *linkClient) standing(a netip.Addr) bool {
 	return e.allowed && c.effective(e).BOOTP.Lease == lease.Infinite
 }
 
-// SlowPool is a pool of which BOOTP clients may use addresses that this cluster does not know of, after it
-// was restored from a backup. They are told no time, and do not renew.
+// SlowPool is a pool in which, after a restore from a backup, BOOTP clients may use addresses that this
+// cluster does not know about. BOOTP clients get no lease time and do not renew.
 type SlowPool struct {
 	lease.Range
 	Until lease.Instant
 }
 
-// awaitBOOTP notes the pools of which BOOTP clients can have got addresses, where c was in force. The
-// recovery of all others does not wait for that.
+// awaitBOOTP records the pools from which BOOTP clients may have got addresses under configuration c. The
+// recovery of the other pools does not wait for these clients.
 func (s *State) awaitBOOTP(c *config.Compiled) {
 	for _, pool := range c.AllPools() {
 		span := c.BOOTPLease(pool)
@@ -75,7 +75,7 @@ func (s *State) awaitBOOTP(c *config.Compiled) {
 	}
 }
 
-// slowUntil returns until when a BOOTP client may use a that this cluster does not know of; 0 if none can.
+// slowUntil returns the time until which an unknown BOOTP client may use a, or 0 if no such client can.
 func (s *State) slowUntil(a netip.Addr) (until lease.Instant) {
 	for _, p := range s.slowPools {
 		if p.Contains(a) {
@@ -85,12 +85,12 @@ func (s *State) slowUntil(a netip.Addr) (until lease.Instant) {
 	return until
 }
 
-// isSlow says whether no address of pool is given to new clients yet, because of BOOTP clients.
+// isSlow reports whether pool is still closed to new clients because of BOOTP clients.
 func (s *State) isSlow(pool *config.CompiledPool) bool {
 	return slices.ContainsFunc(s.slowPools, func(p SlowPool) bool {
 		return s.clock < p.Until && p.Contains(pool.Range.First) && p.Contains(pool.Range.Last)
 	})
 }
 
-// isShut says whether new clients do not get a, whatever pool it is in.
+// isShut reports whether a is closed to new clients, whichever pool it is in.
 func (s *State) isShut(a netip.Addr) bool { return s.isOwn(a) || s.clock < s.slowUntil(a) }

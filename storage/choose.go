@@ -9,14 +9,14 @@ import (
 	"port67/storage/lease"
 )
 
-// suitable is View.Suitable.
+// suitable implements View.Suitable.
 func (s *State) suitable(c Client, link string, asked netip.Addr, owned *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, Refusal) {
 	a, _, r := s.suitableIA(c, link, asked, 0, owned, taken)
 	return a, r
 }
 
-// suitableIA is View.SuitableIA.
+// suitableIA implements View.SuitableIA.
 func (s *State) suitableIA(c Client, link string, wish netip.Addr, bits uint8, owned *lease.BucketSet,
 	taken *lease.Space, given ...netip.Addr,
 ) (netip.Addr, uint8, Refusal) {
@@ -40,10 +40,11 @@ func (s *State) suitableIA(c Client, link string, wish netip.Addr, bits uint8, o
 	return a, q.entitlementTo(sub, a, 0).bits, Granted
 }
 
-// wouldCrowd says whether a is new to a client that holds as many addresses as one may: it would be denied
-// what it was offered. There are other places for it only where somebody uses what it has.
+// wouldCrowd reports whether a is a new address for a client that has reached the limit of addresses per
+// client, so that its REQUEST for the offer would be refused. Such a client needs a new address only if
+// another device uses its own.
 func (c *linkClient) wouldCrowd(a netip.Addr) bool {
-	if len(c.leases()) == 0 && !c.tooManyIAs() { // Most who ask are new.
+	if len(c.leases()) == 0 && !c.tooManyIAs() { // Most clients that ask are new.
 		return false
 	}
 	sub, _ := c.subnet(a)
@@ -60,10 +61,10 @@ func (s *State) link(name string) (*config.Link, bool) {
 	return s.config.Link(name)
 }
 
-// choose picks the address that the client should have, by the rungs of RFC 2131 §4.3.1 with the
-// administrator's promise in front (V4-100 … V4-104): reserved, held, held before, to be taken over from the
-// same machine, one of wishes, had before by the same machine, free in the buckets owned (nil: in any),
-// declined by itself. What is in taken is passed over unless it is promised to the client or booked for it.
+// choose returns the address for the client, by reservation first and then by the rules of RFC 2131 §4.3.1
+// (V4-100 … V4-104). The order is: reserved, held, held before, taken over from the same machine, one of
+// wishes, held before by the same machine, free in the buckets in owned (nil: all buckets), declined by the
+// client. An address in taken is skipped unless it is reserved or booked for the client.
 func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, bool) {
 	c.s.trace.begins(owned)
@@ -105,8 +106,8 @@ func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *
 	return netip.Addr{}, false
 }
 
-// anyFree returns an address of the link that nobody has, in the buckets owned and not in taken, for a client
-// that has declined so many.
+// anyFree returns a free address of the link that is in the buckets in owned and not in taken. declined is
+// the number of addresses that the client has declined.
 func (c *linkClient) anyFree(owned *lease.BucketSet, taken *lease.Space, declined uint64) (netip.Addr, bool) {
 	if c.length > 0 {
 		for _, pool := range c.nearest() {
@@ -151,14 +152,14 @@ func (c *linkClient) freeIn(pool *config.CompiledPool, owned *lease.BucketSet, t
 	return netip.Addr{}, false
 }
 
-// own returns the address of the link that the client has or had and may still have: bound before on offer
-// before past, and of these the one it spoke of last. One that anybody could have by now is passed over if
-// it is in taken.
+// own returns a current or past address of the client on the link that it may still have. It prefers bound to
+// offered to past addresses, and then the most recently used. An address that any client could get by now is
+// skipped if it is in taken.
 func (c *linkClient) own(held []lease.Lease, taken *lease.Space) (netip.Addr, bool) {
 	var candidates []lease.Lease
 	for _, l := range held {
 		sub, _ := c.subnet(l.Addr)
-		if c.s.level >= 3 && l.Status == lease.Declined { // As hasDeclined, for what is known to be the client's.
+		if c.s.level >= 3 && l.Status == lease.Declined { // Like hasDeclined, for a lease known to be the client's.
 			c.passed(RungOwn, sub, l.Addr)
 			continue
 		}
@@ -187,7 +188,7 @@ func (c *linkClient) own(held []lease.Lease, taken *lease.Space) (netip.Addr, bo
 	}).Addr, true
 }
 
-// in says whether a, or the prefix that begins there, is in taken.
+// in reports whether a, or the prefix that begins there, is in taken.
 func (c *linkClient) in(taken *lease.Space, sub *config.CompiledSubnet, a netip.Addr) bool {
 	if !c.router {
 		return taken.Has(a)
@@ -195,7 +196,7 @@ func (c *linkClient) in(taken *lease.Space, sub *config.CompiledSubnet, a netip.
 	return taken.HasPrefix(a, c.entitlementTo(sub, a, 0).bits)
 }
 
-// preference orders the leases of one client by how much it counts on them; less is more.
+// preference ranks the leases of one client by status. The lowest value is preferred.
 func preference(s lease.Status) int {
 	switch s {
 	case lease.Bound:
@@ -206,8 +207,9 @@ func preference(s lease.Status) int {
 	return 2
 }
 
-// otherName orders leases of a client that the hardware address alone identifies: those under the Key that
-// it shows first, for it may be several that were told apart until lately.
+// otherName ranks the leases of a client that is identified by its hardware address alone. Leases under the
+// Key that the client sends come first, because several clients may have shared the hardware address until
+// recently.
 func (c *linkClient) otherName(l *lease.Lease) int {
 	if c.link.Identity.Match == config.MatchHardware && l.Client != c.key {
 		return 1
@@ -215,22 +217,23 @@ func (c *linkClient) otherName(l *lease.Lease) int {
 	return 0
 }
 
-// takeover returns the address that the client may take over, of several the one heard of last.
+// takeover returns the most recently used address that the client may take over.
 func (c *linkClient) takeover(ofHardware []lease.Lease) (a netip.Addr, ok bool) {
 	return c.latest(ofHardware, func(l *lease.Lease) bool {
 		return l.FreeFrom() > c.s.clock && c.mayTakeOver(l)
 	})
 }
 
-// lastOfHardware returns the address of the link that the client's machine had last, if anybody can have it
-// now: nothing is risked by giving it to this one. What it found in use before is left to the others.
+// lastOfHardware returns the most recent address of the client's machine on the link, if any client could get
+// it now, so that giving it to this client is safe. Addresses that the machine declined are left to other
+// clients.
 func (c *linkClient) lastOfHardware(ofHardware []lease.Lease, taken *lease.Space) (netip.Addr, bool) {
 	return c.latest(ofHardware, func(l *lease.Lease) bool {
 		return l.Status != lease.Declined && !taken.HasPrefix(l.Addr, l.Bits)
 	})
 }
 
-// latest returns the address of the lease that was heard of last, of those that fit and that the client can
+// latest returns the address of the most recently used lease that satisfies fits and that the client can
 // have.
 func (c *linkClient) latest(leases []lease.Lease, fits func(*lease.Lease) bool) (a netip.Addr, ok bool) {
 	var last lease.Instant

@@ -10,18 +10,18 @@ import (
 	"port67/storage/zone"
 )
 
-// Entry is one entry of the log: commands that were proposed together and the leader's clock when it
-// proposed them. A batch means the same as its commands one by one.
+// Entry is one Raft log entry: commands that were proposed together, and the leader's clock at that time. A
+// batch has the same effect as its commands applied one by one.
 type Entry struct {
 	At       lease.Instant
 	Commands []Command
 }
 
-// Command is one thing that can change State. The list is closed: logcodec knows every kind, and a kind is
-// written only when the feature level says that every member can read it.
+// Command is a change to State. The set of commands is closed: logcodec knows every kind, and a kind is
+// written only if the feature level guarantees that every member can read it.
 type Command interface{ command() }
 
-// Bare returns the command in an Audited one, and any other as it is.
+// Bare returns the command inside an Audited command, and any other command unchanged.
 func Bare(c Command) Command {
 	if a, ok := c.(Audited); ok {
 		return a.Command
@@ -29,90 +29,90 @@ func Bare(c Command) Command {
 	return c
 }
 
-// NodeID is the UUID of a node, made when its data folder was made.
+// NodeID is the UUID of a node. It is generated when the node's data folder is created.
 type NodeID string
 
-// Client is what a command knows of the client it is for.
+// Client describes the client that a command is for.
 type Client struct {
 	Key       lease.Key
 	HType     uint8
 	CHAddr    string // raw octets
 	Hostname  string
-	Classes   []string // the classes whose test it passed, in the order of the file
+	Classes   []string // the classes whose tests it passed, in configuration order
 	RelayInfo string   // option 82 as received, raw octets; empty if not relayed
-	Firmware  bool     // it says that it is firmware that boots over the network
-	// XID is that of the exchange if the client can be told to renew (RFC 6704 §3.1.1), else 0.
+	Firmware  bool     // the client identifies itself as network boot firmware
+	// XID is the transaction ID if the client can be told to renew (RFC 6704 §3.1.1), otherwise 0.
 	XID uint32
-	// Varies says that the client shows Key, its identifier, in some messages and none in others: in a DISCOVER
-	// and the REQUEST that followed it, or the other way round.
+	// Varies is set if the client sends its identifier, Key, in only some messages: in a DISCOVER but not in the
+	// following REQUEST, or the other way round.
 	Varies bool
-	// Unnamed says that the client wants no name in the DNS (RFC 4702 §2.1).
+	// Unnamed is set if the client wants no name in the DNS (RFC 4702 §2.1).
 	Unnamed bool
 }
 
-// NoLink in a Bind is a link that the configuration does not know. No link can have that name.
+// NoLink in a Bind stands for a link that is not in the configuration. No link can have this name.
 const NoLink = "?"
 
-// Mode is the state a client's REQUEST was sent in (RFC 2131 §4.3.2).
+// Mode is the state in which a client sent its REQUEST (RFC 2131 §4.3.2).
 type Mode uint8
 
-// The modes. The numbers stand in the log and are never reused.
+// The modes. The numbers are stored in the log and are never reused.
 const (
 	Selecting  Mode = 1
 	InitReboot Mode = 2
 	Renewing   Mode = 3
 	Rebinding  Mode = 4
-	BOOTP      Mode = 5 // no REQUEST but a BOOTREQUEST (RFC 951); Addr is no more than a wish
-	Rapid      Mode = 6 // no REQUEST but a DISCOVER (RFC 4039); Addr is no more than a wish
+	BOOTP      Mode = 5 // a BOOTREQUEST instead of a REQUEST (RFC 951); Addr is only a preference
+	Rapid      Mode = 6 // a DISCOVER instead of a REQUEST (RFC 4039); Addr is only a preference
 )
 
 type (
-	// Offer holds an address for a client for OfferHold, because the answering node had none of its own
-	// left. If Wish is gone, Apply takes the next rung of RFC 2131 §4.3.1 by itself.
+	// Offer holds an address for a client for OfferHold, because the answering node had no free address in its
+	// own buckets. If Wish is taken, Apply continues with the next rule of RFC 2131 §4.3.1.
 	Offer struct {
 		Client Client
 		Link   string     // config.Link.Name
-		Wish   netip.Addr // what the answering node would take; zero: whatever Apply finds
+		Wish   netip.Addr // the answering node's choice; zero: Apply chooses
 		Asked  netip.Addr // option 50, zero if absent
-		// Bits is the length of Wish and Asked if they are prefixes, or that of any prefix that the client would
-		// like: then Asked is ::. 0 for addresses, and for a client that does not care.
+		// Bits is the prefix length of Wish and Asked. If Asked is ::, it is the length that the client prefers for
+		// any prefix. It is 0 for addresses, and if the client has no preference.
 		Bits uint8
 	}
 
-	// Bind books Addr for a client. A compare-and-set on the address: it succeeds if the address is free
-	// for the client, or already the client's. Proposing it again is harmless.
+	// Bind books Addr for a client. It is a compare-and-set on the address: it succeeds if the address is free
+	// for the client or already belongs to the client. Proposing it again is harmless.
 	Bind struct {
 		Client Client
-		Link   string     // the client's, as the answering node sees it, or NoLink; empty: where Addr is
-		Addr   netip.Addr // zero: the client names none and gets the one it has, or a free one (V4-124)
-		Bits   uint8      // of Addr, if that is a prefix; with :: the length that the client would like
+		Link   string     // the client's link as the answering node sees it, or NoLink; empty: that of Addr
+		Addr   netip.Addr // zero: the client requests none and gets its current or a free address (V4-124)
+		Bits   uint8      // prefix length of Addr; if Addr is ::, the length that the client prefers
 		Mode   Mode
 		// AskedLease is option 51; 0 if absent.
 		AskedLease lease.Seconds
 	}
 
-	// Extend raises the booking of a renewal that was already answered within it. Nobody waits for it.
+	// Extend raises the booking after a renewal was answered within the booking. No reply waits for it.
 	Extend struct {
 		Addr       netip.Addr
-		Bits       uint8 // as in lease.Lease, here and below
+		Bits       uint8 // as in lease.Lease, here and in the commands below
 		Key        lease.Key
 		AskedLease lease.Seconds
 		Classes    []string
 		RelayInfo  string
-		HType      uint8 // this and the next two: as in Client
+		HType      uint8 // HType, CHAddr and XID are as in Client
 		CHAddr     string
 		XID        uint32
 	}
 
-	// Release marks a lease as given back by its holder (RFC 2131 §4.3.4). It lowers no booking.
+	// Release marks a lease as released by its holder (RFC 2131 §4.3.4). It lowers no booking.
 	Release struct {
 		Addr   netip.Addr
 		Bits   uint8
 		Key    lease.Key
-		HType  uint8 // this and the next: as in Client
+		HType  uint8 // HType and CHAddr are as in Client
 		CHAddr string
-		// XID is the transaction of the client's message. Heard is about when that arrived, earlier if it has
-		// waited, and Knew the lease's Last as the node knew it. All are 0 where not all nodes can read them.
+		// XID is the message's transaction ID. Heard is its approximate arrival time, earlier if it was queued.
+		// Knew is the lease's Last as the node knew it. All are 0 unless all nodes can read them.
 		XID         uint32
 		Heard, Knew lease.Instant
 	}
@@ -121,26 +121,26 @@ type (
 	Decline struct {
 		Addr netip.Addr
 		Key  lease.Key
-		// Held says that the answering node has Addr on offer to Key; otherwise Key must hold the lease.
+		// Held is set if the answering node has offered Addr to Key. Otherwise Key must hold the lease.
 		Held        bool
-		HType       uint8 // this and the next: as in Client
+		HType       uint8 // HType and CHAddr are as in Client
 		CHAddr      string
 		Heard, Knew lease.Instant // as in Release
 	}
 
-	// Conflict takes an address out of service that nobody holds and that is on offer to nobody through the
-	// log, because a node that was about to offer it has heard somebody use it (RFC 2131 §2.2). It is what
-	// Decline is, on the word of a probe.
+	// Conflict takes an address out of service because a node that was about to offer it found it in use
+	// (RFC 2131 §2.2). The address must be neither held nor offered through the log. Conflict is the equivalent
+	// of Decline for a probe.
 	Conflict struct {
 		Addr   netip.Addr
-		CHAddr string // hardware address of who answered, raw octets; empty if not known
+		CHAddr string // hardware address of the device that answered, raw octets; empty if unknown
 	}
 
-	// Tick moves the clock and nothing else.
+	// Tick only advances the clock.
 	Tick struct{}
 
-	// SetConfig replaces the configuration if its revision is Expected. Source is the text as the
-	// administrator wrote it; Wall is wall time for people, seconds since 1970.
+	// SetConfig replaces the configuration if the current revision is Expected. Source is the text as the
+	// administrator wrote it. Wall is the wall time for display, in seconds since 1970.
 	SetConfig struct {
 		Expected uint64
 		Config   *config.Config
@@ -150,18 +150,18 @@ type (
 		Wall     int64
 	}
 
-	// DeleteLease forgets a lease on an operator's word: without Force only when its address is reusable
-	// anyway; with Force at once ("the device is off"), the one way in which a booking is lowered.
+	// DeleteLease deletes a lease at an operator's request. Without Force, the address must be reusable. Force
+	// ("the device is off") deletes the lease at once, and is the only way to lower a booking.
 	DeleteLease struct {
 		Addr   netip.Addr
 		Bits   uint8
 		Force  bool
 		Author string
-		// Client is whose lease the operator saw; empty: whoever has it. Another's is left alone.
+		// Client is the holder that the operator saw; another client's lease is kept. Empty: any holder.
 		Client lease.Key
 	}
 
-	// ReleaseLease is Release on an operator's word.
+	// ReleaseLease is Release at an operator's request.
 	ReleaseLease struct {
 		Addr   netip.Addr
 		Bits   uint8
@@ -170,16 +170,16 @@ type (
 		Client lease.Key
 	}
 
-	// TakeLease takes in a lease that another server granted, on an operator's word: Addr stays its holder's
-	// for what Left says, and rests after that as long as any. Proposing it again is harmless.
+	// TakeLease imports a lease from another server at an operator's request. Addr stays with its holder for
+	// Left, followed by the usual grace period. Proposing it again is harmless.
 	TakeLease struct {
 		Client Client // the key may be empty for a declined address
 		Addr   netip.Addr
 		Bits   uint8
-		// Left is what is left of the lease, 0 of one that has ended and is only remembered. Told is the lease
-		// time that its client was told, Age how long ago that was.
+		// Left is the remaining time of the lease, or 0 for an expired lease that is only remembered. Told is the
+		// lease time that the client was given, and Age the time since then.
 		Left, Told, Age lease.Seconds
-		Declined        bool // found in use by somebody: out of service for Left
+		Declined        bool // found in use: out of service for Left
 		Author          string
 	}
 
@@ -189,7 +189,7 @@ type (
 		Author string
 	}
 
-	// AdvanceTime moves cluster time forward on an operator's word: all devices were off for so long.
+	// AdvanceTime advances cluster time because an operator states that all devices were off for By.
 	AdvanceTime struct {
 		By     lease.Seconds
 		Author string
@@ -198,18 +198,18 @@ type (
 	// EndRecovery opens all pools of a restored cluster. The leases from the backup stay with their clients.
 	EndRecovery struct {
 		Author string
-		// Probe has addresses that this cluster does not know of probed before somebody new gets them, for as long
-		// as clients may use them (level 3).
+		// Probe makes nodes probe addresses that this cluster does not know about before a new client gets them,
+		// for as long as clients may still use them (level 3).
 		Probe bool
 	}
 
-	// SetBuckets says which node owns which clients and free addresses, if Epoch is one above the present.
+	// SetBuckets assigns clients and free addresses to nodes, if Epoch is the current epoch plus one.
 	SetBuckets struct {
 		Epoch  uint64
 		Owners [lease.Buckets]NodeID
 	}
 
-	// Found is the first command of a cluster: who it is, and the authority that vouches for its nodes.
+	// Found is the first command of a cluster. It sets the cluster's ID and certificate authority.
 	Found struct {
 		ClusterID string
 		CACert    []byte // DER
@@ -217,76 +217,76 @@ type (
 		Node      Node
 	}
 
-	// PutNode adds a member or changes what is known of it.
+	// PutNode adds a member or updates its record.
 	PutNode struct{ Node Node }
 
-	// RemoveNode ends a membership. The ID never comes back.
+	// RemoveNode removes a member. Its ID can never be used again.
 	RemoveNode struct{ ID NodeID }
 
-	// ReplaceNode ends the membership Old and begins another for the same host, whose record is Node: the host
-	// has lost what made it Old. It is refused if that happened to the node's name less than ReplaceWait ago.
+	// ReplaceNode removes member Old and adds Node for the same host, which has lost its identity as Old. It is
+	// refused if a node of that name was replaced less than ReplaceWait ago.
 	ReplaceNode struct {
 		Old  NodeID
 		Node Node
 	}
 
-	// DrainNode says whether a node is to be left without clients.
+	// DrainNode sets whether a node is drained, that is, left without clients.
 	DrainNode struct {
 		ID      NodeID
 		Drained bool
 	}
 
-	// AddToken admits one new node that shows the secret whose SHA-256 is Hash, until Expires.
+	// AddToken adds a join token, which until Expires admits one node whose secret has the SHA-256 Hash.
 	AddToken struct {
 		Hash    [32]byte
 		Expires lease.Instant
 	}
 
-	// UseToken spends a token for a node. It is refused if the token is unknown, spent or too old.
+	// UseToken spends a token for a node. It is refused if the token is unknown, spent or expired.
 	UseToken struct {
 		Hash [32]byte
 		Node Node
 	}
 
-	// PutAccount makes an account of the admin API what Account says if its version is Expected, 0 for a new
-	// one.
+	// PutAccount stores an account of the admin API if the account's current version is Expected, which is 0 for
+	// a new account.
 	PutAccount struct {
 		Expected uint64
 		Account  access.Account
 	}
 
-	// DeleteAccount forgets an account and its tokens.
+	// DeleteAccount deletes an account and its tokens.
 	DeleteAccount struct{ Name string }
 
-	// AddAPIToken lets who shows a secret call as an account. Token.Created is when it is applied.
+	// AddAPIToken adds an API token for an account. Token.Created is set when the command is applied.
 	AddAPIToken struct{ Token access.Token }
 
-	// RevokeAPIToken forgets a token of the admin API; it is the end of a login, too.
+	// RevokeAPIToken deletes an API token. It also ends a login.
 	RevokeAPIToken struct{ Hash [32]byte }
 
-	// LeadZones begins a new term in which Node, which leads, writes names into the zones of DNS servers. The
-	// Result has its number as its Revision. This and what follows needs feature level 3.
+	// LeadZones begins a new term in which Node, the leader, writes names into the zones of DNS servers.
+	// Result.Revision is the number of the term. This and the next four commands need feature level 3.
 	LeadZones struct{ Node NodeID }
 
-	// NoteRecords notes what stands in the zones of DNS servers, and what is wrong with these; NoteRecordsMax
-	// records at most. It is refused if another term than Term has begun. Proposing it again is harmless.
+	// NoteRecords stores up to NoteRecordsMax records that are in the zones of DNS servers, and the zones'
+	// problems. It is refused if a term other than Term has begun. Proposing it again is harmless.
 	NoteRecords struct {
 		Term     uint64
 		Records  []zone.Record
-		Troubles []zone.Trouble // those that changed; one without a cause is over
+		Troubles []zone.Trouble // the problems that changed; one without a cause is resolved
 	}
 
-	// PutZoneKey adds a key for DNS servers, or sets it in the place of the one of its name.
+	// PutZoneKey adds a key for DNS servers, or replaces the key with the same name.
 	PutZoneKey struct{ Key zone.Key }
 
-	// DeleteZoneKey forgets a key for DNS servers.
+	// DeleteZoneKey deletes a key for DNS servers.
 	DeleteZoneKey struct{ Name string }
 
-	// RetryNames forgets why DNS servers refused a name, or all names if Name is empty: they are tried again.
+	// RetryNames clears the DNS servers' refusal of Name, or of all names if it is empty, for a retry.
 	RetryNames struct{ Name string }
 
-	// Audited is a command on the word of a caller of the admin API. What came of it is recorded as it is
-	// applied, so that no change can be without its record.
+	// Audited wraps a command from a caller of the admin API. Its outcome is recorded when it is applied, so
+	// that every change has an audit record.
 	Audited struct {
 		Origin  access.Origin
 		Command Command
@@ -295,7 +295,7 @@ type (
 	// SetLevel raises the feature level.
 	SetLevel struct{ Level uint32 }
 
-	// Checkpoint carries the leader's Digest after Index, for all to compare with their own.
+	// Checkpoint carries the leader's Digest after Index, which every node compares with its own.
 	Checkpoint struct {
 		Index  uint64
 		Digest [32]byte
@@ -344,73 +344,73 @@ func (Checkpoint) command() {}
 type Node struct {
 	ID   NodeID
 	Name string
-	// PeerAddr is where its peer port is reached, AdminAddr its admin port; host:port. AdminAddr may be empty.
+	// PeerAddr and AdminAddr are the host:port of its peer port and admin port. AdminAddr may be empty.
 	PeerAddr  string
 	AdminAddr string
-	// Addresses are its own IPv4 addresses on served links: server identifiers that count as ours.
+	// Addresses are its IPv4 addresses on served links. They are server identifiers of the cluster.
 	Addresses []netip.Addr
 	// Level is the highest feature level it can read.
 	Level uint32
-	// Version is the software it runs, for people.
+	// Version is its software version, for display.
 	Version string
 	Drained bool
-	Removed bool // kept for ever, so that its certificate stays refused and its identifiers stay ours
-	// Was is the membership that this one has replaced, and Replaced when; empty and 0 for all others. Only
-	// ReplaceNode sets them.
+	Removed bool // kept permanently, so that its certificate stays refused and its identifiers stay ours
+	// Was is the member that this node replaced, and Replaced the time of the replacement. Only ReplaceNode sets
+	// them; they are zero for all other nodes.
 	Was      NodeID
 	Replaced lease.Instant
 }
 
-// Result is what came of one command. The zero Refusal means that it was carried out.
+// Result is the outcome of one command. The zero Refusal means that the command was carried out.
 type Result struct {
 	Refusal Refusal
-	// Known says that the client had a lease on the link before, living or past (RFC 2131 §4.3.2).
+	// Known is set if the client already had a current or past lease on the link (RFC 2131 §4.3.2).
 	Known bool
-	// Authoritative says of a refusal whether the link it was judged on is ours to deny on (V4-142 …).
+	// Authoritative is set in a refusal if the cluster is authoritative for the link (V4-142 …).
 	Authoritative bool
 	// Told is the lease time to put into the ACK; never more than Lease.Booked allows at the entry's clock.
 	Told lease.Seconds
-	// Lease is the lease as it stands after Offer, Bind and the operators' lease commands.
+	// Lease is the resulting lease after Offer, Bind and the operators' lease commands.
 	Lease lease.Lease
-	// Cleared are the leases whose quarantine a ClearDeclined of all addresses has ended. They are known where
-	// it was applied, and do not travel to other nodes.
+	// Cleared are the leases whose quarantine was ended by a ClearDeclined of all addresses. The field is set
+	// only on the node that applied the command, and is not sent to other nodes.
 	Cleared []lease.Lease
-	// Left are the leases that a Bind has marked as released because their client is bound elsewhere now. They
-	// are known where it was applied, like Cleared.
+	// Left are the leases that a Bind marked as released because their client is now bound elsewhere. Like
+	// Cleared, the field is not sent to other nodes.
 	Left []lease.Lease
-	// Here says that this node has applied the command: its copy of the state shows what it has done. Of what
-	// the leader has said to this node that is not known.
+	// Here is set if this node has applied the command, so that its copy of the state shows the effect. That is
+	// not guaranteed for a result that was received from the leader.
 	Here bool
 	// Parts are the results of the commands in a Joint.
 	Parts []Result
-	// Reserved is what came of each change of a ChangeReservations.
+	// Reserved holds the outcome of each change in a ChangeReservations.
 	Reserved []ReservationResult
 	// Revision is the revision of the configuration after the command; after LeadZones the new term.
 	Revision uint64
-	// Detail is for people: why a command was refused. It never decides anything.
+	// Detail is a readable reason for a refusal. No decision depends on it.
 	Detail string
 }
 
-// Refusal is why a command was not carried out. It is a value, not an error: the log has spoken.
+// Refusal is the reason why a command was not carried out. It is a committed result, not an error.
 type Refusal uint8
 
-// The refusals. The numbers travel between nodes and are never reused.
+// The refusals. The numbers are sent between nodes and are never reused.
 const (
 	Granted        Refusal = 0
 	InUse          Refusal = 1  // the address is booked for, or offered to, another client
-	Reserved       Refusal = 2  // it is promised to another client
-	NotOnLink      Refusal = 3  // it is not an address of the client's link
+	Reserved       Refusal = 2  // the address is reserved for another client
+	NotOnLink      Refusal = 3  // the address is not on the client's link
 	NoSuchLink     Refusal = 4  // no subnet is configured for the client's link
 	NotInPool      Refusal = 5  // on the link, but in no pool that is open to the client
 	UnknownClient  Refusal = 6  // INIT-REBOOT or REBINDING of a client that has no lease here
-	NotYours       Refusal = 7  // the client's address on this link is another one
+	NotYours       Refusal = 7  // the client has a different address on this link
 	Exhausted      Refusal = 8  // no address of the link is free for the client
 	OutOfService   Refusal = 9  // declined, in quarantine
-	NotHolder      Refusal = 10 // release, decline or extend from one who does not hold the address
+	NotHolder      Refusal = 10 // release, decline or extend by a client that does not hold the address
 	TooMany        Refusal = 11 // the client holds as many addresses of the link as one client may
-	RateLimited    Refusal = 12 // more declines of a client or pool, or conflicts, than are believed
-	HolderWaits    Refusal = 13 // the last holder, before R, is refused for now: silence, never NAK (P13)
-	Moved          Refusal = 14 // the client's reservation on this link is another address, and that one is free
+	RateLimited    Refusal = 12 // too many declines of a client or pool, or too many conflicts
+	HolderWaits    Refusal = 13 // the last holder is refused before R: no answer, never a NAK (P13)
+	Moved          Refusal = 14 // another address on this link is reserved for the client and is free
 	WrongRevision  Refusal = 15 // the configuration changed meanwhile
 	InvalidConfig  Refusal = 16
 	NoSuchLease    Refusal = 17
@@ -420,18 +420,18 @@ const (
 	WrongEpoch     Refusal = 21
 	WrongLevel     Refusal = 22
 	AlreadyFounded Refusal = 23
-	Internal       Refusal = 24 // a command that cannot be: counted, alarmed, and without effect
+	Internal       Refusal = 24 // an invalid command: it is counted, raises an alarm and has no effect
 	Unfounded      Refusal = 25 // the first command of a log must be Found
-	TooSoon        Refusal = 26 // the node was replaced a short while ago
+	TooSoon        Refusal = 26 // the node was replaced recently
 	Filtered       Refusal = 27 // the client is in a class that is not served
-	OverLimit      Refusal = 28 // as many addresses as are allowed to the client's circuit or class are held
-	BadAccount     Refusal = 29 // an account of the admin API cannot be so, or was changed meanwhile
-	BadKey         Refusal = 30 // a key for DNS servers cannot be so
-	BadReservation Refusal = 31 // a reservation cannot be so, or was changed meanwhile
-	NoSuchReceiver Refusal = 32 // the configuration has no such receiver of events
+	OverLimit      Refusal = 28 // the client's circuit or class has reached its limit of addresses
+	BadAccount     Refusal = 29 // an account of the admin API is invalid, or was changed meanwhile
+	BadKey         Refusal = 30 // a key for DNS servers is invalid
+	BadReservation Refusal = 31 // a reservation is invalid, or was changed meanwhile
+	NoSuchReceiver Refusal = 32 // the configuration has no such event receiver
 )
 
-// refusals has the word of each Refusal. It never changes.
+// refusals holds the keyword of each Refusal. The keywords never change.
 var refusals = [...]string{
 	Granted:        "granted",
 	InUse:          "in_use",
@@ -468,7 +468,7 @@ var refusals = [...]string{
 	NoSuchReceiver: "no_such_receiver",
 }
 
-// String returns the word of r.
+// String returns the keyword of r.
 func (r Refusal) String() string {
 	if int(r) < len(refusals) {
 		return refusals[r]
@@ -485,16 +485,16 @@ func Refusals() []Refusal {
 	return out
 }
 
-// The errors of proposing a command, by what the caller may believe. A DHCP caller stays silent in the
-// first three: the client retransmits, and Apply knows the command again.
+// The errors of proposing a command, by what the caller may assume. After the first three, a DHCP caller does
+// not answer: the client retransmits, and Apply recognizes the repeated command.
 var (
 	// ErrNoLeader means that the command was not proposed; nothing happened.
 	ErrNoLeader = errors.New("no leader: the cluster has no quorum, or is electing")
-	// ErrOverloaded means that the command was not proposed; a queue is full.
+	// ErrOverloaded means that the command was not proposed because a queue is full.
 	ErrOverloaded = errors.New("overloaded: the queue of proposals is full")
-	// ErrUnknown means that the command may be committed, now, later or never.
+	// ErrUnknown means that the command may be committed now, later or never.
 	ErrUnknown = errors.New("outcome unknown: the command may or may not have been committed")
-	// ErrRefused is wrapped by a clear no to something that is more than one command, as is ending a
-	// membership; the text around it names the reason and the remedy. Nothing happened.
+	// ErrRefused is wrapped when an operation of several commands, such as removing a member, is definitely
+	// refused. The wrapping text gives the reason and the remedy. Nothing happened.
 	ErrRefused = errors.New("refused")
 )

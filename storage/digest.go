@@ -8,9 +8,9 @@ import (
 	"port67/storage/lease"
 )
 
-// Digest returns a digest of s: equal on all nodes that applied the same prefix of the log. It covers all
-// that can have a say in what Apply does later; the index, which has none, is left out, so that commands in
-// one entry and in several leave the same digest. It costs the same however many leases there are.
+// Digest returns a digest of s, which is equal on all nodes that applied the same prefix of the log. It
+// covers everything that can influence a later Apply. It omits the index, so that commands give the same
+// digest in one entry as in several. Its cost does not depend on the number of leases.
 func (s *State) Digest() [32]byte {
 	if !s.settled.valid {
 		s.settled = cache{valid: true, digest: sha256.Sum256(s.appendSettled(nil))}
@@ -31,7 +31,7 @@ func (s *State) Digest() [32]byte {
 	b = append(b, last.Hash[:]...)
 	sum := s.leases.Sum()
 	b = append(b, sum[:]...)
-	if !s.zones.Empty() { // Else the digest is that of members that know of no zones.
+	if !s.zones.Empty() { // Without zones, the digest equals that of members that do not support zones.
 		b = append(append(b, s.zonesDigest.digest[:]...), s.zones.Sum()...)
 	}
 	if !s.reservations.Empty() { // Likewise.
@@ -43,7 +43,7 @@ func (s *State) Digest() [32]byte {
 	return sha256.Sum256(s.appendMoving(s.dated.append(b)))
 }
 
-// digest is Digest for readers, who may not fill the cache.
+// digest is Digest for readers, which must not fill the cache.
 func (s *State) digest() [32]byte {
 	if d, ok := s.digestHistory.at(s.index); ok {
 		return d
@@ -56,7 +56,7 @@ func (s *State) digest() [32]byte {
 	return reader.Digest()
 }
 
-// cache is the digest of what changes seldom.
+// cache holds the digest of a part of the state that seldom changes.
 type cache struct {
 	valid  bool
 	digest [32]byte
@@ -64,17 +64,18 @@ type cache struct {
 
 func (c *cache) changed() { c.valid = false }
 
-// witnessed is for how many entries a node remembers its digests: as many as its log keeps behind a snapshot,
-// so that who has followed it to one of them can go on from there.
+// witnessed is the number of entries for which a node remembers its digests. It equals the number of entries
+// that the log keeps behind a snapshot, so that a reader that has followed the log to one of them can resume
+// there.
 const (
 	witnessed    = 65_536
 	witnessBlock = 256
 )
 
-// digestHistory is a node's memory of its own digests, and of where another's differed. It is an
-// observation, no part of the state: neither in snapshots nor in the digest.
+// digestHistory holds a node's recent digests, and the latest mismatch with the leader's. It is local to the
+// node, and is in neither snapshots nor the digest.
 type digestHistory struct {
-	blocks [witnessed / witnessBlock][]observation // a ring; nil where nothing was noted yet
+	blocks [witnessed / witnessBlock][]observation // a ring buffer; unused blocks are nil
 	parted bool
 	index  uint64
 	theirs [32]byte
@@ -105,8 +106,8 @@ func (w *digestHistory) at(index uint64) ([32]byte, bool) {
 	return o.digest, o.index == index
 }
 
-// compare notes whether the leader's digest after an entry is ours. An entry that is not remembered says
-// nothing.
+// compare records a mismatch if the leader's digest after an entry differs from this node's. It ignores an
+// entry whose digest is not remembered.
 func (w *digestHistory) compare(index uint64, theirs [32]byte) {
 	ours, ok := w.at(index)
 	if ok && ours != theirs {
@@ -114,7 +115,7 @@ func (w *digestHistory) compare(index uint64, theirs [32]byte) {
 	}
 }
 
-// appendMoving appends what nearly every entry changes, but for the leases and the index.
+// appendMoving appends the fields that nearly every entry changes, except the leases and the index.
 func (s *State) appendMoving(b []byte) []byte {
 	b = binary.AppendVarint(b, int64(s.clock))
 	b = binary.AppendUvarint(b, s.anomalies)
@@ -136,7 +137,7 @@ func (d *declined) append(b []byte) []byte {
 	return appendText(b, d.key)
 }
 
-// appendSettled appends what changes seldom, in the form of snapshots.
+// appendSettled appends the fields that seldom change, in the snapshot format.
 func (s *State) appendSettled(b []byte) []byte {
 	for _, section := range settledSections() {
 		b = appendText(b, section.name)
@@ -145,8 +146,8 @@ func (s *State) appendSettled(b []byte) []byte {
 	return b
 }
 
-// Check returns what must hold of every State and does not hold of s. It looks at every lease: it is for
-// tests and the simulator.
+// Check returns the invariants that s violates. It reads every lease, so it is meant for tests and the
+// simulator.
 func Check(s *State) []error {
 	errs := s.leases.Check()
 	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }

@@ -11,7 +11,7 @@ import (
 	"port67/storage/zone"
 )
 
-// section is a part of what changes seldom, as it stands in snapshots and under the digest.
+// section is a part of the state that seldom changes, as it is encoded for snapshots and the digest.
 type section struct {
 	name  string
 	write func(*State, []byte) []byte
@@ -30,7 +30,7 @@ func settledSections() []section {
 	}
 }
 
-// snapshotSections is all that stands in snapshots beside the clock and the leases.
+// snapshotSections returns the sections that every snapshot has between the clock and the leases.
 func snapshotSections() []section {
 	return append(settledSections(), section{"access", writeAccess, parseAccess},
 		section{"audit", writeTrail, parseTrail})
@@ -56,7 +56,7 @@ func writeIdentity(s *State, b []byte) []byte {
 		if len(s.identity.uuid) > 0 {
 			b = appendText(b, s.identity.uuid)
 		}
-		for _, a := range s.reassigned { // Only a restored cluster has any, and that has a uuid.
+		for _, a := range s.reassigned { // Only a restored cluster has any, and it always has a uuid.
 			b = appendText(b, a.AsSlice())
 		}
 	}
@@ -259,7 +259,7 @@ func parseAccess(s *State, p *parser) {
 	s.access = access.NewBook(accounts, tokens)
 }
 
-// writeTrail leaves out what parseTrail can make of the rest. The digest shows whether that is the same.
+// writeTrail omits the fields that parseTrail can recompute. The digest verifies the recomputed values.
 func writeTrail(s *State, b []byte) []byte {
 	records := s.trail.Records()
 	b = binary.AppendUvarint(b, uint64(len(records)))
@@ -292,8 +292,8 @@ func parseTrail(s *State, p *parser) {
 	s.trail = access.NewTrail(records)
 }
 
-// appendZones appends what concerns zones of DNS servers as a whole, secrets included: snapshots have the key
-// of the authority, too.
+// appendZones appends the term, keys and problems of the zones of DNS servers. It includes the secrets,
+// because snapshots contain the key of the certificate authority anyway.
 func appendZones(b []byte, m *zone.Matters) []byte {
 	b = binary.AppendUvarint(b, m.Term)
 	b = binary.AppendUvarint(b, uint64(len(m.Keys)))
@@ -374,8 +374,7 @@ var (
 	errNumber = errors.New("number out of its range")
 )
 
-// parser reads fields off the front of rest until the first error, which it keeps; from then on all fields
-// are zero.
+// parser reads fields from the front of rest. It keeps the first error, after which all fields are zero.
 type parser struct {
 	rest []byte
 	err  error
@@ -388,7 +387,7 @@ func (p *parser) fail(err error) {
 	p.rest = nil
 }
 
-// take returns the next n octets, which stay part of what is parsed.
+// take returns the next n bytes without copying them.
 func (p *parser) take(n uint64) []byte {
 	if n > uint64(len(p.rest)) {
 		p.fail(errCutOff)
@@ -428,7 +427,8 @@ func (p *parser) uint32() uint32 {
 	return uint32(v)
 }
 
-// count returns how many items follow; each takes at least one octet, so that a forged count costs nothing.
+// count returns the number of items that follow. Each item takes at least one byte, so a forged count that
+// exceeds the input is an error.
 func (p *parser) count() int {
 	v := p.uvarint()
 	if v > uint64(len(p.rest)) {
@@ -440,7 +440,7 @@ func (p *parser) count() int {
 
 func (p *parser) text() string { return string(p.take(p.uvarint())) }
 
-// octets returns a text as octets of its own, nil if it is empty.
+// octets returns a copy of the next byte string, or nil if it is empty.
 func (p *parser) octets() []byte {
 	b := p.take(p.uvarint())
 	if len(b) == 0 {
@@ -467,7 +467,7 @@ func (p *parser) bool() bool {
 	return b[0] == 1
 }
 
-// addr returns an address, the zero one if it has no octets.
+// addr returns the next address, or the zero Addr if the field is empty.
 func (p *parser) addr() netip.Addr {
 	b := p.take(p.uvarint())
 	a, ok := netip.AddrFromSlice(b)

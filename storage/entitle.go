@@ -9,25 +9,26 @@ import (
 	"port67/storage/lease"
 )
 
-// entitlement is what the configuration in force says of one address and one client: whether the client may
-// have it, and why. Who has the address now is another question.
+// entitlement states whether and why the current configuration allows one client to have one address. It does
+// not consider who holds the address now.
 type entitlement struct {
 	subnet *config.CompiledSubnet
-	// pool is the one that the client has the address of; nil if that is reserved for it, or not allowed.
+	// pool is the pool of the address. It is nil if the address is reserved for the client or is not allowed.
 	pool *config.CompiledPool
-	// bits is the length of the prefix that the client may have there; 0 if it is an address.
+	// bits is the length of the prefix that the client may have, or 0 for an address.
 	bits uint8
-	// reservation is the client's in subnet, of this address or another one; nil if it has none there.
+	// reservation is the client's reservation in subnet, for this or another address, or nil if it has none.
 	reservation *config.CompiledReservation
 	allowed     bool
-	// reservedToOther is why it is not allowed. Otherwise no pool or subnet with the address is open to the
-	// client, or it is a node's own.
+	// reservedToOther is set if the address is reserved for another client. The other reasons why an address is
+	// not allowed are that its pool or subnet is closed to the client, or that it is a node's address.
 	reservedToOther bool
 }
 
-// entitlementTo says whether the client may have address a of sub: it is reserved for the client, or in a
-// pool that is open to it; its subnet is open to the client; and it is no node's own. For a router it is
-// about the prefix that begins at a, of that length or, if bits is 0, of the length that prefixes have there.
+// entitlementTo returns the client's entitlement to address a of sub. The address is allowed if it is
+// reserved for the client or in a pool that is open to it, its subnet is open to the client, and it is not a
+// node's address. For a router, a is the start of a prefix of length bits or, if bits is 0, of the configured
+// length.
 func (c *linkClient) entitlementTo(sub *config.CompiledSubnet, a netip.Addr, bits uint8) entitlement {
 	e := entitlement{subnet: sub}
 	mine, has := c.reservationIn(sub)
@@ -54,14 +55,14 @@ func (c *linkClient) entitlementTo(sub *config.CompiledSubnet, a netip.Addr, bit
 	return e
 }
 
-// mayHave says whether the client is entitled to a, as entitlementTo has it, and can have it now.
+// mayHave reports whether the client is entitled to a (see entitlementTo) and can get it now.
 func (c *linkClient) mayHave(sub *config.CompiledSubnet, a netip.Addr, bits uint8) bool {
 	e := c.entitlementTo(sub, a, bits)
 	return e.allowed && c.free(sub, a, e.bits)
 }
 
-// reservationIn returns the client's reservation, if it is in sub. On a link it is one, that of the client's
-// foremost identifier (V4-087).
+// reservationIn returns the client's reservation if it is in sub. A client has one reservation per link, that
+// of its highest-ranking identifier (V4-087).
 func (c *linkClient) reservationIn(sub *config.CompiledSubnet) (*config.CompiledReservation, bool) {
 	if c.reservation == nil || c.reservation.Subnet != sub {
 		return nil, false
@@ -69,8 +70,8 @@ func (c *linkClient) reservationIn(sub *config.CompiledSubnet) (*config.Compiled
 	return c.reservation, true
 }
 
-// reservedAddress returns the address that is reserved for the client on the link, if it is another one than
-// except and the client can have it now.
+// reservedAddress returns the address that is reserved for the client on the link, if it differs from except
+// and the client can get it now.
 func (c *linkClient) reservedAddress(except netip.Addr) (netip.Addr, bool) {
 	a, bits, ok := c.promised()
 	if !ok || a == except || slices.Contains(c.given, a) {
@@ -83,7 +84,7 @@ func (c *linkClient) reservedAddress(except netip.Addr) (netip.Addr, bool) {
 		}
 	}
 	if except.IsValid() && c.hasDeclined(sub, a) {
-		l, _ := c.s.leases.Get(a) // Nobody is moved to what it has just found in use.
+		l, _ := c.s.leases.Get(a) // A client is not moved to an address that it has just declined.
 		if l.Last.Add(c.s.config.Decline.Quarantine) > c.s.clock {
 			return a, false
 		}
@@ -91,7 +92,7 @@ func (c *linkClient) reservedAddress(except netip.Addr) (netip.Addr, bool) {
 	return a, sub.Link == c.link && sub.Open(c.classes) && !c.s.isOwn(a) && c.free(sub, a, bits)
 }
 
-// denied says whether the client is not to be served at all, by the configuration in force (V4-088).
+// denied reports whether the current configuration excludes the client from all service (V4-088).
 func (c *linkClient) denied() bool { return c.s.config.Denies(c.classes) }
 
 // subnet returns the subnet of the link in which a lies.
@@ -104,20 +105,20 @@ func (c *linkClient) subnet(a netip.Addr) (*config.CompiledSubnet, bool) {
 	return nil, false
 }
 
-// effective returns the settings for a client with that entitlement. Those of its reservation hold on the
-// whole link.
+// effective returns the settings for a client with entitlement e. The settings of the client's reservation
+// apply on the whole link.
 func (c *linkClient) effective(e entitlement) *config.Effective {
 	return c.s.config.EffectiveFor(e.subnet, e.pool, cmp.Or(e.reservation, c.reservation), c.classes)
 }
 
-// open says whether the client may have free addresses of pool.
+// open reports whether the client may have free addresses of pool.
 func (c *linkClient) open(pool *config.CompiledPool) bool {
 	return pool.Subnet.Open(c.classes) && pool.Open(c.classes) &&
 		(!c.bootp || c.effective(entitlement{subnet: pool.Subnet, pool: pool}).BOOTP.Dynamic)
 }
 
-// free says whether the client can have address a of sub now, or the prefix of that length that begins there:
-// nobody else holds it, and it is not in quarantine.
+// free reports whether the client can now get address a of sub, or the prefix a/bits: no other client holds
+// it, and it is not in quarantine.
 func (c *linkClient) free(sub *config.CompiledSubnet, a netip.Addr, bits uint8) bool {
 	l, ok := c.at(a, bits)
 	switch {
@@ -131,8 +132,8 @@ func (c *linkClient) free(sub *config.CompiledSubnet, a netip.Addr, bits uint8) 
 	return c.holds(sub, &l) || c.mayTakeOver(&l) || givenBack(sub, &l)
 }
 
-// givenBack says whether others get the address of l before its booking has passed, because its client gave
-// it back and the administrator knows that clients mean it (early-reuse).
+// givenBack reports whether other clients can get the address of l before its booking ends, because its
+// client released it and the administrator trusts releases (early-reuse).
 func givenBack(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return sub.EarlyReuse && l.GivenBack()
 }

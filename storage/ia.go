@@ -9,22 +9,22 @@ import (
 	"port67/storage/lease"
 )
 
-// In DHCPv6 each identity association (IA) of a machine is a client. One of kind IA_NA gets addresses, one of
-// kind IA_PD prefixes for the networks behind a router. Both go the way of all clients; what is otherwise
-// stands here.
+// In DHCPv6, each identity association (IA) of a machine is a client. An IA_NA gets addresses, and an IA_PD
+// gets prefixes for the networks behind a router. Both are handled like other clients; this file contains the
+// differences.
 
-// ipv6Level is the feature level from which on there are leases of IPv6.
+// ipv6Level is the first feature level with IPv6 leases.
 const ipv6Level = 3
 
 const needsLevel = "IPv6 needs feature level 3: when all nodes run this release, dhcpctl cluster upgrade " +
 	"finalize raises it"
 
-// iasPerMachine is how many IAs of a machine have leases on one link. More are somebody who tries how many
-// there can be.
+// iasPerMachine is the maximum number of IAs of one machine that have leases on one link. A machine that asks
+// for more is only testing the limit.
 const iasPerMachine = 16
 
-// fits says whether a client with Key k can have a or, if bits is not 0, the prefix of that length that
-// begins there: neither is of the other protocol or kind. a may be missing.
+// fits reports whether address a or, if bits is not 0, the prefix a/bits matches the protocol and kind of the
+// client with Key k. a may be the zero Addr.
 func (s *State) fits(k lease.Key, a netip.Addr, bits uint8) bool {
 	switch {
 	case k.IsIA() && s.level < ipv6Level:
@@ -37,7 +37,7 @@ func (s *State) fits(k lease.Key, a netip.Addr, bits uint8) bool {
 	return bits == 0 && a.IsValid() && a.Is6() == k.IsIA()
 }
 
-// refusedUnit answers a command that names what does not fit the client.
+// refusedUnit refuses a command whose address or prefix does not fit the client.
 func (s *State) refusedUnit(k lease.Key) Result {
 	if k.IsIA() && s.level < ipv6Level {
 		return refuse(WrongLevel, needsLevel)
@@ -45,9 +45,8 @@ func (s *State) refusedUnit(k lease.Key) Result {
 	return refuse(Internal, "neither an address nor a prefix that the client could have")
 }
 
-// levelOf returns the feature level that a member needs to take a command as the others do that is for a
-// client, or about a prefix of that length. An address of IPv6 alone means the same to all: nobody has it
-// below that level.
+// levelOf returns the feature level that a member needs to apply a command for client k or for a prefix of
+// length bits. An IPv6 address alone needs no higher level, because no client can have it below ipv6Level.
 func levelOf(k lease.Key, bits uint8) uint32 {
 	if k.IsIA() || bits > 0 {
 		return ipv6Level
@@ -55,21 +54,22 @@ func levelOf(k lease.Key, bits uint8) uint32 {
 	return 1
 }
 
-// serves says whether the client can have addresses or prefixes of sub, as far as their kind goes.
+// serves reports whether sub has the kind of addresses or prefixes that the client needs.
 func (c *linkClient) serves(sub *config.CompiledSubnet) bool {
 	return sub.Delegates == c.router && sub.Prefix.Addr().Is6() == c.ia
 }
 
-// sameIA says whether l is that of an IA with the kind and the number of the client: of the same machine, if
-// its hardware address says so.
+// sameIA reports whether l belongs to an IA with the client's kind and IAID. The caller compares hardware
+// addresses to find out whether it is the same machine.
 func (c *linkClient) sameIA(l *lease.Lease) bool {
 	mine, _ := c.key.IAID()
 	theirs, ok := l.Client.IAID()
 	return ok && mine == theirs && c.router == l.Client.IsForPrefixes()
 }
 
-// holdsIA is holds for an IA. Two IAs of a machine are two clients, also where one reservation is for both:
-// the first gets what is reserved. Where hardware addresses count, they stand for the DUID.
+// holdsIA is holds for an IA. Two IAs of a machine are two clients, even if one reservation matches both: the
+// first IA gets the reserved address. Where clients are matched by hardware address, that address replaces
+// the DUID.
 func (c *linkClient) holdsIA(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	mine, decided := c.matchesHardware(l)
 	if decided {
@@ -80,8 +80,8 @@ func (c *linkClient) holdsIA(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return mine || sub != nil && l.Client.IsIA() && c.replaces(sub, l)
 }
 
-// sameMachine says whether l was got by the machine of the client: from the same hardware address or, where
-// one of the two is not known, with the same DUID.
+// sameMachine reports whether l belongs to the client's machine: it has the same hardware address or, if
+// either hardware address is unknown, the same DUID.
 func (c *linkClient) sameMachine(l *lease.Lease) bool {
 	if !c.ia || c.chaddr != "" && l.CHAddr != "" {
 		return l.Has(c.htype, c.chaddr)
@@ -89,8 +89,8 @@ func (c *linkClient) sameMachine(l *lease.Lease) bool {
 	return l.Client.IsIA() && l.Client.DUID() == c.key.DUID()
 }
 
-// leasesOfDUID returns the leases that the machine of an IA has and had by IAs of the same kind, on any link,
-// by ascending address: as they were when it was called first. The caller does not change them.
+// leasesOfDUID returns the current and past leases of the machine's IAs of the client's kind, on any link, by
+// ascending address. The result of the first call is cached, and the caller must not modify it.
 func (c *linkClient) leasesOfDUID() []lease.Lease {
 	if !c.lookedUpDUID {
 		c.ofDUID, c.lookedUpDUID = c.s.leases.ByMachine(c.key), true
@@ -98,7 +98,7 @@ func (c *linkClient) leasesOfDUID() []lease.Lease {
 	return c.ofDUID
 }
 
-// leasesOfMachine returns the leases of the link that the machine of an IA has got by IAs of the same kind.
+// leasesOfMachine returns the leases on the link that belong to the machine's IAs of the client's kind.
 func (c *linkClient) leasesOfMachine() []lease.Lease {
 	out := append(c.s.leases.ByHardware(c.hardware, c.key.Kind()), c.leasesOfDUID()...)
 	slices.SortFunc(out, func(a, b lease.Lease) int { return a.Addr.Compare(b.Addr) })
@@ -106,7 +106,7 @@ func (c *linkClient) leasesOfMachine() []lease.Lease {
 	return slices.DeleteFunc(out, func(l lease.Lease) bool { _, ok := c.subnet(l.Addr); return !ok })
 }
 
-// tooManyIAs says whether so many other IAs of the machine have leases on the link that this one gets none.
+// tooManyIAs reports whether at least iasPerMachine other IAs of the machine have leases on the link.
 func (c *linkClient) tooManyIAs() bool {
 	if !c.ia || !c.s.leases.MachineMayHave(c.key, iasPerMachine) {
 		return false
@@ -134,8 +134,8 @@ func (c *linkClient) promised() (a netip.Addr, bits uint8, ok bool) {
 	return r.Prefix.Addr(), uint8(r.Prefix.Bits()), true
 }
 
-// full says whether the pool of a, an address of sub that nobody has, has as many leases as it may. Pools of
-// IPv4 may have one for each address.
+// full reports whether the pool of a, a free address of sub, has reached its limit of leases. An IPv4 pool
+// may have a lease for every address.
 func (c *linkClient) full(sub *config.CompiledSubnet, a netip.Addr) bool {
 	if !c.ia {
 		return false
@@ -149,8 +149,8 @@ func (s *State) isFull(pool *config.CompiledPool) bool {
 	return pool.Limit > 0 && s.heldMost(pool) >= size && s.held(pool) >= size
 }
 
-// nearest returns the pools of the link that delegate prefixes, for a router that would like them of some
-// length: those of that length, then those of shorter prefixes, which have room for more, then the others.
+// nearest returns the link's prefix pools in order of preference for a router that asks for a length: first
+// that length, then shorter prefixes, which contain more addresses, then longer prefixes.
 func (c *linkClient) nearest() (out []*config.CompiledPool) {
 	for _, sub := range c.link.Subnets {
 		if c.serves(sub) {

@@ -8,38 +8,39 @@ import (
 	"port67/storage/lease"
 )
 
-// linkClient is a client on a link: by what it is known there, and what is reserved for it. All of it
-// follows from the configuration in force, not from that of whoever proposed.
+// linkClient is a client on a link, with its identifiers and its reservation there. All of it is derived from
+// the current configuration, not from the configuration of the proposing node.
 type linkClient struct {
 	s        *State
 	link     *config.Link
 	key      lease.Key
 	hardware lease.Key // the Key of its hardware address; empty if it has none
-	htype    uint8     // of which that is made, like chaddr
+	htype    uint8     // htype and chaddr are the parts of hardware
 	chaddr   string
-	// relayed is option 82 as received; relayInfo is option 82 as it says where the client is.
+	// relayed is option 82 as received. relayInfo is the option 82 that gives the client's place, which for a
+	// renewal may come from its lease.
 	relayed, relayInfo string
 	classes            []string
-	ia                 bool         // it is one of IPv6
-	router             bool         // it gets prefixes, not addresses
-	length             uint8        // of the prefixes that it would like; 0: of any
-	given              []netip.Addr // what other IAs of its machine get at the same time
-	varies             bool         // it shows its identifier in some messages only
-	bootp              bool         // it speaks BOOTP
-	usualID            lease.Key    // then: its Key in DHCP, if it shows the usual identifier there
+	ia                 bool         // a DHCPv6 client
+	router             bool         // it gets prefixes instead of addresses
+	length             uint8        // the prefix length that it prefers; 0: any
+	given              []netip.Addr // addresses that other IAs of its machine get at the same time
+	varies             bool         // it sends its identifier in only some messages
+	bootp              bool         // a BOOTP client
+	usualID            lease.Key    // for BOOTP: its Key in DHCP, if it sends the usual identifier
 	shown              config.Shown
-	reservation        *config.CompiledReservation // the client's on the link; nil if it has none
-	// mine is what leases has found, if lookedUp: finding it takes longer than most of what it is asked for.
+	reservation        *config.CompiledReservation // its reservation on the link; nil if it has none
+	// mine caches the result of leases if lookedUp is set, because the lookup is slower than most of its uses.
 	mine     []lease.Lease
 	lookedUp bool
-	// ofDUID is what leasesOfDUID has found, likewise.
+	// ofDUID caches the result of leasesOfDUID in the same way.
 	ofDUID       []lease.Lease
 	lookedUpDUID bool
-	// last is what at was asked for last: who chooses an address then looks at what is known of it.
+	// last caches the latest result of at, because the lease of a chosen address is read again right away.
 	last place
 }
 
-// place is what is known of an address or a prefix.
+// place is an address or a prefix together with its lease.
 type place struct {
 	addr  netip.Addr
 	bits  uint8
@@ -47,7 +48,7 @@ type place struct {
 	lease lease.Lease
 }
 
-// at is lease.Table.At now, before a command has written anything.
+// at is a cached lease.Table.At for the current time. It is valid only until the command writes a lease.
 func (c *linkClient) at(a netip.Addr, bits uint8) (lease.Lease, bool) {
 	if p := &c.last; !a.IsValid() || p.addr != a || p.bits != bits {
 		p.addr, p.bits = a, bits
@@ -56,19 +57,19 @@ func (c *linkClient) at(a netip.Addr, bits uint8) (lease.Lease, bool) {
 	return c.last.lease, c.last.known
 }
 
-// clientOn returns a client on a link, where it shows up by itself or through its relay agent.
+// clientOn returns a client on the link from which its message came, directly or through a relay agent.
 func (s *State) clientOn(c *Client, link *config.Link) linkClient {
 	return s.clientAt(c, link, c.RelayInfo, c.Classes)
 }
 
-// renewingClient returns a client that renews or rebinds address a. Its message may not have passed the
-// relay agent, and so does not show where it is: then that is where it was last time, if a is its own still
-// (V4-155). It moves nothing to another place: only the holder is remembered there.
+// renewingClient returns a client that renews or rebinds address a. Its message may have bypassed the relay
+// agent and then does not show the client's place. If the client still holds a, the place stored in the lease
+// is used (V4-155). Only the holder gets the stored place, so no lease moves to another place.
 func (s *State) renewingClient(c *Client, link *config.Link, a netip.Addr) linkClient {
 	l, ok := s.leases.Get(a)
 	q := s.clientOn(c, link)
 	if c.RelayInfo != "" || !ok || l.FreeFrom() <= s.clock || l.RelayInfo == "" && l.Class == "" {
-		return q // It shows where it is, or there is nothing to remember.
+		return q // The message shows the place, or no place is stored.
 	}
 	mine, decided := q.matchesHardware(&l)
 	if !decided {
@@ -83,7 +84,7 @@ func (s *State) renewingClient(c *Client, link *config.Link, a netip.Addr) linkC
 	return s.clientAt(c, link, l.RelayInfo, append(slices.Clip(c.Classes), l.Class))
 }
 
-// clientAt returns a client on a link that is where relayInfo and classes say.
+// clientAt returns a client on a link, at the place that relayInfo and classes describe.
 func (s *State) clientAt(c *Client, link *config.Link, relayInfo string, classes []string) linkClient {
 	out := linkClient{
 		s: s, link: link, key: c.Key, htype: c.HType, chaddr: c.CHAddr, relayed: c.RelayInfo, relayInfo: relayInfo,
@@ -98,7 +99,7 @@ func (s *State) clientAt(c *Client, link *config.Link, relayInfo string, classes
 	return out
 }
 
-// classesOf returns named with the built-in class that holds by the configuration in force.
+// classesOf returns named with the built-in class, known or unknown, that the current configuration gives.
 func classesOf(named []string, reserved bool) []string {
 	builtIn := config.Unknown
 	if reserved {
@@ -113,8 +114,8 @@ func classesOf(named []string, reserved bool) []string {
 	return append(out, builtIn)
 }
 
-// reservedClass returns the class by which the client has its reservation; empty if it has it by something
-// else.
+// reservedClass returns the class through which the client has its reservation, or "" if there is no such
+// class.
 func (c *linkClient) reservedClass() string {
 	if c.reservation == nil {
 		return ""
@@ -122,10 +123,10 @@ func (c *linkClient) reservedClass() string {
 	return c.reservation.ClassOf(&c.shown)
 }
 
-// holds says whether l is the client's: it is under the client's Key, it was got by BOOTP under the client's
-// hardware address (BP-004), both are known by identifiers of one device in sub (nil if there is no subnet
-// any more), or the client has replaced the holder. Where hardware addresses count, they decide alone or
-// have to be the same, too, but for places.
+// holds reports whether l is the client's lease: l has the client's Key, or was granted by BOOTP to the
+// client's hardware address (BP-004), or both have identifiers of one device in sub, or the client has
+// replaced the holder. sub is nil if the subnet was removed. Where clients are matched by hardware address,
+// that address either decides alone or must also be equal, except for a replacement at a place.
 func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	if c.ia {
 		return c.holdsIA(sub, l)
@@ -152,13 +153,13 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return ok && theirs.Is(mine)
 }
 
-// sameHardware says whether l was got from the hardware address of the client, or both have none.
+// sameHardware reports whether l and the client have the same hardware address, or both have none.
 func (c *linkClient) sameHardware(l *lease.Lease) bool {
 	return l.CHAddr == c.chaddr && l.HType == c.htype
 }
 
-// matchesHardware says whether l is the client's as far as hardware addresses decide that, and whether they
-// do (V4-085).
+// matchesHardware reports whether hardware addresses decide who owns l and, if so, whether l is the client's
+// lease (V4-085).
 func (c *linkClient) matchesHardware(l *lease.Lease) (mine, decided bool) {
 	switch c.link.Identity.Match {
 	case config.MatchHardware:
@@ -173,8 +174,8 @@ func (c *linkClient) matchesHardware(l *lease.Lease) (mine, decided bool) {
 	return false, false
 }
 
-// omitsIdentifier says whether l is the client's although one of them shows an identifier and the other
-// none: the client was seen to leave it out (design/clients.md#missing-identifiers).
+// omitsIdentifier reports whether l is the client's lease although only one of the two has a client
+// identifier, because the client is known to omit it at times (design/clients.md#missing-identifiers).
 func (c *linkClient) omitsIdentifier(l *lease.Lease) bool {
 	switch {
 	case c.hardware == "" || !l.Has(c.htype, c.chaddr):
@@ -185,10 +186,9 @@ func (c *linkClient) omitsIdentifier(l *lease.Lease) bool {
 	return c.varies && l.Client == c.hardware
 }
 
-// replaces says whether the client is at a place of which the administrator says that there is only one
-// device at a time, and l is the lease of the address of that place, granted to a device that was there:
-// then that device is gone (design/clients.md#reservations). A lease that was granted elsewhere is not
-// concerned.
+// replaces reports whether the client is at a place that is reserved with one-device, and l is a lease of
+// that place's address that was granted to a device there. That device is then gone
+// (design/clients.md#reservations). A lease that was granted elsewhere is not affected.
 func (c *linkClient) replaces(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	r := c.reservation
 	if r == nil || !r.OneDevice || r.Subnet != sub && !c.router {
@@ -201,13 +201,13 @@ func (c *linkClient) replaces(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return r.Shows(&holder)
 }
 
-// mayTakeOver says whether the client may take over l, which is not its own, before its booking has passed:
-// who has it is the same machine, and speaks no more or speaks as this client now
+// mayTakeOver reports whether the client may take over another client's lease l before its booking ends. The
+// holder must be the same machine, and must have stopped or have become this client
 // (design/clients.md#firmware-handover).
 //
-// What firmware holds goes to whatever the machine boots (W-024). A client that shows an identifier and one
-// that shows none are one only where the administrator says so (V4-082). Two circuits are two machines,
-// whatever their hardware addresses.
+// A firmware lease passes to the system that the machine boots (W-024). A client with an identifier and a
+// client without one are the same only if the administrator has configured that (V4-082). Clients on
+// different circuits are different machines, whatever their hardware addresses.
 func (c *linkClient) mayTakeOver(l *lease.Lease) bool {
 	if !c.sameMachine(l) || l.Status != lease.Bound && l.Status != lease.Released ||
 		elsewhere(l.RelayInfo, c.relayed) {
@@ -218,16 +218,16 @@ func (c *linkClient) mayTakeOver(l *lease.Lease) bool {
 		i.Match == config.MatchHardwareToo && c.key.IsHardware() != l.Client.IsHardware()
 }
 
-// selectsOffer says whether l is no more than an offer to the same machine under another name, which the
-// client selects: nothing is promised by it, and a REQUEST may show another identifier than the DISCOVER
+// selectsOffer reports whether the client selects l, a mere offer to the same machine under another Key. An
+// offer books nothing, and a REQUEST may have a different identifier than the DISCOVER
 // (design/clients.md#missing-identifiers).
 func (c *linkClient) selectsOffer(mode Mode, l *lease.Lease) bool {
 	return c.s.level >= 3 && !c.ia && mode == Selecting && l.Status == lease.Offered &&
 		l.Reusable <= c.s.clock && l.Has(c.htype, c.chaddr)
 }
 
-// elsewhere says whether a and b, two relay agent informations, both name a circuit and not the same, or a
-// remote host (RFC 3046 §3.1, §3.2).
+// elsewhere reports whether the option 82 values a and b both have a circuit ID, or both have a remote ID,
+// and these IDs differ (RFC 3046 §3.1, §3.2).
 func elsewhere(a, b string) bool {
 	for _, code := range [...]uint8{lease.SubOptionCircuitID, lease.SubOptionRemoteID} {
 		x, known := lease.RelayOption(a, code)
@@ -239,8 +239,8 @@ func elsewhere(a, b string) bool {
 	return false
 }
 
-// leases returns the client's leases on the link, living and past, by ascending address: as they were when it
-// was called first, before a command has written any. The caller does not change them.
+// leases returns the client's current and past leases on the link, by ascending address. The result of the
+// first call, before the command writes any lease, is cached. The caller must not modify it.
 func (c *linkClient) leases() []lease.Lease {
 	if !c.lookedUp {
 		c.mine, c.lookedUp = c.findLeases(), true
@@ -273,7 +273,7 @@ func (c *linkClient) leasesUnder(out []lease.Lease, k lease.Key) []lease.Lease {
 	}
 	for i := range found {
 		l := &found[i]
-		if c.ia && l.Client != k { // That of another IA of the machine.
+		if c.ia && l.Client != k { // The lease of another IA of the machine.
 			continue
 		}
 		if sub, ok := c.subnet(l.Addr); ok && c.holds(sub, l) {
@@ -283,7 +283,7 @@ func (c *linkClient) leasesUnder(out []lease.Lease, k lease.Key) []lease.Lease {
 	return out
 }
 
-// otherKeys returns the Keys beside its own by which leases of the client may be found.
+// otherKeys returns the Keys, other than the client's own, under which its leases may be found.
 func (c *linkClient) otherKeys() []lease.Key {
 	var keys []lease.Key
 	add := func(k lease.Key) {
@@ -312,15 +312,14 @@ func (c *linkClient) otherKeys() []lease.Key {
 				add(k)
 			}
 			if l, ok := c.s.leases.Get(r.Address); ok && len(r.DUID) > 0 {
-				add(l.Client) // Perhaps the same DUID with another IAID: holds says so.
+				add(l.Client) // Perhaps the same DUID with another IAID, which holds checks.
 			}
 		}
 	}
 	return keys
 }
 
-// leasesOfHardware returns the leases of the link that were got from the client's hardware address, under
-// whatever Key.
+// leasesOfHardware returns the leases on the link that have the client's hardware address, under any Key.
 func (c *linkClient) leasesOfHardware() []lease.Lease {
 	if c.ia {
 		return c.leasesOfMachine()
@@ -331,8 +330,8 @@ func (c *linkClient) leasesOfHardware() []lease.Lease {
 	})
 }
 
-// leasesByHardwareAlone returns the client's leases on the link that its own Key does not find, where
-// clients are known by their hardware addresses.
+// leasesByHardwareAlone returns the client's leases on the link under any Key, if clients are identified by
+// their hardware address alone.
 func (c *linkClient) leasesByHardwareAlone() []lease.Lease {
 	if c.link.Identity.Match != config.MatchHardware {
 		return nil
@@ -344,7 +343,8 @@ func (c *linkClient) leasesByHardwareAlone() []lease.Lease {
 	return out
 }
 
-// leasesWithIdentifier returns the leases of the link that a client without an identifier has got with one.
+// leasesWithIdentifier returns the leases on the link that a client got with the identifier that it now
+// omits.
 func (c *linkClient) leasesWithIdentifier() []lease.Lease {
 	if c.key != c.hardware || c.s.leases.Varying() == 0 {
 		return nil
@@ -352,8 +352,8 @@ func (c *linkClient) leasesWithIdentifier() []lease.Lease {
 	return slices.DeleteFunc(c.leasesOfHardware(), func(l lease.Lease) bool { return !l.Varies })
 }
 
-// leaveOtherLinks marks the leases that a client has elsewhere as released once it was bound to an address
-// of subnet bound, where both subnets want it so (V4-086). No booking is lowered (P8).
+// leaveOtherLinks marks the client's leases in other subnets as released after it got an address in subnet
+// bound, if both subnets are configured for that (V4-086). No booking is lowered (P8).
 func (c *linkClient) leaveOtherLinks(bound *config.CompiledSubnet) []lease.Lease {
 	if !c.link.Identity.OneLease {
 		return nil

@@ -2,15 +2,15 @@ package storage
 
 import "slices"
 
-// Joint is what one message of a client says about several IAs (RFC 8415 §18.2). It is one command, so that a
-// crash leaves no half of it, and the client is told in one answer what one entry has committed. But it is
-// not all or nothing: each IA has a status of its own. So the commands are carried out one after the other,
-// each as if it were alone, and the Result has one for each in Parts.
+// Joint holds the commands for several IAs of one client message (RFC 8415 §18.2). It is one command, so that
+// a crash cannot leave half of it, and one reply reports what one entry committed. It is not all or nothing,
+// because each IA has its own status: the commands are applied in order, each as if it were alone, and
+// Result.Parts has one result for each.
 type Joint struct {
 	Commands []Command // Offer, Bind, Release and Decline only
 }
 
-// JointMost is how many commands a Joint has at most: a message has up to 16 IAs, and two commands for each.
+// JointMost is the maximum number of commands in a Joint: two for each of up to 16 IAs in a message.
 const JointMost = 32
 
 // joint carries out a Joint.
@@ -29,7 +29,7 @@ func (s *State) joint(c Joint) Result {
 	return r
 }
 
-// joins says whether c can be in a Joint.
+// joins reports whether c can be in a Joint.
 func joins(c Command) bool {
 	switch c.(type) {
 	case Offer, Bind, Release, Decline:
@@ -38,8 +38,8 @@ func joins(c Command) bool {
 	return false
 }
 
-// Flat returns an entry and its results with every command in a Joint as one of the entry, for those who look
-// at what happened and not at how it was said. Where there is no Joint, it returns them as they are.
+// Flat returns an entry and its results with each Joint replaced by its commands, for callers that need the
+// effects and not the grouping. Without a Joint, it returns its arguments unchanged.
 func Flat(e Entry, results []Result) (Entry, []Result) {
 	joint := func(c Command) bool { _, ok := Bare(c).(Joint); return ok }
 	if !slices.ContainsFunc(e.Commands, joint) {
@@ -51,7 +51,7 @@ func Flat(e Entry, results []Result) (Entry, []Result) {
 		switch {
 		case !ok:
 			flat.Commands, parts = append(flat.Commands, c), append(parts, results[i])
-		case len(results[i].Parts) == len(j.Commands): // Else it was refused as a whole.
+		case len(results[i].Parts) == len(j.Commands): // Otherwise the Joint was refused as a whole.
 			flat.Commands, parts = append(flat.Commands, j.Commands...), append(parts, results[i].Parts...)
 		}
 	}

@@ -10,18 +10,18 @@ import (
 	"port67/storage/lease"
 )
 
-// How many leases that were there before are counted with each command at most once somebody counts: few
-// beside other commands, so that nobody waits, and more with a Tick, which nobody waits for.
+// The maximum number of existing leases that each command counts after a limit was set. It is low for
+// ordinary commands, so that no client waits, and higher for a Tick, for which no client waits.
 const (
 	countMax     = 256
 	countTickMax = 4096
 )
 
-// quota is how many addresses some clients may hold together: those of a circuit, a remote-id or a class.
+// quota is the maximum number of addresses that the clients of one circuit, remote ID or class may hold.
 type quota struct {
 	key   lease.CountKey // by which their leases are counted
 	most  uint32
-	words string // reads on after "as many addresses as are allowed to "
+	words string // completes the message "as many as are allowed to "
 }
 
 func circuitKey(link, info string) (lease.CountKey, bool) {
@@ -40,11 +40,11 @@ func remoteKey(info string) (lease.CountKey, bool) {
 
 func classKey(name string) lease.CountKey { return lease.NewCountKey("class", name) }
 
-// countedSep stands between the names in lease.Lease.Counted.
+// countedSep separates the names in lease.Lease.Counted.
 const countedSep = "\x00"
 
-// limitedClasses returns those of the client's classes that have a limit, as leases keep them: the log knows
-// classes by name only, and only while somebody says them.
+// limitedClasses returns the client's classes that have a limit, in the form of Lease.Counted. The lease
+// stores them because Apply knows a client's classes only from the names in a command.
 func (c *linkClient) limitedClasses() string {
 	q := c.s.config.Quotas
 	if q == nil {
@@ -59,11 +59,11 @@ func (c *linkClient) limitedClasses() string {
 	return strings.Join(names, countedSep)
 }
 
-// counter returns what leases are counted by under c; nil if nothing is limited.
+// counter returns the function that gives a lease's count keys under c, or nil if c has no limits.
 //
-// A lease counts for as long as the log has promised its address, whether it was given back or not: for so
-// long it keeps the address from others. What its client was told may end before; but the log does not know,
-// since renewals within the booking are answered without it.
+// A lease is counted until its booking ends, because it keeps the address from other clients until then. That
+// includes a released lease, except with early-reuse. The client's lease time may end earlier, but the log
+// cannot know that, because renewals within the booking are answered without it.
 func counter(c *config.Compiled) func(*lease.Lease, []lease.CountKey) []lease.CountKey {
 	if c == nil || c.Quotas == nil {
 		return nil
@@ -96,7 +96,7 @@ func counter(c *config.Compiled) func(*lease.Lease, []lease.CountKey) []lease.Co
 	}
 }
 
-// countUnder says whether leases are counted under updated as under old.
+// countUnder reports whether leases are counted in the same way under updated as under old.
 func countUnder(old, updated *config.Compiled) bool {
 	if old == nil || old.Quotas == nil || updated.Quotas == nil {
 		return old != nil && old.Quotas == updated.Quotas
@@ -110,7 +110,7 @@ func countUnder(old, updated *config.Compiled) bool {
 		slices.EqualFunc(delegating(old), delegating(updated), same)
 }
 
-// delegating returns what prefixes are delegated of, which Subnets leaves out. It may go to another link.
+// delegating returns the subnets that delegate prefixes, which Subnets omits. They can move to another link.
 func delegating(c *config.Compiled) (out []*config.CompiledSubnet) {
 	for _, l := range c.Links {
 		for _, s := range l.Subnets {
@@ -122,8 +122,7 @@ func delegating(c *config.Compiled) (out []*config.CompiledSubnet) {
 	return out
 }
 
-// quotas returns everything that one more address of the client would count for, if it came with this relay
-// agent information.
+// quotas returns the quotas towards which a further address of the client would count, given option 82 info.
 func (c *linkClient) quotas(info string) []quota {
 	q := c.s.config.Quotas
 	var out []quota
@@ -141,9 +140,9 @@ func (c *linkClient) quotas(info string) []quota {
 	return out
 }
 
-// overLimit says which limit keeps the client from an address to which e entitles it; empty if none does. l
-// is what is known of the address, if has. A client whose address is booked for it keeps it, wherever it
-// shows up; and a reserved address is promised.
+// overLimit describes the limit that keeps the client from an address to which e entitles it, or returns "".
+// l is the lease of the address if has is set. No limit applies to a reserved address, or to an address that
+// is booked for the client, wherever the client is now.
 func (c *linkClient) overLimit(e entitlement, l *lease.Lease, has bool) string {
 	if c.s.config.Quotas == nil || e.pool == nil {
 		return ""
@@ -155,11 +154,11 @@ func (c *linkClient) overLimit(e entitlement, l *lease.Lease, has bool) string {
 	}
 	info := c.relayInfo
 	if info == "" && mine && l.Client == c.key {
-		info = l.RelayInfo // As it will be kept.
+		info = l.RelayInfo // The lease will keep this value.
 	}
-	var already []lease.CountKey // What the address counts for: who takes it over adds nothing to that.
+	var already []lease.CountKey // The keys under which the address is counted; a takeover adds nothing.
 	if c.s.level >= 2 && has && l.Booked > c.s.clock {
-		taken := *l // Else every lease would be copied to the heap for those that are counted.
+		taken := *l // Copy here; otherwise l would escape to the heap on every call.
 		already = counter(c.s.config)(&taken, nil)
 	}
 	for _, q := range c.quotas(info) {
@@ -174,7 +173,7 @@ func (c *linkClient) overLimit(e entitlement, l *lease.Lease, has bool) string {
 	return ""
 }
 
-// within says whether the client may have one more address, a, which it could have otherwise.
+// withinLimits reports whether the limits allow the client to get a, an address that it could otherwise have.
 func (c *linkClient) withinLimits(a netip.Addr) (why string, ok bool) {
 	if c.s.config.Quotas == nil {
 		return "", true
@@ -189,7 +188,7 @@ func (c *linkClient) withinLimits(a netip.Addr) (why string, ok bool) {
 	return why, why == ""
 }
 
-// use returns how much of a pool cannot be given to another client, which is what shortens lease times.
+// use returns the share of a pool that cannot be given to another client. A high share shortens lease times.
 func (s *State) use(pool *config.CompiledPool) config.Permille {
 	size := s.sizeOf(pool)
 	if size == 0 {
@@ -198,8 +197,8 @@ func (s *State) use(pool *config.CompiledPool) config.Permille {
 	return config.Permille(s.held(pool) * 1000 / size)
 }
 
-// leaseTime returns the lease time for a client with title t that asks for asked, under the settings e: an
-// address that is reserved for it is nobody else's to want, so that no pressure shortens its lease.
+// leaseTime returns the lease time under settings e for a client with entitlement t that requests asked. A
+// full pool does not shorten the lease of a reserved address, because no other client competes for it.
 func (s *State) leaseTime(e *config.Effective, t entitlement, asked lease.Seconds) lease.Seconds {
 	if e.PressureMax == 0 || t.pool == nil {
 		return e.LeaseTime(asked)

@@ -12,9 +12,10 @@ import (
 // restoreLevel is the feature level from which the bookings in a backup still hold after a restore.
 const restoreLevel = 4
 
-// Foresee looks at an entry that comes after s and is not to be applied, because s is restored as it was
-// before. Leases that were granted in it, by a configuration in it, or taken in from another server, are out:
-// the recovery that follows lasts until they end. A booking that the entry may have ended early is uncertain.
+// Foresee examines an entry that follows s but will not be applied, because s is restored to an earlier
+// point. Clients may hold leases that the entry granted or imported, or that were granted under a
+// configuration in it, so the recovery lasts until these leases end. A booking that the entry may have ended
+// early becomes uncertain.
 func (s *State) Foresee(e Entry) {
 	for _, c := range e.Commands {
 		switch c := Bare(c).(type) {
@@ -46,16 +47,17 @@ func (s *State) Foresee(e Entry) {
 	}
 }
 
-// Revive makes s, the state of a backup, that of a new cluster of one. It is done once, to a state that is
-// in no log yet, which begins at index 1. wall is wall time in seconds since 1970, 0 if it is unknown.
+// Revive turns s, the state of a backup, into the state of a new cluster with one node. It is called once,
+// before the state is in a log, and the new log begins at index 1. wall is the wall time in seconds since
+// 1970, or 0 if it is unknown.
 //
-// What the old cluster granted after the backup is not known, and clients use it. So each pool is closed to
-// new clients until every lease has ended that it may have given (waits.go). The leases of the backup stay
-// with their clients (restored.go). safety.md §6 has the argument.
+// Clients may use leases that the old cluster granted after the backup. Each pool is therefore closed to new
+// clients until every lease that it may have granted has ended (waits.go). The leases of the backup stay with
+// their clients (restored.go). safety.md §6 has the argument.
 //
-// Configuration, its history and accounts stay as they were. The members, their buckets, addresses and
-// tokens are the old cluster's: should that come back, it is a stranger. The feature level is that of the
-// first node, as in every new cluster: a recovery does not repeat what earlier releases did wrong.
+// The configuration, its history and the accounts are kept. The members, their buckets, addresses and join
+// tokens are dropped, so the old cluster is a foreign server if it comes back. As in every new cluster, the
+// feature level is that of the first node, so a recovery does not repeat the bugs of earlier releases.
 func (s *State) Revive(f Found, wall int64) Result {
 	switch {
 	case !s.founded():
@@ -68,7 +70,7 @@ func (s *State) Revive(f Found, wall int64) Result {
 		return refuse(WrongLevel, "a restore needs a node that reads feature level 4")
 	}
 	s.index, s.digestHistory, s.level = 1, digestHistory{}, f.Node.Level
-	s.reassign(func() []netip.Addr { return nil }) // Forgets those of an earlier recovery.
+	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
 	s.recompile()
 	s.identity = identity{f.ClusterID, bytes.Clone(f.CACert), bytes.Clone(f.CAKey), s.known6.duid[2:]}
 	s.receivers.Restart(s.receiverStart())
@@ -88,7 +90,7 @@ func (s *State) Revive(f Found, wall int64) Result {
 	return s.putNode(f.Node)
 }
 
-// foreseeLease notes a lease whose client asked for a time.
+// foreseeLease extends the recovery for a lease whose client requested a lease time.
 func (s *State) foreseeLease(asked lease.Seconds) {
 	if s.config == nil || asked == 0 {
 		return
@@ -96,8 +98,8 @@ func (s *State) foreseeLease(asked lease.Seconds) {
 	s.closeAll(s.out(s.config, min(asked, s.config.LongestLease())))
 }
 
-// out returns the moment at which a lease has ended that is granted now for span, by c, and renewed as often
-// as its booking allows; the grace included.
+// out returns the end, including the grace period, of a lease that is granted now for span under c and is
+// renewed as often as its booking allows.
 func (s *State) out(c *config.Compiled, span lease.Seconds) lease.Instant {
 	if span == lease.Infinite {
 		return lease.Never
@@ -106,11 +108,11 @@ func (s *State) out(c *config.Compiled, span lease.Seconds) lease.Instant {
 	return rest(s.clock+lease.Instant(uint64(span)*factor/100), s.clock, &c.Booking)
 }
 
-// recovering reports whether clients may hold addresses of which this cluster knows nothing, because it was
-// restored from a backup. For some addresses that ends earlier: see closedUntil.
+// recovering reports whether clients may hold addresses that this cluster does not know about, because it was
+// restored from a backup. For some addresses the recovery ends earlier: see closedUntil.
 func (s *State) recovering() bool { return s.clock < s.recovery }
 
-// isPromisedAway says whether the address of l is reserved to another than who has it.
+// isPromisedAway reports whether the address of l is reserved for a client other than its holder.
 func (s *State) isPromisedAway(l *lease.Lease) bool {
 	if s.config == nil {
 		return false
@@ -125,9 +127,8 @@ func (s *State) isPromisedAway(l *lease.Lease) bool {
 	return promised && !(has && own.Is(r))
 }
 
-// certain reports whether no other client can be using address a of sub, or the prefix of that length that
-// begins there, by a lease of the cluster that this one was restored from. l is what is known of a; it is not
-// a booking of this cluster.
+// certain reports whether no other client can be using address a of sub, or the prefix a/bits, under a lease
+// of the cluster from which this one was restored. l is the lease of a, and is not a booking of this cluster.
 func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint8, l *lease.Lease) bool {
 	if c.s.clock >= c.s.closedUntil(a, bits) && c.s.clock >= c.s.slowUntil(a) {
 		return true
@@ -149,15 +150,15 @@ func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint
 		c.holds(r.Subnet, &last)
 }
 
-// isReassigned says whether the backup had no such reservation of a: the old cluster may have given the
-// address to anybody after it.
+// isReassigned reports whether the reservation of a is newer than the backup. The old cluster may then have
+// given the address to any client after the backup.
 func (s *State) isReassigned(a netip.Addr) bool {
 	_, found := slices.BinarySearchFunc(s.reassigned, a, netip.Addr.Compare)
 	return found
 }
 
-// reassign notes which addresses are reserved otherwise from now on, as find returns them, while clients may
-// hold addresses that this cluster does not know of.
+// reassign records the addresses that find returns as newly reserved, as long as clients may hold addresses
+// that this cluster does not know about.
 func (s *State) reassign(find func() []netip.Addr) {
 	var all []netip.Addr
 	if s.recovering() || len(ViewOf(s).SlowPools()) > 0 {
@@ -171,11 +172,12 @@ func (s *State) reassign(find func() []netip.Addr) {
 	}
 }
 
-// untold is why a client is not told anything while the cluster is recovering.
+// untold is the reason why a client gets no answer during the recovery.
 const untold = "the cluster was restored from a backup, and another client may use the address"
 
-// endRecovery ends the recovery on the word of an operator who knows that no client uses an address that this
-// cluster does not know of, or who takes the risk. The leases from the backup stay with their clients.
+// endRecovery ends the recovery at the request of an operator who knows that no client uses an address that
+// this cluster does not know about, or who accepts the risk. The leases from the backup stay with their
+// clients.
 func (s *State) endRecovery(c EndRecovery) Result {
 	s.recovery, s.waits = 0, nil
 	for _, p := range s.slowPools {

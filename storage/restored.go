@@ -23,7 +23,7 @@ func (s *State) noteWall(wall int64) {
 	}
 }
 
-// advance notes that an operator has moved cluster time forward, while wall time went on as usual.
+// advance records that an operator has advanced cluster time while wall time passed as usual.
 func (d *dated) advance(by lease.Seconds) {
 	if d.wall != 0 {
 		d.at = min(d.at.Add(by), clockMax)
@@ -38,7 +38,7 @@ func (d *dated) append(b []byte) []byte {
 	return binary.AppendVarint(binary.AppendVarint(b, int64(d.at)), d.wall)
 }
 
-// datedRounding covers that the two cluster times and the two wall times of a bound are whole seconds.
+// datedRounding allows for the rounding of the two cluster times and the two wall times to whole seconds.
 const datedRounding = 3
 
 // latest returns a cluster time that the old cluster cannot have passed at wall time wall. clock is the time

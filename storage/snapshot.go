@@ -18,10 +18,10 @@ import (
 	"port67/storage/zone"
 )
 
-// A snapshot is a header, then sections, then a last section with the digest that the restored state must
-// have. A section is its name, its length, its octets and their CRC32C. "clock" comes first, the leases
-// come in as many sections as they fill, and so do the names in zones of DNS servers, and the reservations
-// beside the configuration, if there are such. No other section comes twice.
+// A snapshot consists of a header, sections, and a final section with the digest that the restored state must
+// have. A section consists of its name, length, payload and CRC32C. "clock" comes first. Leases, names in the
+// zones of DNS servers, and reservations outside the configuration take as many sections as they need. No
+// other section occurs twice.
 const (
 	snapshotHeader = "port67 state 1\n"
 	clockSection   = "clock"
@@ -30,19 +30,19 @@ const (
 	namesSection   = "names"
 	endSection     = "end"
 
-	reservedSection = "reservations" // what was given to them; then, in the next, they themselves
+	reservedSection = "reservations" // the counters of the reservations; recordsSection has the records
 	recordsSection  = "records"
 
-	receiversSection = "receivers" // of events, with their keys
+	receiversSection = "receivers" // event receivers and their keys
 	datedSection     = "wall"      // the wall time of a recent entry
 
 	leasesPerSection = 4096
 	sectionNameMax   = 32
 )
 
-// Frozen is a State as it was at one moment, to be written while the State goes on.
+// Frozen is a State at one moment, which can be written while the State keeps changing.
 type Frozen struct {
-	settled State // only what snapshotSections write
+	settled State // only the fields that snapshotSections write
 	clock   []byte
 	leases  lease.Frozen
 	zones   zone.Frozen
@@ -57,13 +57,13 @@ func (f Frozen) Leases(from netip.Addr) iter.Seq[lease.Lease] {
 	return func(yield func(lease.Lease) bool) {
 		for record := range f.leases.Records(from) {
 			if l, err := lease.ParseLease(record); err != nil || !yield(l) {
-				return // What Append wrote can be read.
+				return // Parsing cannot fail, because Append wrote the record.
 			}
 		}
 	}
 }
 
-// Freeze returns s as it is now. It copies no leases; the caller has s alone, as for Apply.
+// Freeze returns the current state of s without copying the leases. Like Apply, it needs exclusive access.
 func (s *State) Freeze() Frozen {
 	return Frozen{
 		settled: State{
@@ -84,8 +84,8 @@ func (s *State) Freeze() Frozen {
 	}
 }
 
-// WriteTo writes f in the form that Restore reads, and returns how many octets that took. The same state
-// gives the same octets.
+// WriteTo writes f in the format that Restore reads, and returns the number of bytes written. Equal states
+// give equal bytes.
 func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	w := sectionWriter{to: to}
 	w.write([]byte(snapshotHeader))
@@ -112,7 +112,7 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	return w.n, w.err
 }
 
-// writeBatches writes what there is in as many sections of that name as it takes.
+// writeBatches writes all items in as many sections with that name as they need.
 func writeBatches[T any](w *sectionWriter, name string, all iter.Seq[T], write func([]byte, T) []byte) {
 	var batch []byte
 	n := 0
@@ -160,8 +160,8 @@ func checksum(head, payload []byte) uint32 {
 	return crc32.Update(crc32.Checksum(head, table), table, payload)
 }
 
-// Restore returns the state that was written, with the same digest. An error says what is wrong with the
-// octets: they are cut off, damaged, or of a release that writes what this one cannot read.
+// Restore reads a snapshot and returns the state that was written, with the same digest. It returns an error
+// if the snapshot is truncated, damaged, or in a format that this release cannot read.
 func Restore(from io.Reader) (*State, error) {
 	header := make([]byte, len(snapshotHeader))
 	if _, err := io.ReadFull(from, header); err != nil || string(header) != snapshotHeader {
@@ -195,15 +195,15 @@ func Restore(from io.Reader) (*State, error) {
 
 type restorer struct {
 	from     io.Reader
-	body     bytes.Buffer // the present section; it grows as octets come, whatever their number claims
+	body     bytes.Buffer // the current section; it grows with the bytes read, not with the stated length
 	state    *State
 	sections int
-	settled  int // how many of snapshotSections have come
+	settled  int // number of snapshotSections read so far
 	ended    bool
 	digest   [32]byte
 }
 
-// next reads one section, which is there until the next, and checks its sum.
+// next reads one section and verifies its checksum. The payload is valid until the next call.
 func (r *restorer) next() (name string, payload []byte, err error) {
 	var length [1]byte
 	if _, err := io.ReadFull(r.from, length[:]); err != nil {
@@ -234,7 +234,7 @@ func (r *restorer) next() (name string, payload []byte, err error) {
 	return name, payload, nil
 }
 
-// take puts one section into the state.
+// take loads one section into the state.
 func (r *restorer) take(name string, payload []byte) error {
 	p := parser{rest: payload}
 	settled := snapshotSections()

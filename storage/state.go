@@ -1,31 +1,31 @@
-// Package storage is what the cluster remembers, and the only ways in which it may change: a state machine
-// that every node feeds with the same log.
+// Package storage holds the replicated state of the cluster and the commands that change it. It is a state
+// machine to which every node applies the same Raft log.
 //
-// The way of a REQUEST: it comes as the command Bind; Apply hands it to bind, which finds out who the client
-// is (linkClient), what the client may have and who has it now (candidate), judges whether it gets the
-// address (judge), and books it for the client and for nobody else (grant). What came of it is a Result; the
-// reply is made from that.
+// A REQUEST arrives as the command Bind. Apply passes it to bind, which identifies the client (linkClient),
+// collects the client's entitlement and the current holder of the address (candidate), decides whether the
+// client gets the address (judge), and books the address for that client alone (grant). The reply is built
+// from the Result.
 //
-//	state.go               what is remembered, and by which addresses clients know the cluster
-//	command.go joint.go    what can change it, and what comes of that; several commands of one message
-//	apply.go               Apply: one entry of the log, command by command
-//	bind.go                whether a client gets the address that it names
-//	identity.go entitle.go who a client is, and which leases are its own; to what it is entitled
-//	choose.go              which address suits a client
-//	booking.go quota.go    for how long an address is promised, and how many may be held
-//	bootp.go ia.go         what is otherwise for clients that speak BOOTP, and for those of IPv6
-//	apply_lease.go         offers, releases, and what operators do to leases
-//	apply_decline.go       addresses that somebody else uses
-//	apply_config.go        a configuration comes into force
-//	apply_reservation.go   reservations beside the configuration
-//	apply_receiver.go      who is told what happens, and how far
+//	state.go               the state, and the cluster's server identifiers
+//	command.go joint.go    commands and their results; several commands for one message
+//	apply.go               Apply: one log entry, command by command
+//	bind.go                whether a client gets the address that it requests
+//	identity.go entitle.go a client's identity and leases; the addresses that it is entitled to
+//	choose.go              the choice of an address for a client
+//	booking.go quota.go    the length of a booking; limits on the number of leases
+//	bootp.go ia.go         special rules for BOOTP clients and DHCPv6 clients
+//	apply_lease.go         offers, releases, and operators' lease commands
+//	apply_decline.go       addresses that were found in use
+//	apply_config.go        activation of a configuration
+//	apply_reservation.go   reservations that are stored outside the configuration
+//	apply_receiver.go      event receivers and their progress
 //	apply_cluster.go       nodes, buckets, tokens, levels
-//	recovery.go            how a cluster begins that is restored from a backup, until it knows all clients
+//	recovery.go            the recovery after a restore from a backup
 //	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
-//	view.go                what those see who decide or show; how a search for an address went
+//	view.go                read-only access to the state; traces of address searches
 //	uncommitted.go         bookings in the last entries of a surviving node's log
-//	snapshot.go encode.go  the state as octets
-//	digest.go              whether two nodes have the same state, and whether it can be true
+//	snapshot.go encode.go  serialization of the state
+//	digest.go              comparison of states between nodes; consistency checks
 //
 // This package is pure.
 package storage
@@ -43,112 +43,111 @@ import (
 	"port67/storage/zone"
 )
 
-// State is everything the cluster remembers. Apply changes it, and nothing else does; whoever applies or
-// freezes has it alone, reading is safe beside reading.
+// State is the replicated state of the cluster. Only Apply changes it. Concurrent reads are safe, but
+// applying or freezing needs exclusive access.
 type State struct {
 	clock     lease.Instant
 	index     uint64
-	anomalies uint64 // commands that could not be
+	anomalies uint64 // number of commands refused as Internal
 	dated     dated  // the wall time of a recent entry, for a restore (level 4)
 
 	leases   *lease.Table
-	declines []declined // of the last day, oldest first
+	declines []declined // declines of the last day (hour below level 3), oldest first
 
-	// What follows changes seldom; whatever changes it calls settled.changed.
+	// The following fields seldom change. Code that changes them must call settled.changed.
 	identity identity
 	level    uint32
 	revision uint64
-	config   *config.Compiled      // nil before the first one
-	text     []byte                // config as snapshots keep it
+	config   *config.Compiled      // nil until the first configuration is set
+	text     []byte                // config as it is stored in snapshots
 	history  []Revision            // oldest first
-	buckets  [lease.Buckets]NodeID // whoever changes them calls noteOwners
+	buckets  [lease.Buckets]NodeID // call noteOwners after a change
 	epoch    uint64
-	nodes    []Node   // by ID; whoever changes them calls noteNodes
-	tokens   []Token  // by Hash
-	formers  []former // server identifiers of the past, oldest first
-	// recovery is until when clients may hold addresses that this cluster does not know of; 0 if it was never
-	// restored from a backup.
+	nodes    []Node   // sorted by ID; call noteNodes after a change
+	tokens   []Token  // sorted by Hash
+	formers  []former // former server identifiers, oldest first
+	// recovery is the time until which clients may hold addresses that this cluster does not know about. It is 0
+	// if the cluster was never restored from a backup.
 	recovery lease.Instant
-	// waits has the addresses for which the recovery ends earlier (level 4). It is never changed in place.
+	// waits holds the addresses for which the recovery ends earlier (level 4). It is never changed in place.
 	waits waits
-	// doubt is until when such clients may have leases that are longer than any that was known: addresses are
-	// probed before somebody new gets them (level 3).
+	// doubt is the time until which unknown clients may hold leases that are longer than any known lease. Until
+	// then, an address is probed before a new client gets it (level 3).
 	doubt lease.Instant
-	// slowPools are where it takes longer than recovery until nobody uses an address that this cluster does
-	// not know of (level 3).
+	// slowPools are the pools in which unknown clients may still use addresses after the recovery (level 3).
 	slowPools []SlowPool
-	// reassigned are the addresses, and the first ones of prefixes, whose reservations are younger than the
-	// backup, in order, until the recovery is over (level 3).
+	// reassigned holds, in order, the addresses and the first addresses of prefixes whose reservations are newer
+	// than the backup. It is kept until the recovery ends (level 3).
 	reassigned []netip.Addr
 
-	// own says which living member has an address as its own. It follows from nodes.
+	// own maps each address of a current member to that member. It is derived from nodes.
 	own map[netip.Addr]NodeID
-	// ownership follows from nodes and buckets.
+	// ownership is derived from nodes and buckets.
 	ownership ownership
-	// known6 follows from identity; whoever changes that calls noteIdentity.
+	// known6 is derived from identity. Call noteIdentity after changing identity.
 	known6 known6
 
-	// serials are those of the zones for which the nodes answer (level 3).
+	// serials are the serial numbers of the zones that the nodes serve (level 3).
 	serials zone.Serials
 
-	// reservations are those that stand beside the configuration (level 3).
+	// reservations are the reservations that are stored outside the configuration (level 3).
 	reservations *reservation.Book
 
-	// access changes with every login, so it has a digest of its own.
+	// access changes with every login, so it has its own digest.
 	access       access.Book
 	accessDigest cache
-	// zones has what stands in the zones of DNS servers. Whoever changes what is no record calls
-	// zonesDigest.changed.
+	// zones holds the records that are in the zones of DNS servers. Code that changes anything but a record must
+	// call zonesDigest.changed.
 	zones       *zone.Table
 	zonesDigest cache
-	// receivers are told what happens (level 3). Whoever changes them calls receiversDigest.changed.
+	// receivers are the event receivers (level 3). Call receiversDigest.changed after a change.
 	receivers       receiver.Table
 	receiversDigest cache
-	// trail is in the digest by its last hash, which stands for all of it.
+	// trail enters the digest through its last hash, which covers all of its records.
 	trail access.Trail
 
 	settled       cache
 	digestHistory digestHistory
 
-	// trace is told how addresses are looked for; nil but in a copy made by View.Traced.
+	// trace records address searches. It is nil except in a copy made by View.Traced.
 	trace *Trace
 }
 
-// ownership is who does what: the buckets of each node that has any, and the members that have some and none,
-// by ID.
+// ownership holds the buckets of each node that owns any, and the members with and without buckets, sorted by
+// ID.
 type ownership struct {
 	owned         map[NodeID]lease.BucketSet
 	serving, idle []NodeID
 }
 
-// identity is who the cluster is, and the authority that vouches for its nodes.
+// identity holds the cluster's ID and the certificate authority for its nodes.
 type identity struct {
 	clusterID string
 	caCert    []byte
 	caKey     []byte
-	// uuid is by what clients of IPv6 know the cluster, if it was restored from a backup: that of the cluster
-	// that it was. Empty: it follows from caKey.
+	// uuid identifies a restored cluster to DHCPv6 clients: it is the UUID of the old cluster. If it is empty,
+	// the UUID is derived from caKey.
 	uuid []byte
 }
 
-// known6 is what every message of DHCPv6 needs of the identity.
+// known6 caches the values derived from the identity that every DHCPv6 message needs.
 type known6 struct {
 	duid   []byte   // View.ServerDUID
-	spread [32]byte // the secret from which follows where a client's search for an address begins
+	spread [32]byte // the secret that determines where the search for a client's address begins
 }
 
-// noteIdentity notes that the identity changed.
+// noteIdentity recomputes known6 after the identity has changed.
 func (s *State) noteIdentity() {
 	u := s.identity.uuid
 	if len(u) == 0 {
 		secret := ViewOf(s).Secret("server DUID")
 		u = secret[:16]
-		u[6], u[8] = u[6]&0x0f|0x80, u[8]&0x3f|0x80 // version 8, made as we like (RFC 9562 §5.8)
+		u[6], u[8] = u[6]&0x0f|0x80, u[8]&0x3f|0x80 // version 8, custom format (RFC 9562 §5.8)
 	}
 	s.known6 = known6{append([]byte{0, 4}, u...), ViewOf(s).Secret("addresses")}
 }
 
-// Token admits one new node. A spent one stays until it expires, so that its node may ask twice.
+// Token admits one new node. A spent token is kept until it expires, so that its node can repeat the request.
 type Token struct {
 	Hash    [32]byte
 	Expires lease.Instant
@@ -195,7 +194,7 @@ func (s *State) nodeList() []Node {
 	return out
 }
 
-// noteOwners notes that the members changed, or who owns which bucket.
+// noteOwners recomputes ownership after the members or the bucket owners have changed.
 func (s *State) noteOwners() {
 	d := ownership{owned: make(map[NodeID]lease.BucketSet)}
 	for b, owner := range s.buckets {
@@ -220,13 +219,14 @@ func (s *State) noteOwners() {
 	s.settled.changed()
 }
 
-// changedNodes is noteNodes for who changes them: their names are in every zone.
+// changedNodes calls noteNodes and raises the serial numbers of all zones, because every zone contains the
+// names of the nodes.
 func (s *State) changedNodes() {
 	s.noteNodes()
 	s.serials.ChangedAll()
 }
 
-// noteNodes notes that the members changed.
+// noteNodes recomputes own and ownership after the members have changed.
 func (s *State) noteNodes() {
 	s.own = make(map[netip.Addr]NodeID)
 	for i := range s.nodes {
@@ -243,11 +243,11 @@ func (s *State) noteNodes() {
 	s.noteOwners()
 }
 
-// isOwn says whether a is a living member's own address: no client can have it, whatever pools and
-// reservations say.
+// isOwn reports whether a is the address of a current member. No client can get such an address, regardless
+// of pools and reservations.
 func (s *State) isOwn(a netip.Addr) bool { _, ok := s.own[a]; return ok }
 
-// whyNotOpen says for people why an address that is reserved to nobody else is not the client's to have.
+// whyNotOpen returns a readable reason why a client cannot get a, which is not reserved for another client.
 func (s *State) whyNotOpen(a netip.Addr) string {
 	id, ok := s.own[a]
 	if !ok {
@@ -260,7 +260,8 @@ func (s *State) whyNotOpen(a netip.Addr) string {
 	return "the own address of node " + name + ": exclude it from the pools"
 }
 
-// ownerOfAddress prefers a living member: a removed one's address may have been given to its successor.
+// ownerOfAddress returns the member that has or had address a. It prefers a current member, because the
+// address of a removed member may have been given to its successor.
 func (s *State) ownerOfAddress(a netip.Addr) (NodeID, bool) {
 	if id, ok := s.own[a]; ok {
 		return id, true
@@ -274,21 +275,22 @@ func (s *State) ownerOfAddress(a netip.Addr) (NodeID, bool) {
 	return past, past != ""
 }
 
-// What is remembered of former server identifiers: for longer than all but the longest leases, after which no
-// client names them any more, and so many of them.
+// formerKept is the time for which a former server identifier is remembered. It exceeds all but the longest
+// leases, so clients no longer use the identifier afterwards. formerMax is the maximum number remembered.
 const (
 	formerKept lease.Seconds = 30 * 86400
 	formerMax                = 1024
 )
 
-// former is an address that was a server identifier of the cluster: a living node has moved, or a service
-// address was taken out of the configuration. Clients that were served under it still name it (HA-001).
+// former is an address that used to be a server identifier of the cluster: a member has changed its address,
+// or a service address was removed from the configuration. Clients that were served under the address still
+// use it as server identifier (HA-001).
 type former struct {
 	addr  netip.Addr
-	until lease.Instant // when it is forgotten: it may be another server's by then
+	until lease.Instant // when it is forgotten, because another server may have it by then
 }
 
-// retire notes that these addresses are no server identifiers any more.
+// retire records the addresses in gone as former server identifiers.
 func (s *State) retire(gone []netip.Addr) {
 	if len(gone) == 0 {
 		return
@@ -307,7 +309,7 @@ func (s *State) retire(gone []netip.Addr) {
 	s.settled.changed()
 }
 
-// retireNode notes the addresses that a node had and has no more.
+// retireNode retires the addresses that a node no longer has.
 func (s *State) retireNode(before, now *Node) {
 	var gone []netip.Addr
 	for _, a := range before.Addresses {
@@ -318,7 +320,7 @@ func (s *State) retireNode(before, now *Node) {
 	s.retire(gone)
 }
 
-// retireService notes the service addresses of the configuration in force that updated does not have.
+// retireService retires the service addresses of the current configuration that are missing from updated.
 func (s *State) retireService(updated *config.Compiled) {
 	if s.config == nil {
 		return
@@ -333,7 +335,7 @@ func (s *State) retireService(updated *config.Compiled) {
 	s.retire(gone)
 }
 
-// pruneFormers forgets what was kept for long enough.
+// pruneFormers removes the former server identifiers that have expired.
 func (s *State) pruneFormers() {
 	n := 0
 	for n < len(s.formers) && s.formers[n].until <= s.clock {
@@ -349,9 +351,9 @@ func (s *State) isFormer(a netip.Addr) bool {
 	return slices.ContainsFunc(s.formers, func(f former) bool { return f.addr == a })
 }
 
-// ServiceHolder returns the node whose turn it is to have a service address, none if no node can. It follows
-// the buckets, so that it moves away from a node that is silent or drained with them, by the log: the owner
-// of the address's bucket, or the next node that serves and has an address of its own in the subnet.
+// ServiceHolder returns the node that should hold service address a, or false if no node can. It is the owner
+// of the address's bucket, or the next serving node that has an address in the subnet. The service address
+// therefore leaves a silent or drained node together with the buckets, through the log.
 func (v View) ServiceHolder(a netip.Addr) (NodeID, bool) {
 	if v.s.config == nil {
 		return "", false
@@ -371,7 +373,7 @@ func (v View) ServiceHolder(a netip.Addr) (NodeID, bool) {
 	return "", false
 }
 
-// ServiceAddressesOf returns the service addresses that are a node's turn to have, ascending.
+// ServiceAddressesOf returns the service addresses that a node should hold, in ascending order.
 func (v View) ServiceAddressesOf(id NodeID) (mine []netip.Addr) {
 	if v.s.config == nil {
 		return nil

@@ -6,9 +6,9 @@ import (
 	"port67/storage/lease"
 )
 
-// RevertBooking takes back what log entries that may be uncommitted have booked for the address a. earlier is
-// the lease of a before these entries, or the zero Lease. The client stays on record, and keeps the booking
-// of earlier if that was its own. Like Foresee, RevertBooking is only for a state that goes to Revive.
+// RevertBooking reverts the bookings of address a by log entries that may be uncommitted. earlier is the
+// lease of a before these entries, or the zero Lease. The client stays on record, and keeps the booking of
+// earlier if that was its own. Like Foresee, RevertBooking is only for a state that is passed to Revive.
 func (s *State) RevertBooking(a netip.Addr, earlier lease.Lease) {
 	l, ok := s.leases.Get(a)
 	if !ok || l.Status == lease.Declined {

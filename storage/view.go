@@ -14,11 +14,11 @@ import (
 	"port67/storage/zone"
 )
 
-// View is a read-only window on a State for those who decide and those who show. It is lent to a function
-// and must not outlive it; what it returns may be kept.
+// View gives read-only access to a State, for decisions and for display. It is passed to a function and must
+// not outlive the call, but the values that it returns may be kept.
 type View struct{ s *State }
 
-// ViewOf returns the window on s.
+// ViewOf returns a View of s.
 func ViewOf(s *State) View { return View{s} }
 
 // Clock returns the cluster time of the last entry applied here.
@@ -27,49 +27,50 @@ func (v View) Clock() lease.Instant { return v.s.clock }
 // Index returns the index of the last entry applied here.
 func (v View) Index() uint64 { return v.s.index }
 
-// Config returns the configuration in force, nil before the first one.
+// Config returns the current configuration, or nil if there is none yet.
 func (v View) Config() *config.Compiled { return v.s.config }
 
-// Serial returns the serial number of the names in a subnet, by its number in the configuration: it rises
-// whenever one comes, changes or goes. That of a zone is the highest of its subnets.
+// Serial returns the serial number of the names in the subnet with that number in the configuration. It rises
+// whenever a name is added, changed or removed. A zone's serial number is the highest of its subnets.
 func (v View) Serial(subnet int) uint64 { return v.s.serials.Of(subnet) }
 
-// LastSerial returns the number of the last change of any name, 0 if clients have none.
+// LastSerial returns the serial number of the last change to any name, or 0 if clients have no names.
 func (v View) LastSerial() uint64 { return v.s.serials.Last() }
 
-// Revision returns the revision of the configuration in force, 0 before the first one.
+// Revision returns the revision of the current configuration, or 0 if there is none yet.
 func (v View) Revision() uint64 { return v.s.revision }
 
-// Lease returns what is known of address a.
+// Lease returns the current or past lease of address a.
 func (v View) Lease(a netip.Addr) (lease.Lease, bool) { return v.s.leases.Get(a) }
 
 // Held returns the leases of a client, on all links, by ascending address.
 func (v View) Held(k lease.Key) []lease.Lease { return v.s.leases.ByClient(k) }
 
-// Suitable returns the address that client c on link should be offered at the view's clock, by the rungs of
-// RFC 2131 §4.3.1: reserved, held, held before, asked for, free. Free addresses come only from the buckets
-// that owned names; the other rungs do not look at buckets. An address in taken is passed over unless it is
-// reserved for the client or still booked for it: then it is the client's whoever else was promised it.
+// Suitable returns the address to offer to client c on link at the view's clock, in the order of
+// RFC 2131 §4.3.1: reserved, held, held before, requested, free. Free addresses come only from the buckets in
+// owned; the other rules ignore buckets. An address in taken is skipped unless it is reserved or still booked
+// for the client, which takes precedence over an offer to another client.
 //
-// Its refusals are NoSuchLink, Exhausted and OverLimit. It is a wish: only the log gives an address away.
+// The possible refusals are NoSuchLink, Exhausted and OverLimit. The result is only a proposal, because only
+// the log assigns addresses.
 func (v View) Suitable(c Client, link string, asked netip.Addr, owned *lease.BucketSet,
 	taken *lease.Space,
 ) (netip.Addr, Refusal) {
 	return v.s.suitable(c, link, asked, owned, taken)
 }
 
-// SuitableIA is Suitable for an IA: bits is the length of the prefix that a router would like, or 0. It
-// returns the length of the prefix, too; 0 for an address. given is what other IAs of the same machine get by
-// the same message: one reservation is for one of them.
+// SuitableIA is Suitable for an IA. bits is the prefix length that a router prefers, or 0. It also returns
+// the length of the prefix, or 0 for an address. given holds the addresses that other IAs of the same machine
+// get in the same message, because a reservation serves only one IA.
 func (v View) SuitableIA(c Client, link string, wish netip.Addr, bits uint8, owned *lease.BucketSet,
 	taken *lease.Space, given ...netip.Addr,
 ) (a netip.Addr, length uint8, r Refusal) {
 	return v.s.suitableIA(c, link, wish, bits, owned, taken, given...)
 }
 
-// FreeIn returns an address of pool p that is free at the view's clock, in a bucket that owned names and
-// not in taken: the one that a client would be offered whose search begins at from. It is false if there is
-// none.
+// FreeIn returns an address of pool p that is free at the view's clock, is in a bucket in owned, and is not
+// in taken. It is the address that a client would be offered if its search began at from. The result is false
+// if there is none.
 func (v View) FreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, bool) {
 	if v.s.isClosed(p) {
@@ -81,20 +82,20 @@ func (v View) FreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.Bucke
 	})
 }
 
-// SuitableBOOTP is Suitable for a client that speaks BOOTP. booked says that the address is the client's
-// for ever, by the log: it may be told so again without asking.
+// SuitableBOOTP is Suitable for a BOOTP client. booked reports whether the log has booked the address for the
+// client permanently, so that a node may answer again without a commit.
 func (v View) SuitableBOOTP(c Client, link string, wish netip.Addr, owned *lease.BucketSet,
 	taken *lease.Space,
 ) (a netip.Addr, booked bool, r Refusal) {
 	return v.s.suitableBOOTP(c, link, wish, owned, taken)
 }
 
-// Renewal says what a node may tell c, the holder of address a or, if bits is not 0, of the prefix of that
-// length that begins there, without asking the log, when upper is an upper bound of cluster time:
-// min(L, B − upper), where L is the lease time the client would get for asking for asked. extend says that
-// the booking should be raised soon. ok is false when the log must be asked: the client does not hold a,
-// firmware had it last, the address is no longer the client's to have, or less than half of L is left.
-// remaining is min(L, B − upper) even then, for nodes without a quorum; 0 if nothing may be told.
+// Renewal returns the lease time that a node may give c without a commit. c is the holder of address a or, if
+// bits is not 0, of the prefix a/bits. told is min(L, B − upper), where upper is an upper bound of cluster
+// time and L is the lease time for a client that requests asked. extend reports whether the booking should be
+// raised soon. ok is false if a commit is needed: the client does not hold a, firmware had it last, the lease
+// is from a backup, the client is no longer entitled to it, or less than half of L is left. remaining is
+// min(L, B − upper) even then, for nodes without a quorum, or 0 if no time may be given.
 func (v View) Renewal(a netip.Addr, bits uint8, c *Client, asked lease.Seconds, upper lease.Instant,
 ) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
 	return v.s.renewal(renewalQuery{a, bits, c, asked, upper})
@@ -106,8 +107,8 @@ func (v View) BucketOwner(b uint8) (NodeID, uint64) { return v.s.buckets[b], v.s
 // BucketsOf returns the buckets that id owns.
 func (v View) BucketsOf(id NodeID) lease.BucketSet { return v.s.ownership.owned[id] }
 
-// Serving returns the members that own buckets, and those that own none, by ID. The caller does not change
-// them.
+// Serving returns the members that own buckets and the members that own none, sorted by ID. The caller must
+// not modify the slices.
 func (v View) Serving() (serving, idle []NodeID) { return v.s.ownership.serving, v.s.ownership.idle }
 
 // Nodes returns the members, removed ones included, by ID.
@@ -116,8 +117,9 @@ func (v View) Nodes() []Node { return v.s.nodeList() }
 // Node returns one member.
 func (v View) Node(id NodeID) (Node, bool) { return v.s.node(id) }
 
-// ZoneRecords returns what stands in the zones of DNS servers for the addresses behind after, by address; for
-// all if after is the zero Addr. Those of one address come together, even if that makes more than limit.
+// ZoneRecords returns the records in the zones of DNS servers for the addresses above after, sorted by
+// address, or for all addresses if after is the zero Addr. The records of one address are never split, even
+// if that exceeds limit.
 func (v View) ZoneRecords(after netip.Addr, limit int) (out []zone.Record) {
 	for r := range v.s.zones.From(after) {
 		if n := len(out); n >= limit && (n == 0 || out[n-1].Addr != r.Addr) {
@@ -130,7 +132,7 @@ func (v View) ZoneRecords(after netip.Addr, limit int) (out []zone.Record) {
 	return out
 }
 
-// ZoneRecordsOf returns what stands there for address a.
+// ZoneRecordsOf returns the records in the zones of DNS servers for address a.
 func (v View) ZoneRecordsOf(a netip.Addr) (out []zone.Record) {
 	for r := range v.s.zones.From(a) {
 		if r.Addr != a {
@@ -141,47 +143,46 @@ func (v View) ZoneRecordsOf(a netip.Addr) (out []zone.Record) {
 	return out
 }
 
-// ZoneRecordsNamed returns what stands there under a name, by address.
+// ZoneRecordsNamed returns the records with that name in the zones of DNS servers, sorted by address.
 func (v View) ZoneRecordsNamed(name string) []zone.Record { return v.s.zones.Named(name) }
 
-// ZoneKey returns the key of a name, with its secret.
+// ZoneKey returns the key with that name, including its secret.
 func (v View) ZoneKey(name string) (zone.Key, bool) { return v.s.zones.Key(name) }
 
-// ZoneKeys returns all keys for DNS servers by name. The caller does not change their secrets.
+// ZoneKeys returns all keys for DNS servers, sorted by name. The caller must not modify their secrets.
 func (v View) ZoneKeys() []zone.Key { return slices.Clone(v.s.zones.Keys) }
 
-// ZoneTroubles returns why nothing can be written into zones, by zone.
+// ZoneTroubles returns the problems that prevent updates of zones, sorted by zone.
 func (v View) ZoneTroubles() []zone.Trouble { return slices.Clone(v.s.zones.Troubles) }
 
 // OwnerOfAddress returns the member that has, or had, a as its own address.
 func (v View) OwnerOfAddress(a netip.Addr) (NodeID, bool) { return v.s.ownerOfAddress(a) }
 
-// FormerIdentifier says whether a was not long ago what a member or a subnet had as its server identifier.
+// FormerIdentifier reports whether a was recently the server identifier of a member or a subnet.
 func (v View) FormerIdentifier(a netip.Addr) bool { return v.s.isFormer(a) }
 
 // Leases returns the leases from address a on, ascending; all of them if a is the zero Addr.
 func (v View) Leases(from netip.Addr) iter.Seq[lease.Lease] { return v.s.leases.All(from) }
 
-// LeasesHaving returns the leases with that value of f, from address from on by ascending address, at most
-// limit of them. It is false unless the configuration allows somebody to ask, and for a while after it
-// does.
+// LeasesHaving returns up to limit leases with that value of f, in ascending order from address from. The
+// result is false unless the configuration enables such queries, and also while the index is being built.
 func (v View) LeasesHaving(f lease.Facet, value string, from netip.Addr, limit int) ([]lease.Lease, bool) {
 	return v.s.leases.Having(f, value, from, limit)
 }
 
-// LeaseCount returns how many leases there are, living and past.
+// LeaseCount returns the number of current and past leases.
 func (v View) LeaseCount() int { return v.s.leases.Len() }
 
-// Accounts returns who may call the admin API, and with which tokens. The caller only reads it.
+// Accounts returns the accounts and tokens of the admin API. The caller must not modify them.
 func (v View) Accounts() access.Book { return v.s.access }
 
-// Trail returns what was changed through the admin API lately.
+// Trail returns the audit trail of recent changes through the admin API.
 func (v View) Trail() access.Trail { return v.s.trail }
 
 // Usage counts the addresses of r by their use, in O(log n).
 func (v View) Usage(r lease.Range) lease.Usage { return v.s.leases.Usage(r, 0, nil) }
 
-// PoolUsage counts the addresses of pool p by their use. With early-reuse nobody holds what was given back.
+// PoolUsage counts the addresses of pool p by their use. With early-reuse, released addresses are not held.
 func (v View) PoolUsage(p *config.CompiledPool) (u lease.Usage) {
 	for _, r := range p.Ranges {
 		u = u.Add(v.s.leases.Usage(r, p.Length, v.s.reservations.Taken()))
@@ -193,7 +194,7 @@ func (v View) PoolUsage(p *config.CompiledPool) (u lease.Usage) {
 	return u
 }
 
-// Declined returns the declined leases from address a on, ascending, also those whose quarantine is over.
+// Declined returns the declined leases in ascending order from address a, even if their quarantine is over.
 func (v View) Declined(a netip.Addr) iter.Seq[lease.Lease] {
 	return func(yield func(lease.Lease) bool) {
 		for a := range v.s.leases.DeclinedFrom(a) {
@@ -204,25 +205,25 @@ func (v View) Declined(a netip.Addr) iter.Seq[lease.Lease] {
 	}
 }
 
-// FoundInUse says whether an address was taken out of service because a node, and no client, found it in use.
+// FoundInUse reports whether a node, rather than a client, found the address of l in use.
 func FoundInUse(l *lease.Lease) bool { return l.Client == foundInUse }
 
 // BookingFactor returns the factor k that a Bind in pool p would get now, in percent.
 func (v View) BookingFactor(p *config.CompiledPool) uint64 { return v.s.factor(p) }
 
-// Use returns how much of pool p cannot be given to another client, in thousandths.
+// Use returns the share of pool p that cannot be given to another client, in thousandths.
 func (v View) Use(p *config.CompiledPool) config.Permille { return v.s.use(p) }
 
 // ClusterID returns the name of the cluster, empty before it is founded.
 func (v View) ClusterID() string { return v.s.identity.clusterID }
 
-// CA returns the certificate (DER) and the key (PKCS #8 DER) of the authority that vouches for the nodes.
+// CA returns the certificate (DER) and the key (PKCS #8 DER) of the cluster's certificate authority.
 func (v View) CA() (cert, key []byte) {
 	return bytes.Clone(v.s.identity.caCert), bytes.Clone(v.s.identity.caKey)
 }
 
-// Secret returns what only the nodes of the cluster know, for one purpose: nothing follows from it about
-// the authority's key, from which it is made, or about the secret of another purpose.
+// Secret returns a secret for one purpose that only the nodes of the cluster know. It is derived from the key
+// of the certificate authority, and reveals nothing about that key or the secrets for other purposes.
 func (v View) Secret(purpose string) (secret [32]byte) {
 	h := hmac.New(sha256.New, v.s.identity.caKey)
 	h.Write([]byte(purpose))
@@ -230,13 +231,13 @@ func (v View) Secret(purpose string) (secret [32]byte) {
 	return secret
 }
 
-// ServerDUID returns the DUID by which clients of IPv6 know the cluster, whatever node answers them: a
-// DUID-UUID (RFC 6355). Were each node to have one, the clients of a node that has died would be without an
-// answer until they rebind. It outlives a restore from a backup. The caller does not write to it.
+// ServerDUID returns the DUID-UUID (RFC 6355) that identifies the cluster to DHCPv6 clients, whichever node
+// answers. If each node had its own DUID, the clients of a failed node would get no answer until they rebind.
+// The DUID survives a restore from a backup. The caller must not modify it.
 func (v View) ServerDUID() []byte { return v.s.known6.duid }
 
-// KeepsNames says whether a lease keeps its name when its client sends none. Below level 3 the node that
-// answers has to put it into the command.
+// KeepsNames reports whether a lease keeps its name when its client sends none. Below level 3, the answering
+// node has to put the name into the command.
 func (v View) KeepsNames() bool { return v.s.keepsNames() }
 
 // Level returns the feature level.
@@ -245,7 +246,7 @@ func (v View) Level() uint32 { return v.s.level }
 // Tokens returns the tokens that have not expired, spent ones included.
 func (v View) Tokens() []Token { return slices.Clone(v.s.tokens) }
 
-// History returns the latest configurations, oldest first, the one in force last.
+// History returns the latest configurations, from the oldest to the current one.
 func (v View) History() []Revision { return slices.Clone(v.s.history) }
 
 // Buckets returns which node owns which bucket, and the epoch of the table.
@@ -263,7 +264,7 @@ func (v View) Recovery() lease.Instant {
 	return v.s.recovery
 }
 
-// SlowPools returns the pools in which that lasts longer, because BOOTP clients get addresses there.
+// SlowPools returns the pools in which the recovery lasts longer, because BOOTP clients get addresses there.
 func (v View) SlowPools() (all []SlowPool) {
 	for _, p := range v.s.slowPools {
 		if v.s.clock < p.Until {
@@ -273,11 +274,12 @@ func (v View) SlowPools() (all []SlowPool) {
 	return all
 }
 
-// IsSlow says whether p is such a pool.
+// IsSlow reports whether p is one of the SlowPools.
 func (v View) IsSlow(p *config.CompiledPool) bool { return v.s.isSlow(p) }
 
-// Doubt returns until when a client that this cluster does not know of may use an address, after it was
-// restored from a backup: whoever offers one to somebody new probes it first. 0 if that is over or never was.
+// Doubt returns the time until which an unknown client may use an address after a restore from a backup.
+// Until then, a node probes an address before offering it to a new client. It returns 0 if that time has
+// passed or there was no restore.
 func (v View) Doubt() lease.Instant {
 	if v.s.clock >= v.s.doubt {
 		return 0
@@ -285,9 +287,9 @@ func (v View) Doubt() lease.Instant {
 	return v.s.doubt
 }
 
-// NextDue returns the next moment at which the clock changes something: an address becomes reusable, a
-// token expires. It is worth a Tick, and so is an index that is not whole. False means that nothing is due,
-// ever.
+// NextDue returns the next time at which a Tick is needed, because an address becomes reusable or a token
+// expires. While an index is incomplete, a Tick is due at once. The result is false if nothing will ever be
+// due.
 func (v View) NextDue() (lease.Instant, bool) {
 	if v.s.leases.Collecting() || v.s.leases.Uncounted() {
 		return v.s.clock, true
@@ -304,8 +306,8 @@ func (v View) NextDue() (lease.Instant, bool) {
 // Digest returns the digest of the state.
 func (v View) Digest() [32]byte { return v.s.digest() }
 
-// Checkpoint returns the command by which a leader has its digest compared. wall is its wall time in seconds
-// since 1970.
+// Checkpoint returns the command with which the leader has the other nodes compare its digest. wall is the
+// leader's wall time in seconds since 1970.
 func (v View) Checkpoint(wall int64) Checkpoint {
 	if v.s.level < restoreLevel {
 		wall = 0
@@ -313,19 +315,19 @@ func (v View) Checkpoint(wall int64) Checkpoint {
 	return Checkpoint{Index: v.s.index, Digest: v.Digest(), Wall: wall}
 }
 
-// DigestAt returns the digest after an entry, if this node applied it and remembers.
+// DigestAt returns the digest after an entry, if this node applied the entry and still has its digest.
 func (v View) DigestAt(index uint64) ([32]byte, bool) { return v.s.digestHistory.at(index) }
 
-// Divergence returns the latest entry after which the leader's digest was not ours, if there was one.
+// Divergence returns the latest entry after which the leader's digest differed from this node's, if any.
 func (v View) Divergence() (index uint64, theirs, ours [32]byte, parted bool) {
 	w := &v.s.digestHistory
 	return w.index, w.theirs, w.ours, w.parted
 }
 
-// Outlook returns the Result that c would have if it were the next entry at the view's clock. It is found
-// by the code of Apply on a copy that forgets what is written into it, so that nothing is changed. Only
-// commands that come of a client's message or of a probe have an outlook. Whatever these change in place
-// beside leases has to be taken apart here. The commands of a Joint have no effect on each other then.
+// Outlook returns the Result that c would have if it were the next entry at the view's clock. It runs the
+// code of Apply on a copy that discards writes, so nothing changes, and the commands of a Joint do not affect
+// each other. It accepts only commands that result from a client's message or a probe. Any state other than
+// leases that these commands modify in place must be detached from the original here.
 func (v View) Outlook(c Command) Result {
 	switch c.(type) {
 	case Offer, Bind, Extend, Release, Decline, Conflict, Joint:
@@ -337,56 +339,55 @@ func (v View) Outlook(c Command) Result {
 	return s.apply(c)
 }
 
-// Traced returns the same view, of which every search for an address is noted in t.
+// Traced returns a copy of the view that records every address search in t.
 func (v View) Traced(t *Trace) View {
 	s := *v.s
 	s.trace = t
 	return View{&s}
 }
 
-// Trace is how an address was looked for, by the last Suitable or SuitableBOOTP of a traced View, for
-// people.
+// Trace describes, for display, the address search of the last Suitable or SuitableBOOTP on a traced View.
 type Trace struct {
-	// Searches is how many searches there were; the first is among what the node itself may give.
+	// Searches is the number of searches. The first one covers the node's own buckets.
 	Searches int
-	// Everywhere says that the last search was among the free addresses of all nodes.
+	// Everywhere is set if the last search covered the free addresses of all nodes.
 	Everywhere bool
-	// Steps are those of the last search, in its order.
+	// Steps are the steps of the last search, in order.
 	Steps []Step
 }
 
-// Step is one place where an address was looked for.
+// Step is one address or pool that a search examined.
 type Step struct {
 	Rung Rung
-	// Addr is what was looked at, or was found; invalid where there was none.
+	// Addr is the address that was examined or found. It is invalid if there was none.
 	Addr netip.Addr
-	// Pool is where nothing was free.
+	// Pool is the pool in which no address was free.
 	Pool *config.CompiledPool
-	// Taken says that the search ended here.
+	// Taken is set if the search ended at this step.
 	Taken bool
-	// Why is why it did not, for people.
+	// Why is a readable reason why the search continued.
 	Why string
 }
 
-// Rung is a rung of RFC 2131 §4.3.1, with the administrator's promise in front.
+// Rung is one of the allocation rules of RFC 2131 §4.3.1, which are preceded by reservations.
 type Rung uint8
 
-// The rungs, in their order.
+// The rules, in the order in which they are tried.
 const (
 	RungReserved Rung = iota + 1 // reserved for the client
-	RungOwn                      // the client's, now or before
-	RungAsked                    // what it asks for, or has on offer
-	RungFree                     // any free one of a pool
+	RungOwn                      // the client's current or past address
+	RungAsked                    // requested by the client, or offered to it
+	RungFree                     // any free address of a pool
 )
 
-// begins notes that a search begins, among the free addresses of the buckets owned, or of all.
+// begins records the start of a search in the buckets in owned, or in all buckets if owned is nil.
 func (t *Trace) begins(owned *lease.BucketSet) {
 	if t != nil {
 		t.Searches, t.Everywhere, t.Steps = t.Searches+1, owned == nil, nil
 	}
 }
 
-// took notes that the search ended with a, and returns it.
+// took records that the search ended with a, and returns a.
 func (c *linkClient) took(r Rung, a netip.Addr) netip.Addr {
 	if t := c.s.trace; t != nil {
 		t.Steps = append(t.Steps, Step{Rung: r, Addr: a, Taken: true})
@@ -394,14 +395,14 @@ func (c *linkClient) took(r Rung, a netip.Addr) netip.Addr {
 	return a
 }
 
-// passed notes that a, of sub or of no subnet of the link, was passed over.
+// passed records that a was skipped. sub is the subnet of a, or nil if a is not on the link.
 func (c *linkClient) passed(r Rung, sub *config.CompiledSubnet, a netip.Addr) {
 	if t := c.s.trace; t != nil && a.IsValid() {
 		t.Steps = append(t.Steps, Step{Rung: r, Addr: a, Why: c.obstacle(sub, a)})
 	}
 }
 
-// obstacle says why the client cannot have a.
+// obstacle returns the reason why the client cannot get a.
 func (c *linkClient) obstacle(sub *config.CompiledSubnet, a netip.Addr) string {
 	if sub == nil {
 		return "not an address of link " + c.link.Name
@@ -427,7 +428,7 @@ func (c *linkClient) obstacle(sub *config.CompiledSubnet, a netip.Addr) string {
 	return "declined, in quarantine"
 }
 
-// passedReserved notes why the client's reservations were passed over.
+// passedReserved records why the client's reservations were skipped.
 func (c *linkClient) passedReserved() {
 	if c.s.trace == nil || c.reservation == nil {
 		return
@@ -444,7 +445,7 @@ func (c *linkClient) passedReserved() {
 	}
 }
 
-// passedPool notes that nothing was found in pool, because it is shut to the client or has nothing free.
+// passedPool records that pool was skipped, because it is closed to the client or has no free address.
 func (c *linkClient) passedPool(pool *config.CompiledPool, shut bool) {
 	t := c.s.trace
 	if t == nil {

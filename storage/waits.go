@@ -10,8 +10,9 @@ import (
 	"port67/storage/lease"
 )
 
-// waits says for each address until when clients of the old cluster may use it after a restore. It is a step
-// function by ascending address, and not a list of pools, because the pools may change during the recovery.
+// waits holds, for each address, the time until which clients of the old cluster may use it after a restore.
+// It is a step function over addresses instead of a list of pools, because pools may change during the
+// recovery.
 type waits []wait
 
 // wait applies to the addresses from its own up to that of the next wait.
@@ -146,7 +147,7 @@ func (s *State) longestTold(c *config.Compiled,
 	return ofPool, ofSubnet
 }
 
-// closeAll closes every address at least until then.
+// closeAll closes every address at least until the given time.
 func (s *State) closeAll(until lease.Instant) {
 	s.recovery, s.waits = max(s.recovery, until), slices.Clone(s.waits)
 	for i := range s.waits {
@@ -154,8 +155,8 @@ func (s *State) closeAll(until lease.Instant) {
 	}
 }
 
-// closedUntil returns until when DHCP clients of the old cluster may use a, or a part of the prefix of that
-// length that begins there.
+// closedUntil returns the time until which DHCP clients of the old cluster may use a, or a part of the prefix
+// a/bits.
 func (s *State) closedUntil(a netip.Addr, bits uint8) lease.Instant {
 	if !s.recovering() {
 		return 0
@@ -169,8 +170,8 @@ func (s *State) isClosed(pool *config.CompiledPool) bool {
 	return s.recovering() && s.clock < s.waits.latest(lease.Range(pool.Range), s.recovery) || s.isSlow(pool)
 }
 
-// ClosedUntil returns until when new clients get no address of pool p after a restore; Never if an operator
-// has to end the recovery, and 0 if the pool is open.
+// ClosedUntil returns the time until which pool p is closed to new clients after a restore. It returns Never
+// if an operator has to end the recovery, and 0 if the pool is open.
 func (v View) ClosedUntil(p *config.CompiledPool) lease.Instant {
 	if !v.s.isClosed(p) {
 		return 0
