@@ -8,40 +8,40 @@ import (
 	"sort"
 )
 
-// Wanted is a search for an address that nobody holds.
+// Wanted describes a search for a free address.
 type Wanted struct {
-	// Ranges are where the address may lie, ascending, apart from each other and of one family.
+	// Ranges are the ranges to search. They are ascending, disjoint and of one address family.
 	Ranges []Range
-	// Bits is the length of the prefix that is wanted; 0 for an address. Then Ranges hold whole prefixes, and
-	// the search finds the first address of one.
+	// Bits is the length of the wanted prefix, or 0 for an address. For a prefix, Ranges contain whole prefixes,
+	// and the search returns the first address of a prefix.
 	Bits uint8
-	// Start is where the search begins; behind the last range it goes on with the first. The zero Addr is
-	// the beginning.
+	// Start is the address at which the search begins. The search wraps around after the last range. The zero
+	// Addr is the beginning of the first range.
 	Start netip.Addr
-	// Buckets are those the address may be in.
+	// Buckets are the buckets to search.
 	Buckets BucketSet
-	// Early takes an address that its client gave back, before its booking has passed.
+	// Early allows a released address before its booking has ended.
 	Early bool
-	// Beside is addresses to be passed over, however many. It may be nil.
+	// Beside is a set of addresses to skip, of any size. It may be nil.
 	Beside *Space
-	// Reserved is addresses that are promised, and passed over as those of Beside are. It may be nil.
+	// Reserved is the set of reserved addresses, which are skipped like those in Beside. It may be nil.
 	Reserved *Space
-	// Taken says of an address that it must be passed over, too; of few, for each costs a search. It may be
-	// nil.
+	// Taken reports whether an address must also be skipped. It should reject few addresses, because each costs
+	// another search. It may be nil.
 	Taken func(netip.Addr) bool
-	// Now is the moment at which the address must be free.
+	// Now is the time at which the address must be free.
 	Now Instant
 }
 
-// sampleSize is how many reusable addresses are compared for the one that has rested longest.
+// sampleSize is the number of reusable addresses that are compared to find the least recently used.
 const sampleSize = 8
 
-// Free returns an address that w describes, and false only if there is none: the search is exact.
+// Free returns an address that matches w. The search is exact: the result is false only if there is none.
 //
-// An address that no client ever had comes first; then, of the next few reusable ones, that whose client
-// was heard the longest time ago, so that a client that comes back finds its address (RFC 2131 §4.3.1).
-// Among equals the order is that of the addresses from w.Start on. What is held and what is in
-// w.Beside is passed over a block at a time; every address that w.Taken refuses costs O(log n) in the leases.
+// It prefers an address that was never leased, and otherwise takes the least recently used of the next few
+// reusable addresses, so that a returning client finds its address free (RFC 2131 §4.3.1). Ties go by
+// address, starting at w.Start. Held addresses and those in w.Beside are skipped a block at a time. Each
+// address that w.Taken rejects costs O(log n) in the number of leases.
 func (t *Table) Free(w Wanted) (netip.Addr, bool) {
 	if len(w.Ranges) > 0 && w.Ranges[0].First.Is6() {
 		return t.freeUnit(&w)
@@ -61,14 +61,14 @@ func (t *Table) Free(w Wanted) (netip.Addr, bool) {
 	return t.leftBehind(&w)
 }
 
-// sample is a few leases that others may have by now.
+// sample finds the least recently used of a few reusable leases.
 type sample struct {
 	table *Table
 	seen  int
-	lease Lease // the one whose client was heard the longest time ago
+	lease Lease // the least recently used so far
 }
 
-// full takes in the lease of a, and says whether that was the last one.
+// full adds the lease of a to the sample, and reports whether the sample is complete.
 func (s *sample) full(a netip.Addr) bool {
 	if l, ok := s.table.Get(a); ok {
 		if s.seen == 0 || l.Last < s.lease.Last {
@@ -79,8 +79,8 @@ func (s *sample) full(a netip.Addr) bool {
 	return s.seen == sampleSize
 }
 
-// first returns the first address of w that is not in that set and for which accept says true, or any if
-// accept is nil.
+// first returns the first address of w that is not in set and that accept accepts. A nil accept accepts every
+// address.
 func (t *Table) first(set int, w *Wanted, accept func(netip.Addr) bool) (netip.Addr, bool) {
 	for lo, hi := range w.segments {
 		for ; ; lo++ {
@@ -100,7 +100,7 @@ func (t *Table) first(set int, w *Wanted, accept func(netip.Addr) bool) (netip.A
 	return netip.Addr{}, false
 }
 
-// next returns the first address from lo to hi, both included, that is neither in that set nor passed over.
+// next returns the first address from lo to hi, inclusive, that is neither in set nor skipped by w.
 func (t *Table) next(set int, lo, hi uint32, w *Wanted) (uint32, bool) {
 	all := AllBuckets()
 	for {
@@ -114,8 +114,8 @@ func (t *Table) next(set int, lo, hi uint32, w *Wanted) (uint32, bool) {
 	}
 }
 
-// leftBehind is Free among the addresses that Advance has not come to yet: there are any only after a jump
-// of the clock.
+// leftBehind is Free for the addresses that Advance has not reached yet. Such addresses exist only after a
+// jump of the clock.
 func (t *Table) leftBehind(w *Wanted) (netip.Addr, bool) {
 	for a := range t.due.until(uint64(w.Now), false) {
 		if w.has(a) && !w.Beside.Has(a) && !w.Reserved.Has(a) && (w.Taken == nil || !w.Taken(a)) {
@@ -153,8 +153,8 @@ func (w *Wanted) segments(yield func(lo, hi uint32) bool) {
 	}
 }
 
-// SpreadStart returns where the search in ranges begins for client k: a place that depends on the client
-// alone, so that nodes which decide about two clients at the same moment seldom wish for the same address.
+// SpreadStart returns the address in ranges at which the search for client k begins. It depends only on the
+// client, so that nodes that serve two clients at the same time seldom choose the same address.
 func SpreadStart(k Key, ranges []Range) netip.Addr {
 	if len(ranges) == 0 {
 		return netip.Addr{}
@@ -165,18 +165,18 @@ func SpreadStart(k Key, ranges []Range) netip.Addr {
 		return netip.Addr{}
 	}
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(k)) // never an error
+	_, _ = h.Write([]byte(k)) // never fails
 	return address(lo + uint32(h.Sum64()%(uint64(hi-lo)+1)))
 }
 
-// blockedMost is how many leases of other lengths a search jumps over. Where clients have prefixes of the old
-// length all over a pool, it ends without a result: it runs in Apply, for which all nodes wait.
+// blockedMost is the maximum number of leases of other lengths that a search skips. If a pool is full of
+// prefixes of an old length, the search gives up, because it runs in Apply, for which all nodes wait.
 const blockedMost = 256
 
-// unitSearch is a search for a unit of IPv6 that nobody holds.
+// unitSearch is a search for a free IPv6 unit.
 type unitSearch struct {
 	*Wanted
-	blocked int // leases of other lengths that it has met
+	blocked int // number of leases of other lengths skipped so far
 }
 
 // freeUnit is Free for IPv6. The order is the same.
@@ -205,8 +205,8 @@ func (t *Table) freeUnit(w *Wanted) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// firstUnit is first for IPv6. What a lease of another length keeps from others is in no set: the search goes
-// on behind that lease.
+// firstUnit is first for IPv6. A unit that is blocked by a lease of another length is in no set, so the
+// search checks for such a lease and continues after it.
 func (t *Table) firstUnit(set int, s *unitSearch, accept func(netip.Addr) bool) (netip.Addr, bool) {
 	for lo, hi := range s.stretches {
 		for u, more := lo, true; more && u.compare(hi) <= 0; u, more = u.next() {
@@ -281,9 +281,9 @@ func (w *Wanted) stretches(yield func(lo, hi unit) bool) {
 	}
 }
 
-// HiddenStart is SpreadStart for IPv6, in a pool of addresses or of prefixes of that length. Where a client
-// begins follows from a secret, so that nobody can guess which addresses of a network are used, or which the
-// same client has in another one (RFC 7943); and it is the same again for a client that was forgotten.
+// HiddenStart is SpreadStart for IPv6, in a pool of addresses or of prefixes of length bits. The start is
+// derived from a secret, so that outsiders cannot guess which addresses of a network are in use, or which
+// address a client has in another network (RFC 7943). A client whose lease was forgotten gets the same start.
 func HiddenStart(secret *[32]byte, k Key, pool Range, bits uint8) netip.Addr {
 	var room [256]byte
 	first := pool.First.As16()
@@ -292,8 +292,8 @@ func HiddenStart(secret *[32]byte, k Key, pool Range, bits uint8) netip.Addr {
 	return lo.plus(binary.BigEndian.Uint64(sum[:]) % lo.until(hi)).addr(bits)
 }
 
-// hmac256 returns HMAC-SHA256 of a message (RFC 2104 §2). That of the library takes nine pieces of memory
-// each time.
+// hmac256 returns the HMAC-SHA256 of a message (RFC 2104 §2). It avoids the nine allocations per call of the
+// standard library's version.
 func hmac256(secret *[32]byte, message []byte) [sha256.Size]byte {
 	var room [sha256.BlockSize + 256]byte
 	pad := func(with byte) []byte {

@@ -7,40 +7,40 @@ import (
 	"slices"
 )
 
-// block is 256 IPv4 addresses (no kids), or 16 times as many as a block one level below, and the sets that
-// these are in. It is built to find an address that is in none: every block knows which last octets are left
-// out of a set somewhere below it, so that the first such address of given buckets is found by one descent
-// along each end of the range. What has no block is in no set: a tree is as large as the space that is used,
-// and knows nothing of the configuration.
+// block is a node of a tree that records which IPv4 addresses are in which sets. A leaf (no kids) covers 256
+// addresses, and each level above covers 16 times as many. Every block records which last octets are missing
+// from a set somewhere below it, so one descent along each end of a range finds the first address of given
+// buckets that is not in the set. An address without a block is in no set, so the tree grows with the address
+// space in use and does not depend on the configuration.
 //
-// Whatever is in any set is in the first, too. IPv6 has regions in the place of blocks.
+// An address that is in any set is also in the first set. IPv6 uses regions instead of blocks.
 type block[T tallies] struct {
 	sets  T
-	owner *owner // nil: nobody
+	owner *owner // nil: no owner
 	kids  *[fanout]*block[T]
-	// records are what is known of the addresses of the first set in a block without kids, ascending; see
-	// records.
+	// records holds, in a leaf, the encoded leases of the addresses in the first set, in ascending order. See
+	// the type records.
 	records []string
 }
 
-// tallies are the sets of a Space, and those of a Table.
+// tallies are the sets of a Space or of a Table.
 type tallies interface{ [1]tally | [sets]tally }
 
-// tally is what a block knows of one set.
+// tally is a block's summary of one set.
 type tally struct {
-	free  BucketSet // last octets that are left out somewhere below
-	taken uint32    // addresses that are in it
+	free  BucketSet // last octets that are missing from the set somewhere below
+	taken uint32    // number of addresses in the set
 }
 
-// membership is the sets that an address is in, a bit for each.
+// membership is a bit mask of the sets that an address is in.
 type membership uint8
 
 func (m membership) in(set int) bool { return m>>set&1 != 0 }
 
-// owner is who may change a block in place. Others copy it first, and own the copy. Each is another one by
-// its place in memory.
+// owner identifies who may change a block in place. Anyone else copies the block first, and owns the copy.
+// Owners are compared by pointer.
 type owner struct {
-	keeps bool // blocks that have nothing any more
+	keeps bool // empty blocks are kept
 }
 
 const (
@@ -66,9 +66,9 @@ func address(n uint32) netip.Addr {
 	return netip.AddrFrom4(b)
 }
 
-// set returns b, a block of 2^width addresses, with address n in those sets and no others, all that changes
-// owned by who, and the sets for which that is new. It returns nil for a block that has nothing, unless who
-// keeps it.
+// set puts address n of b, a block of 2^width addresses, into exactly the sets in is. It returns the updated
+// block, in which who owns every changed block, and the sets that changed. An empty block becomes nil unless
+// who keeps empty blocks.
 func (b *block[T]) set(width uint, n uint32, is membership, who *owner) (_ *block[T], changed membership) {
 	switch {
 	case b == nil && is == 0:
@@ -122,13 +122,13 @@ func newBlock[T tallies](width uint, who *owner) *block[T] {
 	return b
 }
 
-// parent is a block and the room for its kids, in one piece of memory.
+// parent is a block and the array of its kids in one allocation.
 type parent[T tallies] struct {
 	block[T]
 	room [fanout]*block[T]
 }
 
-// copy returns b for who, with kids of its own, which are the same blocks.
+// copy returns a shallow copy of b that who owns. It has its own array of kids, but shares the kids.
 func (b *block[T]) copy(who *owner) *block[T] {
 	if b.kids != nil {
 		c := &parent[T]{*b, *b.kids}
@@ -140,7 +140,7 @@ func (b *block[T]) copy(who *owner) *block[T] {
 	return &c
 }
 
-// membership returns the sets that an address of b, which has no kids, is in.
+// membership returns the sets that an address of the leaf b is in.
 func (b *block[T]) membership(octet uint8) (m membership) {
 	for i := range len(b.sets) {
 		if !b.sets[i].free.Has(octet) {
@@ -158,7 +158,7 @@ func (b *block[T]) count(set int) uint32 {
 	return b.sets[set].taken
 }
 
-// leaves says whether octet is left out of a set somewhere below b, which has kids.
+// leaves reports whether octet is missing from a set somewhere below b, which has kids.
 func (b *block[T]) leaves(set int, octet uint8) bool {
 	for _, k := range b.kids {
 		if k == nil || k.sets[set].free.Has(octet) {
@@ -168,7 +168,7 @@ func (b *block[T]) leaves(set int, octet uint8) bool {
 	return false
 }
 
-// leaf returns the block of 256 addresses in which n lies, nil if nothing is known of them. b is the root.
+// leaf returns the block of 256 addresses that contains n, or nil if there is none. b is the root.
 func (b *block[T]) leaf(n uint32) *block[T] {
 	for width := uint(addressBits); b != nil && b.kids != nil; {
 		width -= fanoutBits
@@ -177,13 +177,13 @@ func (b *block[T]) leaf(n uint32) *block[T] {
 	return b
 }
 
-// has says whether n is in a set. b is the root.
+// has reports whether n is in a set. b is the root.
 func (b *block[T]) has(set int, n uint32) bool {
 	leaf := b.leaf(n)
 	return leaf != nil && !leaf.sets[set].free.Has(uint8(n))
 }
 
-// rank returns how many addresses before that with the given last octet are taken; 256 is behind the last.
+// rank returns the number of taken addresses whose last octet is below octet. 256 counts all of them.
 func (t *tally) rank(octet int) int {
 	free := 0
 	for i := range octet >> 6 {
@@ -204,32 +204,32 @@ func (b *block[T]) next(set int, lo, hi uint32, buckets *BucketSet, beside *Spac
 	return b.nextOf(set, beside.block(), span{addressBits, 0, uint64(lo), uint64(hi)}, buckets)
 }
 
-// span is the 2^width addresses from base on, as far as they are from lo to hi, both included.
+// span is the 2^width addresses starting at base, limited to the range from lo to hi, inclusive.
 type span struct {
 	width        uint
 	base, lo, hi uint64
 }
 
-// cut returns s without what lies outside of its block, and whether anything is left.
+// cut clamps lo and hi to the block of s, and reports whether any address is left.
 func (s span) cut() (span, bool) {
 	s.lo, s.hi = max(s.lo, s.base), min(s.hi, s.base+1<<s.width-1)
 	return s, s.lo <= s.hi
 }
 
-// kid returns the part of s that the kid i of its block has.
+// kid returns the part of s that is in kid i of its block.
 func (s span) kid(i uint64) span {
 	width := s.width - fanoutBits
 	return span{width, s.base + i<<width, s.lo, s.hi}
 }
 
-// kids returns the first and the last kid of which s has anything.
+// kids returns the first and the last kid that s overlaps.
 func (s span) kids() (first, last uint64) {
 	width := s.width - fanoutBits
 	return (s.lo - s.base) >> width, (s.hi - s.base) >> width
 }
 
-// nextOf is next for the blocks b and c of s. It goes down both at once: where no address of a block is left
-// by the two together, they cost one step and not one for each address that b leaves free.
+// nextOf is next for the blocks b and c of s. It descends both trees together, so a block that the two fill
+// between them costs one step instead of one for each address that b leaves free.
 func (b *block[T]) nextOf(set int, c *block[[1]tally], s span, buckets *BucketSet) (uint32, bool) {
 	s, ok := s.cut()
 	switch {
@@ -262,7 +262,7 @@ func (b *block[T]) nextOf(set int, c *block[[1]tally], s span, buckets *BucketSe
 	return 0, false
 }
 
-// kid returns a block one level below b.
+// kid returns kid i of b, or nil if b is nil.
 func (b *block[T]) kid(i uint64) *block[T] {
 	if b == nil {
 		return nil

@@ -5,12 +5,12 @@ import (
 	"net/netip"
 )
 
-// Buckets is the number of parts into which clients and free addresses are split, so that every node owns a
-// part of both and two nodes seldom wish for one address (RFC 3074 §5).
+// Buckets is the number of parts into which clients and free addresses are split. Every node owns some
+// buckets of both, so that two nodes seldom choose the same address (RFC 3074 §5).
 const Buckets = 256
 
-// Bucket returns the part a client belongs to: the Pearson hash of its identifier (RFC 3074 §6). All IAs of a
-// machine are in one part, for they ask in one message.
+// Bucket returns a client's bucket: the Pearson hash of its identifier (RFC 3074 §6). All IAs of a machine
+// are in one bucket, because they share a message.
 func (k Key) Bucket() uint8 {
 	id := k
 	if len(id) > 0 {
@@ -26,15 +26,15 @@ func (k Key) Bucket() uint8 {
 	return hash
 }
 
-// AddrBucket returns the part an address belongs to: its last octet. In a pool of 256 addresses or more
-// every bucket has its share.
+// AddrBucket returns the bucket of an address, which is its last octet. A pool of 256 addresses or more has
+// addresses in every bucket.
 func AddrBucket(a netip.Addr) uint8 {
 	b := a.As16()
 	return b[15]
 }
 
-// bucketOf returns the part a delegated prefix of IPv6 belongs to, or an address if bits is 0: the last eight
-// bits that tell it from others.
+// bucketOf returns the bucket of a delegated IPv6 prefix, or of an address if bits is 0. The bucket is the
+// last eight significant bits.
 func bucketOf(a netip.Addr, bits uint8) uint8 { return uint8(unitOf(a, bits).low) }
 
 // loadBalanceMix is the table of RFC 3074 §6, a permutation of the octets.
@@ -66,7 +66,7 @@ func AllBuckets() BucketSet { return BucketSet{^uint64(0), ^uint64(0), ^uint64(0
 // Add puts b into s.
 func (s *BucketSet) Add(b uint8) { s[b>>6] |= 1 << (b & 63) }
 
-// Has says whether b is in s.
+// Has reports whether b is in s.
 func (s *BucketSet) Has(b uint8) bool { return s[b>>6]&(1<<(b&63)) != 0 }
 
 // Len returns the number of buckets in s.

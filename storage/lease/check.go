@@ -5,8 +5,8 @@ import (
 	"net/netip"
 )
 
-// Check returns where the indexes of t disagree with its leases. It looks at every lease: it is for tests
-// and the simulator.
+// Check returns the inconsistencies between the indexes of t and its leases. It reads every lease, so it is
+// meant for tests and the simulator.
 func (t *Table) Check() []error {
 	var errs []error
 	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -73,7 +73,7 @@ func (t *Table) Check() []error {
 	return append(append(errs, t.checkFacets()...), t.checkCounts()...)
 }
 
-// checkUnits returns what of IPv6 overlaps, and where the index of past leases disagrees with the leases.
+// checkUnits reports overlapping IPv6 leases, and inconsistencies in the index of past leases.
 func (t *Table) checkUnits(report func(format string, args ...any)) {
 	var before Lease
 	past := 0
@@ -94,7 +94,7 @@ func (t *Table) checkUnits(report func(format string, args ...any)) {
 	}
 }
 
-// checkFacets returns where the index by facets disagrees with the leases, if it is there and whole.
+// checkFacets returns the inconsistencies in the facet index, if that index exists and is complete.
 func (t *Table) checkFacets() []error {
 	if t.facets == nil || !t.facets.whole {
 		return nil
@@ -115,7 +115,7 @@ func (t *Table) checkFacets() []error {
 	return errs
 }
 
-// checkCounts returns where the index by which leases are counted disagrees with those it has come to.
+// checkCounts returns the inconsistencies between the count index and the leases that it covers so far.
 func (t *Table) checkCounts() []error {
 	c := &t.counts
 	if c.of == nil {

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// Leases are always found by their clients. Those of an IA are found by the DUID of its machine, which has
-// few of each kind; all others by their Keys.
+// Leases are always indexed by client. The leases of an IA are indexed by the DUID of its machine, which has
+// few leases of each kind. All other leases are indexed by their Key.
 
-// clientHash returns what the leases of k are found by. k is not a machine.
+// clientHash returns the index key of the leases of k. k must not be the Key of a machine.
 func clientHash(k Key) uint64 {
 	if kind := k.Kind(); kind != Addresses4 {
 		return machineHash(k.DUID(), kind)
@@ -16,12 +16,12 @@ func clientHash(k Key) uint64 {
 	return hashOf(byClient, string(k))
 }
 
-// machineHash returns what the leases of one kind are found by that the machine with that DUID has.
+// machineHash returns the index key of the leases of one kind that belong to the machine with that DUID.
 func machineHash(duid string, kind Kind) uint64 { return hashOf(byMachine, duid) + uint64(kind)<<8 }
 
-// ByClient returns the leases of a client by ascending address; for the Key of a DUID those of all IAs of
-// that machine. The Key of a hardware address finds what was got by BOOTP even if the client has shown an
-// identifier since.
+// ByClient returns the leases of a client by ascending address. For the Key of a DUID, it returns the leases
+// of all IAs of that machine. The Key of a hardware address finds leases that were granted by BOOTP, even if
+// the client has sent an identifier since.
 func (t *Table) ByClient(k Key) []Lease {
 	if len(k) > 0 && k[0] == kindDUID {
 		return ascending(append(t.ofMachine(k.DUID(), Addresses6), t.ofMachine(k.DUID(), Prefixes)...))
@@ -48,8 +48,8 @@ func (t *Table) ofMachine(duid string, kind Kind) (out []Lease) {
 	return out
 }
 
-// MachineMayHave says whether the machine of k, an IA, may have that many leases or more, past ones counted:
-// if not, there is no need to look at them.
+// MachineMayHave reports whether the machine of k, an IA, may have at least many leases, including past
+// leases. If not, the caller need not read them.
 func (t *Table) MachineMayHave(k Key, many int) bool {
 	n := 0
 	for _, kind := range [...]Kind{Addresses6, Prefixes} {
@@ -62,10 +62,10 @@ func (t *Table) MachineMayHave(k Key, many int) bool {
 	return false
 }
 
-// sameNames says whether a and b, leases of one address, are found by the same Keys.
+// sameNames reports whether a and b, leases of one address, are found by the same Keys.
 func sameNames(a, b *Lease) bool { return a.Client == b.Client && !a.BOOTP && !b.BOOTP }
 
-// name lets l be found by the Keys of its client.
+// name adds l to the client index under the Keys of its client.
 func (t *Table) name(l *Lease) {
 	t.clients.add(clientHash(l.Client), l.Addr)
 	if k, ok := l.second(); ok {
@@ -86,10 +86,10 @@ func (t *Table) unname(l *Lease) {
 	}
 }
 
-// The index by hardware address finds what a machine has under other names. It is always there, since Apply
-// decides by it, and holds only what is not found by the Key of the hardware address anyway.
+// The hardware index finds the leases that a machine has under other Keys. It always exists, because Apply
+// depends on it. It contains only the leases that the Key of the hardware address does not find.
 
-// hardwareHash returns what l is found by, and false if it needs no entry.
+// hardwareHash returns the key of l in the hardware index, or false if l needs no entry.
 func (l *Lease) hardwareHash() (uint64, bool) {
 	if l.CHAddr == "" || l.BOOTP || l.underHardware() {
 		return 0, false
@@ -101,13 +101,14 @@ func hardwareHash(htype uint8, chaddr string, kind Kind) uint64 {
 	return hashOf(ByHardware, string([]byte{htype})+chaddr) + uint64(kind)<<8
 }
 
-// underHardware says whether the Key of l is that of its hardware address.
+// underHardware reports whether the Key of l is that of its hardware address.
 func (l *Lease) underHardware() bool {
 	k := l.Client
 	return k.IsHardware() && k[1] == l.HType && string(k[2:]) == l.CHAddr
 }
 
-// putHardware notes that l stands where old stood, if had. What a renewal leaves as it was costs nothing.
+// putHardware updates the hardware index for l, which replaces old if had is set. A renewal that changes none
+// of the indexed fields costs nothing.
 func (t *Table) putHardware(old *Lease, had bool, l *Lease) {
 	if had && old.HType == l.HType && old.CHAddr == l.CHAddr && old.Client == l.Client && old.BOOTP == l.BOOTP {
 		return
@@ -126,8 +127,8 @@ func (t *Table) removeHardware(l *Lease) {
 	}
 }
 
-// ByHardware returns the leases of one kind that the machine with hardware address k has, under whatever
-// Keys, by ascending address. For a Key that is no hardware address there are none.
+// ByHardware returns the leases of one kind that belong to the machine with hardware address k, under any
+// Key, by ascending address. It returns nil if k is not a hardware address.
 func (t *Table) ByHardware(k Key, kind Kind) []Lease {
 	if !k.IsHardware() {
 		return nil
@@ -145,7 +146,7 @@ func (t *Table) ByHardware(k Key, kind Kind) []Lease {
 	return ascending(out)
 }
 
-// checkHardware returns where the index by hardware address disagrees with the leases.
+// checkHardware reports the inconsistencies between the hardware index and the leases.
 func (t *Table) checkHardware(report func(format string, args ...any)) {
 	n := 0
 	for l := range t.All(netip.Addr{}) {

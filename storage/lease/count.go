@@ -9,11 +9,11 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// CountKey is what leases are counted by: the hash of what they have in common, cut from SHA-256 so that
-// nobody finds two that share one.
+// CountKey is the key under which leases are counted: a hash of the values that they share. It is a truncated
+// SHA-256, so that collisions are hard to find.
 type CountKey uint64
 
-// NewCountKey returns the CountKey of parts, each of which counts with its length.
+// NewCountKey returns the CountKey of parts. Each part is hashed together with its length.
 func NewCountKey(parts ...string) CountKey {
 	var scratch [256]byte
 	b := scratch[:0]
@@ -24,22 +24,23 @@ func NewCountKey(parts ...string) CountKey {
 	return CountKey(binary.BigEndian.Uint64(sum[:]))
 }
 
-// counts is the index by which leases are counted. It is there only while somebody counts. It follows from
-// the leases and from how far it has come, so that replicas agree on it if they agree on these.
+// counts is the index for counting leases. It exists only while counting is enabled. It is derived from the
+// leases and from the progress of CountMore, so replicas that agree on these have the same index.
 //
-// Entries of one CountKey stand in the order in which their bookings end: those of bookings that have passed
-// are left where they are, since counting begins behind them.
+// The entries of one CountKey are sorted by the end of their bookings. Entries of expired bookings are not
+// removed, because counting begins after them.
 type counts struct {
-	of   func(l *Lease, to []CountKey) []CountKey // nil: nobody counts
+	of   func(l *Lease, to []CountKey) []CountKey // nil: counting is disabled
 	four countTree[uint32]                        // by the number of the address
 	six  countTree[unit]
-	// from is how far count has come: every lease before it is in tree, none from it on. whole says that it
-	// has come to the end.
+	// from is the progress of CountMore: exactly the leases below it are in the trees. whole is set when
+	// CountMore has finished.
 	from  netip.Addr
 	whole bool
 }
 
-// countTree is the entries of IPv4 or those of IPv6, whose addresses take more memory.
+// countTree holds the entries of one address family. They are separate because IPv6 addresses need more
+// memory.
 type countTree[A any] struct{ *btree.BTreeG[countEntry[A]] }
 
 type countEntry[A any] struct {
@@ -61,9 +62,9 @@ func newCountTree[A any](before func(a, b A) bool) countTree[A] {
 	return countTree[A]{btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})}
 }
 
-// CountBy says what leases are counted by from now on: of appends the CountKeys of a lease, and depends on it
-// alone. It may be nil: then nobody counts. same says that of counts as what was in its place before;
-// otherwise leases that are there already are counted by CountMore.
+// CountBy sets the function by which leases are counted. of appends the CountKeys of a lease and must depend
+// only on the lease; nil disables counting. same means that of gives the same keys as the previous function.
+// Otherwise CountMore has to count the existing leases again.
 func (t *Table) CountBy(of func(l *Lease, to []CountKey) []CountKey, same bool) {
 	if same {
 		t.counts.of = of
@@ -76,8 +77,8 @@ func (t *Table) CountBy(of func(l *Lease, to []CountKey) []CountKey, same bool) 
 	}
 }
 
-// CountMore goes on with counting the leases that were there before CountBy, at most limit of them, so that
-// nobody waits for all. Until it has come to the end, Count returns too little.
+// CountMore counts up to limit more of the leases that existed before CountBy, so that no caller waits for
+// all of them. Until it has finished, the result of Count can be too low.
 func (t *Table) CountMore(limit int) {
 	c := &t.counts
 	if c.of == nil || c.whole {
@@ -94,16 +95,16 @@ func (t *Table) CountMore(limit int) {
 	c.from, c.whole = netip.Addr{}, true
 }
 
-// Uncounted says whether CountMore has something to do.
+// Uncounted reports whether CountMore has leases left to count.
 func (t *Table) Uncounted() bool { return t.counts.of != nil && !t.counts.whole }
 
-// Counted returns how far CountMore has come, for snapshots and digests.
+// Counted returns the progress of CountMore, for snapshots and digests.
 func (t *Table) Counted() (from netip.Addr, whole bool) { return t.counts.from, t.counts.whole }
 
-// SetCounted says how far CountMore had come in the table that this one is made from.
+// SetCounted restores the progress of CountMore from the table of which this one is a copy.
 func (t *Table) SetCounted(from netip.Addr, whole bool) { t.counts.from, t.counts.whole = from, whole }
 
-// RecountBy is CountBy for a table made from another one: what was counted there is counted at once.
+// RecountBy is CountBy for a restored table. It counts at once all leases that the original had counted.
 func (t *Table) RecountBy(of func(l *Lease, to []CountKey) []CountKey) {
 	from, whole := t.Counted()
 	t.CountBy(of, false)
@@ -136,7 +137,7 @@ func (t countTree[A]) count(k CountKey, now Instant) uint64 {
 	return uint64(t.rank(k+1, 0) - first)
 }
 
-// rank returns how many entries stand before the first one with that CountKey that is booked until then.
+// rank returns the number of entries that sort before CountKey k with a booking that ends at booked.
 func (t countTree[A]) rank(k CountKey, booked Instant) int {
 	return sort.Search(t.Len(), func(i int) bool {
 		at, _ := t.GetAt(i)
@@ -144,10 +145,10 @@ func (t countTree[A]) rank(k CountKey, booked Instant) int {
 	})
 }
 
-// has says whether the lease of a, if there is one, is in the index.
+// has reports whether the lease of a, if there is one, is in the index.
 func (c *counts) has(a netip.Addr) bool { return c.whole || a.Less(c.from) }
 
-// add takes in the entries of l, and drop takes them out.
+// add inserts the entries of l, and drop removes them.
 func (c *counts) add(l *Lease) {
 	var scratch [8]CountKey
 	for _, k := range c.of(l, scratch[:0]) {
@@ -170,10 +171,10 @@ func (c *counts) drop(l *Lease) {
 	}
 }
 
-// put notes that l stands where old stood, if had.
+// put updates the index for l, which replaces old if had is set.
 func (c *counts) put(old *Lease, had bool, l *Lease) {
 	if c.of == nil || !c.has(l.Addr) {
-		return // CountMore has yet to come to it.
+		return // CountMore has not reached the lease yet.
 	}
 	if had {
 		c.drop(old)
@@ -181,28 +182,28 @@ func (c *counts) put(old *Lease, had bool, l *Lease) {
 	c.add(l)
 }
 
-// remove notes that l is gone.
+// remove updates the index for the deleted lease l.
 func (c *counts) remove(l *Lease) {
 	if c.of != nil && c.has(l.Addr) {
 		c.drop(l)
 	}
 }
 
-// Usage is how many addresses of a range are in which use.
+// Usage counts the addresses of a range by their use.
 type Usage struct {
 	// Size is the number of addresses.
 	Size uint64
-	// Known have a lease, living or past.
+	// Known have a current or past lease.
 	Known uint64
-	// Held cannot be given to another client now: booked, in grace, on offer or in quarantine.
+	// Held cannot be given to another client now: booked, in the grace period, on offer or in quarantine.
 	Held uint64
-	// Bound are held and bound, or were until their booking passed and are in grace.
+	// Bound are held and bound, including those in the grace period after their booking.
 	Bound uint64
-	// MadeUp are bound, to hardware addresses that their clients made up (W-011).
+	// MadeUp are bound to randomized (locally administered) hardware addresses (W-011).
 	MadeUp uint64
-	// Released are held, and were given back: with early-reuse others can have them.
+	// Released are held but were released. With early-reuse, other clients can get them.
 	Released uint64
-	// Declined are held because somebody found them in use.
+	// Declined are held because they were found in use.
 	Declined uint64
 }
 
@@ -214,11 +215,11 @@ func (u Usage) Add(o Usage) Usage {
 	}
 }
 
-// Usage counts the addresses of r or, if bits is not 0, the prefixes of that length, in O(log n) but for the
-// declined ones. After a jump of the clock it counts as held what Advance has not come to yet. It does not
-// count prefixes of other lengths.
+// Usage counts the addresses of r or, if bits is not 0, the prefixes of that length. It takes O(log n), plus
+// one step per declined address. After a jump of the clock, addresses that Advance has not reached yet count
+// as held. Prefixes of other lengths are not counted.
 //
-// Addresses of IPv4 in but do not count.
+// IPv4 addresses in the set but are excluded.
 func (t *Table) Usage(r Range, bits uint8, but *Space) Usage {
 	if !r.First.IsValid() || r.First.BitLen() != r.Last.BitLen() || r.Last.Less(r.First) {
 		return Usage{}
@@ -233,7 +234,7 @@ func (t *Table) Usage(r Range, bits uint8, but *Space) Usage {
 		if !r.Contains(a) {
 			return false
 		}
-		if t.within(held, Range{a, a}, bits, but) > 0 { // Else its quarantine is over.
+		if t.within(held, Range{a, a}, bits, but) > 0 { // Otherwise its quarantine is over.
 			u.Declined++
 		}
 		return true
@@ -244,8 +245,8 @@ func (t *Table) Usage(r Range, bits uint8, but *Space) Usage {
 // Held returns how many addresses of r cannot be given to another client now, in O(log n); see Usage.
 func (t *Table) Held(r Range, bits uint8, but *Space) uint64 { return t.within(held, r, bits, but) }
 
-// HeldAnywhere returns how many addresses of that family or, if bits is not 0, prefixes of that length cannot
-// be given to another client now, at once: Held of no range is more.
+// HeldAnywhere returns, in constant time, the number of held addresses of one family or, if bits is not 0, of
+// held prefixes of that length. It is an upper bound of Held for any range.
 func (t *Table) HeldAnywhere(six bool, bits uint8) uint64 {
 	if !six {
 		return uint64(t.leases.count(held))
@@ -253,8 +254,8 @@ func (t *Table) HeldAnywhere(six bool, bits uint8) uint64 {
 	return uint64(t.units[bits].taken(held))
 }
 
-// within returns how many addresses of r, or prefixes of that length, are in a set. Of IPv4 those in but do
-// not count.
+// within returns the number of addresses of r, or prefixes of that length, that are in a set. IPv4 addresses
+// in the set but are excluded.
 func (t *Table) within(set int, r Range, bits uint8, but *Space) uint64 {
 	lo, ok := number(r.First)
 	hi, ok2 := number(r.Last)

@@ -1,21 +1,21 @@
-// Package lease is leases and the address space they are taken from.
+// Package lease holds leases and the address space from which they are allocated.
 //
-// Read lease.go and instant.go, then table.go: a Table keeps the leases by address, as octets, and makes all
-// else from them. What follows from leases stands in indexes, each kept up to date by Put and Delete.
+// Read lease.go and instant.go first, then table.go. A Table stores the encoded leases by address. Everything
+// else is derived from them and kept in indexes, which Put and Delete update.
 //
-//	lease.go key.go instant.go  a lease, who a client is, and the time that leases are counted in
-//	encode.go                   a lease as octets, in snapshots and under digests
-//	table.go                    all leases; how far the clock has let go of them
+//	lease.go key.go instant.go  leases, client identities, and cluster time
+//	encode.go                   the encoding of a lease for snapshots and digests
+//	table.go                    the table of all leases, and their expiry
 //	records.go                  the leases themselves, by address; copied on write
-//	overlap.go                  what is known of an address or prefix of IPv6, whatever overlaps it
-//	block.go space.go           sets of addresses, in which a free one is found fast
-//	unit.go region.go           the same for IPv6, where addresses lie anywhere and prefixes have lengths
-//	allocate.go                 which free address or prefix is taken
-//	bucket.go                   which part of clients and addresses is whose
+//	overlap.go                  the state of an IPv6 address or prefix, including overlapping leases
+//	block.go space.go           sets of addresses, with a fast search for a free address
+//	unit.go region.go           the same for IPv6, where addresses are sparse and prefixes have lengths
+//	allocate.go                 the choice of a free address or prefix
+//	bucket.go                   the division of clients and addresses among the nodes
 //	names.go client.go          leases by client, and by machine
-//	index.go facet.go           leases by whatever else relay agents ask for
-//	count.go                    how many there are of a kind, and in a range
-//	check.go                    whether the indexes agree with the leases, for tests
+//	index.go facet.go           leases by the other values that relay agents query
+//	count.go                    counts of leases by key and by range
+//	check.go                    consistency checks of the indexes, for tests
 //
 // This package is pure.
 package lease

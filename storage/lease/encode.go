@@ -7,9 +7,9 @@ import (
 	"net/netip"
 )
 
-// Append appends the canonical encoding of l to b: the same octets for equal leases, other octets for
-// others. It stands in snapshots and under digests. Numbers are varints; strings and the address carry
-// their length.
+// Append appends the canonical encoding of l to b: two leases have the same encoding exactly if they are
+// equal. The encoding is used in snapshots and digests. Numbers are varints, and strings and the address are
+// prefixed with their length.
 func (l *Lease) Append(b []byte) []byte {
 	b = appendText(b, l.Addr.AsSlice())
 	b = appendText(b, l.Client)
@@ -40,7 +40,7 @@ func (l *Lease) Append(b []byte) []byte {
 	return b
 }
 
-// The flags of a lease. The numbers stand in snapshots and are never reused.
+// The flags of a lease. The numbers are stored in snapshots and are never reused.
 const (
 	flagBOOTP    = 1
 	flagFirmware = 2
@@ -85,7 +85,7 @@ func appendText[T ~string | ~[]byte](b []byte, s T) []byte {
 	return append(b, s...)
 }
 
-// ParseLease reads what Append wrote. The texts of the lease are parts of record.
+// ParseLease parses the output of Append. The strings of the lease share their memory with record.
 func ParseLease(record string) (Lease, error) {
 	p := parser{rest: record}
 	l := p.lease()
@@ -98,7 +98,7 @@ func ParseLease(record string) (Lease, error) {
 	return l, nil
 }
 
-// parser reads fields off the front of rest until the first error, which it keeps.
+// parser reads fields from the front of rest. It stops at the first error, which it keeps.
 type parser struct {
 	rest string
 	err  error
@@ -113,7 +113,7 @@ func (p *parser) lease() (l Lease) {
 	}
 	for _, i := range [...]*Instant{&l.Booked, &l.Reusable, &l.Withheld, &l.Start, &l.Last} {
 		v := p.uvarint()
-		*i = Instant(v>>1) ^ -Instant(v&1) // as binary.AppendVarint has it
+		*i = Instant(v>>1) ^ -Instant(v&1) // the zigzag encoding of binary.AppendVarint
 	}
 	told := p.uvarint()
 	if told > uint64(Infinite) {
@@ -202,8 +202,8 @@ func (p *parser) addr() netip.Addr {
 	return netip.Addr{}
 }
 
-// uvarint reads a number as binary.AppendUvarint writes it, and as nothing else does: what a record says
-// has one form.
+// uvarint reads a number exactly as binary.AppendUvarint writes it. It rejects longer forms, so that each
+// lease has only one encoding.
 func (p *parser) uvarint() (v uint64) {
 	for i := range min(len(p.rest), binary.MaxVarintLen64) {
 		b := p.rest[i]

@@ -8,20 +8,21 @@ import (
 	"strings"
 )
 
-// Facet is what leases can be looked up by, beside their address and their client's Key.
+// Facet is an attribute by which leases can be looked up, in addition to their address and their client's
+// Key.
 type Facet uint8
 
 // The facets. They exist in memory only.
 const (
-	byClient   Facet = 0 // a Key of its client; always to be found
+	byClient   Facet = 0 // a Key of its client; always indexed
 	ByHardware Facet = 1 // one octet of hardware type, then the hardware address
 	ByRemoteID Facet = 2 // sub-option 2 of option 82 (RFC 3046 §3.2)
 	ByRelayID  Facet = 3 // sub-option 12 of option 82 (RFC 6925 §4)
-	ByName     Facet = 4 // what the client calls itself, up to the first dot, in lower case
-	byMachine  Facet = 5 // the DUID of its machine; always to be found if it is one of IPv6
+	ByName     Facet = 4 // the client's host name up to the first dot, in lower case
+	byMachine  Facet = 5 // the DUID of its machine; always indexed for IPv6 leases
 )
 
-// Facet returns the value of f that l has, and whether it has one. An empty value is none.
+// Facet returns the value of f for l, and whether l has one. An empty value counts as none.
 func (l *Lease) Facet(f Facet) (value string, ok bool) {
 	switch f {
 	case ByHardware:
@@ -38,23 +39,23 @@ func (l *Lease) Facet(f Facet) (value string, ok bool) {
 	return value, value != ""
 }
 
-// facets is the index of the leases by the hashes of their facets. It is there only while somebody wants to
-// look: it costs memory, and it is derived, so that neither snapshot nor digest knows of it.
+// facets indexes the leases by the hashes of their facets. It exists only while it is needed, because it
+// costs memory. It is derived from the leases, so it is in neither snapshots nor digests.
 type facets struct {
 	*index
-	kinds []Facet // that leases can be found by
-	// from is how far collect has come; whole says that it has come to the end.
+	kinds []Facet // the facets that are indexed
+	// from is the progress of Collect. whole is set when Collect has finished.
 	from  netip.Addr
 	whole bool
-	// renamed is for Table.Renamed.
+	// renamed collects the addresses that Table.Renamed returns.
 	renamed []netip.Addr
 }
 
-// hashSeed is another one in each process, so that nobody finds many values that share a hash.
+// hashSeed differs in each process, so that an attacker cannot find many values with the same hash.
 var hashSeed = maphash.MakeSeed()
 
-// hashOf returns what stands for a value in an index, for the lease has the value; every look-up compares the
-// leases all the same. Nothing that nodes store or tell each other depends on it.
+// hashOf returns the index key of a value. The index need not store the value, because every lookup compares
+// it with the lease. Nothing that nodes store or exchange depends on the hash.
 func hashOf(f Facet, value string) uint64 { return maphash.String(hashSeed, value) + uint64(f) }
 
 // each calls do, a method of the index, with the entries of l.
@@ -66,29 +67,31 @@ func (x *facets) each(l *Lease, do func(key uint64, a netip.Addr)) {
 	}
 }
 
-// put notes that l stands where old stood, if had. What a renewal leaves as it was costs nothing.
+// put updates the index for l, which replaces old if had is set. A renewal that changes no facet costs
+// nothing.
 func (x *facets) put(old *Lease, had bool, l *Lease) {
 	if had {
 		if old.HType == l.HType && old.CHAddr == l.CHAddr && old.RelayInfo == l.RelayInfo &&
 			old.Hostname == l.Hostname {
-			return // It is noted, or collect has yet to come to it.
+			return // The lease is indexed already, or Collect has not reached it yet.
 		}
 		x.each(old, x.remove)
 	}
 	x.each(l, x.add)
 }
 
-// hasNames says whether clients have names in the DNS.
+// hasNames reports whether clients have names in the DNS.
 func (t *Table) hasNames() bool { return t.facets != nil && slices.Contains(t.facets.kinds, ByName) }
 
-// named is what the name of a lease in the DNS depends on, beside the configuration. The zero one is none.
+// named holds the lease fields that determine its DNS name, together with the configuration. The zero value
+// means no name.
 type named struct {
 	hostname string
 	client   Key
 	start    Instant
 }
 
-// named returns that of l, which has a name until another client can get the address.
+// named returns the name fields of l. A lease keeps its name until another client can get the address.
 func (t *Table) named(l *Lease) named {
 	if l.Status != Bound || l.Bits != 0 || l.Hostname == "" || l.Unnamed || !t.sets(l).in(held) {
 		return named{}
@@ -96,15 +99,15 @@ func (t *Table) named(l *Lease) named {
 	return named{l.Hostname, l.Client, l.Start}
 }
 
-// noteName notes whether l has another name than old, which was in its place.
+// noteName records the address of l if l has a different name than old, the lease that it replaces.
 func (t *Table) noteName(old, l *Lease) {
 	if t.hasNames() && t.named(old) != t.named(l) {
 		t.facets.renamed = append(t.facets.renamed, l.Addr)
 	}
 }
 
-// Renamed returns the addresses at which the name of a client came, changed or went since it was called last.
-// It knows of none unless leases are indexed by name.
+// Renamed returns the addresses at which a client's name was added, changed or removed since the last call.
+// It returns none unless leases are indexed by name.
 func (t *Table) Renamed() (all []netip.Addr) {
 	if t.facets != nil {
 		all, t.facets.renamed = t.facets.renamed, nil
@@ -112,8 +115,8 @@ func (t *Table) Renamed() (all []netip.Addr) {
 	return all
 }
 
-// IndexFacets says by which facets leases are to be found, ascending. Where they were not before, Collect has
-// to be called until they are.
+// IndexFacets sets the facets to index, which must be in ascending order. After a change, Collect has to be
+// called until the index is complete.
 func (t *Table) IndexFacets(wanted ...Facet) {
 	switch {
 	case len(wanted) == 0:
@@ -123,8 +126,8 @@ func (t *Table) IndexFacets(wanted ...Facet) {
 	}
 }
 
-// Collect goes on with indexing the leases that were there before IndexFacets, at most limit of them, so that
-// nobody waits for all.
+// Collect indexes up to limit more of the leases that existed before IndexFacets, so that no caller waits for
+// all of them.
 func (t *Table) Collect(limit int) {
 	x := t.facets
 	if x == nil || x.whole {
@@ -141,11 +144,11 @@ func (t *Table) Collect(limit int) {
 	x.whole = true
 }
 
-// Collecting says whether Collect has something to do.
+// Collecting reports whether Collect has leases left to index.
 func (t *Table) Collecting() bool { return t.facets != nil && !t.facets.whole }
 
-// Having returns the leases with that value of f, from address from on by ascending address, at most limit of
-// them. It is false while not all leases can be found by their facets.
+// Having returns up to limit leases with that value of f, in ascending order from address from. ok is false
+// if f is not indexed or the index is incomplete.
 func (t *Table) Having(f Facet, value string, from netip.Addr, limit int) (found []Lease, ok bool) {
 	x := t.facets
 	if x == nil || !x.whole || !slices.Contains(x.kinds, f) {
@@ -163,16 +166,16 @@ func (t *Table) Having(f Facet, value string, from netip.Addr, limit int) (found
 	return found, true
 }
 
-// The sub-options of the relay agent information (option 82) that say where a client is (RFC 3046 §3.1, §3.2;
-// RFC 6925 §4).
+// The sub-options of the relay agent information (option 82) that identify a client's place (RFC 3046 §3.1,
+// §3.2; RFC 6925 §4).
 const (
 	SubOptionCircuitID = 1
 	SubOptionRemoteID  = 2
 	SubOptionRelayID   = 12
 )
 
-// RelayOption returns a sub-option of the relay agent information info (RFC 3046 §2.0) and whether it is
-// there. A sub-option that is cut off ends the list.
+// RelayOption returns a sub-option of the relay agent information info (RFC 3046 §2.0), and whether it is
+// present. A truncated sub-option ends the list.
 func RelayOption[T ~string | ~[]byte](info T, code uint8) (value T, ok bool) {
 	for b := info; len(b) >= 2 && len(b) >= 2+int(b[1]); b = b[2+int(b[1]):] {
 		if b[0] == code {
@@ -182,7 +185,7 @@ func RelayOption[T ~string | ~[]byte](info T, code uint8) (value T, ok bool) {
 	return value, false
 }
 
-// RelayIDs returns the circuit ID and the remote ID in a relay agent information, for people.
+// RelayIDs returns the circuit ID and the remote ID of option 82 in readable form.
 func RelayIDs(info string) (circuit, remote string) {
 	circuit, _ = RelayOption(info, SubOptionCircuitID)
 	remote, _ = RelayOption(info, SubOptionRemoteID)

@@ -7,17 +7,17 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// index finds addresses by a number that their leases have: a moment, or a hash of what the lease itself
-// holds. Of one number they stand in ascending order.
+// index finds addresses by a number that is derived from their leases: a time, or the hash of a field.
+// Addresses with the same number are in ascending order.
 //
-// An entry for an IPv4 address takes 12 octets, one for an IPv6 address 24. Neither has pointers, which the
-// garbage collector would follow.
+// An entry takes 12 bytes for an IPv4 address and 24 for an IPv6 address. Entries contain no pointers, so the
+// garbage collector does not scan them.
 type index struct {
 	four *btree.BTreeG[entry4]
 	six  *btree.BTreeG[entry6]
 }
 
-type entry4 struct{ high, low, addr uint32 } // high and low are the number: as one it would take 16 octets
+type entry4 struct{ high, low, addr uint32 } // the number is split, because a uint64 would pad to 16 bytes
 
 type entry6 struct {
 	key  uint64
@@ -87,7 +87,7 @@ func (x *index) of(key uint64, a netip.Addr) iter.Seq[netip.Addr] {
 	}
 }
 
-// first returns the entry with the smallest number, of these that with the smallest address.
+// first returns the entry with the smallest number. Ties go to the smallest address.
 func (x *index) first() (key uint64, a netip.Addr, ok bool) {
 	four, ok4 := x.four.Min()
 	six, ok6 := x.six.Min()
@@ -97,7 +97,8 @@ func (x *index) first() (key uint64, a netip.Addr, ok bool) {
 	return six.key, six.addr.addr(0), ok6
 }
 
-// until returns the IPv4 addresses with numbers up to key, or those of IPv6, by ascending number.
+// until returns the IPv4 addresses, or if six is set the IPv6 addresses, with numbers up to key, by ascending
+// number.
 func (x *index) until(key uint64, six bool) iter.Seq[netip.Addr] {
 	return func(yield func(netip.Addr) bool) {
 		if six {

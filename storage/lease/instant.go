@@ -2,25 +2,24 @@ package lease
 
 import "math"
 
-// Instant is a moment of cluster time in whole seconds. It has no zone and no fraction, so that all nodes
-// compare it alike and a snapshot holds it exactly. It is not wall time: the log carries it, it never goes
-// back, and it may run slow but never fast. The core never asks for the time; it is told.
+// Instant is a point in cluster time, in whole seconds. It has no time zone and no fraction, so that all
+// nodes compare it alike and a snapshot stores it exactly. It is not wall time: it comes from the log, never
+// goes back, and may run slow but never fast. The core never reads a clock; the time is passed in.
 //
 // The zero Instant means "not set"; cluster time starts at Genesis.
 type Instant int64
 
 const (
-	// Genesis is where the clock of a new cluster starts.
+	// Genesis is the time at which the clock of a new cluster starts.
 	Genesis Instant = 1_000_000
-	// Never is the end of a lease without end.
+	// Never is the end of an infinite lease.
 	Never Instant = math.MaxInt64
 )
 
-// Seconds is a span of time as DHCP carries it: 32 bits, of which 0xffffffff means without end
-// (RFC 2131 §3.3).
+// Seconds is a duration as DHCP encodes it: 32 bits, where 0xffffffff means infinite (RFC 2131 §3.3).
 type Seconds uint32
 
-// Infinite is the span without end (RFC 2131 §3.3).
+// Infinite is the infinite duration (RFC 2131 §3.3).
 const Infinite Seconds = math.MaxUint32
 
 // Add returns the moment d after i. It saturates: anything plus Infinite, and Never plus anything, is Never.
@@ -31,8 +30,8 @@ func (i Instant) Add(d Seconds) Instant {
 	return i + Instant(d)
 }
 
-// Until returns the span from i to end, 0 if end is not after i, Infinite only if end is Never. A finite
-// span that DHCP cannot carry becomes the longest finite one.
+// Until returns the duration from i to end: 0 if end is not after i, and Infinite only if end is Never. A
+// finite duration that DHCP cannot encode becomes the longest finite duration.
 func (i Instant) Until(end Instant) Seconds {
 	switch {
 	case end == Never:

@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// Key is who a client is for us: its client identifier (option 61, opaque, RFC 2132 §9.14) or, without one,
-// its hardware type and address (RFC 2131 §4.2). It does not name a link: the address a Key holds says on
-// which link it holds it, so that an edit of the configuration never turns a device into another client.
+// Key identifies a client by its client identifier (option 61, opaque, RFC 2132 §9.14) or, if it has none, by
+// its hardware type and address (RFC 2131 §4.2). A Key contains no link, because the address of a lease
+// determines the link. A change of the configuration therefore never turns a device into another client.
 //
-// In DHCPv6 a machine has a DUID, and asks for what it needs by identity associations (IA), each with a
-// number that the machine gives it (RFC 8415 §4.2). There each IA is a client.
+// In DHCPv6, a machine has a DUID and makes its requests through identity associations (IAs), which it
+// numbers itself (RFC 8415 §4.2). Each IA is a client.
 //
-// A Key is a comparable string of octets: one octet of kind, then the identifier. The zero Key is nobody.
+// A Key is a comparable string: one octet for the kind, then the identifier. The zero Key means no client.
 type Key string
 
 const (
@@ -24,10 +24,10 @@ const (
 	kindBoth      = 'd'
 	kindAddresses = 'n' // IA_NA: IAID, DUID
 	kindPrefixes  = 'p' // IA_PD: IAID, DUID
-	kindDUID      = 'u' // no lease is under such a Key
+	kindDUID      = 'u' // a machine; no lease has such a Key
 )
 
-// iaidLen is how many octets the number of an IA has.
+// iaidLen is the length of an IAID in octets.
 const iaidLen = 4
 
 // typeDUID is the first octet of client identifiers in DHCPv4 that hold an IAID and a DUID (RFC 4361 §6.1).
@@ -47,25 +47,25 @@ func keyOfIA(kind byte, iaid uint32, duid []byte) Key {
 // DUIDKey returns the Key of a machine with that DUID, under which the leases of all its IAs are found.
 func DUIDKey(duid []byte) Key { return Key(kindDUID) + Key(duid) }
 
-// IsIA says whether k is an IA: whoever has an address or a prefix of IPv6.
+// IsIA reports whether k is an IA, that is, a client for IPv6 addresses or prefixes.
 func (k Key) IsIA() bool {
 	return len(k) > 1+iaidLen && (k[0] == kindAddresses || k[0] == kindPrefixes)
 }
 
-// IsForPrefixes says whether k is an IA for delegated prefixes.
+// IsForPrefixes reports whether k is an IA for delegated prefixes.
 func (k Key) IsForPrefixes() bool { return k.IsIA() && k[0] == kindPrefixes }
 
-// Kind is what a client gets.
+// Kind is the type of lease that a client gets.
 type Kind uint8
 
-// The kinds. What a machine has of one is found apart from the others.
+// The kinds. A machine's leases are indexed separately for each kind.
 const (
 	Addresses4 Kind = iota
 	Addresses6
 	Prefixes
 )
 
-// Kind returns what a client with that Key gets.
+// Kind returns the kind of lease that client k gets.
 func (k Key) Kind() Kind {
 	switch {
 	case !k.IsIA():
@@ -84,7 +84,7 @@ func (k Key) IAID() (iaid uint32, ok bool) {
 	return binary.BigEndian.Uint32([]byte(k[1 : 1+iaidLen])), true
 }
 
-// DUID returns the DUID in k; empty if k shows none. DHCPv4 clients may show theirs, too (RFC 4361).
+// DUID returns the DUID in k, or "" if k has none. DHCPv4 client identifiers can also contain one (RFC 4361).
 func (k Key) DUID() string {
 	switch {
 	case k.IsIA():
@@ -97,7 +97,7 @@ func (k Key) DUID() string {
 	return ""
 }
 
-// Device returns the Key of the machine whose DUID k shows; empty if it shows none.
+// Device returns the Key of the machine whose DUID is in k, or the zero Key if k has no DUID.
 func (k Key) Device() Key {
 	duid := k.DUID()
 	if duid == "" {
@@ -106,7 +106,7 @@ func (k Key) Device() Key {
 	return Key(kindDUID) + Key(duid)
 }
 
-// Is says whether k is wanted or, if that is a machine, a client that shows its DUID.
+// Is reports whether k equals wanted or, if wanted is a machine, contains that machine's DUID.
 func (k Key) Is(wanted Key) bool {
 	return k == wanted || len(wanted) > 1 && wanted[0] == kindDUID && k.DUID() == string(wanted[1:])
 }
@@ -121,18 +121,18 @@ func HardwareKey(htype uint8, addr []byte) Key {
 	return Key(append(b, addr...))
 }
 
-// On returns a Key for the client k on the machine with that hardware address: what tells apart machines that
-// show one identifier. It is for a node's own memory; no lease is under such a Key.
+// On returns a Key that combines client k with a hardware address, to distinguish machines that send the same
+// identifier. It is only used in a node's memory, and no lease has such a Key.
 func (k Key) On(htype uint8, addr []byte) Key {
 	b := make([]byte, 0, 3+len(addr)+len(k))
 	b = append(b, kindBoth, htype, byte(len(addr)))
 	return Key(append(append(b, addr...), k...))
 }
 
-// IsHardware says whether k is a hardware address, so that its client has shown no identifier.
+// IsHardware reports whether k is a hardware address, which means that its client sent no identifier.
 func (k Key) IsHardware() bool { return len(k) > 1 && k[0] == kindHardware }
 
-// Identifier returns the octets behind the kind: option 61, or htype and hardware address.
+// Identifier returns the octets after the kind: option 61, or htype and hardware address.
 func (k Key) Identifier() []byte {
 	if k == "" {
 		return nil
@@ -148,7 +148,7 @@ func (k Key) Hardware() (htype uint8, addr []byte, ok bool) {
 	return k[1], []byte(k[2:]), true
 }
 
-// String returns the form that people read and ParseKey reads back: hw:1:02:00:00:00:00:01, id:01aabbcc,
+// String returns the readable form that ParseKey accepts: hw:1:02:00:00:00:00:01, id:01aabbcc,
 // duid:0003…/na:1 for an IA_NA, duid:0003…/pd:1 for an IA_PD, or duid:0003….
 func (k Key) String() string {
 	if k == "" {
@@ -181,10 +181,10 @@ func HardwareWords(addr []byte) string {
 
 const duidPrefix = "duid:"
 
-// iaWords says what stands between the DUID and the number of an IA. It never changes.
+// iaWords holds the separators between the DUID and the IAID in the text of a Key. They never change.
 var iaWords = map[byte]string{kindAddresses: "/na:", kindPrefixes: "/pd:"}
 
-// parseDUID reads what is behind duidPrefix.
+// parseDUID parses the text after duidPrefix.
 func parseDUID(s string) (Key, error) {
 	digits, ia, found := strings.Cut(s, "/")
 	duid, err := hex.DecodeString(digits)
@@ -204,7 +204,7 @@ func parseDUID(s string) (Key, error) {
 	return "", fmt.Errorf("client key %q: behind the DUID wants /na:NUMBER or /pd:NUMBER", duidPrefix+s)
 }
 
-// ParseKey reads what String writes.
+// ParseKey parses the output of String.
 func ParseKey(s string) (Key, error) {
 	switch {
 	case strings.HasPrefix(s, duidPrefix):

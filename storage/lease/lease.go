@@ -2,7 +2,7 @@ package lease
 
 import "net/netip"
 
-// Status is where a lease is in its life.
+// Status is the stage of a lease in its life cycle.
 //
 //	Offered ──▶ Bound ──▶ Released
 //	              │  ╲
@@ -11,7 +11,7 @@ import "net/netip"
 //	           Expired     (not stored: any of them whose time has passed)
 type Status uint8
 
-// The statuses. The numbers stand in snapshots and are never reused.
+// The statuses. The numbers are stored in snapshots and are never reused.
 const (
 	Offered  Status = 1
 	Bound    Status = 2
@@ -20,7 +20,7 @@ const (
 	Declined Status = 5
 )
 
-// String returns the word that people, metrics and the API use.
+// String returns the keyword that messages, metrics and the API use.
 func (s Status) String() string {
 	switch s {
 	case Offered:
@@ -37,8 +37,8 @@ func (s Status) String() string {
 	return "none"
 }
 
-// Restored says whether a lease is from the backup that the cluster was restored from, and has not been
-// granted again since (safety.md §6, feature level 4).
+// Restored records whether a lease comes from the backup from which the cluster was restored, and has not
+// been granted again since (safety.md §6, feature level 4).
 type Restored uint8
 
 // The values of Restored. The numbers are stored in snapshots and are never reused.
@@ -50,8 +50,8 @@ const (
 	Certain Restored = 2
 )
 
-// Lease is one address or delegated prefix and who holds it, or who held it last: a lease whose time has
-// passed stays, so that its client gets the address back (RFC 2131 §4.3.1), until another client gets it.
+// Lease is an address or delegated prefix together with its current or last holder. An expired lease is kept
+// until another client gets the address, so that its client can get the address back (RFC 2131 §4.3.1).
 type Lease struct {
 	Addr   netip.Addr
 	Client Key
@@ -62,45 +62,46 @@ type Lease struct {
 
 	Restored Restored
 
-	// Booked is B: the log has promised the address to Client and to nobody else until then.
+	// Booked is B, the end of the booking. Until then the log keeps the address for Client alone.
 	Booked Instant
-	// Reusable is R: another client can get the address from then on, if nothing else withholds it. R = B +
-	// grace. Neither Booked nor Reusable ever decreases for an address, whoever holds it; only an
-	// operator's forced deletion lowers them.
+	// Reusable is R = B + grace period. From then on another client can get the address, unless it is withheld.
+	// Booked and Reusable of an address never decrease, whichever client holds it, except by an operator's
+	// forced deletion.
 	Reusable Instant
-	// Withheld is until when nobody else gets the address although no booking asks for it: the hold of an
-	// Offered lease, the quarantine of a Declined one. 0 if nothing withholds it.
+	// Withheld is the time until which the address is kept from other clients regardless of the booking: the
+	// hold of an Offered lease, or the quarantine of a Declined lease. It is 0 if the address is not withheld.
 	Withheld Instant
 
 	Start Instant // when Client got the address
-	Last  Instant // last word from Client that went through the log
+	Last  Instant // time of the last message from Client that went through the log
 	Told  Seconds // lease time in the last ACK that went through the log
 
-	// XID is that of the last exchange with Client that went through the log, if Client can be told to renew;
-	// 0 if it cannot (RFC 6704 §3.1.1).
+	// XID is the transaction ID of the last exchange with Client that went through the log, if Client can be
+	// told to renew (RFC 6704 §3.1.1). Otherwise it is 0.
 	XID uint32
-	// ReleaseXID is that of the last message by which Client gave the lease back; 0 if there was none.
+	// ReleaseXID is the transaction ID of Client's last release of the lease, or 0 if there was none.
 	ReleaseXID uint32
 
 	HType uint8
-	// BOOTP says that the client has had the address by BOOTP, which knows it by its hardware address alone:
-	// the lease is that of whoever has this hardware address, also if it shows a client identifier (BP-004).
+	// BOOTP is set if the client has had the address by BOOTP, which identifies clients by hardware address
+	// alone. The lease then belongs to any client with this hardware address, even one with an identifier
+	// (BP-004).
 	BOOTP bool
-	// Firmware says that Client was the firmware of a machine when it got the address: it is gone as soon as
-	// anything else speaks from the same hardware address.
+	// Firmware is set if Client was a machine's firmware when it got the address. The firmware is gone as soon
+	// as another client uses the same hardware address.
 	Firmware bool
-	// Varies says that Client, an identifier, is left out of some messages: the lease is also that of who
-	// shows none and has this hardware address.
+	// Varies is set if the client omits its identifier, Client, from some messages. The lease then also belongs
+	// to a client that has this hardware address and no identifier.
 	Varies bool
-	// Unnamed says that Client wants no name in the DNS: Hostname is for people alone.
+	// Unnamed is set if Client wants no name in the DNS. Hostname is then only for display.
 	Unnamed   bool
 	CHAddr    string // hardware address, raw octets
-	Hostname  string // option 12 as told, sanitised
+	Hostname  string // option 12 as received, sanitised
 	RelayInfo string // option 82 of the last relayed message, raw octets
-	// Counted is the classes under which the lease counts against a limit, with a NUL between each two.
+	// Counted lists the classes towards whose limits the lease counts, separated by NUL.
 	Counted string
-	// Class is the one by which the client had its reservation when it last showed where it is; empty if by
-	// something else, or if it had none.
+	// Class is the class through which the client had its reservation when it last showed its place. It is empty
+	// if the client matched in another way or had no reservation.
 	Class string
 }
 
@@ -112,18 +113,18 @@ func (l *Lease) Hardware() Key {
 	return HardwareKey(l.HType, []byte(l.CHAddr))
 }
 
-// MadeUp says whether the hardware address is an Ethernet address that its client made up: locally
-// administered, and of one device (W-011).
+// MadeUp reports whether the hardware address is a randomized Ethernet address, that is, locally administered
+// and unicast (W-011).
 func (l *Lease) MadeUp() bool {
 	return l.HType == 1 && len(l.CHAddr) == 6 && l.CHAddr[0]&0x03 == 0x02
 }
 
-// Has says whether l is that of a client with this hardware address, as far as it is known.
+// Has reports whether l has this hardware address. An empty address never matches.
 func (l *Lease) Has(htype uint8, chaddr string) bool {
 	return chaddr != "" && l.CHAddr == chaddr && l.HType == htype
 }
 
-// second returns the Key by which a lease is found beside that of its client.
+// second returns the additional Key under which a BOOTP lease is found: that of its hardware address.
 func (l *Lease) second() (Key, bool) {
 	if !l.BOOTP {
 		return "", false
@@ -132,12 +133,12 @@ func (l *Lease) second() (Key, bool) {
 	return k, k != "" && k != l.Client
 }
 
-// FreeFrom returns the moment from which another client can get the address: the end of the booking's grace
-// or of what else withholds it, whichever is later.
+// FreeFrom returns the time from which another client can get the address: the later of Reusable and
+// Withheld.
 func (l *Lease) FreeFrom() Instant { return max(l.Reusable, l.Withheld) }
 
-// Remaining returns what is left of the lease time that the client was told last, as far as the log knows: it
-// may have been told more since, within the booking.
+// Remaining returns the remaining lease time according to the last ACK that went through the log. The client
+// may have been given more since then, within the booking.
 func (l *Lease) Remaining(now Instant) Seconds { return now.Until(l.Last.Add(l.Told)) }
 
 // StatusAt returns the status at now: a lease whose booking, hold or quarantine has passed is Expired.
@@ -159,5 +160,5 @@ func (l *Lease) StatusAt(now Instant) Status {
 	return l.Status
 }
 
-// GivenBack says whether the client released the address and nothing but its booking keeps it from others.
+// GivenBack reports whether the client released the address and only its booking keeps it from other clients.
 func (l *Lease) GivenBack() bool { return l.Status == Released && l.Withheld == 0 }

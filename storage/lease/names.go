@@ -5,12 +5,12 @@ import (
 	"net/netip"
 )
 
-// names finds the addresses of leases by the hash of who has them, without an order. A map looks once where a
-// tree looks twenty times, at places far apart when there are millions.
+// names is an unordered index from the hash of a client to the addresses of its leases. It uses maps, because
+// with millions of leases a map needs one memory access where a tree needs twenty scattered ones.
 type names struct {
-	one  map[uint64]uint32   // an IPv4 address for each hash that has any
-	six  map[uint64][16]byte // an IPv6 address for each
-	more *index              // all others: few clients have several, and next to none share a hash
+	one  map[uint64]uint32   // one IPv4 address for each hash that has any
+	six  map[uint64][16]byte // likewise for IPv6
+	more *index              // all further addresses: few clients have several, and hashes seldom collide
 }
 
 func newNames() names {
@@ -25,7 +25,7 @@ func (x *names) add(hash uint64, a netip.Addr) {
 	}
 }
 
-// put makes a the address of its family for the hash. It is false if there is one.
+// put stores a as the first address of its family for hash. It returns false if there already is one.
 func (x *names) put(hash uint64, a netip.Addr) bool {
 	if n, ok := number(a); ok {
 		if _, taken := x.one[hash]; taken {
@@ -58,7 +58,7 @@ func (x *names) remove(hash uint64, a netip.Addr) {
 	if x.more.len() == 0 {
 		return
 	}
-	var next netip.Addr // moves up
+	var next netip.Addr // moves from more into the map
 	for b := range x.more.of(hash, netip.Addr{}) {
 		if b.Is6() == a.Is6() {
 			next = b
@@ -71,7 +71,7 @@ func (x *names) remove(hash uint64, a netip.Addr) {
 	}
 }
 
-// of returns the addresses with that hash, in no order that means anything.
+// of returns the addresses with that hash, in no particular order.
 func (x *names) of(hash uint64) iter.Seq[netip.Addr] {
 	return func(yield func(netip.Addr) bool) {
 		n, four := x.one[hash]

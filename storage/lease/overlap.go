@@ -2,13 +2,13 @@ package lease
 
 import "net/netip"
 
-// Leases of IPv6 never overlap: prefixes of one pool lie side by side, but its length may be changed while
-// clients have prefixes of the old one. So whoever gives away an address or a prefix asks At, which knows of
-// all that overlaps it; and what has a lease then takes the place of all past leases that it overlaps.
+// IPv6 leases never overlap. The prefixes of one pool are disjoint, but its prefix length may change while
+// clients hold prefixes of the old length. Code that assigns an address or a prefix therefore calls At, which
+// considers all overlapping leases, and a new lease replaces all past leases that it overlaps.
 
-// At returns what is known at now of address a or, if bits is not 0, of the prefix of that length that begins
-// there. If other leases overlap it, that is a lease of nobody's: it ends when one of them ends that has not
-// ended yet, or has ended with all of them. That lease is Uncertain only if all that have not ended are.
+// At returns the lease at now of address a or, if bits is not 0, of the prefix a/bits. If other leases
+// overlap it, the result is a lease without a client. That lease ends when one of the overlapping leases that
+// are still active ends, and has ended if all of them have. It is Uncertain only if all active ones are.
 func (t *Table) At(a netip.Addr, bits uint8, now Instant) (Lease, bool) {
 	if a.Is6() {
 		return t.over(a, bits, now)
@@ -38,8 +38,8 @@ func (t *Table) over(a netip.Addr, bits uint8, now Instant) (out Lease, known bo
 	return out, known
 }
 
-// blocked returns the last address of a lease that overlaps a unit and keeps it from others at now. It is
-// false if there is none, or if the unit has a lease itself, of which the sets of the table tell.
+// blocked returns the last address of a lease that overlaps a unit and is still held at now. It returns false
+// if there is no such lease, or if the lease is the unit's own, which the sets of the table already cover.
 func (t *Table) blocked(a netip.Addr, bits uint8, now Instant) (last netip.Addr, yes bool) {
 	for l := range t.leases.overlapping(a, bits) {
 		if l.FreeFrom() > now && (l.Addr != a || l.Bits != bits) {
@@ -49,7 +49,7 @@ func (t *Table) blocked(a netip.Addr, bits uint8, now Instant) (last netip.Addr,
 	return netip.Addr{}, false
 }
 
-// makeRoom forgets the leases that l overlaps, but for the one in whose place it comes.
+// makeRoom deletes the leases that l overlaps, except the one that l replaces exactly.
 func (t *Table) makeRoom(l *Lease) {
 	var gone []netip.Addr
 	for other := range t.leases.overlapping(l.Addr, l.Bits) {
@@ -62,13 +62,12 @@ func (t *Table) makeRoom(l *Lease) {
 	}
 }
 
-// pastMost is how many leases of IPv6 are remembered after others could have had what they are of. There are
-// more addresses than leases that a table can hold: clients that are always new would fill it for ever.
+// pastMost is the maximum number of IPv6 leases that are kept after they have become reusable. Without a
+// limit, a stream of new clients would fill the table, because there are more addresses than it can hold.
 const pastMost = 262_144
 
-// remember notes that the lease of IPv6 at a is past, and others could have had it from then on. Of too many
-// that one is forgotten that ended first, which depends on nothing but the leases: so all replicas forget the
-// same one.
+// remember records that the IPv6 lease at a has been reusable since free. Beyond pastMost, the lease that
+// ended first is deleted. That choice depends only on the leases, so all replicas delete the same lease.
 func (t *Table) remember(free Instant, a netip.Addr) {
 	t.past.add(uint64(free), a)
 	for t.past.len() > t.pastMost {

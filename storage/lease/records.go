@@ -8,29 +8,29 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// records are the leases, each in its canonical encoding, by address. The octets of a lease are made once:
-// what is kept is also what is digested and written to snapshots.
+// records stores the leases by address, each in its canonical encoding. A lease is encoded once, and the same
+// bytes are stored, digested and written to snapshots.
 //
-// IPv4 addresses that are known lie in ranges; so their leases stand in blocks, which take 16 octets for each
-// beside its own, and know which of them are in which sets. IPv6 addresses lie anywhere, and stand in a tree.
+// Leased IPv4 addresses lie in ranges, so their leases are stored in blocks, which add 16 bytes per lease and
+// record the sets of each address. IPv6 addresses are sparse, so their leases are stored in a B-tree.
 type records struct {
 	*block[[sets]tally]        // the root; nil: no IPv4 address has a lease
-	owner               *owner // since the last freeze
+	owner               *owner // replaced by each freeze
 	six                 *btree.BTreeG[record6]
 }
 
 // The sets that addresses are in.
 const (
-	known  = iota // has a lease, living or past
-	held          // another client cannot have it: it becomes reusable after Table.moved
-	kept          // held, and not given back by its client
+	known  = iota // has a current or past lease
+	held          // other clients cannot get it: it becomes reusable after Table.moved
+	kept          // held, and not released by its client
 	bound         // held, and Bound
-	madeUp        // bound, under a hardware address that its client made up
+	madeUp        // bound, to a randomized hardware address
 	sets
 )
 
-// record6 is a lease of IPv6. Its place is the first address that it is of. The length of its prefix stands
-// beside the record, so that neighbours need not be read to know whether they overlap.
+// record6 is an IPv6 lease, keyed by its first address. The prefix length is stored next to the record, so
+// that overlaps can be found without parsing the neighbouring records.
 type record6 struct {
 	at     unit
 	bits   uint8
@@ -39,7 +39,7 @@ type record6 struct {
 
 func place6(a netip.Addr) record6 { return record6{at: unitOf(a, 0)} }
 
-// last returns the last address of what r is of.
+// last returns the last address that r covers.
 func (r *record6) last() unit {
 	if r.bits == 0 {
 		return r.at
@@ -54,7 +54,7 @@ func newRecords() records {
 	return records{owner: new(owner), six: btree.NewBTreeGOptions(before, btree.Options{NoLocks: true})}
 }
 
-// freeze returns what is in r now, in O(1): later changes copy what they touch.
+// freeze returns the current content of r in O(1). Later changes copy the parts that they modify.
 func (r *records) freeze() records {
 	frozen := records{block: r.block, six: r.six.IsoCopy()}
 	r.owner = new(owner)
@@ -80,18 +80,18 @@ func (r *records) get(a netip.Addr) string {
 	return leaf.records[leaf.rank(uint8(n))]
 }
 
-// rank returns the place in the records of b that an address has.
+// rank returns the index of an address in the records of b.
 func (b *block[T]) rank(octet uint8) int { return b.sets[known].rank(int(octet)) }
 
-// move puts an address that has a lease into those sets and no others.
+// move puts an address that has a lease into exactly the sets in is.
 func (r *records) move(a netip.Addr, is membership) {
 	if n, ok := number(a); ok {
 		r.block, _ = r.set(addressBits, n, is, r.owner)
 	}
 }
 
-// put returns what was in the place of record, the lease of a or of the prefix of that length there; empty if
-// nothing was. The address is in those sets then, among them known.
+// put stores record as the lease of a, or of the prefix a/bits, and returns the previous record or "". It
+// puts an IPv4 address into the sets in is, which must include known.
 func (r *records) put(a netip.Addr, bits uint8, record string, is membership) (old string) {
 	n, ok := number(a)
 	if !ok {
@@ -109,7 +109,7 @@ func (r *records) put(a netip.Addr, bits uint8, record string, is membership) (o
 	return old
 }
 
-// remove returns what was known of a, empty if nothing was.
+// remove deletes the record of a and returns it, or "" if there was none.
 func (r *records) remove(a netip.Addr) (old string) {
 	n, ok := number(a)
 	if !ok {
@@ -119,7 +119,7 @@ func (r *records) remove(a netip.Addr) (old string) {
 	if !r.has(known, n) {
 		return ""
 	}
-	old = r.put(a, 0, "", 1<<known) // The block is ours now.
+	old = r.put(a, 0, "", 1<<known) // This makes r the owner of the block.
 	leaf := r.leaf(n)
 	i := leaf.rank(uint8(n))
 	leaf.records = slices.Delete(leaf.records, i, i+1)
@@ -127,9 +127,8 @@ func (r *records) remove(a netip.Addr) (old string) {
 	return old
 }
 
-// overlapping returns the leases of IPv6 that have anything of address a or, if bits is not 0, of the prefix
-// of that length that begins there, ascending. They do not overlap each other: if one begins before a, it is
-// the only one.
+// overlapping returns the IPv6 leases that overlap address a or, if bits is not 0, the prefix a/bits, in
+// ascending order. Leases do not overlap each other, so a lease that begins before a is the only result.
 func (r *records) overlapping(a netip.Addr, bits uint8) iter.Seq[Lease] {
 	return func(yield func(Lease) bool) {
 		wanted := record6{at: unitOf(a, 0), bits: bits}
@@ -162,8 +161,8 @@ func (r *records) all(a netip.Addr) iter.Seq[string] {
 	}
 }
 
-// each yields the records of b, a block of 2^width addresses that begins at base, from lo on. It is false as
-// soon as yield is.
+// each yields the records of b, a block of 2^width addresses that begins at base, from lo on. It returns
+// false as soon as yield does.
 func (b *block[T]) each(width uint, base, lo uint64, yield func(string) bool) bool {
 	if b == nil || base+1<<width <= lo {
 		return true

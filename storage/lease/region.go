@@ -1,30 +1,30 @@
 package lease
 
-// region is 2^width units of IPv6 side by side, and the sets that these are in. It is what block is for IPv4
-// addresses, and finds a free unit in the same way. But units are used anywhere, and there are very many: so
-// a region begins anywhere, and levels on which there is one region only are left out.
+// region records which of 2^width consecutive IPv6 units are in which sets. It is the IPv6 counterpart of
+// block, and finds a free unit in the same way. Because the space is huge and sparsely used, a region can
+// begin anywhere, and levels with only one region are omitted.
 //
-// Most addresses are alone in their 256, for nobody is to guess them: such a unit is a region by itself, of
-// width 0 and without room for others. So a thousand addresses anywhere in a /64 take little more than a
-// thousand small pieces of memory, and prefixes side by side as little as IPv4 addresses.
+// Addresses are chosen to be unguessable, so most are alone in their group of 256. Such a unit is a region of
+// width 0 with no room for others. A thousand scattered addresses in a /64 therefore take little more than a
+// thousand small allocations, and consecutive prefixes take as little memory as IPv4 addresses.
 type region[T tallies] struct {
 	first    unit
 	width    uint8
 	is       membership // of a single unit
-	owner    *owner     // nil: nobody
+	owner    *owner     // nil: no owner
 	*room[T]            // nil: a single unit
 }
 
-// room is what a region knows of its units.
+// room holds the sets and kids of a region that is larger than a single unit.
 type room[T tallies] struct {
 	sets T
-	kids *[fanout]*region[T] // nil: 256 units. A kid has a sixteenth of the region, or a part of that.
+	kids *[fanout]*region[T] // nil: a leaf of 256 units. A kid covers at most a sixteenth of the region.
 }
 
-// ground is the regions of each length of units. Lengths are those of leases.
+// ground holds the root region for each length of units. Lengths are as in Lease.Bits.
 type ground[T tallies] map[uint8]*region[T]
 
-// set puts a unit into those sets and no others, for who: see block.set.
+// set puts a unit into exactly the sets in is, on behalf of who. See block.set.
 func (g ground[T]) set(u unit, bits uint8, is membership, who *owner) {
 	if r, _ := g[bits].set(u, is, who); r != nil {
 		g[bits] = r
@@ -36,7 +36,7 @@ func (g ground[T]) set(u unit, bits uint8, is membership, who *owner) {
 // last returns the last unit of r.
 func (r *region[T]) last() unit { return r.first.or(ones(uint(r.width))) }
 
-// has says whether u lies in r.
+// has reports whether u lies in r.
 func (r *region[T]) has(u unit) bool {
 	high, low := u.high^r.first.high, u.low^r.first.low
 	if r.width < 64 {
@@ -56,7 +56,7 @@ func (r *region[T]) taken(set int) uint32 {
 	return r.sets[set].taken
 }
 
-// set is block.set for a region: it returns the region that has r and u, or nil if that has nothing.
+// set is block.set for a region. It returns the region that covers r and u, or nil if that region is empty.
 func (r *region[T]) set(u unit, is membership, who *owner) (_ *region[T], changed membership) {
 	switch {
 	case is == 0 && (r == nil || !r.has(u)):
@@ -103,7 +103,7 @@ func (r *region[T]) set(u unit, is membership, who *owner) (_ *region[T], change
 	return r, changed
 }
 
-// newRegion returns a region with room for the units around u, 256 or more. All of it is one piece of memory.
+// newRegion returns a region of 256 or more units around u, in one allocation.
 func newRegion[T tallies](u unit, width uint, who *owner) *region[T] {
 	var r *region[T]
 	if width > leafBits {
@@ -127,7 +127,7 @@ func newRegion[T tallies](u unit, width uint, who *owner) *region[T] {
 	return r
 }
 
-// above returns the smallest region with r and with u, which is not in r.
+// above returns the smallest region that covers both r and u, which is not in r.
 func (r *region[T]) above(u unit, who *owner) *region[T] {
 	width := uint(leafBits)
 	if r.room != nil {
@@ -149,7 +149,7 @@ func (r *region[T]) above(u unit, who *owner) *region[T] {
 	return out
 }
 
-// folded returns what is left of r after something was taken out: nil, its only kid, or r.
+// folded returns the region that replaces r after a removal: nil, its only kid, or r itself.
 func (r *region[T]) folded() *region[T] {
 	if r.taken(0) == 0 {
 		return nil
@@ -169,7 +169,7 @@ func (r *region[T]) folded() *region[T] {
 	return only
 }
 
-// copy returns r for who.
+// copy returns a shallow copy of r that who owns.
 func (r *region[T]) copy(who *owner) *region[T] {
 	if r.room == nil {
 		c := *r
@@ -193,7 +193,7 @@ func (r *region[T]) membership(octet uint8) (m membership) {
 	return m
 }
 
-// leaves says whether octet is left out of a set somewhere below r, which has kids.
+// leaves reports whether octet is missing from a set somewhere below r, which has kids.
 func (r *region[T]) leaves(set int, octet uint8) bool {
 	for _, k := range r.kids {
 		if k == nil || k.width < r.width-fanoutBits || k.sets[set].free.Has(octet) {
@@ -203,7 +203,7 @@ func (r *region[T]) leaves(set int, octet uint8) bool {
 	return false
 }
 
-// in says whether u is in a set.
+// in reports whether u is in a set.
 func (r *region[T]) in(set int, u unit) bool {
 	for r != nil && r.has(u) {
 		switch {
@@ -248,13 +248,13 @@ func (r *region[T]) within(set int, lo, hi unit) (n uint64) {
 	return n
 }
 
-// stretch is the 2^width units from first on, as far as they are from lo to hi, both included.
+// stretch is the 2^width units starting at first, limited to the range from lo to hi, inclusive.
 type stretch struct {
 	width         uint
 	first, lo, hi unit
 }
 
-// of returns what r, which lies in s or has as many units, has of a kid of s.
+// of returns the part of r that is in kid, a kid of s. r lies within s or has the same size.
 func (r *region[T]) of(s, kid *stretch) *region[T] {
 	switch {
 	case r == nil:
@@ -267,7 +267,7 @@ func (r *region[T]) of(s, kid *stretch) *region[T] {
 	return nil
 }
 
-// wholeBits is the width of all units that there are of any length.
+// wholeBits is the width of a stretch that covers all units of any length.
 const wholeBits = addressLength
 
 // nextUnit returns the first unit from lo to hi, both included, that is neither in a set of r nor in beside,
@@ -277,7 +277,7 @@ func nextUnit[T tallies](r *region[T], set int, beside *region[[1]tally], lo, hi
 	if lo.compare(hi) > 0 {
 		return unit{}, false
 	}
-	if r.leavesAlone(lo) && beside.leavesAlone(lo) { // As nearly always for addresses, of which few are used.
+	if r.leavesAlone(lo) && beside.leavesAlone(lo) { // Nearly always true for addresses, which are sparse.
 		end := lo.or(ones(leafBits))
 		if hi.compare(end) < 0 {
 			end = hi
@@ -289,7 +289,7 @@ func nextUnit[T tallies](r *region[T], set int, beside *region[[1]tally], lo, hi
 	return nextIn(r, set, beside, stretch{width: wholeBits, lo: lo, hi: hi}, buckets)
 }
 
-// leavesAlone says whether r has nothing in the 256 units around u.
+// leavesAlone reports whether r contains none of the 256 units around u.
 func (r *region[T]) leavesAlone(u unit) bool {
 	for r != nil && r.has(u) {
 		if r.room == nil || r.kids == nil {
@@ -300,7 +300,7 @@ func (r *region[T]) leavesAlone(u unit) bool {
 	return r == nil || r.first.base(leafBits) != u.base(leafBits)
 }
 
-// nextIn is nextUnit for what r and c have of s. As with blocks it goes down both at once.
+// nextIn is nextUnit for the parts of r and c in s. Like block.nextOf, it descends both trees together.
 func nextIn[T tallies](r *region[T], set int, c *region[[1]tally], s stretch, buckets *BucketSet,
 ) (unit, bool) {
 	if s.lo.compare(s.first) < 0 {
@@ -334,7 +334,7 @@ func nextIn[T tallies](r *region[T], set int, c *region[[1]tally], s stretch, bu
 	return unit{}, false
 }
 
-// leaveFree takes out of free the buckets of which r has all units of s in a set.
+// leaveFree removes from free each bucket whose units in s are all in a set of r.
 func (r *region[T]) leaveFree(set int, s *stretch, free *BucketSet) {
 	switch {
 	case r == nil:

@@ -5,31 +5,30 @@ import (
 	"slices"
 )
 
-// Space is a set of addresses and delegated prefixes that a search is to pass over. With and Without return
-// another that shares most of its memory, and change nothing, so that whoever has a Space may read it beside
-// all others. A nil Space is empty. A prefix is in it by itself: neither addresses in it nor longer prefixes
-// are.
+// Space is a set of addresses and delegated prefixes that a search must skip. With and Without return a new
+// Space that shares most of its memory with the unchanged original, so concurrent reads are safe. A nil Space
+// is empty. A prefix in a Space does not include the addresses or longer prefixes within it.
 type Space struct {
 	root *block[[1]tally]
 	six  []layer
 }
 
-// layer is what a Space has of the units of IPv6 of one length.
+// layer holds a Space's IPv6 units of one length.
 type layer struct {
 	bits uint8
 	root *region[[1]tally]
 }
 
-// Ledger is a Space that changes. It copies only what somebody may be reading. Of IPv4 it keeps the room of
-// what it had, some 100 octets for 256 addresses: what comes and goes there is likely to come again.
+// Ledger is a mutable Space that copies only the parts that a reader may be using. It keeps empty IPv4
+// blocks, about 100 bytes per 256 addresses, because they are likely to be used again.
 type Ledger struct {
 	now     Space
 	owner   *owner
 	readers int
-	lent    bool // what is there now, to one of them at least
+	lent    bool // at least one reader has the current content
 }
 
-// Set says whether a is in l from now on.
+// Set adds a to l if in is set, and removes it otherwise.
 func (l *Ledger) Set(a netip.Addr, in bool) { l.SetPrefix(a, 0, in) }
 
 // SetPrefix is Set for the prefix of that length that begins at a; for a itself if bits is 0.
@@ -44,10 +43,10 @@ func (l *Ledger) SetPrefix(a netip.Addr, bits uint8, in bool) {
 	l.now.set(a, bits, in, l.owner)
 }
 
-// Now returns what is in l, to be read until it is changed.
+// Now returns the content of l, which is valid until l is changed.
 func (l *Ledger) Now() *Space { return &l.now }
 
-// Lend returns what is in l now, to be read until it is given back.
+// Lend returns the current content of l, which is valid until the caller calls GiveBack.
 func (l *Ledger) Lend() *Space {
 	l.lent = true
 	l.readers++
@@ -55,29 +54,28 @@ func (l *Ledger) Lend() *Space {
 	return &now
 }
 
-// GiveBack says that one who was lent something reads it no more. Whoever forgets it costs copies, and no
-// more.
+// GiveBack ends one reader's use of the result of Lend. A missing call only causes extra copies.
 func (l *Ledger) GiveBack() {
 	l.readers--
 	l.lent = l.lent && l.readers > 0
 }
 
-// Copy returns another Ledger that has what l has now.
+// Copy returns an independent Ledger with the current content of l.
 func (l *Ledger) Copy() Ledger {
-	l.owner = nil // What is there belongs to neither.
+	l.owner = nil // Neither Ledger owns the shared blocks.
 	return Ledger{now: l.now}
 }
 
-// With returns s and a.
+// With returns s with a added.
 func (s *Space) With(a netip.Addr) *Space { return s.put(a, 0, true) }
 
 // Without returns s without a.
 func (s *Space) Without(a netip.Addr) *Space { return s.put(a, 0, false) }
 
-// WithPrefix returns s and the prefix of that length that begins at a.
+// WithPrefix returns s with the prefix a/bits added.
 func (s *Space) WithPrefix(a netip.Addr, bits uint8) *Space { return s.put(a, bits, true) }
 
-// WithoutPrefix returns s without that prefix.
+// WithoutPrefix returns s without the prefix a/bits.
 func (s *Space) WithoutPrefix(a netip.Addr, bits uint8) *Space { return s.put(a, bits, false) }
 
 func (s *Space) put(a netip.Addr, bits uint8, in bool) *Space {
@@ -95,7 +93,7 @@ func (s *Space) put(a netip.Addr, bits uint8, in bool) *Space {
 	return &out
 }
 
-// set is put for a Space whose layers nobody else has. It changes in place what is who's.
+// set is put for a Space whose slice of layers is not shared. It changes in place the blocks that who owns.
 func (s *Space) set(a netip.Addr, bits uint8, in bool, who *owner) {
 	is := membership(0)
 	if in {
@@ -112,7 +110,7 @@ func (s *Space) set(a netip.Addr, bits uint8, in bool, who *owner) {
 	s.six[i].root, _ = s.six[i].root.set(unitOf(a, bits), is, who)
 }
 
-// Has says whether a is in s.
+// Has reports whether a is in s.
 func (s *Space) Has(a netip.Addr) bool {
 	if n, ok := number(a); ok {
 		return s.block().has(0, n)
@@ -120,7 +118,7 @@ func (s *Space) Has(a netip.Addr) bool {
 	return s.HasPrefix(a, 0)
 }
 
-// HasPrefix says whether the prefix of that length that begins at a is in s; a itself if bits is 0.
+// HasPrefix reports whether the prefix of that length that begins at a is in s; a itself if bits is 0.
 func (s *Space) HasPrefix(a netip.Addr, bits uint8) bool {
 	if n, ok := number(a); ok {
 		return s.block().has(0, n)
@@ -128,7 +126,7 @@ func (s *Space) HasPrefix(a netip.Addr, bits uint8) bool {
 	return a.IsValid() && s.of(bits).in(0, unitOf(a, bits))
 }
 
-// of returns what s has of the units of IPv6 of one length.
+// of returns the root region of the IPv6 units of one length in s.
 func (s *Space) of(bits uint8) *region[[1]tally] {
 	if s != nil {
 		for i := range s.six {
@@ -150,8 +148,8 @@ func (s *Space) block() *block[[1]tally] {
 // Range is all addresses from First to Last, both included and of one family.
 type Range struct{ First, Last netip.Addr }
 
-// Size returns how many addresses r has or, if bits is not 0, prefixes of that length; of too many the
-// largest number.
+// Size returns the number of addresses in r or, if bits is not 0, of prefixes of that length. It saturates at
+// the maximum uint64.
 func (r Range) Size(bits uint8) uint64 {
 	lo, ok := number(r.First)
 	hi, ok2 := number(r.Last)
@@ -171,8 +169,9 @@ func (s *Space) Within(r Range) uint64 {
 	return s.block().within(0, lo, hi)
 }
 
-// Cut returns r, a range of IPv6, without holes: ascending, of whole prefixes of that length, or of addresses
-// if bits is 0. A hole takes with it every prefix that it touches. Cut sorts holes.
+// Cut returns the parts of the IPv6 range r that are outside holes, in ascending order. The parts consist of
+// whole prefixes of length bits, or of addresses if bits is 0, so a hole removes every prefix that it
+// overlaps. Cut sorts holes in place.
 func (r Range) Cut(holes []Range, bits uint8) (out []Range) {
 	slices.SortFunc(holes, func(a, b Range) int { return a.First.Compare(b.First) })
 	next, last := unitOf(r.First, bits), unitOf(r.Last, bits)
@@ -201,7 +200,7 @@ func (r Range) Cut(holes []Range, bits uint8) (out []Range) {
 	return out
 }
 
-// Contains says whether a lies in r.
+// Contains reports whether a lies in r.
 func (r Range) Contains(a netip.Addr) bool {
 	return a.BitLen() == r.First.BitLen() && r.First.Compare(a) <= 0 && a.Compare(r.Last) <= 0
 }

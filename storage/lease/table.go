@@ -10,35 +10,35 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// Table is leases by address, by client and by the moment at which their address becomes reusable, and the
-// space between them. Reading is safe beside reading; whoever changes or freezes a Table has it alone.
+// Table indexes leases by address, by client and by the time at which they become reusable, and tracks the
+// free addresses between them. Concurrent reads are safe, but changing or freezing needs exclusive access.
 //
-// The leases by address are the truth, and copied on write, so that Freeze costs nothing. All else is derived
-// from them and from moved. A lease is kept as the octets that Append makes of it, and read anew whenever
-// somebody wants to know: that takes less time than fetching more memory does.
+// The leases by address are the source of truth. They are copied on write, so that Freeze costs nothing.
+// Everything else is derived from them and from moved. A lease is stored as Append encodes it and is parsed
+// on every read, which is faster than accessing more memory.
 type Table struct {
 	leases   records
 	clients  names  // by the Keys of clients
 	hardware names  // see client.go
-	due      *index // the leases that are held, by the moment at which they are free
+	due      *index // the held leases, by the time at which they become free
 	declined *btree.BTreeG[netip.Addr]
 
-	// What is known of IPv6 beside the leases: the units in each set, and the past leases by the moment at which
-	// they were free. Apart may share it, for only who changes a Table changes it.
+	// The IPv6 indexes: the units in each set, and the past leases by the time at which they became free. Apart
+	// can share them, because only changes to the Table modify them.
 	units    ground[[sets]tally]
 	owner    *owner
 	past     *index
 	pastMost int
 
-	facets *facets // nil: nobody looks leases up by them
+	facets *facets // nil: no facet is indexed
 	counts counts
-	bootp  int // leases got by BOOTP
-	varies int // leases of clients that leave out their identifier now and then
+	bootp  int // number of leases granted by BOOTP
+	varies int // number of leases whose clients sometimes omit their identifier
 
 	moved mark
 	sum   [4]uint64
 
-	apart bool // what is put or deleted is forgotten at once
+	apart bool // Put and Delete have no effect
 }
 
 // sets returns the sets that the address of l is in.
@@ -60,8 +60,8 @@ func (t *Table) sets(l *Lease) membership {
 	return m
 }
 
-// mark is how far Advance has come: every lease that becomes reusable before it has left held, every later
-// one has not. Without an address the whole second at is behind it. It is part of what replicas agree on.
+// mark is the progress of Advance: exactly the leases that become reusable up to the mark have left the set
+// held. Without an address, the mark includes the whole second at. It is part of the replicated state.
 type mark struct {
 	at   Instant
 	addr netip.Addr
@@ -86,22 +86,22 @@ func NewTable() *Table {
 // Len returns the number of leases.
 func (t *Table) Len() int { return t.leases.len() }
 
-// BOOTP returns the number of leases that were got by BOOTP.
+// BOOTP returns the number of leases that were granted by BOOTP.
 func (t *Table) BOOTP() int { return t.bootp }
 
-// Varying returns the number of leases whose clients leave out their identifier now and then.
+// Varying returns the number of leases whose clients sometimes omit their identifier.
 func (t *Table) Varying() int { return t.varies }
 
-// Declined returns the number of leases whose client found the address in use.
+// Declined returns the number of leases whose address was found in use.
 func (t *Table) Declined() int { return t.declined.Len() }
 
-// Get returns what is known of address a.
+// Get returns the current or past lease of address a.
 func (t *Table) Get(a netip.Addr) (Lease, bool) {
 	record := t.leases.get(a)
 	return read(record), record != ""
 }
 
-// read returns the lease that a record of a Table is, the zero one if there is none.
+// read parses a record of a Table. It returns the zero Lease for an empty record.
 func read(record string) Lease {
 	if record == "" {
 		return Lease{}
@@ -110,13 +110,13 @@ func read(record string) Lease {
 	return p.lease()
 }
 
-// ascending returns leases by ascending address.
+// ascending sorts leases by ascending address and returns them.
 func ascending(leases []Lease) []Lease {
 	slices.SortFunc(leases, func(a, b Lease) int { return a.Addr.Compare(b.Addr) })
 	return leases
 }
 
-// All returns the leases from address a on, by ascending address; all of them if a is the zero Addr.
+// All returns the leases in ascending order, starting at address from. The zero Addr gives all leases.
 func (t *Table) All(from netip.Addr) iter.Seq[Lease] {
 	return func(yield func(Lease) bool) {
 		for record := range t.leases.all(from) {
@@ -132,23 +132,23 @@ func (t *Table) DeclinedFrom(a netip.Addr) iter.Seq[netip.Addr] {
 	return func(yield func(netip.Addr) bool) { t.declined.Ascend(a, yield) }
 }
 
-// Apart returns a table that has what t has as long as t is not changed, and forgets at once what is put into
-// it or deleted from it. It shares everything with t and costs nothing, and unlike Freeze it is safe beside
-// reading: copying a tree on write marks the tree itself.
+// Apart returns a table that has the content of t while t is unchanged, and that ignores Put and Delete. It
+// shares everything with t and costs nothing. Unlike Freeze, it is safe during concurrent reads, because a
+// copy-on-write clone of a tree modifies the original.
 func (t *Table) Apart() *Table {
 	out := *t
 	out.apart = true
 	return &out
 }
 
-// Put puts l in the place of whatever is known of its address. Of IPv6 it takes the place of all that it
-// overlaps: the caller has asked At whether that is over.
+// Put stores l in place of the lease of its address. An IPv6 lease replaces all leases that it overlaps, so
+// the caller must have checked with At that they have ended.
 func (t *Table) Put(l Lease) {
 	var scratch [recordSize]byte
 	t.put(&l, string(l.Append(scratch[:0])))
 }
 
-// PutRecord puts the lease that Append made record of, which it does not keep.
+// PutRecord stores the lease that Append encoded as record. It does not retain record.
 func (t *Table) PutRecord(record []byte) error {
 	own := string(record)
 	l, err := ParseLease(own)
@@ -185,7 +185,7 @@ func (t *Table) put(l *Lease, record string) {
 	}
 	t.noteName(&old, l)
 	if t.counts.of != nil {
-		was, is := old, *l // Whoever counts gets copies, so that nothing is copied where nobody does.
+		was, is := old, *l // Copy here, so that the leases escape to the heap only if counting is enabled.
 		t.counts.put(&was, had, &is)
 	}
 	if l.Addr.Is6() {
@@ -198,7 +198,8 @@ func (t *Table) put(l *Lease, record string) {
 	}
 }
 
-// Delete forgets address a. Its booking is forgotten too: the caller knows that nobody relies on it.
+// Delete removes the lease of address a, including its booking. The caller must know that no client relies on
+// the booking.
 func (t *Table) Delete(a netip.Addr) {
 	if t.apart {
 		return
@@ -223,8 +224,8 @@ func (t *Table) Delete(a netip.Addr) {
 	t.counts.remove(&old)
 }
 
-// move notes when l becomes reusable, where old was: neither is needed if there is, or was, none. What
-// stays as it was costs nothing.
+// move updates the indexes of due and declined leases, and the count varies, for l, which replaces old. A
+// lease without a status stands for none. Unchanged values cost nothing.
 func (t *Table) move(old, l *Lease) {
 	was, is := t.sets(old).in(held), t.sets(l).in(held)
 	if was != is || old.FreeFrom() != l.FreeFrom() {
@@ -249,7 +250,7 @@ func (t *Table) move(old, l *Lease) {
 	}
 }
 
-// digest notes in the sum that record is where old was; either may be empty.
+// digest updates the sum for record, which replaces old. Either may be empty.
 func (t *Table) digest(old, record string) {
 	minus, plus := digestOf(old), digestOf(record)
 	for i := range t.sum {
@@ -257,7 +258,7 @@ func (t *Table) digest(old, record string) {
 	}
 }
 
-// recordSize is how long records are mostly at most.
+// recordSize is the size of a buffer that is large enough for most records.
 const recordSize = 256
 
 // digestOf returns the SHA-256 of a record as four numbers, zeros if there is none.
@@ -283,8 +284,8 @@ func (t *Table) Sum() [32]byte {
 	return out
 }
 
-// Advance lets go of addresses that are reusable at now, at most limit of them: a jump of the clock must
-// not stall the log. Free finds those that are left behind, if it has to.
+// Advance frees up to limit addresses that are reusable at now. The limit keeps a jump of the clock from
+// stalling the log. Free also finds the remaining addresses if it needs them.
 func (t *Table) Advance(now Instant, limit int) {
 	for ; ; limit-- {
 		key, a, ok := t.due.first()
@@ -315,7 +316,7 @@ func (t *Table) Advance(now Instant, limit int) {
 	}
 }
 
-// NextDue returns the next moment at which Advance has something to do.
+// NextDue returns the next time at which Advance can free an address.
 func (t *Table) NextDue() (Instant, bool) {
 	at, _, ok := t.due.first()
 	if !ok || Instant(at) == Never {
@@ -324,17 +325,17 @@ func (t *Table) NextDue() (Instant, bool) {
 	return Instant(at), true
 }
 
-// Moved returns how far Advance has come, for snapshots and digests.
+// Moved returns the progress of Advance, for snapshots and digests.
 func (t *Table) Moved() (at Instant, addr netip.Addr) { return t.moved.at, t.moved.addr }
 
-// SetMoved says how far Advance had come in the table that this one is made from. It is called before the
-// first Put.
+// SetMoved restores the progress of Advance from the table of which this one is a copy. It must be called
+// before the first Put.
 func (t *Table) SetMoved(at Instant, addr netip.Addr) { t.moved = mark{at, addr} }
 
-// Frozen is the leases of a Table as they were at one moment.
+// Frozen holds the leases of a Table as they were at one moment.
 type Frozen struct{ leases records }
 
-// Freeze returns the leases as they are now, in O(1): later changes copy what they touch.
+// Freeze returns the current leases in O(1). Later changes copy the parts that they modify.
 func (t *Table) Freeze() Frozen { return Frozen{t.leases.freeze()} }
 
 // Records returns the leases from address a on by ascending address, each as Append writes it; all of them if

@@ -8,14 +8,14 @@ import (
 	"net/netip"
 )
 
-// A unit of IPv6 is what one lease is of: an address, or a delegated prefix. Prefixes of one length are
-// numbered from the first one that there is, and so are addresses. Lengths are those of leases: 0 stands for
-// an address.
+// An IPv6 unit is the subject of one lease: an address or a delegated prefix. The prefixes of each length are
+// numbered from the start of the address space, and so are addresses. Lengths are as in Lease.Bits, where 0
+// means an address.
 
 // unit is the number of a unit.
 type unit struct{ high, low uint64 }
 
-// addressLength is the length of an address, of which leases say 0.
+// addressLength is the length of an address in bits. Lease.Bits uses 0 instead.
 const addressLength = 128
 
 func length(bits uint8) uint {
@@ -41,13 +41,12 @@ func (u unit) addr(bits uint8) netip.Addr {
 	return netip.AddrFrom16(b)
 }
 
-// ValidPrefix says whether a prefix of that length that begins at a can be delegated.
+// ValidPrefix reports whether a prefix of that length that begins at a can be delegated.
 func ValidPrefix(a netip.Addr, bits uint8) bool {
 	return a.Is6() && bits > 0 && bits < addressLength && unitOf(a, bits).addr(bits) == a
 }
 
-// UnitWords returns what a lease is of as people write it: address a, or the prefix of that length that
-// begins there if bits is not 0.
+// UnitWords returns the usual notation of address a or, if bits is not 0, of the prefix a/bits.
 func UnitWords(a netip.Addr, bits uint8) string {
 	if bits == 0 {
 		return a.String()
@@ -55,7 +54,7 @@ func UnitWords(a netip.Addr, bits uint8) string {
 	return netip.PrefixFrom(a, int(bits)).String()
 }
 
-// LastOf returns the last address of what a lease of that length has that begins at a.
+// LastOf returns the last address of the prefix a/bits, or a itself if bits is 0.
 func LastOf(a netip.Addr, bits uint8) netip.Addr {
 	if bits == 0 {
 		return a
@@ -72,7 +71,7 @@ func (u unit) compare(v unit) int {
 
 func (u unit) or(v unit) unit { return unit{u.high | v.high, u.low | v.low} }
 
-// left and right shift u by n bits. Go shifts by 64 bits or more as one would expect.
+// left and right shift u by n bits. They rely on Go's rule that a shift by 64 bits or more gives 0.
 func (u unit) left(n uint) unit {
 	return unit{u.high<<n | u.low<<(n-64) | u.low>>(64-n), u.low << n}
 }
@@ -89,16 +88,16 @@ func ones(n uint) unit {
 	return unit{1<<(n-64) - 1, math.MaxUint64}
 }
 
-// base returns u without its last n bits.
+// base returns u with its last n bits cleared.
 func (u unit) base(n uint) unit {
 	not := ones(n)
 	return unit{u.high &^ not.high, u.low &^ not.low}
 }
 
-// kid returns which part of a region one level above 2^width units has u.
+// kid returns the index of the kid that contains u, in a region whose kids have 2^width units.
 func (u unit) kid(width uint) uint64 { return u.right(width).low & (fanout - 1) }
 
-// next returns the number behind u, and whether there is one.
+// next returns the number after u, and whether there is one.
 func (u unit) next() (unit, bool) {
 	low, carry := bits.Add64(u.low, 1, 0)
 	high, over := bits.Add64(u.high, 0, carry)
@@ -112,7 +111,7 @@ func (u unit) previous() (unit, bool) {
 	return unit{high, low}, under == 0
 }
 
-// until returns how many units there are from u to last, both included; of too many the largest number.
+// until returns the number of units from u to last, inclusive. It saturates at the maximum uint64.
 func (u unit) until(last unit) uint64 {
 	low, borrow := bits.Sub64(last.low, u.low, 0)
 	high, _ := bits.Sub64(last.high, u.high, borrow)
@@ -122,7 +121,7 @@ func (u unit) until(last unit) uint64 {
 	return low + 1
 }
 
-// plus returns the number n behind u.
+// plus returns u + n.
 func (u unit) plus(n uint64) unit {
 	low, carry := bits.Add64(u.low, n, 0)
 	return unit{u.high + carry, low}
