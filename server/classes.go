@@ -12,25 +12,25 @@ import (
 	"port67/storage/config"
 )
 
-// classes keeps the compiled expressions of the configuration in force, so that they are compiled once. It
-// stands beside the replicated state, not in it: the log knows classes by their names only.
+// classes caches the compiled class expressions of the active configuration. The cache is outside the
+// replicated state, because the Raft log refers to classes only by name.
 type classes struct {
 	log *slog.Logger
 	mu  sync.Mutex // held while compiling
 	now atomic.Pointer[classSet]
-	// clock is wall time: the ends of periods are that.
+	// clock provides wall time, in which the ends of periods are expressed.
 	clock Clock
 }
 
-// classSet is the classes of one configuration. It implements dhcp4.Classes.
+// classSet holds the compiled classes of one configuration. It implements dhcp4.Classes.
 type classSet struct {
 	config *config.Compiled
 	set    *classify.Set
 	clock  Clock
 }
 
-// of returns the classes of c; nil if no class of it decides about anything. It is false if they have to be
-// compiled first, which takes too long to be done while the state is lent.
+// of returns the classes of conf, or nil if no class affects a decision. It returns false if the classes must
+// be compiled first, which is too slow to do under the state's read lock.
 func (c *classes) of(conf *config.Compiled) (classesOfBoth, bool) {
 	if conf == nil || len(conf.Named)+len(conf.ReservingTemplates) == 0 {
 		return nil, true
@@ -39,8 +39,8 @@ func (c *classes) of(conf *config.Compiled) (classesOfBoth, bool) {
 	return set, set != nil && set.config == conf
 }
 
-// compile makes the classes of conf ready. A class that this node cannot compile, which no configuration that
-// was checked has, is told of: its clients get less than they should.
+// compile compiles and caches the classes of conf. It logs each class that fails to compile, because the
+// clients of that class get less than they should. A validated configuration has no such class.
 func (c *classes) compile(conf *config.Compiled) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

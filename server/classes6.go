@@ -20,8 +20,7 @@ func (s *classSet) Of6(q *dhcp6.Query, in *answering.Ingress, hardware, relayInf
 	}, known)
 }
 
-// The options of DHCPv6 that say of a client what others say in DHCPv4, and those that are no plain options
-// of a dhcp6.Query.
+// The DHCPv6 options that have a DHCPv4 equivalent, and those that a dhcp6.Query stores in separate fields.
 const (
 	optClientID6     = 1
 	optServerID6     = 2
@@ -30,8 +29,8 @@ const (
 	optArchitecture6 = 61
 )
 
-// sameInDHCPv4 is what a client says of itself in the options that DHCPv4 has for it, so that one class is
-// for both protocols: what firmware and operating system it is, and what it is called.
+// sameInDHCPv4 presents a DHCPv6 client's firmware, operating system and host name as the equivalent DHCPv4
+// options, so that one class works for both protocols.
 type sameInDHCPv4 struct{ *dhcp6.Query }
 
 // Get implements classify.Options.
@@ -41,7 +40,7 @@ func (q sameInDHCPv4) Get(code uint8) ([]byte, bool) {
 	case 12:
 		data = []byte(q.Hostname())
 	case 60:
-		if b, _ := q.Option(optVendorClass6); len(b) > 4 { // behind the number of the vendor
+		if b, _ := q.Option(optVendorClass6); len(b) > 4 { // skip the enterprise number
 			data, _ = cutItem(b[4:])
 		}
 	case 77:
@@ -53,8 +52,8 @@ func (q sameInDHCPv4) Get(code uint8) ([]byte, bool) {
 	return data, len(data) > 0
 }
 
-// userClasses returns the classes of option 15 as DHCPv4 has them: one alone, or several behind an octet with
-// the length of each (RFC 3004 §4).
+// userClasses converts the user classes of option 15 to their DHCPv4 form: a single class as it is, or
+// several classes, each prefixed with a length octet (RFC 3004 §4).
 func userClasses(b []byte) []byte {
 	first, rest := cutItem(b)
 	if len(rest) == 0 {
@@ -69,7 +68,8 @@ func userClasses(b []byte) []byte {
 	return out
 }
 
-// cutItem takes the first value off a list with two octets for the length of each; nil if there is none.
+// cutItem splits the first item off a list with two-octet length prefixes. It returns nil if there is no
+// item.
 func cutItem(b []byte) (item, rest []byte) {
 	if len(b) < 2 || len(b) < 2+int(binary.BigEndian.Uint16(b)) {
 		return nil, nil
@@ -78,7 +78,7 @@ func cutItem(b []byte) (item, rest []byte) {
 	return b[2:end:end], b[end:]
 }
 
-// packet6 returns what classes may read of q beside what DHCPv4 has, too.
+// packet6 returns the DHCPv6-specific parts of q that class expressions can read.
 func packet6(q *dhcp6.Query) *classify.Packet6 {
 	p := &classify.Packet6{DUID: q.ClientID, Options6: func(yield func(uint16, []byte) bool) {
 		if q.ClientID != nil && !yield(optClientID6, q.ClientID) ||

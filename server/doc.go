@@ -1,11 +1,12 @@
-// Package server carries a client's message from the wire to its reply. It owns the order of steps and
-// nothing else: what a message means is decided in dhcp4, what the cluster agrees on in storage.
+// Package server handles a client's message from its arrival to the reply. It defines only the order of the
+// steps: package dhcp4 decides what a message means, and package storage holds the state that the cluster
+// agrees on.
 //
-// The way of a DISCOVER: a listener hears a datagram and calls Serve4. wire4 parses it; dhcp4.Decide finds
-// the client's link and looks in the replicated state for an address that suits it, in this node's part of
-// the free ones; the address is held in offers; dhcp4.Reply builds the OFFER, dhcp4.Destination says where it
-// goes, wire4 encodes it, the sender puts it on the wire, and the other nodes are told. A REQUEST differs in
-// one step: its command is committed by the cluster first, and the reply is made from the committed result.
+// For a DISCOVER, a listener receives the datagram and calls Serve4. wire4 parses it. dhcp4.Decide finds the
+// client's link and a suitable address in this node's share of the free addresses, and Serve4 holds that
+// address in offers. dhcp4.Reply builds the OFFER, dhcp4.Destination chooses its destination, wire4 encodes
+// it, the sender transmits it, and the other nodes are notified. A REQUEST differs in one step: the cluster
+// first commits its command, and the reply is built from the committed result.
 //
 // If another node should answer first, this node waits between deciding and acting, and stays silent if the
 // other node answers meanwhile (package answering, dhcp4/responder.go). Once the other node is known to
@@ -14,20 +15,20 @@
 //
 // Read serve4.go first, then dhcp4/decision.go and dhcp4/decide.go.
 //
-//	serve4.go                 a datagram, from the wire to its reply
+//	serve4.go                 the steps from a DHCPv4 datagram to its reply
 //	serve6.go                 the same for DHCPv6, with package dhcp6
-//	server.go                 what a Server is made of, and its ports to the world
+//	server.go                 the Server type and the interfaces that it depends on
 //	standby.go                messages that another node should answer, held without a full parse
 //	classes.go                the expressions of classes, compiled once for a configuration
-//	classes6.go               what they read of a DHCPv6 message
-//	probes.go                 whether an address is in use
+//	classes6.go               the parts of a DHCPv6 message that classes read
+//	probes.go                 probes for addresses that are already in use
 //	limits.go                 messages that are dropped because their senders send too much
-//	foreign.go                DHCP servers of others
-//	report.go                 who is told how an exchange ended
-//	explain.go explain6.go    what would come of a message (its words: package explanation)
-//	forcerenew.go             clients are told to renew at once
-//	leasequery4.go            relay agents ask about leases
-//	serverarp.go              RARP, which has no lease and therefore a shorter line of its own
+//	foreign.go                detection of foreign DHCP servers
+//	report.go                 reporting of outcomes to the observer and the log
+//	explain.go explain6.go    dry runs of a message (package explanation has the wording)
+//	forcerenew.go             DHCPFORCERENEW, which makes clients renew at once
+//	leasequery4.go            leasequery over UDP and TCP
+//	serverarp.go              RARP, which has no lease and therefore fewer steps
 //
 // This package is a spine.
 package server

@@ -15,13 +15,12 @@ import (
 	"port67/storage"
 )
 
-// Explain4 says what would come of a datagram if this node heard it now, and why. It carries the message
-// along the straight line that Serve4 goes, with ports behind which there is nothing: what the cluster would
-// say is foretold by the code of Apply, the reply is kept, waiting takes no time, and what is on offer and
-// what was noticed of the other nodes are copies. Nothing is sent, nothing is changed.
+// Explain4 returns what would happen if this node received the datagram now, and why. It runs the same steps
+// as Serve4 without sending or changing anything: the code of Apply predicts the cluster's result, the reply
+// is recorded, waiting takes no time, and the tables of offers and peers are copies.
 //
-// The limits of the configuration are not looked at: one message alone runs into none of them. An address
-// that would be probed first counts as silent.
+// Rate limits are not checked, because a single message exceeds none of them. An address that would be probed
+// first is assumed not to answer.
 func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explanation {
 	x := &explanation.Explanation{Ingress: in.Ingress, Self: s.self}
 	in.Heard = s.clock.Now()
@@ -48,14 +47,14 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explana
 	return x
 }
 
-// dryRun is all ports of a Server whose messages nobody hears.
+// dryRun implements the ports of a Server without any side effects, and records the results in x.
 type dryRun struct {
 	clock  Clock
 	reader Reader
 	x      *explanation.Explanation
 }
 
-// Propose implements Proposer: it foretells what the cluster would say.
+// Propose implements Proposer: it predicts the cluster's result.
 func (r *dryRun) Propose(_ context.Context, c storage.Command) (storage.Result, error) {
 	r.x.Command = c
 	r.reader.Read(func(v storage.View) { r.x.Result = v.Outlook(c) })
@@ -70,13 +69,13 @@ func (r *dryRun) Probe(_ context.Context, targets []dhcp4.Probe) ([]ProbeAnswer,
 	return slices.Repeat([]ProbeAnswer{{Asked: true}}, len(targets)), nil
 }
 
-// Handled implements Neighbours.
+// Handled implements Notifier.
 func (r *dryRun) Handled(answering.Exchange, netip.Addr) {}
 
 // Ask implements Notifier: nobody is asked.
 func (r *dryRun) Ask(answering.Exchange, []storage.NodeID) {}
 
-// Send4 implements Sender4: it keeps the reply.
+// Send4 implements Sender4: it records the reply.
 func (r *dryRun) Send4(_ context.Context, payload []byte, to answering.Dest) error {
 	r.x.Payload, r.x.To = slices.Clone(payload), to
 	return nil
@@ -90,10 +89,10 @@ func (r *dryRun) WithTimeout(ctx context.Context, d time.Duration) (context.Cont
 	return r.clock.WithTimeout(ctx, d)
 }
 
-// Wait implements Clock: it takes no time, but notes how much it would take.
+// Wait implements Clock: it returns at once and adds d to the explanation's waiting time.
 func (r *dryRun) Wait(_ context.Context, d time.Duration, _ <-chan struct{}) { r.x.Wait += d }
 
-// Ended implements Observer, as do those below: nothing of a dry run is counted.
+// Ended implements Observer. Like the methods below it does nothing, because a dry run is not counted.
 func (r *dryRun) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
 
 // Ignored implements Observer.

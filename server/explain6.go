@@ -12,7 +12,7 @@ import (
 	"port67/storage"
 )
 
-// Explain6 is Explain4 for a datagram of DHCPv6.
+// Explain6 is Explain4 for a DHCPv6 datagram.
 func (s *Server) Explain6(ctx context.Context, in Datagram) *explanation.OfIPv6 {
 	x := &explanation.OfIPv6{Explanation: explanation.Explanation{Ingress: in.Ingress, Self: s.self}}
 	in.Heard = s.clock.Now()
@@ -43,7 +43,7 @@ func (s *Server) Explain6(ctx context.Context, in Datagram) *explanation.OfIPv6 
 	return x
 }
 
-// Send6 implements Sender6: it keeps the reply.
+// Send6 implements Sender6: it records the reply.
 func (r *dryRun) Send6(ctx context.Context, payload []byte, to answering.Dest) error {
 	return r.Send4(ctx, payload, to)
 }

@@ -16,29 +16,29 @@ import (
 )
 
 const (
-	// looksMost is how often in a second is looked who has renewed meanwhile.
+	// looksMost is the maximum number of checks per second for clients that have renewed.
 	looksMost = 5
-	// askAgain is how long a client has to renew before it is told again, twice as long the next time, until
-	// it has been told askTries times (RFC 3203 §2.2).
+	// askAgain is the time before the first retransmission of a FORCERENEW. It doubles with each attempt, up
+	// to askTries attempts (RFC 3203 §2.2).
 	askAgain = 4 * time.Second
 	askTries = 4
 )
 
-// asked is a client that was told to renew, and has not done so yet.
+// asked is a client that was told to renew and has not renewed yet.
 type asked struct {
-	lease lease.Lease // as it was then
+	lease lease.Lease // as it was before the first attempt
 	at    lease.Instant
 	began time.Time
-	next  time.Time // when its time is over
+	next  time.Time // when the current attempt times out
 	tries int
 }
 
-// Recall tells the holders of leases to renew them at once (RFC 3203), at most perSecond in a second, and
-// tells of each how that ended: RenewedWhenAsked, AskedInVain, CannotBeAsked, or why no message could be
-// sent. It returns when all have ended, with the error of ctx, or with that of tell.
+// Recall tells the holders of leases to renew at once (RFC 3203), with at most perSecond messages per second.
+// It calls tell with the outcome for each lease: RenewedWhenAsked, AskedInVain, CannotBeAsked, or the reason
+// why no message could be sent. It returns when every lease has an outcome, or with the error of ctx or tell.
 //
-// Any node can do that for any client: what it needs to know follows from the replicated state. It takes a
-// client's renewal, whichever node has answered it, from there as well.
+// Any node can recall any client, because the replicated state has all the required data. The state also
+// shows a client's renewal, whichever node answered it.
 func (s *Server) Recall(ctx context.Context, leases iter.Seq[lease.Lease], perSecond int,
 	tell func(*lease.Lease, outcome.Outcome) error,
 ) error {
@@ -81,8 +81,8 @@ func (s *Server) Recall(ctx context.Context, leases iter.Seq[lease.Lease], perSe
 	}
 }
 
-// askAgain looks after one client: it is told to renew if its time is over and there is room. The outcome is
-// 0 as long as there is none.
+// askAgain checks whether one client has renewed. If not, it sends a FORCERENEW, provided that the last
+// attempt has timed out and room is above 0. It returns 0 while the outcome is still open.
 func (s *Server) askAgain(ctx context.Context, w *asked, room *int) outcome.Outcome {
 	now := s.clock.Now()
 	var id netip.Addr
@@ -122,21 +122,22 @@ func (s *Server) askAgain(ctx context.Context, w *asked, room *int) outcome.Outc
 	return 0
 }
 
-// heard says whether the client has been heard since: its lease knows another exchange.
+// heard reports whether the client has sent a message since it was asked: its lease has a different XID.
 func (w *asked) heard(v storage.View) bool {
 	l, ok := v.Lease(w.lease.Addr)
 	return ok && l.Client == w.lease.Client && l.XID != w.lease.XID
 }
 
-// moved says whether the client was denied its address, and has got another one since.
+// moved reports whether the client was denied its address and has since obtained another one.
 func (w *asked) moved(v storage.View) bool {
 	return slices.ContainsFunc(v.Held(w.lease.Client), func(l lease.Lease) bool {
 		return l.Addr != w.lease.Addr && l.Status == lease.Bound && l.Start >= w.at
 	})
 }
 
-// speaksAs returns the server identifier under which this node tells the holder of a to renew: the service
-// address of its subnet, else an address of its own, there if it has one. It is invalid if it has none.
+// speaksAs returns the server identifier for a FORCERENEW to the holder of a: the subnet's service address,
+// otherwise an address of this node, preferably in that subnet. The result is invalid if the node has no
+// address.
 func (s *Server) speaksAs(v storage.View, a netip.Addr) netip.Addr {
 	n, _ := v.Node(s.self)
 	if c := v.Config(); c != nil {

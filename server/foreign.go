@@ -16,47 +16,49 @@ import (
 )
 
 const (
-	// foreignMax is how many servers of others are remembered; whoever was noticed the longest time ago makes
-	// room.
+	// foreignMax is the maximum number of foreign servers to remember. The least recently seen one is
+	// evicted.
 	foreignMax = 256
-	// foreignMemory is for how long.
+	// foreignMemory is the time for which a foreign server is remembered.
 	foreignMemory = 24 * time.Hour
-	// foreignPresent is how long one that was noticed counts as there, and how often the log tells of it.
+	// foreignPresent is the time for which a server counts as present, and the interval between log lines
+	// about it.
 	foreignPresent = time.Hour
 )
 
-// OverheardReply is a BOOTREPLY that came by an interface from somebody else. Payload is only valid during
-// the call it is passed to.
+// OverheardReply is a BOOTREPLY from another sender that arrived on an interface. Payload is only valid
+// during the call it is passed to.
 type OverheardReply struct {
 	Payload   []byte
 	Source    netip.Addr
-	Hardware  string // raw octets of who sent the frame
+	Hardware  string // the frame's source address, in raw octets
 	Interface string
-	Loopback  []netip.Addr // as in dhcp4.Ingress
+	Loopback  []netip.Addr // as in answering.Ingress
 }
 
-// ForeignServer is a DHCP server of others that this node has noticed.
+// ForeignServer is a DHCP server outside the cluster that this node has noticed.
 type ForeignServer struct {
-	// Addr is how it names itself (option 54), or where it sends from if it does not.
+	// Addr is the server identifier (option 54), or the source address if the server sends no identifier.
 	Addr      netip.Addr
 	Interface string
-	// Source and Hardware are where its last reply came from; not set if only clients have named it.
+	// Source and Hardware are the source addresses of its last reply. They are unset if only clients named
+	// it.
 	Source   netip.Addr
 	Hardware string // raw octets
-	// Said is the type of its last reply and Offered the address in it; Said is 0 for BOOTP.
+	// Said is the type of its last reply, or 0 for BOOTP. Offered is the address in that reply.
 	Said    dhcp4.MessageType
 	Offered netip.Addr
-	// Heard counts its replies, Named the messages of clients to it.
+	// Heard counts the server's replies. Named counts the client messages that name the server.
 	Heard, Named uint64
 	First, Last  time.Time
-	// Known says that the configuration names it: it is meant to be there.
+	// Known is true if the configuration lists the server in known-servers.
 	Known bool
 }
 
-// Present says whether it was noticed lately.
+// Present reports whether the server was noticed within foreignPresent.
 func (f *ForeignServer) Present(now time.Time) bool { return now.Sub(f.Last) < foreignPresent }
 
-// foreign is the servers of others. The table is bounded.
+// foreign is a bounded table of foreign servers.
 type foreign struct {
 	mu    sync.Mutex
 	found map[foreignKey]*foreignEntry
@@ -69,10 +71,10 @@ type foreignKey struct {
 
 type foreignEntry struct {
 	ForeignServer
-	told time.Time // by the log; zero: never
+	told time.Time // when the server was last logged; zero if never
 }
 
-// notice changes what is remembered of a server and says whether the log should tell of it.
+// notice applies change to the entry of a server. It returns the entry and whether a log line is due.
 func (f *foreign) notice(k foreignKey, now time.Time, change func(*ForeignServer)) (ForeignServer, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -91,7 +93,7 @@ func (f *foreign) notice(k foreignKey, now time.Time, change func(*ForeignServer
 	change(&e.ForeignServer)
 	e.Last = now
 	since := now.Sub(e.told)
-	// That a reply of it is heard for the first time is news, whatever clients have said before.
+	// The first reply from a server is always logged, even if clients have named the server before.
 	due := since < 0 || since >= foreignPresent || heard == 0 && e.Heard > 0
 	if due {
 		e.told = now
@@ -99,8 +101,8 @@ func (f *foreign) notice(k foreignKey, now time.Time, change func(*ForeignServer
 	return e.ForeignServer, due
 }
 
-// makeRoom forgets the server that was noticed the longest time ago; one that was heard stays before one that
-// was only named, for anybody can name many.
+// makeRoom evicts the least recently seen server. Servers that were only named by clients are evicted first,
+// because any client can name many servers.
 func (f *foreign) makeRoom() {
 	var oldest *foreignEntry
 	for _, e := range f.found { //tidy:sorted the result depends on the entries alone
@@ -121,8 +123,8 @@ func less(a, b *foreignEntry) bool {
 	return a.Interface < b.Interface || a.Interface == b.Interface && a.Addr.Less(b.Addr)
 }
 
-// ForeignServers returns the DHCP servers of others that this node has noticed within a day, by interface and
-// address.
+// ForeignServers returns the foreign DHCP servers that this node has noticed within the last day, sorted by
+// interface and address.
 func (s *Server) ForeignServers() []ForeignServer {
 	now := s.clock.Now()
 	var out []ForeignServer
@@ -149,13 +151,13 @@ func (s *Server) ForeignServers() []ForeignServer {
 	return out
 }
 
-// isKnown says whether the configuration names server a.
+// isKnown reports whether the configuration lists a in known-servers.
 func isKnown(v storage.View, a netip.Addr) bool {
 	return v.Config() != nil && slices.Contains(v.Config().Config.KnownServers, a)
 }
 
-// Overhear looks at a reply that this node did not send. One of the cluster's own, which another node sent
-// or a relay agent passed on, is nothing to tell of.
+// Overhear records the sender of a reply that this node did not send. It ignores the cluster's own replies,
+// which another node sent or a relay agent forwarded.
 func (s *Server) Overhear(r OverheardReply) {
 	q, err := wire4.ParseReply(r.Payload)
 	if err != nil || q.Type != 0 && q.Type != dhcp4.OfferMsg && q.Type != dhcp4.ACK && q.Type != dhcp4.NAK {
@@ -177,7 +179,7 @@ func (s *Server) Overhear(r OverheardReply) {
 	})
 }
 
-// overhearNamed notes that a client speaks with a server of others.
+// overhearNamed records the foreign server that a client's message names.
 func (s *Server) overhearNamed(q *dhcp4.Query, in *answering.Ingress) {
 	addr, ok := q.ServerID()
 	if !ok || !addr.IsGlobalUnicast() {
@@ -188,8 +190,8 @@ func (s *Server) overhearNamed(q *dhcp4.Query, in *answering.Ingress) {
 	s.noticeForeign(foreignKey{in.Interface, addr}, known, func(f *ForeignServer) { f.Named++ })
 }
 
-// noticeForeign remembers a server of others, and tells of it when that is due. A node that is out of touch
-// may not know yet who belongs to the cluster, and accuses nobody.
+// noticeForeign records a foreign server, and logs it if that is due. A node that is out of touch records
+// nothing, because it may not know all members of the cluster yet.
 func (s *Server) noticeForeign(k foreignKey, known bool, change func(*ForeignServer)) {
 	if !s.time.InTouch() {
 		return
@@ -199,8 +201,8 @@ func (s *Server) noticeForeign(k foreignKey, known bool, change func(*ForeignSer
 	}
 }
 
-// tellForeign writes to the log that there is a server of others. That clients name one is no proof: some
-// make it up (W-013).
+// tellForeign logs a foreign server. A server that only clients have named gets no warning, because some
+// clients invent the server identifier (W-013).
 func (s *Server) tellForeign(f *ForeignServer, known bool) {
 	attrs := []any{slog.String("server", f.Addr.String()), slog.String("interface", f.Interface)}
 	switch {
@@ -218,7 +220,7 @@ func (s *Server) tellForeign(f *ForeignServer, known bool) {
 	}
 }
 
-// Word returns the type of the server's last reply; empty if none was heard.
+// Word returns the type of the server's last reply, or "" if no reply was received.
 func (f *ForeignServer) Word() string {
 	switch {
 	case f.Heard == 0:

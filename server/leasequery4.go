@@ -17,23 +17,23 @@ import (
 	"port67/storage/lease"
 )
 
-// LeaseQuery4 is one query over a connection: a *Bulk4 or an *Active4. Next makes what is to be sent when it
-// can be sent, so that a requester who reads slowly costs nothing but its connection, and no lock is held
-// while anything is sent. It belongs to one goroutine.
+// LeaseQuery4 is one query over a connection: a *Bulk4 or an *Active4. Next builds messages only when they
+// can be sent, so a slow requester costs nothing but its connection, and no lock is held while sending. A
+// LeaseQuery4 must be used by only one goroutine.
 type LeaseQuery4 interface {
-	// Next appends the next messages to buf as they go over the connection (RFC 6926 §6.1), and says whether
-	// there are more to come.
+	// Next appends the next messages to buf, framed for the connection (RFC 6926 §6.1), and reports whether
+	// more will follow.
 	Next(buf []byte) (frames []byte, more bool)
-	// Abort makes Next say that this node cannot go on.
+	// Abort makes Next tell the requester that this node cannot continue.
 	Abort()
-	// Close ends a query whose messages cannot be sent any more. It is harmless after the last Next.
+	// Close ends a query whose messages can no longer be sent. It is safe to call after the last Next.
 	Close()
 }
 
 var errNotForTCP = errors.New("message of a type that no connection is for")
 
-// StartTLS4 says of the first message of a connection whether the connection shall go on by TLS, and returns
-// what is to be sent before.
+// StartTLS4 reports whether the first message of a connection switches the connection to TLS, and returns the
+// frame to send before the handshake.
 func (s *Server) StartTLS4(requester, local netip.Addr, message []byte) (frame []byte, ok bool) {
 	query, err := wire4.Parse(message)
 	if err != nil || query.Type != dhcp4.TLS {
@@ -47,9 +47,9 @@ func (s *Server) StartTLS4(requester, local netip.Addr, message []byte) (frame [
 	return s.frames(nil, []dhcp4.Message{m}), true
 }
 
-// OpenLeaseQuery4 begins with one message of a connection from requester to this node's address local, by TLS
-// if secure is set. The error means that the octets are no message, or none for a connection, which should be
-// closed (RFC 7724 §8.1.1).
+// OpenLeaseQuery4 starts the query in message, which requester sent to this node's address local. secure is
+// true if the connection uses TLS. After an error the caller should close the connection: the message is
+// malformed, or its type is not allowed on a connection (RFC 7724 §8.1.1).
 func (s *Server) OpenLeaseQuery4(requester, local netip.Addr, secure bool, message []byte,
 ) (LeaseQuery4, error) {
 	began := s.clock.Now()
@@ -80,7 +80,7 @@ func (s *Server) OpenLeaseQuery4(requester, local netip.Addr, secure bool, messa
 	return &Bulk4{s: s, bulk: b, began: began}, nil
 }
 
-// frames appends messages to buf as they go over a connection.
+// frames encodes messages, frames them for a connection and appends them to buf.
 func (s *Server) frames(buf []byte, messages []dhcp4.Message) []byte {
 	for _, m := range messages {
 		payload, dropped := wire4.Encode(m, nil)
@@ -100,7 +100,7 @@ type Bulk4 struct {
 	done  bool
 }
 
-// Next is part of LeaseQuery4.
+// Next implements LeaseQuery4.
 func (b *Bulk4) Next(buf []byte) (frames []byte, more bool) {
 	var messages []dhcp4.Message
 	var why outcome.Outcome
@@ -112,10 +112,10 @@ func (b *Bulk4) Next(buf []byte) (frames []byte, more bool) {
 	return b.s.frames(buf, messages), more
 }
 
-// Abort is part of LeaseQuery4.
+// Abort implements LeaseQuery4.
 func (b *Bulk4) Abort() { b.bulk.Abort() }
 
-// Close is part of LeaseQuery4.
+// Close implements LeaseQuery4.
 func (b *Bulk4) Close() { b.end(outcome.LeaseQueryAborted) }
 
 func (b *Bulk4) end(o outcome.Outcome) {
@@ -126,14 +126,14 @@ func (b *Bulk4) end(o outcome.Outcome) {
 }
 
 const (
-	// changesEach is how many changes one Next tells at most.
+	// changesEach is the maximum number of changes that one call of Next reports.
 	changesEach = 256
-	// forgottenMax is how many addresses of which nothing is known any more are looked up for a catch-up, and
-	// recallMax how long that may take.
+	// forgottenMax is the maximum number of addresses without a lease record that a catch-up looks up in the
+	// history. recallMax is the timeout of that lookup.
 	forgottenMax = 4096
 	recallMax    = 10 * time.Second
-	// lookEvery is how often an active query without changes is looked at: whether leases lapsed, whether its
-	// requester may still ask, whether it should hear that the connection lives.
+	// lookEvery is the interval at which an idle active query checks whether leases have lapsed, whether its
+	// requester is still allowed, and whether a keepalive is due.
 	lookEvery = time.Second
 )
 
@@ -146,11 +146,11 @@ type Active4 struct {
 	follows bool
 	next    uint64 // number of the next change
 	changed []netip.Addr
-	idle    bool // the last Next told nothing
+	idle    bool // the last Next returned no message
 	behind  bool
 }
 
-// Next is part of LeaseQuery4. It may have nothing to append; then Wait says when to call it again.
+// Next implements LeaseQuery4. If it has nothing to append, Wait says when to call it again.
 func (a *Active4) Next(buf []byte) (frames []byte, more bool) {
 	at := a.s.moment()
 	a.follow(at)
@@ -177,7 +177,7 @@ func (a *Active4) Next(buf []byte) (frames []byte, more bool) {
 	return a.s.frames(buf, messages), more
 }
 
-// follow begins to follow the changes, before anything of the past is looked at, so that none falls between.
+// follow subscribes to lease changes before it reads the history, so that no change is missed.
 func (a *Active4) follow(at leasequery.Moment) {
 	if a.follows || a.done || !at.Fresh {
 		return
@@ -200,8 +200,8 @@ func (a *Active4) follow(at leasequery.Moment) {
 	a.active.Recall(forgotten, known)
 }
 
-// Wait returns what ends the time in which Next has nothing to tell: a change, or the time given. It returns
-// nil if there may be something now.
+// Wait returns a channel that is closed at the next change, and the maximum time to wait before calling Next
+// again. The channel is nil if Next may have messages now.
 func (a *Active4) Wait() (grown <-chan struct{}, most time.Duration) {
 	if !a.idle || !a.follows {
 		return nil, 0
@@ -209,16 +209,16 @@ func (a *Active4) Wait() (grown <-chan struct{}, most time.Duration) {
 	return a.s.changes.Grown(a.next), lookEvery
 }
 
-// Second makes the query one too many on its connection.
+// Second marks the query as a second query on its connection, which is not allowed.
 func (a *Active4) Second() { a.active.Second() }
 
-// Abort is part of LeaseQuery4.
+// Abort implements LeaseQuery4.
 func (a *Active4) Abort() { a.active.Abort() }
 
-// Finish ends a query that its requester has ended, as they do.
+// Finish ends a query that its requester has closed, which is the normal end of an active query.
 func (a *Active4) Finish() { a.end(outcome.LeaseQueryAnswered) }
 
-// Close is part of LeaseQuery4.
+// Close implements LeaseQuery4.
 func (a *Active4) Close() { a.end(outcome.LeaseQueryAborted) }
 
 func (a *Active4) end(o outcome.Outcome) {
@@ -234,21 +234,21 @@ func (a *Active4) end(o outcome.Outcome) {
 }
 
 const (
-	// scanPages is how many pages one call of scanLeases looks at, scanRest how long it rests after it has
-	// looked at all leases, and scanShare how many times as long as that took, at least.
+	// scanPages is the maximum number of pages per call of scanLeases. After a complete scan, the next one
+	// waits for scanRest or for scanShare times the duration of the scan, whichever is longer.
 	scanPages = 64
 	scanRest  = time.Second
 	scanShare = 20
 )
 
-// leaseScan is how far the leases were looked through for those that only the clock changes, for all active
-// queries of this node together.
+// leaseScan is the progress of the scan for leases that change only because time passes. All active queries
+// of this node share it.
 type leaseScan struct {
 	mu       sync.Mutex
 	queries  int
-	after    lease.Instant // what lapsed until then was noted
-	upTo     lease.Instant // 0: no look is under way
-	from     netip.Addr    // how far the look has come
+	after    lease.Instant // leases that lapsed until then are already noted
+	upTo     lease.Instant // 0 if no scan is running
+	from     netip.Addr    // where the scan continues
 	began    time.Time
 	notUntil time.Time
 }
@@ -267,8 +267,8 @@ func (l *leaseScan) leave() {
 	l.queries--
 }
 
-// scanLeases looks for leases whose time has passed, and notes them among the changes. Whichever query comes
-// by does it for all of them; each call does a part of it, and more says that it is not done.
+// scanLeases finds lapsed leases and adds them to the changes. Any query can advance the scan on behalf of
+// all queries. Each call scans a part of the leases, and more reports whether the scan is unfinished.
 func (s *Server) scanLeases(at leasequery.Moment) (more bool) {
 	l := &s.scan
 	if !at.Fresh || !l.mu.TryLock() {
@@ -297,8 +297,8 @@ func (s *Server) scanLeases(at leasequery.Moment) (more bool) {
 	return true
 }
 
-// leaseQuery4 answers a DHCPLEASEQUERY from this node's copy of the state (RFC 4388). The log is not asked,
-// the other nodes are not told: whoever asks several nodes hears all of them.
+// leaseQuery4 answers a DHCPLEASEQUERY from this node's copy of the state (RFC 4388). It uses no Raft log
+// entry and does not notify the other nodes, so a requester that asks several nodes gets an answer from each.
 func (s *Server) leaseQuery4(ctx context.Context, query *dhcp4.Query, in Datagram) (outcome.Outcome, error) {
 	if s.tooOld(&in) {
 		return outcome.TooOld, nil
@@ -321,7 +321,7 @@ func (s *Server) leaseQuery4(ctx context.Context, query *dhcp4.Query, in Datagra
 	return outcome.LeaseQueryAnswered, nil
 }
 
-// moment returns the present, as far as this node knows it.
+// moment returns the current time, as far as this node knows it.
 func (s *Server) moment() leasequery.Moment {
 	upper, anchored := s.time.Upper()
 	return leasequery.Moment{
@@ -329,13 +329,13 @@ func (s *Server) moment() leasequery.Moment {
 	}
 }
 
-// AnswersLeaseQueries says whether the configuration allows anybody to ask.
+// AnswersLeaseQueries reports whether the configuration allows any requester to send leasequeries.
 func (s *Server) AnswersLeaseQueries() (yes bool) {
 	s.reader.Read(func(v storage.View) { yes = v.Config() != nil && v.Config().AnswersLeaseQueries() })
 	return yes
 }
 
-// MayQueryLeases says whether the configuration allows the requester at a to ask.
+// MayQueryLeases reports whether the configuration allows the requester at a to send leasequeries.
 func (s *Server) MayQueryLeases(a netip.Addr) (yes bool) {
 	s.reader.Read(func(v storage.View) { yes = v.Config() != nil && v.Config().MayQueryLeases(a) })
 	return yes

@@ -15,8 +15,8 @@ import (
 	"port67/storage/lease"
 )
 
-// Admit says whether a datagram may become an exchange. If not it has been counted. It reads the datagram's
-// first octets, waits for nothing, and keeps nothing of it: the listener asks before it spends anything.
+// Admit reports whether a datagram is within the rate limits, and counts it if it is not. The listener calls
+// Admit before any other work, so Admit reads only the first octets, never waits, and keeps no reference.
 func (s *Server) Admit(in Datagram) bool {
 	g := glance(&in)
 	l, name := s.limits.Check(&in.Ingress, in.Heard, &g)
@@ -28,7 +28,7 @@ func (s *Server) Admit(in Datagram) bool {
 	return false
 }
 
-// glance returns what a datagram shows, by the protocol that it came by.
+// glance summarizes a DHCPv4 or DHCPv6 datagram without parsing it fully.
 func glance(in *Datagram) answering.Glance {
 	if !in.Ingress.Dst.Is6() {
 		return wire4.Look(in.Payload)
@@ -37,14 +37,14 @@ func glance(in *Datagram) answering.Glance {
 	if len(g.Hardware) == 0 && !wire6.Relayed(in.Payload) {
 		g.Hardware = []byte(in.Ingress.Hardware)
 	}
-	if len(g.Hardware) == 0 { // Not all of these are one client.
+	if len(g.Hardware) == 0 { // Otherwise all such clients would count as one.
 		g.Hardware = g.Client
 	}
 	return g
 }
 
-// admitStranger says whether what a stranger wants may go to the log. If not it has been counted, but for its
-// outcome.
+// admitStranger reports whether a proposal for a possibly forged client is within limits.strangers. If not,
+// it counts the drop for the limit, but not the outcome.
 func (s *Server) admitStranger(g answering.Glance, in *Datagram) bool {
 	ok, name := s.limits.Stranger(&in.Ingress, in.Heard, g.Relay)
 	if !ok {
@@ -53,7 +53,7 @@ func (s *Server) admitStranger(g answering.Glance, in *Datagram) bool {
 	return ok
 }
 
-// limited counts a message that ran into l, and says now and then in the log who does so most.
+// limited counts a message that exceeded l, and periodically logs the senders with the most drops.
 func (s *Server) limited(l outcome.Limit, name uint64, in *Datagram, g *answering.Glance) {
 	s.observer.Limited(l)
 	for _, t := range s.topSenders.Note(l, name, &in.Ingress, in.Heard, g) {
@@ -64,8 +64,8 @@ func (s *Server) limited(l outcome.Limit, name uint64, in *Datagram, g *answerin
 	}
 }
 
-// watchClones raises the alarm when the client of a decision is several machines. Where the hardware address
-// is part of who a client is, or all of it, they are told apart already.
+// watchClones raises an alarm if several machines share the client identifier of a decision. It skips clients
+// whose identity includes the hardware address, because those machines are already distinguished.
 func (s *Server) watchClones(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) {
 	if d.Key == "" || d.Key.IsHardware() || d.Holder != d.Key {
 		return
@@ -83,8 +83,8 @@ func (s *Server) watchClones(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) {
 	}
 }
 
-// watchClones6 is watchClones for DHCPv6. Machines are told apart by their link-local addresses, of which no
-// two are the same on a link. Two cards of one machine have IAs of their own.
+// watchClones6 is watchClones for DHCPv6. It distinguishes machines by their link-local addresses, which are
+// unique on a link. Two network cards of one machine have separate IAs.
 func (s *Server) watchClones6(d *dhcp6.Decision, q *dhcp6.Query, in *Datagram) {
 	from := in.Ingress.Src.Addr()
 	if n := len(q.Relays); n > 0 {
@@ -109,7 +109,7 @@ func (s *Server) watchClones6(d *dhcp6.Decision, q *dhcp6.Query, in *Datagram) {
 	}
 }
 
-// reportClone counts a client that is several machines, and warns of it once a minute.
+// reportClone counts a client identifier that several machines share, and warns at most once a minute.
 func (s *Server) reportClone(client lease.Key, in *Datagram, where ...slog.Attr) {
 	s.observer.Irregular(outcome.ClonedClient)
 	level := slog.LevelDebug

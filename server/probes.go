@@ -18,51 +18,51 @@ import (
 )
 
 const (
-	// probeMemory is how long what a probe has found out counts.
+	// probeMemory is the time for which the result of a probe stays valid.
 	probeMemory = time.Minute
-	// probesMax is how many addresses are remembered.
+	// probesMax is the maximum number of results to remember.
 	probesMax = 16_384
-	// aheadMax is how many addresses a call of ProbeAhead asks for, and so a second: it bounds what this node
-	// sends, however many clients ask.
+	// aheadMax is the maximum number of probes per call of ProbeAhead, and thus per second. It bounds this
+	// traffic regardless of the number of clients.
 	aheadMax = 64
-	// spareMax is how many addresses of a pool are kept probed.
+	// spareMax is the maximum number of addresses per pool that are probed in advance.
 	spareMax = 32
-	// probeTries is how many addresses are probed for one DISCOVER.
+	// probeTries is the maximum number of addresses that are probed for one DISCOVER.
 	probeTries = 3
-	// believedMax is for how many addresses one device may answer, or the devices of one pool behind a router:
-	// a device that answers for more does not use them.
+	// believedMax is the maximum number of addresses for which one device, or all devices of a pool behind a
+	// router, may answer. A device that answers for more is assumed not to use them.
 	believedMax = 32
-	// So many addresses a second, and so many at once, are probed while their clients wait; more are offered
-	// unprobed (fail open).
+	// The rate and burst of probes for which clients wait. Beyond them, addresses are offered without a probe
+	// (fail open).
 	inPathPerSecond = 64
 	inPathBurst     = 128
 )
 
-// Prober asks on the network whether somebody uses addresses.
+// Prober checks on the network whether addresses are in use.
 type Prober interface {
-	// Probe asks for all targets at once and waits for their answers, not longer than the longest of them says.
-	// It returns one answer for each. The error is why some could not be asked; those have no Asked.
+	// Probe probes all targets at once, and waits at most for the longest of their timeouts. It returns one
+	// answer per target. The error explains why some targets could not be probed; Asked is false for those.
 	Probe(ctx context.Context, targets []dhcp4.Probe) ([]ProbeAnswer, error)
 }
 
-// ProbeAnswer is what came of asking for one address.
+// ProbeAnswer is the result of probing one address.
 type ProbeAnswer struct {
-	Asked bool // else nobody could be asked
+	Asked bool // false if the probe could not be sent
 	InUse bool
-	// Hardware is who answered, in raw octets; empty if a router stands between.
+	// Hardware is the responder's hardware address in raw octets. It is empty for a device behind a router.
 	Hardware string
 	By       string // arp or icmp
 }
 
-// ProbeStats counts what was found out by probing since the start.
+// ProbeStats counts the results of probes since the node started.
 type ProbeStats struct {
-	Silent, InUse, Unasked uint64 // addresses probed, by what came of it
-	Disbelieved            uint64 // answers of devices that answer for too many
-	Skipped                uint64 // offers unprobed because of too many
+	Silent, InUse, Unasked uint64 // probed addresses, by result
+	Disbelieved            uint64 // answers from devices that answer for too many addresses
+	Skipped                uint64 // probes skipped because of the rate limit
 	Conflicts              uint64 // addresses that were taken out of service
 }
 
-// probes is what this node has found out about addresses. It is a guess that may be lost: then an address is
+// probes caches the results of this node's probes. Losing a result is harmless, because the address is then
 // probed again. All tables are bounded.
 type probes struct {
 	clock Clock
@@ -70,11 +70,11 @@ type probes struct {
 
 	mu      sync.Mutex
 	known   map[netip.Addr]*probed
-	queue   []*probed // in the order in which they are forgotten
+	queue   []*probed // in order of expiry
 	answers map[answerer]int
 	spares  map[netip.Addr][]netip.Addr // by the first address of the pool
-	full    time.Time                   // when the bucket of those in the path is full again
-	next    int                         // the pool that ProbeAhead comes to next
+	full    time.Time                   // when the token bucket of mayAsk is full again
+	next    int                         // round-robin position of ProbeAhead among the pools
 	stats   ProbeStats
 }
 
@@ -83,10 +83,10 @@ type probed struct {
 	inUse  bool
 	by     answerer
 	until  time.Time
-	doubts bool // the answer was not believed
+	doubts bool // the answer was not trusted
 }
 
-// answerer is who answers: a device, or whoever is in a pool behind a router.
+// answerer identifies the source of an answer: one device, or all devices of a pool behind a router.
 type answerer struct {
 	hardware string
 	pool     netip.Addr
@@ -99,7 +99,7 @@ func newProbes(clock Clock, port Prober) *probes {
 	}
 }
 
-// copied returns what is known now, to be changed without effect. Where this node asks, port is asked.
+// copied returns an independent copy of the results. The copy uses port, unless this node does not probe.
 func (p *probes) copied(clock Clock, port Prober) *probes {
 	if p.port == nil {
 		port = nil
@@ -134,8 +134,8 @@ func (p *probes) Spare(pool *config.CompiledPool) []netip.Addr {
 	return p.spares[pool.Range.First]
 }
 
-// note remembers what came of probing an address of a pool, named by its first address. It is false if
-// somebody answers and is not believed.
+// note records the result of probing a. pool is the first address of its pool. note returns false if a device
+// answered but is not trusted.
 func (p *probes) note(a, pool netip.Addr, answer *ProbeAnswer) (believed bool) {
 	now := p.clock.Now()
 	p.mu.Lock()
@@ -171,7 +171,7 @@ func (p *probes) note(a, pool netip.Addr, answer *ProbeAnswer) (believed bool) {
 	return true
 }
 
-// forget takes k out of the tables, but for the queue.
+// forget removes k from all tables except the queue.
 func (p *probes) forget(k *probed) {
 	if p.known[k.addr] != k {
 		return
@@ -184,7 +184,7 @@ func (p *probes) forget(k *probed) {
 	}
 }
 
-// mayAsk says whether one more address may be probed while a client waits.
+// mayAsk reports whether one more address may be probed while a client waits.
 func (p *probes) mayAsk() bool {
 	if p.port == nil {
 		return false
@@ -211,16 +211,16 @@ func (p *probes) countConflict() {
 	p.stats.Conflicts++
 }
 
-// ProbeStats returns what was found out by probing.
+// ProbeStats returns the counters of this node's probes.
 func (s *Server) ProbeStats() ProbeStats {
 	s.probes.mu.Lock()
 	defer s.probes.mu.Unlock()
 	return s.probes.stats
 }
 
-// probe4 probes the address of a decision to offer it, and decides anew where somebody uses it. It returns an
-// outcome if the exchange ends there. A node that cannot ask offers all the same: the client looks for itself
-// (RFC 2131 §4.4.1).
+// probe4 probes the address that the decision offers, and decides again if the address is in use. It returns
+// an outcome if the exchange ends here. A node that cannot probe still makes the offer, because the client
+// checks the address too (RFC 2131 §4.4.1).
 func (s *Server) probe4(ctx context.Context, b *buffers4) outcome.Outcome {
 	d := &b.decision
 	for range probeTries {
@@ -229,7 +229,7 @@ func (s *Server) probe4(ctx context.Context, b *buffers4) outcome.Outcome {
 		}
 		if !s.probes.mayAsk() {
 			if d.Probe.Must && s.probes.port != nil {
-				return outcome.Overloaded // The client asks again.
+				return outcome.Overloaded // The client retransmits.
 			}
 			return 0
 		}
@@ -247,8 +247,8 @@ func (s *Server) probe4(ctx context.Context, b *buffers4) outcome.Outcome {
 	return 0
 }
 
-// inUse probes one address for an exchange; others have their turn meanwhile. Nothing is concluded from a
-// probe whose answer lay until the message was too old.
+// inUse probes one address and reports whether it is in use. Other exchanges run meanwhile. The result is
+// discarded if the client's message has become too old by then.
 func (s *Server) inUse(ctx context.Context, in *Datagram, target dhcp4.Probe, own string) bool {
 	s.turns.Rest()
 	defer s.turns.Resume(false)
@@ -271,9 +271,9 @@ func (s *Server) ask(ctx context.Context, targets []dhcp4.Probe) []ProbeAnswer {
 	return answers
 }
 
-// found remembers what came of probing a, and says whether somebody else than the device with hardware
-// address own uses it; empty: whoever it is. What nobody had by now is taken out of service, unless own
-// answers.
+// found records the result of probing a, and reports whether a device other than own uses the address. own is
+// a hardware address; if it is empty, any device counts. If no client should have the address, found
+// quarantines it, unless own answered.
 func (s *Server) found(ctx context.Context, a netip.Addr, answer *ProbeAnswer, own string) (inUse bool) {
 	var pool netip.Addr
 	conflicts, subnet := false, ""
@@ -320,7 +320,7 @@ func (s *Server) found(ctx context.Context, a netip.Addr, answer *ProbeAnswer, o
 	return true
 }
 
-// warnInUse tells that a was taken out of service: not more often than once a minute of one device.
+// warnInUse logs that a was quarantined, at most once a minute per device.
 func (s *Server) warnInUse(a netip.Addr, subnet, who, by string) {
 	c := warnings.Cause{Trouble: outcome.AddressesInUse.String(), Place: subnet + " " + who}
 	if leftOut, due := s.warnings.Due(c, s.clock.Now()); due {
@@ -329,9 +329,9 @@ func (s *Server) warnInUse(a netip.Addr, subnet, who, by string) {
 	}
 }
 
-// ProbeAhead probes some of the addresses that this node would offer next, so that the clients who get them
-// need not wait, and returns when the answers are in. It is to be called once a second; without probing in
-// the configuration it costs nothing.
+// ProbeAhead probes some of the addresses that this node would offer next, so that their clients need not
+// wait. It returns when the answers have arrived. Call it once per second; it costs nothing if probing is not
+// configured.
 func (s *Server) ProbeAhead(ctx context.Context) {
 	targets := s.targets()
 	if len(targets) == 0 {
@@ -343,8 +343,8 @@ func (s *Server) ProbeAhead(ctx context.Context) {
 	}
 }
 
-// targets returns what is to be probed next, and brings the spare addresses of the pools that it looks at up
-// to date. It lends the state for one pool at a time.
+// targets returns the addresses to probe next, and updates the spare addresses of the pools that it visits.
+// It holds the state's read lock for one pool at a time.
 func (s *Server) targets() []dhcp4.Probe {
 	var pools []*config.CompiledPool
 	var own lease.BucketSet
@@ -366,7 +366,7 @@ func (s *Server) targets() []dhcp4.Probe {
 	if len(pools) == 0 || own == (lease.BucketSet{}) {
 		return nil
 	}
-	// As many as can be asked for before they are forgotten.
+	// Keep only as many spares as can be probed again before their results expire.
 	want := min(max(aheadMax*48/len(pools), 4), spareMax)
 	var targets []dhcp4.Probe
 	for range min(len(pools), aheadMax) {
@@ -384,8 +384,8 @@ func (s *Server) targets() []dhcp4.Probe {
 	return targets
 }
 
-// nextOf returns the addresses of pool p that this node would offer next, at most want of them; none that is
-// known to be in use, and was not taken out of service.
+// nextOf returns up to want addresses of pool p that this node would offer next. It skips addresses that are
+// known to be in use but are not quarantined.
 func (s *Server) nextOf(v storage.View, p *config.CompiledPool, own *lease.BucketSet, taken *lease.Space,
 	want int,
 ) []netip.Addr {
@@ -407,7 +407,7 @@ func (s *Server) nextOf(v storage.View, p *config.CompiledPool, own *lease.Bucke
 	return free
 }
 
-// turn returns whose turn it is of n, and passes it on.
+// turn advances the round-robin position among n pools and returns it.
 func (p *probes) turn(n int) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -429,8 +429,8 @@ func (p *probes) keepSpares(pools []*config.CompiledPool) {
 	}
 }
 
-// sort keeps those of the free addresses of a pool as spare for which nobody answered, and returns those that
-// have to be asked for, at most room. What will be forgotten soon is asked for again.
+// sort stores as spares those free addresses of a pool for which no device answered. It returns up to room
+// addresses that need a probe, including those whose result expires soon.
 func (p *probes) sort(pool *config.CompiledPool, how config.EffectiveProbe, free []netip.Addr, room int,
 ) []dhcp4.Probe {
 	now := p.clock.Now()

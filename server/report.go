@@ -13,8 +13,8 @@ import (
 	"port67/server/outcome"
 )
 
-// ended tells observer and log how an exchange ended: a line each at debug, and once a minute for each cause
-// a warning of what an operator should look at, with what to do about it.
+// ended reports the outcome of an exchange to the observer, and logs it at debug level. An outcome that needs
+// an operator's attention is logged as a warning with a remedy, once a minute per cause.
 func (s *Server) ended(q *dhcp4.Query, in Datagram, began time.Time, o outcome.Outcome, err error,
 ) outcome.Outcome {
 	now := s.clock.Now()
@@ -44,8 +44,8 @@ func (s *Server) ended(q *dhcp4.Query, in Datagram, began time.Time, o outcome.O
 	return o
 }
 
-// levelOf returns the level at which is logged that an exchange ended in o, which came by that interface and
-// relay agent: a warning if that is due, with how many were left out since the last.
+// levelOf returns the log level for outcome o of a message that arrived on iface through relay. If a warning
+// is due, it also returns the number of warnings suppressed since the last one.
 func (s *Server) levelOf(o outcome.Outcome, iface string, relay netip.Addr, now time.Time,
 ) (slog.Level, uint64) {
 	if o.NeedsAttention() {
@@ -86,8 +86,8 @@ func (s *Server) ended6(b *buffers6, began time.Time, o outcome.Outcome, err err
 	s.log.LogAttrs(ctx, level, "exchange", attrs...)
 }
 
-// warning returns what a warning says beside who, of an exchange that ended in o: the same as an explanation.
-// By now another outcome may be explained; then only the place still counts.
+// warning returns the log attributes that explain outcome o, taken from x. If the dry run x ended in a
+// different outcome, only its address and subnet are used.
 func warning(x *explanation.Explanation, o outcome.Outcome) []slog.Attr {
 	var attrs []slog.Attr
 	add := func(key, value string) {

@@ -19,23 +19,24 @@ import (
 const (
 	// ageMax is the age beyond which a packet is neither proposed nor answered (safety.md P11).
 	ageMax = 10 * time.Second
-	// budget is how long a node keeps trying: below the client's first retransmission (RFC 2131 §4.1).
+	// budget is the maximum time that an exchange may wait. It ends before the client's first retransmission
+	// (RFC 2131 §4.1).
 	budget = 2500 * time.Millisecond
-	// offerTries is how often an address is looked for when others snatch it meanwhile. After that, none is
-	// taken to be left.
+	// offerTries is the maximum number of attempts to hold a free address when other exchanges keep taking it
+	// first. After that, the pool counts as exhausted.
 	offerTries = 32
 )
 
-// Serve4 carries one DHCPv4 or BOOTP datagram from the wire to its reply, and says how that ended. The
-// observer and the debug log are told as well.
+// Serve4 handles one DHCPv4 or BOOTP datagram, sends the reply and returns the outcome. It also reports the
+// outcome to the observer and the debug log.
 //
-// It runs in the caller's goroutine and starts none, holds no lock while it waits, and asks no clock but the
-// server's: the listener calls it for a packet from a socket, the simulator for a packet from a seed. It
-// keeps no reference to in.Payload.
+// Serve4 runs in the caller's goroutine and starts no other, holds no lock while it waits, and reads only the
+// server's clock, so that both the listener and the simulator can call it. It keeps no reference to
+// in.Payload.
 func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 	began := s.clock.Now()
 	s.observeDelay(&in, began)
-	b := s.buffers.Get().(*buffers4) // Not given back by a panic.
+	b := s.buffers.Get().(*buffers4) // Not returned to the pool after a panic.
 	b.in = in
 	o, err := outcome.Malformed, wire4.ParseInto(&b.query, in.Payload)
 	if err == nil {
@@ -49,7 +50,7 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 	return o
 }
 
-// buffers4 is the memory of one exchange. Later exchanges use it again, so nothing of it may be kept.
+// buffers4 holds the working memory of one exchange. It is reused, so no reference to it may be kept.
 type buffers4 struct {
 	in       Datagram
 	query    dhcp4.Query
@@ -60,7 +61,7 @@ type buffers4 struct {
 	payload  []byte // of the reply
 }
 
-// exchange4 is the straight line from a parsed message to its reply. The error is for people.
+// exchange4 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
 func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, error) {
 	query, in, decision := &b.query, &b.in, &b.decision
 	if query.Type == dhcp4.LeaseQuery {
@@ -92,14 +93,14 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 		}
 		return decision.Silence, nil
 	}
-	// The reply may leave when waiting has ended: what is left of a lease, if the cluster says nothing.
+	// Only waiting has a timeout: if the cluster does not respond, the remaining booking can still be sent.
 	waiting := ctx
-	if decision.Waits() { // Others need no timer, and no lock that all exchanges share.
+	if decision.Waits() { // Other exchanges avoid the timer and its shared lock.
 		bounded, cancel := s.clock.WithTimeout(ctx, budget)
 		defer cancel()
 		waiting = bounded
 	}
-	if !decision.Private { // Else nobody has to be waited for, ever.
+	if !decision.Private { // No other node receives a private message.
 		s.peers.Note(b.exchange, in.Heard, decision.Path)
 	}
 	if len(decision.Ahead) > 0 {
@@ -130,8 +131,8 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	return s.reply4(ctx, b, result, o)
 }
 
-// decide4 decides under the state's read lock, and holds what is to be offered. waited says that the nodes
-// ahead have had their time.
+// decide4 makes the decision under the state's read lock, and holds the address to be offered. waited is true
+// if this node has already waited for the nodes ahead of it.
 func (s *Server) decide4(b *buffers4, waited bool) {
 	self := &b.self
 	*self = dhcp4.Self{
@@ -165,8 +166,8 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 	}
 }
 
-// look4 decides on the state as it is now. The expressions of a configuration that is new to this node are
-// compiled first.
+// look4 makes the decision on the current state. If the configuration is new to this node, look4 compiles its
+// class expressions first.
 func (s *Server) look4(b *buffers4, offers *exchange.OffersAt) {
 	for {
 		var missing *config.Compiled
@@ -195,8 +196,9 @@ func (s *Server) look4(b *buffers4, offers *exchange.OffersAt) {
 	}
 }
 
-// limitStranger looks whether what a stranger wants may go to the log. It returns how the exchange ends if
-// not; 0 also if the client can be made an OFFER without the log instead.
+// limitStranger applies limits.strangers to a proposal for a client that may be forged. It returns
+// RateLimited, or 0 if the exchange continues. Over the limit, a rapid commit becomes an OFFER if that needs
+// no proposal.
 func (s *Server) limitStranger(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) outcome.Outcome {
 	if !d.Proposal.Stranger || s.admitStranger(answering.Glance{Relay: relayOf(q)}, in) {
 		return 0
@@ -205,14 +207,14 @@ func (s *Server) limitStranger(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) 
 		return outcome.RateLimited
 	}
 	d.WithoutRapidCommit()
-	if d.Proposal.Command != nil { // Not even the OFFER is free.
+	if d.Proposal.Command != nil { // The OFFER needs a proposal too.
 		return outcome.RateLimited
 	}
 	return 0
 }
 
-// commit4 asks the cluster where the decision wants it. It returns the outcome that a reply from the result
-// will have, or that of an exchange that ends here with an error.
+// commit4 proposes the decision's command, if it has one. It returns the result and the outcome that a reply
+// will have. With an error, the exchange ends here in the returned outcome.
 func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result, outcome.Outcome, error) {
 	if d.Proposal.Command == nil {
 		if d.Answer.Booked {
@@ -241,7 +243,7 @@ func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result
 	return storage.Result{}, outcomeOfError(err), err // No commit, no answer. The client retransmits.
 }
 
-// propose brings c before the cluster; others have their turn meanwhile.
+// propose submits c to the cluster, and lets other exchanges run while it waits.
 func (s *Server) propose(ctx context.Context, c storage.Command) (storage.Result, error) {
 	s.turns.Rest()
 	defer s.turns.Resume(true)
@@ -251,7 +253,7 @@ func (s *Server) propose(ctx context.Context, c storage.Command) (storage.Result
 	return s.proposer.Propose(ctx, c)
 }
 
-// awaitAhead gives the nodes ahead their time, and others their turn.
+// awaitAhead waits for the nodes ahead and reports whether one answered. Other exchanges run meanwhile.
 func (s *Server) awaitAhead(ctx context.Context, x answering.Exchange, in *Datagram, p answering.Path,
 	ahead []storage.NodeID,
 ) bool {
@@ -264,8 +266,8 @@ func (s *Server) awaitAhead(ctx context.Context, x answering.Exchange, in *Datag
 	return s.peers.AwaitRest(ctx, x, in.Heard, p, ahead, in.stoodBy)
 }
 
-// reply4 builds the reply, if the client gets one, and sends it, then tells the other nodes. o is what the
-// exchange ends in if it ends in an ACK.
+// reply4 builds and sends the reply, if the client gets one, and then notifies the other nodes. o is the
+// outcome if the reply is an ACK.
 func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result, o outcome.Outcome,
 ) (outcome.Outcome, error) {
 	query, d := &b.query, &b.decision
@@ -301,8 +303,8 @@ func (s *Server) send4(ctx context.Context, b *buffers4, m *dhcp4.Message, to an
 	return s.sender.Send4(ctx, b.payload, to)
 }
 
-// answered remembers that this node is done with x, and tells those who may have heard it too. offered is
-// the address of the OFFER, if it was one.
+// answered records that this node has handled x, and notifies the nodes that may also have received x.
+// offered is the offered address if the reply was an OFFER.
 func (s *Server) answered(x answering.Exchange, d *dhcp4.Decision, offered netip.Addr) {
 	if !d.Private {
 		s.peers.Answered(x)
@@ -310,17 +312,19 @@ func (s *Server) answered(x answering.Exchange, d *dhcp4.Decision, offered netip
 	}
 }
 
-// tooOld says whether a packet has lain too long, or comes from the future because the clock was set back.
+// tooOld reports whether a packet is older than ageMax, or has a time in the future because the clock was set
+// back.
 func (s *Server) tooOld(in *Datagram) bool {
 	age := s.clock.Now().Sub(in.Heard)
 	return age < 0 || age > ageMax
 }
 
-// promptly is how soon a message is looked at unless the node was paused or is very busy.
+// promptly is the time within which a message is handled, unless the node was paused or is very busy.
 const promptly = 100 * time.Millisecond
 
-// late returns the age of a message in seconds, 0 if it is looked at promptly. It is up to three seconds more
-// than that, never less: cluster time counts whole seconds, and nodes know a bound of it.
+// late returns the age of a message in seconds, or 0 if it is below promptly. The result is up to three
+// seconds too high and never too low, because cluster time has whole seconds and nodes know only a bound of
+// it.
 func late(age time.Duration) lease.Seconds {
 	if age < promptly {
 		return 0
@@ -328,8 +332,8 @@ func late(age time.Duration) lease.Seconds {
 	return lease.Seconds(age/time.Second) + answering.LateMin
 }
 
-// outcomeOfReply returns the outcome of a message that was answered with m: ack if it was granted what it
-// asks for.
+// outcomeOfReply returns the outcome of a message that was answered with m. ack is the outcome if the request
+// was granted.
 func outcomeOfReply(q *dhcp4.Query, d *dhcp4.Decision, m *dhcp4.Message, ack outcome.Outcome,
 ) outcome.Outcome {
 	switch {
@@ -349,8 +353,8 @@ func outcomeOfReply(q *dhcp4.Query, d *dhcp4.Decision, m *dhcp4.Message, ack out
 	return ack
 }
 
-// outcomeOfLeaving returns the outcome of a RELEASE or a DECLINE, by the word of the cluster. There is no
-// reply.
+// outcomeOfLeaving returns the outcome of a RELEASE or DECLINE, given the cluster's result r. Neither message
+// gets a reply.
 func outcomeOfLeaving(t dhcp4.MessageType, r storage.Refusal) outcome.Outcome {
 	switch r {
 	case storage.Granted:
@@ -374,7 +378,7 @@ func outcomeOfError(err error) outcome.Outcome {
 	return outcome.Uncertain
 }
 
-// exchangeOf names the message q of the client k.
+// exchangeOf returns the Exchange that identifies message q of client k.
 func exchangeOf(cluster string, q *dhcp4.Query, k lease.Key) answering.Exchange {
 	return answering.ExchangeOf(cluster, k, q.Type.Kind(), q.XID, relayOf(q))
 }

@@ -21,12 +21,12 @@ const (
 	serverPort6 = 547
 )
 
-// Serve6 carries one DHCPv6 datagram from the wire to its reply, and says how that ended. It is Serve4 for
-// the other protocol: the steps are the same, in the same order.
+// Serve6 handles one DHCPv6 datagram, sends the reply and returns the outcome. It runs the same steps as
+// Serve4, in the same order.
 func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 	began := s.clock.Now()
 	s.observeDelay(&in, began)
-	b := s.buffers6.Get().(*buffers6) // Not given back by a panic.
+	b := s.buffers6.Get().(*buffers6) // Not returned to the pool after a panic.
 	b.in = in
 	o, err := outcome.Malformed, wire6.ParseInto(&b.query, in.Payload)
 	if err == nil {
@@ -41,7 +41,7 @@ func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 	return o
 }
 
-// buffers6 is the memory of one exchange. Later exchanges use it again, so nothing of it may be kept.
+// buffers6 holds the working memory of one exchange. It is reused, so no reference to it may be kept.
 type buffers6 struct {
 	in       Datagram
 	query    dhcp6.Query
@@ -51,7 +51,7 @@ type buffers6 struct {
 	payload  []byte // of the reply
 }
 
-// exchange6 is the straight line from a parsed message to its reply. The error is for people.
+// exchange6 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
 func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, error) {
 	query, in, decision := &b.query, &b.in, &b.decision
 	b.exchange = exchangeOf6(s.cluster, query)
@@ -97,7 +97,7 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 		if s.decide6(b, true, true); decision.Silence != 0 {
 			return decision.Silence, nil
 		}
-		if decision.Command != nil { // Not even the ADVERTISE is free.
+		if decision.Command != nil { // The ADVERTISE needs a proposal too.
 			return outcome.RateLimited, nil
 		}
 	}
@@ -115,8 +115,8 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 	return s.reply6(ctx, b, result, o)
 }
 
-// decide6 decides under the state's read lock, and holds what is to be offered. waited says that the nodes
-// ahead have had their time, offerOnly that nothing may be bound at once.
+// decide6 makes the decision under the state's read lock, and holds the addresses to be offered. waited is
+// true if this node has already waited for the nodes ahead of it. offerOnly forbids a rapid commit.
 func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 	self := &b.self
 	*self = dhcp6.Self{
@@ -138,7 +138,7 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 	b.decision = dhcp6.Decision{Silence: outcome.Exhausted}
 }
 
-// look6 decides on the state as it is now: see look4.
+// look6 makes the decision on the current state, like look4.
 func (s *Server) look6(b *buffers6, offers *exchange.OffersAt) {
 	for {
 		var missing *config.Compiled
@@ -167,8 +167,8 @@ func (s *Server) look6(b *buffers6, offers *exchange.OffersAt) {
 	}
 }
 
-// hold6 keeps what d offers from this node's own part. It is false if another exchange was faster: then
-// something else has to be found.
+// hold6 holds the addresses that d offers from this node's share. It returns false if another exchange took
+// one of them first, so that the caller must decide again.
 func (s *Server) hold6(d *dhcp6.Decision, now time.Time) bool {
 	for i := range d.IAs {
 		if a := &d.IAs[i]; a.Hold && len(d.Ahead) == 0 {
@@ -181,8 +181,8 @@ func (s *Server) hold6(d *dhcp6.Decision, now time.Time) bool {
 	return true
 }
 
-// commit6 asks the cluster where the decision wants it. It returns its word, nil if it was not asked; and the
-// outcome of an exchange that ends here with an error, or that the reply has whatever it says.
+// commit6 proposes the decision's command, if it has one, and returns the cluster's result or nil. With an
+// error, the exchange ends here in the returned outcome. Otherwise a non-zero outcome overrides the reply's.
 func (s *Server) commit6(ctx context.Context, d *dhcp6.Decision) (*storage.Result, outcome.Outcome, error) {
 	if d.Command == nil {
 		for i := range d.IAs {
@@ -216,8 +216,8 @@ func (s *Server) commit6(ctx context.Context, d *dhcp6.Decision) (*storage.Resul
 	return &result, 0, nil
 }
 
-// reply6 builds the reply, if the client gets one, and sends it, then tells the other nodes. o is what the
-// exchange ends in if that is certain already.
+// reply6 builds and sends the reply, if the client gets one, and then notifies the other nodes. o is the
+// outcome if it is already known, otherwise 0.
 func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result, o outcome.Outcome,
 ) (outcome.Outcome, error) {
 	m := dhcp6.MakeReply(&b.decision, result)
@@ -232,17 +232,17 @@ func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result
 	}
 	if !b.decision.Private {
 		s.peers.Answered(b.exchange)
-		// Other nodes are not told what is on offer, as for DHCPv4 (design/dhcpv6.md#identity-associations): who is
-		// offered what another client gets has another address with the same REPLY, where a NAK would send it back
-		// to the beginning.
+		// Unlike in DHCPv4, other nodes are not told the offered address
+		// (design/dhcpv6.md#identity-associations). If another client takes that address, the REPLY simply
+		// carries a different one, whereas a NAK would make the client start over.
 		s.notifier.Handled(b.exchange, netip.Addr{})
 	}
 	return o, nil
 }
 
-// destination6 returns where a reply goes: to whom the message came from, whatever port a client has sent
-// from (V6-015, V6-096). A relay agent may have said that it listens on the port that it sent from (RFC
-// 8357).
+// destination6 returns the destination of a reply: the sender of the message, on the standard port regardless
+// of a client's source port (V6-015, V6-096). A relay agent can ask for replies on its source port
+// (RFC 8357).
 func destination6(q *dhcp6.Query, in *answering.Ingress) answering.Dest {
 	to := answering.Dest{
 		Kind: answering.DestRouted, Addr: in.Src.Addr(), Port: clientPort6, IfIndex: in.IfIndex,
@@ -258,7 +258,7 @@ func destination6(q *dhcp6.Query, in *answering.Ingress) answering.Dest {
 	return to
 }
 
-// exchangeOf6 names the message q.
+// exchangeOf6 returns the Exchange that identifies message q.
 func exchangeOf6(cluster string, q *dhcp6.Query) answering.Exchange {
 	return answering.ExchangeOf(cluster, dhcp6.Machine(q), q.Type.Kind(), q.XID, q.Path())
 }

@@ -20,153 +20,157 @@ import (
 	"port67/storage/lease"
 )
 
-// Datagram is one UDP payload as a listener heard it. Payload is only valid during the call it is passed to.
+// Datagram is one UDP payload that a listener received. Payload is only valid during the call it is passed
+// to.
 type Datagram struct {
 	Payload []byte
 	Ingress answering.Ingress
-	// Heard is the kernel's wall-clock time of receipt. It is used for nothing but the packet's age
-	// (safety.md P11): the clock may step, and a packet from the future counts as old.
+	// Heard is the kernel's wall-clock time of receipt. It is used only for the packet's age (safety.md P11).
+	// The clock may step, so a packet with a time in the future counts as old.
 	Heard time.Time
 
 	stoodBy time.Duration // how long the message has already waited for other nodes; set by Sweep
 }
 
-// Reader lends a View of the replicated state. f must be short and must not call a port.
+// Reader calls f with a View of the replicated state. f must return quickly and must not call another port.
 type Reader interface {
 	Read(f func(storage.View))
 }
 
-// Proposer brings commands before the cluster.
+// Proposer submits commands to the cluster.
 type Proposer interface {
-	// Propose waits until c is committed and applied. An error means: say nothing to the client.
+	// Propose waits until c is committed and applied. After an error, the client must not get a reply based
+	// on c.
 	Propose(ctx context.Context, c storage.Command) (storage.Result, error)
-	// Extend queues the raising of a booking and returns at once. The queue holds one place for an
-	// address and may lose what it holds.
+	// Extend queues the extension of a booking and returns at once. The queue has at most one entry per
+	// address, and may lose entries.
 	Extend(c storage.Extend)
 }
 
-// Timekeeper knows bounds of cluster time without asking anyone.
+// Timekeeper provides bounds of cluster time without contacting other nodes.
 type Timekeeper interface {
-	// Upper returns a moment that cluster time has certainly not passed, and false if this node has no
-	// anchor for one: then nothing is answered from its own knowledge.
+	// Upper returns an upper bound of cluster time. It returns false if this node has no anchor for a bound;
+	// the node then answers nothing from its local state alone.
 	Upper() (lease.Instant, bool)
-	// InTouch says whether this node has heard from the leader within the last 3 s, so that it may offer.
+	// InTouch reports whether this node has heard from the leader within the last 3 s, so that it may make
+	// offers.
 	InTouch() bool
-	// Leader returns the node that leads, as far as this one knows, and nothing if it knows none.
+	// Leader returns the leader as far as this node knows, or "" if it knows none.
 	Leader() storage.NodeID
 }
 
-// Notifier is what the nodes tell each other about exchanges.
+// Notifier sends notices about exchanges to the other nodes.
 type Notifier interface {
-	// Handled tells the other nodes that this one has answered an exchange, with an OFFER of that address
-	// if it is valid. It does not wait.
+	// Handled notifies the other nodes that this node has answered x. offered is valid if the answer was an
+	// OFFER. Handled does not block.
 	Handled(x answering.Exchange, offered netip.Addr)
-	// Ask asks other nodes whether they have heard x, as this one has. It does not wait: HeardBy is told.
+	// Ask asks nodes whether they have also received x. It does not block; the answers arrive through
+	// HeardBy.
 	Ask(x answering.Exchange, nodes []storage.NodeID)
 }
 
-// Changes is what this node knows of the changes of leases that it applies: which addresses changed lately,
-// by the numbers of the changes, and what its journal says of longer ago. Only History waits for anything.
+// Changes provides the lease changes that this node has applied: the addresses of recent changes by sequence
+// number, and older events from the history. Only History blocks.
 type Changes interface {
-	// Follow begins to follow and returns the number of the next change; Unfollow ends that.
+	// Follow subscribes to changes and returns the number of the next one. Unfollow ends the subscription.
 	Follow() (next uint64)
 	Unfollow()
-	// After appends the addresses of the changes from number next on, at most so many, and returns the number
-	// that is next then. It is false if changes were missed.
+	// After appends to dst the addresses of up to most changes, starting at number next, and returns the
+	// number to continue with. It returns false if changes were missed.
 	After(dst []netip.Addr, next uint64, most int) ([]netip.Addr, uint64, bool)
-	// Grown returns a channel that is closed when there is a change of number next.
+	// Grown returns a channel that is closed when the change with number next exists.
 	Grown(next uint64) <-chan struct{}
-	// Note adds changes that the clock alone made.
+	// Note adds changes that were caused only by the passing of time.
 	Note(addrs []netip.Addr)
-	// History answers from the journal what happened to leases.
+	// History returns lease events from the journal.
 	History(ctx context.Context, q history.Query) (history.Page, error)
 }
 
-// Clock is the time of this machine. It decides about the age of packets and about waiting for other nodes,
-// never about leases.
+// Clock is this machine's clock. It is used for the age of packets and for waiting for other nodes, never for
+// leases.
 type Clock interface {
 	// Now returns wall time, to be compared with Datagram.Heard.
 	Now() time.Time
-	// WithTimeout bounds ctx by d; the simulator bounds it by its own time.
+	// WithTimeout bounds ctx by d. The simulator uses simulated time.
 	WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc)
 	// Wait returns after d, or earlier when done is closed or ctx ends.
 	Wait(ctx context.Context, d time.Duration, done <-chan struct{})
 }
 
-// Turns is how exchanges share the processor: an exchange that is going to wait for the log or for other
-// nodes lets others have its turn. Rest does not wait; Resume does, until it is the exchange's turn again,
-// and follows each Rest. committed says that the exchange comes with the result of its proposal.
+// Turns schedules exchanges on the processor. An exchange calls Rest before it waits for the Raft log or for
+// other nodes, so that other exchanges can run. Rest does not block. Each Rest is followed by Resume, which
+// blocks until the exchange may run again. committed is true if the exchange has the result of its proposal.
 type Turns interface {
 	Rest()
 	Resume(committed bool)
 }
 
-// Sender4 puts a DHCPv4 reply on the wire.
+// Sender4 transmits DHCPv4 replies.
 type Sender4 interface {
-	// Send4 keeps nothing of payload.
+	// Send4 keeps no reference to payload.
 	Send4(ctx context.Context, payload []byte, to answering.Dest) error
 }
 
-// Sender6 puts a DHCPv6 reply on the wire.
+// Sender6 transmits DHCPv6 replies.
 type Sender6 interface {
-	// Send6 keeps nothing of payload.
+	// Send6 keeps no reference to payload.
 	Send6(ctx context.Context, payload []byte, to answering.Dest) error
 }
 
-// EndObserver is told how every exchange ended. It must not block.
+// EndObserver receives the outcome of every exchange. It must not block.
 type EndObserver interface {
 	Ended(kind answering.Kind, o outcome.Outcome, took time.Duration)
 }
 
-// Observer is told how every exchange ended, and what was left out on the way. It must not block.
+// Observer receives the outcome of every exchange, and counts what was ignored or dropped. It must not block.
 type Observer interface {
 	EndObserver
 	// Ignored counts options of a message that were malformed or cut off (V4-015, V4-016).
 	Ignored(options int)
-	// Irregular counts a message that is treated as if nothing were wrong with it (V4-114, V4-153), however
-	// it ends.
+	// Irregular counts a message that is served despite an irregularity (V4-114, V4-153), whatever its
+	// outcome.
 	Irregular(outcome.Irregularity)
-	// ClassErrors counts tests of classes that failed and were taken as false.
+	// ClassErrors counts class tests that failed and were treated as false.
 	ClassErrors(tests int)
 	// Limited counts a message that was dropped by a limit; it ends as RateLimited.
 	Limited(outcome.Limit)
-	// Omitted counts options of a reply that found no room in it (V4-037, V4-055).
+	// Omitted counts options that did not fit into a reply (V4-037, V4-055).
 	Omitted(options int)
 }
 
-// Options is what a Server needs. Ports but Turns and Changes, Self, Cluster and Logger are required; a limit
-// of 0 takes its default.
+// Options configures a Server. Self, Cluster, Logger and all ports without a note about nil are required. A
+// limit of 0 selects its default.
 type Options struct {
 	Self       storage.NodeID
-	Cluster    string // ID of the cluster; the nodes name exchanges by it
+	Cluster    string // ID of the cluster; an input of answering.ExchangeOf
 	Reader     Reader
 	Proposer   Proposer
 	Timekeeper Timekeeper
 	Notifier   Notifier
 	Sender     Sender4
 	Sender6    Sender6 // nil: DHCPv6 is not served
-	Turns      Turns   // nil: nobody waits for a turn
+	Turns      Turns   // nil: exchanges never wait for a turn
 	Observer   Observer
 	Clock      Clock
 	Logger     *slog.Logger
 	Changes    Changes // nil: active leasequeries are not answered
-	// Prober asks whether addresses are in use; nil: nobody is asked.
+	// Prober checks whether addresses are in use. If it is nil, nothing is probed.
 	Prober Prober
 
 	OffersMax    int // addresses on offer at once; 65 536
 	ExchangesMax int // exchanges under way at once; 16 384
-	MessagesMax  int // clients' messages remembered to tell retransmissions; 65 536
-	WatchedMax   int // clients whose rate of messages is known; 65 536
+	MessagesMax  int // client messages remembered to detect retransmissions; 65 536
+	WatchedMax   int // clients whose message rate is tracked; 65 536
 
 	BalanceInterval time.Duration // over which the queueing delay is averaged; exchange.BalanceInterval
-	BalanceMessages int           // in an interval, below which a node is not busy; exchange.BalanceMessages
+	BalanceMessages int           // per interval, below which a node is not busy; exchange.BalanceMessages
 }
 
 // Server answers clients. Its methods may be called from any number of goroutines.
 type Server struct {
 	self     storage.NodeID
 	cluster  string
-	trace    *dhcp4.Trace // is told how decisions come about; nil but in a dry run
+	trace    *dhcp4.Trace // records how decisions are made; nil except in a dry run
 	reader   Reader
 	proposer Proposer
 	time     Timekeeper
@@ -199,7 +203,7 @@ type Server struct {
 	canHandOver atomic.Bool // answering.CanHandOver at the last decision
 }
 
-// New returns a Server on the ports of o.
+// New returns a Server that uses the ports in o.
 func New(o Options) *Server {
 	limit := func(n, otherwise int) int {
 		if n > 0 {
@@ -234,32 +238,31 @@ func New(o Options) *Server {
 	}
 }
 
-// noTurns is for those who serve one message at a time.
+// noTurns implements Turns for callers that serve one message at a time.
 type noTurns struct{}
 
 func (noTurns) Rest()       {}
 func (noTurns) Resume(bool) {}
 
-// HandledBy takes the word of another node that it has answered x, with an OFFER of that address if it is
-// valid.
+// HandledBy records that the node from has answered x. offered is valid if the answer was an OFFER.
 func (s *Server) HandledBy(from storage.NodeID, x answering.Exchange, offered netip.Addr) {
 	s.peers.AnsweredBy(from, x)
 	s.OfferedElsewhere(x, offered)
 }
 
-// Heard says whether this node has heard x. Another node that may have to wait for this one asks that.
+// Heard reports whether this node has received x. Other nodes ask this to decide whether to wait for it.
 func (s *Server) Heard(x answering.Exchange) bool { return s.peers.Heard(x) }
 
-// HeardBy takes the answer of another node to that question.
+// HeardBy records another node's answer to the question whether it has received x.
 func (s *Server) HeardBy(from storage.NodeID, x answering.Exchange, heard bool) {
 	s.peers.HeardBy(from, x, heard)
 }
 
-// Connected notes that the connection from another node has begun or ended.
+// Connected records that the connection from another node was opened or closed.
 func (s *Server) Connected(from storage.NodeID, is bool) { s.peers.Connected(from, is) }
 
-// OfferedElsewhere takes the word of another node that it has the address on offer to the client of x; or, if
-// that is invalid, that it has answered x otherwise.
+// OfferedElsewhere records that another node has offered an address to the client of x. If offered is
+// invalid, that node has answered x without an offer.
 func (s *Server) OfferedElsewhere(x answering.Exchange, offered netip.Addr) {
 	switch {
 	case offered.IsValid():

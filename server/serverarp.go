@@ -15,17 +15,18 @@ import (
 	"port67/storage"
 )
 
-// byRARP is the kind of all exchanges by RARP.
+// byRARP is the Kind of all RARP exchanges.
 var byRARP = answering.Kind{Family: answering.RARP}
 
 const (
-	// devicesMax is how many devices are remembered; they come from reservations, so that more is no harm.
+	// devicesMax is the maximum number of devices to remember. Only devices with reservations are entered, so
+	// exceeding it does no harm.
 	devicesMax = 4096
-	// misplacedMax is how many misplaced devices are remembered as told of.
+	// misplacedMax is the maximum number of misplaced devices that are remembered as already logged.
 	misplacedMax = 1024
 )
 
-// RARPFrame is one frame as a listener heard it. Octets begins with the Ethernet header, and is only valid
+// RARPFrame is one frame that a listener received. Octets begins with the Ethernet header, and is only valid
 // during the call it is passed to.
 type RARPFrame struct {
 	Octets  []byte
@@ -34,15 +35,15 @@ type RARPFrame struct {
 	Heard   time.Time         // as in Datagram
 }
 
-// SenderRARP puts a frame on the wire by the interface with that index.
+// SenderRARP transmits a frame on the interface with index ifIndex.
 type SenderRARP interface {
 	SendRARP(ctx context.Context, ifIndex int, frame []byte) error
 }
 
-// RARPOptions is what a RARP needs. All are required.
+// RARPOptions configures a RARP. All fields are required.
 type RARPOptions struct {
 	Self       storage.NodeID
-	Cluster    string // ID of the cluster; the nodes name devices by it
+	Cluster    string // ID of the cluster; an input of answering.ExchangeOf
 	Reader     Reader
 	Timekeeper Timekeeper
 	Notifier   Notifier
@@ -52,33 +53,33 @@ type RARPOptions struct {
 	Logger     *slog.Logger
 }
 
-// RARP answers devices that ask for their address by RARP (RFC 903). It commits nothing and asks nobody: what
-// it tells stands in the configuration (design/dhcpv4.md#rarp). Its methods may be called from any number of
-// goroutines.
+// RARP answers devices that ask for their address over RARP (RFC 903). It commits nothing and asks no other
+// node, because the addresses come from the configuration (design/dhcpv4.md#rarp). Its methods may be called
+// from any number of goroutines.
 type RARP struct {
 	o        RARPOptions
 	warnings warnings.Limiter
 
 	mu        sync.Mutex
 	memory    *rarp.Memory
-	misplaced *recent.Map[misplaced, struct{}] // those that the log was told of
+	misplaced *recent.Map[misplaced, struct{}] // devices that were already logged
 }
 
-// misplaced is a device that asked on another link than the one of its address.
+// misplaced is a device that sent a request on a link to which its reserved address does not belong.
 type misplaced struct {
 	device rarp.MAC
 	addr   netip.Addr
 }
 
-// NewRARP returns a RARP on the ports of o.
+// NewRARP returns a RARP that uses the ports in o.
 func NewRARP(o RARPOptions) *RARP {
 	return &RARP{
 		o: o, memory: rarp.NewMemory(devicesMax), misplaced: recent.NewMap[misplaced, struct{}](misplacedMax),
 	}
 }
 
-// Serve carries one frame from the wire to its reply, and says how that ended. The observer and the debug log
-// are told as well. It keeps no reference to in.Octets.
+// Serve handles one frame, sends the reply and returns the outcome. It also reports the outcome to the
+// observer and the debug log. It keeps no reference to in.Octets.
 func (r *RARP) Serve(ctx context.Context, in RARPFrame) outcome.Outcome {
 	x := exchangeByRARP{in: &in, began: r.o.Clock.Now()}
 	x.outcome = r.exchange(ctx, &x)
@@ -86,7 +87,7 @@ func (r *RARP) Serve(ctx context.Context, in RARPFrame) outcome.Outcome {
 	return x.outcome
 }
 
-// exchangeByRARP is what is known of a frame on its way to its reply.
+// exchangeByRARP holds the state of one RARP exchange.
 type exchangeByRARP struct {
 	in       *RARPFrame
 	began    time.Time
@@ -94,7 +95,7 @@ type exchangeByRARP struct {
 	decision rarp.Decision
 	heard    rarp.Heard
 	outcome  outcome.Outcome
-	err      error // why it could not be sent
+	err      error // why the reply could not be sent
 }
 
 func (r *RARP) exchange(ctx context.Context, x *exchangeByRARP) outcome.Outcome {
@@ -127,12 +128,12 @@ func (r *RARP) exchange(ctx context.Context, x *exchangeByRARP) outcome.Outcome 
 	return outcome.AnsweredByRARP
 }
 
-// name is what the nodes call the device by.
+// name returns the Exchange by which the nodes identify the device.
 func (r *RARP) name(x *exchangeByRARP) answering.Exchange {
 	return answering.ExchangeOf(r.o.Cluster, x.decision.Key, byRARP, 0, netip.IPv4Unspecified())
 }
 
-// HandledBy takes the word of another node that it has answered x, and says whether x was one by RARP.
+// HandledBy records that another node has answered x, and reports whether x is a RARP exchange.
 func (r *RARP) HandledBy(x answering.Exchange) bool {
 	if x.Kind.Family != answering.RARP {
 		return false
@@ -144,15 +145,15 @@ func (r *RARP) HandledBy(x answering.Exchange) bool {
 	return true
 }
 
-// Wanted says whether the configuration has anybody to answer by RARP.
+// Wanted reports whether the configuration has a reservation with RARP enabled.
 func (r *RARP) Wanted() (wanted bool) {
 	r.o.Reader.Read(func(v storage.View) { wanted = v.Config() != nil && v.Config().HasRARP() })
 	return wanted
 }
 
-// ended tells observer and log how an exchange ended: a line each at debug, where the time since the device
-// was last heard stands too; a warning now and then of what an operator should look at, and once for each
-// device that is on another link than its address.
+// ended reports the outcome of an exchange to the observer, and logs it at debug level with the time since
+// the device's previous request. It warns periodically about outcomes that need an operator's attention, and
+// once about each misplaced device.
 func (r *RARP) ended(x *exchangeByRARP) {
 	now := r.o.Clock.Now()
 	r.o.Observer.Ended(byRARP, x.outcome, now.Sub(x.began))
@@ -190,7 +191,7 @@ func (r *RARP) ended(x *exchangeByRARP) {
 	r.o.Logger.LogAttrs(ctx, level, "exchange", attrs...)
 }
 
-// isNews says whether m was not told of yet, and takes it that it is now.
+// isNews reports whether m has not been logged yet, and marks it as logged.
 func (r *RARP) isNews(m misplaced) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
