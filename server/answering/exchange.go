@@ -8,7 +8,7 @@ import (
 	"port67/storage/lease"
 )
 
-// Exchange names one message of one client: retransmissions of it have the same name.
+// Exchange identifies one message of one client. Retransmissions of the message have the same Exchange.
 type Exchange struct {
 	Client uint64 // hash of the cluster's ID and the client's key
 	XID    uint32
@@ -16,10 +16,10 @@ type Exchange struct {
 	Relay  netip.Addr // 0.0.0.0 if not relayed
 }
 
-// ExchangeOf names the message of client k with that XID, which came through the relay agent at that address.
-// All nodes of a cluster use the same name. Nobody is to find a client identifier that goes by the name of
-// another client, whose messages would then be taken as answered: without the cluster's ID there is nothing
-// to look for, and with it there are 2^64 to try.
+// ExchangeOf returns the Exchange for the message of client k with that XID and relay agent. All nodes of a
+// cluster compute the same value. An attacker must not find an identifier that collides with another
+// client's, because that client's messages would then count as answered. Without the cluster's ID the hash
+// cannot be computed, and with it there are 2^64 values to try.
 func ExchangeOf(cluster string, k lease.Key, kind Kind, xid uint32, relay netip.Addr) Exchange {
 	var scratch [320]byte
 	b := append(scratch[:0], byte(len(cluster)))

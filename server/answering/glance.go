@@ -2,26 +2,26 @@ package answering
 
 import "net/netip"
 
-// Purpose is what a client wants with a message, whatever protocol it speaks.
+// Purpose is the intent of a client's message, independent of the protocol.
 type Purpose uint8
 
 // The purposes. Other is a message that asks for something else, or cannot be read.
 const (
 	Other    Purpose = iota
-	Discover         // it looks for a server
-	Request          // it asks for an address that it was offered, or had before
-	Renew            // it asks to keep the address that it uses
-	GiveBack         // it does not want its address any more, or cannot use it
-	Ask              // it asks about leases, and is no client
+	Discover         // the client looks for a server
+	Request          // the client asks for an address that it was offered, or had before
+	Renew            // the client asks to keep the address that it uses
+	GiveBack         // the client releases or declines its address
+	Ask              // a leasequery, which does not come from a client
 )
 
-// Glance is what a message shows to those who must choose what to drop before they can afford to parse it.
-// Its slices are parts of the message, and empty where there is nothing.
+// Glance summarizes a message for code that must choose what to drop before it can afford a full parse. Its
+// slices point into the message, and are empty for missing fields.
 type Glance struct {
 	Kind     Kind
 	Purpose  Purpose
 	Relay    netip.Addr // 0.0.0.0 if there is no relay agent
-	Client   []byte     // its identifier, or the hardware address if it shows none
+	Client   []byte     // the client identifier, or the hardware address if there is none
 	Hardware []byte
-	Circuit  []byte // where it is, as the relay agent says it
+	Circuit  []byte // the client's place, as reported by the relay agent
 }

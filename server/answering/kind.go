@@ -1,12 +1,12 @@
-// Package answering has what every protocol needs to know about whose turn it is to answer a message, and by
-// which way the answer goes.
+// Package answering defines, for all protocols, which node should answer a message and how the answer is
+// routed.
 //
-//	turn.go      which nodes answer before this one, and what is on offer to clients
+//	turn.go      which nodes answer before this one, and which addresses are on offer
 //	handover.go  which clients a busy leader leaves to its followers
-//	exchange.go  by which name nodes tell each other of a message
-//	kind.go      what kind of message that is
-//	glance.go    what a message shows before it is parsed
-//	route.go     how a message came, and where its answer goes
+//	exchange.go  how nodes identify a message to each other
+//	kind.go      the protocol and type of a message
+//	glance.go    the summary of a message before it is parsed
+//	route.go     how a message arrived, and where its answer goes
 //
 // This package is pure.
 package answering
@@ -14,27 +14,27 @@ package answering
 // Family is a protocol that clients speak.
 type Family uint8
 
-// The families. A BOOTP message is one of DHCPv4 without a type.
+// The families. A BOOTP message is a DHCPv4 message without a type.
 const (
 	DHCPv4 Family = iota
 	DHCPv6
 	RARP
 )
 
-// Kind is the kind of message that an exchange begins with: its type in its protocol. RARP has but one.
+// Kind is the protocol and type of the message that starts an exchange. RARP has only one kind.
 type Kind struct {
 	Family Family
 	Type   uint8
 }
 
-// The numbers by which nodes tell each other the kind of a message: a DHCPv4 type is its own number, a DHCPv6
-// type has the highest bit beside it, and 255 is RARP.
+// The encoding of a Kind between nodes: a DHCPv4 type is unchanged, a DHCPv6 type has the highest bit set,
+// and 255 is RARP.
 const (
 	numberDHCPv6 = 0x80
 	numberRARP   = 0xff
 )
 
-// Number returns the number of k between nodes.
+// Number returns the encoding of k that nodes use between each other.
 func (k Kind) Number() uint8 {
 	switch k.Family {
 	case DHCPv6:
@@ -45,7 +45,7 @@ func (k Kind) Number() uint8 {
 	return k.Type
 }
 
-// KindOf returns the kind that has the number n between nodes.
+// KindOf returns the Kind that n encodes. It is the inverse of Number.
 func KindOf(n uint8) Kind {
 	switch {
 	case n == numberRARP:

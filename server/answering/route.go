@@ -2,7 +2,7 @@ package answering
 
 import "net/netip"
 
-// Ingress is how a datagram reached us.
+// Ingress describes how a datagram reached this node.
 type Ingress struct {
 	IfIndex   int
 	Interface string
@@ -10,18 +10,18 @@ type Ingress struct {
 	Dst       netip.Addr // 255.255.255.255, or an address of ours
 	// Local is our address on the interface, the server identifier for direct clients; it may be invalid.
 	Local netip.Addr
-	// Elsewhere is our address for clients of an interface on which we have none; it may be invalid.
+	// Elsewhere is our address for clients on an interface that has no address; it may be invalid.
 	Elsewhere netip.Addr
-	MTU       int            // the largest datagram that the interface takes in one piece; 0: not known
-	Prefixes  []netip.Prefix // the interface's IPv4 prefixes, our addresses with their lengths
-	Loopback  []netip.Addr   // our addresses on no link, such as one that all nodes announce (anycast)
-	Prefixes6 []netip.Prefix // the interface's IPv6 prefixes but for link-local ones, likewise
-	// Hardware is the Ethernet address that the datagram came from, in raw octets; empty if that is not known.
-	// Only IPv6 needs it: in DHCPv4 the message says it.
+	MTU       int            // the largest unfragmented datagram on the interface; 0 if unknown
+	Prefixes  []netip.Prefix // our IPv4 addresses on the interface, with their prefix lengths
+	Loopback  []netip.Addr   // our addresses on no link, such as an anycast address of all nodes
+	Prefixes6 []netip.Prefix // like Prefixes for IPv6, without link-local addresses
+	// Hardware is the datagram's Ethernet source address in raw octets, or empty if unknown. Only DHCPv6
+	// needs it, because a DHCPv4 message contains the hardware address.
 	Hardware string
 }
 
-// Own returns the address by which direct clients know us: one on their link, if we have any.
+// Own returns this node's address for direct clients, preferably an address on their link.
 func (in *Ingress) Own() netip.Addr {
 	if in.Local.IsValid() {
 		return in.Local
@@ -29,23 +29,24 @@ func (in *Ingress) Own() netip.Addr {
 	return in.Elsewhere
 }
 
-// Dest is where a reply goes (V4-020 … V4-030).
+// Dest is the destination of a reply (V4-020 … V4-030).
 type Dest struct {
 	Kind   DestKind
 	Addr   netip.Addr // IP destination
 	Port   uint16
 	HW     [6]byte    // for DestRaw: the client's Ethernet address
 	Source netip.Addr // IP source: an address of this node
-	// IfIndex is the ingress interface by which a direct reply leaves; 0: by the routing table.
+	// IfIndex is the ingress interface, on which a direct reply is sent. If it is 0, the routing table
+	// decides.
 	IfIndex int
 }
 
-// DestKind is how a reply is put on the wire.
+// DestKind is the method by which a reply is sent.
 type DestKind uint8
 
 // The kinds of destination.
 const (
-	// DestRouted is a UDP datagram by the routing table: to a relay, or to a client that has its address.
+	// DestRouted is a routed UDP datagram to a relay agent, or to a client that already has its address.
 	DestRouted DestKind = 1
 	// DestRaw is a frame to the client's hardware address, without ARP; where no raw frame can be sent it
 	// becomes DestBroadcast (RFC 2131 §4.1).

@@ -9,48 +9,45 @@ import (
 	"port67/storage/lease"
 )
 
-// Offers is what this node has on offer, and what others have said that they have. It is lent to those who
-// decide about a message.
+// Offers gives the deciding code access to the addresses that this node and the other nodes have on offer.
 type Offers interface {
-	// Of returns what is on offer to a client on a link. Of what another node has offered only Addr is known.
+	// Of returns the offer to a client on a link. For another node's offer, only Addr is set.
 	Of(k lease.Key, link string) (Offer, bool)
-	// To returns the client that this node has offered a to, and what it was offered.
+	// To returns the client to which this node has offered a, and the offer.
 	To(a netip.Addr) (lease.Key, Offer, bool)
-	// Held returns what is on offer to anybody, by any node.
+	// Held returns the addresses that any node has on offer.
 	Held() *lease.Space
 }
 
-// Offer is an address on offer, how its client showed itself, and the configuration and classes that it was
-// offered under (HA-014).
+// Offer is an offered address, the identity of its client, and the configuration and classes under which it
+// was offered (HA-014).
 type Offer struct {
 	Addr        netip.Addr
-	Bits        uint8 // the length of the prefix that begins there, if it is one of IPv6; 0 for an address
+	Bits        uint8 // the length of an IPv6 prefix that starts at Addr; 0 for an address
 	Transaction Transaction
 	Relay       netip.Addr // 0.0.0.0 if the client was not relayed
 	Config      *config.Compiled
 	Classes     []string
 }
 
-// Peers is what this node has noticed about how the other nodes answer. It is lent to those who decide about
-// a message.
+// Peers gives the deciding code access to this node's observations of how the other nodes answer.
 type Peers interface {
-	// Unanswered says that the client of x has sent the like before and nobody answered.
+	// Unanswered reports whether the client of x has sent the same kind of message before and got no answer.
 	Unanswered(x Exchange) bool
-	// Silent says that a node did not answer what came by p when it was its turn: it does not seem to hear
-	// it.
+	// Silent reports whether node failed to answer messages on p in its turn, and so does not seem to receive
+	// them.
 	Silent(p Path, node storage.NodeID) bool
-	// Busy says that a node answers clients, but later than usual, because so many ask it.
+	// Busy reports whether node answers later than usual because of its load.
 	Busy(node storage.NodeID) bool
 }
 
-// Path is the way by which a message reaches the nodes: the client's link, and the relay agent in front of
-// it.
+// Path is the route by which a message reaches the nodes: the client's link and its relay agent.
 type Path struct {
 	Link  string
 	Relay netip.Addr // 0.0.0.0 if not relayed
 }
 
-// Transaction is who a client says that it is, and the number of its transaction.
+// Transaction holds the identity that a client claims and its transaction ID.
 type Transaction struct {
 	Key         lease.Key
 	XID         uint32
@@ -58,14 +55,14 @@ type Transaction struct {
 	CHAddr      [16]byte
 }
 
-// leaderFirst is the feature level from which on the leader answers clients of all buckets. Nodes of earlier
-// releases wait for the owner of the bucket instead, so that clients would wait for one of both.
+// leaderFirst is the lowest feature level at which the leader answers clients of all buckets. Nodes of
+// earlier releases wait for the bucket's owner instead, so in a mixed cluster clients would be delayed.
 const leaderFirst = 3
 
-// First returns who answers a client of the bucket that has chosen nobody and comes by p: the leader, as far
-// as this node knows it. It alone has nobody else to ask before it can have a lease committed
-// (design/answering.md#leader-first). If it does not serve, or does not hear what comes by p, the owner of
-// the bucket answers, and leads is false.
+// First returns the node that should answer a client on p that has not chosen a server yet: the leader, if
+// this node knows one. Only the leader can commit a lease without forwarding the request
+// (design/answering.md#leader-first). If the leader does not serve clients or does not receive messages on p,
+// First returns the owner of the client's bucket, and leads is false.
 func First(view storage.View, leader storage.NodeID, bucket uint8, p Path, peers Peers,
 ) (id storage.NodeID, leads bool) {
 	serves := leader != "" && view.BucketsOf(leader) != (lease.BucketSet{})
@@ -76,8 +73,8 @@ func First(view storage.View, leader storage.NodeID, bucket uint8, p Path, peers
 	return id, false
 }
 
-// Ahead returns the nodes that should answer a message before self does, first the first. Nodes that do not
-// hear what comes by p are not waited for.
+// Ahead returns, in order, the nodes that should answer a message before self. It omits nodes that do not
+// receive messages on p.
 func Ahead(view storage.View, self, first storage.NodeID, bucket uint8, p Path, peers Peers,
 ) []storage.NodeID {
 	order := Order(view, first, bucket)
@@ -87,10 +84,10 @@ func Ahead(view storage.View, self, first storage.NodeID, bucket uint8, p Path, 
 	return slices.DeleteFunc(order, func(id storage.NodeID) bool { return peers.Silent(p, id) })
 }
 
-// Order returns the nodes that serve, in the order in which they answer: first, then the others by ID, round
-// and round. A node serves if it owns buckets. Nodes that own none (new, drained or lost ones) come last, so
-// that they too know when it is their turn. If first does not serve, or nobody owns anything yet, the bucket
-// decides where the order begins.
+// Order returns the nodes in the order in which they answer: first, then the other serving nodes by ID,
+// wrapping around. A node serves if it owns buckets. Nodes without buckets (new, drained or lost) come last,
+// so that they also have a turn. If first does not serve, or no node owns buckets yet, the bucket determines
+// where the order starts.
 func Order(view storage.View, first storage.NodeID, bucket uint8) []storage.NodeID {
 	serving, idle := view.Serving()
 	if len(serving) == 0 {
@@ -108,7 +105,7 @@ func Order(view storage.View, first storage.NodeID, bucket uint8) []storage.Node
 	return append(order, idle...)
 }
 
-// LateMin is how late a message counts that has waited for less than a second at a busy node.
+// LateMin is the delay that is assumed for a message that has waited less than a second at a busy node.
 const LateMin lease.Seconds = 3
 
 // Arrival returns about when a RELEASE or DECLINE arrived, in cluster time. now is the result of Present,
@@ -124,8 +121,8 @@ func Arrival(view storage.View, now lease.Instant, late lease.Seconds, inTouch b
 	return now - lease.Instant(late)
 }
 
-// LastTold returns when the client of a was last told something, as far as this node knows by now. If it
-// keeps a for the client, it has just given it, and that may not be in the state yet.
+// LastTold returns when the holder of a was last answered, as far as this node knows. kept is true if this
+// node holds a for the client. The node has then just granted a, which the state may not show yet.
 func LastTold(view storage.View, a netip.Addr, kept bool, now lease.Instant) lease.Instant {
 	if kept {
 		return now
@@ -134,8 +131,8 @@ func LastTold(view storage.View, a netip.Addr, kept bool, now lease.Instant) lea
 	return l.Last
 }
 
-// Believed returns when a DECLINE counts as heard. It comes soon after the ACK, so a busy node believes that
-// it is about what its client was told last, as far as the node knows.
+// Believed returns the arrival time to assume for a DECLINE. A DECLINE follows soon after the ACK, so a node
+// that is at most LateMin late assumes that it refers to the latest known answer, which was sent at knew.
 func Believed(heard, knew lease.Instant, late lease.Seconds) lease.Instant {
 	if late <= LateMin {
 		return max(heard, knew)
@@ -143,7 +140,8 @@ func Believed(heard, knew lease.Instant, late lease.Seconds) lease.Instant {
 	return heard
 }
 
-// Present returns about the present cluster time, of which upper is a bound if anchored.
+// Present returns an estimate of the current cluster time. If anchored is true, upper is an upper bound of
+// it.
 func Present(view storage.View, upper lease.Instant, anchored bool) lease.Instant {
 	if anchored {
 		return max(upper, view.Clock())
