@@ -8,19 +8,18 @@ import (
 	"port67/storage/lease"
 )
 
-// A client identifier that is seen with another hardware address clonedChanges times within clonedWithin is
-// that of several machines which are alive: a machine that changes its network card does so once (V4-085).
+// A client identifier whose hardware address changes clonedChanges times within clonedWithin belongs to
+// several running machines. Replacing a network card changes the address only once (V4-085).
 const (
 	clonedChanges = 3
 	clonedWithin  = time.Minute
 )
 
-// Clones watches for machines that show one client identifier, as copies of one image do (W-040). It is this
-// node's memory only, in a table of fixed size: where there is no room, who was heard the longest time ago
-// makes room.
+// Clones detects machines that share a client identifier, as copies of one image do (W-040). It is local to
+// this node and has a fixed size. When the table is full, the least recently seen client is evicted.
 type Clones struct {
 	mu   sync.Mutex
-	seed maphash.Seed // nobody can look for identifiers that share a place
+	seed maphash.Seed // prevents a search for identifiers that collide
 	sets [][4]cloned
 }
 
@@ -31,14 +30,14 @@ type cloned struct {
 	changes          [clonedChanges]int64 // the latest changes of the hardware address, oldest first
 }
 
-// NewClones returns a Clones for so many clients.
+// NewClones returns a Clones that is sized for the given number of clients.
 func NewClones(clients int) *Clones {
 	return &Clones{seed: maphash.MakeSeed(), sets: make([][4]cloned, setsFor(clients/4))}
 }
 
-// Note takes it that the client was heard on a link at that moment from a hardware address, or from what else
-// tells machines apart there. It says whether this is the last of so many changes within so short a time.
-// After that it counts anew.
+// Note records a message of client k on link from chaddr, which is a hardware address or another value that
+// distinguishes machines on the link. It reports whether chaddr has changed clonedChanges times within
+// clonedWithin, and then restarts the count.
 func (c *Clones) Note(k lease.Key, link string, htype uint8, chaddr []byte, at time.Time) bool {
 	client := c.name(k, link)
 	var h maphash.Hash
@@ -49,7 +48,7 @@ func (c *Clones) Note(k lease.Key, link string, htype uint8, chaddr []byte, at t
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.place(client)
-	if e.client != client || now < e.heard { // Or the clock was set back.
+	if e.client != client || now < e.heard { // A new client, or the clock was set back.
 		*e = cloned{client: client, hardware: hardware, heard: now}
 		return false
 	}
@@ -67,8 +66,8 @@ func (c *Clones) Note(k lease.Key, link string, htype uint8, chaddr []byte, at t
 	return true
 }
 
-// Declined takes it that the client has found its address in use, and says whether by a machine with the same
-// identifier: it was heard from somewhere else just before. So clones show that do not start together.
+// Declined records that client k found its address in use. It reports whether the other machine seems to be a
+// clone, because k changed its hardware address just before. This detects clones that do not start together.
 func (c *Clones) Declined(k lease.Key, link string, at time.Time) bool {
 	client, now := c.name(k, link), at.UnixNano()
 	c.mu.Lock()
@@ -82,7 +81,7 @@ func (c *Clones) Declined(k lease.Key, link string, at time.Time) bool {
 	return true
 }
 
-// name returns by what the client is known here.
+// name returns the hash that identifies the client in the table.
 func (c *Clones) name(k lease.Key, link string) uint64 {
 	var h maphash.Hash
 	h.SetSeed(c.seed)
@@ -91,7 +90,7 @@ func (c *Clones) name(k lease.Key, link string) uint64 {
 	return h.Sum64()
 }
 
-// place returns the place of the client, or the one that it can have.
+// place returns the client's entry, or the entry to evict for it.
 func (c *Clones) place(client uint64) *cloned {
 	set := &c.sets[client%uint64(len(c.sets))]
 	e := &set[0]

@@ -1,15 +1,15 @@
-// Package exchange is what a node remembers of exchanges with clients, whatever protocol they speak. It is
-// memory only: what is lost costs a client another message at worst, for the log alone gives addresses away.
-// All tables are bounded, and any number of goroutines may use them.
+// Package exchange holds a node's state about exchanges with clients, for all protocols. The state is in
+// memory only. Losing it costs a client at most another message, because only the Raft log assigns addresses.
+// All tables are bounded and safe for concurrent use.
 //
 //	inprogress.go         which messages are being answered now
-//	peers.go              what the other nodes have answered, and what they do not hear
+//	peers.go              what the other nodes have answered, and which paths do not reach them
 //	standby.go            messages that this node has left to another node
 //	balancer.go           how busy the nodes are, and how many clients the leader hands over
 //	backlog.go            how long proposals have been waiting for the log
 //	offers.go remote.go   which addresses are on offer, by this node and by others
-//	limits.go senders.go  who sends more than the configuration allows
-//	clones.go             machines that show one identifier
+//	limits.go senders.go  rate limits, and the senders that exceed them
+//	clones.go             machines that share a client identifier
 //
 // This package is a spine.
 package exchange

@@ -6,15 +6,15 @@ import (
 	"sync"
 )
 
-// InProgress is the exchanges that are being answered at this moment: one for each client, transaction and
-// message type, so that a retransmission does not start the work again.
+// InProgress is the set of exchanges that are being answered, with one entry per client, transaction and
+// message type. It keeps a retransmission from starting the work again.
 type InProgress struct {
 	mu   sync.Mutex
 	open map[answering.Exchange]struct{}
 	max  int
 }
 
-// NewInProgress returns an InProgress for so many exchanges.
+// NewInProgress returns an InProgress for up to limit exchanges.
 func NewInProgress(limit int) *InProgress {
 	return &InProgress{open: make(map[answering.Exchange]struct{}), max: limit}
 }

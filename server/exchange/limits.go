@@ -12,24 +12,24 @@ import (
 	"port67/storage/config"
 )
 
-// Limits holds back who sends more than the configuration allows (safety.md §8). It follows the configuration
-// that the last exchange was decided on; before the first, the defaults hold.
+// Limits enforces the configured rate limits (safety.md §8). It uses the configuration of the latest
+// decision, and the defaults before the first decision.
 type Limits struct {
 	config atomic.Pointer[followed]
 	none   config.Limits // the defaults
-	seed   maphash.Seed  // nobody can look for names that share a bucket
+	seed   maphash.Seed  // prevents a search for names that share a bucket
 	meters [outcome.LimitsEnd]meter
 }
 
-// followed is a configuration with what rates need of it. alike says that clients are told apart in one way,
-// match, on all links.
+// followed is a configuration with the values that Limits derives from it. alike is true if all links
+// identify clients by the same rule, which is match.
 type followed struct {
 	*config.Compiled
 	match config.Match
 	alike bool
 }
 
-// NewLimits returns rates that tell about so many clients apart, and fewer circuits and relay agents.
+// NewLimits returns Limits that track about the given number of clients, and fewer circuits and relay agents.
 func NewLimits(clients int) *Limits {
 	r := &Limits{none: config.DefaultLimits(), seed: maphash.MakeSeed()}
 	for l, share := range [outcome.LimitsEnd]int{
@@ -43,7 +43,7 @@ func NewLimits(clients int) *Limits {
 	return r
 }
 
-// setsFor returns how many sets of four have room for n: a power of two.
+// setsFor returns the number of four-entry sets needed for n entries, rounded up to a power of two.
 func setsFor(n int) int {
 	sets := 1
 	for 4*sets < n {
@@ -52,8 +52,8 @@ func setsFor(n int) int {
 	return sets
 }
 
-// Follow takes the limits of c from now on. A node that has just begun may hear clients before it has any:
-// c is nil then.
+// Follow switches to the limits of c. c is nil if a node that has just started receives messages before it
+// has a configuration.
 func (r *Limits) Follow(c *config.Compiled) {
 	if f := r.config.Load(); c == nil || f != nil && f.Compiled == c {
 		return
@@ -75,7 +75,7 @@ func (r *Limits) limits() *config.Limits {
 	return &r.none
 }
 
-// Rate returns what l allows.
+// Rate returns the rate that l allows.
 func (r *Limits) Rate(l outcome.Limit) config.Rate {
 	c := r.limits()
 	return *[...]*config.Rate{
@@ -83,7 +83,7 @@ func (r *Limits) Rate(l outcome.Limit) config.Rate {
 	}[l]
 }
 
-// SubnetOf returns the subnet in which a is; "none" tells that no configured one has it.
+// SubnetOf returns the configured subnet that contains a, or "none".
 func (r *Limits) SubnetOf(a netip.Addr) string {
 	if f := r.config.Load(); f != nil {
 		if s, ok := f.SubnetOf(a); ok {
@@ -93,7 +93,7 @@ func (r *Limits) SubnetOf(a netip.Addr) string {
 	return "none"
 }
 
-// match returns how clients are told apart where a datagram comes from, as far as one can tell at a glance.
+// match returns how clients are identified on a datagram's link, as far as g reveals the link.
 func (r *Limits) match(in *answering.Ingress, g *answering.Glance) config.Match {
 	f := r.config.Load()
 	if f == nil {
@@ -108,18 +108,19 @@ func (r *Limits) match(in *answering.Ingress, g *answering.Glance) config.Match 
 	return f.Global.Identity.Match
 }
 
-// Check returns the limit that a datagram has run into, or 0, and a name for whoever has used it up. The
-// narrowest is asked first, so that what one client or circuit sends in vain costs its neighbours nothing.
-// Who is one client is what the configuration says of the link (identity).
-// Renewals, and all that follows an OFFER, meet their client's limit alone: strangers behind the same relay
-// agent do not stand in their way.
+// Check returns the limit that a datagram exceeds, or 0, and a hash of the sender that used the limit up. The
+// narrowest limit is checked first, so that dropped messages of one client or circuit cost its neighbours
+// nothing. The link's identity setting defines what counts as one client. Renewals and all messages that
+// follow an OFFER are subject only to their client's limit, so forged clients behind the same relay agent
+// cannot block them.
 //
-// A hall that is switched on sends more than any default for a relay agent or interface. There a DISCOVER
-// only counts until its client takes what it is offered, as those of a flood never do.
+// When a whole site is powered on, its clients exceed any default limit for a relay agent or interface. Under
+// those defaults a DISCOVER therefore counts only until its client requests the offer, which a flood never
+// does.
 func (r *Limits) Check(in *answering.Ingress, at time.Time, g *answering.Glance,
 ) (l outcome.Limit, name uint64) {
 	limits := r.limits()
-	if g.Purpose == answering.Ask { // No client's: it speaks of one, and the requesters are configured.
+	if g.Purpose == answering.Ask { // A leasequery only names a client, and requesters are configured.
 		return 0, 0
 	}
 	var h maphash.Hash
@@ -133,7 +134,7 @@ func (r *Limits) Check(in *answering.Ingress, at time.Time, g *answering.Glance,
 	path := h.Sum64()
 	h.Write(g.Circuit)
 	circuit := h.Sum64()
-	if !relayed { // Who renews is told from who only says its name.
+	if !relayed { // The source address separates a renewing client from an impostor.
 		src := in.Src.Addr().As16()
 		h.Write(src[:])
 	}
@@ -172,7 +173,7 @@ func (r *Limits) Check(in *answering.Ingress, at time.Time, g *answering.Glance,
 	return 0, 0
 }
 
-// isDefault says whether nobody has configured the rate of DISCOVERs for relay agents or interfaces.
+// isDefault reports whether l, the DISCOVER limit for relay agents or for interfaces, is not configured.
 func (r *Limits) isDefault(l outcome.Limit) bool {
 	f := r.config.Load()
 	if f == nil {
@@ -185,7 +186,8 @@ func (r *Limits) isDefault(l outcome.Limit) bool {
 	return said == nil
 }
 
-// Stranger says whether what a stranger wants may go to the log, and names the path that it came by.
+// Stranger reports whether a proposal for a possibly forged client is within limits.strangers, and returns a
+// hash of the message's path.
 func (r *Limits) Stranger(in *answering.Ingress, at time.Time, relay netip.Addr) (ok bool, name uint64) {
 	var h maphash.Hash
 	h.SetSeed(r.seed)
@@ -198,8 +200,8 @@ func (r *Limits) Stranger(in *answering.Ingress, at time.Time, relay netip.Addr)
 	return r.meters[outcome.LimitStranger].take(name, *r.limits().Strangers, at), name
 }
 
-// meter is token buckets in a table of fixed size. Where there is no room, the bucket that will be full
-// soonest makes room: its owner gets a full one when it comes again.
+// meter is a fixed-size table of token buckets. When a set is full, the bucket that will be full soonest is
+// evicted, and its owner gets a full bucket with its next message.
 type meter struct {
 	mu   sync.Mutex
 	sets []set // a power of two
@@ -207,21 +209,22 @@ type meter struct {
 
 type set [4]bucket
 
-// bucket is a token bucket: it is full at a moment, and every token taken moves that moment on.
+// bucket is a token bucket, stored as the time at which it is full again. Each token taken advances that
+// time.
 type bucket struct {
 	name uint64
-	// full is nanoseconds of Unix time, but for its last bits, which count the DISCOVERs that have taken a token
-	// and were followed by no REQUEST yet. So a set fills one line of the processor's cache.
+	// full is Unix time in nanoseconds. Its lowest bits count the DISCOVERs that took a token and have no
+	// REQUEST yet. With this packing, a set fits in one cache line.
 	full int64
 }
 
-// openMax is how many DISCOVERs are counted so: as many as there are bits.
+// openMax is the maximum count in the lowest bits of bucket.full, and the mask of those bits.
 const openMax = 7
 
-// takeFor takes a token for a message. That of a DISCOVER is for the REQUEST that follows it, too: who was
-// made an offer is not left alone with it. follows says that the message is such a REQUEST.
+// takeFor takes a token for a message. The token of a DISCOVER also covers the following REQUEST, so that a
+// client can always accept its offer. follows reports whether the message is such a REQUEST.
 func (m *meter) takeFor(p answering.Purpose, name uint64, rate config.Rate, at time.Time) (ok, follows bool) {
-	if rate.PerSecond == 0 { // Nothing is kept of clients.
+	if rate.PerSecond == 0 { // Without a limit, clients are not tracked.
 		return true, p == answering.Request
 	}
 	m.mu.Lock()
@@ -267,7 +270,7 @@ func (m *meter) take(name uint64, rate config.Rate, at time.Time) bool {
 	return m.find(name).take(name, rate, at)
 }
 
-// find returns the bucket of that name or, if there is none, the one that makes room for it.
+// find returns the bucket of that name or, if there is none, the bucket to evict.
 func (m *meter) find(name uint64) *bucket {
 	s := &m.sets[name&uint64(len(m.sets)-1)]
 	b := &s[0]
@@ -282,16 +285,16 @@ func (m *meter) find(name uint64) *bucket {
 	return b
 }
 
-// lateMost is how much older a message may be than the one that was counted before it: many are looked at
-// together, and some have waited for other nodes.
+// lateMost is the maximum by which a message may be older than the one counted before it. Messages are
+// handled in batches, and some have waited for other nodes.
 const lateMost = 3 * time.Second
 
-// take takes a token out of b, which is the bucket of that name from now on.
+// take takes a token out of b and assigns b to name. It returns false if b has no token.
 func (b *bucket) take(name uint64, rate config.Rate, at time.Time) bool {
 	now, step := at.UnixNano(), int64(time.Second)/int64(rate.PerSecond)
 	depth := step * int64(rate.Burst)
 	full := b.full &^ openMax
-	// One that would be full later than any can be is of another time: the clock was set back.
+	// A time beyond the bucket's depth means that the clock was set back.
 	if b.name != name || full < now || full > now+depth+int64(lateMost) {
 		full = now
 	}

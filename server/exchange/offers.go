@@ -12,28 +12,27 @@ import (
 	"port67/storage/lease"
 )
 
-// Offers is the addresses that this node has on offer, and those of which other nodes have said that they
-// have them on offer: each held for one client for a while, so that it is offered to no other (V4-106,
-// design/answering.md#offers). It is memory only. A hold that is lost costs a client another DISCOVER at
-// worst, for the log alone gives an address away. The table is bounded; the oldest hold makes room for a new
-// one.
+// Offers holds the addresses that this node has on offer, and those that other nodes have reported as
+// offered. Each address is held for one client for a while, so that it is not offered to another (V4-106,
+// design/answering.md#offers). Holds are in memory only. Losing one costs a client at most another DISCOVER,
+// because only the Raft log assigns addresses. The table is bounded and evicts the oldest hold.
 type Offers struct {
 	mu       sync.Mutex
 	byClient map[Client]offer
 	byAddr   map[netip.Addr]Client
-	held     lease.Ledger // the addresses in byAddr and others.byAddr, none of which is in both
+	held     lease.Ledger // the union of byAddr and others.byAddr, which are disjoint
 	queue    []place      // in the order of the holds
 	serial   uint64
 	max      int
 	others   remoteOffers
-	// granted is what the log has said of holds, and this node's copy of the state does not show yet.
+	// granted lists committed results for held addresses that this node's state does not show yet.
 	granted []grant
-	applied uint64 // the entry up to which the copy was compared with them
+	applied uint64 // the log index at which the state was last compared with granted
 }
 
-// grant is an address of which the log has said whose it is, or that it is out of service.
+// grant is an address that the Raft log has assigned to a client or quarantined.
 type grant struct {
-	client Client // for whom it is held meanwhile
+	client Client // the client for which the address is still held
 	serial uint64 // of that hold
 	lease  lease.Lease
 }
@@ -50,7 +49,7 @@ type offer struct {
 	serial uint64
 }
 
-// place is a place in the queue. It is void if the client's hold has another serial by now.
+// place is an entry in the queue. It is stale if the client's hold now has a different serial.
 type place struct {
 	client Client
 	serial uint64
@@ -58,7 +57,7 @@ type place struct {
 
 const holdFor = time.Duration(storage.OfferHold) * time.Second
 
-// NewOffers returns an Offers for so many clients.
+// NewOffers returns an Offers for up to limit clients.
 func NewOffers(limit int) *Offers {
 	return &Offers{
 		byClient: make(map[Client]offer), byAddr: make(map[netip.Addr]Client), max: limit,
@@ -66,8 +65,8 @@ func NewOffers(limit int) *Offers {
 	}
 }
 
-// Hold keeps h.Addr for the client until holdFor after now. It is false if that is on offer to another
-// client, here or by another node, unless firm says that this one counts for more.
+// Hold reserves h.Addr for client c until holdFor after now. It returns false if any node has that address on
+// offer to another client. If firm is true, the new hold replaces the other one instead.
 func (t *Offers) Hold(c Client, h answering.Offer, firm bool, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -81,7 +80,7 @@ func (t *Offers) Hold(c Client, h answering.Offer, firm bool, now time.Time) boo
 	return t.put(c, h, firm, now)
 }
 
-// put is hold under the lock.
+// put records a hold in this node's own tables. The caller holds t.mu.
 func (t *Offers) put(c Client, h answering.Offer, firm bool, now time.Time) bool {
 	a := h.Addr
 	other, taken := t.byAddr[a]
@@ -91,7 +90,7 @@ func (t *Offers) put(c Client, h answering.Offer, firm bool, now time.Time) bool
 		}
 		t.forget(other)
 	}
-	if o, ok := t.byClient[c]; ok && (o.Addr != a || o.Bits != h.Bits) { // Else it repeats its message.
+	if o, ok := t.byClient[c]; ok && (o.Addr != a || o.Bits != h.Bits) { // Otherwise a retransmission.
 		t.forget(c)
 	}
 	for len(t.queue) > 0 && (len(t.byClient) >= t.max || len(t.queue) >= 2*t.max || t.idle(t.queue[0], now)) {
@@ -105,14 +104,14 @@ func (t *Offers) put(c Client, h answering.Offer, firm bool, now time.Time) bool
 	return true
 }
 
-// idle says whether what the place in the queue stands for is gone or over. A hold that ends later than any
-// could that begins now is over, too: the clock was set back.
+// idle reports whether the hold of queue entry q is stale or expired. A hold that ends too far in the future
+// also counts as expired, because the clock was set back.
 func (t *Offers) idle(q place, now time.Time) bool {
 	o := t.byClient[q.client]
 	return o.serial != q.serial || !o.until.After(now) || o.until.After(now.Add(2*holdFor))
 }
 
-// shift takes the first place off the queue, with its hold.
+// shift removes the first entry of the queue and its hold.
 func (t *Offers) shift() {
 	q := t.queue[0]
 	t.queue = t.queue[1:]
@@ -121,7 +120,7 @@ func (t *Offers) shift() {
 	}
 }
 
-// Drop forgets what is on offer to a client, which sent x.
+// Drop removes the offer to client c, which sent x.
 func (t *Offers) Drop(c Client, x answering.Exchange) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -129,10 +128,9 @@ func (t *Offers) Drop(c Client, x answering.Exchange) {
 	t.forgetRemote(remoteName(x))
 }
 
-// Settle takes it that the log has said r of an address that c was offered, or asked for. The
-// address stays on hold until this node's copy of the state shows the same: else it would look free there for
-// as long as the copy is behind, and be offered to another client, who would hear a NAK. What was declined is
-// on hold for nobody.
+// Settle records the committed result r for an address that c was offered or asked for. The address stays on
+// hold until this node's state shows the result. Otherwise it would look free while the state lags, and be
+// offered to another client, which would then get a NAK. A declined address is held without a client.
 func (t *Offers) Settle(c Client, r *storage.Result, now time.Time) {
 	l := &r.Lease
 	t.mu.Lock()
@@ -150,7 +148,7 @@ func (t *Offers) Settle(c Client, r *storage.Result, now time.Time) {
 		t.forget(c)
 		c = Client{Link: l.Addr.String()}
 		t.put(c, answering.Offer{Addr: l.Addr, Bits: l.Bits}, true, now)
-	case ok && o.Addr == l.Addr: // As after nearly every OFFER: the hold goes on.
+	case ok && o.Addr == l.Addr: // The usual case after an OFFER: extend the hold.
 		o.until = now.Add(holdFor)
 		t.byClient[c] = o
 	default:
@@ -159,15 +157,15 @@ func (t *Offers) Settle(c Client, r *storage.Result, now time.Time) {
 	t.granted = append(t.granted, grant{c, t.byClient[c].serial, *l})
 }
 
-// Len returns how many addresses this node holds for clients, and of how many it waits for its copy of the
-// state to show what the log has said.
+// Len returns the number of addresses that this node holds, and the number of committed results that its
+// state does not show yet.
 func (t *Offers) Len() (held, granted int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.byAddr), len(t.granted)
 }
 
-// Own returns what this node itself has on offer.
+// Own returns the offers that this node itself has made.
 func (t *Offers) Own(now time.Time) (out []answering.Offer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -179,7 +177,7 @@ func (t *Offers) Own(now time.Time) (out []answering.Offer) {
 	return out
 }
 
-// Applied ends the holds of what v shows as the log has said.
+// Applied ends the holds whose committed results v shows.
 func (t *Offers) Applied(v storage.View) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -198,8 +196,8 @@ func (t *Offers) Applied(v storage.View) {
 	}
 }
 
-// shown says whether v has applied the entry that g is of, or has lost it by now. Many entries have the same
-// stamp: of those the lease itself tells.
+// shown reports whether v has applied the log entry of g, even if the lease has changed again since. Many
+// entries have the same timestamp, so for an equal timestamp the lease itself is compared.
 func (g *grant) shown(v storage.View) bool {
 	if v.Clock() > g.lease.Last {
 		return true
@@ -220,7 +218,7 @@ func (t *Offers) forget(c Client) {
 	t.held.SetPrefix(o.Addr, o.Bits, false)
 }
 
-// At lends the table as it is at now to who decides about x, until done.
+// At returns a view of the table at now, for the decision about x. The caller must call Return on it.
 func (t *Offers) At(now time.Time, x answering.Exchange) *OffersAt {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -233,19 +231,19 @@ func (t *Offers) At(now time.Time, x answering.Exchange) *OffersAt {
 	return &OffersAt{t: t, now: now, elsewhere: remoteName(x), Behind: behind}
 }
 
-// OffersAt is the table, of which counts what holds at one moment.
+// OffersAt is a view of the holds that are valid at one moment.
 type OffersAt struct {
 	t    *Offers
 	now  time.Time
 	lent int // how often Held was called
-	// elsewhere is the name of the client that is served among nodes: by it other nodes tell what they have on
-	// offer to it.
+	// elsewhere is the remoteName of the client being served. Other nodes report their offers to the client
+	// under this name.
 	elsewhere uint64
-	// Behind says that this node's copy of the state may be behind what the log has said of holds.
+	// Behind is true if this node's state may not show all committed results for held addresses yet.
 	Behind bool
 }
 
-// Return gives back what Held has returned.
+// Return releases the address sets that Held has returned.
 func (v *OffersAt) Return() {
 	if v.lent == 0 {
 		return
@@ -257,7 +255,7 @@ func (v *OffersAt) Return() {
 	}
 }
 
-// OfferedByPeer says whether a is on offer to the client that is served, by another node.
+// OfferedByPeer reports whether another node has offered a to the client being served.
 func (v *OffersAt) OfferedByPeer(a netip.Addr) bool {
 	v.t.mu.Lock()
 	defer v.t.mu.Unlock()
@@ -273,8 +271,8 @@ func (v *OffersAt) Held() *lease.Space {
 	return v.t.held.Lend()
 }
 
-// Of implements answering.Offers. The client that is served has what another node has offered to it, if this
-// one has offered it nothing.
+// Of implements answering.Offers. If this node has made no offer to the client being served, Of returns
+// another node's offer to it.
 func (v *OffersAt) Of(k lease.Key, link string) (answering.Offer, bool) {
 	v.t.mu.Lock()
 	defer v.t.mu.Unlock()
@@ -287,7 +285,7 @@ func (v *OffersAt) Of(k lease.Key, link string) (answering.Offer, bool) {
 	return answering.Offer{}, false
 }
 
-// To implements answering.Offers. It does not know whom other nodes have made offers to.
+// To implements answering.Offers. It does not know the clients of other nodes' offers.
 func (v *OffersAt) To(a netip.Addr) (lease.Key, answering.Offer, bool) {
 	v.t.mu.Lock()
 	defer v.t.mu.Unlock()
@@ -302,7 +300,7 @@ func (v *OffersAt) To(a netip.Addr) (lease.Key, answering.Offer, bool) {
 	return c.Key, o.Offer, true
 }
 
-// Copy returns what is on offer now, to be changed without effect.
+// Copy returns an independent copy of the table.
 func (t *Offers) Copy() *Offers {
 	t.mu.Lock()
 	defer t.mu.Unlock()

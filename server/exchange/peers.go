@@ -16,77 +16,78 @@ import (
 const (
 	// TakeoverStep is how long a node waits for each node that should answer before it (safety.md §3).
 	TakeoverStep = 250 * time.Millisecond
-	// retryWindow is how long a client's message is remembered: the like of it within this time, after no
-	// answer, is a retransmission.
+	// retryWindow is the time for which a client's message is remembered. If it got no answer, the same kind
+	// of message within this time is a retransmission.
 	retryWindow = time.Minute
-	// sameWindow is how much earlier than the message itself the word of a neighbour about it may be noted.
+	// sameWindow is the maximum time by which another node's notice may precede the message that it refers
+	// to.
 	sameWindow = 500 * time.Millisecond
-	// silentAfter is how often in a row a node keeps silent before it is no longer waited for.
+	// silentAfter is the number of consecutive missed answers after which a node is no longer waited for.
 	silentAfter = 2
-	// unheardAfter is how often the same message comes, answered each time, before all answer: the answers
-	// evidently do not arrive.
+	// unheardAfter is the number of repeats of an answered message after which all nodes answer, because the
+	// answers evidently do not reach the client.
 	unheardAfter = 2
 	peerPathsMax = 4096
-	// lateFrom is how long clients wait for a node that has many to answer, lateMax for how much longer it is
-	// waited for at most: others have time to help.
+	// lateFrom is the response time from which a node counts as busy. lateMax is the maximum extra time that
+	// other nodes wait for a busy node, since they have capacity to help.
 	lateFrom = 50 * time.Millisecond
 	lateMax  = time.Second
 )
 
-// Clock is the time of this machine.
+// Clock is this machine's clock.
 type Clock interface {
 	Now() time.Time
 	// Wait returns after d, or earlier when done is closed or ctx ends.
 	Wait(ctx context.Context, d time.Duration, done <-chan struct{})
 }
 
-// Peers is what this node has noticed about the others: who answered what, and which of them do not hear
-// what comes by a path. It is a guess that costs a doubled or a late answer at worst. All tables are bounded.
+// Peers tracks which node answered which message, and which nodes do not receive the messages of a path. It
+// is a heuristic: an error costs at most a duplicate or late answer. All tables are bounded.
 type Peers struct {
 	mu       sync.Mutex
-	messages [][4]message               // in a full set, what is longest ago makes room
-	waits    map[conversation]*wait     // exchanges that let others go first
-	misses   *recent.Map[peerPath, int] // in a row; without an entry it is not known whether the node hears
+	messages [][4]message               // a full set evicts its oldest entry
+	waits    map[conversation]*wait     // exchanges that are waiting for other nodes
+	misses   *recent.Map[peerPath, int] // consecutive misses; no entry means that nothing is known
 	gone     map[storage.NodeID]bool    // nodes whose connection to this one has ended
-	pace     map[uint64]pace            // of nodes, by their hashes
+	pace     map[uint64]pace            // by hash of the node's ID
 	seed     maphash.Seed               // of the hashes in peerPath
 	silences uint64                     // see Silences
 	clock    Clock
 }
 
-// conversation is what a client says on one path: an Exchange whatever its transaction.
+// conversation identifies a client's messages of one kind on one path: an Exchange without the XID.
 type conversation struct {
 	client uint64
 	giaddr [4]byte
 	kind   answering.Kind
 }
 
-// message is the last that was heard of a conversation, by this node and by others. There are very many, so
-// it is small and points nowhere. Moments are Unix time in nanoseconds.
+// message is the latest message of a conversation, as seen by this node and by other nodes. There are very
+// many, so it is small and has no pointers. Times are Unix time in nanoseconds.
 type message struct {
 	conversation
 	answered bool
-	repeats  uint8 // how often the same was heard again although it had been answered
+	repeats  uint8 // how often the message was repeated after an answer
 	xid      uint32
-	heard    int64  // 0: not by this node
-	path     uint64 // by which it was heard
+	heard    int64  // 0 if this node has not received it
+	path     uint64 // hash of the path on which it arrived
 
 	reportXID uint32
-	reported  int64 // 0: by nobody else
+	reported  int64 // 0 if no other node has reported an answer
 	by        uint64
 }
 
-// wait is an exchange that gives the nodes ahead their time.
+// wait is an exchange that is waiting for the nodes ahead.
 type wait struct {
 	path  uint64
-	ahead []storage.NodeID // without those that turned out not to answer
-	done  chan struct{}    // closed when somebody else has answered, or nobody is ahead any more
+	ahead []storage.NodeID // without the nodes that turned out to be silent
+	done  chan struct{}    // closed when another node has answered, or no node is ahead any more
 }
 
-// peerPath is a node and a path by which messages may reach it, both by their hashes.
+// peerPath holds the hashes of a node and of a path by which messages may reach it.
 type peerPath struct{ path, node uint64 }
 
-// pace is how long clients wait for a node. All values are nanoseconds.
+// pace tracks how long clients wait for a node. All values are nanoseconds.
 type pace struct {
 	at       int64 // arrival of the node's last notice
 	waited   int64 // the longest recent wait: an OFFER can be prompt while an ACK waits for the log
@@ -102,7 +103,7 @@ func (p pace) with(waited, now int64) pace {
 	return p
 }
 
-// NewPeers returns a Peers that remembers so many messages.
+// NewPeers returns a Peers that remembers about limit messages.
 func NewPeers(limit int, clock Clock) *Peers {
 	return &Peers{
 		messages: make([][4]message, setsFor(limit)), waits: map[conversation]*wait{},
@@ -111,7 +112,7 @@ func NewPeers(limit int, clock Clock) *Peers {
 	}
 }
 
-// conversationOf returns what the client of x says whatever its transaction.
+// conversationOf returns the conversation that x belongs to.
 func conversationOf(x answering.Exchange) conversation {
 	t := conversation{client: x.Client, kind: x.Kind}
 	if x.Relay.Is4() {
@@ -120,7 +121,7 @@ func conversationOf(x answering.Exchange) conversation {
 	return t
 }
 
-// find returns what is remembered of t, or the place that it would have, and whether it is there.
+// find returns the entry of t and true, or the entry to evict for t and false.
 func (n *Peers) find(t conversation) (*message, bool) {
 	set := &n.messages[t.client%uint64(len(n.messages))]
 	oldest := &set[0]
@@ -136,10 +137,10 @@ func (n *Peers) find(t conversation) (*message, bool) {
 	return oldest, false
 }
 
-// last returns when anything was heard of m.
+// last returns the time of the latest message or notice in m.
 func (m *message) last() int64 { return max(m.heard, m.reported) }
 
-// message returns what is remembered of t, made if there is nothing.
+// message returns the entry of t, and creates it if necessary.
 func (n *Peers) message(t conversation) *message {
 	m, ok := n.find(t)
 	if !ok {
@@ -148,12 +149,12 @@ func (n *Peers) message(t conversation) *message {
 	return m
 }
 
-// reportedFor says whether another node has answered what was heard at that moment.
+// reportedFor reports whether another node has answered the message with xid that arrived at heard.
 func (m *message) reportedFor(xid uint32, heard time.Time) bool {
 	return m.reported != 0 && m.reportXID == xid && m.reported >= heard.Add(-sameWindow).UnixNano()
 }
 
-// reported says whether another node has answered x, which was heard at that moment.
+// reported reports whether another node has answered x, which arrived at heard.
 func (n *Peers) reported(x answering.Exchange, heard time.Time) bool {
 	m, ok := n.find(conversationOf(x))
 	return ok && m.reportedFor(x.XID, heard)
@@ -183,8 +184,9 @@ func (n *Peers) silent(path uint64, id storage.NodeID) bool {
 	return n.gone[id] || misses >= silentAfter
 }
 
-// ToAsk returns those of the nodes ahead of which it is not known yet whether they hear what comes by p. Each
-// is returned once: ask whether it has heard the message, and tell HeardBy.
+// ToAsk returns the nodes in ahead for which it is still unknown whether they receive messages on p. Each
+// node is returned once. The caller asks it whether it has received the message, and passes the answer to
+// HeardBy.
 func (n *Peers) ToAsk(p answering.Path, ahead []storage.NodeID) (out []storage.NodeID) {
 	path := n.path(p)
 	n.mu.Lock()
@@ -199,7 +201,7 @@ func (n *Peers) ToAsk(p answering.Path, ahead []storage.NodeID) (out []storage.N
 	return out
 }
 
-// Heard says whether this node has heard x.
+// Heard reports whether this node has received x.
 func (n *Peers) Heard(x answering.Exchange) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -207,8 +209,8 @@ func (n *Peers) Heard(x answering.Exchange) bool {
 	return ok && m.heard != 0 && m.xid == x.XID
 }
 
-// HeardBy takes the word of a node whether it has heard x, as this node has. If not, nobody waits for it any
-// more who came by the same path.
+// HeardBy records whether node id has also received x. If it has not, exchanges on the same path stop waiting
+// for that node.
 func (n *Peers) HeardBy(id storage.NodeID, x answering.Exchange, heard bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -220,7 +222,8 @@ func (n *Peers) HeardBy(id storage.NodeID, x answering.Exchange, heard bool) {
 	n.release(id, func(w *wait) bool { return w.path == m.path })
 }
 
-// Connected notes that the connection from a node has begun or ended. Nobody waits for a node that is gone.
+// Connected records that the connection from a node was opened or closed. No exchange waits for a
+// disconnected node.
 func (n *Peers) Connected(id storage.NodeID, is bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -232,7 +235,7 @@ func (n *Peers) Connected(id storage.NodeID, is bool) {
 	n.release(id, func(*wait) bool { return true })
 }
 
-// release ends the waiting of those that only waited for a node.
+// release removes node id from the waits selected by which, and ends those that have no node left.
 func (n *Peers) release(id storage.NodeID, which func(*wait) bool) {
 	n.silences++
 	for t, w := range n.waits { //tidy:sorted each wait by itself
@@ -251,7 +254,7 @@ func (n *Peers) path(p answering.Path) uint64 { return maphash.Comparable(n.seed
 
 func (n *Peers) node(id storage.NodeID) uint64 { return maphash.String(n.seed, string(id)) }
 
-// Note remembers that x was heard, before any other node is waited for.
+// Note records that x was received. It is called before waiting for other nodes.
 func (n *Peers) Note(x answering.Exchange, heard time.Time, p answering.Path) {
 	t, path := conversationOf(x), n.path(p)
 	n.mu.Lock()
@@ -264,14 +267,14 @@ func (n *Peers) Note(x answering.Exchange, heard time.Time, p answering.Path) {
 		m.repeats++
 	}
 	m.xid, m.heard, m.path, m.answered = x.XID, heard.UnixNano(), path, false
-	delete(n.waits, t) // Whoever waits there has its own time, which this one begins anew.
+	delete(n.waits, t) // An earlier wait keeps its own timer, and this message starts a new one.
 	if m.reportedFor(x.XID, heard) {
 		m.answered = true
 		n.hears(peerPath{path, m.by})
 	}
 }
 
-// Await gives the nodes ahead their time. It says whether one of them has answered x, which came by p.
+// Await waits for the nodes ahead, and reports whether one of them has answered x, which arrived on p.
 func (n *Peers) Await(ctx context.Context, x answering.Exchange, heard time.Time, p answering.Path,
 	ahead []storage.NodeID,
 ) bool {
@@ -289,7 +292,7 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 		return true
 	}
 	for _, id := range ahead {
-		if !n.silent(w.path, id) { // It may have said so since the decision.
+		if !n.silent(w.path, id) { // The node may have become silent since the decision.
 			w.ahead = append(w.ahead, id)
 		}
 	}
@@ -311,15 +314,15 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 		return true
 	}
 	for _, id := range w.ahead {
-		if n.late(id) == 0 { // Else it does hear.
+		if n.late(id) == 0 { // A busy node does receive the messages.
 			n.missed(peerPath{w.path, n.node(id)})
 		}
 	}
 	return false
 }
 
-// late returns how much longer than usual clients wait for a node at the moment, because so many ask it. It
-// is 0 if the node has not answered anybody just now.
+// late returns the extra time that clients currently wait for a node because of its load. It returns 0 if the
+// node has not answered any client within the last TakeoverStep.
 func (n *Peers) late(id storage.NodeID) time.Duration {
 	p := n.pace[n.node(id)]
 	if p.waited < int64(lateFrom) || n.clock.Now().UnixNano()-p.at > int64(TakeoverStep) {
@@ -335,8 +338,9 @@ func (n *Peers) Busy(id storage.NodeID) bool {
 	return n.late(id) > 0
 }
 
-// Overtaken says whether another node has answered x while x waited here for its turn. Who sends the same
-// again and again does not hear that node, and is answered by all.
+// Overtaken reports whether another node has answered x while x was queued here. It returns false for a
+// client that keeps repeating its message: that client does not get the other node's answers, so all nodes
+// answer it.
 func (n *Peers) Overtaken(x answering.Exchange, heard time.Time) bool {
 	if n.clock.Now().Sub(heard) < lateFrom {
 		return false
@@ -348,7 +352,7 @@ func (n *Peers) Overtaken(x answering.Exchange, heard time.Time) bool {
 	return ok && !again && m.reportedFor(x.XID, heard)
 }
 
-// Len returns how many messages this node has heard and remembers.
+// Len returns the number of received messages that this node remembers.
 func (n *Peers) Len() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -363,7 +367,7 @@ func (n *Peers) Len() int {
 	return count
 }
 
-// Answered remembers that this node has answered x.
+// Answered records that this node has answered x.
 func (n *Peers) Answered(x answering.Exchange) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -372,8 +376,8 @@ func (n *Peers) Answered(x answering.Exchange) {
 	}
 }
 
-// AnsweredBy remembers that the node from has answered x. If this node heard x as well, from hears what comes
-// by that path, and those before it who had their time do not.
+// AnsweredBy records that the node from has answered x. If this node also received x, it concludes that from
+// receives messages on that path, and counts a miss for each earlier node whose turn has passed.
 func (n *Peers) AnsweredBy(from storage.NodeID, x answering.Exchange) {
 	now, t := n.clock.Now().UnixNano(), conversationOf(x)
 	n.mu.Lock()
@@ -400,14 +404,14 @@ func (n *Peers) AnsweredBy(from storage.NodeID, x answering.Exchange) {
 	delete(n.waits, t)
 }
 
-// hears notes a sign that a node hears what comes by a path.
+// hears records evidence that a node receives the messages of a path.
 func (n *Peers) hears(e peerPath) {
 	if misses, _ := n.misses.Get(e); misses > 0 {
 		n.misses.Put(e, 0)
 	}
 }
 
-// missed notes that a node kept silent about what came by a path.
+// missed records that a node did not answer a message on a path.
 func (n *Peers) missed(e peerPath) {
 	misses, _ := n.misses.Get(e)
 	n.misses.Put(e, misses+1)
@@ -416,7 +420,7 @@ func (n *Peers) missed(e peerPath) {
 	}
 }
 
-// Copy returns what is known of the neighbours and was heard of x, to be changed without effect.
+// Copy returns an independent copy of the data about the other nodes and about x.
 func (n *Peers) Copy(x answering.Exchange, clock Clock) *Peers {
 	n.mu.Lock()
 	defer n.mu.Unlock()

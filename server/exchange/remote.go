@@ -11,22 +11,23 @@ import (
 	"port67/storage/lease"
 )
 
-// remoteOffers is what other nodes have said that they have on offer. Each node hears of every OFFER of the
-// cluster, most of them for clients that it never serves: so there is no pointer and no text in these tables,
-// and one word costs a few look-ups.
+// remoteOffers holds the offers that other nodes have reported. Each node is notified of every OFFER in the
+// cluster, mostly for clients that it never serves. The tables therefore contain no pointers or strings, and
+// a notice costs only a few lookups.
 type remoteOffers struct {
-	byName map[uint64]remoteOffer // by the client's name among nodes
-	byAddr map[[16]byte]uint64    // names
-	// offered and answered are in the order of their ends. A place is void if the offer has another serial.
+	byName map[uint64]remoteOffer // by remoteName
+	byAddr map[[16]byte]uint64    // the values are keys of byName
+	// offered and answered are in order of expiry. An entry is stale if the offer has a different serial.
 	offered  []remotePlace
 	answered []remotePlace
 	serial   uint64
-	// unread is what was heard and is not in these tables yet, in its order; read is when they were used last.
+	// unread queues the notices that are not in the tables yet. read is the time when the tables were last
+	// used.
 	unread []notice
 	read   time.Time
 }
 
-// notice is the word of another node that it has offered an address to a client, or answered its REQUEST.
+// notice is another node's report that it has offered an address to a client, or answered its REQUEST.
 type notice struct {
 	name     uint64
 	addr     [16]byte
@@ -35,9 +36,9 @@ type notice struct {
 	answered bool
 }
 
-// A node that serves clients reads what others say as soon as noticesSoon of them have come. One that has not
-// for idleAfter reads nothing, and keeps the last noticesMost: to read them all takes some ten milliseconds
-// when it is asked again, and what it forgets are offers that nobody has taken while many others were made.
+// A node that serves clients processes notices as soon as noticesSoon have arrived. A node that has served
+// none for idleAfter only keeps the last noticesMost. Processing them takes about ten milliseconds at its
+// next client, and the discarded notices are offers that stayed unaccepted while many others were made.
 const (
 	noticesSoon = 64
 	noticesMost = 8192
@@ -54,19 +55,19 @@ func (o *remoteOffer) address() netip.Addr { return netip.AddrFrom16(o.addr).Unm
 
 type remotePlace struct {
 	name, serial uint64
-	// latest is a moment of cluster time by which the log has said whose the address is, if it has.
+	// latest is a cluster time by which the address was committed, if it was committed at all.
 	latest lease.Instant
 }
 
-// answeredFor is how long an address stays on hold after another node has answered the REQUEST for it, unless
-// this node's copy of the state shows the lease before. A node that is further behind makes no offers.
+// answeredFor is the time for which an address stays on hold after another node has answered the REQUEST for
+// it, unless this node's state shows the lease earlier. A node that lags further behind makes no offers.
 const answeredFor = 3 * time.Second
 
 func newRemoteOffers() remoteOffers {
 	return remoteOffers{byName: make(map[uint64]remoteOffer), byAddr: make(map[[16]byte]uint64)}
 }
 
-// remoteName returns how the client of x is known among nodes.
+// remoteName returns the number by which the nodes identify the client of x.
 func remoteName(x answering.Exchange) uint64 {
 	name := x.Client
 	if x.Relay.Is4() {
@@ -76,13 +77,13 @@ func remoteName(x answering.Exchange) uint64 {
 	return name
 }
 
-// OfferedElsewhere takes the word of another node that it has a on offer to the client of x.
+// OfferedElsewhere records that another node has offered a to the client of x.
 func (t *Offers) OfferedElsewhere(x answering.Exchange, a netip.Addr, now time.Time) {
 	t.hear(notice{name: remoteName(x), addr: a.As16(), at: now.UnixNano()}, now)
 }
 
-// AnsweredElsewhere takes the word of another node that it has answered x, which asked for an address. The
-// log has said whose that is, not later than at latest.
+// AnsweredElsewhere records that another node has answered x, a request for an address. The result was
+// committed no later than latest.
 func (t *Offers) AnsweredElsewhere(x answering.Exchange, latest lease.Instant, now time.Time) {
 	t.hear(notice{name: remoteName(x), latest: latest, answered: true, at: now.UnixNano()}, now)
 }
@@ -100,7 +101,7 @@ func (t *Offers) hear(n notice, now time.Time) {
 	}
 }
 
-// readNotices brings the tables of others' offers up to date.
+// readNotices applies the unread notices to the tables of other nodes' offers.
 func (t *Offers) readNotices(now time.Time) {
 	for i := range t.others.unread {
 		if n := &t.others.unread[i]; n.answered {
@@ -151,8 +152,8 @@ func (t *Offers) readAnswered(n *notice) {
 	t.others.answered = append(t.others.answered, remotePlace{n.name, o.serial, n.latest})
 }
 
-// expireRemote ends the holds of other nodes' offers that are over. One that ends later than any could that
-// begins now is over, too: the clock was set back.
+// expireRemote removes the expired holds of other nodes' offers. A hold that ends too far in the future also
+// counts as expired, because the clock was set back.
 func (t *Offers) expireRemote(now time.Time) {
 	from, to := now.UnixNano(), now.Add(2*holdFor).UnixNano()
 	over := func(q remotePlace) bool {
@@ -170,7 +171,7 @@ func (t *Offers) expireRemote(now time.Time) {
 	}
 }
 
-// shown says whether v has applied what the log has said of the first of answered.
+// shown reports whether v has applied the committed result for the first entry of answered.
 func (r *remoteOffers) shown(v storage.View) bool {
 	q := r.answered[0]
 	o := r.byName[q.name]
@@ -181,7 +182,7 @@ func (r *remoteOffers) shown(v storage.View) bool {
 	return ok && l.FreeFrom() > v.Clock()
 }
 
-// forgetAnswered ends the first of answered.
+// forgetAnswered removes the first entry of answered and its hold.
 func (t *Offers) forgetAnswered() {
 	if q := t.others.answered[0]; t.others.byName[q.name].serial == q.serial {
 		t.forgetRemote(q.name)

@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// sendersKept is how many of those who run into one limit are told apart.
+	// sendersKept is the number of senders that are tracked per limit.
 	sendersKept = 8
-	// firstReport is how long after the first drop, and nextReport how long after the last report, the log is
-	// told who talks most.
+	// firstReport is the delay from the first drop until the top senders are logged. nextReport is the
+	// interval between further reports.
 	firstReport = time.Second
 	nextReport  = time.Minute
 )
 
-// TopSenders finds who runs into limits most (W-035), in a table of fixed size. A newcomer takes the place of
-// the one with the fewest drops, and its number: so a number is never too small, and whoever has more than
-// its share of the drops is there.
+// TopSenders finds the senders that exceed the limits most often (W-035), in a table of fixed size. A new
+// sender replaces the one with the fewest drops and inherits its count. A count is therefore never too low,
+// and every sender with more than its share of the drops is in the table.
 type TopSenders struct {
 	mu     sync.Mutex
 	due    time.Time // of the next report
@@ -36,16 +36,16 @@ type sender struct {
 	at    netip.Addr
 }
 
-// Report is who ran into a limit most since the report before.
+// Report describes the sender that exceeded a limit most often since the previous report.
 type Report struct {
 	Limit   outcome.Limit
 	Who     string
-	At      netip.Addr // in the subnet that it is in
-	Dropped uint64     // of who, at most
+	At      netip.Addr // an address in the sender's subnet
+	Dropped uint64     // upper bound of the sender's drops
 	All     uint64
 }
 
-// Note takes it that a message ran into l, and returns what the log should be told now: mostly nothing.
+// Note records that a message exceeded l, and returns the reports that are due, usually none.
 func (t *TopSenders) Note(l outcome.Limit, name uint64, in *answering.Ingress, now time.Time,
 	g *answering.Glance,
 ) []Report {
@@ -70,8 +70,8 @@ func (t *TopSenders) Note(l outcome.Limit, name uint64, in *answering.Ingress, n
 	return t.reports(now)
 }
 
-// reports returns what is due at now. A moment that is long past, or too far ahead because the clock was set
-// back, is none.
+// reports returns the reports that are due at now. It schedules a new first report if the due time is long
+// past, or too far ahead because the clock was set back.
 func (t *TopSenders) reports(now time.Time) []Report {
 	wait := t.due.Sub(now)
 	switch {
@@ -112,7 +112,7 @@ func placeOf(in *answering.Ingress, g *answering.Glance) netip.Addr {
 	return netip.Addr{}
 }
 
-// whoRan says in words who ran into l. What clients say of themselves is shown as hex digits.
+// whoRan describes the sender that exceeded l. Values that clients supply are shown in hexadecimal.
 func whoRan(l outcome.Limit, in *answering.Ingress, g *answering.Glance) string {
 	path := "interface " + in.Interface
 	if !g.Relay.IsUnspecified() {
