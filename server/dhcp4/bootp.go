@@ -12,14 +12,15 @@ import (
 	"port67/storage/lease"
 )
 
-// bootpSizeMin is the size of a BOOTP message (RFC 951 §3), and bootpOverhead what IP and UDP add to it.
+// bootpSizeMin is the size of a BOOTP message (RFC 951 §3). bootpOverhead is the size of the IP and UDP
+// headers.
 const (
 	bootpSizeMin  = 300
 	bootpOverhead = 28
 )
 
-// bootKey returns who a BOOTP client is: its hardware, whatever else it says (BP-003). Hardware of zeros is
-// no hardware: many devices that have not found theirs would be one client.
+// bootKey returns the key of a BOOTP client, which is always its hardware address (BP-003). It refuses an
+// all-zero address, because all devices that failed to read their address would become one client.
 func (q *Query) bootKey() (lease.Key, bool) {
 	hw := q.Hardware()
 	if q.HType == 0 || !slices.ContainsFunc(hw, func(o byte) bool { return o != 0 }) {
@@ -30,9 +31,9 @@ func (q *Query) bootKey() (lease.Key, bool) {
 
 // bootp decides about a BOOTREQUEST (RFC 951 §7.3, RFC 1542 §5, RFC 1534 §2).
 //
-// There is one message and one answer, and the client then uses the address without end: what it is told has
-// to be committed first, also where the address is reserved for it. Only what the log has promised it for
-// ever already is told again by any node that hears it. Who answers first is decided as for a DISCOVER.
+// BOOTP has one request and one reply, after which the client uses the address permanently. The address must
+// therefore be committed first, even if it is reserved. Only an address that already has an infinite booking
+// can be repeated by any node without a commit. The nodes answer in the same order as for a DISCOVER.
 func (c *chooser) bootp() Decision {
 	has := c.query.CIAddr
 	if c.query.Relayed() || !addressed(c.ingress) || !unicast(has) {
@@ -78,8 +79,9 @@ func (c *chooser) bootp() Decision {
 	return d
 }
 
-// bootAddr returns the address that the client should have: its own, the one it names if that is free, a free
-// one of this node's part, a free one of anybody's. booked says that it is the client's for ever.
+// bootAddr returns the address for the client. In order of preference, that is its own address, the one it
+// names if free, a free one of this node's share, or any free one. booked is true if the client has an
+// infinite booking of it.
 func (c *chooser) bootAddr() (a netip.Addr, booked bool, r storage.Refusal) {
 	client, own, taken := c.client(), c.view.BucketsOf(c.self.Node), c.self.Offers.Held()
 	link, wish := c.Path.Link, c.query.CIAddr
@@ -95,9 +97,9 @@ func (c *chooser) bootAddr() (a netip.Addr, booked bool, r storage.Refusal) {
 	return a, booked, r
 }
 
-// knows says whether the client has an address by other means and wants no more than its file (BP-020): it
-// names one (ciaddr) that the log would not give it, and none is reserved for it. It is told its own address
-// again, as in DHCPINFORM, which grants nothing. a is what the log would give it.
+// knows reports whether the client got its address by other means and only wants its boot file (BP-020): its
+// ciaddr differs from a, the address that the log would give it, and a is not reserved. As with DHCPINFORM,
+// the reply repeats the client's address and grants nothing.
 func (c *chooser) knows(a netip.Addr) bool {
 	if !unicast(c.query.CIAddr) || a == c.query.CIAddr {
 		return false
@@ -110,14 +112,13 @@ func (c *chooser) knows(a netip.Addr) bool {
 	return !reserved
 }
 
-// bootServed says whether BOOTP clients like this one are served on the link: it has a reservation, or there
-// are pools for it.
+// bootServed reports whether the link serves this BOOTP client, through a reservation or a pool.
 func (c *chooser) bootServed() bool {
 	_, known := c.reservation(c.place.link)
 	return known || c.bootPools()
 }
 
-// bootPools says whether the link has pools for BOOTP that are open to the client.
+// bootPools reports whether the link has pools for BOOTP that are open to the client.
 func (c *chooser) bootPools() bool {
 	res, _ := c.reservation(c.place.link)
 	for _, s := range c.place.link.Subnets {
@@ -131,8 +132,8 @@ func (c *chooser) bootPools() bool {
 	return false
 }
 
-// bootUnwanted returns how the exchange ends if the message is none that e lets us answer: too short
-// (BP-014), meant for another server (BP-010), or for a boot file that there is not (BP-012); else 0.
+// bootUnwanted returns the outcome if the settings e forbid an answer, otherwise 0. The message may be too
+// short (BP-014), be meant for another server (BP-010), or name an unknown boot file (BP-012).
 func (c *chooser) bootUnwanted(e *config.Effective) outcome.Outcome {
 	switch {
 	case c.query.Size < bootpSizeMin && !e.BOOTP.ShortRequests:
@@ -145,8 +146,8 @@ func (c *chooser) bootUnwanted(e *config.Effective) outcome.Outcome {
 	return 0
 }
 
-// isOurs says whether name is one of ours: the one that clients are told, that of a node, or an address that
-// counts as ours (RFC 951 §7.3).
+// isOurs reports whether name refers to this cluster: it is the configured server name or next server, the
+// name of a node, or an address of the cluster (RFC 951 §7.3).
 func (c *chooser) isOurs(name string, e *config.Effective) bool {
 	if strings.EqualFold(name, e.ServerName) || name == e.NextServer.String() {
 		return true
@@ -165,8 +166,7 @@ func (c *chooser) isOurs(name string, e *config.Effective) bool {
 	return ours || service || local(c.ingress, a)
 }
 
-// bootFileKnown says whether the file that the client names, if it does, is known by that name or is the one
-// that clients are told.
+// bootFileKnown reports whether the client names no file, a known file, or the configured boot file.
 func bootFileKnown(q *Query, e *config.Effective) bool {
 	if len(q.File) == 0 || string(q.File) == e.BootFile {
 		return true
@@ -175,7 +175,7 @@ func bootFileKnown(q *Query, e *config.Effective) bool {
 	return ok
 }
 
-// bootReply makes the BOOTREPLY of a decision and the cluster's word on it. There is no denial in BOOTP.
+// bootReply builds the BOOTREPLY from a decision and the cluster's result. BOOTP has no negative reply.
 func (d *Decision) bootReply(r storage.Result) (Message, outcome.Outcome) {
 	switch r.Refusal {
 	case storage.Granted:
@@ -197,12 +197,12 @@ func (d *Decision) bootReply(r storage.Result) (Message, outcome.Outcome) {
 	}
 	m := d.header(0)
 	m.Hops, m.Secs, m.CIAddr = q.Hops, q.Secs, q.CIAddr // BP-016, BP-017
-	if !unicast(q.CIAddr) {                             // Who knows its address is told none (RFC 951 §3).
+	if !unicast(q.CIAddr) {                             // No yiaddr if the client has an address (RFC 951 §3).
 		m.YIAddr = a
 	}
 	d.boot(&m, g.Effective)
 	if m.SIAddr.IsUnspecified() {
-		m.SIAddr = source(&m, d.ingress) // RFC 951 §7.3: our own.
+		m.SIAddr = source(&m, d.ingress) // RFC 951 §7.3: this node's address.
 	}
 	m.File = bootFile(q, g.Effective, m.File)
 	m.broadcast(g.AlwaysBroadcast)
@@ -215,8 +215,8 @@ func (d *Decision) bootReply(r storage.Result) (Message, outcome.Outcome) {
 	return m, 0
 }
 
-// bootFile returns the boot file for a client: where the one is that it names (BP-011), what is configured,
-// the name it gives (BP-012).
+// bootFile returns the boot file for a client: the path of the file that it names (BP-011), otherwise the
+// configured file, otherwise the name that it sent (BP-012).
 func bootFile(q *Query, e *config.Effective, configured string) string {
 	if path, ok := e.BOOTP.Path(string(q.File)); ok {
 		return path
@@ -227,8 +227,8 @@ func bootFile(q *Query, e *config.Effective, configured string) string {
 	return configured
 }
 
-// bootSize returns the largest datagram that a BOOTP client takes: one with a vendor area of 64 octets, one
-// as large as its own, or what it says (BP-006).
+// bootSize returns the largest datagram that a BOOTP client accepts: the size in option 57 if present,
+// otherwise the size of its request, with a vendor area of at least 64 octets (BP-006).
 func (q *Query) bootSize(in *answering.Ingress) int {
 	if b, _ := q.Options.Get(optMaxSize); len(b) == 2 {
 		return q.maxSize(in)
@@ -240,15 +240,15 @@ func (q *Query) bootSize(in *answering.Ingress) int {
 	return max(min(q.Size+bootpOverhead, most), bootpSizeMin+bootpOverhead)
 }
 
-// bootOrder is the options that a vendor area of 64 octets is for, the most wanted first (RFC 1497; BP-006).
-// It never changes.
+// bootOrder lists the options that a vendor area of 64 octets is used for, most important first (RFC 1497;
+// BP-006). It never changes.
 var bootOrder = [...]uint8{
 	optSubnetMask, optRouter, optDNS, optDomainName, optHostname, optRootPath, optBootSize, optExtensionsPath,
 }
 
-// bootOptions returns the options of a BOOTREPLY: those of bootOrder, then all others that are configured, as
-// far as they are not for DHCP alone (BP-005). A client cannot ask for any. Its identifier, which does not
-// name it here, goes back where options always do (BP-003).
+// bootOptions returns the options of a BOOTREPLY: those of bootOrder, then all other configured options that
+// are not specific to DHCP (BP-005). A BOOTP client cannot request options. Its client identifier does not
+// identify it, and is echoed only if options are always sent (BP-003).
 func (d *Decision) bootOptions(m *Message, g *grant) []ReplyOption {
 	b := builder{d: d, g: g, list: make([]ReplyOption, 0, 16)}
 	b.mask()
@@ -273,8 +273,8 @@ func (d *Decision) bootOptions(m *Message, g *grant) []ReplyOption {
 	return list
 }
 
-// bootDestination says where a BOOTREPLY goes (RFC 1542 §5.4; BP-013). Other than in DHCP a client that has
-// its address is reached there, whatever relay its message came through.
+// bootDestination returns the destination of a BOOTREPLY (RFC 1542 §5.4; BP-013). Unlike in DHCP, a client
+// that has an address is answered at that address, even if its message came through a relay agent.
 //
 //	ciaddr set      to ciaddr, port 68
 //	giaddr set      to the relay at giaddr, port 67

@@ -12,7 +12,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The options that this package reads or writes by itself (RFC 2132, and as named).
+// The options that this package itself reads or writes (RFC 2132 unless noted).
 const (
 	optSubnetMask       = 1
 	optRouter           = 3
@@ -52,8 +52,8 @@ const (
 	optMSRoutes         = 249
 )
 
-// The sizes beyond which a client's word is not taken into the log. No option by itself is longer than 255
-// octets; pieces of options add up (RFC 3396).
+// The maximum sizes of client-supplied values that are stored in the log. A single option has at most 255
+// octets, but the fragments of an option are concatenated (RFC 3396).
 const (
 	clientIDLenMax  = 255
 	hostnameLenMax  = 253
@@ -62,12 +62,13 @@ const (
 
 var broadcastAddr = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
-// ClientIDLenMin is how many octets a client identifier has at least (RFC 2132 §9.14). A shorter one is none.
+// ClientIDLenMin is the minimum length of a client identifier (RFC 2132 §9.14). A shorter one is ignored.
 const ClientIDLenMin = 2
 
-// ClientKey returns who the client is for us: its client identifier, else its hardware type and address
-// (V4-080, V4-081; RFC 2131 §4.2). An identifier of less than two octets is none (V4-084), nor is one that no
-// single option could hold. It is false for a client that nothing identifies (V4-007).
+// ClientKey returns the key that identifies the client: its client identifier, otherwise its hardware type
+// and address (V4-080, V4-081; RFC 2131 §4.2). An identifier is ignored if it is shorter than two octets
+// (V4-084) or too long for a single option. ClientKey returns false if nothing identifies the client
+// (V4-007).
 func (q *Query) ClientKey() (lease.Key, bool) {
 	if q.Type == 0 {
 		return q.bootKey()
@@ -81,16 +82,16 @@ func (q *Query) ClientKey() (lease.Key, bool) {
 	return "", false
 }
 
-// transaction returns how q shows the client with Key k.
+// transaction returns the Transaction of q for the client with key k.
 func (q *Query) transaction(k lease.Key) answering.Transaction {
 	return answering.Transaction{Key: k, XID: q.XID, HType: q.HType, HLen: q.HLen, CHAddr: q.CHAddr}
 }
 
-// recognised returns the client as it is known if it was offered a under another name: some firmware shows an
-// identifier in its DISCOVER and none in its REQUEST, or the other way round
-// (design/clients.md#missing-identifiers). It is the same client if it goes on with the transaction from the
-// same hardware address; and if the log made the offer, if the address was held for the same machine. From
-// then on its identifier is what it is known by.
+// recognised returns the Sender with the identity under which a was offered to it. Some firmware sends a
+// client identifier in its DISCOVER but not in its REQUEST, or the reverse
+// (design/clients.md#missing-identifiers). The client is the same if it continues the transaction from the
+// same hardware address or, for an offer made through the log, if a is held for the same machine. From then
+// on, the client is known by its identifier.
 func (c *chooser) recognised(a netip.Addr) Sender {
 	s := c.Sender
 	if c.view.Level() < 3 || len(s.query.Hardware()) == 0 {
@@ -116,7 +117,7 @@ func (c *chooser) recognised(a netip.Addr) Sender {
 	return s
 }
 
-// holder returns whom a node keeps offers for on a link where clients are matched by m.
+// holder returns the key under which offers are held for the client, on a link that matches clients by m.
 func (q *Query) holder(k lease.Key, m config.Match) lease.Key {
 	hw := q.Hardware()
 	switch {
@@ -129,7 +130,7 @@ func (q *Query) holder(k lease.Key, m config.Match) lease.Key {
 	return k
 }
 
-// owns says whether l was the client's when this node heard of it last. The log judges by more.
+// owns reports whether l belongs to the client, according to this node's state. The log applies more rules.
 func (s *Sender) owns(l *lease.Lease) bool {
 	match := config.MatchStrict
 	if s.place.link != nil {
@@ -145,8 +146,7 @@ func (s *Sender) owns(l *lease.Lease) bool {
 	return l.Client == s.Key || same && l.Varies && s.Key.IsHardware()
 }
 
-// firmware says whether the client is firmware that boots over the network, by what it says of itself: PXE,
-// HTTP boot, or iPXE.
+// firmware reports whether the client identifies itself as network boot firmware: PXE, HTTP boot or iPXE.
 func (q *Query) firmware() bool {
 	if q.Type == 0 {
 		return false
@@ -155,17 +155,17 @@ func (q *Query) firmware() bool {
 	return q.boots() || string(class) == "iPXE" || string(class) == "\x04iPXE"
 }
 
-// Relayed says whether the message came through a relay agent. A giaddr to which nobody could answer is none
-// (V4-010).
+// Relayed reports whether the message came through a relay agent. A giaddr that cannot receive a reply is
+// ignored (V4-010).
 func (q *Query) Relayed() bool {
 	g := q.GIAddr
 	return !g.IsUnspecified() && unicast(g)
 }
 
-// Hardware returns the part of CHAddr that is set. It is a part of q.
+// Hardware returns the used part of CHAddr. The slice points into q.
 func (q *Query) Hardware() []byte { return q.CHAddr[:min(int(q.HLen), len(q.CHAddr))] }
 
-// keys returns every Key that a reservation could know the client by.
+// keys returns every Key by which a reservation could match the client.
 func (q *Query) keys(k lease.Key) []lease.Key {
 	hw := q.Hardware()
 	if q.HType == 0 || len(hw) == 0 {
@@ -193,7 +193,7 @@ func (q *Query) asked() lease.Seconds {
 	return lease.Seconds(binary.BigEndian.Uint32(b))
 }
 
-// secs returns the seconds since the client began, in the order of octets that it must have meant (HA-003).
+// secs returns the seconds since the client began, correcting a swapped byte order (HA-003).
 func (q *Query) secs() uint16 {
 	if q.Secs&0xff == 0 {
 		return q.Secs >> 8
@@ -201,14 +201,14 @@ func (q *Query) secs() uint16 {
 	return q.Secs
 }
 
-// renewable says whether the client can be told to renew by a DHCPFORCERENEW that names this exchange
+// renewable reports whether the client can be told to renew by a DHCPFORCERENEW that names this exchange
 // (RFC 6704 §3.1.1).
 func (q *Query) renewable() bool {
 	algorithms, ok := q.Options.Get(optNonceCapable)
 	return ok && q.XID != 0 && forcerenew.Takes(algorithms)
 }
 
-// exchange returns the XID as commands carry it.
+// exchange returns the XID to store in commands, or 0 if the client does not support DHCPFORCERENEW.
 func (q *Query) exchange() uint32 {
 	if q.renewable() {
 		return q.XID
@@ -216,7 +216,7 @@ func (q *Query) exchange() uint32 {
 	return 0
 }
 
-// client returns what commands carry of the client.
+// client returns the description of the client for commands.
 func (q *Query) client(k lease.Key, classes []string) storage.Client {
 	return storage.Client{
 		Key: k, HType: q.HType, CHAddr: string(q.Hardware()),
@@ -225,7 +225,7 @@ func (q *Query) client(k lease.Key, classes []string) storage.Client {
 	}
 }
 
-// relayInfo returns option 82 as commands carry it.
+// relayInfo returns option 82 for commands, or "" if it is too long.
 func (q *Query) relayInfo() string {
 	b, _ := q.Options.Get(optRelayInfo)
 	if len(b) > relayInfoLenMax {
@@ -243,7 +243,7 @@ func (s *Sender) reservation(link *config.Link) (*config.CompiledReservation, bo
 	return link.ReservationFor(&id)
 }
 
-// identity returns what reservations may know the client by.
+// identity returns the identifiers by which reservations can match the client.
 func (s *Sender) identity() config.Shown {
 	relayInfo := ""
 	if s.Config.ReservesPlaces() {
@@ -264,7 +264,7 @@ func addrOf(b []byte) (netip.Addr, bool) {
 	return netip.AddrFrom4([4]byte(b)), true
 }
 
-// unicast says whether a datagram can be addressed to a.
+// unicast reports whether a datagram can be addressed to a.
 func unicast(a netip.Addr) bool {
 	return a.Is4() && !a.IsUnspecified() && !a.IsMulticast() && !a.IsLoopback() && a.As4()[0] < 240
 }

@@ -12,54 +12,54 @@ import (
 	"port67/storage/lease"
 )
 
-// hopsMax is how many relays a message may have passed.
+// hopsMax is the maximum number of relay agents that a message may have passed.
 const hopsMax = 16
 
-// Self is what the deciding node knows beside the replicated state.
+// Self holds what the deciding node knows in addition to the replicated state.
 type Self struct {
 	Node storage.NodeID
-	// Exchange is how nodes call the message.
+	// Exchange identifies the message among the nodes.
 	Exchange answering.Exchange
-	// Upper is a moment that cluster time has not passed; it counts only if Anchored.
+	// Upper is an upper bound of cluster time. It is valid only if Anchored is true.
 	Upper    lease.Instant
 	Anchored bool
-	// Late is for how long the message has waited here, if it was not looked at promptly, and never less.
+	// Late is an upper bound of the time that the message has waited here, or 0 if it was handled promptly.
 	Late lease.Seconds
-	// InTouch says that the leader was heard from lately, so that offers may be made.
+	// InTouch is true if the leader was heard from recently, so that offers may be made.
 	InTouch bool
-	// Leader is the node that leads, as far as this one knows; it may be empty.
+	// Leader is the leader as far as this node knows. It may be empty.
 	Leader storage.NodeID
 	// Handover is the number of buckets that the leader leaves to its followers.
 	Handover answering.Handover
-	// Waited says that the nodes ahead have had their time: it is this node's turn whoever they are.
+	// Waited is true if this node has already waited for the nodes ahead, so that it is now its turn.
 	Waited bool
-	// Trace is told how the decision and the reply to it came about; nil if nobody wants to know.
+	// Trace records how the decision and the reply were made. It may be nil.
 	Trace  *Trace
 	Offers answering.Offers
 	Peers  answering.Peers
-	// Probes may be nil: then nothing is probed.
+	// Probes may be nil, in which case nothing is probed.
 	Probes Probes
-	// Classes are those of the view's configuration. They may be nil if it has no Named ones.
+	// Classes are the classes of the view's configuration. They may be nil if it has no Named classes.
 	Classes Classes
 }
 
-// Classes finds the classes of clients, lent to Decide.
+// Classes evaluates class tests for Decide.
 type Classes interface {
-	// Of returns those of the configuration's Named classes that the sender of q is in, in their order, and
-	// the errors of the tests that failed; these count as false. relayInfo stands for option 82 of q; known
-	// says whether the client has a reservation on its link.
+	// Of returns, in order, the Named classes that the sender of q is in, and the errors of failed tests,
+	// which count as false. relayInfo replaces option 82 of q. known is true if the client has a reservation
+	// on its link.
 	Of(q *Query, in *answering.Ingress, relayInfo []byte, known bool) ([]string, []error)
 }
 
-// Decide says what should be done about one client message, as far as this node can know.
+// Decide returns the decision about one client message, based on this node's knowledge.
 //
-// It finds the client's link and its state (RFC 2131 §4.3.2), and asks view for an address where one is
-// wanted. view may be behind the cluster: therefore a Decision that grants or denies an address is a
-// Proposal, and only the committed Result of its Command is true. An Answer without one binds nobody
-// (DHCPINFORM), or stays within what the log has promised already (an offer, a renewal inside its booking).
+// It finds the client's link and state (RFC 2131 §4.3.2), and asks view for an address if one is needed.
+// Because view may lag behind the cluster, a Decision that grants or denies an address is a Proposal, and
+// only the committed Result of its Command is authoritative. An Answer without a Proposal binds nothing
+// (DHCPINFORM), or stays within what the log already guarantees (an offer, a renewal within its booking).
 //
-// Decide cannot fail: a message that deserves no answer is a Decision to be silent. It keeps q and in until
-// Reply.
+// Decide cannot fail: for a message that gets no answer, it sets Silence. The Decision refers to q and in
+// until Reply has been called.
 func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Decision {
 	view = self.Trace.begin(view, self.Waited)
 	key, identified := q.ClientKey()
@@ -94,13 +94,12 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 	return d
 }
 
-// chooser makes a Decision: it has what is known of the message, and of its sender as far as it was found
-// out.
+// chooser makes a Decision. It holds the message and what has been determined about its sender so far.
 type chooser struct {
 	Sender
 	view storage.View
 	self *Self
-	near [4]*config.CompiledSubnet // memory for the subnets in which the client may be
+	near [4]*config.CompiledSubnet // storage for the client's candidate subnets
 }
 
 // decide decides by the message type. The Sender of the Decision is not set yet.
@@ -120,9 +119,9 @@ func (c *chooser) decide() Decision {
 	return c.bootp()
 }
 
-// meet finds out on which link the client is, which classes it is in, and under which address this node
-// answers it. has is an address that the client is known to have there, or invalid. It returns how the
-// exchange ends if the client is not served, else 0.
+// meet determines the client's link and classes, and the server identifier of the reply. has is an address
+// that the client is known to have on the link, or invalid. meet returns an outcome if the client is not
+// served, otherwise 0.
 func (c *chooser) meet(has netip.Addr) outcome.Outcome {
 	if o := c.locate(has); o != 0 {
 		return o
@@ -134,8 +133,8 @@ func (c *chooser) meet(has netip.Addr) outcome.Outcome {
 	return c.identify()
 }
 
-// locate puts the client on its link; has is an address that it is known to have there, or invalid. It
-// returns how the exchange ends if there is no such link, else 0.
+// locate determines the client's link. has is an address that the client is known to have on the link, or
+// invalid. locate returns an outcome if no link is found, otherwise 0.
 func (c *chooser) locate(has netip.Addr) outcome.Outcome {
 	if c.Irregular == 0 && c.query.relayBroken() {
 		c.Irregular = outcome.BrokenRelayInfo
@@ -150,7 +149,7 @@ func (c *chooser) locate(has netip.Addr) outcome.Outcome {
 	return 0
 }
 
-// path returns the way by which the message came to a link of that name.
+// path returns the Path of the message for the named link.
 func (c *chooser) path(link string) answering.Path {
 	if c.query.Relayed() {
 		return answering.Path{Link: link, Relay: c.query.GIAddr}
@@ -158,8 +157,8 @@ func (c *chooser) path(link string) answering.Path {
 	return answering.Path{Link: link, Relay: netip.IPv4Unspecified()}
 }
 
-// classified returns the client as it is at p, with its classes. On a link that has no subnet nobody is
-// known. The tests of classes know who has a reservation by anything but a class.
+// classified returns the Sender at p, with its classes. On a link without a subnet, every client is unknown.
+// Class tests see a client as known if it has a reservation that does not match by class.
 func (c *chooser) classified(p place) Sender {
 	s := c.Sender
 	s.place = p
@@ -183,9 +182,9 @@ func (c *chooser) classified(p place) Sender {
 	return s
 }
 
-// recalled returns option 82 of the message. A renewal does not pass the relay: then it is what came with the
-// last message of the client that did, if the client has that lease still (V4-155), and so is the class by
-// which it has its reservation.
+// recalled returns option 82 of the message. A renewal bypasses the relay agent, so for a renewal recalled
+// returns the option 82 and the reservation's class that are stored in the client's lease, if the client
+// still has that lease (V4-155).
 func (s *Sender) recalled(view storage.View) (relayInfo []byte, class string) {
 	info, ok := s.query.Options.Get(optRelayInfo)
 	if ok || s.query.Relayed() || s.query.CIAddr.IsUnspecified() {
@@ -198,7 +197,7 @@ func (s *Sender) recalled(view storage.View) (relayInfo []byte, class string) {
 	return []byte(l.RelayInfo), l.Class
 }
 
-// client returns what commands carry of the client. It is located and classified before.
+// client returns the description of the client for commands. The client must be located and classified first.
 func (c *chooser) client() storage.Client {
 	out := c.query.client(c.Key, c.Classes)
 	if out.Hostname == "" && !c.view.KeepsNames() {
@@ -209,15 +208,14 @@ func (c *chooser) client() storage.Client {
 	return out
 }
 
-// Offer returns what a node remembers of its offer of a.
+// Offer returns the record that a node keeps of its offer of a.
 func (s *Sender) Offer(a netip.Addr) answering.Offer {
 	return answering.Offer{
 		Addr: a, Transaction: s.query.transaction(s.Key), Relay: s.Path.Relay, Config: s.Config, Classes: s.Classes,
 	}
 }
 
-// identify finds the server identifier of the reply. It returns how the exchange ends if there is none, else
-// 0.
+// identify sets the server identifier of the reply. It returns an outcome if there is none, otherwise 0.
 func (c *chooser) identify() outcome.Outcome {
 	c.serverID = identifier(&c.place, c.query, c.ingress)
 	if !unicast(c.serverID) {
@@ -226,9 +224,10 @@ func (c *chooser) identify() outcome.Outcome {
 	return 0
 }
 
-// identifier returns the server identifier for a reply: what the relay demands (V4-059), what the client
-// chose and is known to be ours, the address a client without a relay has sent to, the service address of the
-// link, the address a relay has sent to, this node's address on the link (HA-001).
+// identifier returns the server identifier for a reply. It is the first of these that applies: the relay
+// agent's override (V4-059), the identifier of ours that the client chose, the destination of a direct
+// client's unicast, the link's service address, the destination of a relay agent's unicast, and this node's
+// address on the link (HA-001).
 func identifier(p *place, q *Query, in *answering.Ingress) netip.Addr {
 	if a, ok := q.relayAddr(raiServerID); ok && unicast(a) {
 		return a
@@ -249,7 +248,7 @@ func identifier(p *place, q *Query, in *answering.Ingress) netip.Addr {
 	return in.Own()
 }
 
-// addressed says whether the datagram was sent to this node alone.
+// addressed reports whether the datagram was sent to this node alone.
 func addressed(in *answering.Ingress) bool {
 	if !unicast(in.Dst) {
 		return false
@@ -262,9 +261,8 @@ func addressed(in *answering.Ingress) bool {
 	return true
 }
 
-// otherServer says whether the client names a server identifier that is not ours: neither an address of this
-// node or of any member, nor a service address, past ones of both included (HA-001), nor what the relay has
-// told it (V4-126).
+// otherServer reports whether the client names the server identifier of a foreign server. Current and former
+// node addresses and service addresses are ours (HA-001), and so is the relay agent's override (V4-126).
 func (c *chooser) otherServer() bool {
 	sid, ok := c.query.addr(optServerID)
 	if !ok || local(c.ingress, sid) || slices.Contains(c.ingress.Loopback, sid) {
@@ -283,9 +281,9 @@ func (c *chooser) otherServer() bool {
 // ServerID returns the server identifier that a message names (RFC 2132 §9.7).
 func (q *Query) ServerID() (netip.Addr, bool) { return q.addr(optServerID) }
 
-// ForeignServer returns the server that a reply is from which came from source: its server identifier, or
-// source if it names none. It is invalid if that is one of the cluster's, or of a relay agent that speaks
-// for a server (RFC 5107): only what passed one has a giaddr.
+// ForeignServer returns the address of the server that sent reply q: its server identifier, or source if it
+// has none. The result is invalid if the address belongs to the cluster, or to a relay agent that overrides
+// the server identifier (RFC 5107). Only a relayed reply, which has a giaddr, can be the latter.
 func ForeignServer(view storage.View, q *Query, source netip.Addr) netip.Addr {
 	a, ok := q.ServerID()
 	if !ok {

@@ -12,99 +12,99 @@ import (
 	"port67/storage/lease"
 )
 
-// Decision is what should be done about one message. The first of these that is set counts:
+// Decision describes how to handle one message. The first of these fields that is set takes precedence:
 //
 //	Silence   the exchange ends without an answer
-//	Ahead     other nodes should answer before this one; after that it is decided anew
-//	Proposal  the cluster has to agree before the client is told
-//	Answer    what this node may tell the client by itself
+//	Ahead     other nodes should answer before this one; then Decide runs again
+//	Proposal  the cluster must commit it before the client is answered
+//	Answer    this node may answer without the cluster
 type Decision struct {
 	Sender
-	// Silence is how the exchange ends without an answer; 0: it goes on.
+	// Silence is the outcome if the exchange ends without an answer, otherwise 0.
 	Silence outcome.Outcome
-	// Ahead is the nodes that should answer before this one, first the first; this one waits for each a while.
+	// Ahead lists, in order, the nodes that should answer before this one. This node waits a while for each.
 	Ahead    []storage.NodeID
 	Proposal Proposal
 	Answer   Answer
-	// Reply is the type of the message that the client gets, 0 if none is sent: OfferMsg, or ACK, which the
-	// cluster may turn into NAK. A BOOTREPLY is sent without a type.
+	// Reply is the type of the reply: OfferMsg, ACK (which the cluster's result may turn into a NAK), or 0 if
+	// none is sent. A BOOTREPLY is sent without a type.
 	Reply MessageType
-	// Probe is the address that is new to the client and has to be probed before it is offered; its Addr is
-	// invalid if there is none.
+	// Probe is set if the address is new to the client and must be probed before it is offered. Otherwise its
+	// Addr is invalid.
 	Probe Probe
-	// Drop asks to forget what is on offer to the client on the link, also beside a Silence.
+	// Drop tells the caller to remove the client's offer on the link. It also applies together with Silence.
 	Drop bool
 }
 
-// Proposal is what the cluster has to agree to before the client is told.
+// Proposal is a command that the cluster must commit before the client is answered.
 type Proposal struct {
 	Command storage.Command // nil: the cluster is not asked
-	// Fallback says that the Answer beside it may be told if the cluster cannot be asked.
+	// Fallback is true if the decision's Answer may be sent when the cluster is unavailable.
 	Fallback bool
-	// Stranger says that the Command is for somebody who may be made up: it is about an address that the
-	// client does not hold, and that neither a node has offered nor the configuration has promised to it.
+	// Stranger is true if the Command is for a client that may be forged: the client does not hold the
+	// address, no node has offered it to the client, and it is not reserved for the client.
 	Stranger bool
-	// Rapid says that the Command binds what the client discovers, without an OFFER (RFC 4039). offer is what
-	// the cluster would be asked for the OFFER; nil if nothing.
+	// Rapid is true if the Command binds an address in answer to a DISCOVER, without an OFFER (RFC 4039).
+	// offer is the command that an OFFER would need instead, or nil.
 	Rapid bool
 	offer storage.Command
 }
 
-// Answer is what this node may tell a client by itself: it binds nobody, or is within what the cluster has
-// promised already.
+// Answer is a reply that this node may send without the cluster. It binds nothing, or stays within an
+// existing booking.
 type Answer struct {
-	// Result has the address and the lease time, as the cluster would have said them.
+	// Result holds the address and the lease time, in the form of a result from the cluster.
 	Result storage.Result
-	// Hold asks to keep the address for the client before the OFFER leaves. Firm says that it is the client's
-	// already, or reserved for it: if it is on hold for another client, that hold gives way.
+	// Hold tells the caller to hold the address for the client before the OFFER is sent. Firm is true if the
+	// client already has the address or a reservation for it, so that this hold replaces another client's.
 	Hold, Firm bool
-	// Booked says that Result is the rest of a booking, for a client that boots while the log cannot be asked.
+	// Booked is true if Result is the remaining booking of a client that boots while the log is unavailable.
 	Booked bool
-	// Extend raises the booking of a renewal after the answer; nil if that is not needed.
+	// Extend extends the booking of a renewal after the answer. It is nil if that is not needed.
 	Extend *storage.Extend
-	// Instead is what an OFFER says that is one of no address, and settings what it is made from.
+	// Instead is the content of an OFFER without an address. settings are the settings for that OFFER.
 	Instead  Instead
 	settings *config.Effective
-	// use is how much of the pool of the address is in use, if that matters.
+	// use is the utilization of the address's pool, if it affects the lease time.
 	use config.Permille
 }
 
-// Sender is who sent a message, on which link, and what the configuration says of that client. Decide finds
-// it out step by step; the reply is made from it.
+// Sender describes the client that sent a message, its link, and the configuration that applies to it. Decide
+// fills it in step by step, and Reply builds the reply from it.
 type Sender struct {
-	// Key is the client, and Holder whom this node keeps addresses on offer for: Key, or what tells apart on
-	// the link who shows it.
+	// Key identifies the client. Holder is the key under which this node holds offers for it: Key, unless the
+	// link distinguishes clients by hardware address.
 	Key, Holder lease.Key
 	Path        answering.Path
-	// Private says that no other node can have heard the message.
+	// Private is true if no other node can have received the message.
 	Private bool
-	// Irregular is what is wrong with the message although it is treated as if nothing were.
+	// Irregular is a defect of the message that does not keep it from being served.
 	Irregular outcome.Irregularity
 	Config    *config.Compiled
-	// Classes are the client's: known or unknown, and those of Config.Named. ClassErrors says which tests of
-	// classes failed.
+	// Classes are the client's classes: known or unknown, then those of Config.Named. ClassErrors holds the
+	// errors of failed class tests.
 	Classes     []string
 	ClassErrors []error
 
 	query   *Query
 	ingress *answering.Ingress
 	trace   *Trace
-	// revision is that of the configuration by which the link was found.
+	// revision is the revision of the configuration in which the link was found.
 	revision uint64
-	keys     []lease.Key // every Key that a reservation could know the client by
-	varies   bool        // the client was seen to leave out its identifier, which is Key
-	// relayInfo is option 82 of the message or, in a renewal, of the lease; class is what the lease has beside
-	// it: the class of its reservation.
+	keys     []lease.Key // every Key by which a reservation could match the client
+	varies   bool        // the client sometimes omits its identifier, which is Key
+	// relayInfo is option 82 of the message or, for a renewal, of the lease. class is the class of the
+	// reservation, as stored in that lease.
 	relayInfo []byte
 	class     string
-	relay     *config.Relay // how the relay agent is treated; nil if as usual
+	relay     *config.Relay // settings for the relay agent; nil for the defaults
 	place     place
-	serverID  netip.Addr      // under which the client is answered
-	mode      storage.Mode    // the state of the client of a REQUEST or a BOOTREQUEST
+	serverID  netip.Addr      // server identifier of the reply
+	mode      storage.Mode    // the client's state, for a REQUEST or a BOOTREQUEST
 	named     netip.Addr      // the address that the message is about; zero if none
-	dnsName   *names.Prospect // which the client is told, if it wants to know
-	// nonces is what the nonce of an ACK is made with, nil for clients that take none; now is about the present
-	// cluster time, rather too late than too early.
+	dnsName   *names.Prospect // the DNS name to report, if the client asks for it
+	// nonces is the secret for the nonce of an ACK, or nil if the client does not support nonces. now is an
+	// estimate of the current cluster time that errs on the late side.
 	nonces *forcerenew.Secret
 	now    lease.Instant
 }
@@ -112,14 +112,12 @@ type Sender struct {
 // noAnswer returns the decision to end the exchange without an answer.
 func noAnswer(o outcome.Outcome) Decision { return Decision{Silence: o} }
 
-// Waits says whether the reply has to wait: for other nodes, for whoever uses the address that is probed, or
-// for the cluster.
+// Waits reports whether the reply must wait for other nodes, for a probe, or for the cluster.
 func (d *Decision) Waits() bool {
 	return len(d.Ahead) > 0 || d.Probe.Addr.IsValid() || d.Proposal.Command != nil
 }
 
-// WithoutRapidCommit makes the answer to a DISCOVER that was to be bound at once the OFFER that it would be
-// otherwise.
+// WithoutRapidCommit turns a rapid commit back into an ordinary OFFER.
 func (d *Decision) WithoutRapidCommit() {
 	d.Proposal = Proposal{Command: d.Proposal.offer}
 	d.Reply, d.Drop = OfferMsg, false

@@ -5,9 +5,10 @@ import (
 	"port67/storage"
 )
 
-// denies says whether the client is to be told of a refusal (RFC 2131 §4.3.2). It returns Answer if so, else
-// why it hears nothing. A denial is as grave as a grant: it takes a client off the net. So it comes only from
-// a committed Result, only where it is true for the client, and only if it reaches the client.
+// denies returns 0 if the client gets a NAK for the refusal in r (RFC 2131 §4.3.2), otherwise the reason for
+// not answering. A NAK is as serious as a grant, because it takes a client off the network. It is therefore
+// sent only for a committed Result, only if it is correct for the client, and only if it can reach the
+// client.
 func (d *Decision) denies(r storage.Result) outcome.Outcome {
 	switch r.Refusal {
 	case storage.InUse, storage.Reserved, storage.NotInPool, storage.OutOfService,
@@ -28,30 +29,31 @@ func (d *Decision) denies(r storage.Result) outcome.Outcome {
 		return outcome.OverLimit
 	}
 	if d.query.Type != Request {
-		return outcome.RefusedUnheard // V4-104: nothing denies a DISCOVER.
+		return outcome.RefusedUnheard // V4-104: a DISCOVER never gets a NAK.
 	}
 	if r.Revision != d.revision {
-		// The log has judged the client on a link that this node found in another configuration: subnets may
-		// have moved since. The client asks again, and then is told what is so (V4-149, HA-015).
+		// This node found the link in another revision of the configuration than the log used, so subnets may
+		// have moved. The client retransmits and then gets the correct answer (V4-149, HA-015).
 		return outcome.RefusedUnheard
 	}
 	switch d.mode {
 	case storage.Selecting:
 		return 0 // V4-123: the client chose us.
 	case storage.Renewing:
-		// V4-151, V4-156, V4-158: behind a router our broadcast would not be heard. The client rebinds, unless it
-		// is to be told by unicast.
+		// V4-151, V4-156, V4-158: a broadcast would not reach a client behind a router. Unless the NAK is
+		// configured to be sent by unicast, the client gets no answer and rebinds.
 		if d.behindRouter() && !(unicast(d.query.CIAddr) && d.settings().NAKOffLinkRenew) {
 			return outcome.DeniedOffLink
 		}
 		return 0
 	}
-	// INIT-REBOOT and REBINDING reach every server of the link. A client that we know is told the truth
-	// (V4-141, V4-146, V4-158); to others, and about other links, only who is in charge of the link may speak
+	// INIT-REBOOT and REBINDING reach every server on the link. A known client gets the NAK (V4-141, V4-146,
+	// V4-158). For other clients, and for addresses of other links, only an authoritative server may send one
 	// (V4-142, V4-143, V4-147, V4-162, V4-163).
 	known := r.Known && r.Refusal != storage.UnknownClient
 	if r.Refusal == storage.NotOnLink {
-		// Who has a lease here, or had the address where it was before, reboots on the wrong network, and we know.
+		// A client that has a lease here, or had the address on its old link, evidently reboots on the wrong
+		// network.
 		known = d.mode == storage.InitReboot && (known || !d.Proposal.Stranger)
 	}
 	if !known && !r.Authoritative {
@@ -60,12 +62,12 @@ func (d *Decision) denies(r storage.Result) outcome.Outcome {
 	return 0
 }
 
-// behindRouter says whether the client renews through a router that is no relay.
+// behindRouter reports whether the client renews through a router that is not a relay agent.
 func (s *Sender) behindRouter() bool {
 	return s.mode == storage.Renewing && !s.query.Relayed() && !onLink(s.ingress, s.query.CIAddr)
 }
 
-// denial returns what option 56 says of a refusal (RFC 2132 §9.9).
+// denial returns the text of option 56 for a refusal (RFC 2132 §9.9).
 func denial(r storage.Refusal) string {
 	switch r {
 	case storage.InUse:

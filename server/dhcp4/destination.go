@@ -14,7 +14,7 @@ const (
 // hardwareEthernet is the htype of hardware that a raw frame can be addressed to.
 const hardwareEthernet = 1
 
-// Destination says where a reply goes (RFC 2131 §4.1, V4-020 … V4-030).
+// Destination returns the destination of a reply (RFC 2131 §4.1, V4-020 … V4-030).
 //
 //	giaddr set      to the relay at giaddr, port 67, or the datagram's source port if option 82 asks so; to the
 //	                datagram's source where the configuration says so
@@ -24,9 +24,9 @@ const hardwareEthernet = 1
 //	broadcast bit   broadcast on the ingress link, port 68; likewise an OFFER of no address
 //	otherwise       to yiaddr at the client's hardware address, port 68, without ARP
 //
-// giaddr and ciaddr are those of the reply: an answer to INFORM goes straight to the client although it came
-// through a relay. Where a client sends a ciaddr that the reply does not repeat (a REQUEST in the manner of
-// RFC 1541), reach decides which one counts.
+// giaddr and ciaddr are the fields of the reply, so the answer to a relayed INFORM goes straight to the
+// client. If a client sends a ciaddr that the reply does not repeat (a REQUEST in the style of RFC 1541),
+// reach decides which one applies.
 func Destination(q *Query, m *Message, in *answering.Ingress) answering.Dest {
 	if q.Type == 0 {
 		return bootDestination(q, m, in)
@@ -54,13 +54,13 @@ func Destination(q *Query, m *Message, in *answering.Ingress) answering.Dest {
 		d.Kind, d.Addr, d.IfIndex = answering.DestRaw, m.YIAddr, in.IfIndex
 		d.HW = [6]byte(m.CHAddr[:6])
 		if q.Type == Discover && onLink(in, q.CIAddr) {
-			d.Addr = q.CIAddr // V4-028: who discovers need not answer by ARP for it.
+			d.Addr = q.CIAddr // V4-028: a discovering client may not answer ARP for it.
 		}
 	}
 	return d
 }
 
-// reach returns the address at which a client without a relay has to be reached, 0.0.0.0 if by its link.
+// reach returns the unicast address of a direct client, or 0.0.0.0 if it must be reached on its link.
 func reach(q *Query, m *Message, in *answering.Ingress) netip.Addr {
 	none := netip.IPv4Unspecified()
 	switch {
@@ -74,14 +74,14 @@ func reach(q *Query, m *Message, in *answering.Ingress) netip.Addr {
 	return none
 }
 
-// toAll makes d the whole ingress link.
+// toAll sets d to a broadcast on the ingress link.
 func toAll(d *answering.Dest, in *answering.Ingress) {
 	d.Kind, d.Addr, d.IfIndex = answering.DestBroadcast, broadcastAddr, in.IfIndex
 }
 
-// source returns the IP source of a reply: the address that the message was sent to, the only one from which
-// firewalls and some relay agents let an answer pass; for a broadcast the server identifier where it is an
-// address of this node, else this node's address on the link (V4-029).
+// source returns the IP source of a reply. For a unicast message it is the message's destination, because
+// firewalls and some relay agents accept replies only from there. For a broadcast it is the server identifier
+// if that is an address of this node, otherwise this node's address on the link (V4-029).
 func source(m *Message, in *answering.Ingress) netip.Addr {
 	switch {
 	case addressed(in):
@@ -92,7 +92,7 @@ func source(m *Message, in *answering.Ingress) netip.Addr {
 	return in.Own()
 }
 
-// local says whether a is an address of this node, as far as the ingress shows.
+// local reports whether a is an address of this node, as far as the ingress shows.
 func local(in *answering.Ingress, a netip.Addr) bool {
 	if !unicast(a) {
 		return false
@@ -108,7 +108,7 @@ func local(in *answering.Ingress, a netip.Addr) bool {
 	return false
 }
 
-// onLink says whether a lies on the link that the message came in by.
+// onLink reports whether a belongs to the link on which the message arrived.
 func onLink(in *answering.Ingress, a netip.Addr) bool {
 	for _, p := range in.Prefixes {
 		if unicast(a) && p.Contains(a) {

@@ -9,42 +9,43 @@ import (
 	"port67/storage/lease"
 )
 
-// Probe is an address that somebody may use, and how to ask.
+// Probe is an address that may be in use, and the methods for probing it.
 type Probe struct {
 	Addr      netip.Addr
 	ICMP, ARP bool
-	Millis    uint32 // for how long an answer is waited for
-	// Must says that the address is not offered before it was asked for, however many wait: the cluster lost
-	// track of who has it (storage.View.Doubt).
+	Millis    uint32 // how long to wait for an answer
+	// Must is true if the address may not be offered without a probe, even under load, because the cluster
+	// has lost track of who has it (storage.View.Doubt).
 	Must bool
 }
 
-// Probes is what this node has found out by probing, lent to Decide. Its methods may be called while the
-// state is lent.
+// Probes gives Decide access to this node's probe results. Its methods may be called under the state's read
+// lock.
 type Probes interface {
-	// Of returns what is known of a. silent says that nobody answered; inUse that somebody did, whose hardware
-	// address is in raw octets and empty if a router stands between. Neither is set if a was not probed lately.
+	// Of returns the probe result for a. silent means that no device answered. inUse means that one did;
+	// hardware is its address in raw octets, or empty behind a router. Both are false if a was not probed
+	// recently.
 	Of(a netip.Addr) (silent, inUse bool, hardware string)
-	// Spare returns addresses of pool p for which nobody answered, the first to be offered first. The caller
-	// does not change them.
+	// Spare returns addresses of pool p for which no device answered, in the order in which to offer them.
+	// The caller must not modify the slice.
 	Spare(p *config.CompiledPool) []netip.Addr
 }
 
-// plentyFree is how many addresses of a pool are free if nodes offer any of them without asking the log. They
-// tell each other what they offer within 25 ms, and where they begin to look depends on the client. So with
-// so many it is rare that two of them choose the same address, of which one client would hear a NAK. Where
-// addresses are probed they ask nevertheless: another node may be finding out that it is in use.
+// plentyFree is the number of free addresses in a pool from which a node may offer any of them without the
+// log. Nodes report their offers to each other within 25 ms, and the start of the search depends on the
+// client. So two nodes rarely choose the same address, which would cost one client a NAK. If addresses are
+// probed, nodes still use the log, because another node may be about to find the address in use.
 const plentyFree = 1024
 
-// passedOverMax is how many addresses in a row that are in use are passed over.
+// passedOverMax is the maximum number of consecutive addresses that are skipped because they are in use.
 const passedOverMax = 64
 
 // discover looks for an address to offer (RFC 2131 §4.3.1, V4-100 … V4-107).
 //
-// An offer from this node's own part of the free addresses costs nothing: it is held here. Where that part is
-// empty any free address is offered in the same way if there are plenty, or else the log is asked for one. A
-// client that asks again is offered the same (V4-107). A server identifier in the message is ignored
-// (V4-114).
+// An offer from this node's own share of the free addresses needs no log entry, only a local hold. If that
+// share is empty, any free address is offered in the same way, provided that there are plenty; otherwise the
+// offer goes through the log. A client that asks again is offered the same address (V4-107). A server
+// identifier in the message is ignored (V4-114).
 func (c *chooser) discover() Decision {
 	if _, ok := c.query.Options.Get(optServerID); ok {
 		c.Irregular = outcome.ServerInDiscover
@@ -81,7 +82,7 @@ func (c *chooser) discover() Decision {
 	case refusal == storage.OverLimit:
 		return noAnswer(outcome.OverLimit)
 	case refusal != storage.Granted:
-		// What is free in nobody's part is not asked for: a flood would fill the log with refusals.
+		// No share has a free address, so skip the log: a flood would fill it with refusals.
 		return noAnswer(outcome.Exhausted) // V4-105
 	}
 	d := Decision{Reply: OfferMsg, Probe: probe, Answer: Answer{use: c.use(a)}}
@@ -118,7 +119,7 @@ func (c *chooser) offerBooked(minSecs lease.Seconds) Decision {
 	return Decision{Reply: OfferMsg, Answer: answer}
 }
 
-// plenty says whether the pool of a has plentyFree.
+// plenty reports whether the pool of a has at least plentyFree free addresses.
 func (c *chooser) plenty(a netip.Addr) bool {
 	sub, ok := c.Config.SubnetOf(a)
 	if !ok {
@@ -132,8 +133,8 @@ func (c *chooser) plenty(a netip.Addr) bool {
 	return use.Size >= use.Held+plentyFree
 }
 
-// minSecs returns for how long the client has to have been trying (V4-115). Nobody is expected to have
-// answered it before that.
+// minSecs returns how long the client must have been trying before it is answered (V4-115). No node is
+// expected to have answered it earlier.
 func (c *chooser) minSecs() lease.Seconds {
 	if !c.Config.Patient {
 		return 0
@@ -141,22 +142,22 @@ func (c *chooser) minSecs() lease.Seconds {
 	return c.settingsFor(netip.Addr{}).MinSecs
 }
 
-// commitsRapidly says whether the address a, which the client would be offered, is bound to it at once: it
-// asks for that, and it is so configured (RFC 4039, V4-111). Only the node whose turn it is comes here. What
-// it found is no more than a wish: to the log, the client has the address that another node may have bound to
-// it meanwhile.
+// commitsRapidly reports whether a is bound at once instead of being offered: the client asks for rapid
+// commit, and the configuration allows it (RFC 4039, V4-111). Only the node whose turn it is gets here. a is
+// only a preference: if another node has bound an address to the client meanwhile, the log returns that
+// address.
 func (c *chooser) commitsRapidly(a netip.Addr) bool {
 	_, asks := c.query.Options.Get(optRapidCommit)
 	return asks && c.settingsFor(a).RapidCommit
 }
 
-// probed says whether addresses are probed before they are offered, at least some. probes says that this node
-// can do so.
+// probed reports whether at least some addresses are probed before they are offered. probes reports whether,
+// in addition, this node is able to probe.
 func (c *chooser) probed() bool { return c.Config.Probes() || c.view.Doubt() != 0 }
 func (c *chooser) probes() bool { return c.self.Probes != nil && c.probed() }
 
-// suitable returns the address that the client should be offered. Where addresses are probed it is none that
-// is known to be in use, and a Probe if it has to be probed first.
+// suitable returns the address to offer to the client. If addresses are probed, it skips those known to be in
+// use, and also returns a Probe if the address must be probed first.
 func (c *chooser) suitable(client storage.Client, wish netip.Addr, own *lease.BucketSet,
 	taken *lease.Space,
 ) (netip.Addr, Probe, storage.Refusal) {
@@ -190,8 +191,9 @@ func (c *chooser) suitable(client storage.Client, wish netip.Addr, own *lease.Bu
 	return netip.Addr{}, Probe{}, storage.Exhausted
 }
 
-// spare returns an address of the same pool that may be offered instead of a, which is any free one, without
-// a wait: it has been probed ahead. What is promised to the client, was its own or is wished for has none.
+// spare returns an address that was probed in advance, from the same pool as a, so that the client need not
+// wait for a probe. It returns false if there is none, or if a is not an arbitrary free address: a is
+// promised to the client, was the client's before, or was requested.
 func (c *chooser) spare(client storage.Client, a, wish netip.Addr, own *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, bool) {
 	if a == wish {
@@ -207,9 +209,9 @@ func (c *chooser) spare(client storage.Client, a, wish netip.Addr, own *lease.Bu
 			continue
 		}
 		if silent, _, _ := c.self.Probes.Of(spare); !silent {
-			continue // That was too long ago.
+			continue // The probe result has expired.
 		}
-		// Its own address comes before the wish; then no other spare is given, either.
+		// The client's own address takes precedence over a wish, and thus over every spare.
 		switch b, _ := c.view.Suitable(client, c.Path.Link, spare, own, taken); b {
 		case spare:
 			return spare, true
@@ -222,8 +224,9 @@ func (c *chooser) spare(client storage.Client, a, wish netip.Addr, own *lease.Bu
 	return a, false
 }
 
-// current says whether a is what the client has now: then it may well answer, and is not probed (V4-109). An
-// uncertain lease from a backup does not count, because another client may have got the address since.
+// current reports whether the client has a now. Such an address is not probed, because the client itself may
+// answer (V4-109). An uncertain lease from a backup does not count, because another client may have got the
+// address since.
 func (c *chooser) current(a netip.Addr) bool {
 	l, ok := c.view.Lease(a)
 	if !ok || l.Status == lease.Offered || l.FreeFrom() <= c.view.Clock() || l.Restored == lease.Uncertain {
@@ -233,9 +236,9 @@ func (c *chooser) current(a netip.Addr) bool {
 	return firm
 }
 
-// itself says whether who answers for a is the client, which uses the address although its lease has ended
-// (W-013, W-014). Behind a router nobody shows its hardware address: there it is believed to be the client if
-// the address was its own.
+// itself reports whether the device that answers for a is the client, which still uses the address after its
+// lease has ended (W-013, W-014). Behind a router the hardware address is unknown, so the device is assumed
+// to be the client if the client held a last.
 func (c *chooser) itself(a netip.Addr, client *storage.Client, hardware string) bool {
 	if hardware != "" {
 		return hardware == client.CHAddr
@@ -244,16 +247,16 @@ func (c *chooser) itself(a netip.Addr, client *storage.Client, hardware string) 
 	return ok && l.Client == client.Key
 }
 
-// Conflicts says whether somebody else than the last holder of address a answers for it. The last holder who
-// uses it beyond its lease gets it back when it asks (W-014); until then others are not offered it. Behind a
-// router nobody shows a hardware address: there it is believed to be the last holder if there was one.
+// Conflicts reports whether a device other than the last holder of a answers for it. A last holder that uses
+// a beyond its lease gets it back on request (W-014), and until then a is not offered to others. Behind a
+// router the hardware address is unknown, so the device is assumed to be the last holder, if there was one.
 func Conflicts(view storage.View, a netip.Addr, hardware string) bool {
 	l, ok := view.Lease(a)
 	return !ok || l.Status == lease.Declined || hardware != "" && l.CHAddr != hardware
 }
 
-// firm says whether a, which is suitable for the client, is so because it is reserved or booked for it, and
-// what is left of the client's lease of it.
+// firm reports whether a, which is suitable for the client, is reserved or booked for it. It also returns the
+// remaining time of the client's lease of a.
 func (c *chooser) firm(a netip.Addr) (bool, lease.Seconds) {
 	s, ok := c.Config.SubnetOf(a)
 	if !ok {
@@ -265,14 +268,14 @@ func (c *chooser) firm(a netip.Addr) (bool, lease.Seconds) {
 	if booked && l.Status == lease.Bound {
 		_, known := c.reservation(c.place.link)
 		if !known && !l.BOOTP && !c.owns(&l) {
-			return true, 0 // It is taken over: the lease begins anew.
+			return true, 0 // The client takes the lease over, so the lease starts anew.
 		}
 		return true, l.Remaining(c.view.Clock())
 	}
 	return booked || reserved, 0
 }
 
-// use returns how much of the pool of a is in use, if that makes lease times shorter; else 0.
+// use returns the utilization of the pool of a if utilization can shorten lease times, otherwise 0.
 func (c *chooser) use(a netip.Addr) config.Permille {
 	if !c.Config.Pressure {
 		return 0

@@ -6,7 +6,7 @@ import (
 	"port67/storage/config"
 )
 
-// settings returns what holds for the client where it is, with the address that it names.
+// settings returns the effective settings for the client on its link, at the address that it names.
 func (s *Sender) settings() *config.Effective {
 	subnet := s.place.subnet
 	if subnet == nil {
@@ -20,8 +20,8 @@ func (s *Sender) settings() *config.Effective {
 	return s.Config.EffectiveFor(subnet, pool, res, s.Classes)
 }
 
-// settingsFor returns the settings for the client at a; if a is invalid, those of the first pool of the link
-// that is open to it, or of its subnet.
+// settingsFor returns the settings for the client at a. If a is invalid, it uses the link's first pool that
+// is open to the client, or else the client's subnet.
 func (c *chooser) settingsFor(a netip.Addr) *config.Effective {
 	s, pool := c.firstOpen()
 	if sub, ok := c.Config.SubnetOf(a); ok {

@@ -9,11 +9,11 @@ import (
 	"port67/storage/lease"
 )
 
-// The flags of option 81 (RFC 4702 §2.1). Those above are to be zero.
+// The flags of option 81 (RFC 4702 §2.1). The higher bits must be zero.
 const (
 	fqdnServer     = 0x01 // S: the server updates the forward name
-	fqdnOverridden = 0x02 // O: S is not as the client wanted it
-	fqdnEncoded    = 0x04 // E: the name stands in the encoding of the DNS
+	fqdnOverridden = 0x02 // O: S differs from the client's request
+	fqdnEncoded    = 0x04 // E: the name is in DNS wire format
 	fqdnNoUpdates  = 0x08 // N: the server updates nothing
 )
 
@@ -23,11 +23,11 @@ const (
 	fqdnNameMax   = 255
 )
 
-// noRCODE is what both codes of a server's option 81 are (RFC 4702 §2.2).
+// noRCODE is the value of both RCODE fields in a server's option 81 (RFC 4702 §2.2).
 const noRCODE = 255
 
-// fqdn returns option 81 as the client sent it, and the name in it as text. It is false if there is none, or
-// one that is too short or holds no name of the DNS: that is treated as if it were not there (V4-016).
+// fqdn returns the client's option 81, and the name in it as text. It returns false if the option is missing,
+// has an invalid length, or does not contain a DNS name (V4-016).
 func (q *Query) fqdn() (data []byte, name string, ok bool) {
 	data, ok = q.Options.Get(optFQDN)
 	if !ok || len(data) < fqdnHeaderLen || len(data) > fqdnHeaderLen+fqdnNameMax {
@@ -40,15 +40,15 @@ func (q *Query) fqdn() (data []byte, name string, ok bool) {
 	return data, name, ok
 }
 
-// Unnamed says whether the client wants no name in the DNS. If it asks for an update, too, that counts
-// (DD-004).
+// Unnamed reports whether the client wants no DNS name. If it also asks for an update, the update takes
+// precedence (DD-004).
 func (q *Query) Unnamed() bool {
 	sent, _, ok := q.fqdn()
 	return ok && sent[0]&(fqdnNoUpdates|fqdnServer) == fqdnNoUpdates
 }
 
-// prospect returns which name the client is going to have in the DNS; nil if it does not ask, by option 81,
-// or if nobody has one.
+// prospect returns the DNS name that the client will get. It returns nil if the client sent no option 81, or
+// if no client gets a name.
 func (c *chooser) prospect() *names.Prospect {
 	if _, _, asks := c.query.fqdn(); !asks || c.query.Type == Inform || len(c.Config.NameDomains()) == 0 {
 		return nil
@@ -56,10 +56,10 @@ func (c *chooser) prospect() *names.Prospect {
 	return names.Expect(c.view, c.client(), c.Key)
 }
 
-// answerFQDN returns option 81 for a client that sent one, nil for others (V4-069, RFC 4702 §4). has is the
-// name that it has in the DNS, whoever it wanted to see to that. If it has none, nothing is updated, which
-// overrides a client that wants it, and the name is as it came. No codes; the encoding in which the name
-// came.
+// answerFQDN returns option 81 for a client that sent one, otherwise nil (V4-069, RFC 4702 §4). has is the
+// client's DNS name, regardless of who the client wanted to update it. If has is empty, the reply repeats the
+// client's name and says that the server updates nothing, overriding a request for an update. The reply has
+// no RCODEs and uses the client's encoding.
 func (q *Query) answerFQDN(has string) []byte {
 	sent, _, ok := q.fqdn()
 	if !ok {
@@ -81,8 +81,8 @@ func (q *Query) answerFQDN(has string) []byte {
 	return append([]byte{flags, noRCODE, noRCODE}, name...)
 }
 
-// Hostname returns what the client calls itself, as it can stand in lists, logs, files and the DNS: the name
-// in option 81, or without one option 12 (RFC 4702 §3.1). Some send their whole buffer: a NUL ends the name
+// Hostname returns the client's name, cleaned for lists, logs, files and the DNS: the name in option 81,
+// otherwise option 12 (RFC 4702 §3.1). A NUL ends the name, because some clients send their whole buffer
 // (V4-017).
 func (q *Query) Hostname() string {
 	_, name, _ := q.fqdn()
@@ -95,9 +95,9 @@ func (q *Query) Hostname() string {
 	return hostname.Clean(name)
 }
 
-// knownName returns the name that the client had when it was heard from last, for a message that has none:
-// renewals mostly say no more than they must, and firmware has no name for the machine it is in. Only below
-// level 3 has the node to look for it: see storage.View.KeepsNames.
+// knownName returns the client's most recent stored name, for a message without one. Renewals usually omit
+// the name, and firmware does not know its machine's name. The node needs this lookup only below feature
+// level 3: see storage.View.KeepsNames.
 func (c *chooser) knownName() string {
 	var last lease.Lease
 	for _, l := range c.view.Held(c.Key) {

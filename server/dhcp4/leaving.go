@@ -9,8 +9,8 @@ import (
 	"port67/storage/lease"
 )
 
-// decline passes on that a client found its new address in use (RFC 2131 §4.3.3, V4-170 … V4-176). There is
-// no reply. Clients by RFC 1541 name the address in ciaddr.
+// decline handles a client that found its new address in use (RFC 2131 §4.3.3, V4-170 … V4-176). There is no
+// reply. RFC 1541 clients put the address in ciaddr.
 func (c *chooser) decline() Decision {
 	a, ok := c.query.addr(optRequestedAddress)
 	if !ok {
@@ -42,16 +42,15 @@ func (c *chooser) decline() Decision {
 	return Decision{Drop: held, Proposal: Proposal{Command: command}}
 }
 
-// onHold says whether this node keeps a for the client: it was offered it, or has just been given it.
+// onHold reports whether this node holds a for the client, because a was offered or just granted to it.
 func (c *chooser) onHold(a netip.Addr) bool {
 	to, _, held := c.self.Offers.To(a)
 	return held && to == c.Holder
 }
 
-// heldByOther says whether another client evidently holds a: then a forged message need not reach the log.
-// What this node does not know yet, or no longer counts, is for the log to judge: this node may be behind,
-// and the address may have been given anew since it became free. A client with a reservation may hold a
-// under another of its keys.
+// heldByOther reports whether another client evidently holds a, so that a forged message need not reach the
+// log. Unknown and expired leases are left to the log, because this node may lag and the address may have
+// been reassigned since. A client with a reservation may hold a under another of its keys.
 func (c *chooser) heldByOther(a netip.Addr) bool {
 	l, ok := c.view.Lease(a)
 	if !ok || c.owns(&l) || l.FreeFrom() <= answering.Present(c.view, c.self.Upper, c.self.Anchored) {
@@ -61,8 +60,8 @@ func (c *chooser) heldByOther(a netip.Addr) bool {
 	return !reserved
 }
 
-// release passes on that a client gives back its address (RFC 2131 §4.3.4, V4-180 … V4-183). There is no
-// reply. A requested address in the message is ignored, a missing server identifier is not held against it.
+// release handles a client that gives its address back (RFC 2131 §4.3.4, V4-180 … V4-183). There is no reply.
+// A requested address in the message is ignored, and a missing server identifier is tolerated.
 func (c *chooser) release() Decision {
 	a := c.query.CIAddr
 	if a.IsUnspecified() {
@@ -91,15 +90,15 @@ func (c *chooser) release() Decision {
 	return Decision{Proposal: Proposal{Command: command}}
 }
 
-// leaving returns about when the message arrived, and when the client of a was last told something by then.
+// leaving returns the approximate arrival time of the message, and when the holder of a was last answered.
 func (c *chooser) leaving(a netip.Addr) (heard, knew lease.Instant) {
 	now := answering.Present(c.view, c.self.Upper, c.self.Anchored)
 	heard = answering.Arrival(c.view, now, c.self.Late, c.self.InTouch && c.self.Leader != "")
 	return heard, answering.LastTold(c.view, a, c.onHold(a), now)
 }
 
-// inform answers a client that has an address by other means with everything but a lease (RFC 2131 §4.3.5,
-// V4-190 … V4-198). No lease is looked up and none is made.
+// inform answers a client that got its address by other means with options but no lease (RFC 2131 §4.3.5,
+// V4-190 … V4-198). No lease is looked up or created.
 func (c *chooser) inform() Decision {
 	has := c.query.CIAddr
 	if has.IsUnspecified() && !c.query.Relayed() {

@@ -9,17 +9,17 @@ import (
 	"port67/storage/config"
 )
 
-// place is the link a client is on, as far as its message tells. The zero place is a link that has no subnet.
+// place is a client's link, as determined from its message. The zero value is a link without a subnet.
 type place struct {
 	link   *config.Link
 	subnet *config.CompiledSubnet
 	by     LinkBy
 }
 
-// LinkBy is what told on which link a client is (V4-112).
+// LinkBy is the source from which a client's link was determined (V4-112).
 type LinkBy uint8
 
-// What can tell, in the order in which it is asked.
+// The sources, in order of precedence.
 const (
 	ByLinkSelection   LinkBy = iota + 1 // sub-option 5 of the relay agent information (RFC 3527)
 	BySubnetSelection                   // option 118 (RFC 3011)
@@ -28,9 +28,9 @@ const (
 	ByInterface
 )
 
-// find finds the client's link: by the relay's link selection (RFC 3527), by the client's subnet selection
-// (RFC 3011), by giaddr, by the address the client has if it is known to work (has; else invalid), by the
-// interface the message came in by (V4-112). The first that is there decides, also if no subnet fits it.
+// find determines the client's link from the first of these that is present, even if no subnet matches it:
+// the relay agent's link selection (RFC 3527), the client's subnet selection (RFC 3011), giaddr, the address
+// has, and the ingress interface (V4-112). has is valid only if the client's address is known to work.
 func (c *chooser) find(has netip.Addr) (place, outcome.Outcome) {
 	q, compiled := c.query, c.Config
 	var p place
@@ -64,8 +64,8 @@ func (c *chooser) find(has netip.Addr) (place, outcome.Outcome) {
 	return p, 0
 }
 
-// behindRelay returns the subnets in which clients of the message's relay agent may be, the likeliest
-// first: the one in which its address lies, if it may come by this agent, and those that name the agent.
+// behindRelay returns the candidate subnets for clients of the message's relay agent, most likely first: the
+// subnet that contains giaddr, if it allows this agent, then the subnets that list the agent.
 func (c *chooser) behindRelay() []*config.CompiledSubnet {
 	named := c.Config.BehindRelay(c.query.GIAddr)
 	around, ok := c.Config.SubnetOf(c.query.GIAddr)
@@ -75,8 +75,9 @@ func (c *chooser) behindRelay() []*config.CompiledSubnet {
 	return append(append(c.near[:0], around), named...)
 }
 
-// onInterface returns the subnets in which clients of the interface may be by which the message came, the
-// likeliest first: those that name it, that of the address the node prefers there, those of its others.
+// onInterface returns the candidate subnets for clients on the ingress interface, most likely first: subnets
+// that name the interface, the subnet of the node's preferred address on it, then those of its other
+// addresses.
 func (c *chooser) onInterface() []*config.CompiledSubnet {
 	out := append(c.near[:0], c.Config.OnInterface(c.ingress.Interface)...)
 	if s, ok := c.Config.SubnetOf(c.ingress.Local); ok {
@@ -90,10 +91,9 @@ func (c *chooser) onInterface() []*config.CompiledSubnet {
 	return out
 }
 
-// among returns the subnet in which the client is, of several that may be on different links: the first
-// that is open to its classes, else the first. On an interface all are reached: there one on whose link the
-// client is expected comes first. Which classes the client is in may depend on the link, as known and
-// unknown do.
+// among chooses the client's subnet from candidates that may be on different links: the first that is open to
+// its classes, otherwise the first. reached is true for the subnets of an interface; a link on which the
+// client is expected is then preferred. Classes such as known and unknown can differ from link to link.
 func (c *chooser) among(list []*config.CompiledSubnet, reached bool) (*config.CompiledSubnet, bool) {
 	if len(list) == 0 {
 		return nil, false
@@ -117,8 +117,8 @@ func (c *chooser) among(list []*config.CompiledSubnet, reached bool) (*config.Co
 	return cmp.Or(found, list[0]), true
 }
 
-// expected says whether the client has a reserved address on the link where it is taken to be, or names an
-// address there as its own.
+// expected reports whether the client has a reserved address on its assumed link, or names an address of that
+// link as its own.
 func (s *Sender) expected() bool {
 	l := s.place.link
 	if r, ok := s.reservation(l); ok && r.Address.IsValid() && r.Subnet.Link == l {
@@ -131,10 +131,9 @@ func (s *Sender) expected() bool {
 	return ok && l.Contains(asked)
 }
 
-// mayRelay says whether a message that names subnet s may come the way it came: through one of the relays of
-// s, if those are listed. A message that came directly and names it by an option may so only if the address
-// that the client has says the same, as in a renewal (RFC 2131 §4.4.5); else the options would be a way
-// around the list.
+// mayRelay reports whether a message for subnet s arrived by a permitted route: if s lists relay agents,
+// through one of them. A direct message that selects s by an option is permitted only if the client's address
+// is in s, as in a renewal (RFC 2131 §4.4.5). Otherwise the options could bypass the list.
 func mayRelay(s *config.CompiledSubnet, q *Query, has netip.Addr) bool {
 	if len(s.Relays) == 0 {
 		return true

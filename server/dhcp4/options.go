@@ -11,14 +11,14 @@ import (
 	"port67/storage/lease"
 )
 
-// The ranks at which options are dropped from a reply that is too small for them (V4-037): what the client
-// did not ask for first, then its list from the tail.
+// The ranks by which options are dropped from a reply that is too large (V4-037): unrequested options first,
+// then requested options from the end of the client's list.
 const (
 	rankRequested   uint16 = 1
 	rankUnrequested uint16 = 1000
 )
 
-// Room is memory that the options of one reply after the other are put together in.
+// Room is reusable memory for building the options of replies.
 type Room struct {
 	list   []ReplyOption
 	octets []byte // of short values
@@ -33,10 +33,10 @@ type builder struct {
 	have [256]bool
 }
 
-// options returns the options of an OFFER or ACK in the order in which they are sent: message type, server
-// identifier, lease time and timers (V4-038, V4-051); then the client's list in its own order (V4-040), the
-// subnet mask before the routers (V4-039) and always there (V4-062); what is always sent (V4-063); what the
-// client sent and wants back.
+// options returns the options of an OFFER or ACK in sending order. Message type, server identifier, lease
+// time and timers come first (V4-038, V4-051). The requested options follow in the client's order (V4-040),
+// with the subnet mask always present (V4-062) and before the routers (V4-039). Last come the options that
+// are always sent (V4-063) and those that are echoed.
 func (d *Decision) options(m *Message, g *grant, room *Room) []ReplyOption {
 	b := builder{d: d, g: g, room: room}
 	b.list, b.room.octets = slices.Grow(b.room.list[:0], 16), slices.Grow(b.room.octets[:0], 32)
@@ -79,8 +79,8 @@ func (d *Decision) options(m *Message, g *grant, room *Room) []ReplyOption {
 	return b.room.list
 }
 
-// bootFileLast puts the name of the boot file behind everything but relay agent information: there a NUL can
-// follow it without a Pad between options, which Zephyr and others stumble over
+// bootFileLast moves the boot file option after all options except the relay agent information. There a NUL
+// can follow it without putting a Pad between options, which Zephyr and other clients mishandle
 // (design/dhcpv4.md#boot-file-option).
 func bootFileLast(list []ReplyOption) {
 	for i := 0; i+1 < len(list) && list[i+1].Code != optRelayInfo; i++ {
@@ -90,15 +90,16 @@ func bootFileLast(list []ReplyOption) {
 	}
 }
 
-// short returns a value of those octets.
+// short copies octets into the Room and returns the copy.
 func (b *builder) short(octets ...byte) []byte {
 	o := &b.room.octets
 	*o = append(*o, octets...)
 	return (*o)[len(*o)-len(octets) : len(*o) : len(*o)]
 }
 
-// nonce appends what a client needs that can be told to renew: to an OFFER that we do that, and to an ACK the
-// nonce, without which the client would not take that ACK after such an OFFER (RFC 6704 §3.1.3, §3.1.4).
+// nonce appends the options for a client that supports DHCPFORCERENEW. An OFFER announces our support, and an
+// ACK carries the nonce, without which the client would reject it after such an OFFER (RFC 6704 §3.1.3,
+// §3.1.4).
 func (b *builder) nonce(m *Message) {
 	switch {
 	case b.d.nonces == nil || b.g.NeverSend[optNonceCapable]:
@@ -109,8 +110,8 @@ func (b *builder) nonce(m *Message) {
 	}
 }
 
-// Wanted returns the client's parameter request list, and false with the default list if it sent none: boot
-// ROMs that do not ask want these (V4-061).
+// Wanted returns the client's parameter request list. If the client sent none, Wanted returns false and a
+// default list with the options that boot ROMs expect (V4-061).
 func (q *Query) Wanted() ([]byte, bool) {
 	if list, _ := q.Options.Get(optParameterList); len(list) > 0 {
 		return list, true
@@ -142,8 +143,8 @@ func (b *builder) times() {
 // mask appends the subnet mask.
 func (b *builder) mask() { b.value(optSubnetMask, RankKeep) }
 
-// value appends an option from the configuration, or one that follows from it. Options that a server does not
-// send, or sends by rules of its own, are passed over (V4-051, V4-052, V4-055).
+// value appends a configured or derived option. It skips options that a server never sends, or that have
+// their own rules (V4-051, V4-052, V4-055).
 func (b *builder) value(code uint8, rank uint16) {
 	switch code {
 	case 0, optRequestedAddress, optLeaseTime, optOverload, optMessageType, optServerID, optParameterList,
@@ -169,7 +170,7 @@ func (b *builder) value(code uint8, rank uint16) {
 	}
 }
 
-// derived returns the value of an option that nobody configured but that is known all the same, or nil.
+// derived returns the value of an option that is not configured but follows from other settings, or nil.
 func (b *builder) derived(code uint8) []byte {
 	switch code {
 	case optSubnetMask:
@@ -188,7 +189,7 @@ func (b *builder) derived(code uint8) []byte {
 		switch {
 		case b.g.ServerName != "":
 			return []byte(b.g.ServerName)
-		case b.g.NextServer.Is4() && !b.g.NextServer.IsUnspecified(): // 0.0.0.0 says that there is none.
+		case b.g.NextServer.Is4() && !b.g.NextServer.IsUnspecified(): // 0.0.0.0 means no next server.
 			return []byte(b.g.NextServer.String())
 		}
 	case optBootFile:
@@ -202,9 +203,9 @@ func (b *builder) derived(code uint8) []byte {
 	return nil
 }
 
-// boot appends what firmware wants without asking (W-020, W-022): what boot servers there are, the name of
-// the server and of the file, and the machine identifier it sent (RFC 4578 §2.3). Others get the file name
-// unasked if its field is too short for it.
+// boot appends the options that firmware expects without requesting them (W-020, W-022): the boot servers,
+// the server and file names, and the machine identifier that it sent (RFC 4578 §2.3). Other clients get the
+// file name unrequested if it is too long for the file field.
 func (b *builder) boot(m *Message) {
 	if m.File != b.g.BootFile {
 		b.value(optBootFile, rankUnrequested)
@@ -220,7 +221,7 @@ func (b *builder) boot(m *Message) {
 	}
 }
 
-// formed returns the value of an option as the settings want it sent to this client.
+// formed returns the value of an option in the layout that the settings specify for this client.
 func (b *builder) formed(code uint8, data []byte) []byte {
 	switch code {
 	case optHostname, optDomainName, optTFTPServer, optBootFile: // W-007
@@ -235,7 +236,7 @@ func (b *builder) formed(code uint8, data []byte) []byte {
 	return data
 }
 
-// withDefault returns routes with a default route by the first router of option 3, unless they have one.
+// withDefault adds a default route through the first router of option 3, unless routes already has one.
 func (b *builder) withDefault(routes []byte) []byte {
 	routers, _ := b.g.Effective.Option(optRouter)
 	if len(routers) < 4 || config.HasDefaultRoute(routes) {
@@ -250,9 +251,9 @@ var (
 	httpClient = []byte("HTTPClient")
 )
 
-// vendorClass returns option 60 for this client, or nil. HTTP boot knows by it that it is meant (W-022). PXE
-// firmware takes it for the word of a boot server and asks that server alone, which is right only if option
-// 43 says where it is (W-021).
+// vendorClass returns option 60 for this client, or nil. HTTP boot firmware needs it to recognize the reply
+// (W-022). PXE firmware takes it to mean that the sender is a boot server and then asks only that server,
+// which works only if option 43 gives its address (W-021).
 func (b *builder) vendorClass() []byte {
 	data, _ := b.g.Effective.Option(optVendorClass)
 	_, vendor := b.g.Effective.Option(optVendorOptions)
@@ -265,10 +266,10 @@ func (b *builder) vendorClass() []byte {
 	return data
 }
 
-// echo appends what goes back as it came: client identifier (V4-054), subnet selection whether or not it
-// was followed, for a client that does not find it drops the reply (V4-058, RFC 3011 §2), and last the
-// relay agent information unless empty (V4-055, V4-056) or the reply does not go through the relay
-// (V4-191). A subnet selection does not belong into a NAK (V4-053).
+// echo appends the options that are returned unchanged. The client identifier comes first (V4-054). The
+// subnet selection is echoed even if it was not followed, because the client drops a reply without it
+// (V4-058, RFC 3011 §2), but never in a NAK (V4-053). The relay agent information comes last, unless it is
+// empty (V4-055, V4-056) or the reply bypasses the relay agent (V4-191).
 func (s *Sender) echo(list []ReplyOption, m *Message, clientID bool) []ReplyOption {
 	q := s.query
 	if id, _ := q.Options.Get(optClientID); len(id) > 0 && clientID {
@@ -284,5 +285,5 @@ func (s *Sender) echo(list []ReplyOption, m *Message, clientID bool) []ReplyOpti
 	return list
 }
 
-// seconds returns a span as it stands on the wire.
+// seconds returns a duration in wire format.
 func seconds(s lease.Seconds) []byte { return binary.BigEndian.AppendUint32(nil, uint32(s)) }

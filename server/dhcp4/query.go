@@ -1,22 +1,22 @@
-// Package dhcp4 decides about DHCPv4 and BOOTP messages: what a client's message means, what the cluster is
-// asked, what the client is answered, and where the answer goes (RFC 2131, RFC 951, RFC 1542).
+// Package dhcp4 decides how to handle DHCPv4 and BOOTP messages: what a client's message means, which command
+// is proposed to the cluster, and the content and destination of the reply (RFC 2131, RFC 951, RFC 1542).
 //
 // Decide makes a Decision on this node's copy of the state: silence, an Answer, or a Proposal to the cluster.
-// Reply makes the message of it and of what the cluster said. Both go by the message type.
+// Reply builds the message from the Decision and the cluster's result. Both dispatch on the message type.
 //
 //	decision.go                      what a Decision is
 //	decide.go                        the steps that all messages share
 //	query.go client.go               a client's message, and what it says of the client
-//	link.go relay.go                 on which link the client is, and whether its relay agent is believed
+//	link.go relay.go                 the client's link, and whether its relay agent is trusted
 //	responder.go                     which node answers first
-//	discover.go without.go           which address is offered, or what is said instead
-//	request.go deny.go               what a client names, and whether it is told no
+//	discover.go without.go           which address is offered, or what is sent instead
+//	request.go deny.go               REQUEST, and when a client gets a NAK
 //	leaving.go                       DECLINE, RELEASE and INFORM
-//	bootp.go                         BOOTP, both ways
+//	bootp.go                         BOOTP requests and replies
 //	reply.go message.go              the reply and its fields
 //	options.go fqdn.go effective.go  its options, and the settings that they come from
-//	destination.go                   where it goes
-//	trace.go                         how a decision came about
+//	destination.go                   its destination
+//	trace.go                         the record of how a decision was made
 //
 // This package is pure.
 package dhcp4
@@ -44,7 +44,7 @@ const (
 	Release  MessageType = 7
 	Inform   MessageType = 8
 
-	ForceRenew MessageType = forcerenew.Type // from us to clients
+	ForceRenew MessageType = forcerenew.Type // sent by the server to clients
 
 	LeaseQuery      MessageType = 10 // this and the next three: RFC 4388 §6.1
 	LeaseUnassigned MessageType = 11
@@ -61,7 +61,7 @@ const (
 // Kind returns the kind of an exchange that begins with a message of type t.
 func (t MessageType) Kind() answering.Kind { return answering.Kind{Type: uint8(t)} }
 
-// Purpose returns what a client wants with a message of type t; bound says that it has its address already.
+// Purpose returns the purpose of a message of type t. bound is true if the client already has its address.
 func (t MessageType) Purpose(bound bool) answering.Purpose {
 	switch t {
 	case Discover:
@@ -79,7 +79,7 @@ func (t MessageType) Purpose(bound bool) answering.Purpose {
 	return answering.Other
 }
 
-// typeWords are the words for message types by their number. It never changes.
+// typeWords holds the names of the message types, by number. It never changes.
 var typeWords = [...]string{
 	"BOOTP", "DISCOVER", "OFFER", "REQUEST", "DECLINE", "ACK", "NAK", "RELEASE", "INFORM", "FORCERENEW",
 	"LEASEQUERY", "LEASEUNASSIGNED", "LEASEUNKNOWN", "LEASEACTIVE", "BULKLEASEQUERY", "LEASEQUERYDONE",
@@ -97,8 +97,8 @@ func (t MessageType) Word() string {
 // BroadcastFlag is the B bit of the flags field (RFC 2131 §2).
 const BroadcastFlag uint16 = 0x8000
 
-// Query is a message from a client or a relay, as we need it. Options are concatenated (RFC 3396), overloaded
-// ones included (RFC 2131 §4.1). wire4.Parse makes it; it keeps no reference to the datagram.
+// Query is a parsed message from a client or a relay agent. Option fragments are concatenated (RFC 3396),
+// including overloaded ones (RFC 2131 §4.1). wire4.Parse creates it and keeps no reference to the datagram.
 type Query struct {
 	HType, HLen, Hops              uint8
 	XID                            uint32
@@ -106,12 +106,12 @@ type Query struct {
 	CIAddr, YIAddr, SIAddr, GIAddr netip.Addr // never invalid; 0.0.0.0 when unset
 	CHAddr                         [16]byte
 	SName, File                    []byte // up to the first NUL; empty if the field carried options
-	Cookie                         bool   // the magic cookie was there
+	Cookie                         bool   // the magic cookie is present
 	Type                           MessageType
 	Options                        Options
 	// Size is the length of the message in octets.
 	Size int
-	// Vend is the vendor area of a message without the magic cookie, as far as anything is in it (RFC 951 §3).
+	// Vend is the used part of the vendor area of a message without the magic cookie (RFC 951 §3).
 	Vend []byte
 	// Broken counts options that were cut off or malformed and therefore ignored (V4-015, V4-016).
 	Broken int
@@ -129,7 +129,7 @@ type Option struct {
 	Data []byte
 }
 
-// Get returns the value of an option and whether it was there; an option of length zero was.
+// Get returns the value of an option and whether the option is present, even with length zero.
 func (o *Options) Get(code uint8) ([]byte, bool) {
 	if i := o.at[code]; i != 0 {
 		return o.list[i-1].Data, true
@@ -137,9 +137,9 @@ func (o *Options) Get(code uint8) ([]byte, bool) {
 	return nil, false
 }
 
-// Append adds a fragment to the value of an option, in the order of appearance (RFC 3396 §7). It keeps data,
-// and writes nothing behind it. A value grows like any slice: one in a thousand fragments is not copied for
-// each of them.
+// Append adds a fragment to the value of an option, in order of appearance (RFC 3396 §7). It retains data but
+// never writes past its end. A value grows like any slice, so a thousand fragments do not cause a thousand
+// copies.
 func (o *Options) Append(code uint8, data []byte) {
 	if i := o.at[code]; i != 0 {
 		o.list[i-1].Data = append(o.list[i-1].Data, data...)
@@ -149,13 +149,13 @@ func (o *Options) Append(code uint8, data []byte) {
 	o.at[code] = uint8(len(o.list))
 }
 
-// Clear takes all options out, and keeps the room for others.
+// Clear removes all options and keeps the memory for reuse.
 func (o *Options) Clear() { o.at, o.list = [256]uint8{}, o.list[:0] }
 
-// Grow makes room for n options, so that Append seldom has to.
+// Grow allocates room for n more options, so that Append seldom needs to allocate.
 func (o *Options) Grow(n int) { o.list = slices.Grow(o.list, n) }
 
-// Remove takes an option out; the order of the others stays.
+// Remove deletes an option and preserves the order of the others.
 func (o *Options) Remove(code uint8) {
 	i := o.at[code]
 	if i == 0 {
@@ -168,7 +168,7 @@ func (o *Options) Remove(code uint8) {
 	}
 }
 
-// without returns the options but one.
+// without returns a copy of the options without option code.
 func (o *Options) without(code uint8) Options {
 	out := *o
 	out.list = slices.Clone(o.list)
@@ -176,5 +176,5 @@ func (o *Options) without(code uint8) Options {
 	return out
 }
 
-// All returns the options in the order in which they first appeared. The caller does not change them.
+// All returns the options in order of first appearance. The caller must not modify them.
 func (o *Options) All() []Option { return o.list }

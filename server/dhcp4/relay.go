@@ -16,16 +16,15 @@ const (
 	raiServerID      = 11 // RFC 5107
 	raiSourcePort    = 19 // RFC 8357
 
-	raiLinkSelectionCisco = 150 // as 5, from Cisco's agents unless they are told to send the standard one
-	raiServerIDCisco      = 152 // as 11; without a value it is another (RFC 6607)
+	raiLinkSelectionCisco = 150 // like 5; the default of Cisco's relay agents
+	raiServerIDCisco      = 152 // like 11; without a value it is a different sub-option (RFC 6607)
 )
 
 // relayUnicast is the flag of a relay that received the message by unicast (RFC 5010).
 const relayUnicast = 0x80
 
-// heedRelayAgent finds out how the relay agent of the message is to be treated, and ignores what it says of
-// the client if it is not believed. It returns how the exchange ends if the message is dropped for that, else
-// 0.
+// heedRelayAgent looks up the settings for the message's relay agent, and removes option 82 if its sender is
+// not trusted. It returns an outcome if the message must be dropped, otherwise 0.
 func (c *chooser) heedRelayAgent() outcome.Outcome {
 	giaddr := netip.IPv4Unspecified()
 	if c.query.Relayed() {
@@ -55,12 +54,12 @@ func (c *chooser) heedRelayAgent() outcome.Outcome {
 	return 0
 }
 
-// returnsRelayInfo says whether option 82 goes back to the relay agent (RFC 3046 §2.2).
+// returnsRelayInfo reports whether option 82 goes back to the relay agent (RFC 3046 §2.2).
 func (s *Sender) returnsRelayInfo() bool {
 	return s.relay == nil || s.relay.ReturnRelayInfo == nil || *s.relay.ReturnRelayInfo
 }
 
-// linkSelection returns the subnet that the relay agent selects (RFC 3527), if it has a say in that.
+// linkSelection returns the subnet that the relay agent selects (RFC 3527), unless it is not allowed to.
 func (c *chooser) linkSelection() (netip.Addr, bool) {
 	if r := c.relay; r != nil && r.LinkSelection != nil && !*r.LinkSelection {
 		return netip.Addr{}, false
@@ -68,8 +67,8 @@ func (c *chooser) linkSelection() (netip.Addr, bool) {
 	return c.query.relayAddr(raiLinkSelection)
 }
 
-// toRelay sends a reply to the relay agent: at giaddr and port 67, or as RFC 8357 and the configuration have
-// it (W-046).
+// toRelay addresses a reply to the relay agent: to giaddr and port 67, unless RFC 8357 or the configuration
+// says otherwise (W-046).
 func toRelay(d *answering.Dest, q *Query, m *Message, in *answering.Ingress) {
 	d.Kind, d.Addr, d.Port = answering.DestRouted, q.GIAddr, q.relayPort(in)
 	if m.ToRelaySource && unicast(in.Src.Addr()) {
@@ -86,7 +85,7 @@ func (q *Query) relayOption(code uint8) ([]byte, bool) {
 	return lease.RelayOption(b, code)
 }
 
-// relayBroken says whether option 82 is cut off, or has a sub-option of a length that it cannot have.
+// relayBroken reports whether option 82 is truncated or has a sub-option with an invalid length.
 func (q *Query) relayBroken() bool {
 	b, _ := q.Options.Get(optRelayInfo)
 	for len(b) >= 2 && len(b) >= 2+int(b[1]) {
@@ -98,7 +97,7 @@ func (q *Query) relayBroken() bool {
 	return len(b) > 0
 }
 
-// relayAddr returns the address in a sub-option of option 82, or in what Cisco's agents send in its place.
+// relayAddr returns the address in a sub-option of option 82, or in Cisco's equivalent of that sub-option.
 func (q *Query) relayAddr(code uint8) (netip.Addr, bool) {
 	b, ok := q.relayOption(code)
 	if !ok && code == raiLinkSelection {
@@ -109,8 +108,8 @@ func (q *Query) relayAddr(code uint8) (netip.Addr, bool) {
 	return addrOf(b)
 }
 
-// relayPort returns the port that the relay listens on: the one it sent from if sub-option 19 says so
-// (V4-021, RFC 8357 §5.1), else 67. Whatever the sub-option carries is the relay's own matter.
+// relayPort returns the port that the relay agent listens on: its source port if sub-option 19 is present
+// (V4-021, RFC 8357 §5.1), otherwise 67. The value of the sub-option is ignored.
 func (q *Query) relayPort(in *answering.Ingress) uint16 {
 	if _, ok := q.relayOption(raiSourcePort); ok && in.Src.Port() != 0 {
 		return in.Src.Port()
@@ -118,8 +117,8 @@ func (q *Query) relayPort(in *answering.Ingress) uint16 {
 	return ServerPort
 }
 
-// heardByUnicast says whether the relay vouches that the client sent to one server alone. Flags may be longer
-// than one octet, of which the first is known (RFC 5010 §5).
+// heardByUnicast reports whether the relay agent says that the client sent its message by unicast. The flags
+// may be longer than one octet, but only the first is defined (RFC 5010 §5).
 func (q *Query) heardByUnicast() bool {
 	b, _ := q.relayOption(raiFlags)
 	return len(b) > 0 && b[0]&relayUnicast != 0

@@ -13,25 +13,26 @@ import (
 	"port67/storage/lease"
 )
 
-// The sizes of a reply (RFC 2131 §2, RFC 2132 §9.10): what every client takes, and what Ethernet carries.
+// The sizes of a reply (RFC 2131 §2, RFC 2132 §9.10): the size that every client accepts, and Ethernet's MTU.
 const (
 	sizeMin = 576
 	sizeMax = 1500
 )
 
-// The fields of the fixed header, with their final NUL.
+// The lengths of the sname and file fields, including the final NUL.
 const (
 	snameLen = 64
 	fileLen  = 128
 )
 
-// Reply turns a decision and the cluster's word on it into the message for the client. It returns the reason
-// where there is none to be sent.
+// Reply builds the message for the client from a decision and the cluster's result. If the client gets no
+// message, Reply returns the reason.
 //
-// r is the committed Result of the Proposal, or that of the Answer where the log was not asked; the address
-// and the lease time of an ACK come from it alone. The reply is made in room, and good until that is used
-// again. Options follow the client's parameter request list (RFC 2132 §9.8); the client identifier goes back
-// as it came (RFC 6842 §3), the relay agent information unchanged and last (RFC 3046 §2.1, §2.2).
+// r is the committed Result of the Proposal, or the Result of the Answer if the log was not used. The address
+// and lease time of an ACK come only from r. The reply is built in room and is valid until room is reused.
+// Options follow the client's parameter request list (RFC 2132 §9.8). The client identifier is echoed
+// (RFC 6842 §3), and the relay agent information is echoed unchanged as the last option (RFC 3046 §2.1,
+// §2.2).
 func Reply(d *Decision, r storage.Result, room *Room) (Message, outcome.Outcome) {
 	m, why := d.reply(r, room)
 	d.trace.replied(r, &m, why)
@@ -83,18 +84,18 @@ func (d *Decision) reply(r storage.Result, room *Room) (Message, outcome.Outcome
 	return m, 0
 }
 
-// grant is an address with the settings that hold for its client there.
+// grant holds the effective settings for a client at the address that it gets.
 type grant struct {
 	*config.Effective
 	subnet *config.CompiledSubnet
-	// reservation is the client's on its link; nil if it has none.
+	// reservation is the client's reservation on its link, or nil.
 	reservation *config.CompiledReservation
 	// told is the lease time; 0 in the answer to INFORM.
 	told lease.Seconds
-	now  lease.Instant // as in Decision, and not before the log's word
+	now  lease.Instant // as in Decision, but no earlier than the committed result
 }
 
-// grant looks up the settings for the client at a. It is false if no subnet has a any more.
+// grant looks up the settings for the client at a. It returns false if a is no longer in any subnet.
 func (d *Decision) grant(a netip.Addr, told lease.Seconds) (grant, bool) {
 	s, ok := d.Config.SubnetOf(a)
 	if !ok {
@@ -111,9 +112,9 @@ func (d *Decision) grant(a netip.Addr, told lease.Seconds) (grant, bool) {
 	return g, true
 }
 
-// offered returns the lease time to offer to a client that asks for asked and has left of a lease (V4-070 …
-// V4-074) while use of the pool is in use. An existing lease changes nothing, unless its end is to be kept
-// (V4-071).
+// offered returns the lease time to offer (V4-070 … V4-074). asked is the requested time, left is the
+// remaining time of the client's lease, and use is the pool's utilization. left matters only if the lease's
+// expiry is to be kept (V4-071).
 func (g *grant) offered(asked, left lease.Seconds, use config.Permille) lease.Seconds {
 	left = min(left, g.LeaseTimeAt(lease.Infinite, use))
 	if g.KeepExpiry && asked == 0 && left >= storage.PromiseMin {
@@ -140,15 +141,16 @@ func (s *Sender) header(kind MessageType) Message {
 	return m
 }
 
-// broadcast notes that the client does not hear a unicast (W-003). A relay agent goes by the broadcast bit.
+// broadcast records whether the client needs broadcast replies (W-003). A relay agent learns that from the
+// broadcast bit.
 func (m *Message) broadcast(always bool) {
 	if m.AlwaysBroadcast = always; always && !m.GIAddr.IsUnspecified() {
 		m.Flags |= BroadcastFlag
 	}
 }
 
-// nak returns the denial of what the client named (RFC 2131 §4.3.2, V4-053): no more than who denies, why,
-// and to whom. Through a relay it asks for broadcast, for the client has no address that it may use (V4-027).
+// nak returns a NAK (RFC 2131 §4.3.2, V4-053), which carries only the server, the reason and the client's
+// identity. A relayed NAK has the broadcast bit set, because the client has no usable address (V4-027).
 func (s *Sender) nak(r storage.Result) Message {
 	m := s.header(NAK)
 	m.ToCIAddr = s.behindRouter()
@@ -166,8 +168,8 @@ func (s *Sender) nak(r storage.Result) Message {
 	return m
 }
 
-// boot fills in the fixed fields for clients that boot over the network (V4-047, V4-049). Values longer than
-// their field are cut; clients that can read options get the whole of it there.
+// boot fills in the header fields for clients that boot over the network (V4-047, V4-049). Values that are
+// too long are truncated; clients that read options get the full value in an option.
 func (s *Sender) boot(m *Message, e *config.Effective) {
 	if e.NextServer.Is4() {
 		m.SIAddr = e.NextServer
@@ -180,7 +182,7 @@ func (s *Sender) boot(m *Message, e *config.Effective) {
 	m.File = m.File[:min(len(m.File), fileLen-1)]
 }
 
-// maxSize returns the largest datagram that the client takes, and that reaches it in one piece (V4-032,
+// maxSize returns the largest datagram that the client accepts and that needs no fragmentation (V4-032,
 // V4-033).
 func (q *Query) maxSize(in *answering.Ingress) int {
 	b, _ := q.Options.Get(optMaxSize)
@@ -194,9 +196,8 @@ func (q *Query) maxSize(in *answering.Ingress) int {
 	return max(min(int(binary.BigEndian.Uint16(b)), most), sizeMin)
 }
 
-// layOut applies what the settings say of the datagram itself: options in sname and file, and how large it is
-// at least and at most. The least is not beyond what the client says that it takes, nor beyond what the
-// interface takes in one piece (W-036, W-037).
+// layOut applies the layout settings: option overloading, and the minimum and maximum size. The minimum is
+// capped by the client's stated maximum and by the interface's MTU (W-036, W-037).
 func (s *Sender) layOut(m *Message, l config.EffectiveLayout) {
 	m.NoOverload = m.NoOverload || !l.OptionOverload
 	m.MaxSize = min(m.MaxSize, int(l.MaxReplySize))
@@ -209,11 +210,11 @@ func (s *Sender) layOut(m *Message, l config.EffectiveLayout) {
 	}
 }
 
-// boots says whether the client is firmware that boots over the network: it reads sname and file, and little
-// else (V4-036).
+// boots reports whether the client is network boot firmware, which reads sname and file and little else
+// (V4-036).
 func (q *Query) boots() bool { return q.vendor("PXEClient") || q.vendor("HTTPClient") }
 
-// vendor says whether the client's vendor class begins with prefix.
+// vendor reports whether the client's vendor class begins with prefix.
 func (q *Query) vendor(prefix string) bool {
 	b, _ := q.Options.Get(optVendorClass)
 	return bytes.HasPrefix(b, []byte(prefix))

@@ -9,9 +9,8 @@ import (
 	"port67/storage/config"
 )
 
-// request decides about a REQUEST by the state that the client must be in (RFC 2131 §4.3.2). What the client
-// names is granted or denied by the log alone; the holder of a lease is answered at once as far as the log
-// has promised already.
+// request handles a REQUEST according to the client's state (RFC 2131 §4.3.2). Only the log grants or denies
+// the requested address. The holder of a lease is answered at once if its booking covers the answer.
 func (c *chooser) request() Decision {
 	mode, a := c.query.state(c.ingress)
 	if mode == 0 {
@@ -40,7 +39,7 @@ func (c *chooser) request() Decision {
 		return noAnswer(outcome.Filtered)
 	}
 	if !a.IsValid() && c.query.asksFor(optV6OnlyPreferred) && c.ipv6Only(c.settingsFor(a)) {
-		return noAnswer(outcome.NothingAsked) // V4-105: it was offered nothing, and takes that.
+		return noAnswer(outcome.NothingAsked) // V4-105: the client accepts an OFFER without an address.
 	}
 	if o := c.identify(); o != 0 {
 		return noAnswer(o)
@@ -57,7 +56,7 @@ func (c *chooser) request() Decision {
 	switch {
 	case mode == storage.Selecting:
 		return c.selecting(bind)
-	case denied: // The log alone can deny.
+	case denied: // Only the log can deny.
 		return Decision{Reply: ACK, Proposal: Proposal{Command: bind, Stranger: !c.holds(a)}}
 	}
 	answer, enough := c.renewal(&client)
@@ -69,8 +68,8 @@ func (c *chooser) request() Decision {
 	}}
 }
 
-// selecting decides about a client that takes an offer, of this node or of another one. If the address is
-// booked for the client and the log cannot be asked, the client gets the rest of the booking (HA-012).
+// selecting handles a client that accepts an offer from any node. If the address is booked for the client and
+// the log is unavailable, the client gets the rest of the booking (HA-012).
 func (c *chooser) selecting(bind storage.Bind) Decision {
 	answer := c.restOfBooking(&bind.Client, bind.Addr)
 	if answer.Booked && !c.self.InTouch {
@@ -79,15 +78,15 @@ func (c *chooser) selecting(bind storage.Bind) Decision {
 	held, ok := c.self.Offers.Of(c.Holder, c.Path.Link)
 	offered := ok && held.Addr == bind.Addr
 	if offered && held.Config != nil && held.Config != c.Config {
-		c.Config, c.Classes = held.Config, held.Classes // The reply is made as the OFFER was (V4-067, HA-014).
+		c.Config, c.Classes = held.Config, held.Classes // Use the settings of the OFFER (V4-067, HA-014).
 	}
 	return Decision{Reply: ACK, Drop: true, Answer: answer, Proposal: Proposal{
 		Command: bind, Stranger: !offered && !c.holds(bind.Addr), Fallback: answer.Booked,
 	}}
 }
 
-// restOfBooking returns what a client that boots can be told without the log, about the address named or, if
-// that is invalid, about any. It returns the zero Answer if there is nothing.
+// restOfBooking returns the answer that a booting client can get without the log, for the address named or,
+// if named is invalid, for any address. It returns the zero Answer if there is none.
 func (c *chooser) restOfBooking(client *storage.Client, named netip.Addr) (answer Answer) {
 	if c.self.Anchored {
 		answer.Result, answer.Booked = c.view.RestOfBooking(client, c.Path.Link, named, c.query.asked(),
@@ -96,9 +95,8 @@ func (c *chooser) restOfBooking(client *storage.Client, named netip.Addr) (answe
 	return answer
 }
 
-// news says whether the log has to hear of a renewal although the booking is long enough: the relay agent
-// tells other things of the client than are stored (V4-155), or the client can be told to renew under another
-// XID only.
+// news reports whether a renewal must reach the log although the booking is long enough: option 82 differs
+// from the stored value (V4-155), or a FORCERENEW would now need a different XID.
 func (c *chooser) news() bool {
 	info := c.query.relayInfo()
 	if info == "" && c.nonces == nil {
@@ -108,14 +106,14 @@ func (c *chooser) news() bool {
 	return ok && (info != "" && l.RelayInfo != info || c.nonces != nil && l.XID != c.query.XID)
 }
 
-// holds says whether the last lease of a is the client's.
+// holds reports whether the last lease of a is the client's.
 func (c *chooser) holds(a netip.Addr) bool {
 	l, ok := c.view.Lease(a)
 	return ok && c.owns(&l)
 }
 
-// linkless asks the log to deny what a client names on a link that has no subnet (V4-144). Nothing is granted
-// there, whatever the log knows.
+// linkless asks the log to deny the address that a client requests on a link without a subnet (V4-144). The
+// log never grants an address on such a link.
 func (c *chooser) linkless() Decision {
 	c.Path = c.path(storage.NoLink)
 	c.Sender = c.classified(c.place)
@@ -133,11 +131,11 @@ func (c *chooser) linkless() Decision {
 	}}}
 }
 
-// state returns the state that the client of a REQUEST is in and the address it names, which is invalid if it
-// names none (V4-124). It returns 0 for a REQUEST that is none (RFC 2131 §4.3.2).
+// state returns the state of the client that sent a REQUEST, and the address that it names, which may be
+// invalid (V4-124). It returns 0 for a REQUEST that fits no state (RFC 2131 §4.3.2).
 //
-// Who uses its address to ask one server alone renews, also if it names the server once more (V4-152): the
-// address may belong to another link than the one the message came by.
+// A client that sends a unicast with its ciaddr is renewing, even if it includes a server identifier
+// (V4-152), because the address may belong to a different link than the ingress.
 func (q *Query) state(in *answering.Ingress) (storage.Mode, netip.Addr) {
 	asked, asks := q.addr(optRequestedAddress)
 	asks = asks && !asked.IsUnspecified()
@@ -164,8 +162,8 @@ func (q *Query) state(in *answering.Ingress) (storage.Mode, netip.Addr) {
 	return 0, netip.Addr{}
 }
 
-// locateRequest finds the link of a REQUEST: a client that renews is where its address belongs (V4-154). So
-// is one that rebinds over an interface of which no subnet is known.
+// locateRequest finds the link of a REQUEST. A renewing client is on the link of its address (V4-154), and so
+// is a client that rebinds on an interface without a known subnet.
 func (c *chooser) locateRequest() outcome.Outcome {
 	switch c.mode {
 	case storage.Renewing:
@@ -179,9 +177,10 @@ func (c *chooser) locateRequest() outcome.Outcome {
 	return c.locate(netip.Addr{})
 }
 
-// renewal returns what the holder of an address can be told within what the log has promised, and whether
-// that is enough to answer at once. If it is not, it is what the client is told should the log be out of
-// reach (HA-012). Without an upper bound of cluster time, or when told so, everything goes through the log.
+// renewal returns the answer that the holder of an address can get within its booking, and whether that is
+// enough to answer at once. If it is not, the answer is the fallback for when the log is unavailable
+// (HA-012). All renewals go through the log if cluster time has no upper bound, or if the configuration says
+// so.
 func (c *chooser) renewal(client *storage.Client) (answer Answer, enough bool) {
 	if !c.self.Anchored || c.Config.Config.Renewals == config.RenewalsCommitted ||
 		!c.place.link.Contains(c.named) {

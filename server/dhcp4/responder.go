@@ -6,16 +6,16 @@ import (
 	"port67/storage/lease"
 )
 
-// secsPatient is how long a client may have been trying before every node that hears it answers (HA-002).
+// secsPatient is the value of secs from which every node that receives a message answers it (HA-002).
 const secsPatient = 3
 
-// ahead returns the nodes that should answer before this one, first the first; none if it is this node's turn
-// at once. Every node that hears the message comes to the same order (RFC 3074, HA-002).
+// ahead returns, in order, the nodes that should answer before this one, or none if this node answers at
+// once. Every node that receives the message computes the same order (RFC 3074, HA-002).
 //
-// At once answers: who was sent a unicast by the client itself; whose server identifier the client chose; who
-// leads; and everybody when the client was left without an answer before, or has been trying for some seconds
-// longer than it has to (minSecs). If that is so because very many ask, everybody would only make it worse.
-// Nodes that do not hear what comes this way are not waited for.
+// A node answers at once if the client sent it a unicast, if the client chose its server identifier, or if it
+// is the leader. All nodes answer at once if the client got no answer before, or has been trying for some
+// seconds longer than minSecs, unless the first node is busy: more answers would only add to the load. Nodes
+// that do not receive messages on this path are not waited for.
 func (c *chooser) ahead(minSecs lease.Seconds) []storage.NodeID {
 	if c.Private || c.self.Waited {
 		return nil
@@ -34,8 +34,9 @@ func (c *chooser) ahead(minSecs lease.Seconds) []storage.NodeID {
 	return answering.Ahead(c.view, c.self.Node, first, c.Key.Bucket(), c.Path, c.self.Peers)
 }
 
-// first returns who answers a client that has chosen nobody, and whether that is so because it leads. Where
-// addresses are probed the owners of buckets answer: each node probes those of its own part ahead of need.
+// first returns the node that answers a client that has not chosen a server, and whether it does so as the
+// leader. If addresses are probed, the bucket's owner answers, because each node probes its own share in
+// advance.
 func (c *chooser) first() (id storage.NodeID, leads bool) {
 	leader := c.self.Leader
 	if c.probed() {

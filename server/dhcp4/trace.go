@@ -9,44 +9,44 @@ import (
 	"port67/storage/lease"
 )
 
-// Trace is how a Decision and the reply to it came about, for people: Decide and Reply note it if Self has
-// one, and decide nothing by it. A nil Trace notes nothing and costs nothing.
+// Trace records how a Decision and its reply were made, for explanations. Decide and Reply fill it in if Self
+// has one, and it never affects them. A nil Trace records nothing and costs nothing.
 type Trace struct {
-	// By is what told on which link the client is, and Where the address that did; it is invalid for an
-	// interface. By is 0 if the message ended before.
+	// By is the source from which the client's link was determined, or 0 if the exchange ended earlier. Where
+	// is the address that was used; it is invalid for an interface.
 	By    LinkBy
 	Where netip.Addr
-	// Decision is what Decide came to, with what it keeps to itself where the answer is silence.
+	// Decision is the result of Decide, including the details that Decide omits when it decides on silence.
 	Decision Decision
-	Subnet   *config.CompiledSubnet // of the client's link, the one that was named; nil if there is none
+	Subnet   *config.CompiledSubnet // the subnet that selected the client's link; nil if none
 	Mode     storage.Mode           // of a REQUEST or a BOOTREQUEST
 	Named    netip.Addr             // the address that the message is about; invalid if none
 	ServerID netip.Addr
-	// Reservation is the client's on the link, and ReservedBy what it is known by there, in words.
+	// Reservation is the client's reservation on the link. ReservedBy describes the identifier that matched.
 	Reservation *config.CompiledReservation
 	ReservedBy  string
-	// Denied says that the client is in a class that is not served.
+	// Denied is true if the client is in a class that is not served.
 	Denied bool
-	// First is the node whose turn it is first. Chosen says that the client named it, Leads that it is first
-	// because it leads. Ahead is who was to be waited for when the message came.
+	// First is the node that should answer first. Chosen is true if the client named it, and Leads if it is
+	// first as the leader. Ahead lists the nodes to wait for when the message arrived.
 	First         storage.NodeID
 	Chosen, Leads bool
 	Ahead         []storage.NodeID
-	// Search is how an address was looked for.
+	// Search records the search for an address.
 	Search storage.Trace
 
-	// Result, Message and Silence are what Reply was given and what it gave; Replied says that it was asked at
-	// all.
+	// Replied is true if Reply was called. Result is its input, and Message and Silence are its results.
 	Replied bool
 	Result  storage.Result
 	Message Message
 	Silence outcome.Outcome
-	// Effective is the settings that the reply was made from, for Granted; nil for one without settings.
+	// Effective holds the settings of the reply, which Granted locates. It is nil for a reply without
+	// settings.
 	Effective *config.Effective
 	Granted   Granted
 }
 
-// Granted is where the settings of a reply come from.
+// Granted identifies the parts of the configuration that the settings of a reply come from.
 type Granted struct {
 	Subnet      *config.CompiledSubnet
 	Pool        *config.CompiledPool        // nil outside of all pools
@@ -54,8 +54,8 @@ type Granted struct {
 	Told        lease.Seconds
 }
 
-// begin forgets what was noted of a decision before, but for whom the node was to wait for, and returns the
-// view that notes searches here.
+// begin resets the trace, keeping Ahead if the node has waited, and returns a view that records searches in
+// t.
 func (t *Trace) begin(view storage.View, waited bool) storage.View {
 	if t == nil {
 		return view
@@ -68,7 +68,8 @@ func (t *Trace) begin(view storage.View, waited bool) storage.View {
 	return view.Traced(&t.Search)
 }
 
-// located notes what told where the client is; has is the address that it was taken to have.
+// located records how the client's link was determined. has is the address that the client was assumed to
+// have.
 func (t *Trace) located(p *place, has netip.Addr) {
 	if t == nil {
 		return
@@ -79,7 +80,7 @@ func (t *Trace) located(p *place, has netip.Addr) {
 	}
 }
 
-// decided notes what was decided, before it is known whether it is silence.
+// decided records the decision, whether or not it ends in silence.
 func (t *Trace) decided(c *chooser, d *Decision) {
 	if t == nil {
 		return
@@ -110,7 +111,7 @@ func (t *Trace) decided(c *chooser, d *Decision) {
 	}
 }
 
-// granted notes which settings a reply is made from.
+// granted records the settings of a reply.
 func (t *Trace) granted(g *grant, pool *config.CompiledPool) {
 	if t != nil {
 		t.Effective = g.Effective
@@ -118,7 +119,7 @@ func (t *Trace) granted(g *grant, pool *config.CompiledPool) {
 	}
 }
 
-// replied notes what was replied to a decision.
+// replied records the reply to a decision.
 func (t *Trace) replied(r storage.Result, m *Message, o outcome.Outcome) {
 	if t != nil {
 		t.Replied, t.Result, t.Message, t.Silence = true, r, *m, o

@@ -7,23 +7,23 @@ import (
 	"port67/storage/config"
 )
 
-// Instead is what a client is told that is offered no address (V4-105). The zero Instead is nothing: it is
-// offered one, or hears nothing.
+// Instead is the content of an OFFER without an address (V4-105). The zero value means that the client is
+// offered an address or gets no answer.
 type Instead uint8
 
-// What an OFFER without an address says. Such an OFFER binds nobody and holds nothing.
+// The kinds of OFFER without an address. Such an OFFER binds and holds nothing.
 const (
-	// IPv6Only is that the client, which says that it can, should do without IPv4 (RFC 8925 §3.3).
+	// IPv6Only tells a client that supports it to operate without IPv4 (RFC 8925 §3.3).
 	IPv6Only Instead = 1
-	// AutoConfigure is whether the client may take a link-local address, there being none for it
+	// AutoConfigure tells a client for which no address is free whether it may use a link-local address
 	// (RFC 2563 §2.3).
 	AutoConfigure Instead = 2
 )
 
-// without returns what the client is told instead if it is offered no address, and the settings that say so;
-// 0 if it is not told. a is what it could be offered, invalid if there is nothing.
+// without returns the kind of OFFER without an address that the client gets, or 0, and the settings that call
+// for it. a is the address that could be offered, or invalid if there is none.
 //
-// Where auto-config is not set, a client that asks hears nothing: so a server answers that lets its clients
+// If auto-config is not set, a client that asks gets no answer, which is how a server allows clients to
 // configure themselves (RFC 2563 §2.3).
 func (c *chooser) without(a netip.Addr) (Instead, *config.Effective) {
 	_, asks := c.query.Options.Get(optAutoConfigure)
@@ -42,19 +42,20 @@ func (c *chooser) without(a netip.Addr) (Instead, *config.Effective) {
 	return 0, nil
 }
 
-// ipv6Only says whether e wants the client to do without IPv4, and the client says that it can.
+// ipv6Only reports whether e tells the client to operate without IPv4, and the client supports that.
 func (c *chooser) ipv6Only(e *config.Effective) bool {
 	_, told := e.Option(optV6OnlyPreferred)
 	return e.IPv6Only && told && c.query.asksFor(optV6OnlyPreferred)
 }
 
-// asksFor says whether an option is in the client's parameter request list.
+// asksFor reports whether an option is in the client's parameter request list.
 func (q *Query) asksFor(code uint8) bool {
 	list, _ := q.Options.Get(optParameterList)
 	return bytes.IndexByte(list, code) >= 0
 }
 
-// noAddress returns the OFFER of nothing: who says so, and what the client should do instead.
+// noAddress returns an OFFER without an address, with the server identifier and what the client should do
+// instead.
 func (d *Decision) noAddress() Message {
 	m := d.header(OfferMsg)
 	m.Options = []ReplyOption{
