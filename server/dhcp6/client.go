@@ -16,8 +16,8 @@ import (
 // htypeEthernet is the hardware type of Ethernet (RFC 826).
 const htypeEthernet = 1
 
-// The sub-options of option 82 of DHCPv4 in which is kept where a client is, and how long one is at most.
-// Reservations, quotas and classes go by them for both protocols.
+// The sub-options of DHCPv4 option 82 in which a DHCPv6 client's place is stored, and their maximum length.
+// Reservations, quotas and classes use them for both protocols.
 const (
 	circuitID    = lease.SubOptionCircuitID
 	remoteID     = lease.SubOptionRemoteID
@@ -26,7 +26,7 @@ const (
 	subOptionMax = 255
 )
 
-// key returns who an IA is for us.
+// key returns the key that identifies an IA.
 func (q *Query) key(ia *IA) lease.Key {
 	if ia.Kind == IAPD {
 		return lease.PrefixesKey(ia.IAID, q.ClientID)
@@ -34,9 +34,9 @@ func (q *Query) key(ia *IA) lease.Key {
 	return lease.AddressesKey(ia.IAID, q.ClientID)
 }
 
-// hardwareOf returns the hardware address of the client: what a relay agent says (RFC 6939), what the frame
-// came from, or what the client has made its address of. A DUID may be made of one, too, but perhaps of a
-// card that was sold with another machine.
+// hardwareOf returns the client's hardware address, from a relay agent (RFC 6939), from the frame's source,
+// or from the client's link-local address. It does not use the DUID, which may be based on a network card
+// that is now in another machine.
 func hardwareOf(q *Query, in *answering.Ingress) (htype uint8, hardware string) {
 	for i := len(q.Relays) - 1; i >= 0; i-- {
 		if b, ok := q.Relays[i].Option(optLinkLayer); ok && len(b) > 2 && b[0] == 0 {
@@ -52,7 +52,8 @@ func hardwareOf(q *Query, in *answering.Ingress) (htype uint8, hardware string) 
 	return FromInterfaceID(q.Relays[len(q.Relays)-1].Peer)
 }
 
-// FromInterfaceID returns the Ethernet address of which a link-local address was made (RFC 4291, appendix A).
+// FromInterfaceID returns the Ethernet address that a link-local address is derived from (RFC 4291, appendix
+// A).
 func FromInterfaceID(a netip.Addr) (htype uint8, hardware string) {
 	b := a.As16()
 	if !a.IsLinkLocalUnicast() || b[11] != 0xff || b[12] != 0xfe {
@@ -61,8 +62,8 @@ func FromInterfaceID(a netip.Addr) (htype uint8, hardware string) {
 	return htypeEthernet, string([]byte{b[8] ^ 2, b[9], b[10], b[13], b[14], b[15]})
 }
 
-// relayInfo returns where the client is, by the words of the relay agents nearest to it, in the form that
-// DHCPv4 has for it. A remote-id is told without the number of the vendor in front.
+// relayInfo returns the client's place in the form of DHCPv4 option 82. Each value comes from the relay agent
+// nearest to the client that supplies it. A remote ID is returned without its enterprise number.
 func (q *Query) relayInfo() string {
 	var out []byte
 	for _, o := range [...]struct {
@@ -87,9 +88,9 @@ func (q *Query) relayInfo() string {
 	return string(out)
 }
 
-// recall finds out where a client is that sends to this node itself: no relay agent says that, and the frame
-// may come from a router. Then it is what came with the last message of the client that did, if it has that
-// lease still.
+// recall determines the place of a client that sends a unicast to this node. No relay agent reports the
+// place, and the frame may come from a router, so recall uses the values stored in the client's lease, if it
+// still has one.
 func (c *chooser) recall() {
 	from := c.ingress.Src.Addr()
 	if !from.IsLinkLocalUnicast() && !slices.ContainsFunc(c.ingress.Prefixes6, func(p netip.Prefix) bool {
@@ -110,7 +111,7 @@ func (c *chooser) recall() {
 	}
 }
 
-// Path names the way through relay agents, as nodes call it among each other: 0.0.0.0 if there is none.
+// Path returns the value by which nodes identify the chain of relay agents, or 0.0.0.0 if there is none.
 func (q *Query) Path() netip.Addr {
 	if len(q.Relays) == 0 {
 		return netip.IPv4Unspecified()
@@ -120,13 +121,13 @@ func (q *Query) Path() netip.Addr {
 		link, peer := q.Relays[i].Link.As16(), q.Relays[i].Peer.As16()
 		_, _ = h.Write(link[:]) // never an error
 		if i > 0 {
-			_, _ = h.Write(peer[:]) // Not that of the client.
+			_, _ = h.Write(peer[:]) // The client's own address is left out.
 		}
 	}
 	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, h.Sum32()|1)))
 }
 
-// client returns what commands carry of an IA.
+// client returns the description of an IA for commands.
 func (c *chooser) client(k lease.Key) storage.Client {
 	_, boots := c.query.Option(optClientArch)
 	return storage.Client{
@@ -135,13 +136,13 @@ func (c *chooser) client(k lease.Key) storage.Client {
 	}
 }
 
-// Unnamed says whether the client wants no name in the DNS: see dhcp4.
+// Unnamed reports whether the client wants no name in the DNS: see dhcp4.
 func (q *Query) Unnamed() bool {
 	sent, _ := q.Option(optFQDN)
 	return len(sent) > 0 && sent[0]&(fqdnNoUpdates|fqdnServer) == fqdnNoUpdates
 }
 
-// Hostname returns what the client calls itself (RFC 4704).
+// Hostname returns the name that the client sent (RFC 4704).
 func (q *Query) Hostname() string {
 	b, _ := q.Option(optFQDN)
 	if len(b) < 2 {
@@ -150,8 +151,8 @@ func (q *Query) Hostname() string {
 	return hostname.Clean(nameIn(b[1:]))
 }
 
-// nameIn returns the name in option 39, empty if it has none. Some devices write it as text, like a host name
-// of DHCPv4, and not in labels.
+// nameIn returns the name in option 39, or "" if there is none. Some devices send plain text, as in a DHCPv4
+// host name, instead of DNS labels.
 func nameIn(b []byte) string {
 	name, ok := hostname.FromLabels(b)
 	if !ok && strings.EqualFold(hostname.Clean(string(b)), string(b)) {
@@ -160,8 +161,8 @@ func nameIn(b []byte) string {
 	return name
 }
 
-// Machine returns by what nodes know the sender of q among each other. Who sends no DUID may ask for options,
-// and is known by the number of the message alone.
+// Machine returns the key by which the nodes identify the sender of q. A client without a DUID may still ask
+// for options; its key is empty, so only the transaction ID identifies it.
 func Machine(q *Query) lease.Key {
 	if q.ClientID == nil {
 		return ""
@@ -169,7 +170,7 @@ func Machine(q *Query) lease.Key {
 	return lease.DUIDKey(q.ClientID)
 }
 
-// RelayPort says whether the relay agent nearest to this server wants the reply at the port that it sent from
+// RelayPort reports whether the relay agent nearest to this server wants the reply on its source port
 // (RFC 8357).
 func (q *Query) RelayPort() bool {
 	if len(q.Relays) == 0 {

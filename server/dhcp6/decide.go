@@ -13,7 +13,7 @@ import (
 	"port67/storage/lease"
 )
 
-// Self is what the deciding node knows beside the replicated state. Its fields are as in dhcp4.Self.
+// Self holds what the deciding node knows in addition to the replicated state. See dhcp4.Self for the fields.
 type Self struct {
 	Node     storage.NodeID
 	Exchange answering.Exchange
@@ -24,31 +24,30 @@ type Self struct {
 	Leader   storage.NodeID
 	Handover answering.Handover
 	Waited   bool
-	// OfferOnly says that nothing is bound at once: more strangers want that than may.
+	// OfferOnly forbids a rapid commit, because limits.strangers is exceeded.
 	OfferOnly bool
 	Offers    answering.Offers
 	Peers     answering.Peers
 	Classes   Classes
 }
 
-// Classes finds the classes of clients, lent to Decide.
+// Classes evaluates class tests for Decide.
 type Classes interface {
-	// Of6 returns those of the configuration's Named classes that the sender of q is in, in their order, and the
-	// errors of the tests that failed; these count as false. relayInfo says where the client is, in the form of
-	// option 82; known says whether it has a reservation on its link.
+	// Of6 returns, in order, the Named classes that the sender of q is in, and the errors of failed tests,
+	// which count as false. relayInfo is the client's place in the form of option 82. known is true if the
+	// client has a reservation on its link.
 	Of6(q *Query, in *answering.Ingress, hardware, relayInfo string, known bool) ([]string, []error)
 }
 
-// patientFor is how long a client may have been trying, in hundredths of a second, before every node that
-// hears it answers (HA-031).
+// patientFor is the elapsed time, in hundredths of a second, from which every node that receives a message
+// answers it (HA-031).
 const patientFor = 300
 
-// Decide says what should be done about one client message, as far as this node can know. It is to DHCPv6
-// what dhcp4.Decide is to DHCPv4: what it grants or takes away is a Command, and only the committed Result of
-// that is true.
+// Decide returns the decision about one client message, based on this node's knowledge. As in dhcp4.Decide,
+// granting or withdrawing a lease takes a Command, and only its committed Result is authoritative.
 //
-// Each IA of the message is answered by itself. There is no NAK: a client that cannot have what it names gets
-// what it can have, and is told lifetimes of 0 for the rest.
+// Each IA of the message is answered separately. DHCPv6 has no NAK: a client that cannot have the addresses
+// that it names gets others, and lifetimes of 0 for those it cannot keep.
 func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Decision {
 	c := chooser{view: view, self: self, Sender: Sender{
 		Config: view.Config(), query: q, ingress: in, revision: view.Revision(),
@@ -77,11 +76,11 @@ type chooser struct {
 	self *Self
 }
 
-// admissible says whether a server may answer the message at all (RFC 9915 §16), and finds out under which
-// DUID. It returns how the exchange ends if not, else 0.
+// admissible checks whether a server may answer the message (RFC 9915 §16), and selects the server's DUID. It
+// returns an outcome if the message must be discarded, otherwise 0.
 func (c *chooser) admissible() outcome.Outcome {
 	q := c.query
-	wants, refuses := false, false // a server identifier
+	wants, refuses := false, false // whether a server identifier is required or forbidden
 	switch q.Type {
 	case Solicit, Confirm, Rebind:
 		refuses = true // V6-005
@@ -107,7 +106,7 @@ func (c *chooser) admissible() outcome.Outcome {
 	}
 	c.serverID = serverID(c.Config, c.view)
 	if q.ServerID != nil && !bytes.Equal(q.ServerID, c.serverID) {
-		// The DUIDs of servers that this one replaces are answered as what they are (HA-032).
+		// A client that names a server which this cluster replaces is answered under that DUID (HA-032).
 		if !slices.ContainsFunc(c.Config.Config.ServerDUIDs, func(d []byte) bool {
 			return bytes.Equal(d, q.ServerID)
 		}) && !bytes.Equal(q.ServerID, c.view.ServerDUID()) {
@@ -118,7 +117,7 @@ func (c *chooser) admissible() outcome.Outcome {
 	return 0
 }
 
-// serverID returns the DUID that new clients are told.
+// serverID returns the DUID that is sent to new clients.
 func serverID(conf *config.Compiled, view storage.View) []byte {
 	if list := conf.Config.ServerDUIDs; len(list) > 0 {
 		return list[0]
@@ -126,8 +125,8 @@ func serverID(conf *config.Compiled, view storage.View) []byte {
 	return view.ServerDUID()
 }
 
-// meet finds out on which link the client is and which classes it is in. It returns how the exchange ends if
-// the client is not served, else 0.
+// meet determines the client's link and classes. It returns an outcome if the client is not served, otherwise
+// 0.
 func (c *chooser) meet() outcome.Outcome {
 	c.htype, c.hardware = hardwareOf(c.query, c.ingress)
 	c.relayInfo = c.query.relayInfo()
@@ -148,7 +147,7 @@ func (c *chooser) meet() outcome.Outcome {
 	return 0
 }
 
-// classify finds out the classes of the client on its link.
+// classify determines the client's classes on its link.
 func (c *chooser) classify() {
 	_, known := c.reservation()
 	c.Classes = []string{""} // known or unknown
@@ -177,7 +176,7 @@ func (s *Sender) reservation() (*config.CompiledReservation, bool) {
 	return s.link.ReservationFor(&id)
 }
 
-// settings returns what holds for the client at a, or on its link if a is invalid.
+// settings returns the effective settings for the client at a, or on its link if a is invalid.
 func (s *Sender) settings(a netip.Addr) *config.Effective {
 	sub := s.subnet
 	if at, ok := s.Config.SubnetOf(a); ok && at.Link == s.link {
@@ -211,8 +210,8 @@ func (c *chooser) decide() Decision {
 	return Decision{Reply: Reply}
 }
 
-// ahead returns the nodes that should answer before this one: see dhcp4. All nodes have one DUID, so no
-// client can choose one of them.
+// ahead returns the nodes that should answer before this one, as in dhcp4. All nodes share one DUID, so a
+// client cannot choose a node.
 func (c *chooser) ahead() []storage.NodeID {
 	if c.Private || c.self.Waited {
 		return nil
@@ -243,7 +242,7 @@ func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Pa
 	return first
 }
 
-// elapsed returns for how long the client has been trying, in hundredths of a second.
+// elapsed returns how long the client has been trying, in hundredths of a second.
 func (q *Query) elapsed() uint16 {
 	b, _ := q.Option(optElapsed)
 	if len(b) != 2 {

@@ -11,60 +11,60 @@ import (
 	"port67/storage/lease"
 )
 
-// Decision is what should be done about one message. The first of these that is set counts:
+// Decision describes how to handle one message. The first of these fields that is set takes precedence:
 //
 //	Silence   the exchange ends without an answer
-//	Ahead     other nodes should answer before this one; after that it is decided anew
-//	Command   the cluster has to agree before the client is told
+//	Ahead     other nodes should answer before this one; then Decide runs again
+//	Command   the cluster must commit it before the client is answered
 //
-// Otherwise this node answers by itself.
+// Otherwise this node answers without the cluster.
 type Decision struct {
 	Sender
-	// Silence is how the exchange ends without an answer; 0: it goes on.
+	// Silence is the outcome if the exchange ends without an answer, otherwise 0.
 	Silence outcome.Outcome
-	// Ahead is the nodes that should answer before this one, first the first.
+	// Ahead lists, in order, the nodes that should answer before this one.
 	Ahead []storage.NodeID
-	// Command is what the cluster has to agree to; nil: it is not asked. Several IAs make a storage.Joint.
+	// Command is the command to commit, or nil. The commands of several IAs form a storage.Joint.
 	Command storage.Command
-	// Stranger says that the Command is for somebody who may be made up: see dhcp4.Proposal.
+	// Stranger is true if the Command is for a client that may be forged: see dhcp4.Proposal.
 	Stranger bool
 	// Reply is the type of the message that the client gets: Advertise or Reply.
 	Reply MessageType
-	// Rapid says that what a client solicits is bound to it at once (RFC 9915 §18.3.1).
+	// Rapid is true if a SOLICIT is answered with a rapid commit (RFC 9915 §18.3.1).
 	Rapid bool
-	// Booked says that a client that boots gets the rest of its bookings, because the log cannot be asked.
+	// Booked is true if a booting client gets the rest of its bookings, because the log is unavailable.
 	Booked bool
-	// IAs is what becomes of each IA, in the order of the message.
+	// IAs holds the answer for each IA, in the order of the message.
 	IAs []Answer
-	// onLink says of a CONFIRM whether all its addresses are on the client's link.
+	// onLink is true if all addresses in a CONFIRM belong to the client's link.
 	onLink bool
 }
 
-// Answer is what becomes of one IA.
+// Answer is the decision about one IA.
 type Answer struct {
 	Key lease.Key
-	// Results is what this node may tell by itself: nothing is bound by it, or it is within what the cluster has
-	// promised already. Beside a Command it is what may be told if the cluster cannot be asked.
+	// Results are what this node may send without the cluster: they bind nothing, or stay within existing
+	// bookings. If there is a Command, they are the fallback for when the cluster is unavailable.
 	Results []storage.Result
-	// Extend raises the bookings of renewals after the answer.
+	// Extend extends the bookings of renewals after the answer.
 	Extend []storage.Extend
-	// Hold asks to keep the address for the client before an ADVERTISE leaves. Firm is as in dhcp4.Answer.
+	// Hold tells the caller to hold the address before an ADVERTISE is sent. Firm is as in dhcp4.Answer.
 	Hold, Firm bool
 
 	ia       *IA
-	named    []Lease           // those of its leases that are answered one by one
-	commands []storage.Command // its part of the Command
-	from     int               // the place there of its first one
-	creates  bool              // the last of them finds an address, whatever the client has
-	known    bool              // it has a lease on the link, as far as this node knows; of renewals only
+	named    []Lease           // the IA's leases that are answered individually
+	commands []storage.Command // the IA's part of the Command
+	from     int               // index of its first command in the Command
+	creates  bool              // the last command finds an address, whatever the client has
+	known    bool              // the IA has a lease on the link in this node's state; renewals only
 }
 
-// Sender is who sent a message, on which link, and what the configuration says of that client.
+// Sender describes the client that sent a message, its link, and the configuration that applies to it.
 type Sender struct {
-	// Key is the machine.
+	// Key identifies the machine.
 	Key  lease.Key
 	Path answering.Path
-	// Private says that no other node can have heard the message.
+	// Private is true if no other node can have received the message.
 	Private bool
 	Config  *config.Compiled
 	// Classes are as in dhcp4.Sender.
@@ -77,16 +77,16 @@ type Sender struct {
 	subnet    *config.CompiledSubnet
 	htype     uint8
 	hardware  string          // raw octets; empty if it is not known
-	relayInfo string          // where the client is, in the form of option 82 of DHCPv4
-	dnsName   *names.Prospect // which the client is told, if it wants to know
-	serverID  []byte          // under which the client is answered
+	relayInfo string          // the client's place, in the form of DHCPv4 option 82
+	dnsName   *names.Prospect // the DNS name to report, if the client asks for it
+	serverID  []byte          // the server's DUID in the reply
 	revision  uint64          // of Config
 }
 
 // noAnswer returns the decision to end the exchange without an answer.
 func noAnswer(o outcome.Outcome) Decision { return Decision{Silence: o} }
 
-// Offer returns what a node remembers of its offer of l to an IA.
+// Offer returns the record that a node keeps of its offer of l to an IA.
 func (s *Sender) Offer(l *lease.Lease) answering.Offer {
 	return answering.Offer{
 		Addr: l.Addr, Bits: l.Bits, Relay: s.Path.Relay, Config: s.Config, Classes: s.Classes,
@@ -94,8 +94,8 @@ func (s *Sender) Offer(l *lease.Lease) answering.Offer {
 	}
 }
 
-// Told returns what the cluster has said of the IA, of its word on the whole Command; what this node knows if
-// the cluster was not asked.
+// Told returns the IA's part of r, the result of the whole Command. If the cluster was not asked, it returns
+// this node's own Results.
 func (a *Answer) Told(r *storage.Result) []storage.Result {
 	switch {
 	case r == nil || len(a.commands) == 0:
@@ -106,8 +106,8 @@ func (a *Answer) Told(r *storage.Result) []storage.Result {
 	return r.Parts[a.from : a.from+len(a.commands)]
 }
 
-// propose makes one command of those of all IAs. Who sends more than one entry of the log takes is told that
-// there is nothing for the last.
+// propose combines the commands of all IAs into one. If they do not fit into one log entry, the excess IAs
+// are refused.
 func (d *Decision) propose() {
 	all := make([]storage.Command, 0, len(d.IAs))
 	for i := range d.IAs {
@@ -128,13 +128,13 @@ func (d *Decision) propose() {
 	}
 }
 
-// Waits says whether the reply has to wait: for other nodes, or for the cluster.
+// Waits reports whether the reply must wait for other nodes or for the cluster.
 func (d *Decision) Waits() bool { return len(d.Ahead) > 0 || d.Command != nil }
 
 // Link returns the client's link; nil if it is not known.
 func (s *Sender) Link() *config.Link { return s.link }
 
-// ByHardware says whether hardware addresses tell clients apart on the link, and that of this one is known.
+// ByHardware reports whether the link distinguishes clients by hardware address, and this client's is known.
 func (s *Sender) ByHardware() bool {
 	return s.link != nil && s.hardware != "" &&
 		(s.link.Identity.Match == config.MatchHardware || s.link.Identity.Match == config.MatchBoth)

@@ -6,9 +6,9 @@ import (
 	"port67/storage"
 )
 
-// confirm says whether a client that may have moved can go on with its addresses (RFC 9915 §18.3.3). That
-// is a matter of the link alone: no lease is looked up. What this node knows of the links may be old if it
-// has not heard from the leader.
+// confirm decides whether a client that may have moved can keep using its addresses (RFC 9915 §18.3.3). The
+// answer depends only on the link, so no lease is looked up. A node that is out of touch with the leader does
+// not answer, because its configuration may be outdated.
 func (c *chooser) confirm() Decision {
 	d, named := Decision{Reply: Reply, onLink: true}, false
 	for i := range c.query.IAs {
@@ -27,8 +27,8 @@ func (c *chooser) confirm() Decision {
 	return d
 }
 
-// leave passes on that a client gives back its leases, or found its new addresses in use (RFC 9915 §18.3.7,
-// §18.3.8). A declined prefix means nothing: the client cannot know of a conflict (V6-085).
+// leave handles a client that releases its leases, or found its new addresses in use (RFC 9915 §18.3.7,
+// §18.3.8). A declined prefix is ignored, because a client cannot detect a conflict for it (V6-085).
 func (c *chooser) leave() Decision {
 	d := Decision{Reply: Reply}
 	now := answering.Present(c.view, c.self.Upper, c.self.Anchored)

@@ -8,8 +8,8 @@ import (
 	"port67/storage/config"
 )
 
-// locate finds the client's link (RFC 9915 §13.1): what the relay agent nearest to the client says, or the
-// interface that the message came in by. It returns how the exchange ends if there is no such link, else 0.
+// locate finds the client's link (RFC 9915 §13.1) from the relay agent nearest to the client, or from the
+// ingress interface. It returns an outcome if no link is found, otherwise 0.
 func (c *chooser) locate() outcome.Outcome {
 	relayed := len(c.query.Relays) > 0
 	at, says := c.query.linkAddress()
@@ -18,13 +18,14 @@ func (c *chooser) locate() outcome.Outcome {
 	case says:
 		near = c.around(at)
 	case relayed && !c.ingress.Src.Addr().IsLinkLocalUnicast(): // V6-022
-		// It may send from another link than that of its clients. Then it is among the relays of theirs.
+		// The relay agent may send from another link than its clients'. Their subnet then lists it under
+		// relays.
 		near = append(slices.Clone(c.Config.BehindRelay(c.ingress.Src.Addr())), c.around(c.ingress.Src.Addr())...)
 	case c.Private: // The client may be behind a router.
 		if near = c.around(c.ingress.Src.Addr()); len(near) == 0 {
 			near = c.onInterface()
 		}
-	default: // Also behind a switch that adds what it knows, and is no router (RFC 6221).
+	default: // Also behind a switch that adds relay options but does not route (RFC 6221).
 		near = c.onInterface()
 	}
 	near = slices.DeleteFunc(near, func(s *config.CompiledSubnet) bool {
@@ -42,8 +43,7 @@ func (c *chooser) locate() outcome.Outcome {
 	return 0
 }
 
-// linkAddress returns the address by which relay agents say on which link the client is: that of the nearest
-// to it that says any (V6-021).
+// linkAddress returns the link address from the relay agent nearest to the client that supplies one (V6-021).
 func (q *Query) linkAddress() (netip.Addr, bool) {
 	for i := len(q.Relays) - 1; i >= 0; i-- {
 		if a := q.Relays[i].Link; !a.IsUnspecified() && !a.IsLinkLocalUnicast() {
@@ -53,7 +53,7 @@ func (q *Query) linkAddress() (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-// around returns the subnets in which clients of the relay agent with address a may be, the likeliest first.
+// around returns the candidate subnets for clients of the relay agent with address a, most likely first.
 func (c *chooser) around(a netip.Addr) []*config.CompiledSubnet {
 	var out []*config.CompiledSubnet
 	if s, ok := c.Config.SubnetOf(a); ok {
@@ -62,8 +62,8 @@ func (c *chooser) around(a netip.Addr) []*config.CompiledSubnet {
 	return append(out, c.Config.BehindRelay(a)...)
 }
 
-// onInterface returns the subnets in which clients of the interface may be by which the message came: those
-// that name it, those of its addresses, and those that share a link with the IPv4 subnets of its addresses.
+// onInterface returns the candidate subnets for clients on the ingress interface: subnets that name the
+// interface, those of its addresses, and those that share a link with the IPv4 subnets of its addresses.
 func (c *chooser) onInterface() []*config.CompiledSubnet {
 	out := slices.Clone(c.Config.OnInterface(c.ingress.Interface))
 	for _, p := range c.ingress.Prefixes6 {
@@ -84,8 +84,8 @@ func (c *chooser) onInterface() []*config.CompiledSubnet {
 	return out
 }
 
-// among returns the subnet in which the client is, of several that may be on different links: one on whose
-// link it is expected, else the first that is open to it, else the first.
+// among chooses the client's subnet from candidates that may be on different links: one on whose link the
+// client is expected, otherwise the first that is open to the client, otherwise the first.
 func (c *chooser) among(near []*config.CompiledSubnet) *config.CompiledSubnet {
 	if !slices.ContainsFunc(near, func(s *config.CompiledSubnet) bool { return s.Link != near[0].Link }) {
 		return near[0]
@@ -111,7 +111,7 @@ func (c *chooser) among(near []*config.CompiledSubnet) *config.CompiledSubnet {
 	return near[0]
 }
 
-// names says whether the client names an address or a prefix of the link.
+// names reports whether the client names an address or a prefix of the link.
 func (q *Query) names(link *config.Link) bool {
 	return slices.ContainsFunc(q.IAs, func(ia IA) bool {
 		return slices.ContainsFunc(ia.Leases, func(l Lease) bool { return link.Contains(l.Addr) })

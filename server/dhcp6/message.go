@@ -1,12 +1,13 @@
-// Package dhcp6 decides about DHCPv6 messages: what a client's message means, what the cluster is asked, and
-// what the client is answered (RFC 9915). Package wire6 makes octets of messages.
+// Package dhcp6 decides how to handle DHCPv6 messages: what a client's message means, which command is
+// proposed to the cluster, and the content of the reply (RFC 9915). Package wire6 parses and encodes
+// messages.
 //
-// Decide makes a Decision on this node's copy of the state, MakeReply the message of it and of what the
-// cluster said.
+// Decide makes a Decision on this node's copy of the state. MakeReply builds the message from the Decision
+// and the cluster's result.
 //
 //	decision.go decide.go              what a Decision is, and the steps that all messages share
-//	query.go client.go link.go         a client's message, who the client is, and on which link
-//	solicit.go renew.go leaving.go     what becomes of each IA
+//	query.go client.go link.go         a client's message, its identity, and its link
+//	solicit.go renew.go leaving.go     the decision about each IA
 //	reply.go options.go message.go     the reply
 //
 // This package is pure.
@@ -39,7 +40,7 @@ const (
 	RelayReply         MessageType = 13
 )
 
-// typeWords are the words for message types by their number. It never changes.
+// typeWords holds the names of the message types, by number. It never changes.
 var typeWords = [...]string{
 	"", "SOLICIT", "ADVERTISE", "REQUEST", "CONFIRM", "RENEW", "REBIND", "REPLY", "RELEASE", "DECLINE",
 	"RECONFIGURE", "INFORMATION-REQUEST", "RELAY-FORW", "RELAY-REPL",
@@ -58,7 +59,7 @@ func (t MessageType) Word() string {
 	return fmt.Sprintf("type %d", uint8(t))
 }
 
-// Kind is what an identity association (IA) is for. Its values are the codes of the two options.
+// Kind is the type of an identity association (IA). Its values are the codes of the two options.
 type Kind uint8
 
 // The kinds of IA. IA_TA is obsolete, and ignored (V6-012).
@@ -67,7 +68,7 @@ const (
 	IAPD Kind = 25 // prefixes that a router delegates further
 )
 
-// StatusCode says how an IA or a message was answered (RFC 9915 §21.13).
+// StatusCode is the result for an IA or a whole message (RFC 9915 §21.13).
 type StatusCode uint16
 
 // The status codes.
@@ -81,26 +82,26 @@ const (
 	NoPrefixAvail StatusCode = 6
 )
 
-// Forever is the lifetime that never ends (RFC 9915 §7.7).
+// Forever is the infinite lifetime (RFC 9915 §7.7).
 const Forever uint32 = 0xffffffff
 
-// Lease is an address or a prefix in an IA, with the lifetimes in seconds that its sender wants or tells.
+// Lease is an address or a prefix in an IA, with the requested or granted lifetimes in seconds.
 type Lease struct {
 	Addr      netip.Addr
 	Bits      uint8 // the length of a delegated prefix; 0 for an address, or for a prefix of any length
 	Preferred uint32
 	Valid     uint32
-	// Excluded is the part of a delegated prefix for the link between its router and us: the value of option 67
+	// Excluded is the value of option 67: the part of a delegated prefix that is used for the router's uplink
 	// (RFC 6603 §4.2). Only replies have it.
 	Excluded []byte
 }
 
-// Message is a reply. wire6.Encode writes its fields in the order in which they stand here, and wraps the
-// whole for the relay agents that the message came through.
+// Message is a reply. wire6.Encode writes its fields in this order, and wraps the result for the relay agents
+// that the client's message came through.
 type Message struct {
 	Type     MessageType
 	XID      uint32
-	ClientID []byte // nil: none, for a client that sent none
+	ClientID []byte // nil if the client sent none
 	ServerID []byte
 	Status   Status
 	IAs      []ReplyIA
@@ -108,13 +109,13 @@ type Message struct {
 	Relays   []ReplyRelay // the one nearest to this server first
 }
 
-// Status is a status code with a text for people. The zero Status is not sent: it means success.
+// Status is a status code with a human-readable text. The zero Status means success and is not sent.
 type Status struct {
 	Code StatusCode
 	Text string
 }
 
-// ReplyIA is what a client is told about one of its IAs. T1 and T2 are in seconds.
+// ReplyIA is the reply for one IA of a client. T1 and T2 are in seconds.
 type ReplyIA struct {
 	Kind   Kind
 	IAID   uint32

@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The options that this package reads or writes by itself (RFC 9915 §21, and as named).
+// The options that this package itself reads or writes (RFC 9915 §21 unless noted).
 const (
 	optORO          = 6
 	optPreference   = 7
@@ -34,8 +34,8 @@ const (
 	optRelayPort    = 135 // RFC 8357
 )
 
-// options returns what a reply has beside its IAs: what the client asks for, in its order (V6-103), what is
-// always sent, and what follows from the exchange.
+// options returns the options of a reply other than its IAs: the requested options in the client's order
+// (V6-103), those that are always sent, and those that follow from the exchange.
 func (d *Decision) options(m *Made, e *config.Effective) []Option {
 	b := builder{d: d, e: e}
 	if d.Rapid {
@@ -65,8 +65,8 @@ func (d *Decision) options(m *Made, e *config.Effective) []Option {
 	return b.list
 }
 
-// httpClient returns option 16 for firmware that boots by HTTP: it takes a URL only from a server that calls
-// itself by the same class. It is nil for others.
+// httpClient returns option 16 for HTTP boot firmware, which accepts a URL only from a server that sends the
+// same vendor class. It returns nil for other clients.
 func (q *Query) httpClient() []byte {
 	const number, name = 4 + 2, "HTTPClient" // behind the vendor's number and the length of the first class
 	sent, _ := q.Option(optVendorClass)
@@ -77,7 +77,7 @@ func (q *Query) httpClient() []byte {
 	return append(binary.BigEndian.AppendUint16(out, uint16(len(name))), name...)
 }
 
-// complete says whether every IA gets something. Only then are clients told not to wait for other servers.
+// complete reports whether every IA gets a lease. Only then is a client told not to wait for other servers.
 func complete(m *Made) bool {
 	return !slices.ContainsFunc(m.IAs, func(ia ReplyIA) bool { return len(ia.Leases) == 0 })
 }
@@ -90,8 +90,8 @@ type builder struct {
 	have []uint16
 }
 
-// value appends an option of the configuration, unless it is there already. Several options may stand for one
-// value.
+// value appends a configured option, unless it is already present. One configured value may produce several
+// options.
 func (b *builder) value(code uint16) {
 	if slices.Contains(b.have, code) || b.e.Options6 == nil || slices.Contains(b.e.Options6.NeverSend, code) {
 		return
@@ -106,8 +106,8 @@ func (b *builder) value(code uint16) {
 	}
 }
 
-// supplied appends the option that relay agents may supply for the client, unless the configuration has one:
-// the agent nearest to the client counts (V6-095). IANA's registry has no other that they may.
+// supplied appends the ERP domain from the relay agent nearest to the client that supplies one, unless the
+// configuration has that option (V6-095). IANA's registry allows relay agents to supply no other option.
 func (b *builder) supplied() {
 	if b.e.Options6 != nil {
 		_, ours := b.e.Options6.Option(optERPDomain)
@@ -135,12 +135,12 @@ func (b *builder) supplied() {
 // The flags of option 39 (RFC 4704 §4.1).
 const (
 	fqdnServer     = 0x01 // S: the server updates the name's address
-	fqdnOverridden = 0x02 // O: S is not as the client wanted it
+	fqdnOverridden = 0x02 // O: S differs from the client's request
 	fqdnNoUpdates  = 0x04 // N: the server updates nothing
 )
 
-// prospect returns which name the client is going to have in the DNS; nil if it does not ask, by option 39,
-// or if nobody has one.
+// prospect returns the DNS name that the client will get. It returns nil if the client sent no option 39, or
+// if no client gets a name.
 func (c *chooser) prospect() *names.Prospect {
 	_, asks := c.query.Option(optFQDN)
 	if !asks || len(c.query.IAs) == 0 || len(c.Config.NameDomains()) == 0 {
@@ -153,7 +153,7 @@ func (c *chooser) prospect() *names.Prospect {
 	return names.Expect(c.view, c.client(keys[0]), keys...)
 }
 
-// nameOf returns the name that leads to the first address of m, empty if none does.
+// nameOf returns the DNS name of the first address in m, or "" if there is none.
 func (d *Decision) nameOf(m *Made) string {
 	for _, ia := range m.IAs {
 		for _, l := range ia.Leases {
@@ -165,15 +165,16 @@ func (d *Decision) nameOf(m *Made) string {
 	return ""
 }
 
-// answerFQDN returns option 39 for a client that sent one, nil for others: the name that it has in the DNS.
-// If it has none, nothing is updated there, and the name is that of the client's reservation, else its own.
+// answerFQDN returns option 39 with the client's DNS name, or nil if the client did not send the option. If
+// the client has no DNS name, the option says that nothing is updated, and carries the name from the client's
+// reservation or else the client's own.
 func (d *Decision) answerFQDN(m *Made) []byte {
 	sent, ok := d.query.Option(optFQDN)
 	if !ok || len(sent) == 0 {
 		return nil
 	}
 	flags, name, has := byte(fqdnNoUpdates), sent[1:], d.nameOf(m)
-	if _, ok := hostname.FromLabels(name); !ok { // No client reads that.
+	if _, ok := hostname.FromLabels(name); !ok { // No client can read a name in plain text.
 		name = hostname.Labels(nameIn(name))
 	}
 	if has != "" {

@@ -5,15 +5,15 @@ import (
 	"net/netip"
 )
 
-// Query is a message from a client, with what the relay agents on its way have added. wire6.Parse makes it.
+// Query is a parsed message from a client, with the data that relay agents added. wire6.Parse creates it.
 type Query struct {
 	Type MessageType
 	XID  uint32 // of 24 bits
 	// ClientID and ServerID are the DUIDs in the message; nil if there is none.
 	ClientID, ServerID []byte
-	// IAs are the identity associations that could be read, each kind and IAID once.
+	// IAs are the identity associations that could be parsed, without duplicates of kind and IAID.
 	IAs []IA
-	// Options are all others, in the order of the message.
+	// Options are all other options, in the order of the message.
 	Options []Option
 	// Relays are the relay agents that the message came through, the one nearest to this server first.
 	Relays []Relay
@@ -22,12 +22,12 @@ type Query struct {
 	// Broken counts IAs and options that were malformed and therefore ignored (V6-011).
 	Broken int
 
-	leases  []Lease  // memory of all IAs
-	options []Option // memory of all relay agents
+	leases  []Lease  // backing array for the leases of all IAs
+	options []Option // backing array for the options of all relay agents
 }
 
-// IA is an identity association: what a client calls one of its interfaces (IA_NA), or one of its wishes for
-// prefixes (IA_PD). Its Leases are what the client has, or would like to have.
+// IA is an identity association: a client's request for addresses on one interface (IA_NA), or for prefixes
+// (IA_PD). Leases are the leases that the client has or would like to have.
 type IA struct {
 	Kind   Kind
 	IAID   uint32
@@ -35,11 +35,11 @@ type IA struct {
 	Data   []byte // the value of the option
 }
 
-// Relay is what a relay agent has written around the message (RFC 9915 §9).
+// Relay is the envelope that one relay agent put around the message (RFC 9915 §9).
 type Relay struct {
 	Hops    uint8
 	Link    netip.Addr // an address of the client's link, or :: if the relay agent is a switch on it (RFC 6221)
-	Peer    netip.Addr // whom the relay agent had the message from
+	Peer    netip.Addr // the address from which the relay agent received the message
 	Options []Option
 }
 
@@ -64,7 +64,7 @@ func (q *Query) AddLease(l Lease) {
 	ia.Leases = q.leases[from:len(q.leases):len(q.leases)]
 }
 
-// DropIA takes the IA back that was added last.
+// DropIA removes the IA that was added last.
 func (q *Query) DropIA() {
 	last := len(q.IAs) - 1
 	q.leases = q.leases[:len(q.leases)-len(q.IAs[last].Leases)]
@@ -94,7 +94,7 @@ func find(options []Option, code uint16) ([]byte, bool) {
 	return nil, false
 }
 
-// Requests says whether the client asks for an option (RFC 9915 §21.7).
+// Requests reports whether the client asks for an option (RFC 9915 §21.7).
 func (q *Query) Requests(code uint16) bool {
 	list, _ := q.Option(optORO)
 	return lists(list, code)
@@ -109,8 +109,8 @@ func lists(list []byte, code uint16) bool {
 	return false
 }
 
-// ReplyRelays returns the way back to the client: each relay agent gets its own fields, its interface-id and
-// source port, and those of its options that it asks for (V6-090 … V6-094).
+// ReplyRelays returns the envelopes for the reply. Each relay agent gets back its own fields, its interface
+// ID and source port options, and the options that it asks to have echoed (V6-090 … V6-094).
 func (q *Query) ReplyRelays() []ReplyRelay {
 	if len(q.Relays) == 0 {
 		return nil

@@ -9,14 +9,15 @@ import (
 	"port67/storage/lease"
 )
 
-// renew extends the leases of each IA (RFC 9915 §18.3.4, §18.3.5). If all of them can be told a lease time
-// within their bookings, the answer leaves at once, and the bookings are raised after it. Otherwise the
-// cluster is asked for all: first whether the client keeps what it names, then what it can have instead. That
-// is the same once more, also where nobody knew of it: some clients never recover from NoBinding (V6-062).
+// renew extends the leases of each IA (RFC 9915 §18.3.4, §18.3.5). If the bookings cover a lease time for all
+// of them, the answer is sent at once and the bookings are extended afterwards. Otherwise the cluster is
+// asked for every IA: first whether the client keeps the leases it names, then what it can have instead. That
+// can be the same address even if the lease was unknown, because some clients never recover from NoBinding
+// (V6-062).
 //
-// A client that rebinds may be that of another server. It is given what it names if that is free, and told
-// nothing else (V6-074). But if any of its IAs is known here it is ours, and an IA that names nothing is new:
-// a host that becomes a router adds one to its REBIND.
+// A rebinding client may belong to another server. It gets the addresses that it names if they are free, and
+// no other answer (V6-074). But if any of its IAs is known here, the client is ours, and an empty IA is a new
+// one: a host that becomes a router adds such an IA to its REBIND.
 func (c *chooser) renew() Decision {
 	d := Decision{Reply: Reply}
 	all, ours := true, false
@@ -43,7 +44,7 @@ func (c *chooser) renew() Decision {
 	return d
 }
 
-// ask asks the cluster for the leases that an IA names, and for what it can have instead.
+// ask adds the commands for the leases that an IA names, and for a possible replacement.
 func (c *chooser) ask(a *Answer) {
 	for _, l := range a.named {
 		mode := storage.Renewing
@@ -64,8 +65,8 @@ func (c *chooser) ask(a *Answer) {
 	a.commands = append(a.commands, c.bind(a.Key, wish, bits, storage.Rapid))
 }
 
-// name finds out which leases of an IA are to be answered: those that the client names or, if it names none,
-// those that it has. It says whether the IA has any on the link, as far as this node knows.
+// name selects the leases of an IA to answer: those that the client names or, if it names none, those that it
+// has. It reports whether the IA has a lease on the link, as far as this node knows.
 //
 // An uncertain lease from a backup does not count. A router also rebinds when it boots, and a client may name
 // nothing, so neither message proves that the client still has that lease.
@@ -89,13 +90,13 @@ func (c *chooser) name(a *Answer) (known bool) {
 	return known
 }
 
-// names says whether l is named already: some clients name an address several times in one IA.
+// names reports whether l is named already: some clients name an address several times in one IA.
 func (a *Answer) names(l Lease) bool {
 	return slices.ContainsFunc(a.named, func(o Lease) bool { return o.Addr == l.Addr && o.Bits == l.Bits })
 }
 
-// renewal finds out what the IA can be told within what the cluster has promised, and whether that is enough
-// to answer at once. If not, it is what the client is told should the cluster be out of reach (HA-012).
+// renewal computes the results that the IA can get within its bookings, and reports whether they are enough
+// to answer at once. If not, they are the fallback for when the cluster is unavailable (HA-012).
 func (c *chooser) renewal(a *Answer) (enough bool) {
 	if !c.self.Anchored || c.Config.Config.Renewals == config.RenewalsCommitted {
 		return false
@@ -120,8 +121,8 @@ func (c *chooser) renewal(a *Answer) (enough bool) {
 	return enough
 }
 
-// WithoutCluster makes of d the answer to a renewal or a REQUEST when the cluster could not be asked: what is
-// left of the bookings, where that is worth telling. It is false if nothing is.
+// WithoutCluster turns d into the fallback answer to a renewal or REQUEST when the cluster is unavailable:
+// the remaining bookings, where they are long enough to send. It returns false if none is.
 func (d *Decision) WithoutCluster() bool {
 	if d.query.Type != Renew && d.query.Type != Rebind && d.query.Type != Request {
 		return false

@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The texts of statuses, for people.
+// The human-readable texts of statuses.
 const (
 	textOnLink    = "all addresses belong to this link"
 	textOffLink   = "an address does not belong to this link"
@@ -21,14 +21,14 @@ const (
 	textReceived  = "done"
 )
 
-// Made is a reply with how its exchange ends.
+// Made is a reply and the outcome of its exchange.
 type Made struct {
 	Message
 	Outcome outcome.Outcome
 }
 
-// MakeReply turns a decision and the cluster's word on it into the message for the client. r is the committed
-// Result of the Command, nil where the cluster was not asked. The Message has no type where none is to be
+// MakeReply builds the message for the client from a decision and the cluster's result. r is the committed
+// Result of the Command, or nil if the cluster was not asked. The Message has type 0 if nothing is to be
 // sent.
 func MakeReply(d *Decision, r *storage.Result) Made {
 	out := Made{Message: Message{
@@ -86,14 +86,14 @@ func (d *Decision) leases(out *Made, r *storage.Result) (first netip.Addr) {
 		if len(ia.Leases) == 0 {
 			waits = waits || unheard(refusal)
 			if unheard(refusal) || renews && !a.creates {
-				continue // The client keeps what it has, and asks again (P13); or another server knows it (V6-073).
+				continue // The client keeps its lease and retries (P13), or another server knows it (V6-073).
 			}
 			ia.Status = statusOf(ia.Kind, refusal)
 		}
 		out.IAs = append(out.IAs, ia)
 	}
 	switch {
-	case len(d.IAs) == 0: // It asks for options alone.
+	case len(d.IAs) == 0: // The client asks only for options.
 		out.Outcome = outcome.Informed
 	case len(out.IAs) == 0 && waits:
 		out.Type, out.Outcome = 0, outcome.HolderWaits
@@ -115,16 +115,16 @@ func (d *Decision) leases(out *Made, r *storage.Result) (first netip.Addr) {
 	return first
 }
 
-// unheard says whether a client is not told of a refusal.
+// unheard reports whether a refusal is withheld from the client.
 func unheard(r storage.Refusal) bool {
 	return r == storage.HolderWaits || r == storage.Internal || r == storage.RateLimited || r == storage.Filtered
 }
 
-// renewed fills in an IA whose client renews, by the word on each address that it names and on what it can
-// have instead. It returns why it gets nothing, if it does not.
+// renewed fills in an IA of a renewing client, from the results for each address that it names and for the
+// replacement. It returns the refusal that applies if the IA gets nothing.
 //
-// What the client cannot keep is told with lifetimes of 0 (V6-061). What it has to leave for something else
-// is not used for new connections any more, but lives as long as it was promised.
+// Leases that the client cannot keep get lifetimes of 0 (V6-061). A lease that is being replaced is
+// deprecated for new connections, but stays valid for as long as it was promised.
 func (d *Decision) renewed(ia *ReplyIA, a *Answer, told []storage.Result) (refusal storage.Refusal) {
 	var gone []Lease
 	refusal = storage.UnknownClient
@@ -133,7 +133,7 @@ func (d *Decision) renewed(ia *ReplyIA, a *Answer, told []storage.Result) (refus
 		switch {
 		case r.Refusal == storage.Granted:
 			ia.Leases = append(ia.Leases, d.lease(r))
-		case r.Refusal == storage.Moved: // It may use that for as long as it was promised (P13).
+		case r.Refusal == storage.Moved: // The client may use it for as long as it was promised (P13).
 			if i < len(a.Results) && a.Results[i].Told > 0 {
 				gone = append(gone, Lease{Addr: l.Addr, Bits: l.Bits, Valid: uint32(a.Results[i].Told)})
 			}
@@ -141,7 +141,7 @@ func (d *Decision) renewed(ia *ReplyIA, a *Answer, told []storage.Result) (refus
 			gone = append(gone, Lease{Addr: l.Addr, Bits: l.Bits}) // V6-071: the client has moved.
 		case unheard(r.Refusal) || r.Revision != d.revision: // It was judged by another configuration.
 			refusal = storage.HolderWaits
-		case a.creates: // Else the address may be that of another server.
+		case a.creates: // Otherwise the address may belong to another server.
 			gone = append(gone, Lease{Addr: l.Addr, Bits: l.Bits})
 		}
 	}
@@ -170,14 +170,15 @@ func (d *Decision) renewed(ia *ReplyIA, a *Answer, told []storage.Result) (refus
 	return refusal
 }
 
-// elsewhere says whether a belongs to another link than the client's. There it is of no use, whoever may have
-// it: unlike DHCPv4, no relay agent brings a renewal that was meant for another one.
+// elsewhere reports whether a belongs to a link other than the client's. Such an address is useless to the
+// client, whoever holds it: unlike in DHCPv4, no relay agent forwards a renewal that was meant for another
+// link.
 func (s *Sender) elsewhere(a netip.Addr) bool {
 	sub, ok := s.Config.SubnetOf(a)
 	return ok && sub.Link != s.link
 }
 
-// lease returns what a client is told of an address or a prefix that it gets.
+// lease returns the Lease to send for a granted address or prefix.
 func (d *Decision) lease(r *storage.Result) Lease {
 	a := r.Lease.Addr
 	e := d.settings(a)
@@ -192,8 +193,8 @@ func (d *Decision) lease(r *storage.Result) Lease {
 	return l
 }
 
-// uplinkOf returns which part of the delegated prefix at a is for the link to the router, by the pool around
-// it: that holds for reserved prefixes, too.
+// uplinkOf returns the part of the delegated prefix at a that is used for the router's uplink. The setting
+// comes from the pool that contains a, even for a reserved prefix.
 func (d *Decision) uplinkOf(a netip.Addr) config.Uplink {
 	if s, ok := d.Config.SubnetOf(a); ok {
 		for _, pool := range s.Pools {
@@ -205,7 +206,7 @@ func (d *Decision) uplinkOf(a netip.Addr) config.Uplink {
 	return config.Uplink{}
 }
 
-// preferred returns for how long new connections use an address with that lifetime.
+// preferred returns the preferred lifetime for an address with the given valid lifetime.
 func preferred(valid lease.Seconds, share config.Permille) uint32 {
 	if valid == lease.Infinite {
 		return Forever
@@ -213,8 +214,8 @@ func preferred(valid lease.Seconds, share config.Permille) uint32 {
 	return uint32(uint64(valid) * uint64(min(share, 1000)) / 1000)
 }
 
-// excluded returns the value of option 67 for the part u of a delegated prefix: its length, and its number
-// from the first bit behind the prefix on (RFC 6603 §4.2).
+// excluded returns the value of option 67 for the part u of a delegated prefix: its length, and its subnet
+// ID, starting at the first bit after the prefix (RFC 6603 §4.2).
 func excluded(u config.Uplink, bits uint8) []byte {
 	width := int(u.Length - bits)
 	octets := (width + 7) / 8
@@ -230,7 +231,8 @@ func excluded(u config.Uplink, bits uint8) []byte {
 	return out
 }
 
-// setTimers tells all IAs the same T1 and T2, by the shortest preferred lifetime of all leases (V6-046).
+// setTimers gives all IAs the same T1 and T2, based on the shortest preferred lifetime of all leases
+// (V6-046).
 func (m *Message) setTimers(e *config.Effective, share int64) {
 	shortest := Forever
 	for i := range m.IAs {
@@ -252,7 +254,7 @@ func (m *Message) setTimers(e *config.Effective, share int64) {
 	}
 }
 
-// statusOf returns what an IA is told that gets nothing.
+// statusOf returns the status for an IA that gets no lease.
 func statusOf(kind Kind, r storage.Refusal) Status {
 	switch r {
 	case storage.NotOnLink, storage.NoSuchLink:
@@ -266,8 +268,8 @@ func statusOf(kind Kind, r storage.Refusal) Status {
 	return Status{NoAddrsAvail, textNoAddress}
 }
 
-// left answers a RELEASE or a DECLINE: with success, and NoBinding for each IA that has none of what it names
-// (V6-081 … V6-084).
+// left answers a RELEASE or DECLINE with Success, and with NoBinding for each IA that holds none of the
+// leases that it names (V6-081 … V6-084).
 func (d *Decision) left(out *Made, r *storage.Result) {
 	out.Status, out.Outcome = Status{Success, textReceived}, outcome.NotHolder
 	for i := range d.IAs {

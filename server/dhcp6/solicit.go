@@ -9,12 +9,12 @@ import (
 	"port67/storage/lease"
 )
 
-// A message has up to storage.JointMost commands. An IA has one for each address that it names, of which so
-// many count, and one that finds it another.
+// namedMost is the maximum number of named addresses that are handled per IA. Each needs a command, the IA
+// needs one more to find another address, and a message has at most storage.JointMost commands.
 const namedMost = 3
 
-// answer returns an Answer for an IA, with its wish: the first address or prefix that it names, and the
-// length that a router would like its prefix to have.
+// answer returns a new Answer for an IA and the IA's hint: the first address or prefix that it names, and the
+// prefix length that a router would like.
 func (c *chooser) answer(ia *IA) (a Answer, wish netip.Addr, bits uint8) {
 	a = Answer{Key: c.query.key(ia), ia: ia}
 	for _, l := range ia.Leases {
@@ -31,8 +31,8 @@ func (c *chooser) answer(ia *IA) (a Answer, wish netip.Addr, bits uint8) {
 	return a, netip.Addr{}, bits
 }
 
-// solicit finds an address or a prefix for each IA, as a later REQUEST would have it (V6-030). What comes
-// from this node's own part is held here; otherwise the log is asked, as in DHCPv4.
+// solicit finds the address or prefix that a later REQUEST would get for each IA (V6-030). As in DHCPv4,
+// offers from this node's own share are held locally, and other offers go through the log.
 func (c *chooser) solicit() Decision {
 	if !c.self.InTouch {
 		if d, ok := c.booked(Advertise); ok {
@@ -102,8 +102,8 @@ func (c *chooser) booked(reply MessageType) (d Decision, ok bool) {
 	return d, ok
 }
 
-// restOfBooking returns the one Result that an IA which boots can be told without the log, about the address
-// named or, if that is invalid, about any.
+// restOfBooking returns the single Result that an IA of a booting client can get without the log, for the
+// address named or, if named is invalid, for any address.
 func (c *chooser) restOfBooking(k lease.Key, named netip.Addr) []storage.Result {
 	client := c.client(k)
 	if r, ok := c.view.RestOfBooking(&client, c.Path.Link, named, 0, c.self.Upper); ok && c.self.Anchored {
@@ -112,7 +112,7 @@ func (c *chooser) restOfBooking(k lease.Key, named netip.Addr) []storage.Result 
 	return []storage.Result{{Refusal: storage.HolderWaits}}
 }
 
-// bindAtOnce has the cluster bind what the client would be offered (V6-031).
+// bindAtOnce turns the offers in d into a rapid commit (V6-031).
 func (c *chooser) bindAtOnce(d *Decision) {
 	d.Reply = Reply
 	for i := range d.IAs {
@@ -125,9 +125,10 @@ func (c *chooser) bindAtOnce(d *Decision) {
 	}
 }
 
-// request binds an address or a prefix to each IA. What the client names is a wish, like that of who is bound
-// at once: there is no NAK that would send it back to the beginning. But it is told if all that it names
-// belongs to another link (V6-041). If the log cannot be asked, an IA gets the rest of its booking (HA-012).
+// request binds an address or a prefix to each IA. As in a rapid commit, the named address is only a hint,
+// because DHCPv6 has no NAK that makes a client start over. But the client is told if all addresses that it
+// names belong to another link (V6-041). If the log is unavailable, an IA gets the rest of its booking
+// (HA-012).
 func (c *chooser) request() Decision {
 	if !c.self.InTouch {
 		if d, ok := c.booked(Reply); ok {
@@ -150,7 +151,7 @@ func (c *chooser) request() Decision {
 	return d
 }
 
-// onLink says whether any address of ia belongs to the client's link.
+// onLink reports whether any address of ia belongs to the client's link.
 func (ia *IA) onLink(c *chooser) bool {
 	for _, l := range ia.Leases {
 		if c.link.Contains(l.Addr) {
@@ -160,21 +161,21 @@ func (ia *IA) onLink(c *chooser) bool {
 	return false
 }
 
-// bind returns the command that gives an IA what it names, or what it can have.
+// bind returns the command that gives an IA the address that it names, or another one.
 func (c *chooser) bind(k lease.Key, a netip.Addr, bits uint8, mode storage.Mode) storage.Command {
 	if !a.IsValid() && bits > 0 {
-		a = netip.IPv6Unspecified() // The length alone.
+		a = netip.IPv6Unspecified() // Only the length is requested.
 	}
 	return storage.Bind{Client: c.client(k), Link: c.Path.Link, Addr: a, Bits: bits, Mode: mode}
 }
 
-// holds says whether the last lease of a is that of the IA, as far as this node knows.
+// holds reports whether the last lease of a belongs to the IA, as far as this node knows.
 func (c *chooser) holds(k lease.Key, a netip.Addr) bool {
 	l, ok := c.view.Lease(a)
 	return ok && l.Client == k
 }
 
-// reserved says whether a is reserved, which it can only be for the client that it suits.
+// reserved reports whether a is reserved. If a suits the client, the reservation can only be the client's.
 func (c *chooser) reserved(a netip.Addr) bool {
 	s, ok := c.Config.SubnetOf(a)
 	if !ok {
