@@ -1,9 +1,9 @@
 package outcome
 
-// Limit is which of the limits dropped a message: the label of a metric.
+// Limit identifies the rate limit that dropped a message. It is used as a metric label.
 type Limit uint8
 
-// The limits, in the order in which a message meets them.
+// The limits, in the order in which they are checked.
 const (
 	LimitClient Limit = iota + 1
 	LimitCircuit
@@ -13,7 +13,7 @@ const (
 	LimitsEnd // one more than the last
 )
 
-// String returns the word of l.
+// String returns the keyword of l.
 func (l Limit) String() string {
 	return [...]string{"", "client", "circuit", "relay", "interface", "stranger"}[l]
 }

@@ -1,9 +1,9 @@
-// Package outcome has the words for how an exchange with a client ends, whatever protocol the client speaks:
-// they stand in logs, metrics and explanations. What decides about a message returns an Outcome where there
-// is no answer; 0 means that the exchange goes on.
+// Package outcome defines the keywords for how an exchange with a client ends, for all protocols. They appear
+// in logs, metrics and explanations. Code that decides about a message returns an Outcome if the client gets
+// no answer, and 0 if the exchange continues.
 //
 //	outcome.go words.go  the outcomes, and what each means for an operator
-//	irregularity.go      what is wrong with messages that are served all the same
+//	irregularity.go      defects of messages that are served anyway
 //	limit.go             which limit has dropped a message
 //
 // This package is pure.
@@ -11,8 +11,8 @@ package outcome
 
 import "fmt"
 
-// Outcome is how an exchange ended: log key, metric label and heading in docs/outcomes.md in one word. The
-// list is closed. The zero Outcome means that the exchange has not ended.
+// Outcome is the result of an exchange. Its keyword is used in logs, as a metric label and as a heading in
+// docs/outcomes.md. The list is closed. The zero Outcome means that the exchange has not ended.
 type Outcome uint8
 
 // The outcomes, in the order of docs/outcomes.md, which says what each means and what to do about it.
@@ -95,7 +95,7 @@ const (
 	Panicked
 )
 
-// String returns the word of o, in snake case.
+// String returns the keyword of o, in snake case.
 func (o Outcome) String() string {
 	if o == 0 || int(o) >= len(outcomes) {
 		return fmt.Sprintf("outcome_%d", uint8(o))
@@ -112,17 +112,17 @@ func All() []Outcome {
 	return all
 }
 
-// Meaning says what o is.
+// Meaning returns the description of o.
 func (o Outcome) Meaning() string { return outcomes[o].is }
 
-// Remedy says what an operator should do about o.
+// Remedy returns what an operator should do about o.
 func (o Outcome) Remedy() string { return outcomes[o].do }
 
-// LacksAddress says whether a client was left without an address because none is free for it.
+// LacksAddress reports whether a client was left without an address because none is free for it.
 func (o Outcome) LacksAddress() bool { return o == Exhausted || o == ExhaustedTold }
 
-// NeedsAttention says whether an operator should look at once when an exchange ends in o, whatever the client
-// sends.
+// NeedsAttention reports whether an operator should investigate at once when an exchange ends in o,
+// regardless of what the client sent.
 func (o Outcome) NeedsAttention() bool {
 	switch o {
 	case Exhausted, ExhaustedTold, AddressesInUse, UnknownLink, UnknownRelay, NoConfig, NoIdentifier, OutOfTouch,

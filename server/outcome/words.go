@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// entry is an outcome's word, what it means, and what an operator should do.
+// entry holds an outcome's keyword, its meaning, and what an operator should do.
 type entry struct{ word, is, do string }
 
 // outcomes has one entry for each Outcome. It never changes.
@@ -338,8 +338,8 @@ func Document() string {
 	return b.String()
 }
 
-// ReplyOf returns what was sent in an exchange of DHCPv4 that ended in the outcome of a word: offer, ack or
-// nak; empty if nothing was, or no DHCP message.
+// ReplyOf returns the reply that was sent in a DHCPv4 exchange whose outcome has the keyword word: offer, ack
+// or nak. It returns "" if no DHCP message was sent.
 func ReplyOf(word string) string {
 	switch word {
 	case "offered", "exhausted_told", "address_not_needed":
