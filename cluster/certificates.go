@@ -25,10 +25,10 @@ func (n *Node) Certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return n.certificates.identity.Certificate()
 }
 
-// CAPool returns the authority that vouches for nodes and administrators.
+// CAPool returns the certificate authority that signs the certificates of nodes and administrators.
 func (n *Node) CAPool() *x509.CertPool { return n.certificates.identity.Pool() }
 
-// SignAccount signs a certificate for callers of the admin API, valid for so long, and returns it as PEM.
+// SignAccount signs a certificate for a caller of the admin API, valid for validFor, and returns it as PEM.
 func (n *Node) SignAccount(csr []byte, account string, validFor time.Duration) ([]byte, error) {
 	authority, err := n.certificates.authority()
 	if err != nil {
@@ -40,15 +40,15 @@ func (n *Node) SignAccount(csr []byte, account string, validFor time.Duration) (
 	return trust.CertPEM(cert), err
 }
 
-// certificates signs the certificates of nodes, and renews the one of this node. All fields are constant.
+// certificates signs the certificates of nodes, and renews this node's certificate. All fields are constant.
 type certificates struct {
 	*localNode
-	identity *trust.NodeIdentity // this node's own certificate, and whom it trusts
-	folder   *disk.Folder        // has that certificate
-	replica  *replica            // has the cluster's authority
+	identity *trust.NodeIdentity // this node's certificate, and the authority that it trusts
+	folder   *disk.Folder        // stores this node's certificate
+	replica  *replica            // holds the cluster's certificate authority
 	members  *members.Directory
 	peers    *peers
-	inTouch  func() bool // whether the members that this node knows are up to date
+	inTouch  func() bool // reports whether this node's list of members is up to date
 }
 
 // authority returns the cluster's certificate authority, which is part of the state.
@@ -59,7 +59,7 @@ func (c *certificates) authority() (*trust.Authority, error) {
 }
 
 // keepRenewed is the goroutine that renews this node's certificate through the leader when less than a third
-// of its life is left, or when the node has another address. Other nodes accept an expired one
+// of its lifetime is left, or when the node's address has changed. Other nodes accept an expired certificate
 // (design/cluster.md#expired-certificates), but dhcpctl and browsers do not.
 func (c *certificates) keepRenewed(ctx context.Context) error {
 	for {
@@ -97,7 +97,7 @@ func (c *certificates) upToDate() bool {
 	return true
 }
 
-// renew gets a new certificate for a new key.
+// renew generates a new key, gets a certificate for it from the leader, and stores both.
 func (c *certificates) renew(ctx context.Context) error {
 	csr, key, err := trust.NewRequest()
 	if err != nil {
@@ -160,7 +160,7 @@ type authInfo struct{ id trust.Identity }
 // AuthType is part of credentials.AuthInfo.
 func (authInfo) AuthType() string { return "port67" }
 
-// tlsDone is the transport credentials for connections that trust.Port has authenticated already.
+// tlsDone implements gRPC transport credentials for connections that trust.Port has already authenticated.
 type tlsDone struct{}
 
 // ServerHandshake is part of credentials.TransportCredentials.
@@ -188,7 +188,7 @@ func (h tlsDone) Clone() credentials.TransportCredentials { return h }
 // OverrideServerName is part of credentials.TransportCredentials.
 func (tlsDone) OverrideServerName(string) error { return nil }
 
-// callerOf returns the node that makes a call.
+// callerOf returns the ID of the calling node, or "" if the caller is not a node.
 func callerOf(ctx context.Context) storage.NodeID {
 	if p, ok := peer.FromContext(ctx); ok {
 		if s, ok := p.AuthInfo.(authInfo); ok && s.id.Role == trust.RoleNode {

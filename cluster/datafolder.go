@@ -14,15 +14,15 @@ import (
 	"port67/storage/disk"
 )
 
-// The marks of free space (safety.md G4). Percentages alone would leave too little on a small disk and ask
-// too much of a big one, so each has a floor, and more than plenty is always enough.
+// The thresholds of free space (safety.md G4). Percentages alone would leave too little on a small disk and
+// demand too much of a large disk. So less than lowFloor is always low, and plenty is always enough.
 const (
 	warnPercent  = 15
 	lowPercent   = 10
 	lowFloor     = 8 << 20
 	plenty       = 16 << 30
 	fullFloor    = 3 << 20
-	configFloor  = 1 << 20 // what a configuration, or a snapshot, must leave free
+	configFloor  = 1 << 20 // the space that a configuration or a snapshot must leave free
 	reserveSize  = 4 << 20
 	spaceEvery   = 500 * time.Millisecond
 	trimEvery    = time.Second
@@ -33,8 +33,8 @@ const (
 	allStopped = "the disk of the leader is full (%d KiB free): nothing is written until there is room"
 )
 
-// ExamineDisk says how much room the file system of the data folder has, and how long it takes to make a
-// small write durable now.
+// ExamineDisk returns the free space on the file system of the data folder, and the time that a small write
+// currently takes to sync.
 func (n *Node) ExamineDisk() (disk.Space, disk.SyncTime, error) {
 	room, err := n.data.folder.Space()
 	if err != nil {
@@ -49,19 +49,19 @@ func (n *Node) ExamineDisk() (disk.Space, disk.SyncTime, error) {
 type dataFolder struct {
 	*localNode
 	folder    *disk.Folder
-	store     *disk.Log // without entries if damaged is set
+	store     *disk.Log // empty if damaged is set
 	damaged   error     // why the log cannot be used; the node then only asks to become a new member
 	snapshots *disk.Snapshots
 	// lastAtStart is the index of the last entry that the log had when this node started.
 	lastAtStart uint64
-	// snapshotter takes snapshots, and has the log behind them deleted.
+	// snapshotter takes snapshots, and triggers the compaction of the log.
 	snapshotter *snapshotter
 	space       *space // free disk space
 }
 
-// measureDisk refuses a disk on which syncing takes so long that elections would be lost over it. One that
-// was fast enough before is only busy: when the power comes back everything starts at once, and needs
-// addresses.
+// measureDisk returns an error if the disk syncs so slowly that the cluster would lose its leader, unless
+// allowed is set. A disk that was fast enough at an earlier start is accepted, because it is only busy: after
+// a power failure, everything starts at once and needs addresses.
 func (d *dataFolder) measureDisk(allowed bool) error {
 	took, err := d.folder.MeasureSync(200, 2*time.Second)
 	if err != nil {
@@ -80,20 +80,20 @@ func (d *dataFolder) measureDisk(allowed bool) error {
 			"sync_p99", took.P99, "limit", limit,
 			"remedy", "stop other programs that write to the disk, or move the folder to a faster one")
 	} else if !proven {
-		_ = d.folder.WriteFile(fileFastDisk, nil) // On a full disk the next start will do.
+		_ = d.folder.WriteFile(fileFastDisk, nil) // If the disk is full, the next start tries again.
 	}
 	return nil
 }
 
-// watch is the goroutine that looks after the disk: free space, writes that hang, writes that failed.
+// watch is the goroutine that monitors the disk for low free space, hung writes and failed writes.
 func (d *dataFolder) watch(ctx context.Context) error {
-	reading := make(chan struct{}, 1) // has an element during an update, which never ends on a disk that hangs
+	reading := make(chan struct{}, 1) // full during an update, which never returns if the disk hangs
 	running := gapDetector{gap: d.timing.DiskHung / 2}
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-d.store.Failed(): // G4: after the first error nobody knows what is stored.
+		case <-d.store.Failed(): // G4: after the first error, the content of the store is unknown.
 			return fmt.Errorf("data folder %s: %w; free some space or replace the disk, then start again",
 				d.folder.Dir(), d.store.Err())
 		case <-beat.After(min(spaceEvery, d.timing.DiskHung/4)):
@@ -117,27 +117,27 @@ func (d *dataFolder) watch(ctx context.Context) error {
 	}
 }
 
-// space watches the free space of the data folder, and decides with cluster/policy what may still be
-// proposed. A node ends when it cannot write its log. So proposals are refused before: first those that give
-// new addresses to clients, then all but those of operators.
+// space monitors the free space of the data folder, and uses cluster/policy to decide which commands may
+// still be proposed. A node exits when it cannot write its log, so proposals are refused before the disk is
+// full: first commands that assign new addresses to clients, then all commands except those of operators.
 type space struct {
 	ask       func() (disk.Space, error)
 	logger    *slog.Logger
 	perMinute *slog.Logger // for warnings that can repeat
-	// reserve creates a file of a size, or deletes it if the size is 0. So Raft can still store its votes when
-	// other programs have filled the disk.
+	// reserve creates a placeholder file of the given size, or deletes it if the size is 0. Deleting it lets
+	// Raft still store its votes when other programs have filled the disk.
 	reserve func(size int64) error
 
 	mu    sync.Mutex
-	known bool       // the free space could be read at least once
-	last  disk.Space // as last read, less what was written since in configurations; valid if known
-	said  string     // the last warning about the free space; empty: there is enough
-	// short says, while this node leads, that most voters have too little free space for new bindings.
+	known bool       // the free space has been read at least once
+	last  disk.Space // the last reading, minus configurations written since; valid if known
+	said  string     // the last warning about free space; empty if there is enough
+	// short is true while this node leads and most voters have too little free space for new bindings.
 	short bool
 }
 
-// update reads the free space, and warns operators when it crosses a limit. It hangs if the disk does,
-// without holding up anything but its caller.
+// update reads the free space, and warns operators when it crosses a threshold. If the disk hangs, update
+// blocks only its caller.
 func (s *space) update() {
 	got, err := s.ask()
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *space) update() {
 		return
 	}
 	if size, due := s.take(got); due && s.reserve != nil {
-		// What is given back may be used already, and there is nothing better to do.
+		// Errors in deleting the reserve are ignored: its space may be in use already, and nothing else helps.
 		if err := s.reserve(size); err != nil && size > 0 {
 			s.perMinute.Warn("too little free space for a reserve; this node stops when the disk is full",
 				"error", err, "mib", size>>20, "remedy", "free some space")
@@ -154,12 +154,12 @@ func (s *space) update() {
 	}
 }
 
-// take takes the free space as it is now, and returns the size for reserve if that is to change.
+// take records a reading of the free space. If the reserve has to change, it returns the new size and true.
 func (s *space) take(got disk.Space) (size int64, due bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if got.NoFiles {
-		got.Free = 0 // What is free cannot be used without another file.
+		got.Free = 0 // Free space is useless if no file can be created.
 	}
 	s.last, s.known = got, true
 	s.tell(got)
@@ -172,7 +172,7 @@ func (s *space) take(got disk.Space) (size int64, due bool) {
 	return 0, false
 }
 
-// tell warns operators when the free space has crossed a limit.
+// tell warns operators when the free space has crossed a threshold.
 func (s *space) tell(got disk.Space) {
 	say := ""
 	remedy := "free some space, enlarge the disk, or set a smaller history.size in the node file"
@@ -217,14 +217,14 @@ func (s *space) low() bool {
 	return s.isLow()
 }
 
-// has reports whether so many octets are free, true if that is not known.
+// has reports whether the given number of bytes is free. It returns true if the free space is unknown.
 func (s *space) has(octets uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.known || s.last.Free >= octets
 }
 
-// room returns how much the journal of leases may write.
+// room returns the level of free space, which determines how much the lease journal may write.
 func (s *space) room() disk.Room {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -244,7 +244,7 @@ func (s *space) setShort(short bool) {
 	s.short = short
 }
 
-// admit returns why c must not be proposed now, nil if it may.
+// admit returns an error if there is too little free space to propose c now.
 func (s *space) admit(c storage.Command) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -266,16 +266,16 @@ func (s *space) admit(c storage.Command) error {
 	return nil
 }
 
-// admitConfig refuses a configuration that does not fit into the free space. It is the only command of an
-// operator that can have megabytes, and an entry that does not fit ends every node that has to store it. If
-// other nodes are short of space, their disks are assumed to be nearly full.
+// admitConfig refuses a configuration that does not fit into the free space. SetConfig is the only operator
+// command that can be megabytes long, and an entry that does not fit stops every node that has to store it.
+// If most voters are short of space, their disks are assumed to be nearly full.
 func (s *space) admitConfig(c storage.SetConfig) error {
 	if !s.known {
 		return nil
 	}
 	b, err := logcodec.EncodeCommand(c)
 	if err != nil {
-		return nil //nolint:nilerr // What cannot be encoded is refused where it is to be written.
+		return nil //nolint:nilerr // A command that cannot be encoded is refused when its entry is built.
 	}
 	free := s.last.Free
 	if s.short {
@@ -285,20 +285,20 @@ func (s *space) admitConfig(c storage.SetConfig) error {
 	if size := uint64(len(b)); size > room {
 		return fmt.Errorf("%w: "+configStopped, storage.ErrOverloaded, (size+1023)>>10, room>>10)
 	}
-	// The next one may come before the free space is read again.
+	// The next configuration may arrive before the free space is read again.
 	s.last.Free -= min(s.last.Free, uint64(len(b)))
 	return nil
 }
 
-// gapDetector measures since when this process has been running without a pause. After a pause (a stopped
-// process or machine) a write of the log seems to have hung all that time, although the disk is well.
+// gapDetector measures how long this process has been running without a pause. After a pause (a stopped
+// process or machine), a log write seems to have hung for the whole pause, although the disk is healthy.
 type gapDetector struct {
 	gap   time.Duration // the shortest time between two calls that counts as a pause
 	begun time.Time     // the first call after the last pause
 	last  time.Time     // the last call
 }
 
-// since returns how long ago the last pause ended, and must be called regularly.
+// since returns the time since the last pause ended. It must be called regularly.
 func (v *gapDetector) since(now time.Time) time.Duration {
 	if v.last.IsZero() || now.Sub(v.last) > v.gap {
 		v.begun = now

@@ -1,37 +1,37 @@
-// Package cluster is how the nodes agree: it turns a command into a committed result, keeps cluster time,
-// and does what only a leader may do. It knows nothing of DHCP packets.
+// Package cluster replicates the state with Raft. It turns a command into a committed result, keeps cluster
+// time, and runs the leader's tasks. It knows nothing about DHCP packets.
 //
-// The life of a proposal, with the goroutines it passes through:
+// A proposal passes through these goroutines:
 //
-//	caller            Propose: into the queue, wait for the outcome or the end of ctx
-//	proposer (1)      everything queued while the last batch was in flight becomes the next one
+//	caller            Propose queues the command, and waits for the outcome or until ctx is done
+//	proposer (1)      the commands that were queued while the last batch was in flight form the next batch
 //	  leader:         stamp, encode, raft.Apply ──▶ Raft ──▶ replica.Apply ──▶ results, back to the callers
 //	  follower:       Peer.Forward to the leader, whose own proposer does the above
 //
-// A Node joins parts that do one thing each. Some are packages of their own: cluster time (ctime), the
-// members (members), their health (health), the proof that this node has lost nothing (fence), Raft's calls
-// (transport), and certificates (trust). What a leader decides is in policy, as pure functions, which the
-// simulator calls, too. The other parts are types of this package:
+// A Node connects parts that have one job each. Some parts are separate packages: cluster time (ctime), the
+// members (members), their health (health), the check that this node has lost no data (fence), Raft's RPCs
+// (transport), and certificates (trust). The leader's decisions are pure functions in package policy, which
+// the simulator also calls. The other parts are types of this package:
 //
-//	node.go options.go     what a Node consists of; its start and end
-//	localnode.go           localNode: who this node is, and whether it serves clients
-//	datafolder.go          dataFolder: the disk and its free space; what is refused without it
-//	certificates.go        certificates: those of nodes, issued and renewed; which node a caller is
-//	propose.go forward.go  proposer: the way of a command, on the leader, and from other nodes to it
+//	node.go options.go     the parts and options of a Node; its start and shutdown
+//	localnode.go           localNode: this node's identity, and whether it serves clients
+//	datafolder.go          dataFolder: the disk and its free space; refuses commands when it is low
+//	certificates.go        certificates: issues and renews node certificates; identifies callers
+//	propose.go forward.go  proposer: commits commands on the leader, or forwards them to the leader
 //	replica.go             replica: this node's copy of the state
-//	                       stateComparison: whether the others have the same
-//	raft.go                raftNode: the Raft library and its settings; snapshotter: when it takes snapshots
-//	lead.go                leaderLoop: what only the leader does, over and over
-//	transfer.go            leadership: how it is transferred, or given up when nothing is committed
-//	report.go              reporter: health reports to the leader; its answers bring cluster time
+//	                       stateComparison: compares the state with those of the other nodes
+//	raft.go                raftNode: the Raft library and its settings; snapshotter: takes snapshots
+//	lead.go                leaderLoop: the leader's periodic tasks
+//	transfer.go            leadership: transfers leadership, and stops a leader that commits nothing
+//	report.go              reporter: health reports to the leader; the replies contain cluster time
 //	peers.go               peers: calls between nodes
-//	found.go join.go       a new cluster, a new member
-//	members.go             memberChanges: what operators do to members; the present list of members
-//	fence.go               startupCheck: a node that may have lost data
-//	rejoin.go              rejoiner: a node that has lost data, and becomes a new member
-//	status.go              the cluster as this node sees it, and its history of leases
+//	found.go join.go       creating a cluster, and joining a cluster
+//	members.go             memberChanges: operators' changes to members; the current list of members
+//	fence.go               startupCheck: checks whether this node has lost data
+//	rejoin.go              rejoiner: makes a node that has lost data a new member
+//	status.go              the cluster as this node sees it, and its lease history
 //
-// The guards against what hashicorp/raft does wrong carry their numbers of safety.md §5 (G1 … G21).
+// Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G22).
 //
 // This package is a shell.
 package cluster

@@ -17,15 +17,15 @@ import (
 	"port67/storage"
 )
 
-// saveEvery is how often a node writes its high-water marks and the list of members, if they have changed.
-// Marks of votes are written at once.
+// saveEvery is the interval at which a node writes its high-water marks and the list of members, if they have
+// changed. Marks of votes are written at once.
 const saveEvery = time.Second
 
-// keyVoted is where the library keeps the term of the last vote of this node.
+// keyVoted is the key under which the Raft library stores the term of this node's last vote.
 const keyVoted = "LastVoteTerm"
 
 // startupCheck keeps this node from voting and serving clients until the other members confirm that it has
-// lost nothing. For their checks it keeps their high-water marks. All fields are constant.
+// lost no data. It also keeps their high-water marks, for their own checks. All fields are constant.
 type startupCheck struct {
 	*localNode
 	*fence.Fence
@@ -48,7 +48,7 @@ func (s *startupCheck) loadMarks() error {
 		}
 	}
 	marks, err := fence.NewHighWaterMarks(content)
-	if err != nil { // This only hurts if another member has lost data as well.
+	if err != nil { // Losing the marks matters only if another member has lost data as well.
 		s.logger.Warn("file damaged and replaced by a new one; the other nodes send its content again",
 			"file", s.data.folder.Path(fileMarks), "error", err, "remedy", "check the disk")
 		marks, err = fence.NewHighWaterMarks(nil)
@@ -61,19 +61,19 @@ func (s *startupCheck) saveMarks() error {
 	return s.marks.Save(func(b []byte) error { return s.data.folder.WriteFile(fileMarks, b) })
 }
 
-// noteAck takes what a member has acknowledged to this node, which leads. It must not block.
+// noteAck records the log position that a member has acknowledged to this node as leader. It must not block.
 func (s *startupCheck) noteAck(id storage.NodeID, term, index uint64) {
 	s.marks.Raise(id, policy.LogPosition{Term: term, Index: index})
 }
 
-// noteVote takes a vote for this node. It only counts if the mark could be saved.
+// noteVote records a vote for this node. The vote is counted only if the mark could be saved.
 func (s *startupCheck) noteVote(id storage.NodeID, term uint64) error {
 	s.marks.Raise(id, policy.LogPosition{Term: term, Voted: term})
 	return s.saveMarks()
 }
 
-// confirm is the goroutine that has the other members confirm that this node has lost nothing. If it has,
-// the node gives up its membership.
+// confirm is the goroutine that asks the other members to confirm that this node has lost no data. If the
+// node has lost data, it gives up its membership.
 func (s *startupCheck) confirm(ctx context.Context) error {
 	if s.data.damaged != nil {
 		s.rejoiner.request(s.data.damaged)
@@ -91,14 +91,14 @@ func (s *startupCheck) confirm(ctx context.Context) error {
 	return nil
 }
 
-// fencedNode is a Node as its fence sees it.
+// fencedNode implements fence.Node for this node.
 type fencedNode struct{ *startupCheck }
 
 // Position is part of fence.Node.
 func (f fencedNode) Position() policy.LogPosition {
 	voted, err := f.data.store.GetUint64([]byte(keyVoted))
 	if err != nil {
-		voted = 0 // It has not voted yet.
+		voted = 0 // This node has not voted yet.
 	}
 	return policy.LogPosition{Term: f.raft.CurrentTerm(), Index: f.raft.LastIndex(), Voted: voted}
 }
@@ -156,10 +156,10 @@ func (s *service) Recall(ctx context.Context, _ *peerv1.HighWaterMarkRequest,
 	return reply, nil
 }
 
-// electAlone makes a node that is the only voter elect itself at once. Otherwise the library would wait for
-// a leader's heartbeats first, and a cluster of one would be silent for as long after each restart. The
-// library only looks at once whether it has a leader when the heartbeat timeout is reduced, so this extends
-// it and then sets it back.
+// electAlone makes a node that is the only voter elect itself at once. Otherwise the Raft library would first
+// wait for a leader's heartbeats, and a single-node cluster would not answer for that long after each
+// restart. The library checks for a leader at once only when the heartbeat timeout is reduced, so electAlone
+// raises the timeout and then restores it.
 func (s *startupCheck) electAlone() {
 	if voters := s.members.Voters(); len(voters) != 1 || !voters[s.id] {
 		return
@@ -175,10 +175,10 @@ func (s *startupCheck) electAlone() {
 	}
 }
 
-// unknownMember is called when a node has connected that has a genuine certificate and is not known as a
-// member. If this node is the only voter that it knows, its disk was set back to the time when it was alone:
-// nobody can become a member without the only voter, and no member gets a certificate before the entry that
-// admits it is committed. There is no other member that the fence could ask.
+// unknownMember is called when a node connects that has a valid certificate but is not a known member. If
+// this node believes that it is the only voter, its disk was rolled back to a time when it was alone: no node
+// can join without the only voter, and no member gets a certificate before the entry that admits it is
+// committed. The fence cannot detect this rollback, because it has no other member to ask.
 func (s *startupCheck) unknownMember(id storage.NodeID) {
 	voters := s.members.Voters()
 	if len(voters) == 1 && voters[s.id] && s.leader.current().ready {

@@ -17,22 +17,22 @@ import (
 )
 
 const (
-	// forwardMax bounds one attempt to have the leader commit a batch.
+	// forwardMax is the timeout for one attempt to commit a batch through the leader.
 	forwardMax = 2 * time.Second
-	// forwardsMax is how many batches are on their way to the leader at most.
+	// forwardsMax is the maximum number of batches in flight to the leader.
 	forwardsMax = 8
-	// extensionsMax is how many extensions of bookings can be queued.
+	// extensionsMax is the maximum number of queued booking extensions.
 	extensionsMax = 65_536
 )
 
-// leaderInfo is which node leads now, and so where proposals go.
+// leaderInfo identifies the current leader, to which proposals are sent.
 type leaderInfo struct {
 	id      storage.NodeID // empty: unknown
-	ready   bool           // this node leads, and has applied all that was committed before; id is its own
+	ready   bool           // id is this node, which leads and has applied all earlier commits
 	changed chan struct{}  // closed when another leaderInfo replaces this one
 }
 
-// waitChange waits until another attempt has a chance: the leader has changed, or 20 ms have passed.
+// waitChange waits until a retry can succeed: the leader has changed, or 20 ms have passed.
 func (l leaderInfo) waitChange(ctx context.Context) {
 	timer := time.NewTimer(20 * time.Millisecond)
 	defer timer.Stop()
@@ -43,7 +43,7 @@ func (l leaderInfo) waitChange(ctx context.Context) {
 	}
 }
 
-// leaderTracker keeps the present leaderInfo.
+// leaderTracker holds the current leaderInfo.
 type leaderTracker struct {
 	mu   sync.Mutex
 	info leaderInfo
@@ -59,7 +59,7 @@ func (r *leaderTracker) current() leaderInfo {
 	return r.info
 }
 
-// setLeader sets the leader. If it is not self, this node is not ready either.
+// setLeader sets the leader. If the leader is not self, it also clears ready.
 func (r *leaderTracker) setLeader(leader, self storage.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -85,8 +85,8 @@ func (r *leaderTracker) change(leader storage.NodeID, ready bool) {
 	r.info = leaderInfo{id: leader, ready: ready, changed: make(chan struct{})}
 }
 
-// callLeader calls local if this node leads, or else remote with a client of the leader. While leadership
-// moves it tries again.
+// callLeader calls local if this node leads, and otherwise calls remote with a client for the leader. It
+// retries while leadership changes.
 func (p *peers) callLeader(ctx context.Context, local func() error, remote func(peerv1.PeerClient) error,
 ) error {
 	for {
@@ -110,7 +110,7 @@ func (p *peers) callLeader(ctx context.Context, local func() error, remote func(
 	}
 }
 
-// toStatus and fromStatus translate the errors of callLeader for the way between nodes.
+// toStatus and fromStatus convert the errors of callLeader to and from gRPC status errors.
 func toStatus(err error) error {
 	switch {
 	case err == nil:
@@ -137,12 +137,12 @@ func fromStatus(err error) error {
 	return errors.New(status.Convert(err).Message())
 }
 
-// beginForward has batch forwarded in the background. It waits while too many batches are on their way.
+// beginForward forwards batch in the background. It blocks while forwardsMax batches are in flight.
 func (pr *proposer) beginForward(ctx context.Context, batch []*proposal, leader leaderInfo) {
 	select {
 	case pr.forwards <- struct{}{}:
 	case <-ctx.Done():
-		return // Those who wait for the batch see that this node ends.
+		return // The callers that wait for the batch notice that this node is stopping.
 	}
 	go func() {
 		again := pr.forward(ctx, batch, leader)
@@ -158,7 +158,7 @@ func (pr *proposer) beginForward(ctx context.Context, batch []*proposal, leader 
 	}()
 }
 
-// forward sends batch to the leader, which commits it. Like commit, it returns the proposals to try again.
+// forward sends batch to the leader, which commits it. Like commit, it returns the proposals to retry.
 func (pr *proposer) forward(ctx context.Context, batch []*proposal, leader leaderInfo) (again []*proposal) {
 	request := &peerv1.ForwardRequest{}
 	sent := batch[:0]
@@ -210,7 +210,7 @@ func (pr *proposer) forward(ctx context.Context, batch []*proposal, leader leade
 	return again
 }
 
-// endForwarded ends p with the leader's answer, or returns it to be tried again.
+// endForwarded completes p with the leader's answer, or returns p for a retry.
 func endForwarded(p *proposal, f *peerv1.ForwardedResult) []*proposal {
 	switch f.GetStatus() {
 	case peerv1.ForwardedStatus_FORWARDED_STATUS_COMMITTED:
@@ -229,7 +229,7 @@ func endForwarded(p *proposal, f *peerv1.ForwardedResult) []*proposal {
 	return retryUnknown([]*proposal{p})
 }
 
-// refused is one of storage's errors with the text of another node.
+// refused wraps an error of package storage with the error text from another node.
 type refused struct {
 	kind error
 	text string
@@ -238,7 +238,7 @@ type refused struct {
 func (r *refused) Error() string { return r.text }
 func (r *refused) Unwrap() error { return r.kind }
 
-// Forward is part of peerv1.PeerServer: it proposes for another node, and waits for all of it.
+// Forward is part of peerv1.PeerServer: it proposes another node's commands, and waits for all results.
 func (s *service) Forward(ctx context.Context, in *peerv1.ForwardRequest) (*peerv1.ForwardReply, error) {
 	out := &peerv1.ForwardReply{Results: make([]*peerv1.ForwardedResult, len(in.GetCommands()))}
 	proposals := make([]*proposal, len(in.GetCommands()))
@@ -278,19 +278,19 @@ func forwardedResult(r storage.Result, err error) *peerv1.ForwardedResult {
 	return &peerv1.ForwardedResult{Status: status, Detail: err.Error()}
 }
 
-// extensionQueue collects bookings to extend until they are proposed together.
+// extensionQueue collects booking extensions until they are proposed together.
 type extensionQueue struct {
 	mu       sync.Mutex
 	waiting  map[netip.Addr]storage.Extend // the latest command for each address, at most extensionsMax
-	nonEmpty chan struct{}                 // has an element when something may be waiting; room for one
+	nonEmpty chan struct{}                 // signals that commands may be waiting; capacity 1
 }
 
 func newExtensionQueue() *extensionQueue {
 	return &extensionQueue{waiting: map[netip.Addr]storage.Extend{}, nonEmpty: make(chan struct{}, 1)}
 }
 
-// Extend queues the extension of a booking and returns at once. When the queue is full, the command is
-// dropped: the client renews again.
+// Extend queues the extension of a booking and returns at once. If the queue is full, the command is dropped,
+// which is harmless because the client renews again.
 func (n *Node) Extend(c storage.Extend) { n.proposer.extensions.add(c) }
 
 func (e *extensionQueue) add(c storage.Extend) {
@@ -305,7 +305,7 @@ func (e *extensionQueue) add(c storage.Extend) {
 	}
 }
 
-// take returns up to most of what is waiting.
+// take removes and returns up to most of the queued commands.
 func (e *extensionQueue) take(most int) []storage.Extend {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -320,7 +320,7 @@ func (e *extensionQueue) take(most int) []storage.Extend {
 	return out
 }
 
-// extend is the goroutine that proposes what Extend has queued, a batch at a time.
+// extend is the goroutine that proposes the commands that Extend has queued, one batch at a time.
 func (pr *proposer) extend(ctx context.Context) error {
 	for {
 		select {
@@ -339,7 +339,7 @@ func (pr *proposer) extend(ctx context.Context) error {
 	}
 }
 
-// flush proposes all queued extensions. Those that cannot be committed are dropped: clients renew again.
+// flush proposes all queued extensions. It drops those that cannot be committed, because clients renew again.
 func (pr *proposer) flush(ctx context.Context) {
 	for ctx.Err() == nil {
 		batch := pr.extensions.take(batchMax)

@@ -36,12 +36,12 @@ const (
 	AdminKeyFile  = "admin.key"
 )
 
-// Founded is a new cluster of one, and what its operator gets.
+// Founded describes a new single-node cluster, and holds the credentials for its operator.
 type Founded struct {
 	ClusterID string
 	Node      storage.NodeID
-	// The first administrator's certificate and key, and the cluster's authority, PEM. The first two are in the
-	// data folder, too, as AdminCertFile and AdminKeyFile; the key is kept nowhere else.
+	// The first administrator's certificate and key, and the cluster's CA certificate, as PEM. The first two are
+	// also in the data folder, as AdminCertFile and AdminKeyFile. The key is stored nowhere else.
 	AdminName string
 	AdminCert []byte
 	AdminKey  []byte
@@ -55,8 +55,8 @@ func Found(dir string, info NodeInfo, first *FirstConfig) (Founded, error) {
 	return createCluster(dir, info, first, nil)
 }
 
-// Revive is Found for a cluster that goes on with the state of a backup, as storage.State.Revive says. It
-// changes old.
+// Revive is like Found, but the new cluster continues with the state of a backup: see storage.State.Revive.
+// It modifies old.
 func Revive(dir string, info NodeInfo, first *FirstConfig, old *storage.State) (Founded, error) {
 	return createCluster(dir, info, first, old)
 }
@@ -64,7 +64,7 @@ func Revive(dir string, info NodeInfo, first *FirstConfig, old *storage.State) (
 // ReadFolder returns everything that the data folder of a stopped node contains, for Revive.
 func ReadFolder(dir string) (salvage.Result, error) { return salvage.Read(dir, commitMax) }
 
-// Salvage is ReadFolder without the report of damage.
+// Salvage is like ReadFolder, but does not report damage.
 func Salvage(dir string) (*storage.State, error) {
 	r, err := ReadFolder(dir)
 	return r.State, err
@@ -110,7 +110,7 @@ func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.S
 
 func (i NodeInfo) check() error { return checkMember(i.Name, i.advertise()) }
 
-// ValidName says whether a node can have that name.
+// ValidName reports whether name is a valid node name.
 func ValidName(name string) bool {
 	bad := func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '.'
@@ -118,8 +118,8 @@ func ValidName(name string) bool {
 	return name != "" && len(name) <= 63 && !strings.ContainsFunc(name, bad)
 }
 
-// checkMember returns what is wrong with the name or the peer address of a node. It is called by the node
-// itself, and again by the cluster that it wants to join.
+// checkMember returns an error if the name or the peer address of a node is invalid. The node itself calls
+// it, and so does the cluster that the node wants to join.
 func checkMember(name, peer string) error {
 	if !ValidName(name) {
 		return fmt.Errorf("node name %q: a name is 1 to 63 letters, digits, hyphens and dots, and unique in the "+
@@ -138,8 +138,8 @@ func checkMember(name, peer string) error {
 	return nil
 }
 
-// firstEntries returns the first entries of a cluster's log, after applying them to a trial state. If there
-// is an old state, it replaces the first of them and is changed for that.
+// firstEntries returns the first entries of a cluster's log, after applying them to a trial state. If old is
+// not nil, it takes the place of the Found entry, and is modified to belong to the new cluster.
 func firstEntries(id string, a *trust.Authority, node storage.Node, first *FirstConfig, old *storage.State,
 	now time.Time,
 ) ([][]byte, error) {
@@ -182,7 +182,7 @@ func firstEntries(id string, a *trust.Authority, node storage.Node, first *First
 	return entries, nil
 }
 
-// newPair makes a key and a certificate for it, PEM.
+// newPair generates a key and a certificate for it, both as PEM.
 func newPair(a *trust.Authority, id trust.Identity, hosts []string, now time.Time,
 ) (cert, key []byte, err error) {
 	csr, der, err := trust.NewRequest()
@@ -196,7 +196,7 @@ func newPair(a *trust.Authority, id trust.Identity, hosts []string, now time.Tim
 	return trust.CertPEM(signed), trust.KeyPEM(der), nil
 }
 
-// hostsOf returns the names under which a node's certificate is to be accepted besides its identity.
+// hostsOf returns the host names and addresses that a node's certificate lists in addition to its identity.
 func hostsOf(n storage.Node) []string {
 	hosts := []string{n.Name, "localhost", "127.0.0.1"}
 	for _, addr := range []string{n.PeerAddr, n.AdminAddr} {
@@ -207,8 +207,8 @@ func hostsOf(n storage.Node) []string {
 	return hosts
 }
 
-// createFolder makes dir a data folder of a format, with these small files and what more writes. If anything
-// fails, dir is left as it was.
+// createFolder creates a data folder of the given format in dir, writes files to it, and calls more to write
+// the rest. If anything fails, dir is left as it was.
 func createFolder(dir string, format uint32, files map[string][]byte, more func(*disk.Folder) error) error {
 	f, err := disk.Create(dir, format)
 	if err != nil {
@@ -240,9 +240,9 @@ func copyOf(s *storage.State) (*storage.State, error) {
 	return storage.Restore(&b)
 }
 
-// bootstrap writes Raft's first configuration, and the first entries after it. The node commits them when it
-// elects itself at its first start. An old state becomes a snapshot at index 1. The log has no such entry,
-// so nodes that join get the snapshot.
+// bootstrap writes Raft's initial configuration, followed by the first entries. The node commits them when it
+// elects itself at its first start. If old is not nil, it becomes a snapshot at index 1. The log has no entry
+// at that index, so nodes that join receive the snapshot.
 func bootstrap(f *disk.Folder, node storage.Node, old *storage.State, entries [][]byte) error {
 	logger := raftLogger(slog.New(slog.DiscardHandler))
 	log, err := f.Log(nil, logger)
@@ -276,11 +276,11 @@ func bootstrap(f *disk.Folder, node storage.Node, old *storage.State, entries []
 	return nil
 }
 
-// writeFirst makes an old state the first snapshot, in the first term.
+// writeFirst writes old as the first snapshot, in term 1.
 func writeFirst(snapshots *disk.Snapshots, terms raft.StableStore, transport raft.Transport,
 	founder raft.Configuration, old *storage.State,
 ) error {
-	if err := terms.SetUint64([]byte("CurrentTerm"), 1); err != nil { // As the library names it.
+	if err := terms.SetUint64([]byte("CurrentTerm"), 1); err != nil { // The Raft library's key.
 		return err
 	}
 	sink, err := snapshots.Create(raft.SnapshotVersionMax, 1, 1, founder, 1, transport)

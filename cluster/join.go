@@ -26,8 +26,8 @@ import (
 )
 
 // Join makes dir the data folder of a new member: it sends the token to the member at addr, and stores the
-// certificate that it gets. After that the node only has to Run, and gets a vote once it has caught up. If
-// anything fails, dir is left as it was, but the token may be used up.
+// certificate from the reply. After that the node only has to Run, and becomes a voter once it has caught up.
+// If anything fails, dir is left as it was, but the token may be used up.
 func Join(ctx context.Context, dir string, info NodeInfo, addr, token string) error {
 	if err := info.check(); err != nil {
 		return err
@@ -41,7 +41,7 @@ func Join(ctx context.Context, dir string, info NodeInfo, addr, token string) er
 		return err
 	}
 	id := storage.NodeID(uuid.NewString())
-	// The folder is claimed before the token is spent: a folder that cannot be used must not cost a token.
+	// Create the folder before the token is spent, so that an unusable folder does not waste a token.
 	f, err := disk.Create(dir, 1)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func Join(ctx context.Context, dir string, info NodeInfo, addr, token string) er
 // callJoin sends the token to addr, and checks that the answer comes from the token's cluster.
 func callJoin(ctx context.Context, addr string, t trust.Token, in *peerv1.JoinRequest,
 ) (*peerv1.JoinReply, error) {
-	first, err := trust.DialToJoin(ctx, addr, t) // By itself, because gRPC hides why a connection failed.
+	first, err := trust.DialToJoin(ctx, addr, t) // Dial first: gRPC hides why a connection failed.
 	if err != nil {
 		return nil, fmt.Errorf("%w; check the address (a member's peer port) and that the token is of this cluster",
 			err)
@@ -125,7 +125,7 @@ type joinService struct {
 	n *Node
 }
 
-// Join is part of peerv1.JoiningServer: any member takes it, the leader decides.
+// Join is part of peerv1.JoiningServer. Any member accepts the request, and the leader decides on it.
 func (j *joinService) Join(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.JoinReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -154,14 +154,14 @@ func (s *service) Admit(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.Jo
 	return reply, toStatus(err)
 }
 
-// errToken is the only answer to a node without a valid token. It does not say what is wrong.
+// errToken is the only answer to a node without a valid token. It does not reveal why the token is invalid.
 var errToken = fmt.Errorf("%w: token: unknown, spent or too old; make a new one with `dhcpctl cluster token`",
 	storage.ErrRefused)
 
-// admit makes a new node a member, at the leader. First its record is committed together with the use of the
-// token, so that all members accept its connections. Then it gets the log, without a vote (G10). Without a
-// valid token nothing is committed or signed, and the caller learns nothing else. A request that is refused
-// for another reason does not use up the token.
+// admit adds a new member, and runs on the leader. It first commits the node's record together with the use
+// of the token, so that all members accept the node's connections. Then it adds the node as a learner (G10).
+// Without a valid token, nothing is committed or signed, and the caller learns nothing else. A request that
+// is refused for another reason does not use up the token.
 func (c *memberChanges) admit(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.JoinReply, error) {
 	node := members.FromProto(in.GetNode())
 	node.Drained, node.Removed = false, false
@@ -199,7 +199,7 @@ func (c *memberChanges) admit(ctx context.Context, in *peerv1.JoinRequest) (*pee
 	return reply, nil
 }
 
-// addLearner adds a node to Raft's configuration without a vote, so that it gets the log.
+// addLearner adds a node to Raft's configuration as a non-voter, so that it receives the log.
 func (c *memberChanges) addLearner(ctx context.Context, node storage.Node) error {
 	at := members.RaftAddr(node.ID, node.PeerAddr)
 	err := waitFuture(ctx, c.raft.AddNonvoter(raft.ServerID(node.ID), at, 0, enqueueMax))
@@ -212,7 +212,7 @@ func (c *memberChanges) addLearner(ctx context.Context, node storage.Node) error
 	return nil
 }
 
-// checkToken returns errToken if Apply would refuse the token, by this leader's state and clock.
+// checkToken returns errToken if Apply would refuse the token, given this leader's state and clock.
 func (c *memberChanges) checkToken(hash [sha256.Size]byte, id storage.NodeID) error {
 	var tokens []storage.Token
 	var clock lease.Instant
@@ -229,7 +229,7 @@ func (c *memberChanges) checkToken(hash [sha256.Size]byte, id storage.NodeID) er
 	return errToken
 }
 
-// checkJoiner returns why node must not join, whatever its token, nil if it may.
+// checkJoiner returns an error if node must not join, regardless of its token.
 func (c *memberChanges) checkJoiner(node storage.Node) error {
 	if _, err := uuid.Parse(string(node.ID)); err != nil {
 		return fmt.Errorf("node ID %q: wants a UUID", node.ID)
@@ -245,8 +245,8 @@ func (c *memberChanges) checkJoiner(node storage.Node) error {
 	return nil
 }
 
-// advanceClock commits a tick if the clock of the state is behind cluster time, as it is in an idle cluster.
-// Apply judges by that clock whether a token has expired.
+// advanceClock commits a tick if the state's clock is behind cluster time, as it is in an idle cluster. Apply
+// uses the state's clock to decide whether a token has expired.
 func (c *memberChanges) advanceClock(ctx context.Context) error {
 	var due lease.Instant
 	c.replica.read(func(v storage.View) { due = v.Clock() })

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	leaderEvery   = 125 * time.Millisecond // between two rounds of a leader
-	leaderCallMax = time.Second            // for one proposal of the leader's own
-	// transferAgain is how long a leader without disk space waits before it tries again to transfer leadership.
+	leaderEvery   = 125 * time.Millisecond // interval between two rounds of leaderLoop
+	leaderCallMax = time.Second            // timeout for one of the leader's own proposals
+	// transferAgain is the minimum time between attempts to transfer leadership for lack of disk space.
 	transferAgain = 30 * time.Second
 )
 
@@ -54,7 +54,7 @@ func (n *Node) follow(ctx context.Context) error {
 	}
 }
 
-// startLead runs lead until the function it returns is called.
+// startLead runs lead in a goroutine until stop is called.
 func (n *Node) startLead(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
@@ -71,9 +71,9 @@ func (n *Node) startLead(ctx context.Context) (stop func()) {
 	}
 }
 
-// lead is one term of leadership. First everything that was committed earlier is applied here. Then a tick
-// is committed, before anything else: it binds this leader's clock to its term, so that no later leader goes
-// on from an older and faster one (ctime.ClusterClock.StartLeading).
+// lead runs one term of leadership. It first waits until this node has applied all earlier commits. Then it
+// commits a tick before any other command. The tick ties this leader's clock to its term, so that no later
+// leader continues from an older and faster clock (ctime.ClusterClock.StartLeading).
 func (n *Node) lead(ctx context.Context) {
 	n.members.ForgetReports()
 	for ctx.Err() == nil && !n.startTerm(ctx) {
@@ -93,7 +93,8 @@ func (n *Node) lead(ctx context.Context) {
 	n.logger.Info("leading no more")
 }
 
-// startTerm begins a leadership. It returns true when the first entry is applied here, all in the same term.
+// startTerm commits the first entry of a term of leadership. It reports whether this node applied the entry
+// without a change of term.
 func (n *Node) startTerm(ctx context.Context) bool {
 	term := n.raft.CurrentTerm()
 	if waitFuture(ctx, n.raft.Barrier(enqueueMax)) != nil || n.raft.CurrentTerm() != term {
@@ -105,7 +106,7 @@ func (n *Node) startTerm(ctx context.Context) bool {
 	return err == nil && n.raft.CurrentTerm() == term
 }
 
-// sleep waits; false if ctx has ended.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -117,25 +118,25 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// leaderLoop does what only the leader does, over and over. cluster/policy decides; this carries it out.
-// What fails is tried again in a later round, by this leader or the next.
+// leaderLoop runs the leader's periodic tasks. cluster/policy makes the decisions, and leaderLoop carries
+// them out. A task that fails is retried in a later round, by this leader or the next.
 type leaderLoop struct {
 	n     *Node
-	began time.Time // the moment from which policy counts
+	began time.Time // the origin of the times that are passed to policy
 
-	// listening is from when on the silence of other members counts: since the term began, or since this
-	// process was stopped last and could hear nobody.
+	// listening is the time from which the silence of other members is measured: the start of the term, or the
+	// end of the last pause of this process, during which it could receive nothing.
 	listening time.Time
 	lastRound time.Time // when the last round ended
 
-	ticked     time.Time // when the last tick was proposed; there is at most one a second
-	checked    time.Time // when the last checkpoint was committed, at first when the term began
+	ticked     time.Time // when the last tick was proposed; at most one per second
+	checked    time.Time // when the last checkpoint was committed; initially the start of the term
 	checkpoint uint64    // log index of the last checkpoint, 0 before the first
 
-	slowRound   time.Time // when the checks that need not be quick were made last
+	slowRound   time.Time // when the less urgent checks last ran
 	promotions  policy.Promotions
 	lagging     policy.LagDetector
-	transferred time.Time // when leadership was last to go to a node with more disk space
+	transferred time.Time // when a transfer to a node with more disk space was last tried
 }
 
 func (l *leaderLoop) round(ctx context.Context) {
@@ -143,7 +144,7 @@ func (l *leaderLoop) round(ctx context.Context) {
 	if now.Sub(l.lastRound) > n.timing.ContactTimeout/2 {
 		l.listening = now
 	}
-	defer func() { l.lastRound = time.Now() }() // The time that a round itself takes is no pause of the process.
+	defer func() { l.lastRound = time.Now() }() // The duration of a round is not a pause of the process.
 	if n.trouble() != "" {                      // A leader whose state is wrong must not decide anything.
 		_ = n.leadership.transfer("")
 		return
@@ -165,7 +166,7 @@ func (l *leaderLoop) round(ctx context.Context) {
 	l.watchLag(cluster, at)
 }
 
-// propose commits one of the leader's own commands, and reports whether that has succeeded.
+// propose commits one of the leader's own commands, and reports whether the command was granted.
 func (l *leaderLoop) propose(ctx context.Context, c storage.Command) bool {
 	ctx, cancel := context.WithTimeout(ctx, leaderCallMax)
 	defer cancel()
@@ -173,7 +174,7 @@ func (l *leaderLoop) propose(ctx context.Context, c storage.Command) bool {
 	return err == nil && r.Refusal == storage.Granted
 }
 
-// shareBuckets commits another table of buckets when the present one is out of date.
+// shareBuckets commits a new bucket table if the current table is out of date.
 func (l *leaderLoop) shareBuckets(ctx context.Context) {
 	var owners [lease.Buckets]storage.NodeID
 	var epoch uint64
@@ -188,7 +189,7 @@ func (l *leaderLoop) shareBuckets(ctx context.Context) {
 	}
 }
 
-// tick moves the clock of an idle cluster.
+// tick advances the state's clock in an idle cluster.
 func (l *leaderLoop) tick(ctx context.Context, now time.Time) {
 	position := l.n.replica.position()
 	at, _, ok := l.n.clusterClock.LeaderTime(position.clock)
@@ -205,8 +206,9 @@ func (l *leaderLoop) tick(ctx context.Context, now time.Time) {
 	}
 }
 
-// commitCheckpoint commits the digest of this leader's state when one is due, for all to compare with their
-// own (G14). Then it asks the others for theirs, because a leader never differs from itself.
+// commitCheckpoint commits the digest of this leader's state when a checkpoint is due, so that all nodes can
+// compare it with their own digests (G14). Then it asks the other nodes for their digests, because the
+// checkpoint cannot show the leader that its own state is wrong.
 func (l *leaderLoop) commitCheckpoint(ctx context.Context, now time.Time) {
 	n := l.n
 	var checkpoint storage.Checkpoint
@@ -217,12 +219,13 @@ func (l *leaderLoop) commitCheckpoint(ctx context.Context, now time.Time) {
 		!l.propose(ctx, checkpoint) {
 		return
 	}
-	// The checkpoint is an entry itself. If it counted, an idle cluster would commit one after the other.
+	// Do not count the checkpoint's own entry, or an idle cluster would commit checkpoints endlessly.
 	l.checked, l.checkpoint = now, n.replica.position().index
 	n.states.compare(ctx, index)
 }
 
-// updateRecords commits what members, this one included, report about themselves, if their records differ.
+// updateRecords commits a new record for each member, including this node, whose report about itself differs
+// from its record.
 func (l *leaderLoop) updateRecords(ctx context.Context) {
 	reports := l.n.members.Reports()
 	reports[l.n.id] = l.n.describe()
@@ -235,7 +238,7 @@ func (l *leaderLoop) updateRecords(ctx context.Context) {
 	}
 }
 
-// promote gives new members a vote that have kept up long enough (G10).
+// promote turns learners into voters when they have kept up with the log for long enough (G10).
 func (l *leaderLoop) promote(ctx context.Context, c *policy.Cluster, at int64) {
 	n := l.n
 	for _, id := range l.promotions.Observe(c, n.replica.position().index, at) {
@@ -246,7 +249,7 @@ func (l *leaderLoop) promote(ctx context.Context, c *policy.Cluster, at int64) {
 	}
 }
 
-// watchLag tells operators about a voter that is heard but does not keep up (G2).
+// watchLag alerts operators to a voter that is in contact but does not keep up with the log (G2).
 func (l *leaderLoop) watchLag(c *policy.Cluster, at int64) {
 	n := l.n
 	behind := l.lagging.Observe(c, n.replica.position().index, at)
@@ -264,8 +267,8 @@ func (l *leaderLoop) watchLag(c *policy.Cluster, at int64) {
 	}
 }
 
-// watchDisks stops new bindings while most disks are nearly full, and transfers leadership to a node with
-// room when this one has none.
+// watchDisks stops new bindings while most disks are nearly full. If this node's disk is nearly full, it
+// transfers leadership to a node with enough free space.
 func (l *leaderLoop) watchDisks(c *policy.Cluster, now time.Time) {
 	n := l.n
 	n.data.space.setShort(c.MostDisksLow())

@@ -16,34 +16,34 @@ import (
 	"port67/storage/disk"
 )
 
-// localNode is what all parts of a Node know about the node itself: who it is, how it is set up, and whether
-// it serves clients. Fields without a comment on changes are set by Open and constant afterwards.
+// localNode holds the information about this node that all parts of a Node share: its identity, its settings,
+// and whether it serves clients. Unless a comment says otherwise, fields are set by Open and then constant.
 type localNode struct {
 	id      storage.NodeID
 	cluster string // ID of the cluster
-	process string // made anew at each start, so that others recognise a restart or a copy of this node
+	process string // new at each start, so that other nodes can detect a restart or a clone of this node
 
 	timing        Timing
 	machineClock  ctime.Clock
 	answeredTotal func() uint64 // Options.Answered
 	observer      Observer
 	logger        *slog.Logger
-	perMinute     *slog.Logger // for warnings that can repeat: each cause once a minute
+	perMinute     *slog.Logger // for warnings that can repeat: once per minute for each cause
 	*lifecycle
 
 	infoMu sync.Mutex // protects info.Addresses
-	info   NodeInfo   // what this node reports about itself
+	info   NodeInfo   // this node's description of itself
 }
 
-// setLogger sets where this node logs.
+// setLogger sets this node's logger.
 func (l *localNode) setLogger(to *slog.Logger) {
 	l.logger, l.lifecycle.logger = to, to
 	l.perMinute = warnings.Limit(to, slog.LevelWarn)
 }
 
-// readIdentity reads the IDs of this node and its cluster, and its certificate. The certificate has both IDs
-// and is signed. So if they differ from the files, the files are damaged, and are written again. With a
-// wrong ID the node would wait for ever for the others to accept it.
+// readIdentity reads the IDs of this node and its cluster, and the node's certificate. The certificate
+// contains both IDs and is signed. So an ID file that differs from the certificate is damaged, and is
+// rewritten. With a wrong ID, the node would wait forever for the other nodes to accept it.
 func (l *localNode) readIdentity(folder *disk.Folder) (*trust.NodeIdentity, error) {
 	id, err := folder.ReadFile(fileNodeID)
 	if err != nil {
@@ -91,28 +91,28 @@ func (l *localNode) ClusterID() string { return l.cluster }
 // Time returns the machine's wall time. Only certificates depend on it.
 func (l *localNode) Time() time.Time { return time.Unix(0, int64(l.machineClock.Now().Wall)) }
 
-// describe returns what this node reports about itself.
+// describe returns the record that this node reports about itself.
 func (l *localNode) describe() storage.Node {
 	l.infoMu.Lock()
 	defer l.infoMu.Unlock()
 	return l.info.node(l.id)
 }
 
-// SetAddresses tells the cluster that this node's own addresses on served links have changed.
+// SetAddresses sets this node's own addresses on served links, which the node then reports to the cluster.
 func (l *localNode) SetAddresses(a []netip.Addr) {
 	l.infoMu.Lock()
 	defer l.infoMu.Unlock()
 	l.info.Addresses = slices.Clone(a)
 }
 
-// lifecycle is whether a node serves clients, and why it does not or must end. A node goes from serving to
-// halted and to its end, never back.
+// lifecycle tracks whether a node serves clients, and why it has halted or must exit. A node goes from
+// serving to halted to stopped, and never back.
 type lifecycle struct {
 	// halted is closed when the node must not serve clients any more.
 	halted chan struct{}
-	// fatal has the error with which Run must end; room for one.
+	// fatal holds the error that Run must return. Its capacity is 1.
 	fatal chan error
-	// done is closed when Run has ended: nobody takes proposals from the queue any more.
+	// done is closed when Run has finished, so that no more proposals are read from the queue.
 	done chan struct{}
 
 	mu     sync.Mutex
@@ -124,8 +124,8 @@ func newLifecycle() *lifecycle {
 	return &lifecycle{halted: make(chan struct{}), fatal: make(chan error, 1), done: make(chan struct{})}
 }
 
-// halt makes the node stop serving without ending it, so that operators can still ask it why. Only the first
-// reason counts.
+// halt makes the node stop serving but keeps it running, so that operators can still query the reason. Only
+// the first reason is kept.
 func (l *lifecycle) halt(reason error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -137,7 +137,7 @@ func (l *lifecycle) halt(reason error) {
 	}
 }
 
-// fail halts the node and ends Run with reason. It does not block.
+// fail halts the node and makes Run return reason. It does not block.
 func (l *lifecycle) fail(reason error) {
 	l.halt(reason)
 	select {
@@ -146,7 +146,7 @@ func (l *lifecycle) fail(reason error) {
 	}
 }
 
-// awaitFatal returns the error of fail.
+// awaitFatal waits for a call of fail, and returns its reason.
 func (l *lifecycle) awaitFatal(ctx context.Context) error {
 	select {
 	case err := <-l.fatal:
@@ -156,7 +156,7 @@ func (l *lifecycle) awaitFatal(ctx context.Context) error {
 	}
 }
 
-// trouble returns why the node does not serve clients, empty if it does.
+// trouble returns the reason why the node does not serve clients, or "" if it serves them.
 func (l *lifecycle) trouble() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -169,5 +169,5 @@ func (l *lifecycle) trouble() string {
 // Serving reports whether this node may answer clients at all.
 func (l *lifecycle) Serving() bool { return l.trouble() == "" }
 
-// Stopped is closed when this node must not answer clients any more; Status says why.
+// Stopped returns a channel that is closed when this node must stop answering clients. Status has the reason.
 func (l *lifecycle) Stopped() <-chan struct{} { return l.halted }

@@ -21,11 +21,11 @@ import (
 	"port67/storage/lease"
 )
 
-// errNotLeader means that another node leads now, and the call must go there.
+// errNotLeader means that another node leads now, so the call must be sent to that node.
 var errNotLeader = errors.New("another node leads")
 
-// CreateToken returns a single-use token with which one new node can join for that long. The cluster keeps
-// only its hash.
+// CreateToken returns a single-use token with which one new node can join within validFor. The cluster stores
+// only the token's hash.
 func (n *Node) CreateToken(ctx context.Context, validFor time.Duration) (string, error) {
 	if validFor <= 0 || validFor > 30*24*time.Hour {
 		return "", fmt.Errorf("%w: a join token cannot be valid for %v: use a duration between 1s and 168h",
@@ -57,8 +57,9 @@ func (n *Node) CreateToken(ctx context.Context, validFor time.Duration) (string,
 	return token.String(), nil
 }
 
-// RemoveNode ends a membership. First the node's buckets go to the others, then it loses its vote, then its
-// record is marked. It is refused if the remaining voters had no majority alive.
+// RemoveNode removes a member. It moves the node's buckets to the other nodes, removes the node from Raft's
+// configuration, and then marks its record as removed. It refuses if the live voters would not be a majority
+// of the remaining voters.
 func (n *Node) RemoveNode(ctx context.Context, id storage.NodeID) error {
 	return n.peers.callLeader(ctx,
 		func() error { return n.memberChanges.removeHere(ctx, id) },
@@ -68,8 +69,8 @@ func (n *Node) RemoveNode(ctx context.Context, id storage.NodeID) error {
 		})
 }
 
-// Drain moves a node's buckets to the others, and leadership if the node has it, or lets the node have
-// buckets again. It returns when the table of buckets has changed.
+// Drain moves a node's buckets, and its leadership if it leads, to the other nodes, and waits until the
+// bucket table has changed. If drained is false, it lets the node own buckets again, without waiting.
 func (n *Node) Drain(ctx context.Context, id storage.NodeID, drained bool) error {
 	r, err := n.Propose(ctx, storage.DrainNode{ID: id, Drained: drained})
 	if err != nil {
@@ -89,9 +90,9 @@ func (n *Node) Drain(ctx context.Context, id storage.NodeID, drained bool) error
 	return n.memberChanges.waitDrained(ctx, id)
 }
 
-// Leave prepares a planned stop: it proposes the queued extensions of bookings, and moves this node's
-// buckets and leadership to the others. Call it while Run runs, and end Run after it. After its next start
-// the node gets buckets again by itself. It tries as long as ctx lasts; the node may stop even if Leave
+// Leave prepares a planned stop: it proposes the queued booking extensions, and moves this node's buckets and
+// leadership to the other nodes. Call it while Run is running, and stop Run afterwards. After its next start,
+// the node gets buckets again automatically. Leave tries until ctx is done. The node may stop even if Leave
 // fails.
 func (n *Node) Leave(ctx context.Context) error {
 	n.proposer.flush(ctx)
@@ -112,7 +113,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	return n.Drain(ctx, n.id, true)
 }
 
-// endDrain ends the drain that Leave has begun before the last stop.
+// endDrain ends the drain that Leave started before the last stop.
 func (n *Node) endDrain(ctx context.Context) error {
 	if !n.data.folder.Has(fileDrained) {
 		return nil
@@ -131,7 +132,7 @@ func (n *Node) endDrain(ctx context.Context) error {
 }
 
 // memberChanges adds, replaces and removes members while this node leads. cluster/policy decides whether a
-// change is allowed. All fields are constant but replacing.
+// change is allowed. All fields except replacing are constant.
 type memberChanges struct {
 	*localNode
 	raft         *raftNode
@@ -144,7 +145,7 @@ type memberChanges struct {
 	proposer     *proposer
 	certificates *certificates
 	leadership   *leadership
-	// replacing is held while this node, as leader, replaces another one: one at a time.
+	// replacing is held while this node, as leader, replaces a member, so that replacements do not overlap.
 	replacing sync.Mutex
 }
 
@@ -180,8 +181,8 @@ func (s *service) Remove(ctx context.Context, in *peerv1.RemoveRequest) (*peerv1
 	return &peerv1.RemoveReply{}, toStatus(s.n.memberChanges.removeHere(ctx, storage.NodeID(in.GetId())))
 }
 
-// removeHere is RemoveNode on the leader. If the leader itself is to be removed, it transfers leadership,
-// and the next leader removes it.
+// removeHere implements RemoveNode on the leader. If the leader itself is to be removed, it transfers
+// leadership, and the next leader removes it.
 func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error {
 	node, ok := c.members.Get(id)
 	if !ok {
@@ -204,7 +205,7 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 			return err
 		}
 		drain, cancel := context.WithTimeout(ctx, 2*c.timing.ContactTimeout)
-		_ = c.waitDrained(drain, id) // Buckets that no node takes now are shared out after the removal.
+		_ = c.waitDrained(drain, id) // Any buckets that remain are reassigned after the removal.
 		cancel()
 	}
 	if err := waitFuture(ctx, c.raft.RemoveServer(raft.ServerID(id), 0, enqueueMax)); err != nil {
@@ -223,14 +224,14 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 	return err
 }
 
-// leadershipMoved reports whether a change of members must be tried again at the next leader. Such changes
-// may be made twice.
+// leadershipMoved reports whether a membership change must be retried on the next leader. It is safe to make
+// a membership change twice.
 func leadershipMoved(err error) bool {
 	return errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) ||
 		errors.Is(err, raft.ErrLeadershipTransferInProgress) || errors.Is(err, raft.ErrEnqueueTimeout)
 }
 
-// clusterView returns what this node knows about all members now. Silence counts from listening on.
+// clusterView returns this node's current view of all members. Their silence is measured from listening.
 func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 	now := time.Now()
 	view := &policy.Cluster{
@@ -266,7 +267,7 @@ func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 	return view
 }
 
-// checkRemoval returns why a member must not lose its vote now, nil if it may.
+// checkRemoval returns an error if a member must not lose its vote now.
 func (c *memberChanges) checkRemoval(id storage.NodeID) error {
 	if why := c.clusterView(time.Now()).RemovalRefusal(id); why != "" {
 		return fmt.Errorf("%w: %s", storage.ErrRefused, why)
@@ -274,8 +275,8 @@ func (c *memberChanges) checkRemoval(id storage.NodeID) error {
 	return nil
 }
 
-// keepMembers is the goroutine that updates what depends on the list of members: connections, high-water
-// marks, and whether this node still is one.
+// keepMembers is the goroutine that reacts to changes in the list of members. It updates the connections and
+// high-water marks, and checks whether this node is still a member.
 func (n *Node) keepMembers(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -308,9 +309,9 @@ func (n *Node) keepMembers(ctx context.Context) error {
 	}
 }
 
-// raiseFormat marks this node's data folder with the feature level in force. Releases that cannot read it
-// then refuse to start on the folder; otherwise they would write there before they meet an entry that they
-// cannot read.
+// raiseFormat marks this node's data folder with the current feature level, so that releases that cannot read
+// the level refuse to start on the folder. Otherwise they would write to the folder before they reach an
+// entry that they cannot read.
 func (n *Node) raiseFormat() {
 	var level uint32
 	n.Read(func(v storage.View) { level = v.Level() })
@@ -321,8 +322,8 @@ func (n *Node) raiseFormat() {
 	}
 }
 
-// saveMembers writes the list of members to the data folder, if it has changed. It waits until this node is
-// in touch with the leader, because before that it may still be applying its log.
+// saveMembers writes the list of members to the data folder if the list has changed. It does nothing until
+// this node is in touch with the leader, because until then the node may still be applying its log.
 func (n *Node) saveMembers() error {
 	if !n.InTouch() {
 		return nil
@@ -330,8 +331,8 @@ func (n *Node) saveMembers() error {
 	return n.members.Save(func(b []byte) error { return n.data.folder.WriteFile(fileMembers, b) })
 }
 
-// loadMembers reads the members that this node was told when it joined, or that it knew last. It knows no
-// others until it has the state.
+// loadMembers reads the list of members that this node received when it joined, or that it saved last. The
+// node knows no other members until it has the state.
 func (n *Node) loadMembers() error {
 	if !n.data.folder.Has(fileMembers) {
 		return nil
@@ -340,14 +341,14 @@ func (n *Node) loadMembers() error {
 	if err != nil {
 		return err
 	}
-	if err := n.members.Load(b); err != nil { // The state and Raft's configuration have them, too.
+	if err := n.members.Load(b); err != nil { // The state and Raft's configuration also list the members.
 		n.logger.Warn("file damaged, and restored from the log", "file", n.data.folder.Path(fileMembers),
 			"error", err, "remedy", "check the disk")
 	}
 	return nil
 }
 
-// saveKnowledge is the goroutine that writes down what this node knows about the other members.
+// saveKnowledge is the goroutine that saves the high-water marks and the list of members.
 func (n *Node) saveKnowledge(ctx context.Context) error {
 	for sleep(ctx, beat.Until(saveEvery)) {
 		if err := errors.Join(n.fence.saveMarks(), n.saveMembers()); err != nil {

@@ -24,37 +24,37 @@ import (
 	"port67/storage/lease"
 )
 
-// Why a node ends by itself.
+// The reasons for which a node stops by itself.
 var (
-	// ErrRemoved means that an operator has ended this node's membership.
+	// ErrRemoved means that an operator has removed this node from the cluster.
 	ErrRemoved = errors.New("this node was removed from the cluster; empty its data folder and join again to " +
 		"make it a new member")
 	errDiskHung = errors.New("the disk does not answer")
 )
 
-// endMax is how long the end of a node waits for its goroutines.
+// endMax is the maximum time that a stopping node waits for its goroutines.
 const endMax = 10 * time.Second
 
 // The small files of the data folder.
 const (
 	fileNodeID    = "node-id"
 	fileClusterID = "cluster-id"
-	filePair      = "node.pem" // certificate and key in one, so that they change in one step
+	filePair      = "node.pem" // certificate and key in one file, so that they change atomically
 	fileCA        = "ca.crt"
-	fileMembers   = "members" // of the cluster when this node joined
+	fileMembers   = "members" // the last known members of the cluster
 	fileDrained   = "drained-by-stop"
 	fileRemoved   = "removed"
-	fileMarks     = "trails"    // what this node remembers of the others
-	fileSuccessor = "successor" // the ID that this node has next, while it is giving up its membership
+	fileMarks     = "trails"    // the high-water marks of the other members
+	fileSuccessor = "successor" // this node's next ID, while it is giving up its membership
 	fileFastDisk  = "disk-is-fast"
 )
 
-// Node is one member of the cluster. It owns every goroutine of this package, and joins the parts that do one
-// thing each. All fields are set by Open and constant afterwards.
+// Node is one member of the cluster. It owns every goroutine of this package, and connects the parts, each of
+// which has one job. All fields are set by Open and constant afterwards.
 type Node struct {
-	*localNode // who this node is, and whether it serves clients
+	*localNode // this node's identity, and whether it serves clients
 	data       *dataFolder
-	journal    *journal.Journal // nil: this node keeps no history of leases
+	journal    *journal.Journal // nil if this node keeps no lease history
 
 	raft         *raftNode
 	replica      *replica // this node's copy of the state
@@ -69,7 +69,7 @@ type Node struct {
 	port    *trust.Port
 	peers   *peers
 
-	// What this node does for its membership, and as leader for that of others.
+	// The parts that maintain this node's membership and, while it leads, the membership of other nodes.
 	certificates  *certificates
 	fence         *startupCheck
 	rejoiner      *rejoiner
@@ -78,7 +78,7 @@ type Node struct {
 	memberChanges *memberChanges
 }
 
-// newNode makes the parts of a node that need no data folder.
+// newNode creates the parts of a node that need no data folder.
 func newNode(o Options) *Node {
 	timing := o.Timing.withDefaults()
 	n := &Node{
@@ -156,7 +156,7 @@ func Open(o Options) (n *Node, err error) {
 	return n, n.startRaft(listener, o)
 }
 
-// loadIdentity reads who this node is, and what it knew of the others when it stopped.
+// loadIdentity reads this node's identity, and the list of members and high-water marks that it saved.
 func (n *Node) loadIdentity(o Options) error {
 	identity, err := n.readIdentity(n.data.folder)
 	if err != nil {
@@ -191,7 +191,7 @@ func (n *Node) loadIdentity(o Options) error {
 	return n.loadMembers()
 }
 
-// addParts makes the parts that need the members and the free space of the disk.
+// addParts creates the parts that depend on the members and on the free disk space.
 func (n *Node) addParts() {
 	n.proposer = newProposer(n)
 	n.leadership = &leadership{
@@ -215,7 +215,7 @@ func (n *Node) addParts() {
 	n.reporter.verifier = newVerifier(n.reporter.leads)
 }
 
-// guards returns what the transport needs to know about this node.
+// guards returns the callbacks and limits that the transport needs from this node.
 func (n *Node) guards() transport.Guards {
 	return transport.Guards{
 		Stuck:         n.data.store.Stuck,
@@ -267,7 +267,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	return nil
 }
 
-// withoutLog lets a node whose log is damaged start without one, only to ask the other members for a new
+// withoutLog lets a node with a damaged log start without a log, only to ask the other members for a new
 // membership. It returns an error if no other member is known.
 func (n *Node) withoutLog(damage error) error {
 	if len(n.members.Others()) == 0 {
@@ -278,8 +278,8 @@ func (n *Node) withoutLog(damage error) error {
 	return nil
 }
 
-// Run takes part in the cluster until ctx ends or something is so wrong that this node must not go on; then
-// it says what. It returns when all goroutines are gone, but for those that a disk holds up which hangs.
+// Run takes part in the cluster until ctx is done or a fatal error occurs, and returns that error. It waits
+// for all goroutines to exit, except those that are blocked by a hung disk.
 func (n *Node) Run(ctx context.Context) error {
 	outer := ctx
 	group, ctx := errgroup.WithContext(ctx)
@@ -318,9 +318,10 @@ func (n *Node) Run(ctx context.Context) error {
 	return err
 }
 
-// ended waits until all goroutines of group are gone, and returns why the first went. Some never go while the
-// disk hangs (safety.md G3): they are left behind, since the process ends now. It does not for a node that is
-// replaced; that one has just written to its disk.
+// ended waits for all goroutines of group to exit, and returns the first error. Some goroutines never exit
+// while the disk hangs (safety.md G3). They are abandoned, because the process is about to exit. For a
+// replaced node, whose process keeps running, ended waits without a limit. That is safe because the node has
+// just written to its disk, so the disk works.
 func (n *Node) ended(ctx context.Context, group *errgroup.Group) error {
 	all := make(chan error, 1)
 	go func() { all <- group.Wait() }()
@@ -342,7 +343,8 @@ func (n *Node) ended(ctx context.Context, group *errgroup.Group) error {
 	}
 }
 
-// close ends Raft and lets go of the data folder. A disk that hangs is left alone: it would hang the end too.
+// close shuts down Raft and closes the data folder. It does nothing if the disk hangs, because the shutdown
+// would hang, too.
 func (n *Node) close(hung bool) {
 	if hung {
 		return
@@ -351,7 +353,7 @@ func (n *Node) close(hung bool) {
 	go func() {
 		defer close(ended)
 		shutdown := n.raft.Shutdown()
-		n.raft.transport.Refresh() // The library waits for the calls that are held.
+		n.raft.transport.Refresh() // The Raft library waits for calls that the transport holds back.
 		_ = shutdown.Error()
 		_ = n.fence.saveMarks()
 		if err := n.journal.Close(); err != nil {
@@ -370,16 +372,16 @@ func (n *Node) close(hung bool) {
 	}
 }
 
-// Read lends a view of this node's copy of the state. f must be short and must not call a port.
+// Read calls f with a view of this node's copy of the state. f must be short and must not call a port.
 func (n *Node) Read(f func(storage.View)) { n.replica.read(f) }
 
-// Freeze returns this node's copy of the state as it is now, after lending it to f, which must be as short as
-// for Read.
+// Freeze calls f with a view of this node's copy of the state, and returns a frozen copy of the same state. f
+// must be as short as for Read.
 func (n *Node) Freeze(f func(storage.View)) storage.Frozen { return n.replica.freeze(f) }
 
-// Entries lends f the entries of the log after one index and up to another, as they are stored, oldest first.
-// Both are indexes of entries that this node has applied since it last restored a snapshot: what its log has
-// from before may never have been committed (G5).
+// Entries calls f with each stored log entry whose index is greater than after and at most last, oldest
+// first. Both indexes must belong to entries that this node has applied since it last restored a snapshot,
+// because older entries in its log may never have been committed (G5).
 func (n *Node) Entries(after, last uint64, f func(index uint64, entry []byte) error) error {
 	for index := after + 1; index <= last; index++ {
 		var l raft.Log
@@ -388,7 +390,7 @@ func (n *Node) Entries(after, last uint64, f func(index uint64, entry []byte) er
 				storage.ErrRefused, index)
 		}
 		if l.Type != raft.LogCommand {
-			continue // The library's own.
+			continue // An internal entry of the Raft library.
 		}
 		if err := f(index, l.Data); err != nil {
 			return err
@@ -397,8 +399,8 @@ func (n *Node) Entries(after, last uint64, f func(index uint64, entry []byte) er
 	return nil
 }
 
-// Barrier returns when everything that was acknowledged to anybody before the call is applied here. It
-// needs a leader that a majority confirms; without one it returns storage.ErrNoLeader when ctx ends.
+// Barrier returns when this node has applied everything that any node acknowledged before the call. It needs
+// a leader that a majority confirms. Without such a leader, it returns storage.ErrNoLeader when ctx is done.
 func (n *Node) Barrier(ctx context.Context) error {
 	for {
 		leader := n.leader.current()
@@ -418,8 +420,8 @@ func (n *Node) Barrier(ctx context.Context) error {
 	}
 }
 
-// Upper returns a moment that cluster time has certainly not passed, and false if this node has nothing to
-// reckon one from.
+// Upper returns an upper bound of cluster time: an instant that cluster time has certainly not passed. It
+// returns false if this node has no bound, has halted, or is still fenced.
 func (n *Node) Upper() (lease.Instant, bool) {
 	bound, ok := n.clusterClock.UpperBound()
 	if !ok || !n.Serving() || !n.fence.IsOpen() {
@@ -428,12 +430,13 @@ func (n *Node) Upper() (lease.Instant, bool) {
 	return max(bound.Ceil(), n.replica.position().clock), true
 }
 
-// Leader returns the node that leads, as far as this one knows, and nothing if it knows none.
+// Leader returns the leader as far as this node knows, or "" if it knows none.
 func (n *Node) Leader() storage.NodeID { return n.leader.current().id }
 
-// InTouch says whether this node has heard from the leader within the last 3 s, and knows nearly all that the
-// leader knew, so that it may offer. A node that has just started hears from it long before it has applied
-// its log: to its state of then, addresses are free that are not, and buckets its own.
+// InTouch reports whether this node may make offers: it has had contact with the leader within the last 3 s,
+// and has applied nearly all entries that the leader had applied. A node that has just started is in contact
+// long before it has applied its log. Its outdated state shows used addresses as free, and other nodes'
+// buckets as its own.
 func (n *Node) InTouch() bool {
 	return n.clusterClock.InTouch() && n.Serving() && n.fence.IsOpen() &&
 		n.replica.position().index >= n.reporter.offerIndex.Load()

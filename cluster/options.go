@@ -14,20 +14,20 @@ import (
 	"port67/storage/disk"
 )
 
-// NodeInfo is what a node reports about itself to the others.
+// NodeInfo is the description of itself that a node reports to the other nodes.
 type NodeInfo struct {
 	Name string
-	// PeerListen is where the peer port listens, PeerAdvertise where the others reach it; host:port. Empty
-	// PeerAdvertise means PeerListen.
+	// PeerListen is the host:port on which the peer port listens, and PeerAdvertise is the host:port at which
+	// the other nodes reach it. An empty PeerAdvertise means PeerListen.
 	PeerListen    string
 	PeerAdvertise string
-	// AdminAddr is where the admin port is reached; empty: nowhere but on the node itself.
+	// AdminAddr is the address of the admin port. It is empty if the port is reachable only on the node itself.
 	AdminAddr string
 	// Addresses are the node's own IPv4 addresses on served links.
 	Addresses []netip.Addr
-	// Version is the software, for people.
+	// Version is the software version, for display.
 	Version string
-	// Level is the highest feature level that the node can read; 0: that of this software. Tests set it.
+	// Level is the highest feature level that the node can read; 0 means storage.Level. Tests set it.
 	Level uint32
 }
 
@@ -35,7 +35,7 @@ func (i NodeInfo) level() uint32 { return cmp.Or(i.Level, storage.Level) }
 
 func (i NodeInfo) advertise() string { return cmp.Or(i.PeerAdvertise, i.PeerListen) }
 
-// node returns the record of a member that reports this.
+// node returns the member record for this description.
 func (i NodeInfo) node(id storage.NodeID) storage.Node {
 	return storage.Node{
 		ID: id, Name: i.Name, PeerAddr: i.advertise(), AdminAddr: i.AdminAddr, Addresses: slices.Clone(i.Addresses),
@@ -43,36 +43,36 @@ func (i NodeInfo) node(id storage.NodeID) storage.Node {
 	}
 }
 
-// Handled names one message of one client that a node has answered.
+// Handled identifies one client message that a node has answered.
 type Handled struct {
 	Client uint64 // hash of the client's key
 	XID    uint32
 	Type   uint8   // option 53
 	GIAddr [4]byte // zero if not relayed
-	// Offered is the address that the client was offered; zero if the answer was no OFFER of one.
+	// Offered is the address that was offered to the client, or zero if the answer did not offer an address.
 	Offered [4]byte
-	// Earlier says that it was answered before the receiving node was connected: only the offer counts.
+	// Earlier is true if the message was answered before the receiving node connected. Only the offer is used.
 	Earlier bool
 }
 
 // Load is a node's report about its queue of client messages. It is sent with each batch of Handled.
 type Load struct {
-	Delay    time.Duration // mean time for which messages wait
+	Delay    time.Duration // mean time that messages wait
 	Handover uint8         // number of buckets that a leader leaves to its followers
 }
 
-// Options is what a Node needs from outside.
+// Options holds the settings and callbacks of a Node.
 type Options struct {
 	// Dir is the data folder, made by Found or Join.
 	Dir  string
 	Node NodeInfo
-	// Logger gets what operators should know; nil: nothing is logged.
+	// Logger receives the messages for operators. If it is nil, nothing is logged.
 	Logger *slog.Logger
 	// OnHandled is called for every exchange that another node reports as answered. It must not block.
 	OnHandled func(from storage.NodeID, h Handled)
-	// OnConnected is called when the connection from another node begins or ends. It must not block.
+	// OnConnected is called when the connection from another node opens or closes. It must not block.
 	OnConnected func(from storage.NodeID, is bool)
-	// HasHeard says whether this node has heard the client's message of an exchange; nil: nobody knows.
+	// HasHeard reports whether this node has received the client's message of an exchange; nil: unknown.
 	HasHeard func(h Handled) bool
 	// OnOffer returns the open offers of this node, each with Earlier set. They are sent to each node that has
 	// just connected. nil: nothing.
@@ -85,37 +85,37 @@ type Options struct {
 	Busy func() bool
 	// Answered returns the number of leases that this process has granted or renewed; nil: none.
 	Answered func() uint64
-	// Observer gets measurements; nil: nobody does.
+	// Observer receives measurements. It may be nil.
 	Observer Observer
-	// HistoryMax is how many octets of what happened to leases the node keeps; 0: none.
+	// HistoryMax is the maximum size of the node's lease history in bytes; 0 turns the history off.
 	HistoryMax int64
-	// AllowSlowDisk starts even if the disk is too slow for the election timeout.
+	// AllowSlowDisk lets the node start even if the disk is too slow for the election timeout.
 	AllowSlowDisk bool
 
-	// What follows has good defaults; tests set it.
+	// The remaining fields have good defaults. Tests set them.
 
-	// Clock is the machine's clocks.
+	// Clock reads the machine's clocks.
 	Clock ctime.Clock
 	// Listener is used instead of listening on Node.PeerListen.
 	Listener net.Listener
 	// Listen opens the peer port if there is no Listener; nil: net.Listen.
 	Listen func(network, address string) (net.Listener, error)
-	// Space asks for the free space of the data folder.
+	// Space returns the free space of the data folder.
 	Space func() (disk.Space, error)
-	// DiskFault breaks the disk.
+	// DiskFault injects disk faults.
 	DiskFault disk.Fault
 	Timing    Timing
 	LogLimits LogLimits
 }
 
-// LogLimits is when a snapshot is taken, and how much of the log is kept behind it. The zero value is right
-// for a disk of a few GiB.
+// LogLimits determines when a snapshot is taken, and how much of the log before the snapshot is kept. The
+// zero value is right for a disk of a few GiB.
 type LogLimits struct {
-	// Entries and Octets applied since the last snapshot make the next one due. Snapshots of the state are
-	// O(1) to take (safety.md G12), so they may be frequent.
+	// Entries and Octets are the number and total size of applied entries after which the next snapshot is due.
+	// Freezing the state is O(1) (safety.md G12), so snapshots may be frequent.
 	Entries, Octets uint64
-	// KeepOctets is how much log is kept behind a snapshot, if that is less than trailingLogs entries; but
-	// KeepLeast entries always are.
+	// KeepOctets is the maximum size in bytes of the entries that are kept after a snapshot is taken. At most
+	// trailingLogs and at least KeepLeast entries are kept.
 	KeepOctets, KeepLeast uint64
 }
 
@@ -126,13 +126,13 @@ func (l LogLimits) withDefaults() LogLimits {
 	}
 }
 
-// Observer is told what a node measures of itself. Its methods must not block.
+// Observer receives a node's measurements of itself. Its methods must not block.
 type Observer interface {
-	// Committed is told of every entry that this node, as leader, proposed and applied.
+	// Committed is called for every entry that this node, as leader, proposed and applied.
 	Committed(commands int, took time.Duration)
-	// Synced is told of every write to the log on the disk.
+	// Synced is called for every write to the log on disk.
 	Synced(took time.Duration)
-	// LeaderChanged is told when this node knows another leader than before, or none.
+	// LeaderChanged is called when this node learns of a different leader, or loses its leader.
 	LeaderChanged()
 }
 
@@ -164,29 +164,30 @@ func (noObserver) Committed(int, time.Duration) {}
 func (noObserver) Synced(time.Duration)         {}
 func (noObserver) LeaderChanged()               {}
 
-// Timing has the timeouts and intervals of a node. The zero value is right for a LAN with common disks.
+// Timing holds the timeouts and intervals of a node. The zero value is right for a LAN with common disks.
 type Timing struct {
-	// ElectionTimeout is how long a follower waits for its leader before it stands for election, and how long an
-	// election may take before the next. The leader's lease is five sixths of it.
+	// ElectionTimeout is the time that a follower waits for its leader before it starts an election, and the
+	// time after which an election is repeated. The leader's lease is five sixths of ElectionTimeout.
 	ElectionTimeout time.Duration
-	// ReportInterval is how often a node reports its health to the leader, and gets the cluster's time.
+	// ReportInterval is the interval at which a node reports its health to the leader, and gets cluster time.
 	ReportInterval time.Duration
-	// ContactTimeout is the silence after which a node counts as failed, and its buckets go to the others.
-	// StableAfter is how long it must be heard before it gets buckets again.
+	// ContactTimeout is the time without contact after which a node is considered failed, and its buckets go to
+	// the other nodes. StableAfter is the time for which it must be in contact before it gets buckets again.
 	ContactTimeout, StableAfter time.Duration
-	// PromoteAfter is how long a new node must keep up with the log before it gets a vote (safety.md G10).
+	// PromoteAfter is the time for which a learner must keep up with the log before it becomes a voter
+	// (safety.md G10).
 	PromoteAfter time.Duration
-	// Checkpoint is the longest time between two comparisons of digests, if there was anything to compare.
+	// Checkpoint is the maximum time between two comparisons of digests, provided that there are new entries.
 	Checkpoint time.Duration
-	// DiskSlow is how long a write may take before this node makes no more calls, so that the others elect
-	// another leader. After DiskHung it ends (safety.md G3).
+	// DiskSlow is the duration of a write after which this node stops making calls, so that the other nodes
+	// elect a new leader. After DiskHung, the node exits (safety.md G3).
 	DiskSlow, DiskHung time.Duration
-	// StartupTimeout is how long a node that has just started waits for all members to confirm that it has lost
-	// nothing. After that a majority is enough.
+	// StartupTimeout is the time that a starting node waits for all members to confirm that it has lost no data.
+	// After that, a majority is enough.
 	StartupTimeout time.Duration
-	// Extend is how long extensions of bookings are collected before they are proposed together.
+	// Extend is the time for which booking extensions are collected before they are proposed together.
 	Extend time.Duration
-	// CertificateLife is how long the certificates of nodes are valid.
+	// CertificateLife is the validity period of node certificates.
 	CertificateLife time.Duration
 }
 

@@ -26,42 +26,43 @@ import (
 
 type tellStream = grpc.ClientStreamingClient[peerv1.ExchangesRequest, peerv1.ExchangesReply]
 
-// tellsMax is how many exchanges can be queued for one node. When the queue is full they are dropped, and
-// that node answers, too, which is harmless.
+// tellsMax is the maximum number of exchanges that are queued for one node. When the queue is full, further
+// exchanges are dropped. The other node then answers those clients as well, which is harmless.
 const tellsMax = 4096
 
-// tellEvery is how long such exchanges are collected for one message. A message for each would cost more
-// than the exchange itself. The nodes that wait for them wait ten times as long (safety.md §3).
+// tellEvery is the time for which answered exchanges are collected into one message, because a message per
+// exchange would cost more than the exchange itself. Nodes that are next in turn wait ten times as long
+// (safety.md §3).
 const tellEvery = 25 * time.Millisecond
 
-// peers has the connections to the other nodes. They are made when they are first used, and again when they
-// break.
+// peers holds the connections to the other nodes. A connection is opened on first use, and reopened when it
+// breaks.
 type peers struct {
 	self   storage.NodeID
 	dial   transport.Dialer
 	addr   func(storage.NodeID) (string, bool)
 	leader *leaderTracker
-	// onHandled is called for every exchange that another node reports as answered; nil: nobody wants to know.
+	// onHandled is called for every exchange that another node reports as answered. It may be nil.
 	onHandled func(from storage.NodeID, h Handled)
-	// onOffer returns what is sent first on each new stream of exchanges.
+	// onOffer returns the open offers, which are sent first on each new stream of exchanges.
 	onOffer func() []Handled
 
 	load        func() Load                       // nil: this node reports none
 	onLoad      func(from storage.NodeID, l Load) // nil: reports are ignored
 	onConnected func(from storage.NodeID, is bool)
 	hasHeard    func(h Handled) bool
-	asking      chan struct{} // has a place for each question that is under way
+	asking      chan struct{} // semaphore for the Heard calls in flight
 
 	mu       sync.Mutex
-	links    map[storage.NodeID]*link // never one to self
-	incoming map[storage.NodeID]int   // streams of exchanges from others
+	links    map[storage.NodeID]*link // has no link to self
+	incoming map[storage.NodeID]int   // number of exchange streams from each node
 }
 
 // link is the connection to one other node.
 type link struct {
 	conn  *grpc.ClientConn
 	tells chan Handled       // exchanges that this node has answered, to be sent
-	stop  context.CancelFunc // of the goroutine that tells; nil before it was started
+	stop  context.CancelFunc // stops the goroutine that runs tell; nil until it has started
 }
 
 func newPeers(self storage.NodeID, dial transport.Dialer, addr func(storage.NodeID) (string, bool),
@@ -73,7 +74,7 @@ func newPeers(self storage.NodeID, dial transport.Dialer, addr func(storage.Node
 	}
 }
 
-// link returns the connection to a node, which may not be up.
+// link returns the link to a node. Its connection may not be established yet.
 func (p *peers) link(id storage.NodeID) (*link, error) {
 	if id == p.self {
 		return nil, errors.New("a node calls itself")
@@ -83,8 +84,8 @@ func (p *peers) link(id storage.NodeID) (*link, error) {
 	if l, ok := p.links[id]; ok {
 		return l, nil
 	}
-	// The connection is TLS already when gRPC gets it, and checked for the node's identity; the address is
-	// looked up at each attempt, since nodes move.
+	// dial returns a TLS connection on which the node's identity is verified, so gRPC adds no credentials. The
+	// address is looked up at each attempt, because nodes can move.
 	conn, err := grpc.NewClient("passthrough:///"+string(id),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
@@ -110,7 +111,7 @@ func (p *peers) link(id storage.NodeID) (*link, error) {
 	return l, nil
 }
 
-// client returns the calls of a node; each of them fails at once if the node cannot be reached.
+// client returns a gRPC client for a node. Each call fails at once if the node is unreachable.
 func (p *peers) client(id storage.NodeID) (peerv1.PeerClient, error) {
 	l, err := p.link(id)
 	if err != nil {
@@ -119,7 +120,7 @@ func (p *peers) client(id storage.NodeID) (peerv1.PeerClient, error) {
 	return peerv1.NewPeerClient(l.conn), nil
 }
 
-// ready is client, once the connection is up: what fails after that may have been received.
+// ready is like client, but waits for the connection. A call that then fails may have been received.
 func (p *peers) ready(ctx context.Context, id storage.NodeID) (peerv1.PeerClient, error) {
 	l, err := p.link(id)
 	if err != nil {
@@ -142,8 +143,8 @@ func (p *peers) ready(ctx context.Context, id storage.NodeID) (peerv1.PeerClient
 	}
 }
 
-// keep sends exchanges to the nodes of ids, and closes the links to all others. The goroutines that it
-// starts belong to wg and end with ctx.
+// keep starts sending exchanges to the nodes in ids, and closes the links to all other nodes. The goroutines
+// that it starts are added to wg, and exit when ctx is done.
 func (p *peers) keep(ctx context.Context, wg *sync.WaitGroup, ids map[storage.NodeID]bool, bound func() int64,
 ) {
 	for id := range ids {
@@ -197,7 +198,7 @@ func (p *peers) tellAll(h Handled) {
 	}
 }
 
-// newBatch returns a message for exchanges, with this node's bound of cluster time and its load.
+// newBatch returns a message without exchanges that has this node's bound of cluster time and its load.
 func (p *peers) newBatch(bound int64) *peerv1.ExchangesRequest {
 	var l Load
 	if p.load != nil {
@@ -209,7 +210,7 @@ func (p *peers) newBatch(bound int64) *peerv1.ExchangesRequest {
 	}
 }
 
-// tell sends the queued exchanges until ctx ends, and connects again when the stream breaks.
+// tell sends the queued exchanges until ctx is done, and reconnects when the stream breaks.
 func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesRequest, onOffer func() []Handled) {
 	for ctx.Err() == nil {
 		stream, err := peerv1.NewPeerClient(l.conn).Tell(ctx)
@@ -222,13 +223,13 @@ func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesReques
 		case <-timer.C:
 		}
 		timer.Stop()
-		for len(l.tells) > 0 { // Too late to be of use.
+		for len(l.tells) > 0 { // These exchanges are too old to be useful.
 			<-l.tells
 		}
 	}
 }
 
-// tellFirst sends the offers from before the stream began. It returns false if the stream is broken.
+// tellFirst sends the offers that were made before the stream opened. It returns false if the stream breaks.
 func tellFirst(stream tellStream, earlier []Handled) bool {
 	for some := range slices.Chunk(earlier, batchMax) {
 		var message peerv1.ExchangesRequest
@@ -248,7 +249,7 @@ func (l *link) tellOn(ctx context.Context, stream tellStream, newBatch func() *p
 		var first Handled
 		select {
 		case first = <-l.tells:
-		case <-stream.Context().Done(): // The connection broke: no need to wait for a tell to notice.
+		case <-stream.Context().Done(): // The connection broke. Return now instead of at the next Send.
 			return
 		case <-ctx.Done():
 			_, _ = stream.CloseAndRecv()
@@ -295,7 +296,7 @@ func (n *Node) Tell(h Handled) { n.peers.tellAll(h) }
 // flowWindow is the flow-control window. It is fixed, because gRPC adapts a window by frequent pings.
 const flowWindow = 1 << 20
 
-// messageMax bounds one message between nodes: a configuration must fit, a flood must not.
+// messageMax is the maximum size of a message between nodes. A configuration must fit, but a flood must not.
 const messageMax = 32 << 20
 
 // service serves the calls of other nodes.
@@ -304,21 +305,21 @@ type service struct {
 	n *Node
 }
 
-// mayCall refuses the calls of nodes that were removed after they had connected, with an error that tells
-// them so.
+// mayCall refuses calls from nodes that were removed after they connected. The error tells the caller that it
+// was removed.
 func (s *service) mayCall(ctx context.Context, method string) error {
 	id := callerOf(ctx)
 	if id == "" {
 		return status.Error(codes.Unauthenticated, "only nodes may call this")
 	}
 	node, ok := s.n.members.Get(id)
-	if ok && node.Removed && method != peerv1.Peer_Replace_FullMethodName { // Its answer may have been lost.
+	if ok && node.Removed && method != peerv1.Peer_Replace_FullMethodName { // A replaced node may retry.
 		return status.Error(codes.PermissionDenied, ErrRemoved.Error())
 	}
 	return nil
 }
 
-// newPeerServer returns the server of the calls between nodes.
+// newPeerServer returns the gRPC server for calls between nodes.
 func newPeerServer(n *Node) *grpc.Server {
 	s := &service{n: n}
 	server := grpc.NewServer(
@@ -366,7 +367,7 @@ func (s *service) Tell(stream grpc.ClientStreamingServer[peerv1.ExchangesRequest
 	for {
 		in, err := stream.Recv()
 		if err != nil {
-			return nil //nolint:nilerr // The stream has ended, in whichever way; nothing is owed.
+			return nil //nolint:nilerr // However the stream has ended, the sender expects no reply.
 		}
 		if node, ok := s.n.members.Get(from); ok && node.Removed {
 			return status.Error(codes.PermissionDenied, "node removed")
@@ -387,7 +388,7 @@ func (s *service) Tell(stream grpc.ClientStreamingServer[peerv1.ExchangesRequest
 	}
 }
 
-// connected counts the streams from a node, and passes on when the first begins and the last ends.
+// connected counts the streams from a node, and calls onConnected when the first opens or the last closes.
 func (p *peers) connected(from storage.NodeID, change int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -399,15 +400,15 @@ func (p *peers) connected(from storage.NodeID, change int) {
 }
 
 const (
-	asksMax = 64 // questions under way at once; what is beyond is not asked
-	// askMax is how long an answer may take: a client waits for it.
+	asksMax = 64 // maximum number of Heard calls in flight; further calls are skipped
+	// askMax is the timeout for a Heard call. It is short, because a client is waiting.
 	askMax = 50 * time.Millisecond
-	// hearingMax is by how much later a message may reach another node than this one.
+	// hearingMax is the maximum time by which a client's message may reach one node later than another.
 	hearingMax = 10 * time.Millisecond
 )
 
-// AskHeard asks other nodes whether they have heard the client's message of h, and calls told with what each
-// says. A node that does not say anything in time has not heard it. It does not wait.
+// AskHeard asks other nodes whether they have received the client's message of h, and calls told with each
+// answer. A node that does not answer in time is reported as not having received it. AskHeard does not block.
 func (n *Node) AskHeard(h Handled, of []storage.NodeID, told func(from storage.NodeID, heard bool)) {
 	for _, id := range of {
 		select {
@@ -430,7 +431,7 @@ func (p *peers) heard(ctx context.Context, id storage.NodeID, h Handled) bool {
 		return false
 	}
 	reply, err := client.Heard(ctx, &peerv1.HeardRequest{Exchange: h.proto()})
-	if status.Code(err) == codes.Unimplemented { // Of release 0.1.0, and says nothing.
+	if status.Code(err) == codes.Unimplemented { // Release 0.1.0 does not implement Heard.
 		return true
 	}
 	return err == nil && reply.GetHeard()

@@ -19,32 +19,32 @@ const (
 	queueMax      = 16384
 	batchMax      = 512
 	batchBytesMax = 128 << 10
-	// enqueueMax limits the wait for the library's queue, commitMax the whole wait for one entry. The library
-	// has a timeout for the first only (G7).
+	// enqueueMax is the timeout for the Raft library's queue, and commitMax is the timeout for the whole commit
+	// of one entry. The library itself has a timeout only for its queue (G7).
 	enqueueMax = time.Second
 	commitMax  = 3 * time.Second
 )
 
-// proposalState is how far a proposal has come. It decides which error its caller gets when ctx ends.
+// proposalState is the progress of a proposal. It determines which error the caller gets when ctx is done.
 type proposalState = int32
 
 const (
-	waiting   proposalState = iota // in the queue, or in it again
+	waiting   proposalState = iota // queued, for the first attempt or a retry
 	taken                          // being proposed
-	abandoned                      // the caller has gone
+	abandoned                      // the caller has stopped waiting
 )
 
 // proposal is a command on its way into the log, and the caller that waits for its result.
 type proposal struct {
 	command storage.Command
-	ctx     context.Context // of the caller, which stops waiting when it ends
-	// forwarded says that another node has forwarded it to this one: it is not forwarded again.
+	ctx     context.Context // the caller's context; the caller stops waiting when it is done
+	// forwarded is true if another node forwarded the proposal to this node. It is then not forwarded again.
 	forwarded bool
 	// state changes from waiting to taken and back for each attempt. abandoned is final.
 	state atomic.Int32
-	// doubtful says that an earlier attempt may have succeeded. It never becomes false again.
+	// doubtful is true if an earlier attempt may have succeeded. It never becomes false again.
 	doubtful atomic.Bool
-	done     chan outcome // gets one outcome at most; room for it
+	done     chan outcome // receives at most one outcome; capacity 1
 }
 
 type outcome struct {
@@ -54,31 +54,31 @@ type outcome struct {
 
 func (p *proposal) end(r storage.Result, err error) { p.done <- outcome{r, err} }
 
-// take claims p for an attempt, false if its caller has gone.
+// take claims p for an attempt. It returns false if the caller has stopped waiting.
 func (p *proposal) take() bool { return p.state.CompareAndSwap(waiting, taken) }
 
-// giveBack makes p wait again after an attempt that certainly did nothing.
+// giveBack returns p to the state waiting, so that another attempt can claim it.
 func (p *proposal) giveBack() { p.state.CompareAndSwap(taken, waiting) }
 
-// proposer brings commands into the log: through this node's Raft while it leads, or else through the
-// leader. All fields but the queues are set by newProposer and constant.
+// proposer appends commands to the log: through this node's Raft instance while this node leads, and
+// otherwise through the leader. All fields except the queues are set by newProposer and constant.
 type proposer struct {
 	self        storage.NodeID
 	raft        *raftNode
 	replica     *replica
 	leader      *leaderTracker
-	clock       *ctime.ClusterClock // stamps entries
-	peers       *peers              // to forward proposals
-	space       *space              // refuses some when the disk fills up
+	clock       *ctime.ClusterClock // timestamps entries
+	peers       *peers              // forwards proposals
+	space       *space              // refuses some commands when the disk fills up
 	observer    Observer
 	serving     func() bool     // a node that does not serve proposes nothing
 	busy        func() bool     // Options.Busy
-	done        <-chan struct{} // closed when nobody takes proposals from queue any more
-	extendAfter time.Duration   // how long extensions are collected
+	done        <-chan struct{} // closed when queue is no longer read
+	extendAfter time.Duration   // the time for which extensions are collected
 
 	queue      chan *proposal   // proposals that no attempt has taken yet; at most queueMax
-	forwards   chan struct{}    // has an element for each batch that is on its way to the leader
-	returned   chan []*proposal // of these batches, what is to be tried again
+	forwards   chan struct{}    // semaphore for the batches in flight to the leader
+	returned   chan []*proposal // forwarded proposals that have to be retried
 	extensions *extensionQueue
 }
 
@@ -93,17 +93,17 @@ func newProposer(n *Node) *proposer {
 	}
 }
 
-// Propose brings c before the cluster and waits until it is committed and applied, or until ctx ends. Any
+// Propose submits c to the cluster and waits until it is committed and applied, or until ctx is done. Any
 // node may call it.
 //
-// Errors, by what the caller may believe:
+// The errors, and what the caller may assume:
 //
 //	storage.ErrNoLeader     c was not proposed; nothing happened
 //	storage.ErrOverloaded   c was not proposed; a queue or the disk is full
 //	storage.ErrUnknown      c may be committed, now, later or never
 //
-// If it is unknown whether a command was committed, one that means the same when it is applied twice is
-// proposed again, as long as ctx lasts (G8); for others ErrUnknown is returned at once.
+// If it is unknown whether c was committed, an idempotent command is proposed again until ctx is done (G8).
+// For other commands, Propose returns ErrUnknown at once.
 func (n *Node) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
 	return n.proposer.propose(ctx, c)
 }
@@ -139,7 +139,7 @@ func (pr *proposer) await(p *proposal) (storage.Result, error) {
 	if p.state.Swap(abandoned) == waiting && !p.doubtful.Load() {
 		return storage.Result{}, storage.ErrNoLeader
 	}
-	select { // It may have ended at the same moment.
+	select { // The proposal may have completed at the same moment.
 	case o := <-p.done:
 		return o.result, o.err
 	default:
@@ -147,17 +147,19 @@ func (pr *proposer) await(p *proposal) (storage.Result, error) {
 	}
 }
 
-// Each entry costs every node a sync, and processor time whatever it contains. When many clients wait, fewer
-// and larger entries serve them sooner: then entries begin entryEvery after each other. The size of the last
-// entry shows how many wait; fewer than crowd are kept waiting for less.
-// A cluster that is short of processor time collects commands for busyEntryEvery, whatever their number.
+// Each entry costs every node a sync and some processor time, whatever it contains. When many clients are
+// waiting, fewer and larger entries serve them sooner, so entries start entryEvery apart. The size of the
+// last entry indicates how many clients are waiting: below crowd commands, the interval is proportionally
+// shorter. A cluster that is short of processor time collects commands for busyEntryEvery, unless the last
+// batch was full.
 const (
 	entryEvery     = 2 * time.Millisecond
 	crowd          = 16
 	busyEntryEvery = 25 * time.Millisecond
 )
 
-// waitNextEntry waits until the next entry may begin after the last one, which had so many commands.
+// waitNextEntry waits until the next entry may start. The previous entry started at last, and contained the
+// given number of commands.
 func (pr *proposer) waitNextEntry(ctx context.Context, last time.Time, commands int) {
 	pause := entryEvery * time.Duration(min(commands, crowd)) / crowd
 	if commands < batchMax && pr.busy != nil && pr.busy() {
@@ -175,9 +177,9 @@ func (pr *proposer) waitNextEntry(ctx context.Context, last time.Time, commands 
 	}
 }
 
-// run is the one goroutine that proposes. Whatever is queued while an entry is in flight becomes the next
-// one: nothing waits when the node is idle, and under load entries grow by themselves. To the leader several
-// batches are on their way at once: what comes there while an entry is in flight is in the next one together.
+// run is the only goroutine that proposes. Commands that are queued while an entry is in flight form the next
+// entry, so nothing waits on an idle node, and entries grow under load. A follower has several batches in
+// flight to the leader at once. The leader combines the batches that arrive during one entry into the next.
 func (pr *proposer) run(ctx context.Context) error {
 	var again []*proposal
 	for {
@@ -206,8 +208,8 @@ func (pr *proposer) run(ctx context.Context) error {
 	}
 }
 
-// collect returns the proposals of the next attempt, those to try again first. All of them are taken. It
-// waits for at least one, unless ctx ends.
+// collect claims and returns the proposals for the next attempt, retries first. It waits for at least one
+// proposal, unless ctx is done.
 func (pr *proposer) collect(ctx context.Context, again []*proposal) []*proposal {
 	var batch []*proposal
 	size := 0
@@ -243,7 +245,7 @@ func (pr *proposer) collect(ctx context.Context, again []*proposal) []*proposal 
 	return batch
 }
 
-// sizeOf is about how many octets c takes in the log; it only limits batches.
+// sizeOf estimates the size of c in the log, in bytes. It is used only to limit batches.
 func sizeOf(c storage.Command) int {
 	const fixed = 64
 	switch c := storage.Bare(c).(type) {
@@ -271,8 +273,8 @@ func sizeOfClient(c storage.Client) int {
 	return len(c.Key) + len(c.CHAddr) + len(c.Hostname) + len(c.RelayInfo) + 16*len(c.Classes)
 }
 
-// commit proposes batch as one entry of this node, which leads. It ends the proposals whose result is known,
-// and returns the others to be tried again.
+// commit proposes batch as one entry, on the leader. It completes the proposals whose result is known, and
+// returns the others for a retry.
 func (pr *proposer) commit(ctx context.Context, batch []*proposal) (again []*proposal) {
 	batch = pr.admitted(batch)
 	commands := make([]storage.Command, len(batch))
@@ -297,8 +299,7 @@ func (pr *proposer) commit(ctx context.Context, batch []*proposal) (again []*pro
 	return nil
 }
 
-// encodable ends the proposals that cannot be encoded, and returns the others of their batch to be tried
-// again.
+// encodable fails the proposals that cannot be encoded, and returns the rest of the batch for a retry.
 func encodable(batch []*proposal) (again []*proposal) {
 	for _, p := range batch {
 		if _, err := logcodec.EncodeCommand(p.command); err != nil {
@@ -310,8 +311,8 @@ func encodable(batch []*proposal) (again []*proposal) {
 	return giveBack(again)
 }
 
-// retryUnknown takes proposals that may or may not have been committed. It returns those that may be proposed
-// again, and ends the others with ErrUnknown.
+// retryUnknown sorts proposals that may or may not have been committed. It returns the idempotent proposals
+// for a retry, and fails the others with ErrUnknown.
 func retryUnknown(batch []*proposal) (again []*proposal) {
 	for _, p := range batch {
 		if !policy.Idempotent(p.command) {
@@ -331,10 +332,10 @@ func giveBack(batch []*proposal) []*proposal {
 	return batch
 }
 
-// admitted ends the proposals that this leader must not take, and returns the others. It refuses commands
-// that not all members can read (P16), new bindings when the disk is nearly full (G4), and configurations
-// that Apply would refuse for their length: while followers receive such an entry, they could miss the
-// leader's heartbeats.
+// admitted fails the proposals that this leader must not accept, and returns the others. It refuses commands
+// that some members cannot read (P16), and new bindings when the disk is nearly full (G4). It also refuses
+// configurations that Apply would refuse as too long, because followers could miss the leader's heartbeats
+// while they receive such an entry.
 func (pr *proposer) admitted(batch []*proposal) []*proposal {
 	level := uint32(0)
 	pr.replica.read(func(v storage.View) { level = v.Level() })
@@ -364,8 +365,8 @@ func (pr *proposer) admitted(batch []*proposal) []*proposal {
 	return kept
 }
 
-// commitEntry stamps commands, proposes them as one entry and waits until it is applied here. It must only be
-// called while this node leads. Calls must not overlap: package salvage relies on that.
+// commitEntry timestamps commands, proposes them as one entry, and waits until this node has applied it. It
+// must be called only while this node leads. Calls must not overlap, because package salvage relies on that.
 func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command) ([]storage.Result, error) {
 	if len(commands) == 0 {
 		return nil, nil
@@ -398,12 +399,11 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 	return results, nil
 }
 
-// errTimedOut means that a future of the library has no result yet. Its operation may still succeed.
+// errTimedOut means that a Raft future has no result yet. Its operation may still succeed.
 var errTimedOut = errors.New("not settled in time")
 
-// waitFuture waits until a future of the library has a result, ctx ends, or commitMax has passed. The
-// library's own timeouts only limit the wait for its queues (G7): when the disk hangs, a future never gets a
-// result.
+// waitFuture waits until a Raft future has a result, ctx is done, or commitMax has passed. The library's own
+// timeouts limit only the wait for its queues (G7), so a future never gets a result when the disk hangs.
 func waitFuture(ctx context.Context, f raft.Future) error {
 	ended := make(chan error, 1)
 	go func() { ended <- f.Error() }()

@@ -24,18 +24,17 @@ import (
 )
 
 const (
-	// trailingLogs is how many entries are kept behind a snapshot (G5), unless they are too large: a follower
-	// that is less far behind is fed entries, and never gets a snapshot on top of a suffix that diverges,
-	// which the library cannot do.
+	// trailingLogs is the number of entries that are kept after a snapshot is taken, unless they are too large
+	// (G5). A follower that lags by fewer entries receives entries. So it never has to install a snapshot on top
+	// of a divergent log suffix, which the Raft library cannot do.
 	trailingLogs = 65_536
 )
 
-// raftConfig returns the library's settings.
+// raftConfig returns the settings of the Raft library.
 //
-// CommitTimeout is short because followers learn what is committed only with the next message (G11). The
-// leader's lease is shorter than the election timeout, so that a leader that is cut off stops before another
-// begins. The library takes no snapshots by itself, because it counts entries and not octets: snapshotter
-// does.
+// CommitTimeout is short because followers learn the commit index only with the next message (G11). The
+// leader's lease is shorter than the election timeout, so that a partitioned leader steps down before another
+// is elected. snapshotter triggers the snapshots, because the library counts only entries and not bytes.
 func raftConfig(id string, t Timing, logger hclog.Logger, leaderCh chan<- bool) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(id)
@@ -47,23 +46,23 @@ func raftConfig(id string, t Timing, logger hclog.Logger, leaderCh chan<- bool) 
 	c.TrailingLogs = trailingLogs
 	c.SnapshotThreshold = math.MaxUint64
 	c.SnapshotInterval = 30 * time.Second
-	c.ShutdownOnRemove = false // A removed node learns it from the others' answers and says so when it ends.
+	c.ShutdownOnRemove = false // A removed node learns of its removal from peers, and exits with ErrRemoved.
 	c.NotifyCh = leaderCh
 	c.Logger = logger
 	c.NoLegacyTelemetry = true
 	return c
 }
 
-// raftNode is this node in the Raft library, and what belongs to it.
+// raftNode holds this node's Raft instance and its transport.
 type raftNode struct {
 	*raft.Raft // nil until start has returned
 	transport  *transport.Transport
-	leaderCh   chan bool // the library says that this node leads (true), or no longer
-	// started is Raft for callbacks that the library makes while it starts; nil until it has started.
+	leaderCh   chan bool // receives true when this node becomes leader, and false when it steps down
+	// started holds Raft for callbacks, which the library also makes during its start. It is nil until then.
 	started atomic.Pointer[raft.Raft]
 }
 
-// start starts the library.
+// start starts the Raft instance.
 func (r *raftNode) start(c *raft.Config, state raft.FSM, logs raft.LogStore, stable raft.StableStore,
 	snapshots raft.SnapshotStore,
 ) (err error) {
@@ -74,13 +73,13 @@ func (r *raftNode) start(c *raft.Config, state raft.FSM, logs raft.LogStore, sta
 	return err
 }
 
-// watchedLog is a log that reports its new entries to the transport.
+// watchedLog is a log store that reports new entries to the transport.
 type watchedLog struct {
 	*disk.Log
 	transport *transport.Transport
 }
 
-// StoreLogs is part of raft.LogStore. The library stores all entries with it.
+// StoreLogs is part of raft.LogStore. The Raft library stores all entries through this method.
 func (l watchedLog) StoreLogs(entries []*raft.Log) error {
 	err := l.Log.StoreLogs(entries)
 	if err == nil && len(entries) > 0 {
@@ -109,24 +108,24 @@ func (r *raftNode) leadsIn(id raft.ServerID, term uint64) bool {
 		slices.ContainsFunc(r.servers(), func(s raft.Server) bool { return s.ID == id })
 }
 
-// leadsOthers reports whether this node leads a cluster of several.
+// leadsOthers reports whether this node leads a cluster of more than one node.
 func (r *raftNode) leadsOthers() bool {
 	library := r.started.Load()
 	return library != nil && library.State() == raft.Leader && len(r.servers()) > 1
 }
 
-// end returns where this node's log ends.
+// end returns the position of the last entry in this node's log.
 func (r *raftNode) end() policy.LogPosition {
 	term, err := strconv.ParseUint(r.Stats()["last_log_term"], 10, 64)
 	if err != nil {
-		// All releases of the library have this value so far. Without it, a node that was away for long waits for
-		// all members that it knows.
+		// All releases of the library so far report this value. Without it, a node that was down for a long time
+		// waits for all members that it knows.
 		term = 0
 	}
 	return policy.LogPosition{Term: term, Index: r.LastIndex()}
 }
 
-// snapshotter takes snapshots, so that the log behind them can be deleted. All fields are constant.
+// snapshotter takes snapshots, so that the log can be compacted. All fields are constant.
 type snapshotter struct {
 	self      storage.NodeID
 	raft      *raftNode
@@ -135,13 +134,13 @@ type snapshotter struct {
 	replica   *replica
 	space     *space
 	limits    LogLimits
-	folder    string // for logs
+	folder    string // for log messages
 	logger    *slog.Logger
 }
 
-// run is the goroutine that takes snapshots and has the library delete the log behind them. The library
-// itself only counts entries: a script that applies a configuration of megabytes a thousand times would fill
-// the disk before a snapshot were due.
+// run is the goroutine that takes snapshots, after which the Raft library compacts the log. The library
+// itself counts only entries, so a script that applies a configuration of several megabytes a thousand times
+// would fill the disk before a snapshot was due.
 func (s *snapshotter) run(ctx context.Context) error {
 	wait, crowded := trimEvery, false
 	for sleep(ctx, wait-trimEvery+beat.Until(trimEvery)) {
@@ -173,13 +172,13 @@ func (s *snapshotter) run(ctx context.Context) error {
 			s.logger.Debug("snapshot taken", "entries", applied-newest, "octets", octets)
 		case !errors.Is(err, raft.ErrNothingNewToSnapshot):
 			s.logger.Info("no snapshot now; trying again", "error", err)
-			wait = max(trimEvery, 10*time.Since(began)) // It may have written a lot for nothing.
+			wait = max(trimEvery, 10*time.Since(began)) // The failed attempt may have written a lot.
 		}
 	}
 	return ctx.Err()
 }
 
-// place returns this node's place among the members, and how many there are.
+// place returns this node's rank among the members, ordered by ID, and the number of members.
 func (s *snapshotter) place() (place, nodes int) {
 	s.replica.read(func(v storage.View) {
 		for _, n := range v.Nodes() {
@@ -195,19 +194,19 @@ func (s *snapshotter) place() (place, nodes int) {
 	return place, nodes
 }
 
-// roomForSnapshot estimates the size of the next snapshot from the last, and reports whether there is enough
-// free space. A snapshot that does not fit would fill the disk while it is written, and then the log could
-// not be written (safety.md G4).
+// roomForSnapshot estimates the size of the next snapshot from the previous snapshot, and reports whether it
+// fits into the free space. A snapshot that does not fit would fill the disk, and then the log could not be
+// written (safety.md G4).
 func (s *snapshotter) roomForSnapshot() (size uint64, fits bool) {
 	list, err := s.snapshots.List()
 	if err != nil || len(list) == 0 {
-		return 0, true // Unknown; the first one is small.
+		return 0, true // The size is unknown, but the first snapshot is small.
 	}
 	size = uint64(list[0].Size) * 5 / 4
 	return size, s.space.has(size + configFloor)
 }
 
-// snapshot takes a snapshot. If ctx ends before, it goes on in the background.
+// snapshot takes a snapshot. If ctx is done first, the snapshot continues in the background.
 func (s *snapshotter) snapshot(ctx context.Context) error {
 	ended := make(chan error, 1)
 	go func() { ended <- s.raft.Snapshot().Error() }()
@@ -219,10 +218,10 @@ func (s *snapshotter) snapshot(ctx context.Context) error {
 	}
 }
 
-// trailing returns how many entries to keep behind the next snapshot: trailingLogs, or the newest ones that
-// have KeepOctets together, but at least KeepLeast. A node's log can end with a few entries that were never
-// committed, since a leader has one in flight at a time. With many more entries than that behind each
-// snapshot, no node is sent a snapshot while it has such entries (G5).
+// trailing returns the number of entries to keep after the next snapshot: trailingLogs, or as many of the
+// newest entries as fit into KeepOctets, but at least KeepLeast. A node's log can end with uncommitted
+// entries, but only a few, because a leader has one entry in flight at a time. Far more entries than that are
+// kept, so no node is sent a snapshot while it has uncommitted entries (G5).
 func (s *snapshotter) trailing() uint64 {
 	first, err := s.store.FirstIndex()
 	if err != nil {
@@ -243,7 +242,7 @@ func (s *snapshotter) trailing() uint64 {
 	return trailingLogs
 }
 
-// keepEntries tells the library how many entries to keep behind a snapshot.
+// keepEntries sets the number of entries that the Raft library keeps after a snapshot.
 func (s *snapshotter) keepEntries(count uint64) error {
 	settings := s.raft.ReloadableConfig()
 	if settings.TrailingLogs == count {
@@ -256,9 +255,9 @@ func (s *snapshotter) keepEntries(count uint64) error {
 	return nil
 }
 
-// raftLogger passes the library's log to slog, one level lower, because its information is about its
-// internals. Repeated lines are limited: about a dead node the library logs the same line five times a
-// second.
+// raftLogger passes the Raft library's messages to slog, one level lower, because they are about the
+// library's internals. Repeated messages are rate-limited, because the library logs the same line about a
+// dead node five times per second.
 func raftLogger(to *slog.Logger) hclog.Logger {
 	logger := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Debug})
 	logger.RegisterSink(&sink{to: warnings.Limit(to, slog.LevelInfo)})
@@ -277,7 +276,7 @@ func (s *sink) Accept(name string, level hclog.Level, text string, args ...any) 
 		quieter = slog.LevelInfo
 	}
 	for i := 0; i+1 < len(args); i += 2 {
-		if args[i] == "peer" { // It is the place, and comes first.
+		if args[i] == "peer" { // The peer identifies where the problem is, so it comes first.
 			args = slices.Concat(args[i:i+2], args[:i], args[i+2:])
 			break
 		}

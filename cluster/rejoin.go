@@ -20,38 +20,38 @@ import (
 	"port67/storage/lease"
 )
 
-// ErrReplaced means that this node's membership has ended, and that it is a new member from the next Open
-// on, with the same name and address.
+// ErrReplaced means that this node's membership has ended. From the next Open on, the node is a new member
+// with the same name and address.
 var ErrReplaced = errors.New("this node goes on as a new member; what it was is set aside in its data folder")
 
-// errWentBack marks an error about a disk that was set back to an older state. If the node cannot become a
-// new member, it must end.
+// errWentBack marks an error about a disk that was rolled back to an older state. If the node cannot become a
+// new member, it must exit.
 var errWentBack = errors.New("the disk has gone back in time")
 
-// errCopied is why a copy of a node does not become a new member: the original would lose its membership for
-// it.
+// errCopied means that a clone of a node was refused as a new member, because the original would lose its
+// membership.
 var errCopied = errors.New("it is a copy of that of a node which runs on another machine: empty the folder " +
 	"here, and join as a node of its own")
 
 const (
-	// replaceEvery is how often a node asks for a new membership while there is no leader, replaceAgain while
-	// the leader refuses it.
+	// replaceEvery is the interval at which a node asks for a new membership while there is no leader.
+	// replaceAgain is the interval after the leader has refused.
 	replaceEvery = 500 * time.Millisecond
 	replaceAgain = time.Minute
-	replaceMax   = 10 * time.Second // for one attempt
+	replaceMax   = 10 * time.Second // timeout for one attempt
 )
 
-// rejoiner makes this node a new member of its cluster when it cannot continue with its present membership,
-// for instance because it has lost data. All fields are constant but underway.
+// rejoiner makes this node a new member of its cluster when it cannot keep its current membership, for
+// example because it has lost data. All fields except underway are constant.
 type rejoiner struct {
 	*localNode
 	data    *dataFolder
 	members *members.Directory
 	peers   *peers
-	// requested has the reason why this node must become a new member; room for one.
+	// requested holds the reason why this node must become a new member. Its capacity is 1.
 	requested chan error
-	// underway says that this node has asked to become a new member. That its old membership ends is then no
-	// reason to stop.
+	// underway is true once this node has asked to become a new member. The end of its old membership is then
+	// not a reason to stop.
 	underway atomic.Bool
 }
 
@@ -65,7 +65,7 @@ func (r *rejoiner) request(why error) {
 	}
 }
 
-// membershipEnded is called when this node's membership has ended. It ends the node, unless the node itself
+// membershipEnded is called when this node's membership has ended. It stops the node, unless the node itself
 // has asked for a new membership.
 func (r *rejoiner) membershipEnded() {
 	if !r.underway.Load() {
@@ -73,9 +73,9 @@ func (r *rejoiner) membershipEnded() {
 	}
 }
 
-// run is the goroutine that makes this node a new member after request, also if that was before the last
-// stop. The new ID is stored before it is sent. So if the answer is lost or this process ends, the node asks
-// again with the same ID, and the leader recognises it.
+// run is the goroutine that makes this node a new member after a call of request, even if that call was
+// before the last stop. The new ID is stored before it is sent. So if the answer is lost or this process
+// exits, the node asks again with the same ID, and the leader recognises the request.
 func (r *rejoiner) run(ctx context.Context) error {
 	if r.underway.Load() {
 		r.request(errors.New("this node was giving up its membership when it was stopped, and asks for " +
@@ -122,7 +122,7 @@ func (r *rejoiner) run(ctx context.Context) error {
 	}
 }
 
-// nextID returns the ID that this node is to have next, the same one at every start.
+// nextID returns this node's next ID. The ID is stored, so it is the same after a restart.
 func (r *rejoiner) nextID() (storage.NodeID, error) {
 	if r.data.folder.Has(fileSuccessor) {
 		id, err := r.data.folder.ReadFile(fileSuccessor)
@@ -197,10 +197,10 @@ func (s *service) Replace(ctx context.Context, in *peerv1.ReplaceRequest) (*peer
 	return reply, toStatus(err)
 }
 
-// replaceHere replaces the member old by a new one, at the leader. First old loses its vote. Then one entry
-// ends its record and begins the next. Then the new member gets the log, without a vote (G10). Only one
-// member is replaced at a time, and never if that endangers the quorum. If an earlier attempt was
-// interrupted, the missing steps are done.
+// replaceHere replaces the member old with a new member, and runs on the leader. First, old loses its vote.
+// Then a single entry marks its record as removed and creates the new record. Finally, the new member is
+// added as a learner (G10). Only one member is replaced at a time, and never if that endangers the quorum. If
+// an earlier attempt was interrupted, replaceHere completes the missing steps.
 func (c *memberChanges) replaceHere(ctx context.Context, old storage.NodeID, in *peerv1.ReplaceRequest,
 ) (*peerv1.ReplaceReply, error) {
 	c.replacing.Lock()
@@ -232,15 +232,15 @@ func (c *memberChanges) replaceHere(ctx context.Context, old storage.NodeID, in 
 	return reply, nil
 }
 
-// isCloned reports whether two processes run as one member from now on. The one that asks for another
-// membership is then a copy, and the other has lost nothing.
+// isCloned waits for two contact timeouts, and reports whether two processes ran as member id in that time.
+// If so, the process that asks for a new membership is a clone, and the original has lost no data.
 func (c *memberChanges) isCloned(ctx context.Context, id storage.NodeID) bool {
 	began := time.Now()
 	sleep(ctx, 2*c.timing.ContactTimeout)
 	return c.health.RunsTwice(id, began)
 }
 
-// replaceMember ends the membership old and begins next.
+// replaceMember ends the membership of old, and makes next a member.
 func (c *memberChanges) replaceMember(ctx context.Context, old, next storage.Node) error {
 	if err := c.advanceClock(ctx); err != nil {
 		return err
@@ -271,7 +271,7 @@ func (c *memberChanges) replaceMember(ctx context.Context, old, next storage.Nod
 	return err
 }
 
-// mayReplace returns why old must not be replaced by next now, nil if it may.
+// mayReplace returns an error if next must not replace old now.
 func (c *memberChanges) mayReplace(old, next storage.Node) error {
 	if _, err := uuid.Parse(string(next.ID)); err != nil {
 		return fmt.Errorf("%w: node ID %q: wants a UUID", storage.ErrRefused, next.ID)

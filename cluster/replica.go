@@ -26,28 +26,28 @@ import (
 	"port67/storage/lease"
 )
 
-// replica is this node's copy of the state, and raft.FSM for it. Nothing else changes the state.
+// replica holds this node's copy of the state, and implements raft.FSM. Nothing else changes the state.
 //
-// An entry that it cannot read halts it for good (safety.md P16): a node that skipped the entry would go on
-// with another state than the others.
+// An unreadable entry halts the replica permanently (safety.md P16), because a node that skipped the entry
+// would diverge from the other nodes.
 type replica struct {
 	onChange func()           // members, buckets or the level may have changed; must not block
 	onHalt   func(error)      // the node must stop serving; must not block
-	journal  *journal.Journal // nil: none is kept
+	journal  *journal.Journal // nil if no journal is kept
 	feed     *feed.Feed
-	touched  []netip.Addr // leases changed by the entry being applied; memory that is used again
+	touched  []netip.Addr // leases changed by the entry being applied; the buffer is reused
 	progress commitProgress
-	// stored returns when this node's own disk has the log up to an index.
+	// stored waits until this node's own disk has the log up to index.
 	stored func(index uint64) error
 
 	mu      sync.RWMutex
 	state   *storage.State
-	term    uint64   // of the last entry applied; 0 if it came with a snapshot
-	halted  error    // why nothing is applied any more
+	term    uint64   // of the last applied entry; 0 after a snapshot was restored
+	halted  error    // the reason why no more entries are applied
 	started bool     // snapshots that are restored from now on come from another node
-	waiters []waiter // for indexes above that of the state
-	octets  uint64   // of the entries applied since the last snapshot
-	// restored is the index of the last snapshot that was restored, restores how often that was in a row.
+	waiters []waiter // wait for indexes that are not applied yet
+	octets  uint64   // total size of the entries applied since the last snapshot
+	// restored is the index of the last restored snapshot, and restores counts its consecutive restores.
 	restored uint64
 	restores int
 }
@@ -65,7 +65,7 @@ func newReplica() *replica {
 	}
 }
 
-// feedMax is how many changes of leases the feed keeps for readers that are slow: some seconds at full load.
+// feedMax is the number of lease changes that the feed keeps for slow readers: a few seconds at full load.
 const feedMax = 65_536
 
 // Apply is part of raft.FSM: it returns []storage.Result, or the error that halted the replica. The library
@@ -104,8 +104,7 @@ func (r *replica) Apply(l *raft.Log) any {
 	return results
 }
 
-// concernsMembers says whether c may change who belongs to the cluster, who does what in it, or what a member
-// must read.
+// concernsMembers reports whether c may change the members, their roles, or the feature level.
 func concernsMembers(c storage.Command) bool {
 	switch storage.Bare(c).(type) {
 	case storage.Found, storage.PutNode, storage.RemoveNode, storage.ReplaceNode, storage.UseToken,
@@ -115,7 +114,7 @@ func concernsMembers(c storage.Command) bool {
 	return false
 }
 
-// wake ends the wait for indexes that are reached.
+// wake releases the waiters whose index has been applied.
 func (r *replica) wake() {
 	index := storage.ViewOf(r.state).Index()
 	kept := r.waiters[:0]
@@ -140,8 +139,8 @@ func (r *replica) Snapshot() (raft.FSMSnapshot, error) {
 	return frozen{r.state.Freeze(), v.Index(), v.Clock(), r.journal}, nil
 }
 
-// Restore is part of raft.FSM. If it fails at the start of the node, the library takes an older snapshot
-// (safety.md G6). A snapshot from another node would be sent again and again, so an error halts the replica.
+// Restore is part of raft.FSM. If it fails while the node starts, the Raft library tries an older snapshot
+// (safety.md G6). Later, an error halts the replica, or the leader would resend the snapshot endlessly.
 func (r *replica) Restore(from io.ReadCloser) error {
 	defer from.Close()
 	state, err := storage.Restore(bufio.NewReaderSize(from, 1<<16))
@@ -177,8 +176,8 @@ func (r *replica) start() {
 	r.started = true
 }
 
-// restoredOften reports whether the snapshot of log index was restored repeatedly, and nothing was applied
-// since (G5). The state may have an earlier index, because the log also has entries of the library's own.
+// restoredOften reports whether the snapshot at index was restored repeatedly, and nothing was applied since
+// (G5). The state may have a lower index, because the log also contains internal entries of the Raft library.
 func (r *replica) restoredOften(index uint64) bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -186,8 +185,8 @@ func (r *replica) restoredOften(index uint64) bool {
 		storage.ViewOf(r.state).Index() == r.restored
 }
 
-// unsaved returns how many octets of log were applied since the last snapshot. saved subtracts those that a
-// new snapshot has.
+// unsaved returns the number of log bytes that were applied since the last snapshot. saved subtracts the
+// bytes that a new snapshot covers.
 func (r *replica) unsaved() uint64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -200,7 +199,7 @@ func (r *replica) saved(octets uint64) {
 	r.octets -= min(r.octets, octets)
 }
 
-// frozen is raft.FSMSnapshot of a frozen state.
+// frozen implements raft.FSMSnapshot for a frozen state.
 type frozen struct {
 	state   storage.Frozen
 	index   uint64
@@ -208,8 +207,8 @@ type frozen struct {
 	journal *journal.Journal
 }
 
-// Persist is part of raft.FSMSnapshot. The journal of leases is written first: it could be made again from
-// the log, which is deleted when the snapshot is complete.
+// Persist is part of raft.FSMSnapshot. It writes the lease journal first, because the journal can be rebuilt
+// only from the log, and the log is compacted when the snapshot is complete.
 func (f frozen) Persist(sink raft.SnapshotSink) error {
 	f.journal.Persisting(f.index, f.clock)
 	buffer := bufio.NewWriterSize(&leisurely{Writer: sink, since: time.Now()}, 1<<16)
@@ -223,11 +222,12 @@ func (f frozen) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// leisurely is a writer that rests as long as it works: nobody waits for a snapshot, but clients wait for the
-// processor that it takes. In all it rests for so long at most that a node can still end in time.
+// leisurely is a throttled writer that sleeps for as long as it has worked. Nothing waits for a snapshot, but
+// clients wait for the processor that the snapshot uses. The total sleep is limited to restsMax, so that a
+// node can still stop in time.
 type leisurely struct {
 	io.Writer
-	since  time.Time // when it began to work
+	since  time.Time // start of the current period of work
 	rested time.Duration
 }
 
@@ -249,15 +249,15 @@ func (w *leisurely) Write(b []byte) (int, error) {
 // Release is part of raft.FSMSnapshot.
 func (f frozen) Release() {}
 
-// read lends a view of the state. f must be short.
+// read calls f with a view of the state. f must be short.
 func (r *replica) read(f func(storage.View)) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	f(storage.ViewOf(r.state))
 }
 
-// freeze returns the state as it is now, after lending it to f. Both must be short: nothing is applied
-// meanwhile.
+// freeze calls f with a view of the state, and returns a frozen copy of the same state. Both steps must be
+// short, because no entry is applied meanwhile.
 func (r *replica) freeze(f func(storage.View)) storage.Frozen {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -265,7 +265,7 @@ func (r *replica) freeze(f func(storage.View)) storage.Frozen {
 	return r.state.Freeze()
 }
 
-// position is the last entry that a replica has applied.
+// position describes the last entry that a replica has applied.
 type position struct {
 	index uint64
 	clock lease.Instant
@@ -281,7 +281,7 @@ func (r *replica) position() (p position) {
 	return position{index: v.Index(), clock: v.Clock(), term: r.term}
 }
 
-// reach waits until the log is applied up to index. If ctx ends before, it returns storage.ErrNoLeader.
+// reach waits until the log is applied up to index. If ctx is done first, it returns storage.ErrNoLeader.
 func (r *replica) reach(ctx context.Context, index uint64) error {
 	r.mu.Lock()
 	if storage.ViewOf(r.state).Index() >= index {
@@ -307,9 +307,9 @@ func (r *replica) reach(ctx context.Context, index uint64) error {
 	}
 }
 
-// Compare returns, for the newest log entry that this node has applied, the digest of each member's state
-// after it, and the feature level that each member's program reads. Members that do not answer within a
-// second are missing.
+// Compare returns the index of the newest entry that this node has applied, the digest of each member's state
+// at that index, and the highest feature level that each member can read. Members that do not answer within a
+// second are omitted.
 func (n *Node) Compare(ctx context.Context) (index uint64, digests map[storage.NodeID][32]byte,
 	levels map[storage.NodeID]uint32,
 ) {
@@ -324,7 +324,7 @@ func (n *Node) Compare(ctx context.Context) (index uint64, digests map[storage.N
 }
 
 // stateComparison compares the digests of the members' states, and stops this node from serving if its state
-// is not the cluster's. All fields are constant.
+// differs from the cluster's. All fields are constant.
 type stateComparison struct {
 	*localNode
 	folder     *disk.Folder
@@ -335,7 +335,7 @@ type stateComparison struct {
 	leadership *leadership
 }
 
-// watch is the goroutine that compares states when a checkpoint has shown that this node's differs
+// watch is the goroutine that compares the states when a checkpoint has shown that this node's state differs
 // from the leader's.
 func (c *stateComparison) watch(ctx context.Context) error {
 	compared := uint64(0)
@@ -351,8 +351,8 @@ func (c *stateComparison) watch(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// compare asks all members for their digest after index. If policy.Compare finds that this node's state is
-// not the cluster's, the node stops serving.
+// compare asks all members for their digests at index. If policy.Compare finds that this node's state differs
+// from the cluster's, the node stops serving.
 func (c *stateComparison) compare(ctx context.Context, index uint64) {
 	var own [32]byte
 	var known bool
@@ -377,8 +377,8 @@ func (c *stateComparison) compare(ctx context.Context, index uint64) {
 	}
 }
 
-// digestsAt asks the others for the digests of their states after index. Members that have not applied it
-// yet are asked again for leaderCallMax. All answers that it returns have a digest.
+// digestsAt asks the other members for the digests of their states at index. It polls members that have not
+// applied index yet, for at most leaderCallMax. Every reply that it returns has a digest.
 func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
 ) map[storage.NodeID]*peerv1.DigestAtReply {
 	ctx, cancel := context.WithTimeout(ctx, leaderCallMax)
@@ -412,7 +412,7 @@ func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
 	return out
 }
 
-// diverged makes this node stop serving for good, because its state is not the cluster's.
+// diverged stops this node from serving permanently, because its state differs from the cluster's.
 func (c *stateComparison) diverged(index uint64) {
 	c.halt(fmt.Errorf("this node's state differs from the others' at log index %d; it serves no more. Remove "+
 		"it, empty its data folder %s and join again; keep the folder, it is evidence", index, c.folder.Dir()))

@@ -23,15 +23,14 @@ import (
 )
 
 const (
-	reportMax = time.Second // for one report and its answer
-	verifyMax = time.Second // for one confirmation of leadership
-	// aliveMax is how long a member counts as alive for operators after it was last heard from.
+	reportMax = time.Second // timeout for one report and its reply
+	verifyMax = time.Second // timeout for one confirmation of leadership
+	// aliveMax is the time after the last contact for which a member is shown to operators as alive.
 	aliveMax = 3 * time.Second
 )
 
-// reporter reports this node's health to the leader, and takes in what the answers say: cluster time, the
-// health of the other members, and who belongs to the cluster. All fields are constant but the last
-// three.
+// reporter reports this node's health to the leader. From the replies it learns cluster time, the health of
+// the other members, and the list of members. All fields except the last three are constant.
 type reporter struct {
 	*localNode
 	data         *dataFolder
@@ -45,10 +44,10 @@ type reporter struct {
 	rejoiner     *rejoiner
 	peers        *peers
 	verifier     *verifier
-	// offerIndex is the log index that this node must have applied before it makes offers: nearly all that the
-	// leader had when it answered last.
+	// offerIndex is the log index that this node must have applied before it makes offers. It is slightly below
+	// the applied index in the leader's last reply.
 	offerIndex atomic.Uint64
-	confirmed  atomic.Bool   // a report has had the leadership confirmed since the last round
+	confirmed  atomic.Bool   // a follower's report has confirmed the leadership since the last round
 	window     health.Window // of answeredTotal
 }
 
@@ -61,7 +60,7 @@ func (r *reporter) answered() *uint64 {
 	return &count
 }
 
-// run is the goroutine that reports this node's health to the leader, or to all members while none is known.
+// run is the goroutine that reports this node's health to the leader, or to all members if none is known.
 func (r *reporter) run(ctx context.Context) error {
 	for {
 		r.reportOnce(ctx)
@@ -85,8 +84,8 @@ func (r *reporter) reportOnce(ctx context.Context) {
 	defer cancel()
 	switch leader := r.leader.current(); {
 	case leader.ready:
-		r.answered() // The window moves also if no other node asks.
-		// The reports of followers have the same effect, and each confirmation costs a round of heartbeats.
+		r.answered() // Advance the window even if no other node asks.
+		// A confirmation costs a round of heartbeats, so skip it if a follower's report has caused one.
 		if !r.confirmed.Swap(false) {
 			_, _, _, _ = r.verified(ctx)
 		}
@@ -102,7 +101,7 @@ func (r *reporter) reportOnce(ctx context.Context) {
 	}
 }
 
-// reportToAll sends a report to all other members but one.
+// reportToAll sends a report to all other members, apart from except.
 func (r *reporter) reportToAll(ctx context.Context, except storage.NodeID) {
 	var wg sync.WaitGroup
 	for _, m := range r.members.Others() {
@@ -118,7 +117,7 @@ func (r *reporter) reportToAll(ctx context.Context, except storage.NodeID) {
 	wg.Wait()
 }
 
-// reportTo sends a report to a member and takes in its answer.
+// reportTo sends a report to a member, and updates health, members and cluster time from the reply.
 func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.HealthReportReply, error) {
 	client, err := r.peers.client(id)
 	if err != nil {
@@ -146,7 +145,7 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 		r.learnFromLeader(id, reply)
 	}
 	if reply.GetTerm() < r.raft.CurrentTerm() {
-		return reply, nil // Its leadership is over, and its time is no bound any more.
+		return reply, nil // The sender's term is over, so its time is no longer a bound.
 	}
 	if reply.GetLeading() {
 		r.clusterClock.ObserveLeader(reply.GetTerm(), ctime.Millis(reply.GetTimeMillis()), sent)
@@ -180,9 +179,9 @@ func seenByLeader(all []*peerv1.MemberHealth) []health.Seen {
 	return out
 }
 
-// learnFromLeader takes from a leader's answer how far the other members have come. The leader itself has
-// voted for itself in its term. If the leader sends this node one snapshot over and over, and this node has
-// restored it as often, the two cannot get on, and this node gives up its membership (G5).
+// learnFromLeader raises the high-water marks of the other members from a leader's reply. The leader's own
+// mark includes its vote for itself in its term. If the leader keeps sending the same snapshot, and this node
+// has restored it as many times, replication is stuck, so this node gives up its membership (G5).
 func (r *reporter) learnFromLeader(leader storage.NodeID, reply *peerv1.HealthReportReply) {
 	term := reply.GetTerm()
 	r.fence.marks.Raise(leader, policy.LogPosition{Term: term, Index: reply.GetApplied(), Voted: term})
@@ -198,8 +197,8 @@ func (r *reporter) learnFromLeader(leader storage.NodeID, reply *peerv1.HealthRe
 	}
 }
 
-// repeatedInstall is called when one snapshot was sent to a node too often (G5). The node learns of it from
-// the answer to its next health report.
+// repeatedInstall is called when the same snapshot was sent to a node too often (G5). That node is notified
+// in the reply to its next health report.
 func (r *reporter) repeatedInstall(id raft.ServerID, index uint64) {
 	r.perMinute.Error("a node cannot use the snapshot that it gets repeatedly",
 		"peer", r.members.Name(storage.NodeID(id)), "snapshot_index", index,
@@ -208,17 +207,17 @@ func (r *reporter) repeatedInstall(id raft.ServerID, index uint64) {
 	r.health.SetStuck(storage.NodeID(id), index)
 }
 
-// boundMillis returns the upper bound of cluster time that this node tells the others: the one from its own
-// exchange with a leader. If it passed on the bounds of others, which are rounded up, nodes would raise each
-// other's for ever.
+// boundMillis returns the upper bound of cluster time that this node sends to the other nodes. It uses only
+// the bound from this node's own exchange with a leader. Bounds are rounded up, so nodes that passed on each
+// other's bounds would raise them endlessly.
 func (r *reporter) boundMillis() int64 {
 	bound, _ := r.clusterClock.LeaderBound()
 	return int64(bound)
 }
 
-// verified returns cluster time, the term, and the index of the state at this node, which leads. A majority
-// has confirmed its leadership after they were read. This node's own bounds of cluster time are updated,
-// too.
+// verified returns cluster time, the term and the applied index of this node, which must be the leader. It
+// reads the values first, and then waits until a majority confirms the leadership. It also updates this
+// node's own bounds of cluster time.
 func (r *reporter) verified(ctx context.Context) (at ctime.Millis, term, index uint64, err error) {
 	if !r.leader.current().ready {
 		return 0, 0, 0, storage.ErrNoLeader
@@ -232,7 +231,7 @@ func (r *reporter) verified(ctx context.Context) (at ctime.Millis, term, index u
 	if err := r.verifier.verify(ctx); err != nil {
 		return 0, 0, 0, err
 	}
-	// The confirmation must be of the leadership whose time was read.
+	// The confirmation must belong to the term in which the time was read.
 	_, now, ok := r.clusterClock.LeaderTime(position.clock)
 	if !ok || now != term || r.raft.CurrentTerm() != term {
 		return 0, 0, 0, storage.ErrNoLeader
@@ -241,9 +240,9 @@ func (r *reporter) verified(ctx context.Context) (at ctime.Millis, term, index u
 	return at, term, position.index, nil
 }
 
-// leads returns nil if this node led at some moment after the call. The library's own check also counts
-// answers to calls that were made before, and those of nodes without a vote. The others may have another
-// leader by then.
+// leads returns nil if this node was leader at some moment after the call. The Raft library's own check is
+// not enough, because it also counts replies to earlier calls and replies from non-voters. The other nodes
+// may have elected a new leader by then.
 func (r *reporter) leads() error {
 	since := time.Now()
 	r.raft.transport.Hurry()
@@ -255,17 +254,17 @@ func (r *reporter) leads() error {
 	}
 }
 
-// verifier confirms this node's leadership. Callers that come during one round of heartbeats share the next.
+// verifier confirms this node's leadership. Callers that arrive during a heartbeat round share the next.
 type verifier struct {
-	asks chan chan error // of callers that wait for the next round
-	once func() error    // makes one round
+	asks chan chan error // result channels of the callers that wait for the next round
+	once func() error    // runs one round
 }
 
 func newVerifier(once func() error) *verifier {
 	return &verifier{asks: make(chan chan error, 64), once: once}
 }
 
-// verify returns nil if this node led at some moment after the call.
+// verify returns nil if this node was leader at some moment after the call.
 func (v *verifier) verify(ctx context.Context) error {
 	done := make(chan error, 1)
 	select {
@@ -307,7 +306,7 @@ func (v *verifier) run(ctx context.Context) error {
 	}
 }
 
-// Pulse is part of peerv1.PeerServer: it takes a health report.
+// Pulse is part of peerv1.PeerServer: it receives a health report.
 func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 ) (*peerv1.HealthReportReply, error) {
 	n, caller := s.n, callerOf(ctx)
@@ -347,7 +346,7 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 	return reply, nil
 }
 
-// healthOfOthers returns how this node, which leads, sees the other members.
+// healthOfOthers returns the health of the other members, as this node sees it as leader.
 func (r *reporter) healthOfOthers() []*peerv1.MemberHealth {
 	voters := r.members.Voters()
 	var out []*peerv1.MemberHealth
@@ -371,8 +370,8 @@ type MachineClock struct{}
 // CheapNow reads clocks that need no system call.
 func (MachineClock) CheapNow() time.Time { return time.Now() }
 
-// Now reads the three clocks. All of them exist since Linux 2.6.39. A wrong time could give an address to
-// two clients, so an error ends the process.
+// Now reads the three clocks, which all exist since Linux 2.6.39. It panics on an error, because a wrong time
+// could assign an address to two clients.
 func (MachineClock) Now() ctime.Reading {
 	read := func(id int32) time.Duration {
 		var ts unix.Timespec

@@ -36,11 +36,11 @@ type Status struct {
 	Level       uint32
 	BucketEpoch uint64
 	Revision    uint64
-	// LossesBearable is how many more voters can die before the quorum is gone; -1: it is gone now.
+	// LossesBearable is the number of further voters that can fail without loss of the quorum; -1: it is lost.
 	LossesBearable int
-	// CommitWait is for how long nothing was committed although this node has a proposal.
+	// CommitWait is the time for which a proposal of this node has been waiting without any commit.
 	CommitWait time.Duration
-	// SnapshotAt is when this node began its newest snapshot, by its own clock; zero: it has none yet.
+	// SnapshotAt is the local time at which this node started its newest snapshot; zero: it has none yet.
 	SnapshotAt time.Time
 	// Disk is the free space of this node's data folder, as last read.
 	Disk    disk.Space
@@ -52,17 +52,17 @@ type MemberStatus struct {
 	Node     storage.Node
 	Voter    bool
 	Leader   bool
-	Alive    bool          // heard from within the last 3 s
-	LastSeen time.Duration // since; 0 for oneself
+	Alive    bool          // in contact within the last 3 s
+	LastSeen time.Duration // time since the last contact; 0 for this node
 	Lag      uint64        // entries behind the leader; 0 if unknown
 	Buckets  int
-	// Answered is the number of leases that it has granted or renewed in the last ten minutes; nil: unknown.
+	// Answered is the number of leases that the member granted or renewed in the last ten minutes; nil: unknown.
 	Answered *uint64
-	// Trouble is why a node does not serve, in words; empty if all is well.
+	// Trouble describes why the member does not serve clients. It is empty if there is no problem.
 	Trouble string
 }
 
-// Status returns this node's knowledge of all members. It needs no quorum.
+// Status returns this node's view of the cluster and its members. It needs no quorum.
 func (n *Node) Status() Status {
 	leader := n.leader.current()
 	s := Status{
@@ -102,7 +102,7 @@ func (n *Node) Status() Status {
 	return s
 }
 
-// withUnapplied adds the members that are missing in the state because this node has not applied its log.
+// withUnapplied adds the members that are missing from the state because this node has not applied its log.
 func (n *Node) withUnapplied(nodes []storage.Node) []storage.Node {
 	nodes = slices.Clone(nodes)
 	for _, m := range append([]storage.Node{n.describe()}, n.members.Others()...) {
@@ -140,7 +140,7 @@ func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) Me
 	return m
 }
 
-// Leads reports whether this node leads, and has applied all that was committed before.
+// Leads reports whether this node is the leader and has applied all earlier commits.
 func (n *Node) Leads() bool { return n.leader.current().ready }
 
 // Shares reports whether this node owns buckets, and so a part of the clients and addresses.
@@ -158,8 +158,8 @@ func (n *Node) Drained() bool {
 	return ok && node.Drained
 }
 
-// Wall returns the wall time of an instant of cluster time, for people. Both are counted from now, since
-// cluster time has an origin of its own.
+// Wall converts an instant of cluster time to wall time, for display. It uses the instant's distance from
+// now, because cluster time has its own origin.
 func (n *Node) Wall(i lease.Instant) time.Time {
 	if i == lease.Never || i == 0 {
 		return time.Time{}
@@ -171,7 +171,7 @@ func (n *Node) Wall(i lease.Instant) time.Time {
 	return time.Now().Add(time.Duration(ctime.Of(i)-now) * time.Millisecond).Round(time.Second)
 }
 
-// openJournal opens the journal of leases. If that fails, the node serves clients without one.
+// openJournal opens the lease journal. If that fails, the node serves clients without a journal.
 func (n *Node) openJournal(most int64) {
 	if most == 0 {
 		return
@@ -193,10 +193,10 @@ func (n *Node) openJournal(most int64) {
 	n.replica.journal = n.journal
 }
 
-// Changes returns what this node knows of the changes of leases that it applies.
+// Changes returns the feed of the lease changes that this node applies.
 func (n *Node) Changes() *feed.Feed { return n.replica.feed }
 
-// History returns what happened to leases, from this node's journal. It needs no quorum.
+// History returns lease events from this node's journal. It needs no quorum.
 func (n *Node) History(ctx context.Context, q history.Query) (history.Page, error) {
 	return n.journal.Find(ctx, q)
 }
@@ -210,9 +210,9 @@ func (n *Node) Follow(after history.Position) (next func() ([]history.Entry, err
 	return n.journal.Follow(after)
 }
 
-// HistoryFrom returns a function that reads on in this node's journal after a position: some records at each
-// call, and none at the end. What this node does not know it asks the others for; gaps are what none of them
-// knows that answers.
+// HistoryFrom returns a function that reads this node's journal after a position. Each call returns some
+// records, and none at the end of the journal. Events that this node lacks are requested from the other
+// nodes. A gap is returned only for events that no reachable node has.
 func (n *Node) HistoryFrom(after history.Position) (next func() ([]history.Record, error)) {
 	place := journal.PlaceAfter(after, 0)
 	var read []history.Record // not returned yet
@@ -247,8 +247,8 @@ func (n *Node) HistoryFrom(after history.Position) (next func() ([]history.Recor
 	}
 }
 
-// recall asks the other nodes for events after a position and up to an entry. It returns some of them, and
-// whether these are the last ones; none if nobody knows them.
+// recall asks the other nodes for the events after a position, up to the entry until. It returns the first
+// part of these events, and whether that part is complete. It returns no events if no node has them.
 func (n *Node) recall(after history.Position, until uint64) (events []history.Record, complete bool) {
 	for _, m := range n.members.Others() {
 		client, err := n.peers.client(m.ID)
@@ -260,7 +260,7 @@ func (n *Node) recall(after history.Position, until uint64) (events []history.Re
 			Index: after.Index, Ordinal: after.Ordinal, Until: until,
 		})
 		cancel()
-		if err != nil { // It has a gap there, too, is of an earlier release, or is not there.
+		if err != nil { // The node has the same gap, runs an earlier release, or is unreachable.
 			continue
 		}
 		for _, e := range reply.GetEvents() {
@@ -315,5 +315,5 @@ func (n *Node) HistoryAfter(p journal.Place) ([]journal.Record, journal.Place, e
 	return n.journal.After(p)
 }
 
-// HistoryLost returns how many entries this node's journal has not taken since the start.
+// HistoryLost returns the number of entries that this node's journal has dropped since the start.
 func (n *Node) HistoryLost() uint64 { return n.journal.Lost() }

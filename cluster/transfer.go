@@ -31,8 +31,8 @@ func (n *Node) Transfer(ctx context.Context, id storage.NodeID) error {
 		})
 }
 
-// leadership ends the leadership of this node: it transfers it to another node, or ends this one if it leads
-// and commits nothing. All fields are constant.
+// leadership ends this node's leadership. It transfers leadership to another node, or stops this node if it
+// leads but commits nothing. All fields are constant.
 type leadership struct {
 	*localNode
 	raft    *raftNode
@@ -43,8 +43,8 @@ type leadership struct {
 	peers   *peers
 }
 
-// stepDown has id transfer leadership if it leads. Only id is asked: by the time that the present leader is
-// found, it may be another node.
+// stepDown asks the node id to transfer leadership if it leads. It does not use callLeader, because another
+// node may be leader by the time that the leader is found.
 func (l *leadership) stepDown(ctx context.Context, id storage.NodeID) error {
 	leader := l.leader.current()
 	if leader.id != id {
@@ -74,7 +74,7 @@ func (s *service) Transfer(_ context.Context, in *peerv1.TransferRequest) (*peer
 	return &peerv1.TransferReply{}, toStatus(s.n.leadership.transferHere(storage.NodeID(in.GetId())))
 }
 
-// transferHere is Transfer on the leader.
+// transferHere implements Transfer on the leader.
 func (l *leadership) transferHere(id storage.NodeID) error {
 	if id == l.id {
 		return nil
@@ -94,8 +94,8 @@ func (l *leadership) transferHere(id storage.NodeID) error {
 }
 
 // transfer transfers leadership to id, or to the node that policy.NextLeader chooses if id is empty. All
-// transfers go through here, because they need a check first: nothing is committed during a transfer, and
-// the library does not recover if the other node does not answer (safety.md G15).
+// transfers use this method, because the target must be checked first: nothing is committed during a
+// transfer, and the Raft library does not recover if the target does not answer (safety.md G15).
 func (l *leadership) transfer(id storage.NodeID) error {
 	if l.raft.State() != raft.Leader {
 		return errNotLeader
@@ -127,7 +127,7 @@ func (l *leadership) transfer(id storage.NodeID) error {
 	return nil
 }
 
-// silence returns, for an error text, since when a successor has not answered; empty if it answers.
+// silence returns a phrase for an error text that says how long s has been silent, or "" if s answers.
 func (l *leadership) silence(s policy.Successor) string {
 	last := l.raft.transport.Contact(raft.ServerID(s.ID))
 	switch {
@@ -139,8 +139,8 @@ func (l *leadership) silence(s policy.Successor) string {
 	return fmt.Sprintf(": last heard %v ago", time.Since(last).Round(100*time.Millisecond))
 }
 
-// transferTargets returns what is known about the other voters, after each has acknowledged this node's log
-// anew, or has had an election timeout to do so.
+// transferTargets returns the status of the other voters. It first waits, for at most an election timeout,
+// until each of them has acknowledged this node's log again.
 func (l *leadership) transferTargets() (all []policy.Successor) {
 	asked, voters := time.Now(), l.members.Voters()
 	delete(voters, l.id)
@@ -161,21 +161,22 @@ func (l *leadership) transferTargets() (all []policy.Successor) {
 	return all
 }
 
-// errStalled is why a leader ends that is followed and commits nothing.
+// errStalled is the error with which a leader exits if a majority follows it but it commits nothing.
 var errStalled = errors.New("this node leads, but commits nothing")
 
-// commitProgress measures for how long proposals have waited while nothing was committed.
+// commitProgress measures how long proposals have been waiting without any commit.
 type commitProgress struct {
 	mu sync.Mutex
-	// requested is when the first proposal came after committed. If it is not after committed, none waits.
+	// requested is the time of the first proposal after committed. If it is not later than committed, no
+	// proposal is waiting.
 	requested time.Time
-	// committed is when the last entry was applied, or the last proposal refused by the leader.
+	// committed is the time at which an entry was last applied, or the leader last refused a proposal.
 	committed time.Time
 	// proven is true once this process has committed an entry as leader.
 	proven atomic.Bool
 }
 
-// noteRequest notes a proposal.
+// noteRequest records that a proposal is waiting.
 func (d *commitProgress) noteRequest() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -184,14 +185,14 @@ func (d *commitProgress) noteRequest() {
 	}
 }
 
-// noteCommit notes that something was committed, or that the leader has refused a proposal.
+// noteCommit records that an entry was committed, or that the leader refused a proposal.
 func (d *commitProgress) noteCommit() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.committed = time.Now()
 }
 
-// waitsFor returns for how long nothing was committed although a proposal waits; 0 if none does.
+// waitsFor returns how long a proposal has been waiting without any commit, or 0 if none is waiting.
 func (d *commitProgress) waitsFor() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -201,15 +202,15 @@ func (d *commitProgress) waitsFor() time.Duration {
 	return time.Since(d.requested)
 }
 
-// idleFor returns for how long nothing was committed, whether a proposal waits or not.
+// idleFor returns the time since the last commit, whether or not a proposal is waiting.
 func (d *commitProgress) idleFor() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return time.Since(d.committed)
 }
 
-// watchCommits is the goroutine that ends this node if it leads, is followed, and commits nothing (G16).
-// Otherwise the other nodes would follow it for ever.
+// watchCommits is the goroutine that stops this node if it leads a majority but commits nothing (G16).
+// Otherwise the other nodes would follow it forever.
 func (l *leadership) watchCommits(ctx context.Context) error {
 	var s policy.StallDetector
 	began := time.Now()
@@ -224,8 +225,8 @@ func (l *leadership) watchCommits(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// observe returns what this node observes of its own leadership. A node that has stopped serving counts as
-// not followed: it must stay up, so that an operator can examine it.
+// observe returns this node's view of its own leadership. A node that has stopped serving is reported as not
+// followed, because it must keep running so that an operator can examine it.
 func (l *leadership) observe(at time.Duration) policy.Leadership {
 	voters := l.members.Voters()
 	progress := l.replica.position().index
