@@ -54,6 +54,40 @@ func TestRenew_BeforeTheCertificateEnds(t *testing.T) {
 	}
 }
 
+// A node without a quorum cannot renew its certificate. The remedy is to start the other nodes, although their
+// certificates have expired, too.
+func TestRenew_AfterExpiryWithoutAQuorum(t *testing.T) {
+	timing := quick()
+	timing.CertificateLife = 3 * time.Second
+	first := foundWith(t, Options{Timing: timing})
+	second := first.grow("n2")
+	for _, m := range []*member{first, second} {
+		eventually(t, "a short-lived certificate", func() bool { return m.certificates.renew(patient(t)) == nil })
+	}
+	first.mustPropose(bind(1))
+	valid := func(m *member) bool {
+		left, err := m.certificates.identity.Left(time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return left > 0
+	}
+	_ = second.kill()
+	eventually(t, "both certificates expire", func() bool {
+		return !first.leader.current().ready && !valid(first) && !valid(second)
+	})
+
+	second.relisten()
+	second.start()
+	for _, m := range []*member{first, second} {
+		eventually(t, "a valid certificate", func() bool { return valid(m) })
+		eventually(t, "the lease", func() (found bool) {
+			m.replica.read(func(v storage.View) { _, found = v.Lease(bind(1).Addr) })
+			return found
+		})
+	}
+}
+
 // TestRenew_AfterTheNodeHasMoved: browsers would else refuse its new address for months.
 func TestRenew_AfterTheNodeHasMoved(t *testing.T) {
 	m := found(t)

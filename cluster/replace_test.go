@@ -18,6 +18,7 @@ import (
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
+	"port67/storage/lease"
 )
 
 // strand makes a follower one that the library cannot help (G5), and starts it: behind what it has in common
@@ -120,6 +121,20 @@ func TestG5_ANodeThatCannotTakeItsSnapshotBecomesAnother(t *testing.T) {
 	if err := victim.kill(); err != nil {
 		t.Errorf("Run = %v, want it to go on until it is stopped", err)
 	}
+
+	// The operator follows the advice: remove the node, and let it join with an empty data folder.
+	if err := leader.RemoveNode(patient(t), again); err != nil {
+		t.Fatal(err)
+	}
+	joined := leader.grow(victim.info.Name)
+	eventually(t, "the new member serves", joined.Serving)
+	joined.replica.read(func(v storage.View) {
+		for i := range 20 {
+			if l, ok := v.Lease(bind(100 + i).Addr); !ok || l.Status != lease.Bound {
+				t.Errorf("the new member lacks the lease of %v", bind(100+i).Addr)
+			}
+		}
+	})
 }
 
 // TestG5_OnlyWhatWasRestoredAgainAndAgainCounts: the leader's word alone makes no node give up its
