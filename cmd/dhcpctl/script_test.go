@@ -49,7 +49,8 @@ type clusterKey struct{}
 //	ipv6          the cluster gets subnets and leases of IPv6, too
 //	zones         names of clients are written into zones of DNS servers
 //	exits N CMD…  dhcpctl ends with this exit code
-//	follow RE     runs the dhcpctl command that the last exits has printed and RE matches, and answers yes
+//	follow RE [FILE]  runs the dhcpctl command that the last exits has printed and RE matches, and answers
+//	              yes; if the command ends with < FILE, it reads that file instead
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata",
@@ -216,9 +217,13 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 // follow runs a command that the product has printed as a remedy, as it stands.
 func follow(ts *testscript.TestScript, _ bool, args []string) {
 	printed := ts.ReadFile("out") + ts.ReadFile("err")
-	words := strings.Fields(regexp.MustCompile(strings.Join(args, " ")).FindString(printed))
+	words := strings.Fields(regexp.MustCompile(args[0]).FindString(printed))
 	if len(words) < 2 || words[0] != "dhcpctl" {
 		ts.Fatalf("no command %q in:\n%s", args, printed)
+	}
+	if i := slices.Index(words, "<"); i >= 0 && len(args) == 2 {
+		ts.Check(ts.Exec("sh", "-c", strings.Join(words[:i], " ")+" <"+args[1]))
+		return
 	}
 	exits(ts, false, append([]string{"0", "answer=y"}, words[1:]...))
 }
