@@ -332,6 +332,11 @@ func (l *link) trustRemedy(now time.Time) string {
 		return fmt.Sprintf("The certificate %s expired on %s. On a node, root needs none, and can create a "+
 			"new one: see dhcpctl user certificate --help.", l.cert, pair.Leaf.NotAfter.Format(time.DateOnly))
 	}
+	var invalid x509.CertificateInvalidError
+	if err := l.trustErr.Load(); err != nil && errors.As(*err, &invalid) && invalid.Reason == x509.Expired {
+		return "The node's certificate is not valid at the time that this machine's clock shows. If that clock " +
+			"is correct, run dhcpctl doctor on the machine of the node, where root needs no certificate."
+	}
 	return "Check that this is admin.listen of a node, and that --ca and --cert belong to its cluster. After " +
 		"a restore there are new certificates, in the data folder of the first node."
 }

@@ -251,7 +251,7 @@ func (n *node) alive() error { return nil }
 func (n *node) unready() error {
 	now := standing{
 		trouble: n.agreement.trouble(), inTouch: n.agreement.InTouch(), drained: n.agreement.Drained(),
-		shares: n.agreement.Shares(),
+		shares: n.agreement.Shares(), name: n.settings.Name,
 	}
 	n.agreement.Read(func(v storage.View) { now.configured = v.Revision() > 0 })
 	if err := now.unready(); err != nil {

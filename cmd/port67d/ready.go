@@ -34,6 +34,7 @@ type readiness struct {
 
 // standing is how a node stands in its cluster.
 type standing struct {
+	name       string // of the node
 	trouble    string // why it does not serve; empty if it does
 	configured bool   // it has a configuration
 	inTouch    bool   // with the leader
@@ -54,7 +55,8 @@ func (s standing) unready() error {
 	case !s.inTouch:
 		return errors.New("out of touch with the leader: leases are renewed, but new clients get no address here")
 	case s.drained:
-		return errors.New("drained: the other nodes have its clients; dhcpctl node undrain gives it some again")
+		return errors.New("drained: the other nodes have its clients; dhcpctl node undrain " + s.name +
+			" gives it some again")
 	case !s.shares:
 		return errors.New("no part of the addresses yet: the leader gives this node one as soon as it votes " +
 			"and keeps up")

@@ -5,6 +5,11 @@ import "time"
 // certificateLeft is what a certificate should have left. Nodes renew theirs long before.
 const certificateLeft = 14 * 24 * time.Hour
 
+// renewalRemedy is the remedy for a node that has not renewed its certificate. The node's clock decides when
+// it asks, and the leader's clock sets the dates. If either clock is behind, the node logs no error.
+const renewalRemedy = "correct the clocks of that node and of the leader, and make sure that there is a " +
+	"quorum. The node then renews its certificate within a minute; otherwise see its log"
+
 // checkCertificates looks for certificates that end soon.
 func checkCertificates(f *Facts, r *Report) {
 	for _, n := range f.Nodes {
@@ -14,18 +19,18 @@ func checkCertificates(f *Facts, r *Report) {
 		}
 		switch left := end.AsTime().Sub(f.Now); {
 		case left <= 0:
-			r.Add(Problem, "correct its clock, or see its log for the reason why it was not renewed; that needs a "+
-				"quorum",
+			r.Add(Problem, renewalRemedy,
 				"the certificate of node %s has expired: browsers and dhcpctl refuse the node", n.GetNodeName())
 		case left < certificateLeft:
-			r.Add(Warning, "see its log for the reason why it was not renewed; that needs a quorum",
-				"the certificate of node %s expires in %d days",
+			r.Add(Warning, renewalRemedy, "the certificate of node %s expires in %d days",
 				n.GetNodeName(), int(left.Hours()/24))
 		}
 	}
 	if own := f.OwnCertificate; !own.IsZero() && own.Sub(f.Now) < certificateLeft {
 		r.Add(Warning,
-			"create a new one with dhcpctl user certificate NAME; on the machine of a node, root needs none",
+			"create a new one with dhcpctl user certificate NAME --out NEW, then use NEW.crt and NEW.key. "+
+				"NAME is your account; admin.crt has none, so first run dhcpctl user add NAME --role administrator "+
+				"--no-password. On the machine of a node, root needs no certificate",
 			"your own certificate expires on %v", own.Format(time.DateOnly))
 	}
 	if len(f.Nodes) == 0 {

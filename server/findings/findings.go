@@ -101,7 +101,8 @@ func Examine(f *Facts) (all []Finding) {
 // checkAccess names what could not be asked.
 func checkAccess(f *Facts, r *Report) {
 	for _, why := range f.NotAsked {
-		r.Add(Warning, "run dhcpctl with the role operator, where it can reach that node", "not examined: %s", why)
+		r.Add(Warning, "run dhcpctl doctor on the machine of that node, or with the role operator on a host that "+
+			"can reach the node", "not examined: %s", why)
 	}
 }
 
