@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -79,16 +80,7 @@ func TestConflict_V4_108_Squatters(t *testing.T) {
 	if n := strings.Count(listed, "\n"); n != 3 {
 		t.Errorf("%d lines, want a head and two addresses", n)
 	}
-	if out, err := l.Ctl(ctx, 1, "lease", "clear-declined", "10.67.1.10"); err != nil {
-		t.Errorf("clear-declined: %q, %v", out, err)
-	}
-	warned := false
-	for _, n := range l.Nodes() {
-		warned = warned || strings.Contains(n.Log(), "address in use: out of service")
-	}
-	if !warned {
-		t.Error("no node's log tells of it")
-	}
+	followWarning(t, l)
 	// What the nodes and the relay agent send to clients is nobody else's.
 	far, err := l.AddHost(ctx, "", Far, "")
 	if err != nil {
@@ -160,5 +152,26 @@ func TestConflict_ForeignServer(t *testing.T) {
 	text, err := l.Node(1).Metrics(ctx)
 	if err != nil || !strings.Contains(text, `port67_foreign_servers{evidence="heard"`) {
 		t.Errorf("the metrics do not count it (%v)", err)
+	}
+}
+
+// followWarning runs the command with which a node's log says to put an address back into service.
+func followWarning(t *testing.T, l *Lab) {
+	t.Helper()
+	var logs string
+	for _, n := range l.Nodes() {
+		logs += n.Log()
+	}
+	// The log limits these warnings, so it may name only one of the declined addresses.
+	m := regexp.MustCompile(`address in use: out of service.* then dhcpctl ([^"]* ([\d.]+))"`).FindStringSubmatch(logs)
+	if m == nil {
+		t.Fatalf("no log has a warning with a remedy:\n%s", logs)
+	}
+	if out, err := l.Ctl(t.Context(), 1, strings.Fields(m[1])...); err != nil {
+		t.Errorf("%s: %q, %v", m[1], out, err)
+	}
+	out, err := l.Ctl(t.Context(), 1, "lease", "list", "--status", "declined")
+	if err != nil || strings.Contains(out, m[2]+" ") {
+		t.Errorf("%s is still out of service (%v):\n%s", m[2], err, out)
 	}
 }

@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -98,18 +99,18 @@ func (p *patient) breakMachines(n1, n2 *Host, n3 *Node) {
 		host           *Host
 		do             string
 		check, finding string
-		remedy, undo   string
+		remedy, undo   string // without undo, the test runs the command at the start of doctor's remedy
 	}{
 		{
 			n1, `nft "add table inet f; add chain inet f in { type filter hook input priority 0; };
 				add rule inet f in udp dport { 67, 68 } drop"`,
 			"firewall", "a rule that says drop in chain inet f in",
-			"nft insert rule inet f in udp dport 67 accept", "nft insert rule inet f in udp dport 67 accept",
+			"nft insert rule inet f in udp dport 67 accept", "",
 		}, {
 			n1, `nft "add table ip6 s; add chain ip6 s in { type filter hook input priority 0; policy drop; };
 				add rule ip6 s in udp dport != 547 accept"`,
 			"firewall", "UDP port 547: no rule of chain ip6 s in accepts them",
-			"nft insert rule ip6 s in udp dport 547 accept", "nft insert rule ip6 s in udp dport 547 accept",
+			"nft insert rule ip6 s in udp dport 547 accept", "",
 		}, {
 			n2, "ip address add 10.68.0.99/28 dev eth0",
 			"interfaces", "node n2 has 10.68.0.99/28 on eth0, but the subnet is 10.68.0.0/24",
@@ -125,8 +126,8 @@ func (p *patient) breakMachines(n1, n2 *Host, n3 *Node) {
 		},
 	} {
 		p.do(harm.host, harm.do, n3.Data())
-		p.finds(1, harm.check, harm.finding, harm.remedy)
-		p.do(harm.host, harm.undo, n3.Data())
+		printed, _, _ := strings.Cut(p.finds(1, harm.check, harm.finding, harm.remedy), ";")
+		p.do(harm.host, cmp.Or(harm.undo, printed), n3.Data())
 		p.cured(harm.check, harm.finding)
 	}
 }
@@ -188,19 +189,21 @@ func (p *patient) examine(i int) (found []finding) {
 	return report.Findings
 }
 
-// finds waits until doctor finds something and says what to do.
-func (p *patient) finds(i int, check, text, remedy string) {
+// finds waits until doctor finds something and says what to do. It returns the whole remedy.
+func (p *patient) finds(i int, check, text, remedy string) (whole string) {
 	p.t.Helper()
 	p.checks[check] = true
 	p.must(Poll(p.t.Context(), "doctor finds "+text, time.Minute, func(context.Context) error {
 		found := p.examine(i)
 		for _, f := range found {
 			if f.Check == check && strings.Contains(f.Finding, text) && strings.Contains(f.Remedy, remedy) {
+				whole = f.Remedy
 				return nil
 			}
 		}
 		return fmt.Errorf("it finds %+v", found)
 	}))
+	return whole
 }
 
 // cured waits until doctor finds something no more.

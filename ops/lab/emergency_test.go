@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -16,10 +17,7 @@ import (
 	"port67/ops/load"
 )
 
-const (
-	addReservation = "dhcpctl reservation add --address 10.67.0.77 --hardware 02:67:00:00:05:09"
-	tokenCommand   = "dhcpctl cluster token"
-)
+const addReservation = "dhcpctl reservation add --address 10.67.0.77 --hardware 02:67:00:00:05:09"
 
 // holders returns the hardware address of each lease that node i knows.
 func (r *rig) holders(i int) map[string]string {
@@ -86,9 +84,10 @@ func TestEmergency_PowerCut(t *testing.T) {
 
 	r.must(n2.node.Start())
 	commands := indented(n2.sees("dhcpctl cluster status", "The quorum is lost: "), 4)
+	token := n2.sees("dhcpctl cluster status", `empty data folders: (dhcpctl[a-z ]+)\.`)
 	n2.admitsItsUnappliedLog(commands)
 	before := r.claims()
-	n2.types(commands)
+	restored := n2.types(commands)
 	r.stillHas(2, onDisk)
 
 	// Typed a second time, the commands that change data fail.
@@ -106,8 +105,8 @@ func TestEmergency_PowerCut(t *testing.T) {
 	r.renewAll(crowd, before)
 	r.must(n3.node.Kill())
 	n3.moveDataAside()
-	n1.joins(n2.types(tokenCommand))
-	n3.joins(n2.types(tokenCommand))
+	n1.joins(n2.types(token))
+	n3.joins(n2.types(n2.finds(restored, `(dhcpctl .*token) +# for each further node`)))
 	for _, o := range []operator{n2, n3} {
 		o.sees("dhcpctl events --after 0 --kind lease --count 1", `lease +10\.70\.`)
 	}
@@ -115,7 +114,9 @@ func TestEmergency_PowerCut(t *testing.T) {
 	// The host of the clients has all addresses of the pool, and must not answer probes for free ones.
 	_, err := r.host.Exec(t.Context(), "sh", "-c", "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
 	r.must(err)
-	n2.types(n2.sees("dhcpctl doctor", `(dhcpctl cluster recovery end(?: --probe)?)`))
+	end := n2.finds(restored, `If they cannot wait: (.*)`)
+	n2.sees("dhcpctl doctor", `with `+regexp.QuoteMeta(end)+`\n`)
+	n2.types(end)
 	r.bound(r.load.Add(load.Group{Clients: 20, Rate: 20}), 20)
 	after := r.claims()
 	for client, c := range before {
@@ -157,7 +158,8 @@ func (o operator) admitsItsUnappliedLog(commands string) {
 
 // TestEmergency_OneClusterManyFaults follows the advice for faults that cost no data, one after the other.
 func TestEmergency_OneClusterManyFaults(t *testing.T) {
-	r := newRig(t, Options{Nodes: 4, Members: 3}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
+	r := newRig(t, Options{Nodes: 4, Members: 3, Build: []string{"-tags", "faults,grpcnotrace"}},
+		load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	n1, n2, n3, n4 := r.at(1), r.at(2), r.at(3), r.at(4)
 	n1.types(addReservation)
 	r.holding(r.load.Add(load.Group{Clients: 30, Rate: 100}), 30)
@@ -170,7 +172,9 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 
 	t.Log("A node was left drained.")
 	n1.types("dhcpctl node drain n2")
-	n1.types(n1.sees("dhcpctl doctor", `→ (dhcpctl node undrain \S+)`))
+	undrain := n2.sees(readyz, `; (dhcpctl node undrain.*) gives`)
+	n1.sees("dhcpctl doctor", `→ `+undrain+`\n`)
+	n1.types(undrain)
 	r.must(r.WaitVoters(t.Context(), 1, 3))
 
 	t.Log("Two nodes are down, and one of them starts again.")
@@ -207,7 +211,16 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 	n4.sees("cat log", "empty the folder here, and join as a node of its own")
 	_ = n4.node.Wait(t.Context()) // The clone ends with the error that the log has.
 	n4.moveDataAside()
-	n4.joins(n1.types(tokenCommand))
+
+	t.Log("The clone tries to join with a token that is used up, and with one that is not a token.")
+	again := n4.sees(indented(token, 2), "spent or too old; make a new one with `(.*)`")
+	n4.sees("port67d join --token secret "+n1.node.Addr+":6701", "in what `"+again+"` prints")
+
+	t.Log("All clocks are two years behind, so the new node gets a certificate that has expired.")
+	r.setClocks(-2 * 365 * 24 * time.Hour)
+	n4.joins(n1.types(again))
+	r.stillHas(4, before)
+	n4.repairsItsCertificate(n1)
 	r.stillHas(4, before)
 	r.stillHas(3, before)
 }
@@ -221,29 +234,24 @@ func TestEmergency_SingleNode(t *testing.T) {
 	t.Log("The cluster has no configuration.")
 	start, _, _ := strings.Cut(indented(o.types("port67d init"), 2), "\n")
 	o.types(start)
-	r.must(os.WriteFile(filepath.Join(o.node.Dir, "FILE"),
-		[]byte(rigConfig+"  - {prefix: 10.68.0.0/24, pools: [10.68.0.10-10.68.0.10]}\n"), 0o600))
-	o.sees("dhcpctl cluster status", "none yet: dhcpctl config apply FILE")
-	o.types(o.sees("dhcpctl doctor", `→ (dhcpctl config apply FILE)`) + "\n" + addReservation)
+	r.must(os.WriteFile(filepath.Join(o.node.Dir, "FILE"), []byte(singleConfig), 0o600))
+	apply := o.sees("dhcpctl doctor", `→ (dhcpctl config apply FILE)`)
+	o.sees("dhcpctl cluster status", "none yet: "+apply)
+	o.sees(readyz, "apply one with "+apply)
+	o.types(apply + "\n" + addReservation)
 	r.must(r.WaitServing(t.Context(), 1))
 	r.holding(r.load.Add(load.Group{Clients: 30, Rate: 100}), 30)
 	before := r.holders(1)
-
-	t.Log("The interface is down.")
-	o.types("ip link set eth0 down")
-	o.types(o.sees("dhcpctl doctor", `(ip link set \S+ up)`))
-	o.sees("dhcpctl doctor", `(?m)^ok +interfaces`)
 
 	t.Log("The only address of a link is in quarantine.")
 	o.types("dhcpctl lease quarantine 10.68.0.10")
 	o.types(o.sees("dhcpctl doctor", `(dhcpctl lease clear-declined (?:--all|[\d.]+\d))`))
 	o.sees("dhcpctl doctor", `(?m)^ok +pools`)
 
-	t.Log("The certificate of an administrator has expired.")
-	remote := "dhcpctl --server " + o.node.Addr + ":6702 --ca data/ca.crt --cert %[1]s.crt --key %[1]s.key lease list"
-	o.types("dhcpctl user add ada --role administrator --no-password\ndhcpctl user certificate ada --valid-for 1s --out old")
-	help := o.sees(fmt.Sprintf(remote, "old"), `expired on (?s:.*)see (dhcpctl user certificate --help)`)
-	o.types(o.sees(help, `(dhcpctl user certificate ada .*)`) + "\n" + fmt.Sprintf(remote, "ada"))
+	o.repairsFullPools()
+	o.repairsTheReceiver(before)
+	o.repairsAccess()
+	o.repairsTheInterface()
 
 	t.Log("The data folder is not mounted.")
 	r.must(o.node.Kill())

@@ -157,13 +157,10 @@ func (d *domain) keytab() []byte {
 // What can be wrong with an account is said in words that name the remedy.
 func TestGSS_RFC3645_SignedUpdates(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 1, Members: -1, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closeLab(t, l)
-	d := startDomain(t, l)
+	r := newBareRig(t, Options{Nodes: 1, Config: strings.ReplaceAll(activeDirectoryConfig, "DHCID", "on") + DefaultConfig})
+	l, d := r.Lab, startDomain(t, r.Lab)
 	old := d.keytab()
+	r.at(1).replacesKeytab(d, old)
 	key := zone.Key{
 		Name: "ad", Algorithm: "gss-tsig", Principal: "port67@AD.EXAMPLE.ORG", KDC: "10.67.0.10", Secret: d.keytab(),
 	}
@@ -212,13 +209,28 @@ func TestGSS_RFC3645_SignedUpdates(t *testing.T) {
 		t.Logf("%s: %v", c.what, err)
 	}
 	d.kadmin("delprinc -force port67")
-	err = l.Node(1).In(func() error {
+	err := l.Node(1).In(func() error {
 		_, err := updateBy(ctx, signer, dc1, key, "never.ad.example.org. 600 IN A 10.67.1.99")
 		return err
 	})
 	if err == nil || !strings.Contains(err.Error(), "has no account port67@AD.EXAMPLE.ORG") {
 		t.Errorf("an account that is gone: %v", err)
 	}
+}
+
+// replacesKeytab gives the cluster a keytab that is out of date, and follows the advice of dhcpctl zone check.
+func (o operator) replacesKeytab(d *domain, old []byte) {
+	const (
+		arguments = " ad --principal port67@AD.EXAMPLE.ORG --kdc 10.67.0.10 --keytab keytab"
+		check     = "dhcpctl zone check ad.example.org"
+	)
+	file := filepath.Join(o.node.Dir, "keytab")
+	o.must(os.WriteFile(file, old, 0o600))
+	current := d.keytab()
+	o.types(o.sees(check, `there is no key ad.*(dhcpctl zone key add) ad`) + arguments)
+	add := o.sees(check, `make a new keytab.* (dhcpctl[a-z ]+)`)
+	o.must(os.WriteFile(file, current, 0o600))
+	o.types(add + arguments + "\n" + check)
 }
 
 // updateBy adds a record and returns the name of the agreement that signed it.

@@ -60,6 +60,16 @@ func (o operator) sees(line, pattern string) (found string) {
 	return found
 }
 
+// finds returns the first group of a pattern in an output, which must match.
+func (o operator) finds(out, pattern string) string {
+	o.t.Helper()
+	m := regexp.MustCompile(pattern).FindStringSubmatch(out)
+	if m == nil {
+		o.t.Fatalf("no %q in:\n%s", pattern, out)
+	}
+	return m[1]
+}
+
 var startsNode = regexp.MustCompile(`^(env .* )?\S*port67d run\b`)
 
 // types runs lines that must succeed, and returns their output. After a line that starts the node, it waits
