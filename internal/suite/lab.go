@@ -27,7 +27,10 @@ func labPackages() []string {
 
 // first returns the tests that start before the others, in this order, because they take minutes.
 func first() []string {
-	return []string{"TestUpgrade_P16_FromTheLastRelease", "TestAnsible", "TestPages", "TestConsole"}
+	return []string{
+		"TestUpgrade_P16_FromTheLastRelease", "TestAnsible", "TestPages", "TestConsole",
+		"TestEmergency_OneClusterManyFaults",
+	}
 }
 
 // alone reports whether a test needs the processors for itself. A flood that shares them with other labs
