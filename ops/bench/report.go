@@ -17,7 +17,8 @@ const (
 )
 
 // legend explains both tables.
-const legend = `clean: the most exchanges completed in a second while at most 0.1 % of DISCOVERs and REQUESTs went unanswered
+const legend = `new clients /s: the highest rate at which 99 of 100 have their address within half a second.
+clean: the most exchanges completed in a second while at most 0.1 % of DISCOVERs and REQUESTs went unanswered
 within 1 s; peak: the most at all; at twice: those completed when twice the clean rate is asked for. Renewals: likewise the
 most in a second, of clients that are bound already. Delays are the 50th and 99th percentile at half the clean rate.
 failover: how long nobody is given an address when the leader is killed at 80 % of the clean rate. A hall: how long its
