@@ -43,13 +43,9 @@ func Look(b []byte) answering.Glance {
 // while b is unchanged. It returns false if b is not a DHCP request, or if only ParseInto can find these
 // options, because one of them is split (RFC 3396) or may be in another field (RFC 2132 §9.3).
 func Skim(q *dhcp4.Query, b []byte) bool {
-	options := q.Options
-	options.Clear()
-	*q = dhcp4.Query{Options: options}
-	if len(b) < headerLen || b[opAt] != bootRequest || b[hLenAt] > 16 {
+	if parseHeader(q, b, bootRequest) != nil {
 		return false
 	}
-	parseHeader(q, b)
 	for code, data := range plainOptions(b) {
 		if code != optMessageType && code != optServerID && code != optClientID && code != optOverload {
 			continue

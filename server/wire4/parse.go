@@ -50,16 +50,8 @@ func parsed(b []byte, op byte) (dhcp4.Query, error) {
 func ParseInto(q *dhcp4.Query, b []byte) error { return parse(q, b, bootRequest) }
 
 func parse(q *dhcp4.Query, b []byte, op byte) error {
-	options := q.Options
-	options.Clear()
-	*q = dhcp4.Query{Options: options}
-	switch {
-	case len(b) < headerLen:
-		return ErrShort
-	case b[opAt] != op:
-		return ErrNotRequest
-	case b[hLenAt] > 16:
-		return ErrHLen
+	if err := parseHeader(q, b, op); err != nil {
+		return err
 	}
 	if err := parseFields(q, b); err != nil {
 		*q = dhcp4.Query{}
@@ -68,9 +60,8 @@ func parse(q *dhcp4.Query, b []byte, op byte) error {
 	return nil
 }
 
-// parseFields reads a message that has a whole header.
+// parseFields reads sname, file and the options of a message that parseHeader has accepted.
 func parseFields(q *dhcp4.Query, b []byte) error {
-	parseHeader(q, b)
 	sname, file, vend := b[snameAt:fileAt], b[fileAt:vendAt], b[vendAt:]
 
 	overload := uint8(0)
@@ -94,8 +85,19 @@ func parseFields(q *dhcp4.Query, b []byte) error {
 	return nil
 }
 
-// parseHeader reads the fixed header of b but for its two names.
-func parseHeader(q *dhcp4.Query, b []byte) {
+// parseHeader empties q, checks the fixed header of b, and reads it except for sname and file.
+func parseHeader(q *dhcp4.Query, b []byte, op byte) error {
+	options := q.Options
+	options.Clear()
+	*q = dhcp4.Query{Options: options}
+	switch {
+	case len(b) < headerLen:
+		return ErrShort
+	case b[opAt] != op:
+		return ErrNotRequest
+	case b[hLenAt] > 16:
+		return ErrHLen
+	}
 	q.Size = len(b)
 	q.HType, q.HLen, q.Hops = b[hTypeAt], b[hLenAt], b[hopsAt]
 	q.XID = binary.BigEndian.Uint32(b[xidAt:])
@@ -106,6 +108,7 @@ func parseHeader(q *dhcp4.Query, b []byte) {
 	q.SIAddr = netip.AddrFrom4([4]byte(b[siAddrAt:]))
 	q.GIAddr = netip.AddrFrom4([4]byte(b[giAddrAt:]))
 	q.CHAddr = [16]byte(b[chAddrAt:])
+	return nil
 }
 
 // parseOptions reads the options of a message: those of the options field, then those of file and sname as
@@ -209,20 +212,13 @@ func untilNUL(b []byte) []byte {
 // for whatever has none in its options field. It is for those who must choose what to drop before they can
 // afford to Parse.
 func Peek(b []byte) (answering.Kind, answering.Purpose) {
-	if len(b) < headerLen+cookieLen || string(b[vendAt:vendAt+cookieLen]) != magicCookie {
+	if len(b) < headerLen {
 		return answering.Kind{}, answering.Other
 	}
-	for rest := b[vendAt+cookieLen:]; len(rest) >= 3; {
-		switch {
-		case rest[0] == optPad:
-			rest = rest[1:]
-		case rest[0] == optEnd:
-			return answering.Kind{}, answering.Other
-		case rest[0] == optMessageType && rest[1] == 1:
-			t := dhcp4.MessageType(rest[2])
+	for code, data := range plainOptions(b) {
+		if code == optMessageType && len(data) == 1 {
+			t := dhcp4.MessageType(data[0])
 			return t.Kind(), t.Purpose(bound(b))
-		default:
-			rest = rest[min(2+int(rest[1]), len(rest)):]
 		}
 	}
 	return answering.Kind{}, answering.Other
