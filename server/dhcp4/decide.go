@@ -75,7 +75,7 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 		return noAnswer(outcome.NoConfig)
 	}
 	c := chooser{view: view, self: self, Sender: Sender{
-		Key: key, Holder: key, Private: !q.Relayed() && addressed(in), Config: view.Config(),
+		Key: key, Holder: key, Private: private(q, in), Config: view.Config(),
 		query: q, ingress: in, trace: self.Trace, revision: view.Revision(), keys: q.keys(key),
 	}}
 	if q.renewable() {
@@ -247,6 +247,9 @@ func identifier(p *place, q *Query, in *answering.Ingress) netip.Addr {
 	}
 	return in.Own()
 }
+
+// private reports whether no other node can have received the message.
+func private(q *Query, in *answering.Ingress) bool { return !q.Relayed() && addressed(in) }
 
 // addressed reports whether the datagram was sent to this node alone.
 func addressed(in *answering.Ingress) bool {

@@ -20,10 +20,7 @@ func (c *chooser) ahead(minSecs lease.Seconds) []storage.NodeID {
 	if c.Private || c.self.Waited {
 		return nil
 	}
-	first, ok := c.chosen()
-	if !ok {
-		first, _ = c.first()
-	}
+	first := c.responder()
 	if first == c.self.Node {
 		return nil
 	}
@@ -32,6 +29,15 @@ func (c *chooser) ahead(minSecs lease.Seconds) []storage.NodeID {
 		return nil
 	}
 	return answering.Ahead(c.view, c.self.Node, first, c.Key.Bucket(), c.Path, c.self.Peers)
+}
+
+// responder returns the node that answers first: the one that the client chose, if any.
+func (c *chooser) responder() storage.NodeID {
+	id, ok := c.chosen()
+	if !ok {
+		id, _ = c.first()
+	}
+	return id
 }
 
 // first returns the node that answers a client that has not chosen a server, and whether it does so as the
@@ -71,17 +77,14 @@ func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Pa
 ) storage.NodeID {
 	key, identified := q.ClientKey()
 	if q.Type != Discover && q.Type != Request || !identified || q.secs() >= secsPatient ||
-		!q.Relayed() && addressed(in) || view.Config() == nil {
+		private(q, in) || view.Config() == nil {
 		return ""
 	}
 	c := chooser{
 		view: view, self: &Self{Node: t.Node, Leader: t.Leader, Handover: t.Handover, Peers: t.Peers},
 		Sender: Sender{Key: key, Path: p, Config: view.Config(), query: q, ingress: in},
 	}
-	first, ok := c.chosen()
-	if !ok {
-		first, _ = c.first()
-	}
+	first := c.responder()
 	if first == t.Node || q.Type == Request && c.otherServer() {
 		return ""
 	}

@@ -51,7 +51,7 @@ const patientFor = 300
 func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Decision {
 	c := chooser{view: view, self: self, Sender: Sender{
 		Config: view.Config(), query: q, ingress: in, revision: view.Revision(),
-		Private: len(q.Relays) == 0 && !in.Dst.IsMulticast(),
+		Private: private(q, in),
 	}}
 	o := c.admissible()
 	if o == 0 {
@@ -231,8 +231,7 @@ func (c *chooser) ahead() []storage.NodeID {
 func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Path, t answering.Turn,
 ) storage.NodeID {
 	wantsLease := q.Type == Solicit || q.Type == Request || q.Type == Renew || q.Type == Rebind
-	if !wantsLease || q.ClientID == nil || q.elapsed() >= patientFor ||
-		len(q.Relays) == 0 && !in.Dst.IsMulticast() {
+	if !wantsLease || q.ClientID == nil || q.elapsed() >= patientFor || private(q, in) {
 		return ""
 	}
 	first, _ := answering.Responder(view, t.Leader, t.Handover, Machine(q).Bucket(), p, t.Peers)
@@ -240,6 +239,11 @@ func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Pa
 		return ""
 	}
 	return first
+}
+
+// private reports whether no other node can have received the message.
+func private(q *Query, in *answering.Ingress) bool {
+	return len(q.Relays) == 0 && !in.Dst.IsMulticast()
 }
 
 // elapsed returns how long the client has been trying, in hundredths of a second.
