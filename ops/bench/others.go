@@ -13,7 +13,7 @@ import (
 // starter returns a starter of servers that are not ours, so many of them, for one protocol. The load goes to the
 // first.
 func starter(count int, six bool, start func(context.Context, *lab.Node, other) error,
-) func(context.Context, options) (*bed, error) {
+) starterFunc {
 	return func(ctx context.Context, _ options) (*bed, error) {
 		l, err := lab.New(ctx, lab.Options{Nodes: count, Members: -1, IPv6: six})
 		if err != nil {

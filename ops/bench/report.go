@@ -16,7 +16,7 @@ const (
 	pageEnd   = "<!-- measured: end -->\n"
 )
 
-// legend explains both tables.
+// legend explains the tables.
 const legend = `new clients /s: the highest rate at which 99 of 100 have their address within half a second.
 clean: the most exchanges completed in a second while at most 0.1 % of DISCOVERs and REQUESTs went unanswered
 within 1 s; peak: the most at all; at twice: those completed when twice the clean rate is asked for. Renewals: likewise the

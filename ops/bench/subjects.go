@@ -83,16 +83,16 @@ func multicast(context.Context, *lab.Lab, *lab.Host) ([]string, error) {
 }
 
 // startCluster returns a starter of so many of our nodes.
-func startCluster(nodes int, aim aim) func(context.Context, options) (*bed, error) {
+func startCluster(nodes int, aim aim) starterFunc {
 	return startNodes(lab.Options{Nodes: nodes, Config: config, LogLevel: "warn"}, aim)
 }
 
 // startCluster6 is the same for DHCPv6.
-func startCluster6(nodes int, aim aim) func(context.Context, options) (*bed, error) {
+func startCluster6(nodes int, aim aim) starterFunc {
 	return startNodes(lab.Options{Nodes: nodes, Config: config6, LogLevel: "warn", IPv6: true}, aim)
 }
 
-func startNodes(o lab.Options, aim aim) func(context.Context, options) (*bed, error) {
+func startNodes(o lab.Options, aim aim) starterFunc {
 	return func(ctx context.Context, opts options) (*bed, error) {
 		if opts.bin != "" {
 			o.Daemon, o.Ctl = filepath.Join(opts.bin, "port67d"), filepath.Join(opts.bin, "dhcpctl")
