@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// holdMax is how long a repeated call is held at most.
+	// holdMax is the longest delay of a repeated call.
 	holdMax = 2 * time.Second
 	// contactMax is how old a follower's last answer may be if a repeated call is left out. The library counts
 	// such a call as a contact, so a leader that is cut off can step down this much later.

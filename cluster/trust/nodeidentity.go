@@ -135,8 +135,8 @@ func (k *NodeIdentity) Verify(chain []*x509.Certificate, use x509.ExtKeyUsage) (
 }
 
 // checkSignature says whether ca vouches for a certificate between nodes. Its dates do not matter
-// (design/cluster.md#expired-certificates): who may take part stands in the log, and neither a wrong clock
-// nor a year switched off shall part a cluster.
+// (design/cluster.md#expired-certificates): the log lists the members, and neither a wrong clock nor a year
+// without power may split a cluster.
 func checkSignature(cert, ca *x509.Certificate, use x509.ExtKeyUsage) error {
 	if err := cert.CheckSignatureFrom(ca); err != nil {
 		return fmt.Errorf("certificate of %q: not of this cluster's authority: %w", cert.Subject.CommonName, err)

@@ -16,7 +16,7 @@ import (
 // restoresMax is the maximum number of restores in a world. The second one may find the cluster recovering.
 const restoresMax = 2
 
-// wallReading is what a wall clock showed at a moment of true time.
+// wallReading pairs the reading of a wall clock with the true time.
 type wallReading struct {
 	wall int64 // seconds since 1970
 	at   time.Duration

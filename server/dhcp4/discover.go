@@ -15,7 +15,7 @@ type Probe struct {
 	ICMP, ARP bool
 	Millis    uint32 // how long to wait for an answer
 	// Must is true if the address may not be offered without a probe, even under load, because the cluster
-	// has lost track of who has it (storage.View.Doubt).
+	// has lost track of its holder (storage.View.Doubt).
 	Must bool
 }
 

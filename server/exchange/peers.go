@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// TakeoverStep is how long a node waits for each node that should answer before it (safety.md §3).
+	// TakeoverStep is the wait for each node that should answer before this one (safety.md §3).
 	TakeoverStep = 250 * time.Millisecond
 	// retryWindow is the time for which a client's message is remembered. If it got no answer, the same kind
 	// of message within this time is a retransmission.

@@ -91,7 +91,7 @@ type Node struct {
 	LastSeen *durationpb.Duration `protobuf:"bytes,6,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
 	// lag is how many log entries it is behind the leader; 0 also if that is not known.
 	Lag uint64 `protobuf:"varint,7,opt,name=lag,proto3" json:"lag,omitempty"`
-	// buckets is how many of the 256 buckets the node owns. It offers the free addresses of these buckets first.
+	// buckets is the number of buckets that the node owns, out of 256. The node offers their free addresses first.
 	Buckets int32 `protobuf:"varint,8,opt,name=buckets,proto3" json:"buckets,omitempty"`
 	// trouble is the reason why the node does not serve clients; empty if it does.
 	Trouble string `protobuf:"bytes,9,opt,name=trouble,proto3" json:"trouble,omitempty"`
