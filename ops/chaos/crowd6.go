@@ -33,6 +33,7 @@ type crowd6 struct {
 	bound, answered, ranOut, unsent atomic.Int64  // how often
 
 	mu      sync.Mutex
+	lastXID uint32
 	waiting map[dhcpv6.TransactionID]chan *dhcpv6.Message
 }
 
@@ -214,10 +215,13 @@ func parse6(b []byte) (*dhcpv6.Message, error) {
 }
 
 // await returns where the answer to a message will be, until forget is called.
-func (c *crowd6) await(xid dhcpv6.TransactionID) (answer chan *dhcpv6.Message, forget func()) {
+func (c *crowd6) await(m *dhcpv6.Message) (answer chan *dhcpv6.Message, forget func()) {
 	answer = make(chan *dhcpv6.Message, 1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.lastXID++ // Random IDs of 24 bits would collide, and a client would get the answer for another client.
+	xid := dhcpv6.TransactionID{byte(c.lastXID >> 16), byte(c.lastXID >> 8), byte(c.lastXID)}
+	m.TransactionID = xid
 	c.waiting[xid] = answer
 	return answer, func() {
 		c.mu.Lock()

@@ -282,7 +282,7 @@ func (m *machine6) ask(ctx context.Context, end time.Duration, kind dhcpv6.Messa
 		m.crowd.say("DHCPv6: %v", err)
 		return nil
 	}
-	answer, forget := m.crowd.await(out.TransactionID)
+	answer, forget := m.crowd.await(out)
 	defer forget()
 	began := m.crowd.now()
 	for wait := time.Second; ctx.Err() == nil && m.crowd.now() < end; wait = min(2*wait, 8*time.Second) {

@@ -27,12 +27,24 @@ type crowd6 struct {
 	start time.Time
 
 	mu       sync.Mutex
-	waiting  map[dhcpv6.TransactionID]chan *dhcpv6.Message
+	waiting  map[exchange6]chan *dhcpv6.Message
+	asked    map[int]uint16 // number of exchanges, by router
 	claims   map[netip.Prefix]claim6
 	bindings []time.Duration // when routers got what they need for the first time
 	renewals []int           // by router
 	since    map[int]time.Duration
 	faults   []string
+}
+
+// exchange6 identifies an exchange. A client accepts an answer only with its own DUID (RFC 9915 §16.3, §16.10),
+// because different clients can use the same transaction ID.
+type exchange6 struct {
+	duid string
+	xid  dhcpv6.TransactionID
+}
+
+func exchangeOf(m *dhcpv6.Message) exchange6 {
+	return exchange6{fmt.Sprint(m.Options.ClientID()), m.TransactionID}
 }
 
 // claim6 is what a router believes: that it has something until then.
@@ -52,8 +64,8 @@ func newCrowd6(t *testing.T, l *Lab) *crowd6 {
 		t.Fatal(err)
 	}
 	c := &crowd6{
-		start: time.Now(), waiting: map[dhcpv6.TransactionID]chan *dhcpv6.Message{}, claims: map[netip.Prefix]claim6{},
-		since: map[int]time.Duration{},
+		start: time.Now(), waiting: map[exchange6]chan *dhcpv6.Message{}, claims: map[netip.Prefix]claim6{},
+		since: map[int]time.Duration{}, asked: map[int]uint16{},
 	}
 	if err := host.In(func() error {
 		eth0, err := net.InterfaceByName("eth0")
@@ -111,7 +123,7 @@ func (c *crowd6) hear() {
 		c.mu.Lock()
 		if err != nil {
 			c.faults = append(c.faults, fmt.Sprintf("an answer that cannot be read: %v", err))
-		} else if to := c.waiting[m.TransactionID]; to != nil {
+		} else if to := c.waiting[exchangeOf(m)]; to != nil {
 			select {
 			case to <- m:
 			default: // It has one already.
@@ -165,11 +177,7 @@ func leased6(m *dhcpv6.Message) (out []dhcpv6.Option) {
 func (c *crowd6) ask(ctx context.Context, n int, kind dhcpv6.MessageType, options ...dhcpv6.Option,
 ) (*dhcpv6.Message, time.Time) {
 	mac := binary.BigEndian.AppendUint32([]byte{2, 0x67}, uint32(n))
-	m, err := dhcpv6.NewMessage()
-	if err != nil {
-		panic(err) // There is no randomness.
-	}
-	m.MessageType = kind
+	m := &dhcpv6.Message{MessageType: kind}
 	m.AddOption(dhcpv6.OptClientID(&dhcpv6.DUIDLL{HWType: iana.HWTypeEthernet, LinkLayerAddr: mac}))
 	for _, o := range options {
 		if kind != dhcpv6.MessageTypeSolicit || o.Code() != dhcpv6.OptionServerID {
@@ -178,11 +186,13 @@ func (c *crowd6) ask(ctx context.Context, n int, kind dhcpv6.MessageType, option
 	}
 	answer := make(chan *dhcpv6.Message, 1)
 	c.mu.Lock()
-	c.waiting[m.TransactionID] = answer
+	c.asked[n]++ // All routers use the same transaction IDs, so a server that confuses them is noticed.
+	binary.BigEndian.PutUint16(m.TransactionID[1:], c.asked[n])
+	c.waiting[exchangeOf(m)] = answer
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
-		delete(c.waiting, m.TransactionID)
+		delete(c.waiting, exchangeOf(m))
 		c.mu.Unlock()
 	}()
 	peer := net.IP{0xfe, 0x80, 8: 0, 9: 0x67, 10: 0, 11: 0xff, 12: 0xfe, 13: mac[3], 14: mac[4], 15: mac[5]}
