@@ -34,10 +34,11 @@ type trio struct {
 	t     *testing.T
 	seats [3]*seat
 
-	mu   sync.Mutex
-	cut  map[[2]raft.ServerID]bool       // nothing gets from one to the other
-	late map[raft.ServerID]time.Duration // how long calls to a node take
-	rate int                             // octets a second that a connection carries; 0: all at once
+	mu    sync.Mutex
+	lanes map[string]*lane                // by node ID; a restart replaces the lane while other nodes dial
+	cut   map[[2]raft.ServerID]bool       // nothing gets from one to the other
+	late  map[raft.ServerID]time.Duration // how long calls to a node take
+	rate  int                             // octets a second that a connection carries; 0: all at once
 }
 
 // seat is one node, and what it keeps when it dies.
@@ -61,7 +62,9 @@ func inVirtualTime(t *testing.T, f func(*testing.T, *trio)) {
 // bubble does not bear that.
 func withTrio(t *testing.T, f func(*testing.T, *trio)) {
 	t.Helper()
-	c := &trio{t: t, cut: map[[2]raft.ServerID]bool{}, late: map[raft.ServerID]time.Duration{}}
+	c := &trio{
+		t: t, lanes: map[string]*lane{}, cut: map[[2]raft.ServerID]bool{}, late: map[raft.ServerID]time.Duration{},
+	}
 	var servers []raft.Server
 	for i := range c.seats {
 		id := fmt.Sprint("n", i+1)
@@ -103,6 +106,9 @@ func (s *seat) begin(id string) {
 	s.data.store.SendAhead(s.raft.leadsOthers)
 	s.replica.stored = s.data.store.WaitStored
 	s.lane = newLane(id)
+	s.of.mu.Lock()
+	s.of.lanes[id] = s.lane
+	s.of.mu.Unlock()
 	logger := raftLogger(s.logger)
 	guards := s.guards()
 	guards.Stuck = s.logs.waits
@@ -439,20 +445,21 @@ func (l *lane) String() string { return l.addr }
 
 // dial is a dialer.
 func (c *trio) dial(ctx context.Context, _, want, _ string) (net.Conn, error) {
-	for _, s := range c.seats {
-		if string(s.id) != want {
-			continue
-		}
-		ours, theirs := net.Pipe()
-		select {
-		case s.lane.calls <- theirs:
-			s.lane.mu.Lock()
-			defer s.lane.mu.Unlock()
-			s.lane.conns = append(s.lane.conns, ours, theirs)
-			return &narrow{ours, c}, nil
-		case <-s.lane.closed:
-		case <-ctx.Done():
-		}
+	c.mu.Lock()
+	to := c.lanes[want]
+	c.mu.Unlock()
+	if to == nil {
+		return nil, errSevered
+	}
+	ours, theirs := net.Pipe()
+	select {
+	case to.calls <- theirs:
+		to.mu.Lock()
+		defer to.mu.Unlock()
+		to.conns = append(to.conns, ours, theirs)
+		return &narrow{ours, c}, nil
+	case <-to.closed:
+	case <-ctx.Done():
 	}
 	return nil, errSevered
 }
