@@ -54,6 +54,35 @@ func TestRenew_BeforeTheCertificateEnds(t *testing.T) {
 	}
 }
 
+// A leader whose clock is ahead signs certificates that are not valid yet. After the clock has been corrected,
+// dhcpctl and browsers would refuse the node until that date.
+func TestRenew_CertificateFromTheFuture(t *testing.T) {
+	timing := quick()
+	timing.CertificateLife = 6 * time.Second
+	c := foundWith(t, Options{Timing: timing}).certificates
+	authority, err := c.authority()
+	if err != nil {
+		t.Fatal(err)
+	}
+	csr, key, err := trust.NewRequest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	self := trust.Identity{Cluster: c.cluster, Role: trust.RoleNode, Name: string(c.id)}
+	node, _ := c.members.Get(c.id)
+	early, err := authority.Sign(csr, self, hostsOf(node), time.Now().AddDate(2, 0, 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.folder.WriteFile(filePair, append(trust.CertPEM(early), trust.KeyPEM(key)...)); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "a certificate that is valid now", func() bool {
+		cert, err := c.identity.Certificate()
+		return err == nil && cert.Leaf.NotBefore.Before(time.Now())
+	})
+}
+
 // A node without a quorum cannot renew its certificate. The remedy is to start the other nodes, although their
 // certificates have expired, too.
 func TestRenew_AfterExpiryWithoutAQuorum(t *testing.T) {

@@ -107,10 +107,11 @@ func (k *NodeIdentity) errorUnlessCached(err error) error {
 	return fmt.Errorf("node certificate: %w", err)
 }
 
-// Left returns how much of the certificate's life is left at now.
+// Left returns the remaining validity of the certificate at now. A certificate that is not valid yet has none,
+// so that the node replaces a certificate that a leader has signed while its clock was ahead.
 func (k *NodeIdentity) Left(now time.Time) (time.Duration, error) {
 	cert, err := k.Certificate()
-	if err != nil {
+	if err != nil || now.Before(cert.Leaf.NotBefore) {
 		return 0, err
 	}
 	return cert.Leaf.NotAfter.Sub(now), nil
