@@ -16,6 +16,7 @@ import (
 	"port67/cluster/fence"
 	"port67/cluster/health"
 	"port67/cluster/journal"
+	"port67/cluster/logcodec"
 	"port67/cluster/members"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
@@ -98,7 +99,12 @@ func newNode(o Options) *Node {
 	n.data = &dataFolder{localNode: n.localNode}
 	n.clusterClock = ctime.New(n.machineClock)
 	n.replica.onChange = func() { n.members.NoteChange() }
-	n.replica.onHalt = n.fail
+	n.replica.onHalt = func(err error) {
+		if errors.Is(err, logcodec.ErrCorrupt) {
+			err = fmt.Errorf("%w. %s. If there is no other node, restore a backup", err, n.replaceRemedy(o.Dir))
+		}
+		n.fail(err)
+	}
 	return n
 }
 

@@ -414,8 +414,8 @@ func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
 
 // diverged stops this node from serving permanently, because its state differs from the cluster's.
 func (c *stateComparison) diverged(index uint64) {
-	c.halt(fmt.Errorf("this node's state differs from the others' at log index %d; it serves no more. Remove "+
-		"it, empty its data folder %s and join again; keep the folder, it is evidence", index, c.folder.Dir()))
+	c.halt(fmt.Errorf("the state of this node differs from that of the other nodes at log index %d. %s", index,
+		c.replaceRemedy(c.folder.Dir())))
 	if c.leader.current().ready {
 		_ = c.leadership.transfer("")
 	}

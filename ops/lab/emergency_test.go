@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/cluster/logcodec"
 	"port67/ops/load"
 )
 
@@ -223,6 +225,50 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 	n4.repairsItsCertificate(n1)
 	r.stillHas(4, before)
 	r.stillHas(3, before)
+}
+
+// TestEmergency_MemoryErrors changes a log entry of one node: first after the entry got its checksum, then
+// before, so that the states of the nodes differ.
+func TestEmergency_MemoryErrors(t *testing.T) {
+	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
+	healthy, wrong := r.at(r.leader()), r.at(r.follower())
+	healthy.types(addReservation + " --hostname printer-a")
+	r.holding(r.load.Add(load.Group{Clients: 10}), 10)
+	before := r.holders(wrong.node.Index)
+	alter := func(change func([]byte) ([]byte, error)) {
+		r.must(wrong.node.Kill())
+		r.must(alterLog(wrong.node.Data(), "printer-a", change))
+		r.must(wrong.node.Start())
+	}
+	const remedy = `.*run (dhcpctl cluster remove \w+) and then dhcpctl cluster token`
+	replace := func(remove string) {
+		t.Helper()
+		token := healthy.types(remove + "\ndhcpctl cluster token")
+		_ = wrong.node.Kill() // The node may have ended by itself.
+		r.must(os.RemoveAll(wrong.node.Data() + ".aside"))
+		wrong.moveDataAside()
+		wrong.joins(token)
+		r.stillHas(wrong.node.Index, before)
+		wrong.sees("dhcpctl reservation list", "printer-a")
+		r.must(r.WaitVoters(t.Context(), healthy.node.Index, 3))
+	}
+
+	alter(func(b []byte) ([]byte, error) {
+		return bytes.ReplaceAll(b, []byte("printer-a"), []byte("printer-b")), nil
+	})
+	replace(wrong.sees("cat log", `checksum`+remedy))
+
+	alter(func(b []byte) ([]byte, error) {
+		entry, err := logcodec.Decode(b)
+		if err != nil {
+			return nil, err
+		}
+		entry.Commands = nil
+		return logcodec.Encode(entry)
+	})
+	r.load.Add(load.Group{Clients: 120, Rate: 1}) // Nodes compare their states only while the log grows.
+	replace(healthy.sees("dhcpctl doctor", `differs`+remedy))
+	r.steady(healthy.node.Index)
 }
 
 // TestEmergency_SingleNode follows the advice on a node that is alone, from its first start to a damaged disk.

@@ -15,17 +15,23 @@ import (
 )
 
 // operator is a root shell on the machine of a node, in which a test types what the product has printed. The
-// environment of the shell has the settings of the node, so that commands need no flags. The lab has no
-// systemd, so the operator starts and stops the node itself when a command says systemctl.
+// environment of the shell has the settings of the node, so that commands need no flags. On a machine without
+// systemd, the operator starts and stops the node itself when a command says systemctl.
 type operator struct {
 	*rig
-	node *Node
+	node    *Node
+	systemd string // the process ID of the machine's systemd; empty unless withSystemd has started one
 }
 
-func (r *rig) at(i int) operator { return operator{r, r.Node(i)} }
+func (r *rig) at(i int) operator { return operator{rig: r, node: r.Node(i)} }
 
 // shell returns the arguments of env that run a line in the operator's shell.
 func (o operator) shell(line string) []string {
+	if o.systemd != "" {
+		return []string{
+			"-i", "PATH=/usr/sbin:/usr/bin", "nsenter", "--all", "--target", o.systemd, "sh", "-c", "cd /root; " + line,
+		}
+	}
 	n := o.node
 	return []string{
 		"--chdir=" + n.Dir, "DHCPCTL_SOCKET=" + n.Socket(),
@@ -80,11 +86,11 @@ func (o operator) types(lines string) (all string) {
 		line, _, _ = strings.Cut(strings.TrimSpace(line), "  #")
 		o.t.Logf("%s# %s", o.node.Name, line)
 		switch {
-		case line == "systemctl stop port67":
+		case line == "systemctl stop port67" && o.systemd == "":
 			if o.node.Running() {
 				o.must(o.node.Terminate(o.t.Context()))
 			}
-		case line == "systemctl start port67":
+		case line == "systemctl start port67" && o.systemd == "":
 			o.must(o.node.Start())
 			o.hasLeader()
 		case startsNode.MatchString(line):
@@ -145,6 +151,9 @@ func (o operator) page(text string) string {
 	}
 	if len(found) != 1 {
 		o.t.Fatalf("emergency.md has %d blocks with %q, want 1", len(found), text)
+	}
+	if o.systemd != "" {
+		return found[0]
 	}
 	return strings.ReplaceAll(found[0], "/var/lib/port67", o.node.Data())
 }

@@ -3,18 +3,26 @@
 package lab
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
 	"port67/ops/load"
+	"port67/storage"
+	"port67/storage/disk"
 )
 
 // This file has steps of the emergency tests. Each step causes a fault, and follows the advice of the product.
@@ -208,4 +216,35 @@ func (o operator) repairsTheInterface() {
 	o.types(enable + "\n" + add)
 	o.sees("dhcpctl doctor", `(?m)^ok +interfaces`)
 	o.sees("cat log", `listening for DHCPv6.*eth0`)
+}
+
+// alterLog changes the last entry that contains text in the log of a stopped node. The checksums of the log
+// file stay valid, as if the entry had been damaged in memory.
+func alterLog(data, text string, change func(entry []byte) ([]byte, error)) (err error) {
+	folder, err := disk.Open(data, storage.Level)
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	log, err := folder.Log(nil, hclog.NewNullLogger())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, log.Close()) }()
+	last, err := log.LastIndex()
+	if err != nil {
+		return err
+	}
+	var tail []*raft.Log
+	for index := last; ; index-- {
+		entry := new(raft.Log)
+		if err := log.GetLog(index, entry); err != nil {
+			return fmt.Errorf("no entry contains %q: %w", text, err)
+		}
+		tail = slices.Insert(tail, 0, entry)
+		if bytes.Contains(entry.Data, []byte(text)) {
+			entry.Data, err = change(entry.Data)
+			return errors.Join(err, log.DeleteRange(index, last), log.StoreLogs(tail))
+		}
+	}
 }
