@@ -107,8 +107,8 @@ func (k *NodeIdentity) errorUnlessCached(err error) error {
 	return fmt.Errorf("node certificate: %w", err)
 }
 
-// Left returns the remaining validity of the certificate at now. A certificate that is not valid yet has none,
-// so that the node replaces a certificate that a leader has signed while its clock was ahead.
+// Left returns the remaining validity of the certificate at now. A certificate that is not valid yet has
+// none, so that the node replaces a certificate that a leader has signed with a clock that was ahead.
 func (k *NodeIdentity) Left(now time.Time) (time.Duration, error) {
 	cert, err := k.Certificate()
 	if err != nil || now.Before(cert.Leaf.NotBefore) {
