@@ -85,7 +85,7 @@ func waits(found map[string][]figures, dhcp6 bool) table.Writer {
 		for _, rate := range equalRates() {
 			header = append(header, fmt.Sprintf("%d/s renewal", rate))
 		}
-		header = append(header, "a hall: p50, p99, last")
+		header = append(header, "power-on: p50, p99, last")
 	}
 	t := table.NewWriter()
 	t.AppendHeader(header)

@@ -16,12 +16,12 @@ const (
 	pageEnd   = "<!-- measured: end -->\n"
 )
 
-// legend explains the tables.
-const legend = `new clients /s: the highest rate at which 99 of 100 have their address within half a second.
-clean: the most exchanges completed in a second while at most 0.1 % of DISCOVERs and REQUESTs went unanswered
-within 1 s; peak: the most at all; at twice: those completed when twice the clean rate is asked for. Renewals: likewise the
-most in a second, of clients that are bound already. Delays are the 50th and 99th percentile at half the clean rate.
-failover: how long nobody is given an address when the leader is killed at 80 % of the clean rate. A hall: how long its
+const legend = `New clients /s: the highest rate at which 99 of 100 clients have their address within half a second.
+Clean: the highest number of exchanges completed per second while at most 0.1 % of DISCOVERs and REQUESTs went
+unanswered for 1 s. Peak: the highest number regardless of losses. At twice: the number completed when the load is twice
+the clean rate. Renewals: the clean rate for clients that already have a lease. Delays: the 50th and 99th percentile at
+half the clean rate. Failover: how long no client gets an address after the leader is killed at 80 % of the clean rate.
+Power-on: how long clients wait when 50,000 of them are switched on within one second (median, 99th percentile, maximum).
 50,000 clients wait that are switched on within a second: half of them, all but one in a hundred, and the last one.
 `
 
@@ -72,7 +72,7 @@ func rates(found map[string][]figures, dhcp6 bool) table.Writer {
 	for _, other := range others {
 		header = append(header, "÷ "+other)
 	}
-	t.AppendHeader(append(header, "a lease is, at its "+answer))
+	t.AppendHeader(append(header, "lease storage at the "+answer))
 	each(found, dhcp6, func(s subject, f figures) {
 		if f.Peak == 0 {
 			return
