@@ -18,21 +18,21 @@ import (
 )
 
 const (
-	// callTime is how long a call may take, also while the nodes elect a leader.
+	// callTime is the time limit of a call. It allows for the election of a leader.
 	callTime = 40 * time.Second
-	// pageSize is the most that the API returns at once.
+	// pageSize is the largest page that the API returns.
 	pageSize = 5000
 )
 
-// cluster is the admin API, as Terraform uses it.
+// cluster is the provider's client of the admin API.
 type cluster struct {
 	reservations adminv1.ReservationServiceClient
 	subnets      adminv1.SubnetServiceClient
 	leases       adminv1.LeaseServiceClient
 
 	mu sync.Mutex
-	// known is all reservations, nil until somebody asks and after each change. Terraform asks for each
-	// resource by itself, and starts the provider anew for each plan.
+	// known caches all reservations. It is nil before the first lookup and after each change. Terraform reads
+	// each resource separately, and starts a new provider for each plan.
 	known []*adminv1.Reservation
 }
 
@@ -43,7 +43,7 @@ func newCluster(conn grpc.ClientConnInterface) *cluster {
 	}
 }
 
-// find returns the reservation that fits; nil if there is none.
+// find returns the matching reservation, or nil if there is none.
 func (c *cluster) find(ctx context.Context, fits func(*adminv1.Reservation) bool) (*adminv1.Reservation,
 	error,
 ) {
@@ -81,12 +81,12 @@ func (c *cluster) list(ctx context.Context) ([]*adminv1.Reservation, error) {
 	}
 }
 
-// numbered returns what find looks for: the record with that number.
+// numbered returns a predicate for find that matches the reservation with number n.
 func numbered(n uint64) func(*adminv1.Reservation) bool {
 	return func(r *adminv1.Reservation) bool { return n != 0 && r.GetNumber() == n }
 }
 
-// change makes, changes or deletes one record, and returns what it is then.
+// change creates, updates or deletes one reservation, and returns its new state.
 func (c *cluster) change(ctx context.Context, change *adminv1.ReservationChange,
 ) (*adminv1.Reservation, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
@@ -101,25 +101,25 @@ func (c *cluster) change(ctx context.Context, change *adminv1.ReservationChange,
 		return nil, err
 	}
 	if len(resp.GetReservations()) != 1 {
-		return nil, fmt.Errorf("%d reservations came of one change", len(resp.GetReservations()))
+		return nil, fmt.Errorf("the cluster returned %d reservations for one change", len(resp.GetReservations()))
 	}
 	return resp.GetReservations()[0], nil
 }
 
-// inWords says what went wrong, and what to do about it.
+// inWords converts an error into the summary and detail of a diagnostic.
 func inWords(err error) (summary, detail string) {
 	s := status.Convert(err)
 	switch s.Code() {
 	case codes.Unavailable, codes.DeadlineExceeded:
 		return "No node of the cluster answers", s.Message() +
-			"\n\nCheck the settings of the provider, and ask a node: dhcpctl cluster status"
+			"\n\nCheck the provider's settings, and run on a node: dhcpctl cluster status"
 	case codes.Unauthenticated, codes.PermissionDenied:
-		return "The cluster does not allow this", s.Message()
+		return "Access to the cluster was denied", s.Message()
 	}
-	return "The cluster refuses this", s.Message()
+	return "The cluster refused the request", s.Message()
 }
 
-// report says why a call did not succeed, at the attribute of m that the cluster names as the cause.
+// report adds a diagnostic for a failed call, at the attribute of m that the cluster names as the cause.
 func report(to *diag.Diagnostics, m *reservation, err error) {
 	summary, detail := inWords(err)
 	at := m.attribute(err)
@@ -128,13 +128,13 @@ func report(to *diag.Diagnostics, m *reservation, err error) {
 		return
 	}
 	if at == m.identifiedBy() {
-		detail += "\n\nIf there is such a reservation beside the configuration, import it by its address."
+		detail += "\n\nIf that reservation is not in the configuration file, import it by its address."
 	}
 	to.AddAttributeError(path.Root(at), summary, detail)
 }
 
-// attribute returns the attribute of m that a refusal is about, as in changes[0].reservation.labels; empty if
-// it is about none.
+// attribute returns the attribute of m that a refusal refers to, such as changes[0].reservation.labels, or ""
+// if it refers to none.
 func (m *reservation) attribute(err error) string {
 	for _, d := range status.Convert(err).Details() {
 		bad, ok := d.(*errdetails.BadRequest)
@@ -142,7 +142,7 @@ func (m *reservation) attribute(err error) string {
 			continue
 		}
 		_, name, _ := strings.Cut(bad.GetFieldViolations()[0].GetField(), "reservation.")
-		if name == "client_id" && meaning(m.ClientID, plain) == "" { // The API has DUIDs there, too.
+		if name == "client_id" && meaning(m.ClientID, plain) == "" { // The API lists DUIDs in this field, too.
 			name = "duid"
 		}
 		return name
@@ -150,12 +150,12 @@ func (m *reservation) attribute(err error) string {
 	return ""
 }
 
-// unready is the way to a cluster while the settings of the provider depend on resources that are not there
-// yet. New resources can be planned without it.
+// unready replaces the connection while the provider's settings depend on resources that do not exist yet.
+// New resources can be planned without a connection.
 type unready struct{}
 
 var errUnready = status.Error(codes.FailedPrecondition, "the settings of the provider depend on resources "+
-	"that do not exist yet: create these first, with -target")
+	"that do not exist yet: create them first, with -target")
 
 // Invoke implements grpc.ClientConnInterface.
 func (unready) Invoke(context.Context, string, any, any, ...grpc.CallOption) error { return errUnready }

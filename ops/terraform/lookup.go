@@ -16,7 +16,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// lookup is a data source. M is its attributes, which look fills in; what it finds wrong belongs to the
+// lookup is a data source. M holds its attributes, which look fills in. Errors of look are reported at the
 // attribute key.
 type lookup[M any] struct {
 	*cluster
@@ -40,7 +40,7 @@ func (l *lookup[M]) Metadata(_ context.Context, req datasource.MetadataRequest,
 func (l *lookup[M]) Configure(_ context.Context, req datasource.ConfigureRequest,
 	_ *datasource.ConfigureResponse,
 ) {
-	l.cluster, _ = req.ProviderData.(*cluster) // Terraform asks about the schema before there is one.
+	l.cluster, _ = req.ProviderData.(*cluster) // It is nil until the provider is configured.
 }
 
 // Schema implements datasource.DataSource.
@@ -84,7 +84,7 @@ func shownNumber(description string) schema.NumberAttribute {
 
 func numberOf(n uint64) types.Number { return types.NumberValue(new(big.Float).SetUint64(n)) }
 
-// subnet is the attributes of port67_subnet.
+// subnet holds the attributes of port67_subnet.
 type subnet struct {
 	Prefix        types.String `tfsdk:"prefix"`
 	SharedNetwork types.String `tfsdk:"shared_network"`
@@ -101,13 +101,13 @@ type pool struct {
 }
 
 func findSubnet() datasource.DataSource {
-	size, free := shownNumber("How many addresses there are."), shownNumber("How many of them are free.")
+	size, free := shownNumber("The number of addresses."), shownNumber("The number of free addresses.")
 	return &lookup[subnet]{
 		name: "subnet", key: "prefix", description: "A subnet of the configuration.",
 		attributes: map[string]schema.Attribute{
-			"prefix":         wanted(spellPrefix, "The prefix of the subnet, as in 10.67.0.0/16."),
-			"shared_network": shown("The shared network that it belongs to."),
-			"options":        shownMap("The options that clients get, by name, or by code if they have none."),
+			"prefix":         wanted(spellPrefix, "The prefix of the subnet, such as 10.67.0.0/16."),
+			"shared_network": shown("The shared network that the subnet belongs to."),
+			"options":        shownMap("The options that clients get, by name, or by code if unnamed."),
 			"pools": schema.ListNestedAttribute{
 				Computed: true, Description: "The pools.",
 				NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
@@ -146,22 +146,22 @@ func findSubnet() datasource.DataSource {
 func findReservation() datasource.DataSource {
 	return &lookup[reservation]{
 		name: "reservation", key: "address",
-		description: "A reservation that others have made, here or in the configuration.",
+		description: "An existing reservation, inside or outside the configuration file.",
 		attributes: map[string]schema.Attribute{
 			"address":    wanted(spellAddress, "The reserved address."),
-			"id":         shown("The number of the reservation; 0 if it stands in the configuration."),
+			"id":         shown("The number of the reservation; 0 if it is in the configuration file."),
 			"subnet":     shown("The prefix of its subnet, or global."),
 			"hardware":   shownSet("Ethernet addresses of the device."),
 			"client_id":  shownSet("Client identifiers of the device, in hex digits."),
 			"duid":       shownSet("DUIDs of the device, in hex digits."),
-			"circuit_id": shown("The circuit of the place, in hex digits."),
-			"remote_id":  shown("The remote ID of the place."),
-			"relay_id":   shown("The relay ID of the place."),
-			"one_device": schema.BoolAttribute{Computed: true, Description: "There is one device at the place."},
-			"hostname":   shown("The name that the client is told."),
-			"name":       shown("A name for people."),
-			"note":       shown("A note for people."),
-			"labels":     shownMap("Labels for people and programs."),
+			"circuit_id": shown("The relay agent's circuit ID, in hex digits."),
+			"remote_id":  shown("The relay agent's remote ID."),
+			"relay_id":   shown("The relay agent's relay ID."),
+			"one_device": schema.BoolAttribute{Computed: true, Description: "The port has only one device."},
+			"hostname":   shown("The host name that is sent to the client."),
+			"name":       shown("A display name."),
+			"note":       shown("A free-text note."),
+			"labels":     shownMap("Labels, as keys and values."),
 		},
 		look: func(ctx context.Context, c *cluster, m *reservation) error {
 			address, err := spellAddress(m.Address.ValueString())
@@ -183,7 +183,7 @@ func findReservation() datasource.DataSource {
 	}
 }
 
-// lease is the attributes of port67_lease.
+// lease holds the attributes of port67_lease.
 type lease struct {
 	Hardware types.String `tfsdk:"hardware"`
 	Subnet   types.String `tfsdk:"subnet"`
@@ -192,20 +192,20 @@ type lease struct {
 	Hostname types.String `tfsdk:"hostname"`
 }
 
-// pollTime is how often the cluster is asked about a device that has no address yet.
+// pollTime is the interval between lookups of a device that has no address yet.
 const pollTime = 2 * time.Second
 
 func spellWait(s string) (string, error) {
 	d, err := time.ParseDuration(s)
 	if err != nil || d < 0 || d > time.Hour {
-		return "", fmt.Errorf("%q is no time up to an hour: write as in 30s or 5m", s)
+		return "", fmt.Errorf("%q is not a duration of up to one hour: use a value such as 30s or 5m", s)
 	}
 	return d.String(), nil
 }
 
 func findLease() datasource.DataSource {
 	return &lookup[lease]{
-		name: "lease", key: "hardware", description: "The address that a device has now.",
+		name: "lease", key: "hardware", description: "The current lease of a device.",
 		attributes: map[string]schema.Attribute{
 			"hardware": wanted(spellHardware, "The Ethernet address of the device."),
 			"subnet": schema.StringAttribute{
@@ -214,17 +214,17 @@ func findLease() datasource.DataSource {
 			},
 			"wait": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{spelling(spellWait)},
-				Description: "How long to wait for a device that has no address yet, as in 2m.",
+				Description: "How long to wait for a device that has no address yet, such as 2m.",
 			},
-			"address":  shown("The address. If the device has several, the one that it got last."),
-			"hostname": shown("The name that the device calls itself."),
+			"address":  shown("The leased address; the newest if the device has several."),
+			"hostname": shown("The host name that the device sent."),
 		},
 		look: func(ctx context.Context, c *cluster, m *lease) error {
 			hardware, err := spellHardware(m.Hardware.ValueString())
 			if err != nil {
 				return err
 			}
-			wait, _ := time.ParseDuration(m.Wait.ValueString()) // None: do not wait.
+			wait, _ := time.ParseDuration(m.Wait.ValueString()) // If wait is not set, do not wait.
 			for end := time.Now().Add(wait); ; {
 				found, err := c.leaseOf(ctx, hardware, m.Subnet.ValueString())
 				if err != nil {
@@ -235,7 +235,7 @@ func findLease() datasource.DataSource {
 					return nil
 				}
 				if time.Now().After(end) {
-					return errors.New(hardware + " has no lease. This says why: dhcpctl explain --hardware " + hardware)
+					return errors.New(hardware + " has no lease. To find out why: dhcpctl explain --hardware " + hardware)
 				}
 				select {
 				case <-ctx.Done():
@@ -247,7 +247,7 @@ func findLease() datasource.DataSource {
 	}
 }
 
-// leaseOf returns the lease that a device got last; nil if it has none.
+// leaseOf returns the newest lease of a device, or nil if it has none.
 func (c *cluster) leaseOf(ctx context.Context, hardware, subnet string) (newest *adminv1.Lease, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()

@@ -1,12 +1,12 @@
 // Program terraform-provider-port67 lets Terraform and OpenTofu manage reservations in a cluster. It is a
-// module of its own, so that its libraries are none of the product's.
+// separate module, so that the product does not depend on its libraries.
 //
-//	main.go         the start
-//	provider.go     the way to a cluster, by the settings of the provider
+//	main.go         the entry point
+//	provider.go     the provider's settings, and the connection to a cluster
 //	cluster.go      calls to the admin API; reservations are read all at once
 //	reservation.go  the resource port67_reservation
-//	model.go        its attributes, and the same in the words of the API
-//	spelling.go     the ways to write a value
+//	model.go        its attributes, and their conversion to and from the API
+//	spelling.go     validation and normalization of values
 //	lookup.go       data sources
 //
 // This package is a shell.
@@ -20,7 +20,7 @@ import (
 )
 
 func main() {
-	// The address is that of a provider which is in no registry: operations/terraform.md.
+	// The provider is not in any registry, so it has a local address (operations/terraform.md).
 	err := providerserver.Serve(context.Background(), newProvider, providerserver.ServeOpts{
 		Address: "terraform.local/port67/port67",
 	})

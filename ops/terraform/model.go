@@ -11,9 +11,9 @@ import (
 	"port67/storage/config"
 )
 
-// reservation is the attributes of port67_reservation.
+// reservation holds the attributes of port67_reservation.
 type reservation struct {
-	ID        types.String `tfsdk:"id"` // the number of the record
+	ID        types.String `tfsdk:"id"` // the number of the reservation
 	Subnet    types.String `tfsdk:"subnet"`
 	Address   types.String `tfsdk:"address"`
 	Hardware  types.Set    `tfsdk:"hardware"`
@@ -29,10 +29,10 @@ type reservation struct {
 	Labels    types.Map    `tfsdk:"labels"`
 }
 
-// duidPrefix begins a DUID among the client identifiers of the API.
+// duidPrefix marks a DUID in the API's list of client identifiers.
 const duidPrefix = "duid:"
 
-// fromAPI returns the attributes of a reservation. What it does not have is left out.
+// fromAPI returns the attributes of a reservation. Empty fields become null.
 func fromAPI(r *adminv1.Reservation) reservation {
 	var ids, duids []string
 	for _, id := range r.GetClientId() {
@@ -60,7 +60,7 @@ func fromAPI(r *adminv1.Reservation) reservation {
 	return out
 }
 
-// toAPI returns what the API is to make of m. An address that is not known is left out.
+// toAPI converts m to a message of the API. An unknown address is omitted.
 func (m *reservation) toAPI() *adminv1.Reservation {
 	r := &adminv1.Reservation{
 		Number: m.number(), Subnet: m.Subnet.ValueString(), Address: m.Address.ValueString(),
@@ -81,13 +81,13 @@ func (m *reservation) toAPI() *adminv1.Reservation {
 	return r
 }
 
-// number returns that of the record; 0 if there is none yet.
+// number returns the number of the reservation, or 0 if it does not exist yet.
 func (m *reservation) number() uint64 {
 	n, _ := strconv.ParseUint(m.ID.ValueString(), 10, 64) // It was written by fromAPI.
 	return n
 }
 
-// keep leaves in place how before was written where it means the same.
+// keep preserves the spelling in before for each attribute whose meaning has not changed.
 func (m *reservation) keep(before *reservation, plan bool) {
 	keep(&m.Subnet, before.Subnet, spellPrefix, plan)
 	keep(&m.Address, before.Address, spellAddress, plan)
@@ -144,7 +144,7 @@ func mapOf(values map[string]string) types.Map {
 	return types.MapValueMust(types.StringType, out)
 }
 
-// identifiedBy returns the attribute that names the client.
+// identifiedBy returns the attribute that identifies the client.
 func (m *reservation) identifiedBy() string {
 	for _, by := range []struct {
 		name  string

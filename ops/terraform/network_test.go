@@ -19,7 +19,7 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// plugins is where make terraform has put the provider for all tests.
+// plugins is the folder in which make terraform has installed the provider for all tests.
 var plugins string
 
 func TestMain(m *testing.M) {
@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 	}())
 }
 
-// network is a cluster, and a folder with a configuration for it.
+// network is a cluster, and a folder with a Terraform configuration for it.
 type network struct {
 	*testing.T
 	cluster *admintest.Cluster
@@ -47,8 +47,8 @@ type network struct {
 	access  adminv1.AccessServiceClient
 	dir     string
 	environ []string
-	addr    string // of the node
-	ca      string // the file of its authority
+	addr    string // the address of the node
+	ca      string // the file with its CA certificate
 }
 
 // newNetwork starts the API of a cluster with a few subnets.
@@ -58,7 +58,7 @@ func newNetwork(t *testing.T) *network {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.AddIPv6(); err != nil { // This brings the feature level that reservations need, too.
+	if err := cluster.AddIPv6(); err != nil { // This also sets the feature level that reservations need.
 		t.Fatal(err)
 	}
 	authority := admintest.NewAuthority(t)
@@ -96,7 +96,7 @@ func newNetwork(t *testing.T) *network {
 	return n
 }
 
-// folder returns a new folder for a configuration, where the program finds the provider and asks nobody else for it.
+// folder returns a new folder for a configuration, in which Terraform finds the provider without a registry.
 func (n *network) folder() string {
 	n.Helper()
 	dir := n.TempDir()
@@ -112,7 +112,7 @@ func (n *network) write(dir, name, text string) {
 	}
 }
 
-// head is what every configuration begins with.
+// head is the first part of every configuration.
 const head = `terraform {
   required_providers {
     port67 = {
@@ -139,7 +139,7 @@ func program(t *testing.T) string {
 	return ""
 }
 
-// shell runs a command with the environment of Terraform, which says yes if it asks.
+// shell runs a command with Terraform's environment, and confirms its prompts.
 func (n *network) shell(dir, variable string, command ...string) (string, error) {
 	c := exec.CommandContext(n.Context(), command[0], command[1:]...)
 	c.Dir, c.Stdin = dir, strings.NewReader("yes\n")
@@ -158,7 +158,7 @@ func (n *network) must(args ...string) string {
 	return out
 }
 
-// apply makes a configuration true; a plan after it must be empty.
+// apply applies a configuration, and checks that the next plan is empty.
 func (n *network) apply(resources string) string {
 	n.Helper()
 	n.write(n.dir, "main.tf", head+resources)
@@ -177,7 +177,7 @@ func (n *network) unchanged() {
 	}
 }
 
-// refused applies a configuration that must not work for a reason.
+// refused applies a configuration, and checks that it fails with the given messages.
 func (n *network) refused(resources string, want ...string) {
 	n.Helper()
 	n.write(n.dir, "main.tf", head+resources)
@@ -190,7 +190,7 @@ func (n *network) refused(resources string, want ...string) {
 	}
 }
 
-// records returns the reservations beside the configuration.
+// records returns the reservations that are stored outside the cluster's configuration.
 func (n *network) records() (out []*adminv1.Reservation) {
 	n.Helper()
 	all, err := n.api.ListReservations(n.Context(), &adminv1.ListReservationsRequest{PageSize: pageSize})
@@ -219,7 +219,7 @@ func (n *network) outputs() map[string]string {
 	return out
 }
 
-// others changes a record as somebody else would.
+// others changes a reservation without Terraform, as another user would.
 func (n *network) others(c *adminv1.ReservationChange) {
 	n.Helper()
 	req := &adminv1.ChangeReservationsRequest{Changes: []*adminv1.ReservationChange{c}}

@@ -25,7 +25,7 @@ type port67 struct{}
 
 func newProvider() provider.Provider { return port67{} }
 
-// settings are those of the provider. What they leave out comes from where dhcpctl has it from.
+// settings are the provider's settings. Omitted settings come from the same sources as in dhcpctl.
 type settings struct {
 	Servers   types.List   `tfsdk:"servers"`
 	CA        types.String `tfsdk:"ca"`
@@ -51,25 +51,25 @@ func (port67) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider
 		return schema.StringAttribute{Optional: true, Sensitive: true, Description: description}
 	}
 	resp.Schema = schema.Schema{
-		Description: "Reservations and addresses of a Port67 cluster. What is left out comes from the variables " +
-			"of dhcpctl.",
+		Description: "Reservations and addresses of a Port67 cluster. Settings that you omit are read " +
+			"from the environment variables of dhcpctl.",
 		Attributes: map[string]schema.Attribute{
 			"servers": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
 				Description: "HOST:PORT of one or more nodes, tried in order (DHCPCTL_SERVER, with commas).",
 			},
-			"ca":         text("The CA certificate of the cluster: a file, or its text (DHCPCTL_CA)."),
+			"ca":         text("The CA certificate of the cluster: a path or PEM text (DHCPCTL_CA)."),
 			"token":      secret("An API token."),
 			"token_file": text("A file with an API token (DHCPCTL_TOKEN_FILE)."),
-			"cert":       text("A client certificate instead of a token: a file, or its text (DHCPCTL_CERT)."),
-			"key":        secret("The private key of the certificate: a file, or its text (DHCPCTL_KEY)."),
+			"cert":       text("A client certificate instead of a token: a path or PEM text (DHCPCTL_CERT)."),
+			"key":        secret("The private key of the certificate: a path or PEM text (DHCPCTL_KEY)."),
 			"socket":     text("The local socket of a node on this machine, instead of servers (DHCPCTL_SOCKET)."),
-			"context":    text("A connection that dhcpctl context has saved (PORT67_CONTEXT)."),
+			"context":    text("The name of a connection saved with dhcpctl context (PORT67_CONTEXT)."),
 		},
 	}
 }
 
-// Configure implements provider.Provider. It does not connect: that is for the first call.
+// Configure implements provider.Provider. The connection is opened only by the first call.
 func (port67) Configure(ctx context.Context, req provider.ConfigureRequest,
 	resp *provider.ConfigureResponse,
 ) {
@@ -84,20 +84,20 @@ func (port67) Configure(ctx context.Context, req provider.ConfigureRequest,
 	}
 	options, err := s.options(os.Getenv)
 	if err != nil {
-		resp.Diagnostics.AddError("There is no way to the cluster", err.Error())
+		resp.Diagnostics.AddError("Cannot connect to the cluster", err.Error())
 		return
 	}
 	conn, err := client.Dial(options)
 	if err != nil {
-		resp.Diagnostics.AddError("There is no way to the cluster", err.Error())
+		resp.Diagnostics.AddError("Cannot connect to the cluster", err.Error())
 		return
 	}
 	c := newCluster(conn)
 	resp.ResourceData, resp.DataSourceData = c, c
 }
 
-// saved returns what counts where the settings leave something out, as for dhcpctl: the context that they
-// name, else the environment, else the context of PORT67_CONTEXT or the usual one.
+// saved returns the defaults for omitted settings, in the same order as dhcpctl: the context that the
+// settings name, then the environment, then the context in PORT67_CONTEXT or the default context.
 func (s *settings) saved(getenv func(string) string) (contexts.Context, error) {
 	environment := contexts.Context{
 		CA: getenv("DHCPCTL_CA"), Cert: getenv("DHCPCTL_CERT"), Key: getenv("DHCPCTL_KEY"),
@@ -120,12 +120,12 @@ func (s *settings) saved(getenv func(string) string) (contexts.Context, error) {
 	}
 	i := file.Find(name)
 	if i < 0 {
-		return environment, fmt.Errorf("context %s: not found: this shows all: dhcpctl context list", name)
+		return environment, fmt.Errorf("context %s not found; to list all contexts: dhcpctl context list", name)
 	}
 	return file.Contexts[i], nil
 }
 
-// options returns the way to the cluster.
+// options returns the options for the connection to the cluster.
 func (s *settings) options(getenv func(string) string) (o client.Options, err error) {
 	saved, err := s.saved(getenv)
 	if err != nil {
@@ -136,7 +136,7 @@ func (s *settings) options(getenv func(string) string) (o client.Options, err er
 	}
 	if len(o.Servers) == 0 {
 		if o.Socket = cmp.Or(s.Socket.ValueString(), saved.Socket); o.Socket == "" {
-			err = errors.New("say where the nodes are: set servers, ca and token, or context")
+			err = errors.New("no nodes are configured: set servers, ca and token, or context")
 		}
 		return o, err
 	}
@@ -153,7 +153,7 @@ func (s *settings) options(getenv func(string) string) (o client.Options, err er
 	}
 	cert := cmp.Or(s.Cert.ValueString(), saved.Cert)
 	if cert == "" {
-		return o, errors.New("neither a token nor a certificate: set token, token_file, or cert and key")
+		return o, errors.New("no credentials are configured: set token, token_file, or cert and key")
 	}
 	certPEM, err := read("cert", cert)
 	if err != nil {
@@ -171,13 +171,14 @@ func (s *settings) options(getenv func(string) string) (o client.Options, err er
 	return o, nil
 }
 
-// read returns what is in the file that a setting names, or the text that stands there itself.
+// read returns the contents of the file that a setting names, or the setting's value if it is the text
+// itself.
 func read(setting, value string) ([]byte, error) {
 	if strings.Contains(value, "-----BEGIN ") {
 		return []byte(value), nil
 	}
 	if value == "" {
-		return nil, fmt.Errorf("%s: missing: name a file", setting)
+		return nil, fmt.Errorf("%s is missing: set it to a file path", setting)
 	}
 	b, err := os.ReadFile(value)
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"port67/storage/config"
 )
 
-// reservations is the resource port67_reservation: a record beside the configuration. All of it can be
-// changed in place.
+// reservations is the resource port67_reservation: a reservation that is stored outside the configuration.
+// All its attributes can be updated in place.
 type reservations struct{ *cluster }
 
 func newReservations() resource.Resource { return &reservations{} }
@@ -34,7 +34,7 @@ func (*reservations) Metadata(_ context.Context, req resource.MetadataRequest,
 func (r *reservations) Configure(_ context.Context, req resource.ConfigureRequest,
 	_ *resource.ConfigureResponse,
 ) {
-	r.cluster, _ = req.ProviderData.(*cluster) // Terraform asks about the schema before there is one.
+	r.cluster, _ = req.ProviderData.(*cluster) // It is nil until the provider is configured.
 }
 
 // Schema implements resource.Resource.
@@ -54,28 +54,28 @@ func (*reservations) Schema(_ context.Context, _ resource.SchemaRequest, resp *r
 	}
 	relay := spellHex(config.ParseRelayValue)
 	resp.Schema = schema.Schema{
-		Description: "A reservation of an address for a device, or for whoever is at a place.",
+		Description: "Reserves an address for a device, or for any device on a port of a relay agent.",
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{
-				Computed: true, Description: "The number of the reservation, which it keeps.",
+				Computed: true, Description: "The permanent number of the reservation.",
 				PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
 			},
-			"subnet":     chosen(spellPrefix, "The prefix of a configured subnet. Without it, that of the address."),
-			"address":    chosen(spellAddress, "The address. Without it, the cluster chooses a free one."),
+			"subnet":     chosen(spellPrefix, "The prefix of a configured subnet. Default: the subnet of the address."),
+			"address":    chosen(spellAddress, "The reserved address. Default: the cluster chooses a free address."),
 			"hardware":   set(spellHardware, "Ethernet addresses of the device."),
 			"client_id":  set(spellHex(config.ParseClientID), "Client identifiers: hex digits, or text:NAME."),
 			"duid":       set(spellHex(config.ParseDUID), "DUIDs of the device, in hex digits."),
-			"circuit_id": text(relay, "The circuit, as the relay agent names it: hex digits, or text:NAME."),
-			"remote_id":  text(relay, "The remote ID of the place."),
-			"relay_id":   text(relay, "The relay ID of the place."),
+			"circuit_id": text(relay, "The relay agent's circuit ID: hex digits, or text:NAME."),
+			"remote_id":  text(relay, "The relay agent's remote ID."),
+			"relay_id":   text(relay, "The relay agent's relay ID."),
 			"one_device": schema.BoolAttribute{
-				Optional: true, Description: "There is one device at the place, so a new one gets the address at once.",
+				Optional: true, Description: "The port has only one device, so a new device gets the address at once.",
 			},
-			"hostname": text(plain, "The name that the client is told."),
-			"name":     text(plain, "A name for people."),
-			"note":     text(plain, "A note for people."),
+			"hostname": text(plain, "The host name that is sent to the client."),
+			"name":     text(plain, "A display name."),
+			"note":     text(plain, "A free-text note."),
 			"labels": schema.MapAttribute{
-				Optional: true, ElementType: types.StringType, Description: "Labels for people and programs.",
+				Optional: true, ElementType: types.StringType, Description: "Labels, as keys and values.",
 			},
 		},
 	}
@@ -90,16 +90,16 @@ func (*reservations) ValidateConfig(ctx context.Context, req resource.ValidateCo
 		return
 	}
 	if m.identifiedBy() == "" {
-		resp.Diagnostics.AddError("For whom is the reservation?",
-			"Set hardware, client_id or duid for a device, or circuit_id, remote_id or relay_id for a place.")
+		resp.Diagnostics.AddError("Missing client identifier",
+			"Set hardware, client_id or duid for a device, or circuit_id, remote_id or relay_id for a port.")
 	}
 	if !m.Address.IsUnknown() && !m.Subnet.IsUnknown() && m.Address.ValueString()+m.Subnet.ValueString() == "" {
-		resp.Diagnostics.AddAttributeError(path.Root("address"), "Which address?",
-			"Set address, or set subnet: then the cluster chooses a free address there.")
+		resp.Diagnostics.AddAttributeError(path.Root("address"), "Missing address or subnet",
+			"Set address, or set subnet to let the cluster choose a free address in it.")
 	}
 }
 
-// ModifyPlan implements resource.ResourceWithModifyPlan. It says what stays as it is.
+// ModifyPlan implements resource.ResourceWithModifyPlan. It marks the attributes that stay unchanged.
 func (*reservations) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest,
 	resp *resource.ModifyPlanResponse,
 ) {
@@ -148,8 +148,8 @@ func (r *reservations) Create(ctx context.Context, req resource.CreateRequest,
 	resp.Diagnostics.Append(resp.Private.SetKey(ctx, revisionKey, revision(made))...)
 }
 
-// revisionKey is where Terraform keeps which state of the record it has seen: a change of another one is
-// refused.
+// revisionKey is the key under which Terraform stores the last revision of the reservation that it has seen.
+// The cluster refuses a change that is based on another revision.
 const revisionKey = "revision"
 
 func revision(r *adminv1.Reservation) []byte {
@@ -157,7 +157,7 @@ func revision(r *adminv1.Reservation) []byte {
 }
 
 func seen(value []byte) (revision uint64) {
-	_ = json.Unmarshal(value, &revision) // None: whatever the record is.
+	_ = json.Unmarshal(value, &revision) // Without a revision, any revision is accepted.
 	return revision
 }
 
@@ -207,7 +207,7 @@ func (r *reservations) Update(ctx context.Context, req resource.UpdateRequest,
 	resp.Diagnostics.Append(resp.Private.SetKey(ctx, revisionKey, revision(made))...)
 }
 
-// Delete implements resource.Resource. That somebody else has deleted the record already is as good.
+// Delete implements resource.Resource. It also succeeds if the reservation is already deleted.
 func (r *reservations) Delete(ctx context.Context, req resource.DeleteRequest,
 	resp *resource.DeleteResponse,
 ) {
@@ -228,12 +228,12 @@ func (r *reservations) Delete(ctx context.Context, req resource.DeleteRequest,
 	}
 }
 
-// ImportState implements resource.ResourceWithImportState. The ID is the address, or the number.
+// ImportState implements resource.ResourceWithImportState. The ID is the reservation's address or number.
 func (r *reservations) ImportState(ctx context.Context, req resource.ImportStateRequest,
 	resp *resource.ImportStateResponse,
 ) {
 	address, notAddress := spellAddress(req.ID)
-	number, _ := strconv.ParseUint(req.ID, 10, 64) // 0, which no record has, if it is an address.
+	number, _ := strconv.ParseUint(req.ID, 10, 64) // An address gives 0, which no reservation has.
 	found, err := r.find(ctx, func(one *adminv1.Reservation) bool {
 		return notAddress == nil && one.GetAddress() == address || numbered(number)(one)
 	})
@@ -242,10 +242,10 @@ func (r *reservations) ImportState(ctx context.Context, req resource.ImportState
 		report(&resp.Diagnostics, &reservation{}, err)
 	case found == nil:
 		resp.Diagnostics.AddError("There is no reservation of "+req.ID,
-			"Write its address, as in 10.67.0.12. This shows all: dhcpctl reservation list")
+			"Use the reserved address, such as 10.67.0.12. To list all reservations: dhcpctl reservation list")
 	case found.GetNumber() == 0:
 		resp.Diagnostics.AddError(req.ID+" is reserved in the configuration file",
-			"Terraform manages reservations beside the configuration. Remove this one there, and create it here.")
+			"Terraform cannot manage that file. Remove the reservation from it, then create it with Terraform.")
 	default:
 		now := fromAPI(found)
 		resp.Diagnostics.Append(resp.State.Set(ctx, &now)...)

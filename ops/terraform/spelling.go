@@ -16,7 +16,7 @@ import (
 	"port67/storage/text"
 )
 
-// spelling reads a value in any way that it may be written, and returns the usual one.
+// spelling parses a value in any accepted form, and returns its canonical form.
 type spelling func(string) (string, error)
 
 func plain(s string) (string, error) { return s, nil }
@@ -24,12 +24,12 @@ func plain(s string) (string, error) { return s, nil }
 func spellHardware(s string) (string, error) {
 	b, err := config.ParseHardware(text.Trim(s))
 	if err == nil && len(b) != 6 {
-		err = fmt.Errorf("%q is no hardware address: write as in 02:67:00:00:00:01", s)
+		err = fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", s)
 	}
 	return config.FormatHardware(b), err
 }
 
-// spellHex returns the spelling of octets that parse reads.
+// spellHex returns the spelling for the octets that parse accepts.
 func spellHex(parse func(string) ([]byte, error)) spelling {
 	return func(s string) (string, error) {
 		b, err := parse(text.Trim(s))
@@ -40,7 +40,7 @@ func spellHex(parse func(string) ([]byte, error)) spelling {
 func spellAddress(s string) (string, error) {
 	a, err := netip.ParseAddr(s)
 	if err != nil {
-		return "", fmt.Errorf("%q is no IP address: write as in 10.67.0.12", s)
+		return "", fmt.Errorf("%q is not an IP address: use the form 10.67.0.12", s)
 	}
 	return a.String(), nil
 }
@@ -49,42 +49,42 @@ func spellPrefix(s string) (string, error) {
 	p, err := netip.ParsePrefix(s)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("%q is no prefix: write as in 10.67.0.0/16", s)
+		return "", fmt.Errorf("%q is not a prefix: use the form 10.67.0.0/16", s)
 	case p != p.Masked():
-		return "", fmt.Errorf("%s is an address in the subnet %v: write the subnet", s, p.Masked())
+		return "", fmt.Errorf("%s is an address in the subnet %v: use the subnet's prefix", s, p.Masked())
 	}
 	return p.String(), nil
 }
 
-// Description and the next three make a spelling a validator of texts and of sets of texts.
+// Description and the next three methods make a spelling a validator of strings and of sets of strings.
 func (spelling) Description(context.Context) string {
-	return "is written in a way that the cluster reads"
+	return "must be in a format that the cluster accepts"
 }
 
-// MarkdownDescription is Description.
+// MarkdownDescription returns the same text as Description.
 func (s spelling) MarkdownDescription(ctx context.Context) string { return s.Description(ctx) }
 
-// ValidateString refuses what nobody can read.
+// ValidateString refuses a value that cannot be parsed.
 func (s spelling) ValidateString(_ context.Context, req validator.StringRequest,
 	resp *validator.StringResponse,
 ) {
 	if v := req.ConfigValue; v.ValueString() != "" {
 		if _, err := s(v.ValueString()); err != nil {
-			resp.Diagnostics.AddAttributeError(req.Path, "This cannot be read", err.Error())
+			resp.Diagnostics.AddAttributeError(req.Path, "Invalid value", err.Error())
 		}
 	}
 }
 
-// ValidateSet does so with each element.
+// ValidateSet validates each element of a set.
 func (s spelling) ValidateSet(_ context.Context, req validator.SetRequest, resp *validator.SetResponse) {
 	for _, v := range texts(req.ConfigValue.Elements()) {
 		if _, err := s(v); err != nil {
-			resp.Diagnostics.AddAttributeError(req.Path, "This cannot be read", err.Error())
+			resp.Diagnostics.AddAttributeError(req.Path, "Invalid value", err.Error())
 		}
 	}
 }
 
-// texts returns those of values that are known.
+// texts returns the strings of all known values.
 func texts(values []attr.Value) (out []string) {
 	for _, v := range values {
 		if s, ok := v.(types.String); ok && !s.IsUnknown() {
@@ -94,8 +94,8 @@ func texts(values []attr.Value) (out []string) {
 	return out
 }
 
-// meaning returns the same for two values that differ only in how they are written: an empty text, set or map
-// is like none, and so is false.
+// meaning returns the same string for two values that differ only in spelling. An empty string, set or map
+// equals null, and so does false.
 func meaning(v attr.Value, s spelling) string {
 	usual := func(written string) string {
 		if read, err := s(written); err == nil {
@@ -128,8 +128,8 @@ func meaning(v attr.Value, s spelling) string {
 	return strings.Join(words, "\n")
 }
 
-// keep leaves in place how a value was written before, if it still means the same. In a plan Terraform does
-// not allow that where one of them is left out.
+// keep preserves the previous spelling of a value whose meaning has not changed. In a plan, Terraform does
+// not allow this if one of the two values is null.
 func keep[V attr.Value](now *V, before V, s spelling, plan bool) {
 	switch {
 	case before.IsUnknown(), before.IsNull(), plan && (*now).IsNull():
@@ -138,7 +138,7 @@ func keep[V attr.Value](now *V, before V, s spelling, plan bool) {
 	}
 }
 
-// unknown says whether v, or a part of it, is known only when other resources are there.
+// unknown reports whether v, or a part of it, depends on resources that do not exist yet.
 func unknown(v attr.Value) bool {
 	var parts []attr.Value
 	switch v := v.(type) {

@@ -15,7 +15,7 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// The example of the manual works as it stands, by its commands and with a token.
+// The example in the manual works unchanged, with its commands and a token.
 func TestManual(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations/terraform.md")
 	if err != nil {
@@ -57,7 +57,8 @@ func TestManual(t *testing.T) {
 	n.unchanged()
 }
 
-// The cluster chooses an address, which the reservation keeps when other things change; in another subnet it has another.
+// The cluster chooses an address, which the reservation keeps when other attributes change. In another
+// subnet, the reservation gets a new address.
 func TestReservation_Chosen(t *testing.T) {
 	n := newNetwork(t)
 	const resource = `
@@ -93,7 +94,8 @@ output "address" { value = port67_reservation.a.address }
 	}
 }
 
-// Two people apply at once, and each run makes several reservations at a time: nobody gets an address twice.
+// Two users apply at the same time, and each run creates several reservations in parallel. No address is
+// reserved twice.
 func TestReservation_AtOnce(t *testing.T) {
 	n := newNetwork(t)
 	var both sync.WaitGroup
@@ -124,7 +126,7 @@ resource "port67_reservation" "a" {
 	}
 }
 
-// However a value is written, a plan after the apply is empty, and it is another way to write it that changes nothing.
+// For every spelling of a value, the plan after the apply is empty. A change of the spelling changes nothing.
 func TestReservation_Spelling(t *testing.T) {
 	n := newNetwork(t)
 	n.apply(`
@@ -176,8 +178,8 @@ resource "port67_reservation" "six" {
 	n.unchanged()
 }
 
-// What others delete is made again, what they change is changed back, and a change that Terraform has not seen is
-// not overwritten.
+// Terraform recreates a reservation that others deleted, and reverts their changes. It does not overwrite a
+// change that it has not seen.
 func TestReservation_ByOthers(t *testing.T) {
 	n := newNetwork(t)
 	const resource = `
@@ -214,7 +216,7 @@ resource "port67_reservation" "a" {
 	n.must("apply", "saved")
 }
 
-// An import is followed by an empty plan. What Terraform cannot manage is not imported.
+// The plan after an import is empty. Reservations that Terraform cannot manage are not imported.
 func TestReservation_Import(t *testing.T) {
 	n := newNetwork(t)
 	n.others(&adminv1.ReservationChange{Reservation: &adminv1.Reservation{
@@ -230,7 +232,7 @@ resource "port67_reservation" "a" {
 `)
 	n.must("init")
 	for id, want := range map[string]string{
-		"10.67.0.21": "no reservation of 10.67.0.21", "10.67.0.100": "in the configuration file", "printer": "Write its address",
+		"10.67.0.21": "no reservation of 10.67.0.21", "10.67.0.100": "in the configuration file", "printer": "Use the reserved address",
 	} {
 		if out, err := n.run(n.dir, "import", "port67_reservation.a", id); err == nil || !strings.Contains(out, want) {
 			t.Errorf("import of %s: %v, want %q:\n%s", id, err, want, out)
@@ -240,7 +242,7 @@ resource "port67_reservation" "a" {
 	n.unchanged()
 }
 
-// A refusal stands at the attribute that caused it, and changes nothing.
+// A refusal is reported at the attribute that caused it, and changes nothing.
 func TestReservation_Refused(t *testing.T) {
 	type refusal struct{ line, others, want string }
 	const device = `hardware = ["02:67:00:00:00:02"]`
@@ -254,9 +256,9 @@ func TestReservation_Refused(t *testing.T) {
 			{`hostname = "a b"`, "address = \"10.67.0.21\"\n" + device, "hostname"},
 		},
 		"by the provider": {
-			{`hardware = ["02:67:00:00:00"]`, `address = "10.67.0.21"`, "is no hardware address"},
+			{`hardware = ["02:67:00:00:00"]`, `address = "10.67.0.21"`, "is not a hardware address"},
 			{`address = "10.67.0"`, device, "is no IP address"},
-			{`subnet = "10.67.1.0/16"`, device, "write the subnet"},
+			{`subnet = "10.67.1.0/16"`, device, "use the subnet's prefix"},
 			{"", `address = "10.67.0.21"`, "For whom"},
 			{"", device, "Which address?"},
 		},
@@ -292,7 +294,7 @@ func TestReservation_Refused(t *testing.T) {
 	}
 }
 
-// Values that are known only when a machine is there can be planned, and so can the settings of the provider.
+// A plan works with values that are known only once a machine exists, also in the provider's settings.
 func TestReservation_KnownLater(t *testing.T) {
 	n := newNetwork(t)
 	n.apply(`
@@ -309,7 +311,7 @@ resource "port67_reservation" "a" {
 `)
 }
 
-// What a configuration can look up.
+// The data sources return subnets, reservations and leases.
 func TestLookup(t *testing.T) {
 	n := newNetwork(t)
 	n.apply(`
@@ -352,7 +354,7 @@ output "address" { value = data.port67_lease.a.address }
 	}
 }
 
-// A provider that does not reach the cluster says what is missing.
+// A provider that cannot reach the cluster reports what is missing.
 func TestProvider_Settings(t *testing.T) {
 	n := newNetwork(t)
 	n.write(n.dir, "main.tf", head)
@@ -360,7 +362,7 @@ func TestProvider_Settings(t *testing.T) {
 	const look = `data "port67_subnet" "a" { prefix = "10.67.0.0/16" }` + "\n"
 	n.refused(look+`provider "port67" { servers = ["127.0.0.1:1"] }`, "No node of the cluster answers")
 	n.refused(look+`provider "port67" { ca = "nowhere.crt" }`, "nowhere.crt: no such file")
-	n.refused(look+`provider "port67" { token = "p67_nobody" }`, "does not allow this")
+	n.refused(look+`provider "port67" { token = "p67_nobody" }`, "Access to the cluster was denied")
 	saved := n.dir + "/port67"
 	if err := os.Mkdir(saved, 0o700); err != nil {
 		t.Fatal(err)
@@ -371,6 +373,6 @@ func TestProvider_Settings(t *testing.T) {
 	n.environ = append(os.Environ(), "XDG_CONFIG_HOME="+n.dir)
 	n.apply(look + `provider "port67" { context = "lab" }`)
 	n.refused(look+`provider "port67" { context = "office" }`, "context office: not found")
-	n.refused(look+`provider "port67" {}`, "say where the nodes are")
+	n.refused(look+`provider "port67" {}`, "no nodes are configured")
 	n.refused(look+`provider "port67" { servers = ["n1.example.org"] }`, "ca: missing")
 }
