@@ -1,38 +1,38 @@
-# make            print the verbs
-# make run        a three-node cluster in network namespaces, and a client that gets a lease from it (root)
-# make check      what to run while working: format, lint, unit tests without the race detector
-# make test       all unit tests, a sample of the simulator, and a real cluster that loses its leader (root)
-# make verify     all other checks: race detector, linter, lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
-# make build      bin/port67d, bin/dhcpctl and its manual pages in build/man
-# make install    copies them and the documentation below PREFIX, by default /usr/local (root)
-# make lint       golangci-lint; changes nothing
-# make alerts     the alert rules for Prometheus, by its own tool
-# make format     gofmt
-# make lab        only the tests with real clients and processes in network namespaces; some: make lab LAB=TestClients (root)
-# make race       only the unit tests under the race detector
-# make fuzz       every fuzz target for a minute each, or so long: make fuzz TIME=10m; one: make fuzz FUZZ=logcodec
-# make inputs     every fuzz target with changed inputs, the same each time; others: make inputs SEED=67
-# make corpora    keeps what fuzzing has found worth trying, for the next run anywhere
-# make sim        seeded worlds with faults: make sim SEEDS=100000 FROM=1
-# make chaos      faults of every kind on real processes, and a judge: make chaos TIME=10m SEED=67 (root)
-# make bench      perfdhcp against this cluster, Kea, a Kea pair and ISC dhcpd; writes docs/performance.md (root)
-# make stages     what each stage of an exchange costs a processor, and what it cost in the last release
-# make conformance  the same packets to this server, Kea, dhcpd and dnsmasq; writes docs/conformance.md (root)
-# make mutants    plants bugs, one at a time, and wants the simulator to notice each
-# make golden     keeps what this release writes, to be read for ever: make golden RELEASE=1.2.3
-# make release    checks that all is there for a release, and sets its tag: make release RELEASE=1.2.3; pushes nothing
-# make packages   .deb and .rpm in build/packages: make packages RELEASE=1.2.3
-# make image      a container's image there, without a container engine: make image RELEASE=1.2.3
-# make terraform  the provider for Terraform and OpenTofu, below PLUGINS, by default in the home folder: make terraform RELEASE=1.2.3
-# make manifests  reads those for Kubernetes, Compose and Ansible as these do
-# make vulnerabilities  what the programs call and is known to be vulnerable; asks vuln.go.dev, or DB=file:///FOLDER
-# make proto      generated Go from proto/
+# make            list the targets
+# make run        start a three-node cluster in network namespaces, and a client that gets a lease from it (root)
+# make check      run the quick checks: formatting, linter, unit tests without the race detector
+# make test       run all unit tests, a sample of the simulator, and a real cluster that loses its leader (root)
+# make verify     run all other checks: race detector, linter, lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
+# make build      build bin/port67d, bin/dhcpctl, and the manual pages in build/man
+# make install    install the programs and the documentation under PREFIX, by default /usr/local (root)
+# make lint       run golangci-lint, without changing files
+# make alerts     check the Prometheus alert rules with promtool
+# make format     run gofmt
+# make lab        run only the tests with real clients and processes in network namespaces; to select tests: make lab LAB=TestClients (root)
+# make race       run only the unit tests, under the race detector
+# make fuzz       fuzz every target for a minute; for longer: make fuzz TIME=10m; to select targets: make fuzz FUZZ=logcodec
+# make inputs     run every fuzz target with a fixed set of mutated inputs; for another set: make inputs SEED=67
+# make corpora    save the inputs that fuzzing has found, so that later runs on any machine start from them
+# make sim        run simulations with faults: make sim SEEDS=100000 FROM=1
+# make chaos      inject faults into real processes, and check the guarantees: make chaos TIME=10m SEED=67 (root)
+# make bench      run perfdhcp against Port67, Kea, a Kea pair and ISC dhcpd; writes docs/performance.md (root)
+# make stages     compare the processor time of each stage of an exchange with the last release
+# make conformance  send the same packets to Port67, Kea, ISC dhcpd and dnsmasq; writes docs/conformance.md (root)
+# make mutants    plant bugs, one at a time, and check that the simulator finds each
+# make golden     save samples of this release's data, which all later releases must read: make golden RELEASE=1.2.3
+# make release    check that a release is complete, and tag it: make release RELEASE=1.2.3; pushes nothing
+# make packages   build .deb and .rpm packages in build/packages: make packages RELEASE=1.2.3
+# make image      build a container image in build/packages, without a container engine: make image RELEASE=1.2.3
+# make terraform  install the provider for Terraform and OpenTofu under PLUGINS, by default in the home folder: make terraform RELEASE=1.2.3
+# make manifests  validate the files for Kubernetes, Compose and Ansible
+# make vulnerabilities  list known vulnerabilities in code that the programs call; queries vuln.go.dev, or DB=file:///FOLDER
+# make proto      generate Go code from proto/
 # make docs       generated documentation
-# make clauses    where code and tests cite which clause of an RFC, in build/clauses.md
-# make clean      what the other verbs made
+# make clauses    list the RFC clauses that code and tests cite, in build/clauses.md
+# make clean      remove the output of the other targets
 
 SHELL := /bin/bash -o pipefail
-# sudo forgets where Go was installed.
+# sudo removes Go's folder from PATH.
 export PATH := $(PATH):/usr/local/go/bin
 GO    ?= go
 # LAB selects tests of the lab: make lab LAB=TestClients. JOBS limits how many of them run at the same time.
@@ -47,7 +47,7 @@ FUZZ  ?= .
 help:
 	@sed -n 's/^# make /make /p' Makefile
 
-# Without cgo the programs need no library, and run on any distribution.
+# Without cgo, the programs need no shared libraries, and run on any distribution.
 build:
 	CGO_ENABLED=0 $(GO) build -o bin/ ./cmd/...
 	bin/dhcpctl man build/man
@@ -100,7 +100,7 @@ format:
 fuzz:
 	@GO=$(GO) .ci/fuzz $(TIME) '$(FUZZ)'
 
-# Fuzzing itself needs a build of its own of all libraries, and finds other inputs each time.
+# Real fuzzing needs a separate build of all libraries, and tries different inputs each time.
 inputs:
 	@mkdir -p build/corpora && tar -C build/corpora -xzf .ci/corpora.tar.gz
 	$(GO) build -o build/inputs ./internal/inputs
@@ -109,15 +109,15 @@ inputs:
 corpora:
 	@GO=$(GO) .ci/fuzz keep
 
-# SEEDS is how many worlds to play, FROM the seed of the first
+# SEEDS is the number of simulations, and FROM is the first seed.
 SEEDS ?= 1000
 FROM  ?= 1
 sim:
 	$(GO) build -o build/sim ./internal/sim/play
 	@exec build/sim -seeds $(SEEDS) -from $(FROM)
 
-# SEED is the schedule; 0: another one each time. Under an odd one all nodes are on one link, under an even one in three
-# racks behind routers. Several are played one after the other.
+# SEED selects the schedule of faults; 0 chooses a new seed each time. With an odd seed, all nodes are on one link. With an
+# even seed, they are in three racks behind routers. Several seeds run one after the other.
 SEED ?= 0
 chaos: TIME := 10m
 chaos: packages-run
@@ -138,7 +138,7 @@ mutants:
 	@exec nice -n 19 build/mutants
 
 golden:
-	@test -n '$(RELEASE)' || { echo 'which release? make golden RELEASE=1.2.3'; exit 1; }
+	@test -n '$(RELEASE)' || { echo 'RELEASE is not set: make golden RELEASE=1.2.3'; exit 1; }
 	$(GO) test -count 1 ./cluster/logcodec -run TestGolden -release '$(RELEASE)'
 
 release:
@@ -151,7 +151,7 @@ packages:
 image:
 	@GO=$(GO) RELEASE=$(RELEASE) ops/deploy/build image
 
-# A module of its own, which go vet and go test do not see from here.
+# The provider is a separate module, so go vet and go test in this folder do not include it.
 test-terraform: tofu
 	cd ops/terraform && $(GO) vet ./... && PATH="$$PATH:$(CURDIR)/build/bin" $(GO) test ./...
 
@@ -168,12 +168,12 @@ manifests:
 	@.ci/packages ansible-lint
 	cd ops/deploy/ansible && ansible-lint --offline --strict -q site.yaml
 
-# make verify tells what this finds and goes on: no change is at fault for what became known, or for a database out of
-# reach. 3: something was found.
+# make verify reports the findings and continues, because a change is not to blame for a newly published vulnerability or an
+# unreachable database. Exit code 3 means that vulnerabilities were found.
 DB ?= https://vuln.go.dev
 vulnerabilities:
 	@$(GO) tool -modfile=.ci/deploy.mod govulncheck -db '$(DB)' ./cmd/... || { status=$$?; \
-		[ $$status = 3 ] || echo 'nothing is known now: is $(DB) within reach?'; exit $$status; }
+		[ $$status = 3 ] || echo 'vulnerabilities were not checked: is $(DB) reachable?'; exit $$status; }
 
 proto:
 	@.ci/packages protobuf-compiler libprotobuf-dev
@@ -190,12 +190,12 @@ clauses:
 clean:
 	rm -rf bin build
 
-# The packages of Debian that a verb needs beside make and Go. Their services are not started. The race detector
-# needs a C compiler, the download of modules the certificates of the public authorities.
+# The Debian packages that the targets need in addition to make and Go. Their services are not started. The race detector
+# needs a C compiler, and downloading modules needs the public CA certificates.
 packages-run:
 	@.ci/packages ca-certificates udhcpc iproute2 nftables
 
-# On other distributions it is enough that these programs are there.
+# On other distributions, it is enough that these programs are installed.
 packages-test:
 	@type git ip udhcpc >/dev/null 2>&1 || .ci/packages git iproute2 udhcpc
 

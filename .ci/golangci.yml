@@ -7,9 +7,9 @@ linters:
   enable: [errcheck, errorlint, exhaustive, govet, ineffassign, nolintlint, staticcheck, unused]
   settings:
     errorlint:
-      errorf: false # Whether callers may test the cause is a choice: %w or %v.
+      errorf: false # Whether callers may test the cause is a deliberate choice between %w and %v.
     exhaustive:
-      explicit-exhaustive: true # Closed sums say //exhaustive:enforce.
+      explicit-exhaustive: true # Switches that must be complete are marked with //exhaustive:enforce.
     govet:
       enable-all: true
       disable: [fieldalignment, shadow]

@@ -1,8 +1,8 @@
 //go:build ignore
 
-// Package main has two programs with modules of their own, those of .ci/deploy.mod: image.go for make image,
-// and this one for make manifests, which reads the manifests as Kubernetes and Compose do, and says what is
-// unknown or of the wrong type.
+// Package main contains two programs whose dependencies are listed in .ci/deploy.mod: image.go for make
+// image, and check.go for make manifests. The latter parses the manifests as Kubernetes and Compose do, and
+// reports unknown keys and wrong types.
 //
 // This package is a shell.
 package main

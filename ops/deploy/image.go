@@ -3,7 +3,7 @@
 package main
 
 // This program writes a container image without a container engine: image RELEASE STAGE OUT, where STAGE is
-// the folder that ops/deploy/build fills. The same commit makes the same image, octet by octet.
+// the folder that ops/deploy/build fills. The same commit always gives the same image, byte for byte.
 
 import (
 	"archive/tar"
@@ -23,12 +23,12 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// user is who the node runs as, and its group.
+// user is the user ID and group ID of the node.
 const user = 6767
 
-// capabilities is the attribute security.capability of a program that runs with CAP_NET_BIND_SERVICE,
-// CAP_NET_ADMIN and CAP_NET_RAW, bits 10, 12 and 13, whoever starts it (capabilities(7), vfs_cap_data).
-// Engines give such rights to root alone otherwise.
+// capabilities is the security.capability attribute that gives a program CAP_NET_BIND_SERVICE, CAP_NET_ADMIN
+// and CAP_NET_RAW (bits 10, 12 and 13), whichever user starts it (capabilities(7), vfs_cap_data). Without the
+// attribute, engines grant these capabilities only to root.
 const capabilities = "\x01\x00\x00\x02" + "\x00\x34\x00\x00" + "\x00\x00\x00\x00" +
 	"\x00\x00\x00\x00\x00\x00\x00\x00"
 
@@ -76,11 +76,11 @@ func write(release, stage, out string) error {
 	return tarball.WriteToFile(out, tag, image)
 }
 
-// config is what an engine is told. Containerfile says the same.
+// config returns the image's configuration for the engine. Containerfile has the same settings.
 func config(image v1.Image, release string, created time.Time) *v1.ConfigFile {
 	file, err := image.ConfigFile()
 	if err != nil {
-		panic(err) // It was made from memory a moment ago.
+		panic(err) // The image was just built in memory.
 	}
 	file = file.DeepCopy()
 	file.Created = v1.Time{Time: created}
@@ -114,7 +114,7 @@ type entry struct {
 	attributes map[string]string
 }
 
-// root is the file system: two programs without libraries, who they run as, and folders that are theirs.
+// root returns the file system of the image: two static programs, their user, and their folders.
 func root(stage string, created time.Time) ([]byte, error) {
 	var entries []entry
 	for _, dir := range []string{"etc", "etc/port67", "run", "usr", "usr/bin", "usr/share", "usr/share/doc",

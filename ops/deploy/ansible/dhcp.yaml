@@ -1,4 +1,4 @@
-# What a new cluster begins with; afterwards it is changed by dhcpctl config apply.
+# The initial configuration of a new cluster. Make later changes with dhcpctl config apply.
 lease: {default: 1h}
 subnets:
   - prefix: 10.67.0.0/16

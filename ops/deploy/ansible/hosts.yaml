@@ -1,5 +1,5 @@
 ---
-# An example. port67_address is where the other nodes find this one.
+# An example inventory. port67_address is the address at which the other nodes reach the node.
 port67:
   hosts:
     n1.example.org: {port67_name: n1, port67_address: 10.67.0.2}

@@ -1,5 +1,6 @@
 ---
-# Installs, founds, grows, changes and upgrades a cluster, one host after the other; a host that fails ends it:
+# Installs, creates, extends, reconfigures and upgrades a cluster, one host at a time. The run stops at the
+# first host that fails:
 #   ansible-playbook -i hosts.yaml -e port67_package=/tmp/port67_1.2.3_amd64.deb site.yaml
 - name: Port67
   hosts: port67

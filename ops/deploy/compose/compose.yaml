@@ -1,15 +1,15 @@
-# Three nodes on one machine, each with an address of its own on the link behind ${LINK}. To try a cluster; it
-# survives a node, not the machine. For one node on each of three machines see host.yaml. Founding and joining:
-# docs/operations/containers.md.
+# Three nodes on one machine, each with its own address on the network of the interface ${LINK}. Use this
+# file to try a cluster: it survives the loss of a node, but not of the machine. For one node on each of
+# three machines, see host.yaml. To create and join a cluster, see docs/operations/containers.md.
 name: port67
 
 x-node: &node
-  image: port67:${RELEASE:?which release? RELEASE=1.2.3}
+  image: port67:${RELEASE:?set the release, such as RELEASE=1.2.3}
   restart: unless-stopped
-  stop_grace_period: 1m # It drains.
+  stop_grace_period: 1m # The node drains before it stops.
   read_only: true
   cap_drop: [ALL]
-  # The program brings these; no-new-privileges would take them away again.
+  # port67d has these as file capabilities; no-new-privileges would disable them.
   cap_add: [NET_BIND_SERVICE, NET_RAW, NET_ADMIN]
   tmpfs: [/run/port67]
   configs: [{source: dhcp, target: /etc/port67/dhcp.yaml}]
@@ -32,7 +32,7 @@ services:
     volumes: ["n3:/var/lib/port67"]
 
 networks:
-  # Clients broadcast, and a bridge of the engine's own keeps that from the containers.
+  # Clients send broadcasts, which the engine's default bridge does not pass to the containers.
   link:
     driver: macvlan
     driver_opts: {parent: "${LINK:-eth0}"}

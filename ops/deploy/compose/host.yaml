@@ -1,16 +1,16 @@
-# One node, on the network of its machine; the same file on every machine. ADDRESS is the machine's own.
-# Founding and joining: docs/operations/containers.md.
+# One node on the host network. Use the same file on every machine, with ADDRESS set to the machine's
+# address. To create and join a cluster, see docs/operations/containers.md.
 name: port67
 
 services:
   port67:
-    image: port67:${RELEASE:?which release? RELEASE=1.2.3}
+    image: port67:${RELEASE:?set the release, such as RELEASE=1.2.3}
     restart: unless-stopped
-    stop_grace_period: 1m # It drains.
+    stop_grace_period: 1m # The node drains before it stops.
     network_mode: host
     read_only: true
     cap_drop: [ALL]
-    # The program brings these; no-new-privileges would take them away again.
+    # port67d has these as file capabilities; no-new-privileges would disable them.
     cap_add: [NET_BIND_SERVICE, NET_RAW, NET_ADMIN]
     environment:
       PORT67_PEER_LISTEN: ${ADDRESS:?which address has this machine? ADDRESS=10.67.0.2}:6701

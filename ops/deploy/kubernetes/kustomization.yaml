@@ -1,4 +1,4 @@
-# kubectl apply -k .; then docs/operations/containers.md
+# Run kubectl apply -k ., then continue with docs/operations/containers.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: port67
@@ -7,5 +7,5 @@ images:
   - {name: port67, newName: registry.example.org/port67, newTag: 0.1.0}
 configMapGenerator:
   - {name: port67, files: [dhcp.yaml]}
-# The cluster has its configuration from dhcpctl once it is founded: a change here restarts nobody.
+# An existing cluster is configured with dhcpctl, so a change of this file must not restart the pods.
 generatorOptions: {disableNameSuffixHash: true}

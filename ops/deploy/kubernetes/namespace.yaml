@@ -2,5 +2,5 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: port67
-  # Only privileged pods may use the network of their machine.
+  # Only privileged pods may use the host network.
   labels: {pod-security.kubernetes.io/enforce: privileged}

@@ -1,5 +1,5 @@
-# Three nodes on the network of three machines. Clients and relay agents know the machines' addresses, so each node
-# stays where its volume is: give storageClassName one of local disks.
+# Three nodes on the host networks of three machines. Clients and relay agents know the machines' addresses,
+# so each node must stay on the machine with its volume: set storageClassName to a class of local disks.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,7 +10,7 @@ spec:
   serviceName: port67
   selector:
     matchLabels: {app.kubernetes.io/name: port67}
-  # After all have stopped none is ready before a second one runs. Updates still go one by one.
+  # After all pods have stopped, no pod is ready until a second pod runs. Updates still go one pod at a time.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
@@ -21,8 +21,8 @@ spec:
       hostNetwork: true
       dnsPolicy: Default
       automountServiceAccountToken: false
-      enableServiceLinks: false # Their variables would look like settings of the node.
-      # The end of a pod is a SIGTERM, and a node drains then by itself: there is nothing for a preStop hook to do.
+      enableServiceLinks: false # Their variables would be mistaken for node settings.
+      # A node drains when it gets SIGTERM, so no preStop hook is needed.
       terminationGracePeriodSeconds: 60
       affinity:
         podAntiAffinity:
@@ -35,7 +35,7 @@ spec:
         runAsUser: 6767
         runAsGroup: 6767
         fsGroup: 6767
-        # Always would open the files of a node to its group at each start.
+        # The policy Always would give the group access to the node's files at each start.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       containers:
@@ -50,13 +50,14 @@ spec:
             - {name: PORT67_PEER_LISTEN, value: "$(ADDRESS):6701"}
             - {name: PORT67_ADMIN_LISTEN, value: "$(ADDRESS):6702"}
             - {name: PORT67_METRICS_LISTEN, value: "127.0.0.1:6703"}
-            # The folder above belongs to the machine's root, and a node wants one of its own.
+            # The parent folder belongs to the machine's root user, and a node must own its data folder.
             - {name: PORT67_DATA, value: /var/lib/port67/node}
-          ports: # On the machine's network these keep two nodes from one machine.
+          ports: # On the host network, these ports keep two nodes from running on the same machine.
             - {name: dhcp, containerPort: 67, hostPort: 67, protocol: UDP}
             - {name: peer, containerPort: 6701, hostPort: 6701}
             - {name: admin, containerPort: 6702, hostPort: 6702}
-          # It waits until it is founded or joins; a start after a day changes nothing.
+          # The node waits until it creates or joins a cluster. A restart after a day of waiting does no
+          # harm.
           startupProbe:
             httpGet: {host: 127.0.0.1, port: 6703, path: /healthz}
             periodSeconds: 10
@@ -70,7 +71,7 @@ spec:
             periodSeconds: 5
           securityContext:
             readOnlyRootFilesystem: true
-            # The program brings these three. allowPrivilegeEscalation: false would take them away again.
+            # port67d has these as file capabilities. allowPrivilegeEscalation: false would disable them.
             capabilities: {drop: [ALL], add: [NET_BIND_SERVICE, NET_RAW, NET_ADMIN]}
           resources:
             requests: {cpu: 250m, memory: 256Mi}
@@ -97,7 +98,7 @@ spec:
   selector: {app.kubernetes.io/name: port67}
   ports: [{name: peer, port: 6701}]
 ---
-# Whoever empties a machine waits until the other nodes serve.
+# Draining a machine waits until the other nodes serve clients.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: port67}

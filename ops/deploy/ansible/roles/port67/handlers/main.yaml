@@ -1,5 +1,5 @@
 ---
-# A node that this run has started needs no other start.
+# A node that this run has just started needs no restart.
 - name: Wait until the cluster can do without this node
   ansible.builtin.command: dhcpctl cluster upgrade wait --steady {{ port67_steady }}
   changed_when: false

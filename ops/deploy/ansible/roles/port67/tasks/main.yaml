@@ -7,7 +7,7 @@
         src: "{{ port67_package }}"
         dest: "/var/cache/{{ port67_package | basename }}"
         mode: "0644"
-    # An older release may go back onto a node: docs/operations/upgrade.md.
+    # Downgrades are allowed, for rollbacks: see docs/operations/upgrade.md.
     - name: Install it on Debian
       ansible.builtin.apt: {deb: "/var/cache/{{ port67_package | basename }}", allow_downgrade: true}
       when: ansible_facts.os_family == "Debian"
@@ -20,8 +20,8 @@
       when: ansible_facts.os_family == "RedHat"
       notify: Restart the node
 
-# Red Hat's hosts have one that keeps clients and the other nodes out.
-- name: See whether firewalld runs
+# On Red Hat hosts, firewalld blocks clients and the other nodes by default.
+- name: Check whether firewalld is running
   ansible.builtin.command: firewall-cmd --state
   register: port67_firewalld
   changed_when: false
@@ -38,27 +38,28 @@
   ansible.builtin.template: {src: node.yaml.j2, dest: /etc/port67/node.yaml, mode: "0644"}
   notify: Restart the node
 
-# All hosts are asked, also those that --limit leaves out, and one that does not answer ends the run: a cluster
-# must not be founded beside another one.
-- name: See where nodes live
+# All hosts are checked, including those that --limit excludes. An unreachable host aborts the run, because a
+# second cluster must not be created next to an existing one.
+- name: Find the hosts that already have a node
   ansible.builtin.stat: {path: /var/lib/port67/format}
   delegate_to: "{{ item }}"
   loop: "{{ groups.port67 }}"
   register: port67_nodes
 
-- name: Found the cluster or join it
+- name: Create or join the cluster
   when: inventory_hostname not in port67_members
   vars:
     port67_members: "{{ port67_nodes.results | selectattr('stat.exists') | map(attribute='item') | list }}"
   block:
-    - name: Copy the first configuration
+    - name: Copy the initial configuration
       ansible.builtin.copy: {src: "{{ port67_config }}", dest: /etc/port67/dhcp.yaml, mode: "0644"}
       when: port67_members | length == 0
-    - name: Found the cluster
+    - name: Create the cluster
       ansible.builtin.command: port67d init --config /etc/port67/dhcp.yaml
       args: {creates: /var/lib/port67/format}
       when: port67_members | length == 0
-    # The token is a secret, why there is none is not. Ansible wants to know whom to ask also where nobody is asked.
+    # The token is a secret, but the error message is not. Ansible evaluates delegate_to even if the task is
+    # skipped, so it needs a default.
     - name: Get a token from a member
       ansible.builtin.command: dhcpctl cluster token
       delegate_to: "{{ port67_members | first | default(inventory_hostname) }}"
@@ -74,7 +75,7 @@
       failed_when: false
       no_log: true
       when: port67_members | length > 0
-    - name: Say why it has not joined
+    - name: Report why the node could not join
       ansible.builtin.fail: {msg: "{{ port67_token.stderr or port67_joined.stderr }}"}
       when: port67_members | length > 0 and [port67_token.rc, port67_joined.rc] | select | list | length > 0
 
@@ -82,18 +83,18 @@
   ansible.builtin.systemd_service: {name: port67, state: started, enabled: true, daemon_reload: true}
   register: port67_service
 
-# What an earlier run has changed without coming to the restart. The socket is as old as the process.
-- name: See what is newer than the node that runs
+# Detects changes of an earlier run that stopped before the restart. The socket is as old as the process.
+- name: Find files that are newer than the running node
   ansible.builtin.command: find /usr/bin/port67d /etc/port67/node.yaml -newercm /run/port67/admin.sock
   register: port67_newer
   changed_when: port67_newer.stdout | length > 0
   failed_when: false
   notify: Restart the node
 
-- name: Restart it, if something has changed
+- name: Restart the node if something has changed
   ansible.builtin.meta: flush_handlers
 
-- name: Wait until it answers
+- name: Wait until the node answers
   ansible.builtin.command: dhcpctl cluster status
   register: port67_status
   changed_when: false
