@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// What BOOTP (RFC 951) needs beside the rest.
+// This file has the steps and checks for BOOTP (RFC 951).
 
-// onlyDHCP are the options that mean something in DHCP alone (RFC 1534 §2, RFC 2132 §9).
+// onlyDHCP lists the options that have a meaning only in DHCP (RFC 1534 §2, RFC 2132 §9).
 var onlyDHCP = []byte{
 	optRequested, optLease, optOverload, optType, optServer, optList, optMessage, optMaxSize, optT1, optT2,
 }
@@ -18,15 +18,15 @@ const vendLen = 64
 // boot is a BOOTREQUEST with the magic cookie (RFC 1497): a message without a type.
 func boot(e ...Edit) Step { return Step{Edits: e} }
 
-// vend makes the vendor area what is given, and zeros behind it: no cookie, no options, no End.
+// vend sets the vendor area to b, padded with zeros, without a cookie, options or End.
 func vend(b ...byte) Edit {
 	return set(func(d *Draft) { d.Cookie, d.Options, d.Behind, d.NoEnd = nil, nil, b, true })
 }
 
-// bootreply expects a reply that is no DHCP message.
+// bootreply expects a reply that is not a DHCP message.
 func bootreply() Check { return kindOf(0) }
 
-// vendIs expects the vendor area to begin with these octets, and to be zero behind them.
+// vendIs expects the vendor area to contain these octets, followed by zeros.
 func vendIs(want ...byte) Check {
 	want = append(want, make([]byte, vendLen-len(want))...)
 	return see(func(r *Reply, _ *Memory) string {
@@ -42,7 +42,7 @@ func vendIs(want ...byte) Check {
 	})
 }
 
-// fileIs and snameIs expect a text in these fields, and zeros behind it.
+// fileIs and snameIs expect a text in these fields, followed by zeros.
 
 func fileIs(s string) Check  { return textIs("file", 108, 128, s) }
 func snameIs(s string) Check { return textIs("sname", 44, 64, s) }
@@ -62,10 +62,10 @@ func textIs(name string, at, size int, want string) Check {
 	})
 }
 
-// booted are the steps by which a client gets an address by BOOTP.
+// booted returns the steps by which a client gets an address over BOOTP.
 func booted(e ...Edit) []Step { return []Step{boot(e...).want(bootreply()).before()} }
 
-// inVendorArea expects all options to stand in the 64 octets of the vendor area.
+// inVendorArea expects all options to fit into the 64 octets of the vendor area.
 func inVendorArea() Check {
 	return that(func(r *Reply, _ *Memory) string {
 		used := 4 + 1 // Cookie and End.

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// The checks of which the table's expectations are made. All but silence fail when there is no reply.
+// This file has the checks that the table uses. All checks except silence fail if there is no reply.
 
 // silence expects no reply.
 func silence() Check {
@@ -21,7 +21,7 @@ func silence() Check {
 	}}
 }
 
-// see makes a check of a function that is not asked when there is no reply.
+// see turns f into a check. If there is no reply, the check fails without calling f.
 func see(f func(r *Reply, m *Memory) string) Check {
 	return Check{See: func(r *Reply, m *Memory) string {
 		if r == nil {
@@ -44,7 +44,7 @@ func offer() Check { return kindOf(typeOffer) }
 func ack() Check   { return kindOf(typeACK) }
 func nak() Check   { return kindOf(typeNAK) }
 
-// noDHCP expects silence or a reply that is no DHCP message.
+// noDHCP expects silence, or a reply that is not a DHCP message.
 func noDHCP() Check {
 	return Check{Silence: true, See: func(r *Reply, _ *Memory) string {
 		if r == nil || r.Kind() == 0 {
@@ -54,7 +54,7 @@ func noDHCP() Check {
 	}}
 }
 
-// yours expects yiaddr to be an address, inside to lie in a prefix, and notYours not to be one.
+// yours expects a specific yiaddr, inside expects yiaddr in a prefix, and notYours excludes an address.
 
 func yours(of func(m *Memory) netip.Addr) Check {
 	return see(func(r *Reply, m *Memory) string {
@@ -83,7 +83,7 @@ func inside(prefix string) Check {
 	})
 }
 
-// addrs expects the three other address fields.
+// addrs expects a value in one of the other three address fields.
 func addrs(name string, field func(r *Reply) netip.Addr, want func(m *Memory) netip.Addr) Check {
 	return see(func(r *Reply, m *Memory) string {
 		if field(r) == want(m) {
@@ -129,7 +129,7 @@ func toYours() Check {
 	})
 }
 
-// whither tells in words where a reply went.
+// whither describes the destination of a reply.
 func (r *Reply) whither(m *Memory) string {
 	a, port := r.Frame.Dst.Addr(), r.Frame.Dst.Port()
 	name := a.String()
@@ -148,7 +148,7 @@ func (r *Reply) whither(m *Memory) string {
 	return fmt.Sprintf("%s:%d", name, port)
 }
 
-// broadcast expects a reply to all on the link.
+// broadcast expects a reply that is broadcast on the link.
 func broadcast() Check {
 	return see(func(r *Reply, m *Memory) string {
 		switch {
@@ -171,7 +171,7 @@ func framed() Check {
 	})
 }
 
-// only expects no options but these, none expects none of these, every expects all of these.
+// only expects no options except these, none expects none of these, and every expects all of these.
 
 func only(codes ...byte) Check {
 	return see(func(r *Reply, _ *Memory) string {
@@ -209,7 +209,7 @@ func every(codes ...byte) Check {
 	})
 }
 
-// once expects each option to be there once at most.
+// once expects each option to occur at most once.
 func once() Check {
 	return see(func(r *Reply, _ *Memory) string {
 		var twice []byte
@@ -222,7 +222,7 @@ func once() Check {
 	})
 }
 
-// order expects these options in this order, whatever stands between them.
+// order expects these options in this order, with any other options between them.
 func order(codes ...byte) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		var got []byte
@@ -238,7 +238,7 @@ func order(codes ...byte) Check {
 	})
 }
 
-// begins expects these options first, ends this one last.
+// begins expects these options first, and ends expects this option last.
 
 func begins(codes ...byte) Check {
 	return see(func(r *Reply, _ *Memory) string {
@@ -252,7 +252,7 @@ func begins(codes ...byte) Check {
 
 func ends(code byte) Check {
 	return see(func(r *Reply, _ *Memory) string {
-		field := &Reply{} // Only the options field counts.
+		field := &Reply{} // Only the options field is checked.
 		field.field("options", r.Payload[headerLen+4:])
 		if got := field.codes(); len(got) == 0 || got[len(got)-1] != code {
 			return said("ends with ", got[max(0, len(got)-1):])
@@ -277,7 +277,7 @@ func value(code byte, want ...byte) Check {
 	return see(func(r *Reply, _ *Memory) string { return r.differs(code, want) })
 }
 
-// valueText expects the value of an option that is text, valueAddr that of one that is an address.
+// valueText expects the value of a text option, and valueAddr the value of an address option.
 func valueText(code byte, want string) Check { return value(code, []byte(want)...) }
 
 func valueAddr(code byte, want string) Check { return value(code, ip(want).AsSlice()...) }
@@ -306,7 +306,7 @@ func (r *Reply) differs(code byte, want []byte) string {
 	return fmt.Sprintf("another option %d", code)
 }
 
-// echoed expects an option to come back as it was sent.
+// echoed expects an option to be returned unchanged.
 func echoed(code byte) Check {
 	return see(func(r *Reply, m *Memory) string {
 		sent := &Reply{}
@@ -315,7 +315,7 @@ func echoed(code byte) Check {
 	})
 }
 
-// size expects a payload of so many octets.
+// size expects a payload of least to most octets.
 func size(least, most int) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		if n := len(r.Payload); n < least || n > most {
@@ -348,7 +348,7 @@ func flagsOf(want uint16) Check {
 	})
 }
 
-// laidOut expects options that can be read to their ends.
+// laidOut expects all options to be well-formed and complete.
 func laidOut() Check {
 	return see(func(r *Reply, _ *Memory) string {
 		if r.Trouble != nil {
@@ -358,10 +358,10 @@ func laidOut() Check {
 	})
 }
 
-// that expects what a function of the reply says.
+// that turns any function of the reply into a check.
 func that(f func(r *Reply, m *Memory) string) Check { return see(f) }
 
-// sumsRight expects what every router and client looks at: both checksums, the TTL, the source.
+// sumsRight checks the fields that all routers and clients depend on: both checksums, TTL and source.
 func sumsRight() Check {
 	return see(func(r *Reply, _ *Memory) string {
 		f := r.Frame
@@ -379,14 +379,14 @@ func sumsRight() Check {
 	})
 }
 
-// unsound says what is wrong with a reply of ours, whatever it answers (V4-029, V4-031, V4-038, V4-041 …
-// V4-043, V4-050, V4-052, BP-005, BP-015, BP-018).
+// unsound returns the violations of the rules that apply to every reply of Port67 (V4-029, V4-031, V4-038,
+// V4-041 … V4-043, V4-050, V4-052, BP-005, BP-015, BP-018).
 func unsound(r *Reply, m *Memory) []string {
 	checks := []Check{
 		laidOut(), once(), size(payloadMin, 1472),
 		none(optRequested, optList, optMaxSize),
 	}
-	if m.Sent.Kind != typeLeaseQuery { // Its answer is about another one.
+	if m.Sent.Kind != typeLeaseQuery { // Its answer describes another client.
 		checks = append(checks, octets("op and hardware", 0, 2, m.Sent.HType, m.Sent.HLen),
 			octets("chaddr", 28, m.Sent.CHAddr[:]...))
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// What real clients send, as far as it matters to a server: the edits of one kind of client each.
+// This file imitates real clients, as far as a server can tell. Each edit stands for one kind of client.
 
 // The request lists that clients are known to send.
 var (
@@ -20,7 +20,7 @@ var (
 	listDhcpcd  = []byte{1, 121, 33, 3, 6, 12, 15, 26, 28, 42, 51, 54, 58, 59, 119}
 )
 
-// client makes one edit of those that make a message that of a kind of client.
+// client combines the edits that describe one kind of client into a single edit.
 func client(e ...Edit) Edit {
 	return func(d *Draft, m *Memory) {
 		for _, edit := range e {
@@ -29,30 +29,30 @@ func client(e ...Edit) Edit {
 	}
 }
 
-// windows is Windows with that request list; others of its options follow.
+// windows imitates Windows with the given request list, followed by the edits e.
 func windows(codes []byte, e ...Edit) Edit {
 	return client(slices.Concat([]Edit{clientID(1), text(optHostname, "DESKTOP"), text(optVendor, "MSFT 5.0"),
 		list(codes...)}, e)...)
 }
 
-// android is Android up to 4, which has dhcpcd 5.
+// android imitates Android up to version 4, which uses dhcpcd 5.
 func android() Edit {
 	return client(clientID(1), maxSize(1500), text(optVendor, "dhcpcd-5.5.6"), list(listAndroid...))
 }
 
-// raspberry is the boot ROM of the Raspberry Pi 3.
+// raspberry imitates the boot ROM of the Raspberry Pi 3.
 func raspberry() Edit {
 	return client(opt(93, 0, 0), opt(94, 1, 2, 1), opt(97, make([]byte, 17)...),
 		text(optVendor, "PXEClient:Arch:00000:UNDI:002001"))
 }
 
-// apple is iOS or macOS.
+// apple imitates iOS or macOS.
 func apple() Edit {
 	return client(list(listApple...), maxSize(1500), clientID(1), leaseOf(7776000), text(optHostname, "phone"))
 }
 
-// dhcpcd is dhcpcd 9, which says by option 145 that it takes an authenticated FORCERENEW (RFC 6704). more is
-// what it asks for beside the usual.
+// dhcpcd imitates dhcpcd 9, which announces support for authenticated FORCERENEW in option 145 (RFC 6704).
+// more lists the options that it requests in addition to the usual ones.
 func dhcpcd(more ...byte) Edit {
 	return client(duid(), maxSize(1472), text(optVendor, "dhcpcd-9.4.1:Linux-6.1.0:x86_64:GenuineIntel"),
 		opt(145, 1), list(slices.Concat(listDhcpcd, more)...))
@@ -65,18 +65,18 @@ func duid() Edit {
 	}
 }
 
-// infiniBand is an InfiniBand interface (RFC 4390): its address has 20 octets, and finds no room.
+// infiniBand imitates an InfiniBand interface (RFC 4390), whose 20-octet address does not fit into chaddr.
 func infiniBand(e ...Edit) Edit {
 	return client(slices.Concat([]Edit{hardwareType(32), hardwareLen(0), hardware(), duid()}, e)...)
 }
 
-// snooped is what a switch adds that is no relay: option 82, and no giaddr.
+// snooped imitates a snooping switch, which adds option 82 but no giaddr.
 func snooped() Edit {
 	return relayInfo(slices.Concat([]byte{1, 6, 0, 4, 0, 67, 1, 9, 2, 8, 0, 6}, []byte{2, 0x67, 1, 1, 1, 1})...)
 }
 
-// complete expects a UDP checksum that is made. One that was left to an interface is wrong to a client that
-// reads frames and has no such interface between (virtio, veth).
+// complete expects a complete UDP checksum. An offloaded checksum looks wrong to a client that reads raw
+// frames if no interface on the path completes it (virtio, veth).
 func complete() Check {
 	return see(func(r *Reply, _ *Memory) string {
 		if r.Frame.Pending {
@@ -89,9 +89,9 @@ func complete() Check {
 	})
 }
 
-// unfinished returns a frame of an IPv4 packet without options as a virtual machine hands it on whose driver
-// leaves the UDP checksum to the interface: with the sum over the pseudo header in its place, behind a header
-// that says so (struct virtio_net_hdr, VIRTIO_NET_HDR_F_NEEDS_CSUM).
+// unfinished returns the frame of an IPv4 packet without options as a virtual machine with checksum offload
+// sends it. The UDP checksum field holds the sum of the pseudo header, and the frame is preceded by a struct
+// virtio_net_hdr with VIRTIO_NET_HDR_F_NEEDS_CSUM.
 func unfinished(frame []byte) []byte {
 	const needsSum, at = 1, etherLen + ipLen
 	head := make([]byte, 10)

@@ -16,7 +16,7 @@ import (
 	"port67/storage/configfile"
 )
 
-// ourConfig is the network as our configuration says it.
+// ourConfig is Port67's configuration for the test network.
 //
 //go:embed network/port67.yaml
 var ourConfig []byte
@@ -28,12 +28,13 @@ type core struct {
 	server *server.Server
 	rarp   *server.RARP
 	sent   []*Reply
-	broken error // what Send4 was given that cannot be read, or what was foretold otherwise
+	broken error // an unreadable reply in Send4, or a wrong explanation
 	octets []byte
-	to     answering.Dest // of the last reply, as octets
+	to     answering.Dest // the destination of the last reply
 }
 
-// NewCore returns one node of two in this process, which owns all clients. It plays one vector at a time.
+// NewCore returns an in-process node of a two-node cluster, which owns all clients. It plays one vector at a
+// time.
 func NewCore() (Subject, error) {
 	c, problems := configfile.Decode("port67.yaml", ourConfig)
 	if len(problems) > 0 {
@@ -42,7 +43,7 @@ func NewCore() (Subject, error) {
 	return NewNode(c, netip.PrefixFrom(serverAddr, 16))
 }
 
-// NewNode is NewCore with another configuration, and at for the address of the node's interface.
+// NewNode is like NewCore, but with configuration c and the interface address at.
 func NewNode(c *config.Config, at netip.Prefix) (Subject, error) {
 	ports, err := NewPorts(c, at.Addr())
 	s := &core{Ports: ports, at: at}
@@ -57,7 +58,7 @@ func NewNode(c *config.Config, at netip.Prefix) (Subject, error) {
 	return s, err
 }
 
-// Hear implements Subject. Silence is exact: when Serve4 has returned, nothing comes any more.
+// Hear implements Subject. Silence needs no timeout, because nothing is sent after Serve4 has returned.
 func (s *core) Hear(d *Draft, _ *Memory, _ bool) (*Reply, error) {
 	in := server.Datagram{
 		Payload: d.payload(), Heard: s.Wall,
@@ -88,7 +89,7 @@ func (s *core) HearRARP(d *RARPDraft, _ bool) (*Reply, error) {
 	return s.reply()
 }
 
-// reply returns what was sent since the last message was heard.
+// reply returns the reply to the last message.
 func (s *core) reply() (*Reply, error) {
 	switch {
 	case s.broken != nil:
@@ -101,8 +102,8 @@ func (s *core) reply() (*Reply, error) {
 	return s.sent[0], nil
 }
 
-// compare says in what an explanation of a message differs from what then came of it: in nothing, as every
-// vector shows beside what it asks.
+// compare returns an error if the explanation of a message differs from its actual result. Every vector
+// checks this in addition to its own expectations.
 func (s *core) compare(x *explanation.Explanation, o outcome.Outcome) error {
 	if x.Outcome == o && bytes.Equal(x.Payload, s.octets) && x.To == s.to {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Every vector is played to the core in this process, each to one of its own. What is about frames is not.
+// Every vector is played to its own in-process core, except the vectors that need real frames.
 func TestVectors_InProcess(t *testing.T) {
 	for i, v := range table() {
 		if v.Only == OnWire {
@@ -30,7 +30,7 @@ func TestVectors_InProcess(t *testing.T) {
 
 func title(v Vector) string { return v.question().Title() }
 
-// The table keeps what the players and the matrix rely on.
+// The table meets the assumptions of the players and the matrix.
 func TestVectors_Table(t *testing.T) {
 	seen, rows := map[string]bool{}, map[string]bool{}
 	for _, v := range table() {
@@ -55,7 +55,7 @@ func TestVectors_Table(t *testing.T) {
 	t.Logf("%d vectors over %d rows", len(seen), len(rows))
 }
 
-// mute is a server that never answers, babbler one that answers everything with one OFFER.
+// mute is a server that never answers. babbler answers every message with the same OFFER.
 type (
 	mute    struct{}
 	babbler struct{}
@@ -77,8 +77,8 @@ func (babbler) HearRARP(*RARPDraft, bool) (*Reply, error) {
 func (babbler) Pass(time.Duration) {}
 func (babbler) Ours() bool         { return false }
 
-// Every vector can fail: none is content with a server that never answers unless it asks for nothing but silence,
-// and then not with one that always does.
+// Every vector can fail. It fails against a server that never answers or, if it expects only silence, against
+// a server that always answers.
 func TestVectors_CanFail(t *testing.T) {
 	for i, v := range table() {
 		answers := false

@@ -5,10 +5,10 @@ import (
 	"net/netip"
 )
 
-// The addresses of the network that the configurations in network describe.
+// The addresses of the test network, as configured in the folder network.
 var (
 	serverAddr = netip.MustParseAddr("10.67.0.2")
-	router     = netip.MustParseAddr("10.67.0.1") // where the wire's end plays all relays
+	router     = netip.MustParseAddr("10.67.0.1") // the clients' end, which plays all relay agents
 	nowhere    = netip.IPv4Unspecified()
 	everybody  = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 )
@@ -20,7 +20,7 @@ const (
 	payloadMin = 300 // RFC 1542 §2.1
 )
 
-// The options that this package reads or writes by itself.
+// The options that this package reads or writes itself.
 const (
 	optMask, optRouter, optDNS, optHostname, optDomain, optNTP = 1, 3, 6, 12, 15, 42
 	optRequested, optLease, optOverload, optType, optServer    = 50, 51, 52, 53, 54
@@ -41,8 +41,7 @@ const (
 	typeUnassigned, typeUnknown, typeActive = 11, 12, 13
 )
 
-// Draft is a datagram that is going to be sent, down to its single octets: nothing keeps it from being
-// malformed.
+// Draft is a datagram to be sent. Every octet can be set, so the datagram may be malformed.
 type Draft struct {
 	Op, HType, HLen, Hops byte
 	XID                   uint32
@@ -52,31 +51,31 @@ type Draft struct {
 	SName                 [64]byte
 	File                  [128]byte
 	Cookie                []byte
-	// Options are raw. The message type goes before them unless Kind is 0, the End option behind them unless
-	// NoEnd is set, and then what Behind holds.
+	// Options holds raw octets. They follow the message type, unless Kind is 0. After them come the End
+	// option, unless NoEnd is set, and then Behind.
 	Options, Behind []byte
 	Kind            byte
 	NoEnd           bool
-	// Least is the length that the payload is padded to with zeros, Cut the one it is cut off at, if not 0.
+	// The payload is padded with zeros to the length Least, and truncated to the length Cut if that is not 0.
 	Least, Cut int
 
 	Src, Dst netip.AddrPort
-	// Sum says what becomes of the UDP checksum.
+	// Sum selects how the UDP checksum is set.
 	Sum Sum
 }
 
-// Sum is a way to treat the UDP checksum.
+// Sum is a way to set the UDP checksum.
 type Sum int
 
-// The ways.
+// The values of Sum.
 const (
 	SumRight Sum = iota
-	SumNone      // 0: the sender made none
+	SumNone      // 0, which means no checksum
 	SumWrong
-	SumUnfinished // left to an interface that does not make it, either
+	SumUnfinished // offloaded to an interface that does not complete it
 )
 
-// NewDraft returns what a client with this hardware address broadcasts.
+// NewDraft returns a broadcast message from a client with this hardware address.
 func NewDraft(kind byte, hardware [6]byte) *Draft {
 	d := &Draft{
 		Op: 1, HType: 1, HLen: 6, CIAddr: nowhere, GIAddr: nowhere, Cookie: []byte{99, 130, 83, 99}, Kind: kind,

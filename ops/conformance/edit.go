@@ -5,7 +5,7 @@ import (
 	"net/netip"
 )
 
-// The edits of which the table's messages are made.
+// This file has the edits from which the table's messages are built.
 
 func ip(s string) netip.Addr { return netip.MustParseAddr(s) }
 
@@ -18,21 +18,21 @@ func text(code byte, s string) Edit { return opt(code, []byte(s)...) }
 // optAddr adds an option that holds an address.
 func optAddr(code byte, a string) Edit { return opt(code, ip(a).AsSlice()...) }
 
-// raw adds octets where options stand.
+// raw appends octets to the options field.
 func raw(b ...byte) Edit { return func(d *Draft, _ *Memory) { d.Options = append(d.Options, b...) } }
 
 // list adds a parameter request list.
 func list(codes ...byte) Edit { return opt(optList, codes...) }
 
-// leaseOf adds a lease time that the client asks for.
+// leaseOf adds a requested lease time.
 func leaseOf(seconds uint32) Edit {
 	return opt(optLease, binary.BigEndian.AppendUint32(nil, seconds)...)
 }
 
-// maxSize adds the largest datagram that the client takes.
+// maxSize adds the maximum message size.
 func maxSize(n uint16) Edit { return opt(optMaxSize, binary.BigEndian.AppendUint16(nil, n)...) }
 
-// asks adds the address that the client asks for: what of returns.
+// asks adds the requested address, which the function of returns.
 func asks(of func(m *Memory) netip.Addr) Edit {
 	return func(d *Draft, m *Memory) { d.add(optRequested, of(m).AsSlice()...) }
 }
@@ -40,7 +40,7 @@ func asks(of func(m *Memory) netip.Addr) Edit {
 // has sets ciaddr.
 func has(of func(m *Memory) netip.Addr) Edit { return func(d *Draft, m *Memory) { d.CIAddr = of(m) } }
 
-// to sets the server identifier: what of returns.
+// to sets the server identifier to the address that the function of returns.
 func to(of func(m *Memory) netip.Addr) Edit {
 	return func(d *Draft, m *Memory) { d.add(optServer, of(m).AsSlice()...) }
 }
@@ -59,10 +59,10 @@ func is(a string) func(*Memory) netip.Addr { return func(*Memory) netip.Addr { r
 func other(i int) func(*Memory) netip.Addr {
 	return func(m *Memory) netip.Addr { return m.All[i].Leased }
 }
-func stranger(*Memory) netip.Addr { return ip("10.67.0.77") } // no server of ours
+func stranger(*Memory) netip.Addr { return ip("10.67.0.77") } // not one of our servers
 func zero(*Memory) netip.Addr     { return nowhere }
 
-// by makes the message one that the relay at giaddr g has passed on.
+// by sends the message through the relay agent with giaddr g.
 func by(g string) Edit {
 	return func(d *Draft, _ *Memory) {
 		d.GIAddr, d.Hops = ip(g), 1
@@ -70,14 +70,14 @@ func by(g string) Edit {
 	}
 }
 
-// unicast makes the message one that its client sends to the server from an address of its own.
+// unicast sends the message directly to the server, from an address of the client.
 func unicast(from func(m *Memory) netip.Addr) Edit {
 	return func(d *Draft, m *Memory) {
 		d.Src, d.Dst = netip.AddrPortFrom(from(m), clientPort), netip.AddrPortFrom(serverAddr, serverPort)
 	}
 }
 
-// from sets the IP source and leaves the destination.
+// from sets the IP source, and keeps the destination.
 func from(of func(m *Memory) netip.Addr) Edit {
 	return func(d *Draft, m *Memory) { d.Src = netip.AddrPortFrom(of(m), clientPort) }
 }
@@ -88,7 +88,7 @@ func relayInfo(sub ...byte) Edit { return opt(optRelay, sub...) }
 // set changes the draft in any other way.
 func set(f func(d *Draft)) Edit { return func(d *Draft, _ *Memory) { f(d) } }
 
-// The edits that say something about the header.
+// Edits of the header.
 
 func broadcastBit() Edit    { return set(func(d *Draft) { d.Flags |= 0x8000 }) }
 func flags(f uint16) Edit   { return set(func(d *Draft) { d.Flags = f }) }
@@ -125,20 +125,20 @@ func clientID(prefix ...byte) Edit {
 func discover(e ...Edit) Step { return Step{Kind: typeDiscover, Edits: e} }
 func inform(e ...Edit) Step   { return Step{Kind: typeInform, Edits: e} }
 
-// selecting is the REQUEST that takes an OFFER.
+// selecting is the REQUEST that accepts an OFFER.
 func selecting(e ...Edit) Step {
 	return Step{Kind: typeRequest, Edits: append([]Edit{asks(leased), to(heard)}, e...)}
 }
 
-// reboot is the REQUEST of a client that names an address which it had.
+// reboot is the REQUEST of a client that asks for its previous address.
 func reboot(of func(m *Memory) netip.Addr, e ...Edit) Step {
 	return Step{Kind: typeRequest, Edits: append([]Edit{asks(of)}, e...)}
 }
 
-// request is a REQUEST that the edits alone make what it is.
+// request is a REQUEST whose contents come only from the edits.
 func request(e ...Edit) Step { return Step{Kind: typeRequest, Edits: e} }
 
-// renew is the REQUEST that a client sends to its server alone.
+// renew is the REQUEST that a client unicasts to its server.
 func renew(of func(m *Memory) netip.Addr, e ...Edit) Step {
 	return Step{Kind: typeRequest, Edits: append([]Edit{has(of), unicast(of)}, e...)}
 }
@@ -148,41 +148,41 @@ func rebind(of func(m *Memory) netip.Addr, e ...Edit) Step {
 	return Step{Kind: typeRequest, Edits: append([]Edit{has(of), from(of)}, e...)}
 }
 
-// release gives a lease back.
+// release is the RELEASE of a lease.
 func release(of func(m *Memory) netip.Addr, e ...Edit) Step {
 	return Step{Kind: typeRelease, Edits: append([]Edit{has(of), unicast(of)}, e...)}
 }
 
-// decline says that an address is in use.
+// decline is the DECLINE of an address that is in use.
 func decline(e ...Edit) Step { return Step{Kind: typeDecline, Edits: e} }
 
-// want adds what shall come of a step.
+// want adds expectations to a step.
 func (s Step) want(c ...Check) Step {
 	s.Want = append(s.Want, c...)
 	return s
 }
 
-// silent says that nothing shall come of a step.
+// silent expects no reply to a step.
 func (s Step) silent() Step { return s.want(silence()) }
 
-// client gives a step to another client of the vector.
+// client assigns a step to another client of the vector.
 func (s Step) client(i int) Step {
 	s.Client = i
 	return s
 }
 
-// before makes a step one that only prepares.
+// before marks a step as preparation.
 func (s Step) before() Step {
 	s.Before = true
 	return s
 }
 
-// bound are the steps by which a client gets a lease; the edits hold for both messages.
+// bound returns the steps by which a client gets a lease. The edits apply to both messages.
 func bound(e ...Edit) []Step {
 	return []Step{discover(e...).want(offer()).before(), selecting(e...).want(ack(), yours(leased)).before()}
 }
 
-// then joins steps, to be read as a story.
+// then joins steps and slices of steps into one sequence.
 func then(parts ...any) []Step {
 	var all []Step
 	for _, p := range parts {
@@ -196,7 +196,7 @@ func then(parts ...any) []Step {
 	return all
 }
 
-// as gives steps to another client of the vector.
+// as assigns steps to another client of the vector.
 func as(i int, steps []Step) []Step {
 	var all []Step
 	for _, s := range steps {

@@ -36,7 +36,7 @@ func (d *Draft) frame(src, dst [6]byte) []byte {
 	if d.Sum != SumNone {
 		sum := ^udpAdded(b[etherLen:])
 		if sum == 0 {
-			sum = 0xffff // 0 would say that there is none (RFC 768).
+			sum = 0xffff // 0 would mean that there is no checksum (RFC 768).
 		}
 		if d.Sum == SumWrong {
 			sum ^= 0x0101
@@ -46,7 +46,7 @@ func (d *Draft) frame(src, dst [6]byte) []byte {
 	return b
 }
 
-// added is the sum of 16-bit words in one's complement (RFC 1071), begun with what is there already.
+// added adds the 16-bit words of b to sum, in one's complement (RFC 1071).
 func added(sum uint32, b []byte) uint16 {
 	for ; len(b) > 1; b = b[2:] {
 		sum += uint32(binary.BigEndian.Uint16(b))
@@ -60,15 +60,15 @@ func added(sum uint32, b []byte) uint16 {
 	return uint16(sum)
 }
 
-// udpAdded is the sum over the pseudo header and the datagram of an IPv4 packet without options.
+// udpAdded returns the sum of the pseudo header and the datagram of an IPv4 packet without options.
 func udpAdded(packet []byte) uint16 {
 	length := len(packet) - ipLen
 	sum := uint32(added(0, packet[12:ipLen])) + protoUDP + uint32(length)
 	return added(sum, packet[ipLen:])
 }
 
-// readFrame reads a frame as a reply, and is false for what is none. pending says that its UDP checksum was
-// yet to be made.
+// readFrame parses a frame as a reply, and returns false if it is not a reply. pending means that the UDP
+// checksum was offloaded.
 func readFrame(b []byte, pending bool) (*Reply, bool) {
 	if len(b) < etherLen+ipLen+udpLen || binary.BigEndian.Uint16(b[12:]) != etherIPv4 {
 		return nil, false
@@ -76,7 +76,7 @@ func readFrame(b []byte, pending bool) (*Reply, bool) {
 	p := b[etherLen:]
 	total := int(binary.BigEndian.Uint16(p[2:]))
 	if p[0] != 0x45 || p[9] != protoUDP || total < ipLen+udpLen || total > len(p) ||
-		binary.BigEndian.Uint16(p[6:])&0x3fff != 0 { // Fragments are not put together.
+		binary.BigEndian.Uint16(p[6:])&0x3fff != 0 { // Fragments are not reassembled.
 		return nil, false
 	}
 	p = p[:total]

@@ -11,23 +11,24 @@ import (
 	"port67/ops/lab"
 )
 
-// Match is a table of vectors that is played over a wire to port67d and, on the same host and with the same
-// network, to the servers of others.
+// Match is a table of vectors that is played over a link to port67d, and to other servers on the same host
+// and with the same network.
 type Match struct {
 	Protocol  string
-	Node      lab.Options // of port67d
+	Node      lab.Options // the options of port67d
 	Peers     []Peer
 	Questions []Question
-	// Notes are for vectors at which some server differs and that have none of their own: by their title, or by
-	// their first row.
+	// Notes has the notes for vectors that have no note of their own, but at which a server differs. The key
+	// is the vector's title or its first rule.
 	Notes map[string]string
-	// Play plays the table to the server on at, once it answers, from end; ours says that it is port67d.
+	// Play waits until the server on host at answers, and plays the table to it from host end. ours means
+	// that the server is port67d.
 	Play func(ctx context.Context, end, at *lab.Host, ours bool) ([]Verdict, error)
 	// PlayAlone plays a vector to the core in this process.
 	PlayAlone func(i int) (seen []string, err error)
 }
 
-// Ours plays the table to port67d, a cluster of one node. then is called while the lab is still there.
+// Ours plays the table to a single port67d node. The function then is called before the lab is closed.
 func (m *Match) Ours(ctx context.Context, then func(l *lab.Lab, end *lab.Host) error) (c Column, err error) {
 	o := m.Node
 	o.Nodes = 1
@@ -50,7 +51,7 @@ func (m *Match) Ours(ctx context.Context, then func(l *lab.Lab, end *lab.Host) e
 	return c, err
 }
 
-// Wrong returns the vectors at which port67d does otherwise than they ask, and otherwise than is known.
+// Wrong returns the vectors at which port67d shows neither the expected nor the known behaviour.
 func (m *Match) Wrong(ours *Column) []string {
 	var list []string
 	for i, v := range ours.Verdicts {
@@ -61,8 +62,9 @@ func (m *Match) Wrong(ours *Column) []string {
 	return list
 }
 
-// Write plays the table to all, and writes its chapter of the page. It returns what is wrong: where port67d
-// fails, and then the page stays as it is; or where a server differs and no note says who is right.
+// Write plays the table to all servers, and writes its chapter of the page. It returns the vectors at which
+// port67d fails, in which case the page is left unchanged, or else the vectors at which a server differs
+// without a note.
 func (m *Match) Write(ctx context.Context, page string) (wrong []string, err error) {
 	var theirs []Column
 	var missing []string

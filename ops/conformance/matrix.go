@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// Column is a server in the matrix, with what came of every vector.
+// Column is a server in the matrix, with its result for every vector.
 type Column struct {
 	Name, Version string
 	Verdicts      []Verdict
 }
 
-// AsTheRow says whether the server did as the row of vector i says, or was not asked.
+// AsTheRow reports whether the server behaved as vector i expects, or was not tested with it.
 func (c *Column) AsTheRow(i int) bool {
 	return !c.Verdicts[i].Played || c.Verdicts[i].cell() == asTheRow
 }
 
-// Played returns how many vectors the server was asked.
+// Played returns the number of vectors that were played to the server.
 func (c *Column) Played() (n int) {
 	for _, v := range c.Verdicts {
 		if v.Played {
@@ -27,7 +27,7 @@ func (c *Column) Played() (n int) {
 	return n
 }
 
-// Unexplained returns the vectors at which a server differs and of which no note says who is right.
+// Unexplained returns the vectors at which a server differs, and that have no note.
 func Unexplained(table []Question, columns []Column) []string {
 	var list []string
 	for i, q := range table {
@@ -40,10 +40,10 @@ func Unexplained(table []Question, columns []Column) []string {
 	return list
 }
 
-// asTheRow is the cell of a vector of which nothing else was seen.
-const asTheRow = "as the row"
+// asTheRow is the cell of a vector whose expectations were all met.
+const asTheRow = "as expected"
 
-// cell says in a few words what came of a vector.
+// cell returns the text of the verdict's cell in the matrix.
 func (v Verdict) cell() string {
 	switch {
 	case !v.Played:
@@ -56,11 +56,10 @@ func (v Verdict) cell() string {
 	return "**" + strings.ReplaceAll(strings.Join(v.Seen, "; "), "|", `\|`) + "**"
 }
 
-// matrix returns a chapter of docs/conformance.md: what came of every vector at every server, and what is to
-// be said of it.
+// matrix returns a chapter of docs/conformance.md: the result of every vector at every server, and the notes.
 func matrix(table []Question, columns []Column, missing []string) string {
 	var b strings.Builder
-	b.WriteString("\n| server | version | vectors | as the row |\n| --- | --- | --- | --- |\n")
+	b.WriteString("\n| server | version | vectors | as expected |\n| --- | --- | --- | --- |\n")
 	for _, c := range columns {
 		right := 0
 		for _, v := range c.Verdicts {
@@ -73,7 +72,7 @@ func matrix(table []Question, columns []Column, missing []string) string {
 	if missing != nil {
 		fmt.Fprintf(&b, "\nNot installed, and therefore not compared: %s.\n", strings.Join(missing, ", "))
 	}
-	b.WriteString("\n### Vectors\n\n| rows | asked |")
+	b.WriteString("\n### Vectors\n\n| rules | test and expected answer |")
 	rule := "| --- | --- |"
 	for _, c := range columns {
 		fmt.Fprintf(&b, " %s |", c.Name)
@@ -110,8 +109,8 @@ const (
 	DHCPv6 = "DHCPv6"
 )
 
-// WriteChapter writes what came of the vectors of one protocol into its chapter of the page, and leaves the
-// other one as it is. missing are the servers that are not installed.
+// WriteChapter writes the results for one protocol into its chapter of the page, and leaves the other chapter
+// unchanged. missing lists the servers that are not installed.
 func WriteChapter(page, protocol string, table []Question, columns []Column, missing []string) error {
 	old, err := os.ReadFile(page)
 	if err != nil {
@@ -132,23 +131,23 @@ func heading(protocol string) string { return "\n## " + protocol + "\n" }
 const preface = `<!-- Written by make conformance. -->
 # Conformance
 
-The rules of [protocol.md](protocol.md) as tables of test messages, each with the expected answer, sent
-to several servers in network namespaces. All servers have the same network and equivalent configurations,
-for [DHCPv4](../ops/conformance/network) and for [DHCPv6](../ops/conformance/table6/network). The test
-messages are in the files next to these folders whose names begin with table. Each test has its own clients.
-Unless a row says otherwise, the client is on the link of the server, requests nothing in particular, and
-does not set the broadcast bit.
+This page lists test messages for the rules of [protocol.md](protocol.md), each with its expected answer.
+The messages are sent to several servers in network namespaces. All servers have the same network and
+equivalent configurations, for [DHCPv4](../ops/conformance/network) and for
+[DHCPv6](../ops/conformance/table6/network). The tests are defined next to these folders, in the files whose
+names begin with table. Each test has its own clients. Unless a row says otherwise, the client is on the
+server's link, requests nothing in particular, and does not set the broadcast bit.
 
-Each cell says whether the server does what the row says, or what it did instead. A difference is not
-necessarily a fault: where the RFCs leave a choice, the row is ours, and other servers may do well without
-it. The notes say who is right where servers differ. A dash means that a test was not run: tests that need
-time to pass run only against the protocol code, and RARP, which the other servers do not support, only
-against ours.
+Each cell says whether the server gave the expected answer, or what it did instead. A difference is not
+necessarily a fault: where the RFCs leave a choice, the expected answer is our choice, and other choices can
+be just as valid. Where servers differ, the notes say which is right. A dash means that a test was not run.
+Tests that need time to pass run only against the protocol code. RARP tests run only against Port67, because
+the other servers do not support RARP.
 
-The tables do not show what a packet and its reply do not show: what happens on other nodes, on a second
-interface, with a changed configuration, or without a reply. [protocol.md](protocol.md) names the tests of
-these rules.
+The tables cover only behaviour that a packet and its reply reveal. They do not cover other nodes, a second
+interface, configuration changes, or effects without a reply. [protocol.md](protocol.md) names the tests of
+those rules.
 
-To repeat the tests, run make conformance as root on Debian 12; it writes this page. make test runs the
-same tables against the protocol code, and make lab against port67d.
+To repeat the tests, run make conformance as root on Debian 12, which writes this page. make test runs the
+same tables against the protocol code, and make lab runs them against port67d.
 `

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// What comes of every vector is written into docs/conformance.md.
+// The result of every vector is written to docs/conformance.md.
 func TestMatrix(t *testing.T) {
 	wrong, err := match(t).Write(t.Context(), filepath.Join("..", "..", "docs", "conformance.md"))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The comparison for one protocol leaves the chapter of the other as it is.
+// Writing the chapter of one protocol leaves the other chapter unchanged.
 func TestWriteChapter(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "page.md")
 	if err := os.WriteFile(page, []byte("old\n\n## DHCPv4\n\nfour\n\n## DHCPv6\n\nsix\n"), 0o600); err != nil {
@@ -31,7 +31,7 @@ four
 
 ## DHCPv6
 
-| server | version | vectors | as the row |
+| server | version | vectors | as expected |
 | --- | --- | --- | --- |
 | a | 1 | 1 | 1 |
 | b | 2 | 1 | 0 |
@@ -40,9 +40,9 @@ Not installed, and therefore not compared: c.
 
 ### Vectors
 
-| rows | asked | a | b |
+| rules | test and expected answer | a | b |
 | --- | --- | --- | --- |
-| row | an address (1) | as the row | **silent** |
+| row | an address (1) | as expected | **silent** |
 
 ### Notes
 

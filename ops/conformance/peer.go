@@ -17,17 +17,18 @@ import (
 //go:embed network/kea.json network/dhcpd.conf network/dnsmasq.conf
 var theirConfigs embed.FS
 
-// Peer is a server of others, as Debian has it.
+// Peer is another DHCP server, as packaged by Debian.
 type Peer struct {
 	Name, Package, Program string
 	// Config is the name of its configuration in the folder network of Configs.
 	Configs embed.FS
 	Config  string
-	// Args are those with which it runs in the foreground, with a configuration and a folder for its files.
+	// Args returns the arguments that run the server in the foreground, with a configuration and a folder for
+	// its files.
 	Args func(config, dir string) []string
 }
 
-// Peers are the servers that ours is compared with.
+// Peers returns the servers that Port67 is compared with.
 func Peers() []Peer {
 	return []Peer{
 		{
@@ -46,17 +47,17 @@ func Peers() []Peer {
 	}
 }
 
-// KeaArgs are the arguments of Kea's servers.
+// KeaArgs returns the arguments of Kea's servers.
 func KeaArgs(config, _ string) []string { return []string{"-c", config} }
 
-// DhcpdArgs are the arguments of ISC dhcpd for a protocol, -4 or -6.
+// DhcpdArgs returns the arguments of ISC dhcpd for a protocol, -4 or -6.
 func DhcpdArgs(protocol, config, dir string) []string {
 	return []string{
 		protocol, "-f", "-d", "--no-pid", "-cf", config, "-lf", filepath.Join(dir, "leases"), "eth0",
 	}
 }
 
-// DnsmasqArgs are the arguments of dnsmasq.
+// DnsmasqArgs returns the arguments of dnsmasq.
 func DnsmasqArgs(config, dir string) []string {
 	return []string{
 		"--keep-in-foreground", "--conf-file=" + config, "--user=root", "--log-facility=-",
@@ -64,7 +65,7 @@ func DnsmasqArgs(config, dir string) []string {
 	}
 }
 
-// Installed says whether the program is there.
+// Installed reports whether the program is installed.
 func (p *Peer) Installed() bool {
 	_, err := exec.LookPath(p.Program)
 	return err == nil
@@ -87,17 +88,17 @@ func (p *Peer) Start(at *lab.Host, dir string) (*lab.Background, error) {
 		return nil, err
 	}
 	config := filepath.Join(dir, p.Config)
-	if err := errors.Join(os.WriteFile(config, text, 0o600), // dhcpd wants its file of leases to be there.
+	if err := errors.Join(os.WriteFile(config, text, 0o600), // dhcpd requires an existing lease file.
 		os.WriteFile(filepath.Join(dir, "leases"), nil, 0o600)); err != nil {
 		return nil, err
 	}
-	// Kea keeps its locks where these say.
+	// These variables set the folder for Kea's PID and lock files.
 	env := []string{"KEA_PIDFILE_DIR=" + dir, "KEA_LOCKFILE_DIR=" + dir, p.Program}
 	return at.StartBackground("env", append(env, p.Args(config, dir)...)...)
 }
 
-// Compare runs one peer after the other on a host, with files below dir, and has each played to. It returns
-// what came of that, and the names of those that are not installed.
+// Compare starts each peer in turn on a host, with its files under dir, and calls play. It returns the
+// results, and the names of the peers that are not installed.
 func Compare(ctx context.Context, peers []Peer, at *lab.Host, dir string, play func() ([]Verdict, error),
 ) (columns []Column, missing []string, err error) {
 	for _, p := range peers {
@@ -123,7 +124,7 @@ func Compare(ctx context.Context, peers []Peer, at *lab.Host, dir string, play f
 	return columns, missing, nil
 }
 
-// WaitAnswers waits until the server at the other end answers a client that is in no vector.
+// WaitAnswers waits until the server answers a client that no vector uses.
 func (w *Wire) WaitAnswers(ctx context.Context) error {
 	hardware := [6]byte{2, 0x67, 0xfd, 0, 0, 1}
 	return lab.Poll(ctx, "an OFFER", 20*time.Second, func(context.Context) error {

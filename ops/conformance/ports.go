@@ -14,8 +14,8 @@ import (
 	"port67/storage/storagetest"
 )
 
-// Ports is what a Server needs around it, but for the sockets by which it answers: a replicated state, time,
-// and a cluster that agrees to everything.
+// Ports provides all dependencies of a Server except its sockets: a replicated state, a clock, and a cluster
+// that commits every proposal.
 type Ports struct {
 	*storagetest.Alone
 	unobserved
@@ -31,11 +31,11 @@ func NewPorts(c *config.Config, at netip.Addr) (*Ports, error) {
 		p.Found("conformance", self, other),
 		p.Own(func(int) storage.NodeID { return "n1" }),
 		p.Must(storage.SetConfig{Config: c, Author: "conformance"}),
-		p.Must(storage.Tick{}), // The index for leasequery is whole then.
+		p.Must(storage.Tick{}), // This completes the index for leasequery.
 	)
 }
 
-// Pass lets time pass.
+// Pass advances the clock.
 func (p *Ports) Pass(d time.Duration) {
 	p.Alone.Pass(d)
 	p.Wall = p.Wall.Add(d)
@@ -68,7 +68,7 @@ func (p *Ports) Ask(answering.Exchange, []storage.NodeID) {}
 // Now implements server.Clock.
 func (p *Ports) Now() time.Time { return p.Wall }
 
-// WithTimeout implements server.Clock: nothing here takes time.
+// WithTimeout implements server.Clock. No call takes time, so there is no timeout.
 func (p *Ports) WithTimeout(ctx context.Context, _ time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithCancel(ctx)
 }
@@ -76,7 +76,7 @@ func (p *Ports) WithTimeout(ctx context.Context, _ time.Duration) (context.Conte
 // Wait implements server.Clock: there are no other nodes to wait for.
 func (p *Ports) Wait(context.Context, time.Duration, <-chan struct{}) {}
 
-// unobserved implements server.Observer: nobody counts.
+// unobserved implements server.Observer, and ignores all events.
 type unobserved struct{}
 
 func (unobserved) Ended(answering.Kind, outcome.Outcome, time.Duration) {}

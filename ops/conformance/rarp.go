@@ -7,18 +7,18 @@ import (
 	"net/netip"
 )
 
-// RARP (RFC 903) has frames instead of datagrams. They go the way of all steps; their replies are Replies
-// with nothing but RARP set.
+// RARP (RFC 903) uses frames instead of datagrams. Its steps are played like all others, and only the field
+// RARP is set in their replies.
 
 const (
 	etherRARP  = 0x8035
-	rarpLen    = 28 // of the packet behind the Ethernet header
-	etherLeast = 60 // an Ethernet frame without its checksum; what is shorter is padded
-	opRequest  = 3  // reverse
+	rarpLen    = 28 // the length of the packet after the Ethernet header
+	etherLeast = 60 // the minimum length of an Ethernet frame, without its checksum
+	opRequest  = 3  // reverse request
 	opReply    = 4
 )
 
-// RARPDraft is a frame that is going to be sent: nothing keeps it from being malformed.
+// RARPDraft is a frame to be sent. It may be malformed.
 type RARPDraft struct {
 	Dst, Src [6]byte
 	Type     uint16
@@ -27,11 +27,11 @@ type RARPDraft struct {
 	Op       uint16
 	SHA, THA [6]byte
 	SPA, TPA netip.Addr
-	// Least is the length that the frame is padded to with zeros, Cut the one it is cut off at, if not 0.
+	// The frame is padded with zeros to the length Least, and truncated to the length Cut if that is not 0.
 	Least, Cut int
 }
 
-// newRARP returns what a device broadcasts that asks for its own address.
+// newRARP returns the broadcast with which a device asks for its own address.
 func newRARP(hardware [6]byte) *RARPDraft {
 	return &RARPDraft{
 		Dst: [6]byte{255, 255, 255, 255, 255, 255}, Src: hardware, Type: etherRARP,
@@ -59,7 +59,7 @@ func (d *RARPDraft) frame() []byte {
 	return b
 }
 
-// readRARP reads a frame as a reply by RARP, and is false for what is none.
+// readRARP parses a frame as a RARP reply, and returns false if it is not one.
 func readRARP(b []byte) (*Reply, bool) {
 	if len(b) < etherLen+rarpLen || binary.BigEndian.Uint16(b[12:]) != etherRARP ||
 		binary.BigEndian.Uint16(b[20:]) != opReply {
@@ -68,11 +68,11 @@ func readRARP(b []byte) (*Reply, bool) {
 	return &Reply{RARP: b}, true
 }
 
-// device is the hardware with that number, which has a reservation that says rarp: on, for the address so
-// many behind 10.67.9.16.
+// device returns the hardware address of device i, which has a reservation with rarp: on for the address
+// 10.67.9.16 + i.
 func device(i byte) [6]byte { return [6]byte{2, 0x67, 0xff, 1, 0, i} }
 
-// rarp is the request of a device for its own address, and what the edits make of it.
+// rarp is the request of a device for its own address, changed by the edits.
 func rarp(hardware [6]byte, e ...func(d *RARPDraft)) Step {
 	return Step{RARP: func(*Memory) *RARPDraft {
 		d := newRARP(hardware)
@@ -83,10 +83,10 @@ func rarp(hardware [6]byte, e ...func(d *RARPDraft)) Step {
 	}}
 }
 
-// moved is what a hypervisor broadcasts for a virtual machine that it has taken over.
+// moved is the frame that a hypervisor broadcasts for a virtual machine that it has taken over.
 func moved() Step { return Step{RARP: func(m *Memory) *RARPDraft { return newRARP(m.Hardware) }} }
 
-// told expects the answer of RFC 903, to the station that asked and about the target, from the server.
+// told expects the server's reply according to RFC 903: to the sender of the request, and about the target.
 func told(addr string) Check {
 	return see(func(r *Reply, m *Memory) string {
 		b := r.RARP

@@ -7,31 +7,33 @@ import (
 	"net/netip"
 )
 
-// Reply is a datagram from a server, as far as it can be read. Its octets are in Payload.
+// Reply is a datagram from a server, parsed as far as possible. Payload has its octets.
 type Reply struct {
-	RARP    []byte // the frame, if it is one by RARP; nothing else is set then
+	RARP    []byte // the frame of a RARP reply, in which case no other field is set
 	Payload []byte
 	Frame   Frame
 
 	XID                            uint32
 	Secs, Flags                    uint16
 	CIAddr, YIAddr, SIAddr, GIAddr netip.Addr
-	// Options stand in the order of the options field, then of file, then of sname if option 52 says that they
-	// hold some; pieces of one value are not put together.
+	// Options lists the options of the options field, followed by those in file and sname if option 52 says
+	// that these fields are used. The pieces of a split option are not concatenated.
 	Options  []Option
 	Overload byte
-	// Trouble says what is wrong with the layout of the options; nil if nothing is.
+	// Trouble is the error in the layout of the options, or nil.
 	Trouble error
 }
 
-// Frame is what carried a reply. In process there is none: what is not known is zero then.
+// Frame describes the frame that carried a reply. In-process replies have no frame, so unknown fields are
+// zero.
 type Frame struct {
 	OnWire   bool
-	EthDst   []byte // nil if not known: the kernel finds it by ARP
+	EthDst   []byte // nil if unknown, because the kernel resolves it with ARP
 	Src, Dst netip.AddrPort
 	TTL      byte
-	// IPSum and UDPSum say whether the checksums are right; a UDP checksum of 0 is not. Pending says that the
-	// latter was yet to be made by an interface that does so (TP_STATUS_CSUMNOTREADY): then it counts as right.
+	// IPSum and UDPSum report whether the checksums are correct; a UDP checksum of 0 is not. Pending means
+	// that the UDP checksum was offloaded to the interface (TP_STATUS_CSUMNOTREADY), which is treated as
+	// correct.
 	IPSum, UDPSum, Pending bool
 }
 
@@ -92,8 +94,8 @@ func (r *Reply) field(name string, b []byte) {
 	}
 }
 
-// Get returns the value of an option, its pieces put together (RFC 3396), nil if it is not there. An option
-// of length 0 is there.
+// Get returns the value of an option with its pieces concatenated (RFC 3396), or nil if the option is absent.
+// An option of length 0 is not nil.
 func (r *Reply) Get(code byte) []byte {
 	var v []byte
 	for _, o := range r.Options {
@@ -107,7 +109,7 @@ func (r *Reply) Get(code byte) []byte {
 	return v
 }
 
-// Kind returns the message type, 0 if it is no DHCP message.
+// Kind returns the message type, or 0 if the reply is not a DHCP message.
 func (r *Reply) Kind() byte {
 	if v := r.Get(optType); len(v) == 1 {
 		return v[0]
@@ -124,13 +126,13 @@ func (r *Reply) codes() []byte {
 	return list
 }
 
-// addr returns the value of an option as an address, invalid if it is none.
+// addr returns the value of an option as an address, which is invalid if the option is not an address.
 func (r *Reply) addr(code byte) netip.Addr {
 	a, _ := netip.AddrFromSlice(r.Get(code))
 	return a
 }
 
-// name says what kind of message it is.
+// name returns the name of the message type.
 func (r *Reply) name() string {
 	switch {
 	case r == nil:

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Hardware with a reservation on the lan, on the rich link and on the boot link.
+// reserved selects a device with a reservation on the LAN, the rich link and the boot link.
 func reserved(i byte) Edit { return hardware(2, 0x67, 0xff, 0, 0, i) }
 
 const (
@@ -22,7 +22,7 @@ const (
 		"this for hosts with a fixed address, not for addresses from a pool, and also overloads sname and file."
 	noteOrder = "For BOOTREPLYs, RFC 1542 §5.4 uses ciaddr before giaddr; DHCP does the reverse (RFC 2131 §4.1). Kea 2.2 sends " +
 		"nothing."
-	noteCopied = "RFC 1542 §5.4 only requires servers to copy xid, chaddr, flags and giaddr. The row is our choice."
+	noteCopied = "RFC 1542 §5.4 only requires servers to copy xid, chaddr, flags and giaddr. The expected answer is our choice."
 	noteFile   = "RFC 951 §7.3: the server replaces the name with the full path. The RFC does not say what to do with an " +
 		"unknown name. Kea 2.2 has no setting for this."
 	noteSName = "RFC 951 §7.3: a client that names a server only wants an answer from that server. The others do not check " +
@@ -34,8 +34,8 @@ const (
 	noteNone  = "A BOOTREPLY without an address is useless for the client."
 )
 
-// bootpRequests is who is answered in BOOTP, and with which address (rows BP-001 to BP-004, BP-010 to BP-014, BP-019 to
-// BP-022).
+// bootpRequests tests which BOOTP clients are answered, and with which address (rows BP-001 to BP-004, BP-010
+// to BP-014, BP-019 to BP-022).
 func bootpRequests() []Vector {
 	far, boots, strict, parted := by("10.68.0.1"), by("10.74.0.1"), by("10.78.0.1"), by("10.79.0.1")
 	name := func(s string) Edit { return inSName(append([]byte(s), 0)...) }
@@ -49,7 +49,7 @@ func bootpRequests() []Vector {
 			boot(boots).want(bootreply(), siaddr(is("10.74.0.9")), snameIs("boot.example.org"), fileIs("menu.ipxe")))},
 		{Rows: "BP-002", Asks: "an unknown device where pools are not for BOOTP: silence", Steps: then(boot(far).silent()),
 			Note: noteDynamic},
-		{Rows: "BP-002", Asks: "an unknown device where they are: an address that others do not get", Steps: then(
+		{Rows: "BP-002", Asks: "an unknown device where pools are for BOOTP: an address that others do not get", Steps: then(
 			booted(), discover(asks(other(0))).client(1).want(offer(), notYours(other(0))), boot().want(
 				bootreply(), yours(leased), inside("10.67.0.0/16")))},
 		{Rows: "BP-003", Asks: "one client identifier, two devices: two addresses", Note: noteWho, Steps: then(
@@ -80,7 +80,7 @@ func bootpRequests() []Vector {
 			boot(strict, file("hpux")).silent()), Note: noteFile},
 		{Rows: "BP-014", Asks: "260 octets: BOOTREPLY", Steps: then(boot(least(260)).want(bootreply())),
 			Note: "RFC 1542 §2.1 requires servers to discard it, but some devices send it."},
-		{Rows: "BP-014", Asks: "260 octets where short requests are not taken: silence", Steps: then(
+		{Rows: "BP-014", Asks: "260 octets where short requests are refused: silence", Steps: then(
 			boot(strict, least(260)).silent()), Note: "RFC 1542 §2.1 requires servers to discard it. The others have no setting for this."},
 		{Rows: "BP-019", Asks: "relay of an unknown link: silence", Steps: then(boot(by("10.99.0.1")).silent()), Note: noteNone},
 		{Rows: "BP-020", Asks: "ciaddr, free: yiaddr 0", Note: noteKnows, Steps: then(
@@ -89,17 +89,17 @@ func bootpRequests() []Vector {
 			boot(has(other(0)), from(other(0))).client(1).want(bootreply(), yiaddr(zero)))},
 		{Rows: "BP-020", Asks: "ciaddr, and another address reserved: yiaddr 0", Note: noteKnows, Steps: then(
 			boot(reserved(6), has(own(0)), from(own(0))).want(bootreply(), yiaddr(zero)))},
-		{Rows: "BP-021", Asks: "a pool for BOOTP: from that", Steps: then(
+		{Rows: "BP-021", Asks: "a pool for BOOTP: an address from that pool", Steps: then(
 			boot(parted).want(bootreply(), forBOOTP(true)))},
-		{Rows: "BP-021", Asks: "a pool for DHCP beside it: from that", Steps: then(
+		{Rows: "BP-021", Asks: "a pool for DHCP next to it: an address from that pool", Steps: then(
 			discover(parted).want(offer(), forBOOTP(false)))},
-		{Rows: "BP-022", Asks: "ten years later: still nobody else's", Only: InProcess, Steps: then(booted(),
+		{Rows: "BP-022", Asks: "ten years later: still no other client gets the address", Only: InProcess, Steps: then(booted(),
 			Step{Pass: 10 * 365 * 24 * time.Hour}, discover(asks(other(0))).client(1).want(offer(), notYours(other(0))),
 			boot().want(bootreply(), yours(leased)))},
 	}
 }
 
-// forBOOTP expects an address of that pool of the parted link, or of the other.
+// forBOOTP expects an address from the BOOTP pool of the parted link or, if yes is false, from its DHCP pool.
 func forBOOTP(yes bool) Check {
 	return that(func(r *Reply, _ *Memory) string {
 		if (r.YIAddr.Compare(ip("10.79.0.150")) < 0) != yes {
@@ -109,7 +109,8 @@ func forBOOTP(yes bool) Check {
 	})
 }
 
-// bootpReplies is what a BOOTREPLY is and where it goes (rows BP-005 to BP-009, BP-013, BP-015 to BP-018).
+// bootpReplies tests the contents and destination of a BOOTREPLY (rows BP-005 to BP-009, BP-013, BP-015 to
+// BP-018).
 func bootpReplies() []Vector {
 	far, rich, boots, strict := by("10.74.0.1"), by("10.73.0.1"), by("10.74.0.1"), by("10.78.0.1")
 	cmu := append([]byte("CMU\x00"), 1, 2, 3, 4)
@@ -177,14 +178,14 @@ func bootpReplies() []Vector {
 					return ""
 				})))},
 		{Rows: "BP-013 V4-029", Asks: "checksums, TTL 64, source the server's address and port 67", Only: OnWire,
-			Note: "No RFC specifies a TTL; 64 is usual. All servers follow the rest of the row.", Steps: then(
+			Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Steps: then(
 				boot().want(bootreply(), sumsRight()), boot(broadcastBit()).want(bootreply(), sumsRight()))},
 	}
 }
 
-// bootROMs are devices that speak BOOTP and nothing else, as they are met (row W-034).
+// bootROMs imitates real devices that support only BOOTP (row W-034).
 func bootROMs() []Vector {
-	// What stands in vend of the request of each, at 300 octets.
+	// The requests have 300 octets, and differ in the contents of vend.
 	rom := func(who string, cookie bool, e ...Edit) Vector {
 		want := []Check{bootreply(), inside("10.67.0.0/16"), size(300, 300), toYours()}
 		if cookie {

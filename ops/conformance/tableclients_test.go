@@ -16,8 +16,8 @@ func firstOf(i int) func(*Memory) netip.Addr {
 	return func(m *Memory) netip.Addr { return m.All[i].First }
 }
 
-// matched is what depends on what a client says it is or on what happened before (rows V4-017, V4-065
-// to V4-068, V4-077, V4-088, V4-089, V4-126, V4-131, V4-155, V4-175, V4-177).
+// matched tests answers that depend on the client's class or on earlier messages (rows V4-017, V4-065 to
+// V4-068, V4-077, V4-088, V4-089, V4-126, V4-131, V4-155, V4-175, V4-177).
 func matched() []Vector {
 	far, room := by("10.68.0.1"), relayInfo(1, 5, 'r', 'o', 'o', 'm', '7')
 	domain := func(s string) Check { return valueText(optDomain, s) }
@@ -27,13 +27,13 @@ func matched() []Vector {
 		"address that was given because of it should not be lost at the first renewal. Kea 2.2 and dnsmasq have no " +
 		"setting for this."
 	return []Vector{
-		{Rows: "V4-017", Asks: "vendor class with a NUL behind it: the class without", Steps: then(
+		{Rows: "V4-017", Asks: "vendor class with a trailing NUL: matches the class", Steps: then(
 			discover(far, text(optVendor, "acme-phone\x00"), list(optDomain)).want(offer(), domain("phones.example.org"))),
 			Note: "RFC 2132 §2: a trailing NUL must be removed from text. Option 60 consists of octets according to §9.13, but " +
 				"in practice of text."},
-		{Rows: "V4-065", Asks: "vendor class as it is written: its options", Steps: then(
+		{Rows: "V4-065", Asks: "vendor class that matches exactly: its options", Steps: then(
 			discover(far, text(optVendor, "acme-phone"), list(optDomain)).want(offer(), domain("phones.example.org")))},
-		{Rows: "V4-065", Asks: "vendor class that only begins so: not its options", Note: exact, Steps: then(
+		{Rows: "V4-065", Asks: "vendor class that matches only as a prefix: not its options", Note: exact, Steps: then(
 			discover(far, text(optVendor, "acme-phone-2"), list(optDomain)).want(offer(), domain("example.org")))},
 		{Rows: "V4-068", Asks: "option 43 as the vendor class has it: sub-options", Steps: then(
 			discover(far, text(optVendor, "acme-phone"), list(43)).want(offer(), value(43, 1, 2, 0, 10)))},
@@ -44,18 +44,18 @@ func matched() []Vector {
 		{Rows: "V4-088", Asks: "class that is not served: REQUEST, silence", Steps: then(
 			reboot(is("10.68.0.201"), far, stray).silent())},
 		{Rows: "V4-088", Asks: "class that is not served: INFORM, silence", Steps: then(
-			inform(far, stray, has(is("10.68.0.9"))).silent()), Note: "The row is our choice, because INFORM needs no address."},
-		{Rows: "V4-089", Asks: "reservations alone: the reserved address", Steps: then(
+			inform(far, stray, has(is("10.68.0.9"))).silent()), Note: "The expected answer is our choice, because INFORM needs no address."},
+		{Rows: "V4-089", Asks: "only reservations: the reserved address", Steps: then(
 			discover(by("10.72.0.1"), hardware(2, 0x67, 0xff, 0, 0x72, 1)).want(offer(), yours(is("10.72.0.50"))))},
-		{Rows: "V4-089", Asks: "reservations alone: silence for others, and no NAK for their wishes", Steps: then(
+		{Rows: "V4-089", Asks: "only reservations: other clients get no reply, not even a NAK", Steps: then(
 			discover(by("10.72.0.1"), optAddr(optRequested, "10.72.0.50")).silent())},
 		{Rows: "V4-155", Asks: "by option 82 of the relay: an option of the room", Steps: then(
 			discover(far, room, list(optDomain)).want(offer(), domain("room7.example.org")))},
 		{Rows: "V4-155", Asks: "and in the renewal, which passes no relay", Note: kept, Steps: then(bound(far, room),
 			renew(leased, list(optDomain)).want(ack(), domain("room7.example.org")))},
-		{Rows: "V4-077", Asks: "an hour told: in that hour nobody else's", Only: InProcess, Steps: then(bound(),
+		{Rows: "V4-077", Asks: "a lease of one hour: no other client gets the address in that hour", Only: InProcess, Steps: then(bound(),
 			Step{Pass: 59 * time.Minute}, discover(asks(other(0))).client(1).want(offer(), notYours(other(0))))},
-		{Rows: "V4-077", Asks: "an hour told: after days anybody's", Only: InProcess, Steps: then(bound(),
+		{Rows: "V4-077", Asks: "a lease of one hour: days later, any client can get the address", Only: InProcess, Steps: then(bound(),
 			Step{Pass: 72 * time.Hour}, discover(asks(other(0))).client(1).want(offer(), yours(other(0))))},
 		{Rows: "V4-126", Asks: "server identifier of another node of ours: ACK", Only: InProcess, Steps: then(
 			discover().want(offer()).before(), request(asks(leased), optAddr(optServer, "10.67.0.3")).
@@ -73,33 +73,33 @@ func matched() []Vector {
 	}
 }
 
-// declined are the steps by which a client gets an address that it declines.
+// declined returns the steps by which a client gets an address and declines it.
 func declined() []Step {
 	return then(bound(), decline(asks(leased), to(heard)).silent(), Step{Pass: time.Minute})
 }
 
-// clients is what clients send in peculiar ways (rows W-001 to W-055).
+// clients tests the quirks of real clients (rows W-001 to W-055).
 func clients() []Vector {
 	vista, ten := windows(listVista, opt(116, 1), broadcastBit()), windows(listVista)
 	return []Vector{
 		{Rows: "W-001 V4-023", Asks: "Windows Vista, broadcast bit in every message: broadcast", Steps: then(
 			discover(vista).want(offer(), broadcast()), selecting(vista).want(ack(), broadcast())),
 			Note: "RFC 2131 §4.1. Kea sends the broadcast datagram in a unicast frame to the client."},
-		{Rows: "W-002 V4-023 V4-024", Asks: "Windows 7, without the bit, then with it: the same offer as each asks",
+		{Rows: "W-002 V4-023 V4-024", Asks: "Windows 7, without the bit, then with it: the same offer, sent as the bit says",
 			Note: "RFC 2131 §4.1 applies to each message, and uses ciaddr before the broadcast bit. A server that does not " +
 				"remember its offers offers another address for each DISCOVER.", Steps: then(
 				discover(ten).want(offer(), toYours()), discover(ten, secs(4)).want(offer(), yours(leased), toYours()),
 				discover(ten, broadcastBit()).want(offer(), yours(leased), broadcast()),
 				selecting(ten, broadcastBit()).want(ack(), yours(leased), broadcast()),
 				renew(leased, ten, broadcastBit()).want(ack(), at(leased, clientPort)))},
-		{Rows: "W-003 W-004", Asks: "a device that hears broadcasts alone and does not say so, set to be answered so: broadcast",
+		{Rows: "W-003 W-004", Asks: "a device that receives only broadcasts, with always-broadcast: broadcast",
 			Note: "Kea 2.2 has no setting for this.", Steps: then(discover(reserved(4)).want(offer(), broadcast()),
 				selecting(reserved(4)).want(ack(), broadcast()))},
 		{Rows: "W-006 V4-190", Asks: "Windows, INFORM for the proxy after the lease: 252, no lease time, no address",
 			Steps: then(bound(by(cable), ten), inform(windows(listInform), has(leased), unicast(leased)).want(
 				ack(), at(leased, clientPort), yiaddr(zero), valueText(252, "http://10.80.0.9/wpad.dat"), every(6, 121),
 				none(optLease, optT1, optT2)))},
-		{Rows: "W-006 V4-066", Asks: "and for 249: what 121 says, and a default route",
+		{Rows: "W-006 V4-066", Asks: "INFORM for option 249: the routes of option 121, and a default route",
 			Steps: then(inform(windows(listInform), has(own(0)), unicast(own(0))).want(
 				ack(), value(249, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
 			Note: "Old versions of Windows request option 249 instead of 121. With the other servers you must configure the " +
@@ -107,7 +107,7 @@ func clients() []Vector {
 		{Rows: "W-009", Asks: "Windows, user class as plain text: the class", Steps: then(
 			discover(by("10.68.0.1"), ten, text(77, "staff"), list(optDomain)).
 				want(offer(), valueText(optDomain, "staff.example.org"))), Note: noteUserClass},
-		{Rows: "W-009", Asks: "user classes of RFC 3004, one of them it: the class", Steps: then(
+		{Rows: "W-009", Asks: "user classes of RFC 3004, one of which matches: the class", Steps: then(
 			discover(by("10.68.0.1"), opt(77, 3, 'l', 'a', 'b', 5, 's', 't', 'a', 'f', 'f'), list(optDomain)).
 				want(offer(), valueText(optDomain, "staff.example.org"))), Note: noteUserClass},
 		{Rows: "W-012 V4-072", Asks: "Apple, 90 days asked for: a day", Steps: then(
@@ -122,7 +122,7 @@ func clients() []Vector {
 		{Rows: "W-013 V4-122", Asks: "Android 4, a server identifier of its own invention: silence", Steps: then(
 			discover(android()).want(offer()).before(), request(android(), asks(leased), to(stranger)).silent()),
 			Note: "RFC 2131 §3.1 (4): the message names another server."},
-		{Rows: "W-013 W-014", Asks: "goes on after the end of its lease: for a while nobody else gets the address",
+		{Rows: "W-013 W-014", Asks: "keeps using an expired lease: no other client gets the address for a while",
 			Only: InProcess, Steps: then(bound(android()), Step{Pass: 65 * time.Minute},
 				discover(asks(other(0))).client(1).want(offer(), notYours(other(0))),
 				reboot(leased, android()).want(ack(), yours(leased)))},
@@ -139,10 +139,10 @@ func clients() []Vector {
 		{Rows: "W-031 V4-065", Asks: "media terminal adapter with one line: not of the class for two", Steps: then(
 			discover(by("10.68.0.1"), text(optVendor, "pktc1.0:0506010100020101"), list(optDomain)).
 				want(offer(), valueText(optDomain, "example.org")))},
-		{Rows: "W-031", Asks: "media terminal adapter with two lines, by what stands in option 60: the class", Steps: then(
+		{Rows: "W-031", Asks: "media terminal adapter with two lines, according to option 60: the class", Steps: then(
 			discover(by("10.68.0.1"), text(optVendor, "pktc1.0:0506010100020102"), list(optDomain)).
 				want(offer(), valueText(optDomain, "two-lines.example.org")))},
-		{Rows: "W-043 V4-019 V4-029", Asks: "UDP checksum left to an interface that is none: served, by finished ones", Only: OnWire,
+		{Rows: "W-043 V4-019 V4-029", Asks: "UDP checksum offloaded to a virtual interface: served, with complete checksums", Only: OnWire,
 			Note: "RFC 768. With a UDP socket the interface computes the checksum. Virtual interfaces may not, and then clients " +
 				"that read raw frames need a setting on the server (ethtool, iptables CHECKSUM).", Steps: then(
 				discover(sum(SumUnfinished)).want(offer(), complete()),
@@ -157,7 +157,7 @@ func clients() []Vector {
 			selecting(snooped()).want(ack(), echoed(optRelay), toYours())), Note: noteSnooped},
 		{Rows: "W-045 V4-055", Asks: "switch with snooping: returned in NAK", Steps: then(
 			reboot(is("10.90.0.7"), snooped()).want(nak(), echoed(optRelay))), Note: noteSnooped},
-		{Rows: "W-047", Asks: "OFFER by one relay of the subnet, REQUEST by another: ACK to that", Steps: then(
+		{Rows: "W-047", Asks: "OFFER by one relay of the subnet, REQUEST by another: ACK to the second", Steps: then(
 			discover(by("10.68.0.1")).want(offer()).before(),
 			selecting(by("10.68.0.2")).want(ack(), yours(leased), at(is("10.68.0.2"), serverPort)))},
 		{Rows: "W-047", Asks: "REQUEST of an OFFER that another server of ours made: ACK", Steps: then(
@@ -168,14 +168,14 @@ func clients() []Vector {
 			discover(by("10.68.0.2")).want(offer(), at(is("10.68.0.2"), serverPort)),
 			discover(by("10.68.0.3")).want(offer(), yours(leased), at(is("10.68.0.3"), serverPort))),
 			Note: "A server that neither remembers offers nor chooses addresses by a hash of the client offers the next address."},
-		{Rows: "W-054 V4-170", Asks: "DECLINE of an offer, without a REQUEST: the address goes to nobody", Note: "RFC 2131 §4.3.3: the address MUST be marked as not available. Not all servers remember their offers.", Steps: then(discover().want(offer()).before(), decline(asks(leased), to(heard)).silent(),
+		{Rows: "W-054 V4-170", Asks: "DECLINE of an offer, without a REQUEST: no client gets the address", Note: "RFC 2131 §4.3.3: the address MUST be marked as not available. Not all servers remember their offers.", Steps: then(discover().want(offer()).before(), decline(asks(leased), to(heard)).silent(),
 			discover(asks(other(0))).client(1).want(offer(), notYours(other(0))))},
 		{Rows: "W-055 V4-105", Asks: "dhcpcd on a link that can do without IPv4: OFFER of no address with 108", Steps: then(
 			discover(by("10.81.0.1"), dhcpcd(108)).want(offer(), yiaddr(zero), valueOf(108, 1800))),
 			Note: "RFC 8925 §3.3 allows this. With other servers the offered address remains unused."},
-		{Rows: "W-055", Asks: "dhcpcd, NAK: with server identifier, without which it may not be believed", Steps: then(
+		{Rows: "W-055", Asks: "dhcpcd, NAK: with server identifier, because the client may ignore the NAK otherwise", Steps: then(
 			reboot(is("10.90.0.7"), dhcpcd()).want(nak(), every(optServer)))},
-		{Rows: "W-055", Asks: "dhcpcd, takes FORCERENEW: told that the server sends it, and a nonce with the ACK", Steps: then(
+		{Rows: "W-055", Asks: "dhcpcd, supports FORCERENEW: option 145, and a nonce with the ACK", Steps: then(
 			discover(dhcpcd()).want(offer(), value(145, 1)), selecting(dhcpcd()).want(ack(), none(145), every(90))),
 			Note: "RFC 6704 §3.1.3. Servers that do not support DHCPFORCERENEW send neither."},
 	}
@@ -189,7 +189,8 @@ const (
 	noteSnooped = "RFC 3046 §2.2: the server returns the option. Switches drop replies without it."
 )
 
-// tiny is a stack with no client identifier and few wishes, or none (row W-028).
+// tiny imitates a small DHCP client that sends no client identifier, and requests few options or none (row
+// W-028).
 func tiny(who string, e ...Edit) Vector {
 	checks := []Check{every(optMask, optRouter, optDNS, optLease, optServer), none(optClientID), size(payloadMin, 548)}
 	return Vector{
@@ -200,7 +201,7 @@ func tiny(who string, e ...Edit) Vector {
 	}
 }
 
-// adapter is a media terminal adapter, which takes option 122 by the octet (RFC 3495).
+// adapter imitates a media terminal adapter, which needs the exact octets of option 122 (RFC 3495).
 func adapter() Vector {
 	want := []byte{1, 4, 10, 80, 0, 2, 3, 19, 0, 4, 'p', 'r', 'o', 'v', 7, 'e', 'x', 'a', 'm', 'p', 'l', 'e', 3, 'o', 'r', 'g', 0,
 		6, 13, 7, 'E', 'X', 'A', 'M', 'P', 'L', 'E', 3, 'O', 'R', 'G', 0}

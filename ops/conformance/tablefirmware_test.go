@@ -7,7 +7,7 @@ const (
 		"Other servers send the options if the client requests them; dnsmasq then leaves the field empty."
 )
 
-// firmwares are devices that boot from the network by DHCP (rows W-020 to W-023, W-026).
+// firmwares tests devices that boot from the network with DHCP (rows W-020 to W-023, W-026).
 func firmwares() []Vector {
 	here := by("10.82.0.1")
 	pxe := func(arch string, e ...Edit) []Edit {
@@ -33,7 +33,7 @@ func firmwares() []Vector {
 			discover(pxe("09", opt(93, 0, 9))...).want(offer(), bootsFrom("ipxe-x64.efi")))},
 		{Rows: "W-023", Asks: "PXE, architecture 11: that of arm64", Steps: then(
 			discover(pxe("11", opt(93, 0, 11))...).want(offer(), bootsFrom("ipxe-arm64.efi")))},
-		{Rows: "W-023", Asks: "PXE, a list of architectures, the second of which has a file: that", Steps: then(
+		{Rows: "W-023", Asks: "PXE, a list of architectures, the second of which has a file: that file", Steps: then(
 			discover(pxe("06", opt(93, 0, 6, 0, 7))...).want(offer(), bootsFrom("ipxe-x64.efi")))},
 		{Rows: "W-026", Asks: "iPXE, user class and option 175: its menu", Steps: then(
 			discover(pxe("00", opt(93, 0, 0), text(77, "iPXE"), opt(175, 177, 1, 1))...).want(offer(), siaddr(is("10.82.0.9")),
@@ -41,7 +41,7 @@ func firmwares() []Vector {
 	}
 }
 
-// bootsFrom expects a file in its field or in option 67, with or without a NUL behind it.
+// bootsFrom expects a file name in the file field or in option 67, with or without a trailing NUL.
 func bootsFrom(file string) Check {
 	return that(func(r *Reply, m *Memory) string {
 		if string(bytes.TrimRight(r.Get(67), "\x00")) == file {

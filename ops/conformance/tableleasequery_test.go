@@ -13,7 +13,7 @@ const (
 	optLeaseState                                  = 156
 )
 
-// leaseQuery is the question of the agent at 10.67.0.1, which may ask. It names nobody but what the edits name.
+// leaseQuery is a query from the permitted requester 10.67.0.1. It has no key unless the edits add one.
 func leaseQuery(e ...Edit) Step {
 	nobody := set(func(d *Draft) { d.HType, d.HLen, d.CHAddr = 0, 0, [16]byte{} })
 	asker := set(func(d *Draft) {
@@ -23,7 +23,7 @@ func leaseQuery(e ...Edit) Step {
 	return Step{Kind: typeLeaseQuery, Edits: append([]Edit{nobody, asker}, e...)}
 }
 
-// byMAC makes a client's hardware address the key, byID its client identifier.
+// byMAC uses a client's hardware address as the key, and byID uses its client identifier.
 func byMAC(i int) Edit {
 	return func(d *Draft, m *Memory) {
 		d.HType, d.HLen = 1, 6
@@ -37,14 +37,14 @@ func unassigned() Check { return kindOf(typeUnassigned) }
 func unknown() Check    { return kindOf(typeUnknown) }
 func active() Check     { return kindOf(typeActive) }
 
-// holders expects the hardware address of a client, none that of nobody.
+// holders expects the hardware address of client i in the reply.
 func holders(i int) Check {
 	return see(func(r *Reply, m *Memory) string {
 		return octets("op and hardware", 0, 2, 1, 6).See(r, m) + octets("chaddr", 28, m.All[i].Hardware[:]...).See(r, m)
 	})
 }
 
-// left expects options with seconds, each of them at least 1 and at most so many.
+// left expects options that contain seconds, each between 1 and its maximum.
 func left(most map[byte]uint32) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		for _, code := range []byte{optLease, optT1, optT2} {
@@ -83,7 +83,7 @@ const (
 	notTold = unserved + " RFC 4388: the requested options SHOULD be sent, as far as the client of the lease may get them."
 )
 
-// leaseQueries is leasequery by datagrams (rows LQ-001 to LQ-011).
+// leaseQueries tests leasequery over UDP (rows LQ-001 to LQ-011).
 func leaseQueries() []Vector {
 	far := by("10.68.0.1")
 	toAsker := at(is("10.67.0.1"), serverPort)
@@ -93,15 +93,15 @@ func leaseQueries() []Vector {
 	list := append([]Vector{
 		{Rows: "LQ-001", Asks: "DHCPLEASEQUERY without giaddr: silence", Steps: then(bound(),
 			leaseQuery(has(other(0)), gateway("0.0.0.0")).client(1).silent())},
-		{Rows: "LQ-002", Asks: "giaddr of one who may not ask: silence", Steps: then(bound(),
+		{Rows: "LQ-002", Asks: "giaddr of an unlisted requester: silence", Steps: then(bound(),
 			leaseQuery(has(other(0)), far).client(1).silent())},
-		{Rows: "LQ-002", Asks: "by address, giaddr of one who may not ask and the source of one who may: silence", Steps: then(
+		{Rows: "LQ-002", Asks: "by address, giaddr of an unlisted requester, IP source of a listed one: silence", Steps: then(
 			bound(), leaseQuery(has(other(0)), gateway("10.68.0.1")).client(1).silent())},
 		{Rows: "LQ-003 LQ-006", Asks: "by an address that is not ours: LEASEUNKNOWN to giaddr", Steps: then(
 			leaseQuery(has(is("10.9.9.9"))).want(unknown(), toAsker, ciaddr(is("10.9.9.9"))))},
 		{Rows: "LQ-003 LQ-006", Asks: "by an address that nobody has: LEASEUNASSIGNED to giaddr", Steps: then(
 			leaseQuery(has(own(0))).want(unassigned(), toAsker, ciaddr(own(0)), none(optLease, optClientID)))},
-		{Rows: "LQ-003", Asks: "by an address that was given back: LEASEUNASSIGNED", Steps: then(bound(),
+		{Rows: "LQ-003", Asks: "by an address that was released: LEASEUNASSIGNED", Steps: then(bound(),
 			release(leased, to(heard)).silent(), leaseQuery(has(other(0))).client(1).
 				want(unassigned(), ciaddr(other(0)), none(optLease)))},
 		{Rows: "LQ-003", Asks: "by an address whose lease has run out: LEASEUNASSIGNED", Only: InProcess, Steps: then(
@@ -113,12 +113,12 @@ func leaseQueries() []Vector {
 		{Rows: "LQ-003", Asks: "by an address that is on offer: LEASEUNASSIGNED", Steps: then(
 			discover().want(offer()).before(), leaseQuery(has(other(0))).client(1).
 				want(unassigned(), ciaddr(other(0)), none(optLease)))},
-		{Rows: "LQ-003 LQ-005 LQ-006", Asks: "by an address that is held: LEASEACTIVE, whose it is, to giaddr", Steps: then(
+		{Rows: "LQ-003 LQ-005 LQ-006", Asks: "by an address that is leased: LEASEACTIVE with its client, to giaddr", Steps: then(
 			bound(), leaseQuery(has(other(0))).client(1).want(active(), toAsker, ciaddr(other(0)), holders(0),
 				giaddr(is("10.67.0.1")), yiaddr(zero)))},
 		{Rows: "LQ-004", Asks: "by hardware address, unknown: LEASEUNKNOWN with that hardware address", Steps: then(
 			leaseQuery(byMAC(0)).want(unknown(), toAsker, ciaddr(zero), holders(0)))},
-		{Rows: "LQ-004", Asks: "by hardware address, its lease given back: LEASEUNKNOWN", Steps: then(bound(),
+		{Rows: "LQ-004", Asks: "by hardware address, its lease released: LEASEUNKNOWN", Steps: then(bound(),
 			release(leased, to(heard)).silent(), leaseQuery(byMAC(0)).client(1).want(unknown())),
 			Note: unserved + " RFC 4388: LEASEUNASSIGNED is only for queries by address. A query by client is answered with LEASEACTIVE or " +
 				"LEASEUNKNOWN."},
@@ -148,11 +148,11 @@ func leaseQueries() []Vector {
 	return list
 }
 
-// leaseQueryFields is what a LEASEACTIVE holds, and what a question may not (rows LQ-005 to LQ-011).
+// leaseQueryFields tests the contents of a LEASEACTIVE, and invalid queries (rows LQ-005 to LQ-011).
 func leaseQueryFields(hasModem Edit) []Vector {
 	far := by("10.68.0.1")
 	return []Vector{
-		{Rows: "LQ-005", Asks: "options 51, 58, 59 and 91 asked for: what is left, and since when", Steps: then(bound(),
+		{Rows: "LQ-005", Asks: "options 51, 58, 59 and 91 asked for: remaining times, and time since the last message", Steps: then(bound(),
 			leaseQuery(has(other(0)), list(optLease, optT1, optT2, optLastTransaction)).client(1).want(active(),
 				left(map[byte]uint32{optLease: 7200, optT1: 1800, optT2: 3150}), every(optLastTransaction))), Note: notTold},
 		{Rows: "LQ-005", Asks: "without a list: at least the lease time", Steps: then(bound(),
@@ -165,7 +165,7 @@ func leaseQueryFields(hasModem Edit) []Vector {
 			leaseQuery(has(other(0)), list(optRelay)).client(1).want(active(), that(func(r *Reply, m *Memory) string {
 				return r.differs(optRelay, append([]byte{2, 8, 'm', 'o'}, m.All[0].Hardware[:]...))
 			}))), Note: notTold},
-		{Rows: "LQ-006", Asks: "option 82 of the question: comes back", Steps: then(bound(),
+		{Rows: "LQ-006", Asks: "option 82 of the query: returned", Steps: then(bound(),
 			leaseQuery(has(other(0)), list(optLease), relayInfo(1, 2, 'm', 'e')).client(1).want(active(), echoed(optRelay))),
 			Note: unserved + " RFC 3046 §2.2: a server that knows option 82 returns it."},
 		{Rows: "LQ-007", Asks: "by address and hardware address: silence", Steps: then(bound(),
@@ -174,9 +174,9 @@ func leaseQueryFields(hasModem Edit) []Vector {
 		{Rows: "LQ-007", Asks: "by hardware address and client identifier: silence", Steps: then(bound(clientID(9)),
 			leaseQuery(byMAC(0), byID(0)).client(1).silent()),
 			Note: "RFC 4388 requires the other fields to be zero. ISC dhcpd uses one of them."},
-		{Rows: "LQ-007", Asks: "about nothing: silence", Steps: then(leaseQuery().silent()),
+		{Rows: "LQ-007", Asks: "without any key: silence", Steps: then(leaseQuery().silent()),
 			Note: "RFC 4388 does not define such a query. ISC dhcpd answers that it does not know the client."},
-		{Rows: "LQ-011", Asks: "base-time (152) and state (156) asked for in a datagram: told", Steps: then(bound(),
+		{Rows: "LQ-011", Asks: "base-time (152) and state (156) requested over UDP: returned", Steps: then(bound(),
 			leaseQuery(has(other(0)), list(optBaseTime, optLeaseState)).client(1).want(active(), every(optBaseTime),
 				value(optLeaseState, 2))),
 			Note: unserved + " RFC 6926 §6.2 defines these options for queries over TCP; we send them in reply to any query that requests " +

@@ -2,7 +2,7 @@ package conformance
 
 import "time"
 
-// renewals is the REQUEST of a client with an address (rows V4-150 to V4-163).
+// renewals tests the REQUEST of a client with an address (rows V4-150 to V4-163).
 func renewals() []Vector {
 	const unknown = "RFC 2131 §4.3.2 does not cover this case. The others grant the address if it is free. But a renewal does not " +
 		"show on which link the client is, and another server may have given the address ([design: Protocol settings](design/dhcpv4.md#protocol-settings))."
@@ -36,38 +36,38 @@ func renewals() []Vector {
 			rebind(leased, far).want(ack(), yours(leased), at(is("10.68.0.1"), serverPort)))},
 		{Rows: "V4-162 V4-027", Asks: "REBINDING by a relay on another link: NAK to giaddr, broadcast bit", Note: "RFC 2131 §4.3.2: a wrong address SHOULD be denied.", Steps: then(
 			rebind(own(0), far).want(nak(), at(is("10.68.0.1"), serverPort), flagsOf(0x8000)))},
-		{Rows: "V4-162", Asks: "the same from who has the address: silence", Note: "ISC's dhcrelay also relays messages that a client sends directly to another server. If that server is down, a " +
+		{Rows: "V4-162", Asks: "the same from the client that has the address: silence", Note: "ISC's dhcrelay also relays messages that a client sends directly to another server. If that server is down, a " +
 			"NAK would end a valid lease.", Steps: then(
 			bound(), rebind(leased, far).silent())},
 		{Rows: "V4-162", Asks: "the same on a link that is not authoritative: silence", Note: "dnsmasq is authoritative either for all links or for none.", Steps: then(
 			rebind(own(0), by("10.71.0.1")).silent())},
 		{Rows: "V4-163", Asks: "REBINDING, unknown client, authoritative: NAK", Steps: then(rebind(own(0)).want(nak())),
-			Note: "RFC 2131 §4.3.2 does not cover this case; the row is our choice ([design: NAK or silence](design/dhcpv4.md#nak-or-silence)). The others grant the address if " +
+			Note: "RFC 2131 §4.3.2 does not cover this case; the expected answer is our choice ([design: NAK or silence](design/dhcpv4.md#nak-or-silence)). The others grant the address if " +
 				"it is free, as we do with `adopt-unknown` on authoritative links."},
-		{Rows: "V4-163", Asks: "REBINDING, unknown client, not authoritative: silence", Note: "RFC 2131 §4.3.2 does not cover this case; the row is our choice ([design: NAK or silence](design/dhcpv4.md#nak-or-silence)). The others grant the address if " +
+		{Rows: "V4-163", Asks: "REBINDING, unknown client, not authoritative: silence", Note: "RFC 2131 §4.3.2 does not cover this case; the expected answer is our choice ([design: NAK or silence](design/dhcpv4.md#nak-or-silence)). The others grant the address if " +
 			"it is free, as we do with `adopt-unknown` on authoritative links.", Steps: then(
 			rebind(is("10.71.0.201"), by("10.71.0.1")).silent())},
-		{Rows: "V4-163", Asks: "REBINDING an address that another has: NAK", Steps: then(bound(),
+		{Rows: "V4-163", Asks: "REBINDING another client's address: NAK", Steps: then(bound(),
 			rebind(other(0)).client(1).want(nak()))},
 	}
 }
 
-// leaving is DECLINE and RELEASE (rows V4-170 to V4-183).
+// leaving tests DECLINE and RELEASE (rows V4-170 to V4-183).
 func leaving() []Vector {
 	second := hardware(2, 0x67, 0xff, 0, 0, 2)
 	free := func(i int) Step { return discover(asks(other(0))).client(i).want(offer(), yours(other(0))) }
 	return []Vector{
-		{Rows: "V4-170", Asks: "DECLINE: silence, and the address goes to nobody", Steps: then(bound(),
+		{Rows: "V4-170", Asks: "DECLINE: silence, and no client gets the address", Steps: then(bound(),
 			decline(asks(leased), to(heard)).silent(), discover().want(offer(), notYours(leased)))},
 		{Rows: "V4-171", Asks: "DECLINE without an address: ignored", Steps: then(bound(), decline(to(heard)).silent(),
 			renew(leased).want(ack(), yours(leased)))},
-		{Rows: "V4-172", Asks: "DECLINE of another's address: ignored", Note: "RFC 2131 §4.3.3 lets a client decline the address that it was given. If any client could decline any address, " +
+		{Rows: "V4-172", Asks: "DECLINE of another client's address: ignored", Note: "RFC 2131 §4.3.3 lets a client decline the address that it was given. If any client could decline any address, " +
 			"one device could empty the pools.", Steps: then(bound(),
 			decline(asks(other(0)), to(heard)).client(1).silent(), renew(leased).want(ack(), yours(leased)))},
-		{Rows: "V4-172", Asks: "DECLINE by a stranger of a free address: ignored", Note: "RFC 2131 §4.3.3 lets a client decline the address that it was given. If any client could decline any address, " +
+		{Rows: "V4-172", Asks: "DECLINE by an unknown client of a free address: ignored", Note: "RFC 2131 §4.3.3 lets a client decline the address that it was given. If any client could decline any address, " +
 			"one device could empty the pools.", Steps: then(
 			decline(asks(own(0)), to(heard)).silent(), discover(asks(own(0))).client(1).want(offer(), yours(own(0))))},
-		{Rows: "V4-173", Asks: "DECLINE without server identifier: taken", Note: "RFC 2131 Table 5: a client MUST send it. It is safer to accept the DECLINE than to give away an address that " +
+		{Rows: "V4-173", Asks: "DECLINE without server identifier: accepted", Note: "RFC 2131 Table 5: a client MUST send it. It is safer to accept the DECLINE than to give away an address that " +
 			"is in use.", Steps: then(bound(),
 			decline(asks(leased)).silent(), discover().want(offer(), notYours(leased)))},
 		{Rows: "V4-174", Asks: "DECLINE for another server: ignored", Note: "RFC 2131 §4.3.3 lets a client decline the address that it was given. If any client could decline any address, " +
@@ -84,25 +84,25 @@ func leaving() []Vector {
 			release(leased, to(heard)).silent(), discover(asks(other(0))).client(1).want(offer(), notYours(other(0)))),
 			Note: "RFC 2131 §4.3.4 only says that the record SHOULD be kept. A RELEASE may be forged or delayed while the " +
 				"client still uses the address (docs/safety.md, P8). With `early-reuse` we do the same as the others."},
-		{Rows: "V4-181", Asks: "RELEASE by a stranger: ignored", Steps: then(bound(),
+		{Rows: "V4-181", Asks: "RELEASE by an unknown client: ignored", Steps: then(bound(),
 			release(other(0), to(heard)).client(1).silent(), discover(asks(other(0))).client(2).
 				want(offer(), notYours(other(0))), renew(leased).want(ack(), yours(leased)))},
-		{Rows: "V4-182", Asks: "RELEASE without server identifier: taken, nothing said", Steps: then(bound(),
+		{Rows: "V4-182", Asks: "RELEASE without server identifier: accepted, no reply", Steps: then(bound(),
 			release(leased).silent())},
 		{Rows: "V4-182", Asks: "RELEASE for another server: ignored", Steps: then(bound(),
 			release(leased, to(stranger)).silent(), renew(leased).want(ack(), yours(leased)))},
-		{Rows: "V4-182", Asks: "RELEASE with option 50: taken, nothing said", Note: "RFC 2131 §4.3.4: the record SHOULD be kept, so that the client gets its address again. Kea 2.2 deletes it.", Steps: then(bound(),
+		{Rows: "V4-182", Asks: "RELEASE with option 50: accepted, no reply", Note: "RFC 2131 §4.3.4: the record SHOULD be kept, so that the client gets its address again. Kea 2.2 deletes it.", Steps: then(bound(),
 			release(leased, to(heard), asks(own(4))).silent(), discover().want(offer(), yours(leased)))},
 		{Rows: "V4-183", Asks: "RELEASE twice: silence twice", Note: "RFC 2131 §4.3.4: the record SHOULD be kept, so that the client gets its address again. Kea 2.2 deletes it.", Steps: then(bound(), release(leased, to(heard)).silent(),
 			release(leased, to(heard)).silent(), discover().want(offer(), yours(leased)))},
-		{Rows: "V4-101 V4-184", Asks: "RELEASE, a new client without wishes: another address", Steps: then(bound(),
+		{Rows: "V4-101 V4-184", Asks: "RELEASE, a new client without option 50: another address", Steps: then(bound(),
 			release(leased, to(heard)).silent(), discover().client(1).want(offer(), notYours(other(0)), inside("10.67.0.0/16")))},
-		{Rows: "V4-102", Asks: "an offer that nobody took, asked for by its client: that one", Steps: then(
+		{Rows: "V4-102", Asks: "a client requests the address of its unused offer: that address", Steps: then(
 			discover().want(offer()).before(), free(0))},
 	}
 }
 
-// informs is INFORM (rows V4-190 to V4-198).
+// informs tests INFORM (rows V4-190 to V4-198).
 func informs() []Vector {
 	wishes := list(1, 3, 6, 15, 42)
 	far := by("10.68.0.1")
@@ -124,7 +124,7 @@ func informs() []Vector {
 		{Rows: "V4-195", Asks: "no lease is made: the address is free for others", Steps: then(
 			inform(has(own(0)), unicast(own(0))).want(ack()).before(),
 			discover(asks(own(0))).client(1).want(offer(), yours(own(0))))},
-		{Rows: "V4-195", Asks: "ciaddr that another has a lease of: ACK", Steps: then(bound(),
+		{Rows: "V4-195", Asks: "ciaddr that is leased to another client: ACK", Steps: then(bound(),
 			inform(has(other(0)), unicast(other(0))).client(1).want(ack(), none(optLease))),
 			Note: "RFC 2131 §4.3.5: the server SHOULD NOT look for a lease."},
 		{Rows: "V4-195", Asks: "ciaddr of another subnet than the relay's: silence", Note: "RFC 2131 §3.4: the server should check the address for consistency. Options of another link would do harm.", Steps: then(

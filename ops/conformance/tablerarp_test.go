@@ -5,9 +5,10 @@ import (
 	"fmt"
 )
 
-// rarps is RARP (RFC 903), which the other servers do not have (rows RP-001 to RP-009, RP-011, RP-014, W-042).
+// rarps tests RARP (RFC 903), which the other servers do not support (rows RP-001 to RP-009, RP-011, RP-014,
+// W-042).
 func rarps() []Vector {
-	// Each vector has a device of its own: a device is answered four times a second at most (RP-011).
+	// Each vector has its own device, because a device is answered at most four times per second (RP-011).
 	odd := func(i byte, what string, e func(d *RARPDraft)) Vector {
 		return Vector{
 			Rows: "RP-004", Asks: what + ": silence", Only: Ours,
@@ -33,7 +34,7 @@ func rarps() []Vector {
 			rarp(device(1)).want(told("10.67.9.17")))},
 		{Rows: "RP-002", Asks: "request of an unknown device: silence", Only: Ours, Steps: then(
 			rarp([6]byte{2, 0x67, 0xff, 1, 9, 9}).silent())},
-		{Rows: "RP-003", Asks: "request of one station for another: reply to who asked, about the other", Only: Ours,
+		{Rows: "RP-003", Asks: "request of one station for another: reply to the sender, about the target", Only: Ours,
 			Steps: then(rarp(device(1), func(d *RARPDraft) { d.THA = third }).want(told("10.67.9.19")))},
 		{Rows: "RP-003", Asks: "request of a known station for an unknown one: silence", Only: Ours, Steps: then(
 			rarp(device(1), func(d *RARPDraft) { d.THA = [6]byte{2, 0x67, 0xff, 1, 9, 8} }).silent())},

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// table is every vector. What a row asks for stands in the row's own words as far as they are short.
+// table returns all vectors. Where a rule is short, its vector's title uses the rule's words.
 func table() []Vector {
 	return slices.Concat(reception(), destination(), sizes(), header(), options(), leaseTimes(), identities(),
 		discovers(), atOnce(), selects(), reboots(), renewals(), leaving(), informs(), matched(),
@@ -18,7 +18,7 @@ var (
 	multicast = is("224.0.0.1")
 )
 
-// reception is what is accepted at all (rows V4-001 to V4-019).
+// reception tests which messages are accepted (rows V4-001 to V4-019).
 func reception() []Vector {
 	return []Vector{
 		{Rows: "V4-001", Asks: "DISCOVER by broadcast: OFFER", Steps: then(discover().want(offer()))},
@@ -64,7 +64,7 @@ func reception() []Vector {
 		{Rows: "V4-011", Asks: "a NAK from a client: silence", Steps: then(discover(kind(6)).silent())},
 		{Rows: "V4-011", Asks: "FORCERENEW from a client: silence", Steps: then(discover(kind(9)).silent())},
 		{Rows: "V4-011", Asks: "LEASEUNASSIGNED from a client: silence", Steps: then(discover(kind(11)).silent())},
-		{Rows: "V4-011", Asks: "BULKLEASEQUERY by UDP: silence", Steps: then(discover(kind(14)).silent())},
+		{Rows: "V4-011", Asks: "BULKLEASEQUERY over UDP: silence", Steps: then(discover(kind(14)).silent())},
 		{Rows: "V4-011", Asks: "message type 200: silence", Steps: then(discover(kind(200)).silent())},
 		{Rows: "V4-018", Asks: "no UDP checksum: OFFER", Only: OnWire, Steps: then(
 			discover(sum(SumNone)).want(offer()))},
@@ -73,7 +73,7 @@ func reception() []Vector {
 	}
 }
 
-// parsing is how options are read (rows V4-012 to V4-016).
+// parsing tests how options are parsed (rows V4-012 to V4-016).
 func parsing() []Vector {
 	ten := func(n int, m *Memory) []byte { a := m.own(n).As4(); return a[:] }
 	rip := func(n int, before []byte, to func(d *Draft) []byte) Edit {
@@ -105,7 +105,7 @@ func parsing() []Vector {
 		{Rows: "V4-014", Asks: "padding between options: all read", Steps: then(
 			discover(raw(0, 0, 0), list(optNTP), raw(0, 0), asks(own(0))).
 				want(offer(), yours(own(0)), every(optNTP)))},
-		{Rows: "V4-014", Asks: "octets behind the End option: ignored", Steps: then(
+		{Rows: "V4-014", Asks: "octets after the End option: ignored", Steps: then(
 			discover(set(func(d *Draft) { d.Behind = []byte{optType, 1, typeRelease, 9, 9} })).want(offer()))},
 		{Rows: "V4-015", Asks: "the last option cut off: OFFER", Steps: then(
 			discover(raw(optClientID, 40, 1, 2), noEnd(), least(0)).want(offer(), none(optClientID))),
@@ -115,9 +115,9 @@ func parsing() []Vector {
 			discover(opt(optRequested, 10, 67, 128)).want(offer()))},
 		{Rows: "V4-016", Asks: "a lease time of two octets: ignored", Note: "No RFC says what to do with it. A malformed option should not leave a client without network.", Steps: then(
 			discover(opt(optLease, 0, 9)).want(offer(), valueOf(optLease, 3600)))},
-		{Rows: "V4-016", Asks: "an option that nobody knows: ignored", Steps: then(
+		{Rows: "V4-016", Asks: "an unknown option: ignored", Steps: then(
 			discover(opt(250, 1, 2, 3)).want(offer(), none(250)))},
-		{Rows: "V4-016", Asks: "option 53 of two octets: silence", Note: "RFC 2132 §9.6: its length is 1. The row is our choice. The others use the first octet, and no client is known " +
+		{Rows: "V4-016", Asks: "option 53 of two octets: silence", Note: "RFC 2132 §9.6: its length is 1. The expected answer is our choice. The others use the first octet, and no client is known " +
 			"to send this.", Steps: then(
 			discover(kind(0), opt(optType, typeDiscover, 0)).silent())},
 		{Rows: "V4-016", Asks: "option 53 of no octet: silence", Steps: then(
@@ -127,7 +127,7 @@ func parsing() []Vector {
 	}
 }
 
-// destination is where a reply goes (rows V4-020 to V4-029).
+// destination tests where a reply goes (rows V4-020 to V4-029).
 func destination() []Vector {
 	unusual := func(a func(*Memory) netip.Addr) []Step {
 		return then(discover(has(a)).want(offer(), toYours(), ciaddr(zero)))
@@ -156,7 +156,7 @@ func destination() []Vector {
 		{Rows: "V4-026", Asks: "NAK without broadcast bit: broadcast", Note: "RFC 2131 §4.1: a client that sets the bit may not be able to receive unicast frames. Kea sends the broadcast " +
 			"datagram in a unicast frame to the client.", Steps: then(bound(),
 			reboot(is("10.90.0.7")).want(nak(), broadcast()))},
-		{Rows: "V4-026 V4-151", Asks: "RENEWING another's address on the link: NAK by broadcast", Steps: then(bound(),
+		{Rows: "V4-026 V4-151", Asks: "RENEWING another client's address on the link: NAK by broadcast", Steps: then(bound(),
 			renew(other(0)).client(1).want(nak(), broadcast())),
 			Note: "RFC 2131 §4.1: without giaddr, a DHCPNAK is always broadcast. The address in ciaddr belongs to another " +
 				"client, which would receive a unicast."},
@@ -175,13 +175,13 @@ func destination() []Vector {
 		{Rows: "V4-028 V4-045", Asks: "DISCOVER with ciaddr on the link: OFFER there", Steps: then(
 			discover(has(own(0))).want(offer(), at(own(0), clientPort), ciaddr(zero))),
 			Note: "RFC 2131 Table 5 requires ciaddr 0 in a DISCOVER, and §4.1 a reply to ciaddr if it is set."},
-		{Rows: "V4-029", Asks: "checksums, TTL 64, source the server's address and port 67", Note: "No RFC specifies a TTL; 64 is usual. All servers follow the rest of the row.", Only: OnWire, Steps: then(
+		{Rows: "V4-029", Asks: "checksums, TTL 64, source the server's address and port 67", Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Only: OnWire, Steps: then(
 			discover().want(offer(), sumsRight()), selecting().want(ack(), sumsRight()))},
-		{Rows: "V4-029", Asks: "the same of a broadcast reply", Note: "No RFC specifies a TTL; 64 is usual. All servers follow the rest of the row.", Only: OnWire, Steps: then(
+		{Rows: "V4-029", Asks: "the same for a broadcast reply", Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Only: OnWire, Steps: then(
 			discover(broadcastBit()).want(offer(), sumsRight()))},
-		{Rows: "V4-029", Asks: "the same of a relayed reply", Note: "No RFC specifies a TTL; 64 is usual. All servers follow the rest of the row.", Only: OnWire, Steps: then(
+		{Rows: "V4-029", Asks: "the same for a relayed reply", Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Only: OnWire, Steps: then(
 			discover(by("10.68.0.1")).want(offer(), sumsRight()))},
-		{Rows: "V4-029", Asks: "the same of a reply to ciaddr", Note: "No RFC specifies a TTL; 64 is usual. All servers follow the rest of the row.", Only: OnWire, Steps: then(bound(),
+		{Rows: "V4-029", Asks: "the same for a reply to ciaddr", Note: "No RFC specifies a TTL; 64 is usual. All servers meet the other expectations.", Only: OnWire, Steps: then(bound(),
 			renew(leased).want(ack(), sumsRight()))},
 	})
 }

@@ -10,13 +10,13 @@ import (
 // The options of the rich link, 80 octets of text each.
 var texts = []byte{14, 17, 18, 40, 47, 64}
 
-// kept are the options that no lack of room may cost (V4-037).
+// kept lists the options that must not be dropped for lack of space (V4-037).
 var kept = []byte{optType, optServer, optLease, optT1, optT2, optMask}
 
-// asking returns the request list of some of the rich link's texts.
+// asking adds a request list with the first n text options of the rich link.
 func asking(n int) Edit { return list(texts[:n]...) }
 
-// prefixKept expects those options of a request list that are there to be the list's head.
+// prefixKept expects the options in the reply to be a prefix of the request list.
 func prefixKept(codes ...byte) Check {
 	return that(func(r *Reply, _ *Memory) string {
 		lost := false
@@ -31,7 +31,7 @@ func prefixKept(codes ...byte) Check {
 	})
 }
 
-// overloadedBy expects option 52 to have a value of these.
+// overloadedBy expects option 52 to have one of these values.
 func overloadedBy(values ...byte) Check {
 	return that(func(r *Reply, _ *Memory) string {
 		if !slices.Contains(values, r.Overload) {
@@ -41,7 +41,7 @@ func overloadedBy(values ...byte) Check {
 	})
 }
 
-// sizes is how large a reply is and what stands where (rows V4-031 to V4-040).
+// sizes tests the size and layout of replies (rows V4-031 to V4-040).
 func sizes() []Vector {
 	rich := by("10.73.0.1")
 	agent := append([]byte{1, 200}, bytes.Repeat([]byte{'c'}, 200)...)
@@ -65,24 +65,24 @@ func sizes() []Vector {
 			Note: "RFC 2132 §9.10: the least legal value is 576."},
 		{Rows: "V4-033", Asks: "option 57 = 65535: all, at most 1472 octets", Steps: then(
 			discover(rich, asking(6), maxSize(65535)).want(offer(), every(texts...), size(549, 1472)))},
-		{Rows: "V4-034 V4-055", Asks: "200 octets of option 82 and much else: option 82 returned", Note: "RFC 3046 §2.2: if there is not enough room, other options are left out, not this one.", Steps: then(
+		{Rows: "V4-034 V4-055", Asks: "200 octets of option 82 and many other options: option 82 returned", Note: "RFC 3046 §2.2: if there is not enough room, other options are left out, not this one.", Steps: then(
 			discover(rich, asking(6), relayInfo(agent...)).want(offer(), echoed(optRelay), every(kept...)))},
 		{Rows: "V4-035", Asks: "four texts: overloaded by option 52, all there", Steps: then(
 			discover(rich, asking(4)).want(offer(), size(300, 548), every(texts[:4]...), laidOut(),
 				overloadedBy(1, 2, 3))),
 			Note: "RFC 2131 §4.1 allows a server to use file and sname if there is not enough room. Otherwise it must leave out " +
 				"options, or exceed the size that a client must accept."},
-		{Rows: "V4-036", Asks: "class PXEClient: no overload", Note: "The RFCs allow this. The row is our choice, because boot ROMs read sname and file as names.", Steps: then(
+		{Rows: "V4-036", Asks: "class PXEClient: no overload", Note: "The RFCs allow this. The expected answer is our choice, because boot ROMs read sname and file as names.", Steps: then(
 			discover(rich, asking(6), text(optVendor, "PXEClient:Arch:00000")).want(offer(), overloadedBy(0)))},
 		{Rows: "V4-036 V4-049", Asks: "file and sname have values: no overload", Note: "Without overload the reply is too large for a client that sent no option 57 (RFC 2131 §2), unless options are left out.", Steps: then(
 			discover(by("10.74.0.1"), asking(6)).want(offer(), overloadedBy(0), size(300, 548),
 				octets("sname", 44, []byte("boot.example.org\x00")...), octets("file", 108, []byte("menu.ipxe\x00")...)))},
-		{Rows: "V4-037", Asks: "too much: dropped from the request list's tail", Steps: then(
+		{Rows: "V4-037", Asks: "too many options: the end of the request list is dropped", Steps: then(
 			discover(rich, list(slices.Concat([]byte{1}, texts, []byte{optDomain})...)).
 				want(offer(), size(300, 548), every(kept...), prefixKept(slices.Concat(texts, []byte{optDomain})...))),
 			Note: "RFC 2131 §4.3.1 only says that a server should send as many as possible. The client's list is in order of " +
 				"preference (RFC 2132 §9.8)."},
-		{Rows: "V4-037 V4-054 V4-055", Asks: "too much: 61 and 82 are kept", Note: "RFC 6842 §3, RFC 3046 §2.2. dnsmasq never returns option 61.", Steps: then(
+		{Rows: "V4-037 V4-054 V4-055", Asks: "too many options: 61 and 82 are kept", Note: "RFC 6842 §3, RFC 3046 §2.2. dnsmasq never returns option 61.", Steps: then(
 			discover(rich, asking(6), clientID(0), relayInfo(1, 2, 'a', 'b')).
 				want(offer(), every(kept...), echoed(optClientID), echoed(optRelay)))},
 		{Rows: "V4-038", Asks: "OFFER begins with options 53, 54, 51", Note: "No RFC requires this, but some boot ROMs only look there.", Steps: then(
@@ -104,7 +104,7 @@ func sizes() []Vector {
 	}
 }
 
-// header are the fixed fields (rows V4-041 to V4-049).
+// header tests the fixed fields (rows V4-041 to V4-049).
 func header() []Vector {
 	padded := hardware(2, 0x67, 0xfe, 0, 0, 1, 9, 8, 7, 6, 5, 4, 3, 2, 1, 1)
 	empty := bytes.Repeat([]byte{0}, 192)
@@ -150,7 +150,7 @@ func header() []Vector {
 	}
 }
 
-// options is what stands in replies (rows V4-050 to V4-067).
+// options tests the options of replies (rows V4-050 to V4-067).
 func options() []Vector {
 	agent := []byte{1, 2, 'a', 'b', 2, 3, 'x', 'y', 'z', 200, 2, 7, 7}
 	wishes := list(1, 3, 6, 12, 15, 28, 42, 51, 58, 59, 121)
@@ -192,20 +192,20 @@ func options() []Vector {
 			discover(by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).want(offer(), valueAddr(optServer, "10.68.0.1"))),
 			Note: "RFC 5107: it MUST be used. The relay agent sends this sub-option so that renewals pass through it; with the " +
 				"server's own address they would not."},
-		{Rows: "V4-059 V4-120", Asks: "and a REQUEST that names it is taken", Steps: then(
+		{Rows: "V4-059 V4-120", Asks: "a REQUEST that names that identifier: accepted", Steps: then(
 			discover(by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).want(offer()).before(),
 			request(asks(leased), optAddr(optServer, "10.68.0.1"), by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).
 				want(ack(), yours(leased)))},
-		{Rows: "V4-060", Asks: "options asked for twice or unknown: once, none", Steps: then(
+		{Rows: "V4-060", Asks: "requested twice: sent once; unknown: not sent", Steps: then(
 			discover(list(6, 15, 6, 230, 15, 1, 1)).want(offer(), every(1, 6, 15), none(230), once()))},
 		{Rows: "V4-061", Asks: "no request list: 1, 3, 6, 15, 51, 54", Steps: then(
 			discover().want(offer(), every(1, 3, 6, 15, optLease, optServer))),
 			Note: "Boot ROMs that request no options need them. RFC 2131 §4.3.1 leaves this to the server."},
 		{Rows: "V4-062", Asks: "mask not asked for: sent", Steps: then(discover(list(6)).want(offer(), every(1)),
 			selecting(list(6)).want(ack(), every(1)))},
-		{Rows: "V4-063", Asks: "an option that is always sent: there, not asked for", Steps: then(
+		{Rows: "V4-063", Asks: "an option that is always sent: present although not requested", Steps: then(
 			discover(by("10.77.0.1"), list(1)).want(offer(), every(optNTP)))},
-		{Rows: "V4-063", Asks: "an option that is never sent: not there, asked for", Steps: then(
+		{Rows: "V4-063", Asks: "an option that is never sent: absent although requested", Steps: then(
 			discover(by("10.77.0.1"), list(1, optDomain)).want(offer(), none(optDomain))),
 			Note: "The versions of the other servers in Debian have no setting for this."},
 		{Rows: "V4-064", Asks: "pool before subnet before global", Steps: then(
@@ -215,7 +215,7 @@ func options() []Vector {
 			discover(by("10.76.0.1"), hardware(2, 0x67, 0xff, 0, 0x76, 1), list(optDomain, optNTP)).want(offer(),
 				yours(is("10.76.0.50")), valueText(optDomain, "host.example.org"), valueAddr(optNTP, "10.76.0.42")))},
 		{Rows: "V4-066", Asks: "3 and 121 asked for: both", Steps: then(discover(list(121, 3)).want(offer(), every(3, 121)))},
-		{Rows: "V4-066", Asks: "249 asked for: what 121 says, and a default route", Steps: then(discover(list(249)).want(offer(),
+		{Rows: "V4-066", Asks: "249 asked for: the routes of option 121, and a default route", Steps: then(discover(list(249)).want(offer(),
 			value(249, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
 			Note: "Old versions of Windows request option 249 instead of 121. With the other servers you must configure the " +
 				"value twice."},
@@ -224,7 +224,7 @@ func options() []Vector {
 	}
 }
 
-// asOffered expects the options of the OFFER before, but for the message type.
+// asOffered expects the same options as in the preceding OFFER, except for the message type.
 func asOffered() Check {
 	return that(func(r *Reply, m *Memory) string {
 		for _, c := range m.Offered.codes() {

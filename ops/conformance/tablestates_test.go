@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// leaseTimes is for how long (rows V4-070 to V4-076).
+// leaseTimes tests the lease time in replies (rows V4-070 to V4-076).
 func leaseTimes() []Vector {
 	lasts := func(s uint32) []Check { return []Check{offer(), valueOf(optLease, s)} }
 	return []Vector{
@@ -18,11 +18,11 @@ func leaseTimes() []Vector {
 				"clients ([design: Protocol settings](design/dhcpv4.md#protocol-settings): `keep-expiry`)."},
 		{Rows: "V4-072", Asks: "1200 s asked for: 1200 s", Steps: then(discover(leaseOf(1200)).want(lasts(1200)...),
 			selecting(leaseOf(1200)).want(ack(), valueOf(optLease, 1200)))},
-		{Rows: "V4-072", Asks: "60 s asked for: the least, 600 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(discover(leaseOf(60)).want(lasts(600)...))},
-		{Rows: "V4-072", Asks: "a million asked for: the most, 86400 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(
+		{Rows: "V4-072", Asks: "60 s asked for: the minimum, 600 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(discover(leaseOf(60)).want(lasts(600)...))},
+		{Rows: "V4-072", Asks: "a million asked for: the maximum, 86400 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(
 			discover(leaseOf(1_000_000)).want(lasts(86400)...))},
-		{Rows: "V4-073", Asks: "0 s asked for: the default", Note: "No RFC defines this. The row is our choice.", Steps: then(discover(leaseOf(0)).want(lasts(3600)...))},
-		{Rows: "V4-074", Asks: "an infinite lease asked for: the most, 86400 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(
+		{Rows: "V4-073", Asks: "0 s asked for: the default", Note: "No RFC defines this. The expected answer is our choice.", Steps: then(discover(leaseOf(0)).want(lasts(3600)...))},
+		{Rows: "V4-074", Asks: "an infinite lease asked for: the maximum, 86400 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(
 			discover(leaseOf(0xffffffff)).want(lasts(86400)...))},
 		{Rows: "V4-075", Asks: "an infinite lease: 51 is 4294967295, no 58 and 59", Note: "RFC 2131 §3.3. ISC dhcpd ends all leases in 2038, and sends the time until then.", Steps: then(
 			discover(by("10.75.0.1")).want(offer(), valueOf(optLease, 0xffffffff), none(optT1, optT2)),
@@ -30,11 +30,11 @@ func leaseTimes() []Vector {
 	}
 }
 
-// identities is who a client is (rows V4-080 to V4-084, V4-086).
+// identities tests how clients are identified (rows V4-080 to V4-084, V4-086).
 func identities() []Vector {
 	same := opt(optClientID, 0, 's', 'a', 'm', 'e', '8', '0')
 	return []Vector{
-		{Rows: "V4-080", Asks: "the same client identifier behind another chaddr: the same address", Steps: then(
+		{Rows: "V4-080", Asks: "the same client identifier with another chaddr: the same address", Steps: then(
 			bound(same), discover(same).client(1).want(offer(), yours(other(0)))),
 			Note: "RFC 2131 §4.2: the client identifier alone identifies the client, whatever its hardware address."},
 		{Rows: "V4-081", Asks: "no client identifier: another chaddr gets another address", Steps: then(bound(),
@@ -57,7 +57,7 @@ func identities() []Vector {
 	}
 }
 
-// discovers is which address is offered (rows V4-100 to V4-117).
+// discovers tests which address is offered (rows V4-100 to V4-117).
 func discovers() []Vector {
 	printer := hardware(2, 0x67, 0xff, 0, 0, 1)
 	elsewhere := func(what string, a func(*Memory) netip.Addr, before ...any) Vector {
@@ -77,12 +77,12 @@ func discovers() []Vector {
 		elsewhere("off the link", is("10.68.0.200")),
 		elsewhere("outside of the pools", is("10.67.5.5")),
 		elsewhere("that another has", other(0), bound()),
-		elsewhere("reserved to another", is("10.67.9.1")),
+		elsewhere("reserved for another client", is("10.67.9.1")),
 		elsewhere("that was declined", other(0), bound(), decline(asks(leased), to(heard)).silent()),
 		{Rows: "V4-064 V4-103", Asks: "a reservation: its address", Steps: then(
 			discover(printer, list(1, optHostname)).want(offer(), yours(is("10.67.9.1")), valueText(optHostname, "printer")))},
-		{Rows: "V4-105", Asks: "nothing to give: silence", Steps: then(discover(by("10.72.0.1")).silent())},
-		{Rows: "V4-105", Asks: "nothing to give, option 116 sent: OFFER of no address with 116", Steps: then(
+		{Rows: "V4-105", Asks: "no free address: silence", Steps: then(discover(by("10.72.0.1")).silent())},
+		{Rows: "V4-105", Asks: "no free address, option 116 sent: OFFER of no address with 116", Steps: then(
 			discover(by("10.72.0.1"), opt(116, 1)).want(offer(), yiaddr(zero), value(116, 1))),
 			Note: "RFC 2563 §2.3. Needs the option to be set for the link."},
 		{Rows: "V4-106", Asks: "an address on offer is not offered to another", Steps: then(
@@ -113,11 +113,11 @@ func discovers() []Vector {
 	}
 }
 
-// selects is the REQUEST that takes an offer (rows V4-120 to V4-129).
+// selects tests the REQUEST that accepts an offer (rows V4-120 to V4-129).
 func selects() []Vector {
 	named := func(a func(*Memory) netip.Addr) Step { return request(asks(a), to(heard)) }
 	return []Vector{
-		{Rows: "V4-120 V4-121", Asks: "the offer taken: ACK", Steps: then(bound(), rebind(leased).want(ack(), yours(leased)))},
+		{Rows: "V4-120 V4-121", Asks: "the offer is accepted: ACK", Steps: then(bound(), rebind(leased).want(ack(), yours(leased)))},
 		{Rows: "V4-122", Asks: "another server chosen: silence", Note: "RFC 2131 §3.1 (4): for a server that was not chosen, this means that its offer was declined. ISC dhcpd only " +
 			"checks the identifier in failover or with `server-id-check`. dnsmasq as an authoritative server sends a NAK, " +
 			"which RFC 2131 does not provide for.", Steps: then(discover().want(offer()).before(),
@@ -128,11 +128,11 @@ func selects() []Vector {
 			discover(asks(own(0))).want(offer(), yours(own(0))).before(),
 			request(asks(own(0)), to(stranger)).silent().before(),
 			discover(asks(own(0))).client(1).want(offer(), yours(own(0))))},
-		{Rows: "V4-123", Asks: "an address that another has: NAK", Steps: then(bound(),
+		{Rows: "V4-123", Asks: "another client's address: NAK", Steps: then(bound(),
 			discover().client(1).want(offer()).before(), named(other(0)).client(1).want(nak()))},
 		{Rows: "V4-123", Asks: "an address off the link: NAK", Note: "RFC 2131 §4.3.2, §3.1 (4): a wrong address SHOULD be denied. With silence the client retransmits in vain.", Steps: then(discover().want(offer()).before(),
 			named(is("10.68.0.200")).want(nak()))},
-		{Rows: "V4-123", Asks: "an address reserved to another: NAK", Note: "RFC 2131 §4.3.2, §3.1 (4): a wrong address SHOULD be denied. With silence the client retransmits in vain.", Steps: then(discover().want(offer()).before(),
+		{Rows: "V4-123", Asks: "an address reserved for another client: NAK", Note: "RFC 2131 §4.3.2, §3.1 (4): a wrong address SHOULD be denied. With silence the client retransmits in vain.", Steps: then(discover().want(offer()).before(),
 			named(is("10.67.9.1")).want(nak()))},
 		{Rows: "V4-123", Asks: "a declined address: NAK", Note: "RFC 2131 §4.3.2, §3.1 (4): a wrong address SHOULD be denied. With silence the client retransmits in vain.", Steps: then(bound(), decline(asks(leased), to(heard)).silent(),
 			discover().client(1).want(offer()).before(), named(other(0)).client(1).want(nak()))},
@@ -151,7 +151,7 @@ func selects() []Vector {
 	}
 }
 
-// reboots is the REQUEST of a client that remembers an address (rows V4-140 to V4-147).
+// reboots tests the REQUEST of a client that remembers an address (rows V4-140 to V4-147).
 func reboots() []Vector {
 	quiet := by("10.71.0.1")
 	return []Vector{

@@ -5,14 +5,13 @@ import (
 	"fmt"
 )
 
-// optRapid and optFQDN are of RFC 4039 and RFC 4702.
+// optRapid is defined in RFC 4039, and optFQDN in RFC 4702.
 const (
 	optRapid = 80
 	optFQDN  = 81
 )
 
-// atOnce is what a DISCOVER brings beside an OFFER, or instead of one (rows V4-111 and V4-115), and the name of the
-// client (row V4-069).
+// atOnce tests rapid commit and min-secs (rows V4-111 and V4-115), and the client's name (row V4-069).
 func atOnce() []Vector {
 	quick, patient := by("10.83.0.1"), by("10.84.0.1")
 	rapid := opt(optRapid)
@@ -40,7 +39,7 @@ func atOnce() []Vector {
 			renew(leased).want(ack(), yours(leased), none(optRapid)))},
 		{Rows: "V4-111", Asks: "rapid commit again: the same address", Note: noRapid, Steps: then(
 			discover(quick, rapid).want(ack()).before(), discover(quick, rapid).want(ack(), yours(leased)))},
-		{Rows: "V4-111", Asks: "rapid commit of an address that another has: another one", Note: noRapid, Steps: then(
+		{Rows: "V4-111", Asks: "rapid commit of another client's address: another one", Note: noRapid, Steps: then(
 			discover(quick, rapid).want(ack()).before(),
 			discover(quick, rapid, asks(other(0))).client(1).want(ack(), notYours(other(0))))},
 		{Rows: "V4-111", Asks: "rapid commit not asked for: OFFER without option 80", Steps: then(

@@ -15,7 +15,7 @@ import (
 	"port67/ops/lab"
 )
 
-// Patience returns for how long a reply is waited for. silence says that none is expected.
+// Patience returns how long to wait for a reply. silence means that no reply is expected.
 func Patience(silence bool) time.Duration {
 	if silence {
 		return time.Second
@@ -23,9 +23,10 @@ func Patience(silence bool) time.Duration {
 	return 3 * time.Second
 }
 
-// Tap is a packet socket on a host's eth0. It sends any frame, and sees all those that the server sends.
+// Tap is a packet socket on a host's eth0. It can send any frame, and receives all frames that the server
+// sends.
 type Tap struct {
-	MAC       [6]byte // of the interface; relay agents have it, too
+	MAC       [6]byte // the interface's address, which relay agents also use
 	ServerMAC [6]byte
 	eth0      int
 	raw       *os.File
@@ -71,24 +72,24 @@ func (t *Tap) open() error {
 	)
 }
 
-// Attract makes the server, on host at, send here what goes to address a.
+// Attract makes the server on host at send its packets for address a to this tap.
 func (t *Tap) Attract(ctx context.Context, at *lab.Host, a netip.Addr) error {
 	_, err := at.Exec(ctx, "ip", "neigh", "replace", a.String(), "lladdr", net.HardwareAddr(t.MAC[:]).String(),
 		"nud", "permanent", "dev", "eth0")
 	return err
 }
 
-// Send puts a frame on the wire.
+// Send sends a frame on the link.
 func (t *Tap) Send(frame []byte) error {
 	_, err := t.raw.Write(frame)
 	return err
 }
 
-// Close closes the socket, and ends Frames.
+// Close closes the socket, which makes Frames return.
 func (t *Tap) Close() error { return t.raw.Close() }
 
-// Frames calls see for every frame of the server until the socket is closed. pending says that its checksum
-// was yet to be made.
+// Frames calls see for every frame from the server until the socket is closed. pending means that the frame's
+// checksum was offloaded.
 func (t *Tap) Frames(see func(frame []byte, pending bool)) {
 	b, oob := make([]byte, 4096), make([]byte, 256)
 	conn, err := t.raw.SyscallConn()
@@ -105,7 +106,7 @@ func (t *Tap) Frames(see func(frame []byte, pending bool)) {
 	}
 }
 
-// sumPending says whether the kernel has left the checksum of a frame to the interface.
+// sumPending reports whether the kernel has offloaded the checksum of a frame to the interface.
 func sumPending(oob []byte) bool {
 	messages, err := unix.ParseSocketControlMessage(oob)
 	if err != nil {

@@ -9,88 +9,86 @@ import (
 	"time"
 )
 
-// Vector is one thing that is asked of a server: steps that are played one after the other, each with what it
-// shall bring.
+// Vector is one test case: a sequence of steps, each with its expectations.
 type Vector struct {
-	Rows  string // the ids of the rows that it shows, parted by spaces
-	Asks  string // what is sent and what shall come, in a few words
+	Rows  string // the IDs of the rules that it tests, separated by spaces
+	Asks  string // a short description of the message and the expected answer
 	Steps []Step
-	// Note says who is right where others deviate, or why we do; it is printed below the matrix.
+	// Note explains why other servers or Port67 deviate, and which is right. It is printed below the matrix.
 	Note string
-	// Known is what port67d is seen to do instead, on the wire only, as long as it does; the note says why.
+	// Known is a known deviation of port67d, which occurs only on the wire. The note explains it.
 	Known string
-	// Only narrows down where the vector can be played.
+	// Only restricts where the vector can be played.
 	Only Where
 }
 
-// Question is what a vector asks and what is known of the answers, whatever protocol its messages are of. Its
-// fields are those of Vector.
+// Question has the fields of a Vector that do not depend on the protocol.
 type Question struct {
 	Rows, Asks, Note, Known string
 	Only                    Where
 }
 
-// Title is how a vector is called in the names of tests.
+// Title returns the name of a vector in test names.
 func (q Question) Title() string { return q.Rows + " " + q.Asks }
 
-// question returns what v asks.
+// question returns the protocol-independent fields of v.
 func (v *Vector) question() Question { return Question{v.Rows, v.Asks, v.Note, v.Known, v.Only} }
 
-// Where says to whom a vector can be played.
+// Where selects the subjects to which a vector can be played.
 type Where int
 
-// The places.
+// The values of Where.
 const (
 	Everywhere Where = iota
-	InProcess        // needs time to pass
-	OnWire           // is about frames
-	Ours             // asks for what no other server of the matrix has
+	InProcess        // needs to advance the clock
+	OnWire           // checks frames
+	Ours             // tests a feature that the other servers lack
 )
 
-// Step is one message and what shall come of it. In a step that lets time pass, nothing is sent.
+// Step is one message and its expectations. A step that advances the clock sends nothing.
 type Step struct {
-	Client int // which of the vector's clients, from 0
+	Client int // the index of the client in the vector
 	Kind   byte
 	Edits  []Edit
 	Want   []Check
 	Pass   time.Duration
-	// RARP makes a frame that is sent instead of a message; nil in all other steps.
+	// RARP builds a frame that is sent instead of a message. It is nil in all other steps.
 	RARP func(m *Memory) *RARPDraft
-	// Before means that the step only prepares what is asked.
+	// Before means that the step only prepares the test.
 	Before bool
 }
 
-// Edit changes a message on its way. It sees what its client has heard before.
+// Edit changes a message before it is sent. It has access to the client's earlier replies.
 type Edit func(d *Draft, m *Memory)
 
-// Check is an expectation. See returns "", or in a few words what was seen instead. The reply is nil if
-// there was silence.
+// Check is an expectation. See returns "" if it is met, and otherwise a short description of what was seen.
+// The reply is nil if the server was silent.
 type Check struct {
-	// Silence says that no reply is expected; the subject is then given less time for one.
+	// Silence means that no reply is expected, so the wait for a reply is shorter.
 	Silence bool
 	See     func(r *Reply, m *Memory) string
 }
 
-// Memory is what a client of a vector knows.
+// Memory is the state of one client of a vector.
 type Memory struct {
 	Hardware [6]byte
 	Leased   netip.Addr // yiaddr of the last OFFER or ACK
 	First    netip.Addr // yiaddr of the first ACK
 	ServerID netip.Addr // option 54 of the last reply
 	Sent     *Draft     // the last message
-	SentRARP *RARPDraft // the last frame by RARP
+	SentRARP *RARPDraft // the last RARP frame
 	Last     *Reply     // the last reply
 	Offered  *Reply     // the last OFFER
 	Selects  bool       // whether the last reply was an OFFER
-	All      []*Memory  // of all clients of the vector, this one included
+	All      []*Memory  // all clients of the vector, including this one
 	vector   int
 	xid      uint32
 }
 
-// clientsMax is how many clients a vector can have.
+// clientsMax is the maximum number of clients in a vector.
 const clientsMax = 8
 
-// own returns an address of the lan's pool that no other vector uses.
+// own returns an address of the LAN's pool that no other vector uses.
 func (m *Memory) own(n int) netip.Addr {
 	a := [4]byte{10, 67, 128}
 	binary.BigEndian.PutUint16(a[2:], 0x8000+uint16(m.vector*8+n))
@@ -99,18 +97,17 @@ func (m *Memory) own(n int) netip.Addr {
 
 // Subject is a server that vectors are played to. Hear may be called by several vectors at once.
 type Subject interface {
-	// Hear sends d and returns the reply to it, nil if there was none. silence says that none is expected.
+	// Hear sends d and returns the reply, or nil if there was none. silence means that no reply is expected.
 	Hear(d *Draft, m *Memory, silence bool) (*Reply, error)
-	// HearRARP sends a frame and returns the reply by RARP to the device that it is about.
+	// HearRARP sends a frame, and returns the RARP reply about the frame's target.
 	HearRARP(d *RARPDraft, silence bool) (*Reply, error)
-	// Pass lets time pass.
+	// Pass advances the clock.
 	Pass(d time.Duration)
-	// Ours says that the server is ours, whose every reply must be sound.
+	// Ours reports whether the server is Port67, whose replies must also pass the general checks.
 	Ours() bool
 }
 
-// Play plays a vector, the n-th of the table, and returns what was seen that is not as it should be; nil if
-// all was.
+// Play plays the n-th vector of the table, and returns the deviations from its expectations, or nil.
 func (v *Vector) Play(n int, s Subject) (seen []string, err error) {
 	memories := make([]*Memory, clientsMax)
 	for i := range memories {
@@ -150,7 +147,7 @@ func (v *Vector) Play(n int, s Subject) (seen []string, err error) {
 	return slices.Compact(seen), nil
 }
 
-// play sends the message of a step and returns what came.
+// play sends the message of a step and returns the reply.
 func (m *Memory) play(step Step, s Subject) (*Reply, error) {
 	silence := len(step.Want) > 0 && step.Want[0].Silence
 	if step.RARP != nil {
@@ -159,7 +156,7 @@ func (m *Memory) play(step Step, s Subject) (*Reply, error) {
 	}
 	d := NewDraft(step.Kind, m.Hardware)
 	if step.Kind != typeRequest || !m.Selects {
-		m.xid++ // A REQUEST that selects repeats that of the DISCOVER (RFC 2131 §4.4.1).
+		m.xid++ // A REQUEST in SELECTING repeats the xid of the DISCOVER (RFC 2131 §4.4.1).
 	}
 	d.XID = m.xid
 	for _, edit := range step.Edits {
@@ -173,7 +170,7 @@ func (m *Memory) play(step Step, s Subject) (*Reply, error) {
 	return r, nil
 }
 
-// hear remembers what came of a step, once it was looked at.
+// hear stores the reply to a step, after it was checked.
 func (m *Memory) hear(r *Reply) {
 	m.Last = r
 	if r == nil {
@@ -193,10 +190,10 @@ func (m *Memory) hear(r *Reply) {
 	}
 }
 
-// rows returns the ids of the vector's rows.
+// rows returns the IDs of the vector's rules.
 func (v *Vector) rows() []string { return strings.Fields(v.Rows) }
 
-// declines says whether an address is declined on the way.
+// declines reports whether the vector declines an address.
 func (v *Vector) declines() bool {
 	return slices.ContainsFunc(v.Steps, func(s Step) bool { return s.Kind == typeDecline })
 }

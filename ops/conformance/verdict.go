@@ -6,19 +6,19 @@ import (
 	"sync"
 )
 
-// Verdict is what came of one vector.
+// Verdict is the result of one vector.
 type Verdict struct {
 	Played bool
-	Seen   []string // nil: as the row
+	Seen   []string // nil if all expectations were met
 	Err    error
 }
 
-// together is how many vectors are played at the same time. Most of them wait for silence.
+// together is the number of vectors that are played in parallel. Most of them wait for silence.
 const together = 24
 
-// PlayAll plays n vectors over a wire, many at once, and returns what came of each. Those that decline
-// addresses come last: there are servers that give addresses in another order from then on. ours says that
-// the server is ours.
+// PlayAll plays n vectors over a link, many in parallel, and returns the result of each. Vectors that decline
+// addresses come last, because some servers assign addresses in another order after a DECLINE. ours means
+// that the server is Port67.
 func PlayAll(ctx context.Context, n int, about func(i int) (q Question, declines bool),
 	play func(i int) ([]string, error), ours bool,
 ) []Verdict {

@@ -15,21 +15,21 @@ import (
 	"port67/ops/lab"
 )
 
-// Wire is the clients' end of a link: one packet socket that plays all clients and all relays. It answers
-// for their addresses by ARP.
+// Wire is the clients' end of a link: one packet socket that plays all clients and all relay agents. It
+// answers ARP requests for their addresses.
 type Wire struct {
 	*Tap
-	offload *os.File // sends frames whose checksum is yet to be made
+	offload *os.File // sends frames with an offloaded checksum
 	ours    bool
 
 	mu      sync.Mutex
 	waiting map[uint32]chan *Reply  // by xid
 	devices map[[6]byte]chan *Reply // by target, for RARP
-	homes   map[netip.Addr][6]byte  // who has an address, for ARP
+	homes   map[netip.Addr][6]byte  // the hardware address for each IP address, for ARP
 }
 
-// NewWire opens the clients' end on eth0 of end, towards the server on eth0 of at, and makes the server send
-// there what goes beyond its link. ours says that the server is ours.
+// NewWire opens the clients' end on eth0 of end, towards the server on eth0 of at, and routes the server's
+// off-link traffic to it. ours means that the server is Port67.
 func NewWire(ctx context.Context, end, at *lab.Host, ours bool) (*Wire, error) {
 	tap, err := OpenTap(end, at)
 	if err != nil {
@@ -105,7 +105,7 @@ func (w *Wire) HearRARP(d *RARPDraft, silence bool) (*Reply, error) {
 	return await(came, silence), nil
 }
 
-// await returns the reply that comes, nil if none does. silence says that none is expected.
+// await returns the next reply, or nil after a timeout. silence means that no reply is expected.
 func await(came <-chan *Reply, silence bool) *Reply {
 	select {
 	case r := <-came:
@@ -115,7 +115,7 @@ func await(came <-chan *Reply, silence bool) *Reply {
 	}
 }
 
-// send puts the frame of d on the wire.
+// send sends the frame of d on the link.
 func (w *Wire) send(d *Draft, frame []byte) error {
 	var err error
 	if d.Sum == SumUnfinished {
@@ -126,20 +126,20 @@ func (w *Wire) send(d *Draft, frame []byte) error {
 	return err
 }
 
-// Pass implements Subject. Time on the wire passes by itself.
+// Pass implements Subject. It does nothing, because the wire uses real time.
 func (w *Wire) Pass(time.Duration) {}
 
 // Ours implements Subject.
 func (w *Wire) Ours() bool { return w.ours }
 
-// moveIn says that a client has an address.
+// moveIn records the address of a client, for ARP.
 func (w *Wire) moveIn(a netip.Addr, hw [6]byte) {
 	w.mu.Lock()
 	w.homes[a] = hw
 	w.mu.Unlock()
 }
 
-// sort gives a frame of the server to who waits for it.
+// sort delivers a frame from the server to the step that waits for it.
 func (w *Wire) sort(frame []byte, pending bool) {
 	if binary.BigEndian.Uint16(frame[12:]) == etherARP {
 		w.answerARP(frame)
@@ -150,13 +150,13 @@ func (w *Wire) sort(frame []byte, pending bool) {
 	}
 }
 
-// deliver gives r to who waits for it under that name.
+// deliver passes r to the step that waits under that name.
 func deliver[Name comparable](w *Wire, waiting map[Name]chan *Reply, name Name, r *Reply) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	select {
 	case waiting[name] <- r:
-	default: // Nobody waits for it.
+	default: // No step waits for the reply.
 	}
 }
 
@@ -179,11 +179,11 @@ func (w *Wire) answerARP(b []byte) {
 	copy(a[22:], hw[:])
 	copy(a[28:], b[38:42])
 	copy(a[32:], b[22:32])
-	// One that is lost is asked for again.
+	// If the reply is lost, the server asks again.
 	_ = w.Send(a)
 }
 
-// PlayAll plays the table to a server and returns what came of each vector.
+// PlayAll plays the table to a server and returns the result of each vector.
 func (w *Wire) PlayAll(ctx context.Context, table []Vector) []Verdict {
 	return PlayAll(ctx, len(table), func(i int) (Question, bool) {
 		return table[i].question(), table[i].declines()

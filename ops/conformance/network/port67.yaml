@@ -1,5 +1,5 @@
-# The network of the conformance table, as port67 is told of it. The three files beside this one tell the same to
-# the servers that it is compared with.
+# Port67's configuration for the network of the conformance table. The other three files in this folder
+# configure the same network for the other servers.
 lease: {default: 1h, min: 10m, max: 24h}
 leasequery: {requesters: [10.67.0.1]}
 options:
@@ -16,7 +16,8 @@ classes:
   - name: staff
     test: pkt.option("user-class") == "staff" || "staff" in pkt.option("user-class")
     options: {domain-name: staff.example.org}
-  # Media terminal adapters with two lines: what a PacketCable device can do stands in option 60 as hex digits.
+  # Media terminal adapters with two lines. A PacketCable device lists its capabilities in option 60, as hex
+  # digits.
   - name: adapters
     test: pkt.option("vendor-class-identifier").matches("^pktc1\\.0:05..0101..020102")
     options: {domain-name: two-lines.example.org}
@@ -27,7 +28,7 @@ classes:
     test: pkt.option("vendor-class-identifier") == "stray"
     ignore: on
 subnets:
-  # The lan: direct clients, and reservations; BOOTP clients without one get an address, too.
+  # LAN: direct clients and reservations. BOOTP clients without a reservation also get an address.
   - prefix: 10.67.0.0/16
     pools: [10.67.16.0-10.67.255.250]
     bootp: {dynamic: on, files: {unix: /boot/vmunix}}
@@ -68,11 +69,11 @@ subnets:
     pools: [10.69.0.100]
   - prefix: 10.70.0.0/24
     pools: [10.70.0.100-10.70.0.250]
-  # Quiet: not ours to deny on.
+  # Quiet: not authoritative.
   - prefix: 10.71.0.0/24
     authoritative: false
     pools: [10.71.0.100-10.71.0.250]
-  # Closed: nothing for those without a reservation.
+  # Closed: only clients with a reservation are served.
   - prefix: 10.72.0.0/24
     options: {auto-config: 1}
     reservations:
@@ -106,7 +107,7 @@ subnets:
       40: dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd
       47: eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee
       64: ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff
-  # Endless: leases without an end.
+  # Endless: infinite leases.
   - prefix: 10.75.0.0/24
     pools: [10.75.0.100-10.75.0.250]
     lease: {default: infinite, min: 10m, max: infinite}
@@ -118,13 +119,13 @@ subnets:
         options: {domain-name: pool.example.org}
     reservations:
       - {hardware: "02:67:ff:00:76:01", address: 10.76.0.50, options: {domain-name: host.example.org}}
-  # Forced: an option that goes out unasked, and one that never does.
+  # Forced: one option that is always sent, and one that is never sent.
   - prefix: 10.77.0.0/24
     pools: [10.77.0.100-10.77.0.250]
     options: {ntp-servers: [10.77.0.42]}
     always-send: [ntp-servers]
     never-send: [domain-name]
-  # Strict: BOOTP with all switches the other way.
+  # Strict: BOOTP with the opposite of every default.
   - prefix: 10.78.0.0/24
     pools: [10.78.0.100-10.78.0.250]
     bootp:
@@ -134,7 +135,7 @@ subnets:
     pools:
       - {range: 10.79.0.100-10.79.0.149, classes: [bootp], bootp: {dynamic: on}}
       - {range: 10.79.0.150-10.79.0.250, classes: [not-bootp]}
-  # Cable: what media terminal adapters and Windows ask for.
+  # Cable: the options that media terminal adapters and Windows request.
   - prefix: 10.80.0.0/24
     pools: [10.80.0.100-10.80.0.250]
     options:
@@ -143,12 +144,12 @@ subnets:
         primary-dhcp-server: 10.80.0.2
         provisioning-server: prov.example.org
         kerberos-realm: EXAMPLE.ORG
-  # Six: for those who can do without IPv4.
+  # Six: for clients that can work without IPv4.
   - prefix: 10.81.0.0/24
     pools: [10.81.0.100-10.81.0.250]
     ipv6-only: on
     options: {v6-only-preferred: 1800}
-  # Firmware: a file for each kind.
+  # Firmware: a boot file for each kind of firmware.
   - prefix: 10.82.0.0/24
     pools: [10.82.0.100-10.82.0.250]
     next-server: 10.82.0.9

@@ -11,7 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 )
 
-// The checks of which the table's expectations are made. All but silence fail when there is no reply.
+// This file has the checks that the table uses. All checks except silence fail if there is no reply.
 
 // silence expects no reply.
 func silence() Check {
@@ -23,7 +23,7 @@ func silence() Check {
 	}}
 }
 
-// see makes a check of a function that is not asked when there is no reply.
+// see turns f into a check. If there is no reply, the check fails without calling f.
 func see(f func(r *Reply, m *Memory) string) Check {
 	return Check{See: func(r *Reply, m *Memory) string {
 		if r == nil {
@@ -46,7 +46,7 @@ func told(kind dhcpv6.MessageType, status iana.StatusCode) Check {
 func advertise() Check { return told(dhcpv6.MessageTypeAdvertise, iana.StatusSuccess) }
 func reply() Check     { return told(dhcpv6.MessageTypeReply, iana.StatusSuccess) }
 
-// check makes a check of what a client is told of an IA.
+// check turns f into a check of one IA in the reply.
 func (i IA) check(f func(t *ToldIA, m *Memory) string) Check {
 	return see(func(r *Reply, m *Memory) string {
 		t, ok := r.find(i)
@@ -65,7 +65,7 @@ func (t *ToldIA) leases() []ToldLease {
 	return slices.DeleteFunc(slices.Clone(t.Leases), func(l ToldLease) bool { return l.Valid == 0 })
 }
 
-// what says in a few words what an IA gets.
+// what briefly describes the contents of an IA.
 func (t *ToldIA) what() string {
 	var words []string
 	if t.Status != iana.StatusSuccess {
@@ -87,7 +87,7 @@ func (t *ToldIA) what() string {
 	return strings.Join(words, ", ")
 }
 
-// in expects one lease, within a prefix; of a delegated prefix, bits is the length it has to have.
+// in expects one lease within a prefix. For a delegated prefix, bits is the expected length.
 func (i IA) in(prefix string, bits ...int) Check {
 	return i.check(func(t *ToldIA, _ *Memory) string {
 		switch l := t.leases(); {
@@ -102,7 +102,7 @@ func (i IA) in(prefix string, bits ...int) Check {
 	})
 }
 
-// gets expects one lease, and that it is this one.
+// gets expects exactly one lease, for n.
 func (i IA) gets(n Name) Check {
 	return i.check(func(t *ToldIA, m *Memory) string {
 		l := t.leases()
@@ -116,7 +116,7 @@ func (i IA) gets(n Name) Check {
 	})
 }
 
-// getsNot expects one lease, and that it is another one.
+// getsNot expects exactly one lease, but not for n.
 func (i IA) getsNot(n Name) Check {
 	return i.check(func(t *ToldIA, m *Memory) string {
 		l := t.leases()
@@ -130,7 +130,7 @@ func (i IA) getsNot(n Name) Check {
 	})
 }
 
-// loses expects a lease to be told with lifetimes of 0.
+// loses expects a lease with lifetimes of 0.
 func (i IA) loses(n Name) Check {
 	return i.check(func(t *ToldIA, m *Memory) string {
 		for _, l := range t.Leases {
@@ -152,7 +152,7 @@ func (i IA) status(want iana.StatusCode) Check {
 	})
 }
 
-// absent expects nothing to be told of an IA.
+// absent expects the reply not to contain the IA.
 func (i IA) absent() Check {
 	return see(func(r *Reply, _ *Memory) string {
 		if t, ok := r.find(i); ok {
@@ -177,7 +177,7 @@ func (i IA) times(preferred, valid, t1, t2 uint32) Check {
 	})
 }
 
-// excludes expects option 67 in a delegated prefix, or that there is none if it has no octets.
+// excludes expects option 67 with the octets b in a delegated prefix, or no such option if b is empty.
 func (i IA) excludes(b ...byte) Check {
 	return i.check(func(t *ToldIA, _ *Memory) string {
 		l := t.leases()
@@ -194,7 +194,7 @@ func (i IA) excludes(b ...byte) Check {
 	})
 }
 
-// sameTimers expects one T1 and one T2 for all IAs.
+// sameTimers expects the same T1 and T2 in all IAs.
 func sameTimers() Check {
 	return see(func(r *Reply, _ *Memory) string {
 		for _, t := range r.IAs {
@@ -206,7 +206,7 @@ func sameTimers() Check {
 	})
 }
 
-// has expects an option of these octets.
+// has expects an option with these octets.
 func has(code int, b ...byte) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		switch got := r.get(code); {
@@ -219,7 +219,7 @@ func has(code int, b ...byte) Check {
 	})
 }
 
-// none expects that options are not there.
+// none expects these options to be absent.
 func none(codes ...int) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		for _, c := range codes {
@@ -231,8 +231,8 @@ func none(codes ...int) Check {
 	})
 }
 
-// order expects the options beside the identifiers, the IAs, the preference and the status to be these, in
-// this order.
+// order expects exactly these options in this order, apart from the identifiers, the IAs, the preference and
+// the status.
 func order(codes ...int) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		var got []int
@@ -251,7 +251,7 @@ func order(codes ...int) Check {
 	})
 }
 
-// at expects the port that the reply comes to.
+// at expects the destination port of the reply.
 func at(port uint16) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		if r.Dst.Port() == port {
@@ -261,8 +261,8 @@ func at(port uint16) Check {
 	})
 }
 
-// through expects the options that each relay agent gets back, the one nearest to the client first: their
-// codes, parted by spaces.
+// through expects the options that each relay agent gets back, starting with the agent nearest to the client.
+// Each argument lists option codes, separated by spaces.
 func through(codes ...string) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		var got []string
@@ -283,12 +283,12 @@ func through(codes ...string) Check {
 	})
 }
 
-// home expects each relay agent to get back what it has written.
+// home expects each relay agent to get back the fields that it sent.
 func home() Check {
 	return see(func(r *Reply, m *Memory) string { return strings.Join(r.astray(m.Sent.Whole), "; ") })
 }
 
-// differ expects two IAs to have one lease each, and not the same.
+// differ expects two IAs to have one lease each, and the leases to differ.
 func differ(a, b IA) Check {
 	return see(func(r *Reply, _ *Memory) string {
 		first, _ := r.find(a)
@@ -304,7 +304,7 @@ func differ(a, b IA) Check {
 	})
 }
 
-// apart expects the lease of an IA not to be next to that which another client has for it.
+// apart expects the lease of an IA not to be adjacent to another client's lease for the same IA.
 func apart(client int, ia IA) Check {
 	return see(func(r *Reply, m *Memory) string {
 		t, _ := r.find(ia)

@@ -18,7 +18,7 @@ import (
 	"port67/storage/configfile"
 )
 
-// ourConfig is the network as our configuration says it.
+// ourConfig is Port67's configuration for the test network.
 //
 //go:embed network/port67.yaml
 var ourConfig []byte
@@ -29,10 +29,11 @@ type core struct {
 	server *server.Server
 	id     dhcpv6.DUID
 	sent   [][]byte
-	to     answering.Dest // of the last reply
+	to     answering.Dest // the destination of the last reply
 }
 
-// NewCore returns one node of two in this process, which owns all clients. It plays one vector at a time.
+// NewCore returns an in-process node of a two-node cluster, which owns all clients. It plays one vector at a
+// time.
 func NewCore() (Subject, error) {
 	c, problems := configfile.Decode("port67.yaml", ourConfig)
 	if len(problems) > 0 {
@@ -45,8 +46,8 @@ func NewCore() (Subject, error) {
 	return s, err
 }
 
-// newCore is NewCore with another configuration, and without the DUID of the server: it may have no clients
-// on its own link.
+// newCore is like NewCore, but with configuration c. It does not ask for the server's DUID, because the
+// server may not serve its own link.
 func newCore(c *config.Config) (*core, error) {
 	ports, err := conformance.NewPorts(c, netip.MustParseAddr("10.67.0.2"))
 	if err != nil {
@@ -60,7 +61,7 @@ func newCore(c *config.Config) (*core, error) {
 	return s, nil
 }
 
-// stranger0 is a client of no vector.
+// stranger0 is a client that no vector uses.
 var stranger0 = [6]byte{2, 0x67, 0xfd, 0, 0, 1}
 
 // whoAreYou returns the DUID of a server.
@@ -79,8 +80,8 @@ func (s *core) Server() dhcpv6.DUID { return s.id }
 // Ours implements Subject.
 func (s *core) Ours() bool { return true }
 
-// Hear implements Subject. Silence is exact: when Serve6 has returned, nothing comes any more. An explanation
-// of the message has to foretell what then comes of it.
+// Hear implements Subject. Silence needs no timeout, because nothing is sent after Serve6 has returned. Hear
+// also checks that the explanation of the message matches its actual result.
 func (s *core) Hear(d *Draft, _ bool) (*Reply, error) {
 	in := server.Datagram{
 		Payload: d.payload(), Heard: s.Wall,
@@ -109,7 +110,7 @@ func (s *core) Hear(d *Draft, _ bool) (*Reply, error) {
 	return nil, fmt.Errorf("%d replies to one message", len(s.sent))
 }
 
-// Send4 implements server.Sender4: no vector is about DHCPv4.
+// Send4 implements server.Sender4. No vector uses DHCPv4.
 func (s *core) Send4(context.Context, []byte, answering.Dest) error {
 	return errors.New("a message of DHCPv4")
 }

@@ -10,7 +10,7 @@ import (
 	"port67/ops/conformance"
 )
 
-// Every vector is played to the core in this process, each to one of its own.
+// Every vector is played to its own in-process core.
 func TestVectors_InProcess(t *testing.T) {
 	for i, v := range table() {
 		if v.Only == conformance.OnWire {
@@ -32,7 +32,7 @@ func TestVectors_InProcess(t *testing.T) {
 	}
 }
 
-// The table keeps what the players and the matrix rely on.
+// The table meets the assumptions of the players and the matrix.
 func TestVectors_Table(t *testing.T) {
 	seen, rows := map[string]bool{}, map[string]bool{}
 	for _, v := range table() {
@@ -57,7 +57,7 @@ func TestVectors_Table(t *testing.T) {
 	t.Logf("%d vectors over %d rows", len(seen), len(rows))
 }
 
-// mute is a server that never answers, babbler one that answers everything with one empty ADVERTISE.
+// mute is a server that never answers. babbler answers every message with an empty ADVERTISE.
 type (
 	mute    struct{}
 	babbler struct{ mute }
@@ -72,8 +72,8 @@ func (babbler) Hear(*Draft, bool) (*Reply, error) {
 	return &Reply{Message: &dhcpv6.Message{MessageType: dhcpv6.MessageTypeAdvertise}}, nil
 }
 
-// Every vector can fail: none is content with a server that never answers unless it asks for nothing but silence,
-// and then not with one that always does.
+// Every vector can fail. It fails against a server that never answers or, if it expects only silence, against
+// a server that always answers.
 func TestVectors_CanFail(t *testing.T) {
 	for i, v := range table() {
 		answers := false

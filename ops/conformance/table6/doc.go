@@ -1,9 +1,10 @@
-// Package table6 is package conformance for DHCPv6: a table of messages in and expectations out, keyed by the
-// rows V6-… of docs/protocol.md, and played in the same three ways. Messages are written and read by another
-// library than the product's codec, so that a mistake in that is not made twice.
+// Package table6 is the DHCPv6 counterpart of package conformance: a table of test messages and expected
+// replies, keyed by the rules V6-… of docs/protocol.md, and played in the same three ways. It encodes and
+// parses messages with another library than the product, so that a bug in the product's codec is not repeated
+// here.
 //
-// Start with vector.go; the table stands in the files table*_test.go. What the clients do is in edit.go, what
-// is expected of replies in check.go. Subjects are core.go, in this process, and wire.go.
+// Start with vector.go. The table is in the files table*_test.go. The clients' messages are built in edit.go,
+// and the replies are checked in check.go. The subjects are in core.go (in-process) and wire.go.
 //
 // This package is test machinery.
 package table6

@@ -8,7 +8,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 )
 
-// The addresses of the network that the configurations in network describe.
+// The addresses of the test network, as configured in the folder network.
 var (
 	serverAddr = netip.MustParseAddr("2001:db8:67::2")
 	relayAddr  = netip.MustParseAddr("2001:db8:67::1") // the relay agent nearest to the server
@@ -20,18 +20,18 @@ const (
 	serverPort = 547
 )
 
-// Draft is a datagram that is going to be sent.
+// Draft is a datagram to be sent.
 type Draft struct {
 	Message *dhcpv6.Message
-	Whole   dhcpv6.DHCPv6 // what a relay agent has written around it; else the Message
-	// Octets changes the datagram after all else, so that it can be malformed; nil: not.
+	Whole   dhcpv6.DHCPv6 // the outermost relay message, or Message if not relayed
+	// Octets, if not nil, changes the encoded datagram, so that it can be malformed.
 	Octets   func(b []byte) []byte
-	Hardware [6]byte // of who sends the frame
+	Hardware [6]byte // the hardware address of the frame's sender
 	Src      netip.AddrPort
 	Dst      netip.Addr
 }
 
-// draft returns what the client sends to all servers on its link.
+// draft returns a message from the client to all servers on its link.
 func (m *Memory) draft(kind dhcpv6.MessageType) *Draft {
 	d := &Draft{
 		Message: &dhcpv6.Message{MessageType: kind}, Hardware: m.Hardware,
@@ -59,11 +59,11 @@ func (d *Draft) payload() []byte {
 	return b
 }
 
-// linkLocal returns the address that a network card makes of its hardware address (RFC 4291, appendix A).
+// linkLocal returns the link-local address that is derived from a hardware address (RFC 4291, appendix A).
 func linkLocal(hw [6]byte) netip.Addr {
 	return netip.AddrFrom16([16]byte{0: 0xfe, 1: 0x80, 8: hw[0] ^ 2, 9: hw[1], 10: hw[2], 11: 0xff, 12: 0xfe,
 		13: hw[3], 14: hw[4], 15: hw[5]})
 }
 
-// ipOf returns an address as the library has it.
+// ipOf converts an address to the library's type.
 func ipOf(a netip.Addr) net.IP { return a.AsSlice() }

@@ -23,7 +23,7 @@ var (
 // Name is an address or a prefix that a client names.
 type Name func(m *Memory) netip.Prefix
 
-// is names what is written there: an address, or a prefix with its length.
+// is names a literal address, or a literal prefix with its length.
 func is(s string) Name {
 	p, err := netip.ParsePrefix(s)
 	if err != nil {
@@ -32,7 +32,7 @@ func is(s string) Name {
 	return func(*Memory) netip.Prefix { return p }
 }
 
-// own names an address of the lan's pool that no other client names.
+// own names an address of the LAN's pool that no other client names.
 func own(n int) Name {
 	return func(m *Memory) netip.Prefix {
 		a := serverAddr.As16()
@@ -42,7 +42,7 @@ func own(n int) Name {
 	}
 }
 
-// ownPrefix names a /56 of the lan's pool that no other client names.
+// ownPrefix names a /56 of the LAN's pool that no other client names.
 func ownPrefix(n int) Name {
 	return func(m *Memory) netip.Prefix {
 		a := netip.MustParseAddr("2001:db8:1800::").As16()
@@ -51,7 +51,7 @@ func ownPrefix(n int) Name {
 	}
 }
 
-// had names what the client was told last for ia.
+// had names the lease that the client last received for the IA.
 func (i IA) had(m *Memory) netip.Prefix {
 	for _, l := range m.Has {
 		if l.IA == i {
@@ -61,12 +61,12 @@ func (i IA) had(m *Memory) netip.Prefix {
 	return netip.PrefixFrom(netip.IPv6Unspecified(), 0)
 }
 
-// of names what another client of the vector names.
+// of evaluates n for another client of the vector.
 func of(client int, n Name) Name {
 	return func(m *Memory) netip.Prefix { return n(m.All[client]) }
 }
 
-// option returns i as the library has it, with what the client names in it.
+// option converts i to the library's type, with the given addresses or prefixes.
 func (i IA) option(names ...netip.Prefix) dhcpv6.Option {
 	var id [4]byte
 	binary.BigEndian.PutUint32(id[:], i.ID)
@@ -80,17 +80,17 @@ func (i IA) option(names ...netip.Prefix) dhcpv6.Option {
 	return &dhcpv6.OptIANA{IaId: id, Options: dhcpv6.IdentityOptions{Options: inner}}
 }
 
-// lease returns an address or a prefix as the library has it.
+// lease converts an address or a prefix to the library's type.
 func (i IA) lease(p netip.Prefix) dhcpv6.Option {
 	if i.Kind == dhcpv6.OptionIANA {
 		return &dhcpv6.OptIAAddress{IPv6Addr: ipOf(p.Addr())}
 	}
-	b := make([]byte, 9, 25) // The library knows no prefix that only has a length.
+	b := make([]byte, 9, 25) // The library cannot encode a prefix that has only a length.
 	b[8] = byte(p.Bits())
 	return raw(dhcpv6.OptionIAPrefix, append(b, p.Addr().AsSlice()...)...)
 }
 
-// ask adds an IA, with what the client names in it.
+// ask adds an IA with the given addresses or prefixes.
 func (i IA) ask(names ...Name) Edit {
 	return func(d *Draft, m *Memory) {
 		var list []netip.Prefix
@@ -101,7 +101,7 @@ func (i IA) ask(names ...Name) Edit {
 	}
 }
 
-// again adds all IAs that the client has, with what it was told for them.
+// again adds all IAs of the client, with the leases that it last received.
 func again(d *Draft, m *Memory) {
 	var done []IA
 	for _, l := range m.Has {
@@ -132,10 +132,10 @@ func with(options ...dhcpv6.Option) Edit {
 	}
 }
 
-// opt adds an option of these octets.
+// opt adds an option with these octets.
 func opt(code int, b ...byte) Edit { return with(raw(dhcpv6.OptionCode(code), b...)) }
 
-// without takes options out.
+// without removes options.
 func without(codes ...dhcpv6.OptionCode) Edit {
 	return func(d *Draft, _ *Memory) {
 		for _, c := range codes {
@@ -144,13 +144,13 @@ func without(codes ...dhcpv6.OptionCode) Edit {
 	}
 }
 
-// oro asks for options.
+// oro requests options.
 func oro(codes ...dhcpv6.OptionCode) Edit { return with(dhcpv6.OptRequestedOption(codes...)) }
 
-// rapid asks for a lease at once.
+// rapid requests rapid commit.
 func rapid() Edit { return opt(14) }
 
-// trying says for how long the client has been trying.
+// trying sets the elapsed time.
 func trying(t time.Duration) Edit {
 	return func(d *Draft, _ *Memory) { d.Message.UpdateOption(dhcpv6.OptElapsedTime(t)) }
 }
@@ -167,20 +167,20 @@ func to(b ...byte) Edit {
 	return func(d *Draft, _ *Memory) { d.Message.UpdateOption(raw(dhcpv6.OptionServerID, b...)) }
 }
 
-// toOurs adds the identifier of the server that is asked.
+// toOurs adds the identifier of the server under test.
 func toOurs(d *Draft, m *Memory) { d.Message.UpdateOption(dhcpv6.OptServerID(m.Server)) }
 
 // stranger is the DUID of a server that does not exist.
 var stranger = []byte{0, 3, 0, 1, 2, 0x67, 0xfd, 0, 0, 9}
 
-// unicast sends the message from an address that the client has to that of the server.
+// unicast sends the message from an address of the client to the server's address.
 func unicast(from Name) Edit {
 	return func(d *Draft, m *Memory) {
 		d.Src, d.Dst = netip.AddrPortFrom(from(m).Addr(), clientPort), serverAddr
 	}
 }
 
-// fromPort sends from another port than 546 or 547.
+// fromPort sends from a port other than 546 or 547.
 func fromPort(port uint16) Edit {
 	return func(d *Draft, _ *Memory) { d.Src = netip.AddrPortFrom(d.Src.Addr(), port) }
 }
@@ -188,8 +188,8 @@ func fromPort(port uint16) Edit {
 // octets changes the datagram as a whole.
 func octets(f func(b []byte) []byte) Edit { return func(d *Draft, _ *Memory) { d.Octets = f } }
 
-// by has a relay agent with an address on that link pass the message on, to the server's address. Several
-// stand in the order in which they do, the one nearest to the client first.
+// by forwards the message to the server's address, through a relay agent with an address on that link.
+// Several relay agents are listed in forwarding order, starting with the agent nearest to the client.
 func by(link string, options ...dhcpv6.Option) Edit {
 	return func(d *Draft, m *Memory) {
 		r := &dhcpv6.RelayMessage{
@@ -207,8 +207,8 @@ func by(link string, options ...dhcpv6.Option) Edit {
 	}
 }
 
-// byItself has a switch on the client's link pass the message on. It gives no link address, and sends what it
-// has wrapped from the client's address to all servers (RFC 6221).
+// byItself forwards the message through a switch on the client's link. The switch sets no link address, and
+// sends the wrapped message from the client's address to all servers (RFC 6221).
 func byItself(options ...dhcpv6.Option) Edit {
 	return func(d *Draft, m *Memory) {
 		client := d.Src
@@ -217,7 +217,7 @@ func byItself(options ...dhcpv6.Option) Edit {
 	}
 }
 
-// card has the client use another network card.
+// card gives the client another hardware address.
 func card(hw ...byte) Edit {
 	return func(d *Draft, _ *Memory) {
 		d.Hardware = [6]byte(hw)
@@ -225,7 +225,7 @@ func card(hw ...byte) Edit {
 	}
 }
 
-// cardSaid is the option by which a relay agent tells the hardware address of a client (RFC 6939).
+// cardSaid returns the option in which a relay agent reports the client's hardware address (RFC 6939).
 func cardSaid(hw ...byte) dhcpv6.Option {
 	return dhcpv6.OptClientLinkLayerAddress(iana.HWTypeEthernet, hw)
 }
@@ -244,32 +244,32 @@ func inform(e ...Edit) Step  { return Step{Kind: dhcpv6.MessageTypeInformationRe
 // says is a message of any type.
 func says(kind dhcpv6.MessageType, e ...Edit) Step { return Step{Kind: kind, Edits: e} }
 
-// passes lets time pass.
+// passes advances the clock.
 func passes(d time.Duration) Step { return Step{Pass: d} }
 
-// want adds what shall come of a step.
+// want adds expectations to a step.
 func (s Step) want(c ...Check) Step {
 	s.Want = append(s.Want, c...)
 	return s
 }
 
-// silent says that nothing shall come of a step.
+// silent expects no reply to a step.
 func (s Step) silent() Step { return s.want(silence()) }
 
-// client gives a step to another client of the vector.
+// client assigns a step to another client of the vector.
 func (s Step) client(i int) Step {
 	s.Client = i
 	return s
 }
 
-// before makes a step one that only prepares.
+// before marks a step as preparation.
 func (s Step) before() Step {
 	s.Before = true
 	return s
 }
 
-// bound are the steps by which a client gets leases; ias are what it asks for, and more what all its messages
-// have.
+// bound returns the steps by which a client gets leases for the IAs in ias. The edits in more apply to all
+// its messages.
 func bound(ias []Edit, more ...Edit) []Step {
 	return []Step{
 		solicit(slices.Concat(ias, more)...).want(advertise()).before(),
@@ -280,7 +280,7 @@ func bound(ias []Edit, more ...Edit) []Step {
 // asking joins the IAs of a client.
 func asking(e ...Edit) []Edit { return e }
 
-// vector makes a Vector of steps and slices of steps.
+// vector builds a Vector from steps and slices of steps.
 func vector(rows, asks string, parts ...any) Vector {
 	v := Vector{Question: conformance.Question{Rows: rows, Asks: asks}}
 	for _, p := range parts {
@@ -294,7 +294,7 @@ func vector(rows, asks string, parts ...any) Vector {
 	return v
 }
 
-// only narrows down where the vector can be played.
+// only restricts where the vector can be played.
 func (v Vector) only(where conformance.Where) Vector {
 	v.Only = where
 	return v

@@ -9,7 +9,7 @@ import (
 //go:embed network/kea.json network/dhcpd.conf network/dnsmasq.conf
 var theirConfigs embed.FS
 
-// Peers are the servers that ours is compared with.
+// Peers returns the servers that Port67 is compared with.
 func Peers() []conformance.Peer {
 	return []conformance.Peer{
 		{

@@ -14,7 +14,7 @@ import (
 // Reply is a datagram from a server.
 type Reply struct {
 	Message *dhcpv6.Message
-	Relays  []*dhcpv6.RelayMessage // around it, the one nearest to the server first
+	Relays  []*dhcpv6.RelayMessage // the enclosing relay messages, outermost first
 	IAs     []ToldIA
 	Src     netip.AddrPort
 	Dst     netip.AddrPort
@@ -26,7 +26,7 @@ type IA struct {
 	ID   uint32
 }
 
-// String returns the name of i in the words of the RFC.
+// String returns the name of i in the RFC's terms.
 func (i IA) String() string {
 	if i.Kind == dhcpv6.OptionIAPD {
 		return fmt.Sprintf("IA_PD %d", i.ID)
@@ -34,22 +34,22 @@ func (i IA) String() string {
 	return fmt.Sprintf("IA_NA %d", i.ID)
 }
 
-// ToldIA is what a client is told of one of its IAs; times are in seconds.
+// ToldIA is an IA in a reply. Times are in seconds.
 type ToldIA struct {
 	IA
 	T1, T2 uint32
-	Status iana.StatusCode // Success if it has none
+	Status iana.StatusCode // Success if the IA has no status
 	Leases []ToldLease
 }
 
-// ToldLease is an address or a prefix in it.
+// ToldLease is an address or a prefix in a ToldIA.
 type ToldLease struct {
 	Prefix           netip.Prefix
 	Preferred, Valid uint32
-	Excluded         []byte // option 67; nil: none
+	Excluded         []byte // option 67, or nil
 }
 
-// errUnreadable means that the library does not understand a reply.
+// errUnreadable means that the library cannot parse a reply.
 var errUnreadable = errors.New("a reply that cannot be read")
 
 // decode reads a UDP payload.
@@ -78,8 +78,8 @@ func decode(b []byte, src, dst netip.AddrPort) (*Reply, error) {
 	return r, nil
 }
 
-// readIA reads the value of option 3 or 25. The lifetimes of the library are durations, in which infinity is
-// a number as others.
+// readIA parses the value of option 3 or 25. It does not use the library, which converts lifetimes to
+// durations and so does not distinguish infinity.
 func readIA(kind dhcpv6.OptionCode, b []byte) (ToldIA, error) {
 	number := binary.BigEndian.Uint32
 	ia := ToldIA{IA: IA{kind, number(b)}, T1: number(b[4:]), T2: number(b[8:])}
@@ -120,7 +120,7 @@ func generic(code dhcpv6.OptionCode, b []byte) (dhcpv6.Option, error) {
 	return &dhcpv6.OptionGeneric{OptionCode: code, OptionData: slices.Clone(b)}, nil
 }
 
-// find returns what is told of an IA, and whether anything is.
+// find returns an IA of the reply, and whether the reply contains it.
 func (r *Reply) find(ia IA) (ToldIA, bool) {
 	i := slices.IndexFunc(r.IAs, func(t ToldIA) bool { return t.IA == ia })
 	if i < 0 {
@@ -129,7 +129,7 @@ func (r *Reply) find(ia IA) (ToldIA, bool) {
 	return r.IAs[i], true
 }
 
-// get returns the value of an option, nil if it is not there. An option of length 0 is there.
+// get returns the value of an option, or nil if the option is absent. An option of length 0 is not nil.
 func (r *Reply) get(code int) []byte {
 	o := r.Message.GetOneOption(dhcpv6.OptionCode(code))
 	if o == nil {
@@ -146,7 +146,7 @@ func (r *Reply) status() iana.StatusCode {
 	return iana.StatusSuccess
 }
 
-// name says what kind of message it is.
+// name returns the name of the message type.
 func (r *Reply) name() string {
 	if r == nil {
 		return "silent"

@@ -9,7 +9,8 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 )
 
-// unsound says what is wrong with a reply of ours, whatever was asked (RFC 9915 §16, §18.3 and §19.3).
+// unsound returns the violations of the rules that apply to every reply of Port67 (RFC 9915 §16, §18.3
+// and §19.3).
 func (r *Reply) unsound(m *Memory) []string {
 	var wrong []string
 	say := func(ok bool, text string, args ...any) {
@@ -44,7 +45,7 @@ func (r *Reply) unsound(m *Memory) []string {
 	return append(wrong, r.astray(m.Sent.Whole)...)
 }
 
-// astray says whether the reply would not find its way back through the relay agents of the message.
+// astray returns the reasons why the reply would not get back through the relay agents of the message.
 func (r *Reply) astray(sent dhcpv6.DHCPv6) []string {
 	for _, back := range r.Relays {
 		forth, ok := sent.(*dhcpv6.RelayMessage)

@@ -15,7 +15,7 @@ var (
 	known    = duid(0, 3, 0, 1, 2, 0x67, 0xff, 0, 0, 4)
 )
 
-// soliciting is SOLICIT (rows V6-030 to V6-038).
+// soliciting tests SOLICIT (rows V6-030 to V6-038).
 func soliciting() []Vector {
 	return []Vector{
 		vector("V6-030", "an IA_NA: what is offered is what a REQUEST gets", solicit(na1.ask()).want(advertise(), na1.in(lan)),
@@ -40,7 +40,7 @@ func soliciting() []Vector {
 			want(advertise(), none(14), na1.in(lan))),
 		vector("V6-033 V6-034", "no address for this client: NoAddrsAvail in the IA", solicit(na1.ask(), by("2001:db8:69::1")).
 			want(advertise(), na1.status(iana.StatusNoAddrsAvail))),
-		vector("V6-033", "its link has an address for this client alone: that one", solicit(na1.ask(), known, by("2001:db8:69::1")).
+		vector("V6-033", "an address is reserved for this client on that link: that one", solicit(na1.ask(), known, by("2001:db8:69::1")).
 			want(advertise(), na1.gets(is("2001:db8:69::104")))),
 		vector("V6-034", "an address, but no prefix: NoPrefixAvail in the IA_PD", solicit(na1.ask(), pd1.ask(), by("2001:db8:6b::1")).
 			want(advertise(), na1.in("2001:db8:6b::/64"), pd1.status(iana.StatusNoPrefixAvail))),
@@ -56,7 +56,7 @@ func soliciting() []Vector {
 	}
 }
 
-// requesting is REQUEST, and the times of leases (rows V6-040 to V6-047).
+// requesting tests REQUEST and lifetimes (rows V6-040 to V6-047).
 func requesting() []Vector {
 	return []Vector{
 		vector("V6-040", "without a SOLICIT before it: an address", request(na1.ask()).want(reply(), na1.in(lan))),
@@ -85,15 +85,15 @@ func requesting() []Vector {
 			renew(again, na1.ask()).want(reply(), na1.in(lan), pd1.gets(pd1.had), sameTimers())).only(conformance.InProcess),
 		vector("V6-047", "an hour, half of it preferred: T1 and T2 by the preferred lifetime", solicit(na1.ask()).
 			want(advertise(), na1.times(1800, 3600, 900, 1440))),
-		vector("V6-047", "a lease without end: infinity four times", solicit(na1.ask(), by("2001:db8:6e::1")).
+		vector("V6-047", "an infinite lease: both lifetimes, T1 and T2 are infinite", solicit(na1.ask(), by("2001:db8:6e::1")).
 			want(advertise(), na1.times(^uint32(0), ^uint32(0), ^uint32(0), ^uint32(0)))),
 	}
 }
 
-// delegating is prefixes (rows V6-100 to V6-102).
+// delegating tests prefix delegation (rows V6-100 to V6-102).
 func delegating() []Vector {
 	return []Vector{
-		vector("V6-100", "a router without wishes: a /56", solicit(pd1.ask()).want(advertise(), pd1.in(lanRouters, 56))),
+		vector("V6-100", "a router without a length hint: a /56", solicit(pd1.ask()).want(advertise(), pd1.in(lanRouters, 56))),
 		vector("V6-100", "a router that would like a /60: a /60", solicit(pd1.ask(is("::/60"))).
 			want(advertise(), pd1.in("2001:db8:2000::/40", 60))),
 		vector("V6-100", "a router that would like a /62: a /60", solicit(pd1.ask(is("::/62"))).
@@ -106,16 +106,16 @@ func delegating() []Vector {
 			solicit(pd1.ask(of(0, pd1.had))).client(1).want(advertise(), pd1.in(lanRouters, 56), pd1.getsNot(of(0, pd1.had)))),
 		vector("V6-101", "a reserved prefix: that one", solicit(pd1.ask(), reserved).
 			want(advertise(), pd1.gets(is("2001:db8:1fff:ff00::/56")))),
-		vector("V6-102", "option 67 is asked for: the part for the uplink", solicit(pd1.ask(), oro(67)).
+		vector("V6-102", "option 67 is asked for: the excluded prefix", solicit(pd1.ask(), oro(67)).
 			want(advertise(), pd1.excludes(64, 0))),
-		vector("V6-102", "a reserved prefix, and option 67 is asked for: the part for the uplink",
+		vector("V6-102", "a reserved prefix, and option 67 is asked for: the excluded prefix",
 			solicit(pd1.ask(), reserved, oro(67)).want(advertise(), pd1.excludes(64, 0))),
 		vector("V6-102", "option 67 is not asked for: it is not there", solicit(pd1.ask()).
 			want(advertise(), pd1.excludes())),
 	}
 }
 
-// confirming is CONFIRM (rows V6-050 to V6-053).
+// confirming tests CONFIRM (rows V6-050 to V6-053).
 func confirming() []Vector {
 	return []Vector{
 		vector("V6-050", "addresses of the link: Success", bound(asking(na1.ask())), confirm(again).want(reply(), na1.absent())),
@@ -125,13 +125,13 @@ func confirming() []Vector {
 			confirm(na1.ask(own(0)), na2.ask(is("2001:db8:68::77"))).want(told(dhcpv6.MessageTypeReply, iana.StatusNotOnLink))),
 		vector("V6-052", "no address: silence", confirm(na1.ask()).silent()),
 		vector("V6-052", "no IA: silence", confirm().silent()),
-		vector("V6-052", "a link that nobody knows: silence", confirm(na1.ask(own(0)), by("2001:db8:ff::1")).silent()),
+		vector("V6-052", "an unknown link: silence", confirm(na1.ask(own(0)), by("2001:db8:ff::1")).silent()),
 		vector("V6-053", "an address that nobody has: Success, and it stays free", confirm(na1.ask(own(0))).want(reply()),
 			solicit(na1.ask(of(0, own(0)))).client(1).want(advertise(), na1.gets(of(0, own(0))))),
 	}
 }
 
-// renewing is RENEW (rows V6-060 to V6-064).
+// renewing tests RENEW (rows V6-060 to V6-064).
 func renewing() []Vector {
 	return []Vector{
 		vector("V6-060", "an address and a prefix: the same ones", bound(asking(na1.ask(), pd1.ask())),
@@ -143,8 +143,8 @@ func renewing() []Vector {
 		vector("V6-061", "the address of another client: with lifetime 0, and another one", bound(asking(na1.ask())),
 			renew(na1.ask(of(0, na1.had))).client(1).
 				want(reply(), na1.loses(of(0, na1.had)), na1.getsNot(of(0, na1.had)))),
-		vector("V6-062", "a free address that nobody knows of: that one", renew(na1.ask(own(0))).want(reply(), na1.gets(own(0)))),
-		vector("V6-062", "a free prefix that nobody knows of: that one", renew(pd1.ask(ownPrefix(0))).
+		vector("V6-062", "an unknown lease of a free address: granted", renew(na1.ask(own(0))).want(reply(), na1.gets(own(0)))),
+		vector("V6-062", "an unknown lease of a free prefix: granted", renew(pd1.ask(ownPrefix(0))).
 			want(reply(), pd1.gets(ownPrefix(0)))),
 		vector("V6-062", "a host that asks for a prefix, too: both", bound(asking(na1.ask())), renew(again, pd1.ask()).
 			want(reply(), na1.gets(na1.had), pd1.in(lanRouters, 56))),
@@ -155,7 +155,7 @@ func renewing() []Vector {
 	}
 }
 
-// rebinding is REBIND (rows V6-070 to V6-074).
+// rebinding tests REBIND (rows V6-070 to V6-074).
 func rebinding() []Vector {
 	return []Vector{
 		vector("V6-070", "an address and a prefix: the same ones", bound(asking(na1.ask(), pd1.ask())),
@@ -165,6 +165,6 @@ func rebinding() []Vector {
 		vector("V6-073", "an address of another link, unknown client: silence", rebind(na1.ask(is("2001:db8:68::77"))).silent()),
 		vector("V6-073", "the address of another client: silence", bound(asking(na1.ask())),
 			rebind(na1.ask(of(0, na1.had))).client(1).silent()),
-		vector("V6-074", "a free address that nobody knows of: that one", rebind(na1.ask(own(0))).want(reply(), na1.gets(own(0)))),
+		vector("V6-074", "an unknown lease of a free address: granted", rebind(na1.ask(own(0))).want(reply(), na1.gets(own(0)))),
 	}
 }

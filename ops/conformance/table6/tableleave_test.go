@@ -9,7 +9,7 @@ import (
 	"port67/ops/conformance"
 )
 
-// leaving is RELEASE and DECLINE (rows V6-081 to V6-085).
+// leaving tests RELEASE and DECLINE (rows V6-081 to V6-085).
 func leaving() []Vector {
 	return []Vector{
 		vector("V6-081", "RELEASE: Success", bound(asking(na1.ask(), pd1.ask())), release(again).want(reply(), na1.absent(), pd1.absent())),
@@ -22,7 +22,7 @@ func leaving() []Vector {
 		vector("V6-083", "RELEASE of another client's address: that client keeps it", bound(asking(na1.ask())),
 			release(na1.ask(of(0, na1.had))).client(1).want(reply(), na1.status(iana.StatusNoBinding)),
 			solicit(na1.ask(of(0, na1.had))).client(2).want(advertise(), na1.getsNot(of(0, na1.had)))),
-		vector("V6-084", "DECLINE: Success, and the address goes to nobody", bound(asking(na1.ask())), decline(again).want(reply(), na1.absent()),
+		vector("V6-084", "DECLINE: Success, and no client gets the address", bound(asking(na1.ask())), decline(again).want(reply(), na1.absent()),
 			solicit(na1.ask(na1.had)).want(advertise(), na1.in(lan), na1.getsNot(na1.had)),
 			solicit(na1.ask(of(0, na1.had))).client(1).want(advertise(), na1.in(lan))),
 		vector("V6-084", "DECLINE of another client's address: NoBinding, and that client keeps it", bound(asking(na1.ask())),
@@ -35,7 +35,7 @@ func leaving() []Vector {
 	}
 }
 
-// relaying is what relay agents get back (rows V6-014 and V6-090 to V6-097).
+// relaying tests replies to relay agents (rows V6-014 and V6-090 to V6-097).
 func relaying() []Vector {
 	id := func(s string) dhcpv6.Option { return dhcpv6.OptInterfaceID([]byte(s)) }
 	remote := raw(dhcpv6.OptionRemoteID, 0, 0, 0, 9, 'a')
@@ -60,14 +60,14 @@ func relaying() []Vector {
 			want(advertise(), through("18"), home())),
 		vector("V6-092", "the relay agent says that it has a port of its own: to that port", solicit(na1.ask(),
 			by("2001:db8:68::1", dhcpv6.OptRelayPort(0)), fromPort(40547)).want(advertise(), at(40547), through("135"))),
-		vector("V6-092", "a relay agent behind another has a port of its own: the other is told it", solicit(na1.ask(),
+		vector("V6-092", "a relay agent behind another has a port of its own: the port is returned to the other", solicit(na1.ask(),
 			by("2001:db8:68::1"), by("2001:db8:6a::1", dhcpv6.OptRelayPort(40547))).want(advertise(), through("", "135"))),
 		vector("V6-093", "a relay agent asks for its remote-id: it comes back", solicit(na1.ask(),
 			by("2001:db8:68::1", id("a"), remote, subscriber, raw(dhcpv6.OptionEchoRequest, 0, 37))).
 			want(advertise(), through("18 37"))),
 		vector("V6-094", "remote-id, subscriber-id and hardware address: they do not come back", solicit(na1.ask(),
 			by("2001:db8:68::1", remote, subscriber, cardSaid(2, 0x67, 0, 0, 0, 1))).want(advertise(), through(""))),
-		vector("V6-099", "the hardware address of a relayed client is reserved for: that address", solicit(na1.ask(),
+		vector("V6-099", "a reservation for the hardware address of a relayed client: that address", solicit(na1.ask(),
 			by("2001:db8:68::1", cardSaid(2, 0x67, 0xff, 0, 0, 3))).want(advertise(), na1.gets(is("2001:db8:68::103")))),
 		vector("V6-097", "a relay agent without a message: silence", solicit(na1.ask(), by("2001:db8:68::1"), octets(func(b []byte) []byte {
 			return b[:34]
@@ -78,7 +78,7 @@ func relaying() []Vector {
 	}
 }
 
-// informing is INFORMATION-REQUEST, and options (rows V6-080 and V6-103 to V6-106).
+// informing tests INFORMATION-REQUEST and options (rows V6-080 and V6-103 to V6-106).
 func informing() []Vector {
 	name := func(s string) []byte {
 		var b []byte

@@ -9,7 +9,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 )
 
-// The links of the network, and where their prefixes come from.
+// The links of the network, and their prefix pools.
 const (
 	lan        = "2001:db8:67::/64"
 	lanRouters = "2001:db8:1000::/36"
@@ -26,7 +26,7 @@ func table() []Vector {
 		renewing(), rebinding(), leaving(), relaying(), informing())
 }
 
-// reception is what is answered at all (rows V6-001 to V6-016).
+// reception tests which messages are answered (rows V6-001 to V6-016).
 func reception() []Vector {
 	long := bytes.Repeat([]byte{7}, 128)
 	return []Vector{
@@ -67,7 +67,7 @@ func reception() []Vector {
 			want(advertise(), na1.in(lan))),
 		vector("V6-011", "a request list of three octets: its first option", inform(opt(6, 0, 23, 0)).
 			want(reply(), has(23, nameServer...))),
-		vector("V6-012", "an IA_TA beside an IA_NA: ignored", solicit(na1.ask(), opt(4, 0, 0, 0, 1)).
+		vector("V6-012", "an IA_TA in addition to an IA_NA: ignored", solicit(na1.ask(), opt(4, 0, 0, 0, 1)).
 			want(advertise(), na1.in(lan), none(4))),
 		vector("V6-013", "no elapsed time: ADVERTISE", solicit(na1.ask(), without(8)).want(advertise(), na1.in(lan))),
 		vector("V6-013", "a client that has been trying for a minute: ADVERTISE", solicit(na1.ask(), trying(time.Minute)).
@@ -75,11 +75,11 @@ func reception() []Vector {
 		vector("V6-015", "from port 40000: ADVERTISE to port 546", solicit(na1.ask(), fromPort(40000)).want(advertise(), at(546))),
 		vector("V6-015", "a relay agent from port 40000: ADVERTISE to port 547", solicit(na1.ask(), by("2001:db8:68::1"), fromPort(40000)).
 			want(advertise(), at(547))),
-		vector("V6-016", "an option that nobody knows: ADVERTISE", solicit(na1.ask(), opt(0xfff0, 1, 2, 3)).want(advertise(), na1.in(lan))),
+		vector("V6-016", "an unknown option: ADVERTISE", solicit(na1.ask(), opt(0xfff0, 1, 2, 3)).want(advertise(), na1.in(lan))),
 	}
 }
 
-// identifiers is who has to say what of client and server (rows V6-005 to V6-008).
+// identifiers tests which messages need a client or server identifier (rows V6-005 to V6-008).
 func identifiers() []Vector {
 	const client, server = dhcpv6.OptionClientID, dhcpv6.OptionServerID
 	var out []Vector
@@ -110,7 +110,7 @@ func identifiers() []Vector {
 			want(reply(), has(23, nameServer...), none(1))))
 }
 
-// links is where a client is (rows V6-020 to V6-025).
+// links tests how the client's link is determined (rows V6-020 to V6-025).
 func links() []Vector {
 	return []Vector{
 		vector("V6-020", "direct: an address of the interface's link", solicit(na1.ask()).want(advertise(), na1.in(lan))),
@@ -129,6 +129,6 @@ func links() []Vector {
 			solicit(na1.ask(), by("2001:db8:6c::1")).want(advertise(), na1.in("2001:db8:6d::/64"))),
 		vector("V6-025", "two clients: their addresses are not neighbours", solicit(na1.ask()).want(advertise(), na1.in(lan)),
 			solicit(na1.ask()).client(1).want(advertise(), na1.in(lan), apart(0, na1))),
-		vector("V6-036", "relayed from a link that nobody knows: silence", solicit(na1.ask(), by("2001:db8:ff::1")).silent()),
+		vector("V6-036", "relayed from an unknown link: silence", solicit(na1.ask(), by("2001:db8:ff::1")).silent()),
 	}
 }

@@ -46,14 +46,14 @@ func newSite(t *testing.T) *site {
 	return &site{t, l, end}
 }
 
-// client is one that asks both servers for an address, a prefix and options.
+// client requests an address, a prefix and options from both servers.
 type client struct {
 	name  string
 	edits []Edit
 }
 
-// compare has Kea serve a configuration, and this process what was imported of it. It returns what they tell
-// the same clients otherwise, by the names of the clients.
+// compare runs Kea with a configuration, and an in-process node with the imported configuration. It returns
+// the differences between their answers to the same clients, by client name.
 func (s *site) compare(text string, more ...client) []string {
 	s.t.Helper()
 	imported, err := kea.Import("kea-dhcp6.conf", []byte(text), nil, classify.Accept)
@@ -69,7 +69,7 @@ func (s *site) compare(text string, more ...client) []string {
 		s.t.Fatal(err)
 	}
 	at := s.lab.Node(1).Host
-	// Its leases and its DUID are kept in a folder that only it sees.
+	// Kea's leases and DUID are kept in a private mount.
 	running, err := at.StartBackground("unshare", "-m", "sh", "-c", "mount -t tmpfs none /var/lib && mkdir /var/lib/kea && "+
 		`KEA_PIDFILE_DIR="$1" KEA_LOCKFILE_DIR="$1" exec kea-dhcp6 -c "$1/kea-dhcp6.conf"`, "sh", dir)
 	if err != nil {
@@ -89,7 +89,7 @@ func (s *site) compare(text string, more ...client) []string {
 				out = append(out, c.name+": only Kea: "+line)
 			}
 		}
-		for _, line := range now { // Kea has no preference of its own: a client that gets all waits for other servers.
+		for _, line := range now { // Kea has no default preference, so even a fully served client waits for other servers.
 			if !slices.Contains(before, line) && !strings.HasSuffix(line, `option 7: \xff`) {
 				out = append(out, c.name+": only port67d: "+line)
 			}
@@ -98,15 +98,15 @@ func (s *site) compare(text string, more ...client) []string {
 	return out
 }
 
-// clientsOf returns a client on the server's link, one on the link of each subnet, and those for which something
-// is reserved by DUID.
+// clientsOf returns a client on the server's link, a client on the link of each subnet, and the clients that
+// have a reservation by DUID.
 func clientsOf(c *config.Config) []client {
 	out := []client{{name: "direct"}}
 	for _, s := range c.Subnets {
 		if !s.Prefix.Addr().Is6() {
 			continue
 		}
-		if s.Prefix.IsSingleIP() { // It only says where clients of a relay agent are.
+		if s.Prefix.IsSingleIP() { // This subnet only selects the link of a relay agent's clients.
 			continue
 		}
 		link := relayed(s.Prefix.Addr().Next().String())
@@ -120,8 +120,8 @@ func clientsOf(c *config.Config) []client {
 	return out
 }
 
-// relayed has a relay agent pass the message on to all servers: Kea only hears what comes to an address of its own
-// where its configuration names that.
+// relayed forwards the message through a relay agent to all servers, because Kea receives unicasts only on
+// addresses that its configuration lists.
 func relayed(link string) Edit {
 	return func(d *Draft, m *Memory) {
 		by(link)(d, m)
@@ -129,7 +129,7 @@ func relayed(link string) Edit {
 	}
 }
 
-// ask takes client n through a SOLICIT and a REQUEST, and returns what it was told, in lines.
+// ask runs a SOLICIT and a REQUEST for client n, and returns the answer as lines of text.
 func (s *site) ask(at Subject, n int, c client, conf *config.Config) (out []string) {
 	s.t.Helper()
 	hardware := [6]byte{0, 0x67, 0, 0, 0, byte(n)}
@@ -157,7 +157,7 @@ func (s *site) ask(at Subject, n int, c client, conf *config.Config) (out []stri
 	return out
 }
 
-// lines says what a client is told. Of what comes from a pool only the pool is named.
+// lines describes a reply. For a lease from a pool, it names only the pool.
 func (r *Reply) lines(conf *config.Config) []string {
 	out := []string{r.name()}
 	if r == nil {
@@ -182,7 +182,7 @@ func (r *Reply) lines(conf *config.Config) []string {
 	return out
 }
 
-// placeOf names the pool of an address or a prefix, or itself if it is in none.
+// placeOf returns the pool of an address or a prefix, or the address or prefix itself if it is in no pool.
 func placeOf(p netip.Prefix, conf *config.Config) string {
 	for _, s := range conf.Subnets {
 		for _, pool := range s.Pools {
@@ -200,15 +200,15 @@ func placeOf(p netip.Prefix, conf *config.Config) string {
 const headKea = `{"Dhcp6": {"interfaces-config": {"interfaces": ["eth0"]}, ` +
 	`"lease-database": {"type": "memfile", "persist": false}, `
 
-// TestTakeover has Kea and a node with what was imported of its configuration answer the same clients.
+// TestTakeover compares the answers of Kea with those of a node that runs the imported configuration.
 func TestTakeover(t *testing.T) {
 	s := newSite(t)
 	for _, c := range []struct {
 		text    string
 		clients []client
-		known   map[string]string // clients that are served otherwise, and why
+		known   map[string]string // clients whose answers differ, with the reason
 	}{{
-		// Lifetimes with and without those of Kea, timers, options and reservations at each level.
+		// Explicit and default lifetimes, timers, options and reservations at each level.
 		text: headKea + `"option-data": [{"name": "dns-servers", "data": "2001:db8::53, 2001:db8::54"},
 				{"name": "sntp-servers", "data": "2001:db8::123"}, {"name": "new-posix-timezone", "data": "CET-1CEST"}],
 			"subnet6": [{"id": 1, "subnet": "2001:db8:1::/64", "interface": "eth0", "pools": [{"pool": "2001:db8:1:0:1::/80",
@@ -221,7 +221,7 @@ func TestTakeover(t *testing.T) {
 				{"id": 3, "subnet": "2001:db8:3::/64", "valid-lifetime": 10000, "preferred-lifetime": 8000, "renew-timer": 2000,
 					"rebind-timer": 4000, "pools": [{"pool": "2001:db8:3::10-2001:db8:3::ff"}]}]}}`,
 	}, {
-		// Options in others: of vendors, of softwires and for the time.
+		// Nested options: for vendors, softwires and time servers.
 		text: headKea + `"valid-lifetime": 3600, "preferred-lifetime": 1800, "option-data": [
 				{"name": "vendor-opts", "data": "4491"}, {"space": "vendor-4491", "name": "device-type", "data": "ECM"},
 				{"space": "vendor-4491", "name": "tftp-servers", "data": "2001:db8::69"},
@@ -255,7 +255,7 @@ func TestTakeover(t *testing.T) {
 	}
 }
 
-// Any files are played that the flag names.
+// The files that the flag names are compared in the same way.
 func TestTakeover_Files(t *testing.T) {
 	if *filesKea == "" {
 		return

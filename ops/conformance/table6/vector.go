@@ -14,43 +14,42 @@ import (
 	"port67/ops/conformance"
 )
 
-// Vector is one thing that is asked of a server: steps that are played one after the other, each with what it
-// shall bring.
+// Vector is one test case: a sequence of steps, each with its expectations.
 type Vector struct {
 	conformance.Question
 	Steps []Step
 }
 
-// Step is one message and what shall come of it. In a step that lets time pass, nothing is sent.
+// Step is one message and its expectations. A step that advances the clock sends nothing.
 type Step struct {
-	Client int // which of the vector's clients, from 0
+	Client int // the index of the client in the vector
 	Kind   dhcpv6.MessageType
 	Edits  []Edit
 	Want   []Check
 	Pass   time.Duration
-	// Before means that the step only prepares what is asked.
+	// Before means that the step only prepares the test.
 	Before bool
 }
 
-// Edit changes a message on its way. It sees what its client has heard before.
+// Edit changes a message before it is sent. It has access to the client's earlier replies.
 type Edit func(d *Draft, m *Memory)
 
-// Check is an expectation. See returns "", or in a few words what was seen instead. The reply is nil if there
-// was silence.
+// Check is an expectation. See returns "" if it is met, and otherwise a short description of what was seen.
+// The reply is nil if the server was silent.
 type Check struct {
-	// Silence says that no reply is expected; the subject is then given less time for one.
+	// Silence means that no reply is expected, so the wait for a reply is shorter.
 	Silence bool
 	See     func(r *Reply, m *Memory) string
 }
 
-// Memory is what a client of a vector knows.
+// Memory is the state of one client of a vector.
 type Memory struct {
 	Hardware [6]byte
 	DUID     dhcpv6.DUID
-	Server   dhcpv6.DUID // as the server called itself last
+	Server   dhcpv6.DUID // the server identifier of the last reply
 	Sent     *Draft      // the last message
-	Has      []Lease     // what it was told last for each of its IAs
-	All      []*Memory   // of all clients of the vector, this one included
+	Has      []Lease     // the last lease received for each IA
+	All      []*Memory   // all clients of the vector, including this one
 	vector   int
 	xid      uint32
 }
@@ -61,26 +60,25 @@ type Lease struct {
 	Prefix netip.Prefix
 }
 
-// clientsMax is how many clients a vector can have.
+// clientsMax is the maximum number of clients in a vector.
 const clientsMax = 8
 
-// number is one that no other client of any vector has.
+// number returns a number that is unique among the clients of all vectors.
 func (m *Memory) number(n int) uint16 { return uint16(m.vector*clientsMax + n) }
 
 // Subject is a server that vectors are played to. Hear may be called by several vectors at once.
 type Subject interface {
-	// Hear sends d and returns the reply to it, nil if there was none. silence says that none is expected.
+	// Hear sends d and returns the reply, or nil if there was none. silence means that no reply is expected.
 	Hear(d *Draft, silence bool) (*Reply, error)
 	// Server returns the DUID of the server.
 	Server() dhcpv6.DUID
-	// Pass lets time pass.
+	// Pass advances the clock.
 	Pass(d time.Duration)
-	// Ours says that the server is ours, whose every reply must be sound.
+	// Ours reports whether the server is Port67, whose replies must also pass the general checks.
 	Ours() bool
 }
 
-// Play plays a vector, the n-th of the table, and returns what was seen that is not as it should be; nil if
-// all was.
+// Play plays the n-th vector of the table, and returns the deviations from its expectations, or nil.
 func (v *Vector) Play(n int, s Subject) (seen []string, err error) {
 	memories := make([]*Memory, clientsMax)
 	for i := range memories {
@@ -121,7 +119,7 @@ func (v *Vector) Play(n int, s Subject) (seen []string, err error) {
 	return slices.Compact(seen), nil
 }
 
-// play sends the message of a step and returns what came.
+// play sends the message of a step and returns the reply.
 func (m *Memory) play(step *Step, s Subject) (*Reply, error) {
 	m.xid++
 	m.Sent = m.draft(step.Kind)
@@ -131,7 +129,7 @@ func (m *Memory) play(step *Step, s Subject) (*Reply, error) {
 	return s.Hear(m.Sent, len(step.Want) > 0 && step.Want[0].Silence)
 }
 
-// hear remembers what came of a step, once it was looked at.
+// hear stores the reply to a step, after it was checked.
 func (m *Memory) hear(r *Reply) {
 	if r == nil {
 		return
@@ -152,7 +150,7 @@ func (m *Memory) hear(r *Reply) {
 	}
 }
 
-// declines says whether an address is declined on the way.
+// declines reports whether the vector declines an address.
 func (v *Vector) declines() bool {
 	return slices.ContainsFunc(v.Steps, func(s Step) bool { return s.Kind == dhcpv6.MessageTypeDecline })
 }

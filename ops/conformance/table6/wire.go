@@ -16,8 +16,8 @@ import (
 	"port67/ops/lab"
 )
 
-// Wire is the clients' end of a link: one packet socket that plays all clients and all relay agents. It says
-// for each of them that its address is there (RFC 4861).
+// Wire is the clients' end of a link: one packet socket that plays all clients and all relay agents. It
+// answers neighbour solicitations for their addresses (RFC 4861).
 type Wire struct {
 	*conformance.Tap
 	ours bool
@@ -25,17 +25,17 @@ type Wire struct {
 
 	mu      sync.Mutex
 	waiting map[dhcpv6.TransactionID]chan heard
-	homes   map[netip.Addr][6]byte // who has an address
+	homes   map[netip.Addr][6]byte // the hardware address for each IP address
 }
 
-// heard is a reply, or why it cannot be read.
+// heard is a reply, or the error from parsing it.
 type heard struct {
 	reply *Reply
 	err   error
 }
 
-// NewWire opens the clients' end on eth0 of end, towards the server on eth0 of at, and waits until that one
-// answers. ours says that the server is ours.
+// NewWire opens the clients' end on eth0 of end, towards the server on eth0 of at, and waits until the server
+// answers. ours means that the server is Port67.
 func NewWire(ctx context.Context, end, at *lab.Host, ours bool) (*Wire, error) {
 	tap, err := conformance.OpenTap(end, at)
 	if err != nil {
@@ -52,7 +52,7 @@ func NewWire(ctx context.Context, end, at *lab.Host, ours bool) (*Wire, error) {
 		})
 	}
 	if err != nil {
-		_ = w.Close() // The other error is the one to know of.
+		_ = w.Close() // The first error is more important.
 		return nil, err
 	}
 	return w, nil
@@ -61,7 +61,7 @@ func NewWire(ctx context.Context, end, at *lab.Host, ours bool) (*Wire, error) {
 // Server implements Subject.
 func (w *Wire) Server() dhcpv6.DUID { return w.id }
 
-// Pass implements Subject. Time on the wire passes by itself.
+// Pass implements Subject. It does nothing, because the wire uses real time.
 func (w *Wire) Pass(time.Duration) {}
 
 // Ours implements Subject.
@@ -108,7 +108,7 @@ func header(src, dst netip.Addr, next layers.IPProtocol) *layers.IPv6 {
 	return &layers.IPv6{Version: 6, HopLimit: 255, NextHeader: next, SrcIP: ipOf(src), DstIP: ipOf(dst)}
 }
 
-// write puts a packet on the wire.
+// write sends a packet on the link.
 func (w *Wire) write(src, dst [6]byte, packet ...gopacket.SerializableLayer) error {
 	b := gopacket.NewSerializeBuffer()
 	eth := &layers.Ethernet{SrcMAC: src[:], DstMAC: dst[:], EthernetType: layers.EthernetTypeIPv6}
@@ -120,7 +120,7 @@ func (w *Wire) write(src, dst [6]byte, packet ...gopacket.SerializableLayer) err
 	return w.Send(b.Bytes())
 }
 
-// sort gives a reply of the server to who waits for it, and says where an address is.
+// sort delivers a reply to the step that waits for it, and answers neighbour solicitations.
 func (w *Wire) sort(frame []byte, _ bool) {
 	p := gopacket.NewPacket(frame, layers.LayerTypeEthernet, gopacket.Default)
 	ip, ok := p.NetworkLayer().(*layers.IPv6)
@@ -141,12 +141,12 @@ func (w *Wire) sort(frame []byte, _ bool) {
 	defer w.mu.Unlock()
 	select {
 	case w.waiting[id] <- heard{r, err}:
-	default: // Nobody waits for it.
+	default: // No step waits for the reply.
 	}
 }
 
-// transaction returns the number of the message that b is, or that stands in it for relay agents. It is found
-// also if the message cannot be read.
+// transaction returns the transaction ID of the message b, or of the inner message if b is a relay message.
+// It also works for messages that cannot be parsed.
 func transaction(b []byte) (id dhcpv6.TransactionID) {
 	for len(b) > 34 && dhcpv6.MessageType(b[0]) == dhcpv6.MessageTypeRelayReply {
 		b = b[34:]
@@ -166,7 +166,7 @@ func addrPort(ip net.IP, port layers.UDPPort) netip.AddrPort {
 	return netip.AddrPortFrom(a, uint16(port))
 }
 
-// advertise answers the server's question for the hardware address of a client.
+// advertise answers the server's neighbour solicitation for a client.
 func (w *Wire) advertise(to, target net.IP) {
 	a, _ := netip.AddrFromSlice(target)
 	asks, _ := netip.AddrFromSlice(to)
@@ -182,14 +182,14 @@ func (w *Wire) advertise(to, target net.IP) {
 		return
 	}
 	const solicitedOverride = 0x60
-	// One that is lost is asked for again.
+	// If the advertisement is lost, the server asks again.
 	_ = w.write(hw, w.ServerMAC, ip, icmp, &layers.ICMPv6NeighborAdvertisement{
 		Flags: solicitedOverride, TargetAddress: target,
 		Options: layers.ICMPv6Options{{Type: layers.ICMPv6OptTargetAddress, Data: hw[:]}},
 	})
 }
 
-// PlayAll plays the table to the server, and returns what came of each vector.
+// PlayAll plays the table to the server, and returns the result of each vector.
 func (w *Wire) PlayAll(ctx context.Context, table []Vector) []conformance.Verdict {
 	return conformance.PlayAll(ctx, len(table), func(i int) (conformance.Question, bool) {
 		return table[i].Question, table[i].declines()

@@ -8,7 +8,7 @@ options6:
   solmax-rt: 7200
   inf-max-rt: 7200
 subnets:
-  # The lan: direct clients, hosts and routers.
+  # LAN: direct clients, both hosts and routers.
   - prefix: 2001:db8:67::/64
     pools:
       - 2001:db8:67::1:0-2001:db8:67::ffff:ffff
@@ -25,11 +25,11 @@ subnets:
       - {range: 2001:db8:4000::/40, length: 56}
     reservations:
       - {hardware: 02:67:ff:00:00:03, address: 2001:db8:68::103}
-  # Closed: nothing for clients without a reservation.
+  # Closed: only clients with a reservation are served.
   - prefix: 2001:db8:69::/64
     reservations:
       - {duid: "00:03:00:01:02:67:ff:00:00:04", address: 2001:db8:69::104}
-  # Quick: leases at once.
+  # Quick: rapid commit.
   - prefix: 2001:db8:6a::/64
     rapid-commit: on
     pools:
@@ -42,7 +42,7 @@ subnets:
   - prefix: 2001:db8:6c::/64
   - prefix: 2001:db8:6d::/64
     pools: [2001:db8:6d::1:0-2001:db8:6d::ffff:ffff]
-  # Endless: leases without an end.
+  # Endless: infinite leases.
   - prefix: 2001:db8:6e::/64
     lease: {default: infinite, min: 10m, max: infinite}
     pools: [2001:db8:6e::1:0-2001:db8:6e::ffff:ffff]
