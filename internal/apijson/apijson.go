@@ -1,7 +1,6 @@
-// Package apijson writes messages of the admin API as JSON, for scripts and for receivers of events. Unlike
-// canonical protobuf JSON it writes 64-bit numbers as numbers, so that programs can compare them, and writes
-// zero values, so that they can rely on every field but unset messages being there. Names are those of the
-// proto.
+// Package apijson writes messages of the admin API as JSON, for scripts and for event receivers. Unlike
+// canonical protobuf JSON, it writes 64-bit integers as numbers, so that programs can compare them. It also
+// writes zero values, so that every field is present except unset messages. Fields have their proto names.
 //
 // This package is a codec.
 package apijson
@@ -18,7 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// Append appends m in one line. Maps, which events do not have, are left out.
+// Append appends m as one line. Maps are omitted, because events have none.
 func Append(b []byte, m protoreflect.Message) []byte {
 	b = append(b, '{')
 	first := true
@@ -59,7 +58,7 @@ func appendValue(b []byte, fd protoreflect.FieldDescriptor, v protoreflect.Value
 	return append(b, `null`...)
 }
 
-// Value turns one value into JSON text (json.RawMessage). It returns a message as it is.
+// Value converts a value to JSON text (json.RawMessage). A message is returned unchanged.
 func Value(fd protoreflect.FieldDescriptor, v protoreflect.Value) any {
 	switch fd.Kind() {
 	case protoreflect.MessageKind:

@@ -1,12 +1,12 @@
-// Package book reads what the operator's pages tell to type, so that tests can type it: README.md,
-// docs/datacentre.md and docs/operations. A comment before a block of shell says how it is run:
+// Package book extracts the commands from the operator's pages, so that tests can run them. The pages are
+// README.md, docs/datacentre.md and docs/operations. A comment before a shell block says how the block is
+// run:
 //
 //	<!-- test: first COMMANDS -->   after these commands, which the page takes for granted
 //	<!-- test: last COMMANDS -->    at the end, when the cluster is lost, and after these commands
-//	<!-- test: not, REASON -->      not at all, and why
+//	<!-- test: not, REASON -->      not at all, for this reason
 //
-// What a page shows of a screen is a block without a language. The commands in it stand after a prompt, and
-// are run as well.
+// A block without a language shows a terminal session. Its commands follow a prompt, and are run as well.
 //
 // This package is test machinery.
 package book
@@ -25,13 +25,13 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Block is a block of shell.
+// Block is a block of shell commands.
 type Block struct {
-	Place string // README.md:53
+	Place string // such as README.md:53
 	Text  string
-	// First is what must be done before, Not why the block is not run.
+	// First has the commands to run before the block. Not is the reason why the block is not run.
 	First, Not string
-	// Last says that it is for a cluster that is lost.
+	// Last means that the block is for a lost cluster.
 	Last bool
 }
 
@@ -39,7 +39,7 @@ type Block struct {
 type Command struct {
 	Place string
 	Words []string
-	// Mention says that it stands in a sentence: arguments may be missing.
+	// Mention means that the command is part of a sentence, so arguments may be missing.
 	Mention bool
 }
 
@@ -47,7 +47,7 @@ var (
 	fences   = regexp.MustCompile("(?ms)^(?: *<!-- test: ([^\n]*) -->\n)? *```([^\n]*)\n(.*?)^ *```$")
 	typed    = regexp.MustCompile("(?m)^ *([$#] )?((?:dhcpctl|port67d) .*\n)")
 	mentions = regexp.MustCompile("`((?:dhcpctl|port67d)\\s[^`]*)`")
-	// inherited are the flags of the program, as the help of each of its commands shows them.
+	// inherited matches the global flags in the help of a command.
 	inherited = regexp.MustCompile("\nGlobal Flags:\n(?: .*\n)+")
 )
 
@@ -77,7 +77,7 @@ func place(name, text string, offset int) string {
 	return fmt.Sprintf("%s:%d", name, 1+strings.Count(text[:offset], "\n"))
 }
 
-// Blocks returns all blocks of shell.
+// Blocks returns the shell blocks of all pages.
 func Blocks(root string) ([]Block, error) {
 	all, err := read(root)
 	if err != nil {
@@ -118,7 +118,7 @@ func blocksOf(name, text string) (out []Block, err error) {
 			case "not,":
 				b.Not = rest
 			default:
-				return nil, fmt.Errorf("%s: <!-- test: %s …: neither first nor last nor not", b.Place, verb)
+				return nil, fmt.Errorf("%s: <!-- test: %s …: unknown directive: use first, last or not", b.Place, verb)
 			}
 		}
 		if b.Text != "" {
@@ -128,18 +128,18 @@ func blocksOf(name, text string) (out []Block, err error) {
 	return out, nil
 }
 
-// onScreen returns the commands that were typed on a screen.
+// onScreen returns the commands of a terminal session.
 func onScreen(text string) (commands string, err error) {
 	for _, m := range typed.FindAllStringSubmatch(text, -1) {
 		if m[1] == "" {
-			return "", fmt.Errorf("%q: put commands into a block of sh, or a prompt before them", m[2])
+			return "", fmt.Errorf("%q: put commands into an sh block, or write a prompt before them", m[2])
 		}
 		commands += m[2]
 	}
 	return commands, nil
 }
 
-// Commands returns all command lines of a program, and the mentions of some.
+// Commands returns all command lines of a program on the pages, including mentions.
 func Commands(root, program string) ([]Command, error) {
 	list, err := Blocks(root)
 	if err != nil {
@@ -167,7 +167,7 @@ func Commands(root, program string) ([]Command, error) {
 	return out, err
 }
 
-// commandsOf finds the calls of a program in a block, wherever they stand.
+// commandsOf finds the calls of a program anywhere in a block.
 func commandsOf(b Block, program string) (out []Command, err error) {
 	file, err := syntax.NewParser().Parse(strings.NewReader(b.Text), b.Place)
 	if err != nil {
@@ -190,7 +190,7 @@ func commandsOf(b Block, program string) (out []Command, err error) {
 	return out, nil
 }
 
-// wordOf returns a word without its quotes; what the shell would put in stands there as it is written.
+// wordOf returns a word without its quotes. Shell expansions are kept unexpanded.
 func wordOf(w *syntax.Word) string {
 	var b bytes.Buffer
 	for _, part := range w.Parts {
@@ -200,14 +200,14 @@ func wordOf(w *syntax.Word) string {
 		case *syntax.SglQuoted:
 			b.WriteString(part.Value)
 		default:
-			_ = syntax.NewPrinter().Print(&b, part) // A buffer takes all.
+			_ = syntax.NewPrinter().Print(&b, part) // Writing to a buffer cannot fail.
 		}
 	}
 	return strings.Trim(b.String(), `"`)
 }
 
-// Check says what a tree of commands has against a command line. Of a mention it only wants to know the
-// verb and the flags.
+// Check returns an error if the command tree rejects a command line. For a mention, it checks only the
+// subcommand and the flags.
 func Check(root *cobra.Command, c Command) error {
 	verb, rest, err := root.Find(c.Words)
 	if err != nil {
@@ -231,7 +231,7 @@ func Check(root *cobra.Command, c Command) error {
 	return nil
 }
 
-// Every calls f for a command and all below it that users see.
+// Every calls f for a command and for all its visible subcommands.
 func Every(c *cobra.Command, f func(*cobra.Command)) {
 	f(c)
 	for _, sub := range c.Commands() {
@@ -241,8 +241,8 @@ func Every(c *cobra.Command, f func(*cobra.Command)) {
 	}
 }
 
-// once leaves out of a help the flags that another command has shown already, if they are many. shown has the
-// command for each flag and its text.
+// once removes flags from a help text if another command has already shown many of them. shown maps the line
+// of each flag to the first command that showed it.
 func once(help, command string, shown map[string]string) string {
 	const many = 10
 	again := map[string]int{}
@@ -271,8 +271,8 @@ func once(help, command string, shown map[string]string) string {
 	return b.String()
 }
 
-// Reference holds docs/NAME.md to the help of every command of a program and to more sections, or writes it
-// anew.
+// Reference checks that docs/NAME.md consists of the help of every command of a program and the additional
+// sections. If update is set, it rewrites the page instead.
 func Reference(root *cobra.Command, docs string, update bool, sections ...string) error {
 	var page, help bytes.Buffer
 	fmt.Fprintf(&page, "# %s\n\nThe `--help` of every command. Global flags are shown only once. If a command "+
@@ -296,7 +296,7 @@ func Reference(root *cobra.Command, docs string, update bool, sections ...string
 	}
 	got, cannot := os.ReadFile(path)
 	if err = errors.Join(err, cannot); err == nil && !bytes.Equal(got, page.Bytes()) {
-		err = fmt.Errorf("%s: not what the commands say: run make docs, and look at the difference", path)
+		err = fmt.Errorf("%s: out of date: run make docs, and review the difference", path)
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// tree is a program with the noun lease and its verb list, which wants an address and may have --state.
+// tree returns a program with the command lease list, which requires an address and accepts --state.
 func tree() *cobra.Command {
 	list := &cobra.Command{Use: "list", Args: cobra.ExactArgs(1), Run: func(*cobra.Command, []string) {}}
 	list.Flags().String("state", "", "")
@@ -19,7 +19,7 @@ func tree() *cobra.Command {
 	return root
 }
 
-// TestCheck: what a page may say, and what is found.
+// Check accepts valid command lines, and reports invalid ones.
 func TestCheck(t *testing.T) {
 	block := Block{Place: "a.md:1", Text: `tool lease list 10.67.1.5 --state 'bound' | grep x && sudo tool lease list
 x=$(tool lease --state list) # tool nonsense
@@ -39,7 +39,7 @@ tool lease lst "$ADDRESS"
 	}
 }
 
-// TestBlocksOf: what is typed, be it shell or seen on a screen, and nothing else.
+// blocksOf returns the commands of shell blocks and terminal sessions, and nothing else.
 func TestBlocksOf(t *testing.T) {
 	page := "<!-- test: last cd x -->\n```sh\ndhcpctl a\n```\n```yaml\ndhcpctl: b\n```\n" +
 		"```\n$ dhcpctl c\nsays d\n# port67d e\n```\n\n  <!-- test: not, f -->\n  ```sh\n  g\n  ```\n```\nno command\n```\n"
@@ -58,7 +58,7 @@ func TestBlocksOf(t *testing.T) {
 	}
 }
 
-// TestOnce: many flags that another command has, too, are named by that command.
+// A long list of flags that another command also has is replaced by a reference to that command.
 func TestOnce(t *testing.T) {
 	var flags string
 	for i := range 12 {

@@ -10,19 +10,19 @@ import (
 	"unicode/utf8"
 )
 
-// header is the first line of a file with an input.
+// header is the first line of an input file.
 const header = "go test fuzz v1"
 
-// value is one argument of a fuzz target. Its text is the octets of a string or []byte, else the number, true
-// or false.
+// value is one argument of a fuzz target. Its text is the contents of a string or []byte, or else a number,
+// true or false.
 type value struct{ kind, text string }
 
-// input is the arguments of a fuzz target.
+// input holds the arguments of a fuzz target.
 type input []value
 
 var argument = regexp.MustCompile(`^(\[\]byte|string|byte|uint16|uint32|bool)\((.*)\)$`)
 
-// read reads what String returns, and what go test -fuzz writes.
+// read parses the format of String and of go test -fuzz.
 func read(text string) (in input, err error) {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	if lines[0] != header {
@@ -31,7 +31,7 @@ func read(text string) (in input, err error) {
 	for _, line := range lines[1:] {
 		m := argument.FindStringSubmatch(line)
 		if m == nil {
-			return nil, fmt.Errorf("%q is of no type that is known here", line)
+			return nil, fmt.Errorf("%q has an unknown type", line)
 		}
 		v := value{m[1], m[2]}
 		switch v.kind {
@@ -51,7 +51,7 @@ func read(text string) (in input, err error) {
 	return in, nil
 }
 
-// String returns the input as a file.
+// String returns the input in the file format.
 func (in input) String() string {
 	var b strings.Builder
 	b.WriteString(header + "\n")
@@ -69,7 +69,7 @@ func (in input) String() string {
 	return b.String()
 }
 
-// change returns one of the known inputs with some changes. Parts of the others come into it.
+// change returns a mutation of one of the known inputs, which may contain parts of the other inputs.
 func change(r *rand.Rand, known []input) input {
 	in := slices.Clone(known[r.IntN(len(known))])
 	for range 1 + r.IntN(4) {
@@ -90,19 +90,19 @@ func change(r *rand.Rand, known []input) input {
 	return in
 }
 
-// edge is octets at which lengths, signs and lines change.
+// edge lists boundary bytes, which affect lengths, signs and line structure.
 const edge = "\x00\x01\x7f\x80\xff\n\" {}"
 
-// edit changes one place of b. other is where a part may come from.
+// edit mutates b at one position. It may insert a part of other.
 func edit(r *rand.Rand, b []byte, other string) []byte {
 	from := r.IntN(len(b) + 1)
 	to := min(len(b), from+1+r.IntN(16))
 	switch n := r.IntN(6); {
-	case n == 0: // A part is gone.
+	case n == 0: // Delete a part.
 		return slices.Delete(b, from, to)
-	case n == 1: // It is there twice.
+	case n == 1: // Duplicate a part.
 		return slices.Insert(b, from, slices.Clone(b[from:to])...)
-	case n == 2 && other != "": // Something of another input is in its place.
+	case n == 2 && other != "": // Replace a part with bytes from another input.
 		i := r.IntN(len(other))
 		return slices.Replace(b, from, to, []byte(other[i:min(len(other), i+1+r.IntN(64))])...)
 	case from == len(b):

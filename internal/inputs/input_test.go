@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestRead reads what go test -fuzz writes, and what is made of it.
+// TestRead parses the files of go test -fuzz, and their mutations.
 func TestRead(t *testing.T) {
 	in, err := read("go test fuzz v1\n[]byte(\"\\x00(a)\\n\")\nstring(\"\\xff\")\nbyte('\\u00ff')\nuint32(7)\nbool(true)\n")
 	want := input{{"[]byte", "\x00(a)\n"}, {"string", "\xff"}, {"byte", "255"}, {"uint32", "7"}, {"bool", "true"}}

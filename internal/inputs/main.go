@@ -1,8 +1,8 @@
-// Command inputs runs the fuzz targets of the repository on changed inputs, which are the same each time for
-// one seed. It needs no instrumented build, as fuzzing does, and so is quick. What fuzzing has found worth
-// trying is what it changes.
+// Command inputs runs the repository's fuzz targets on mutations of the inputs that fuzzing has found. The
+// same seed gives the same mutations. Unlike fuzzing, the command needs no instrumented build, so it is
+// quick.
 //
-// main.go finds the targets and runs them, input.go reads, changes and writes an input.
+// main.go finds and runs the targets. input.go reads, mutates and writes an input.
 //
 // This package is test machinery.
 package main
@@ -25,9 +25,9 @@ import (
 )
 
 func main() {
-	seed := flag.Uint64("seed", 1, "other inputs with each")
-	count := flag.Int("count", 300, "inputs of each target")
-	corpora := flag.String("corpora", "", "`folder` of what go test -fuzz has kept: PACKAGE/TARGET/NAME")
+	seed := flag.Uint64("seed", 1, "seed of the mutations")
+	count := flag.Int("count", 300, "number of inputs per target")
+	corpora := flag.String("corpora", "", "`folder` with the corpus of go test -fuzz: PACKAGE/TARGET/NAME")
 	flag.Parse()
 	if err := run(*corpora, *seed, *count); err != nil {
 		fmt.Fprintln(os.Stderr, "inputs:", err)
@@ -35,19 +35,19 @@ func main() {
 	}
 }
 
-// prefix begins the names of the files that are made here. go test takes files in testdata/fuzz for inputs.
+// prefix is the prefix of the generated file names. go test uses the files in testdata/fuzz as inputs.
 const prefix = "changed-"
 
 var (
 	target = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
-	// told is how go test names an input of a target.
+	// told matches the subtest name that go test gives to a generated input.
 	told = regexp.MustCompile(`Fuzz\w*/` + prefix + `[0-9a-f]+`)
 )
 
-// made is the files that were made, by the name of their subtest.
+// made maps the names of subtests to the generated files.
 type made map[string]string
 
-// remove removes them, and the folders that are empty then.
+// remove removes the generated files, and any folders that become empty.
 func (m made) remove() {
 	for _, file := range m {
 		_ = os.Remove(file)
@@ -58,8 +58,7 @@ func (m made) remove() {
 	}
 }
 
-// run makes the inputs, tests all packages that have targets, and removes the inputs again but for those that
-// failed.
+// run generates the inputs, tests all packages that have targets, and removes the inputs that did not fail.
 func run(corpora string, seed uint64, count int) error {
 	targets, err := find()
 	if err != nil {
@@ -121,7 +120,7 @@ func find() (map[string][]string, error) {
 	return found, err
 }
 
-// inputs reads the inputs of a target that are in one of the folders.
+// inputs reads the inputs of a target from the folders.
 func inputs(folders ...string) (known []input, err error) {
 	for _, folder := range folders {
 		files, err := filepath.Glob(filepath.Join(folder, "*"))
@@ -149,7 +148,7 @@ func inputs(folders ...string) (known []input, err error) {
 	return known, nil
 }
 
-// write makes count inputs in the folder dir out of the known ones.
+// write writes count mutations of the known inputs to the folder dir.
 func (m made) write(dir string, known []input, r *rand.Rand, count int) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err

@@ -1,5 +1,5 @@
-// Package ippacket writes UDP datagrams with their IP headers, for tools that send or show whole packets. The
-// server has its own (server/listen), which these tools check.
+// Package ippacket builds UDP datagrams with their IP headers, for tools that send or show whole packets. The
+// server has a separate implementation (server/listen), which these tools check.
 //
 // This package is a codec.
 package ippacket
@@ -15,8 +15,8 @@ const (
 	hops        = 64
 )
 
-// Append appends the packet of a datagram to b, checksums made. Both addresses are of one version of IP, and
-// the packet has fewer than 64 KiB.
+// Append appends the IP packet of a datagram to b, with checksums. Both addresses must have the same IP
+// version, and the packet must be smaller than 64 KiB.
 func Append(b []byte, src, dst netip.AddrPort, payload []byte) []byte {
 	ip, length := len(b), udpLen+len(payload)
 	if dst.Addr().Is6() {
@@ -36,15 +36,15 @@ func Append(b []byte, src, dst netip.AddrPort, payload []byte) []byte {
 	b = binary.BigEndian.AppendUint16(b, dst.Port())
 	b = binary.BigEndian.AppendUint16(b, uint16(length))
 	b = append(append(b, 0, 0), payload...)
-	check := checksum(uint32(protocolUDP+length), b[addresses:]) // the addresses are part of it
+	check := checksum(uint32(protocolUDP+length), b[addresses:]) // includes the addresses
 	if check == 0 {
-		check = 0xffff // 0 would say that there is none (RFC 768).
+		check = 0xffff // 0 would mean that there is no checksum (RFC 768).
 	}
 	binary.BigEndian.PutUint16(b[udp+6:], check)
 	return b
 }
 
-// checksum returns that of b and of what was added up before (RFC 1071).
+// checksum returns the Internet checksum of b, starting from a partial sum (RFC 1071).
 func checksum(sum uint32, b []byte) uint16 {
 	for ; len(b) >= 2; b = b[2:] {
 		sum += uint32(binary.BigEndian.Uint16(b))

@@ -14,10 +14,10 @@ import (
 	"port67/internal/sim"
 )
 
-// programs are what judges mutants, compiled with all of them.
+// programs are the executables that detect mutants. They are compiled with all mutants in them.
 type programs struct{ dir, overlay string }
 
-// compile makes the program that plays worlds, and those of the tests that judge, in dir.
+// compile builds the simulator and the required test programs in dir.
 func compile(ctx context.Context, dir string, mutants []mutant) (*programs, error) {
 	files, err := plant(".", mutants)
 	if err != nil {
@@ -45,7 +45,7 @@ func compile(ctx context.Context, dir string, mutants []mutant) (*programs, erro
 	return p, nil
 }
 
-// of returns the program that judges m.
+// of returns the program that must detect m.
 func (p *programs) of(m *mutant) string {
 	if m.tests[0] == "" {
 		return filepath.Join(p.dir, "play")
@@ -53,21 +53,21 @@ func (p *programs) of(m *mutant) string {
 	return filepath.Join(p.dir, strings.ReplaceAll(m.tests[0], "/", "-")+".test")
 }
 
-// fate is what came of a mutant.
+// fate is the result of testing a mutant.
 type fate struct {
 	mutant
-	broke string // the promise; empty if nobody noticed
-	world string // in which, or tests
+	broke string // the violated guarantee; empty if the mutant was not detected
+	world string // the world in which it was detected, or "tests"
 	took  time.Duration
 	err   error
 }
 
 func (f *fate) caught() bool { return f.broke != "" }
 
-// judge has m judged, by so many worlds at most.
+// judge tests m in at most seeds worlds.
 func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) fate {
 	f := fate{mutant: m}
-	if m.harmless { // It is played to the end, which takes minutes.
+	if m.harmless { // All its worlds run to the end, which takes minutes.
 		seeds /= 4
 	}
 	run := exec.CommandContext(ctx, p.of(&m), "-play", fmt.Sprint(seeds))
@@ -93,10 +93,10 @@ func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) fate {
 	return f
 }
 
-// exitBroken is how the program ends if a promise was broken in a world.
+// exitBroken is the exit code if a guarantee was violated in a world.
 const exitBroken = 3
 
-// play plays worlds until a promise is broken, and says in which and which.
+// play runs worlds until a guarantee is violated, and prints the world and the guarantee.
 func play(worlds uint64) {
 	for seed := uint64(1); seed <= worlds; seed++ {
 		if broken := first(seed); broken != "" {
@@ -106,7 +106,7 @@ func play(worlds uint64) {
 	}
 }
 
-// first returns the first promise that is broken in a world; to panic breaks all.
+// first returns the first guarantee that is violated in a world. A panic is also a violation.
 func first(seed uint64) (broken string) {
 	defer func() {
 		if cause := recover(); cause != nil {

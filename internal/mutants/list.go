@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// mutant is a bug, as mutants.txt has it.
+// mutant is a bug from mutants.txt.
 type mutant struct {
-	id       int // from 1 on
+	id       int // starting at 1
 	name     string
 	wrong    string
 	changes  []change
-	tests    [2]string // a package, and a regular expression for its tests; empty if the simulator judges
+	tests    [2]string // a package and a regular expression for its tests; empty to use the simulator
 	harmless bool
 }
 
-// change is lines of one file that become others.
+// change replaces lines in one file.
 type change struct {
-	file     string // from the root of the repository
+	file     string // relative to the root of the repository
 	old, new []string
 	imports  string
 }
@@ -27,7 +27,7 @@ type change struct {
 //go:embed mutants.txt
 var list string
 
-// parse returns the mutants of a list, or what is wrong with it.
+// parse returns the mutants of a list, or the first error in the list.
 func parse(list string) (all []mutant, err error) {
 	_, list, _ = strings.Cut(list, "\n#")
 	for _, part := range strings.Split(list, "\n\n")[1:] {
@@ -39,7 +39,7 @@ func parse(list string) (all []mutant, err error) {
 		m.name, m.wrong, _ = strings.Cut(head, ": ")
 		for line := range strings.SplitSeq(strings.TrimSuffix(body, "\n"), "\n") {
 			if !m.take(line) {
-				return nil, fmt.Errorf("%s: %q says nothing", m.name, line)
+				return nil, fmt.Errorf("%s: %q is not a valid line", m.name, line)
 			}
 		}
 		m.id = len(all) + 1
@@ -48,7 +48,7 @@ func parse(list string) (all []mutant, err error) {
 	return all, nil
 }
 
-// take reads one line of what follows the name.
+// take parses one of the lines after the mutant's name.
 func (m *mutant) take(line string) bool {
 	word, rest, _ := strings.Cut(line, " ")
 	switch word {
@@ -79,7 +79,7 @@ func (m *mutant) take(line string) bool {
 	return true
 }
 
-// of returns what becomes of the text of c's file.
+// of applies c to the text of its file.
 func (c *change) of(text string) (string, error) {
 	lines, at := strings.Split(text, "\n"), -1
 	same := func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }
@@ -88,12 +88,12 @@ func (c *change) of(text string) (string, error) {
 			continue
 		}
 		if at >= 0 {
-			return "", fmt.Errorf("%s has more than one place like %q", c.file, c.old)
+			return "", fmt.Errorf("%s has more than one match for %q", c.file, c.old)
 		}
 		at = i
 	}
 	if at < 0 {
-		return "", fmt.Errorf("%s has no lines like %q", c.file, c.old)
+		return "", fmt.Errorf("%s has no match for %q", c.file, c.old)
 	}
 	return strings.Join(slices.Replace(lines, at, at+len(c.old), c.new...), "\n"), nil
 }

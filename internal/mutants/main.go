@@ -1,8 +1,9 @@
-// Command mutants proves that the simulator would notice: it plants bugs into the product, one at a time,
-// plays worlds until a promise is seen to break, and prints which one did, in which world and after how long.
-// It ends with 1 if a bug stays unseen.
+// Command mutants proves that the simulator finds bugs. It plants bugs in the product, one at a time, and
+// runs worlds until a guarantee is violated. It prints the guarantee, the world and the time taken. The exit
+// code is 1 if a bug goes undetected.
 //
-// The bugs stand in mutants.txt. The tree is not touched: the compiler is told to read changed copies.
+// The bugs are listed in mutants.txt. The source tree is not changed, because the compiler reads modified
+// copies.
 //
 // This package is test machinery.
 package main
@@ -22,8 +23,8 @@ import (
 )
 
 func main() {
-	worlds := flag.Uint64("play", 0, "play so many worlds with the code as it is, until the first failure")
-	seeds := flag.Uint64("seeds", 1000, "how many worlds a bug gets to show itself")
+	worlds := flag.Uint64("play", 0, "run this number of worlds, until the first failure")
+	seeds := flag.Uint64("seeds", 1000, "maximum number of worlds per bug")
 	only := flag.String("only", "", "plant only bugs whose name matches this regular expression")
 	flag.Parse()
 	if *worlds > 0 {
@@ -38,8 +39,8 @@ func main() {
 	}
 }
 
-// run plants the bugs whose name matches only and judges as many at once as there are processors. It prints a
-// line of the table as soon as it and those before it are known.
+// run plants the bugs whose names match only, and tests one per processor at a time. It prints the results in
+// order, each as early as possible.
 func run(ctx context.Context, seeds uint64, only string) error {
 	wanted, err := regexp.Compile(only)
 	if err != nil {
@@ -92,7 +93,7 @@ func run(ctx context.Context, seeds uint64, only string) error {
 	took := time.Since(began).Round(time.Second)
 	fmt.Printf("%d planted in %v, %d not as expected\n", len(fates), took, unexpected)
 	if unexpected > 0 {
-		return errors.New("a line with ! is a hole in the judge, in the clients' habits or in the faults")
+		return errors.New("a line with ! shows a gap in the checks, the clients' behaviour or the faults")
 	}
 	return nil
 }

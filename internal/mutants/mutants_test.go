@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestMutants_CanBePlanted keeps the list from rotting: the code that a mutant changes is there still, once,
-// and what comes of it can be read.
+// TestMutants_CanBePlanted keeps the list up to date: the code that a mutant changes must occur exactly once,
+// and the result must parse.
 func TestMutants_CanBePlanted(t *testing.T) {
 	mutants, err := parse(list)
 	if err != nil {

@@ -15,20 +15,19 @@ import (
 	"strings"
 )
 
-// field is a file in which mutants are planted, all at once: of each function that one changes there is a
-// copy with the bug, and the function goes over to it if the environment says so. So the product is compiled
-// once, and not for each mutant.
+// field is a file with all its mutants planted at once. Each mutated function gets a copy with the bug, and
+// calls that copy if the environment selects the mutant. So the product is compiled only once.
 type field struct {
 	text    string
-	places  map[int]string // what is inserted, by offset in text
+	places  map[int]string // the inserted code, by offset in text
 	copies  []string
 	imports []string
 }
 
-// variable is what the environment names the planted mutant by.
+// variable is the environment variable that selects the active mutant.
 const variable = "PLANTED_MUTANT"
 
-// plant returns the files with all mutants in them, by their path from root, and with files of its own.
+// plant returns the files with all mutants planted, and some helper files, by their path relative to root.
 func plant(root string, mutants []mutant) (map[string]string, error) {
 	fields, out := map[string]*field{}, map[string]string{}
 	for _, m := range mutants {
@@ -59,7 +58,7 @@ func plant(root string, mutants []mutant) (map[string]string, error) {
 	return out, nil
 }
 
-// take adds the functions that m changes by c.
+// take adds copies of the functions that change c of mutant m modifies.
 func (f *field) take(m *mutant, c *change) error {
 	changed, err := c.of(f.text)
 	if err != nil {
@@ -98,7 +97,7 @@ func (f *field) take(m *mutant, c *change) error {
 	return nil
 }
 
-// whole returns the file with everything in it.
+// whole returns the text of the file with all insertions.
 func (f *field) whole() string {
 	var b strings.Builder
 	last := 0
@@ -116,13 +115,13 @@ func (f *field) whole() string {
 	return text
 }
 
-// function is one of a file.
+// function is a function in a file.
 type function struct {
 	decl *ast.FuncDecl // positions count from 1
 	text string
 }
 
-// functions returns those of a file by their receivers and names.
+// functions returns the functions of a file, by receiver and name.
 func functions(text string) (map[string]function, error) {
 	tree, err := parser.ParseFile(token.NewFileSet(), "", text, 0)
 	if err != nil {
@@ -137,7 +136,7 @@ func functions(text string) (map[string]function, error) {
 	return out, nil
 }
 
-// call returns the statement that goes over to the copy of f whose name ends in suffix.
+// call returns the statement that delegates to the copy of f whose name ends in suffix.
 func (f *function) call(suffix string) (string, error) {
 	name, args := f.decl.Name.Name+suffix, []string{}
 	if f.decl.Recv != nil {
@@ -161,7 +160,7 @@ func (f *function) call(suffix string) (string, error) {
 	return "return " + call, nil
 }
 
-// overlay writes what tells the compiler to read files in place of its own.
+// overlay writes the overlay that makes the compiler read files instead of the originals.
 func overlay(dir string, files map[string]string) (string, error) {
 	replace := map[string]string{}
 	for file, text := range files {

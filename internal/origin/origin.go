@@ -1,4 +1,4 @@
-// Package origin says what a program was built from, as Go noted it. This package is a codec.
+// Package origin reports the release and commit that a program was built from. This package is a codec.
 package origin
 
 import (
@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Version returns the release that the linker was told, if any, or else the version or the commit.
+// Version returns the release that was passed to the linker, or else the module version or the commit.
 func Version(release string) string {
 	if release != "" {
 		return "v" + release
@@ -27,7 +27,7 @@ func Version(release string) string {
 
 const unknown = "unknown"
 
-// Commit returns the commit, and whether files had changed since.
+// Commit returns the commit, with a note if there were uncommitted changes.
 func Commit() string {
 	commit, changed := unknown, ""
 	if info, ok := debug.ReadBuildInfo(); ok {

@@ -1,4 +1,4 @@
-// Package progress shows people how far long work has come.
+// Package progress shows the progress of long tasks on a terminal.
 //
 // This package is a shell.
 package progress
@@ -12,14 +12,13 @@ import (
 	"golang.org/x/term"
 )
 
-// Line is a line of a terminal that is written again and again, and gone at the end. A nil Line shows
-// nothing.
+// Line is a terminal line that is overwritten repeatedly, and erased at the end. A nil Line shows nothing.
 type Line struct {
 	to    io.Writer
 	shown string
 }
 
-// On returns a line on w, or nil if w is no terminal.
+// On returns a line on w, or nil if w is not a terminal.
 func On(w io.Writer) *Line {
 	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		return &Line{to: w}
@@ -27,7 +26,7 @@ func On(w io.Writer) *Line {
 	return nil
 }
 
-// Bar shows how much of all is done, and in words what that is.
+// Bar shows a progress bar for done out of all, with a description.
 func (l *Line) Bar(done, all int64, words string) {
 	const width = 30
 	part := min(done, all) * 100 / max(all, 1)
@@ -36,7 +35,7 @@ func (l *Line) Bar(done, all int64, words string) {
 	l.Text(fmt.Sprintf("[%s] %3d %%  %s", bar, part, words))
 }
 
-// Text shows a text that fits on a terminal of 80 columns. One that is there already costs nothing.
+// Text shows a text that fits on a terminal of 80 columns. An unchanged text is not written again.
 func (l *Line) Text(text string) {
 	if l == nil || text == l.shown {
 		return
@@ -45,7 +44,7 @@ func (l *Line) Text(text string) {
 	fmt.Fprint(l.to, "\r\x1b[K", text)
 }
 
-// End takes the line away, so that results stand in its place.
+// End erases the line, so that results can be printed in its place.
 func (l *Line) End() {
 	if l != nil && l.shown != "" {
 		l.Text("")

@@ -15,7 +15,7 @@ func TestBar_FitsAndIsDrawnWhenItChanges(t *testing.T) {
 	}
 	l.End()
 	lines := strings.Split(out.String(), "\r\x1b[K")
-	if want := 1 + 101 + 1; len(lines) != want { // What stands before the first, and the last, are empty.
+	if want := 1 + 101 + 1; len(lines) != want { // The first and the last element are empty.
 		t.Errorf("drawn %d times, want %d", len(lines), want)
 	}
 	if want := "[###############               ]  50 %  checked"; lines[51] != want {

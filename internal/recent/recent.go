@@ -1,33 +1,32 @@
-// Package recent holds a map that remembers so many keys and no more. When it is full, the key that came
-// first goes out for a new one, however often it was asked for since: who floods it costs others what is
-// remembered of them, but never memory.
+// Package recent provides a map of bounded size. When the map is full, a new key evicts the oldest key,
+// regardless of how often that key was read. So a flood of keys can evict other entries, but cannot use up
+// memory.
 //
 // This package is pure.
 package recent
 
 import "iter"
 
-// Map remembers the last keys that came in, each with a value. It is not safe for use by several goroutines
-// at once.
+// Map holds the most recently added keys, each with a value. It is not safe for concurrent use.
 type Map[K comparable, V any] struct {
 	values map[K]V
-	order  []K // as they came in, a ring once it is full
-	oldest int // in order
+	order  []K // in insertion order; a ring buffer once it is full
+	oldest int // an index into order
 	max    int
 }
 
-// NewMap returns a Map for so many keys, at least one.
+// NewMap returns a Map for limit keys, and for at least one key.
 func NewMap[K comparable, V any](limit int) *Map[K, V] {
 	return &Map[K, V]{values: make(map[K]V), max: max(limit, 1)}
 }
 
-// Get returns the value of a key, and whether the key is there.
+// Get returns the value of a key, and whether the key is present.
 func (m *Map[K, V]) Get(k K) (V, bool) {
 	v, ok := m.values[k]
 	return v, ok
 }
 
-// Put sets the value of a key. A key that is there stays as old as it was.
+// Put sets the value of a key. An existing key keeps its age.
 func (m *Map[K, V]) Put(k K, v V) {
 	if _, there := m.values[k]; !there {
 		m.enter(k)
@@ -35,7 +34,7 @@ func (m *Map[K, V]) Put(k K, v V) {
 	m.values[k] = v
 }
 
-// enter makes room for a key that is not there.
+// enter makes room for a new key.
 func (m *Map[K, V]) enter(k K) {
 	if len(m.order) < m.max {
 		m.order = append(m.order, k)
@@ -58,5 +57,5 @@ func (m *Map[K, V]) All() iter.Seq2[K, V] {
 	}
 }
 
-// Len returns how many keys are there.
+// Len returns the number of keys.
 func (m *Map[K, V]) Len() int { return len(m.values) }

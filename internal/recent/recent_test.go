@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// there returns which of the keys below n are in m.
+// there returns the keys below n that are in m.
 func there(m *Map[int, string], n int) (keys []int) {
 	for k := range n {
 		if _, ok := m.Get(k); ok {
@@ -24,7 +24,7 @@ func TestMap_TheFirstGoesOutForANewKey(t *testing.T) {
 		{0, []int{0}},
 		{1, []int{0, 1}},
 		{2, []int{0, 1, 2}},
-		{0, []int{0, 1, 2}}, // Known: nothing goes, and it is no younger for it.
+		{0, []int{0, 1, 2}}, // An existing key evicts nothing, and keeps its age.
 		{3, []int{1, 2, 3}},
 		{0, []int{0, 2, 3}},
 		{4, []int{0, 3, 4}},

@@ -17,11 +17,11 @@ import (
 	"port67/storage/lease"
 )
 
-// exchange is what the judge knows about an exchange of a node with a client.
+// exchange is the judge's record of an exchange between a node and a client.
 type exchange struct {
-	heard time.Duration   // when the node's kernel got the message, in true time
-	said  *storage.Result // what the log has said; nil if it was not asked, or has not answered
-	// entries is how many entries have told what becomes of the message.
+	heard time.Duration   // when the node's kernel received the message, in true time
+	said  *storage.Result // the result from the log; nil if nothing was proposed, or there is no result
+	// entries is the number of log entries that have decided on the message.
 	entries int
 }
 
@@ -30,10 +30,10 @@ type claim struct {
 	d     *device
 	who   string // its identity at the time
 	until time.Duration
-	apart bool // it was told so while devices with one identifier were several clients
+	apart bool // it was granted while devices with one identifier were separate clients
 }
 
-// offer is an address that a node has on offer to a client that has not answered yet.
+// offer is an address that a node has offered to a client that has not answered yet.
 type offer struct {
 	d    *device
 	turn int
@@ -46,7 +46,7 @@ type offerOf struct {
 	addr netip.Addr
 }
 
-// rapid is the address that a client was bound to by its DISCOVER.
+// rapid is the address that a client got by rapid commit.
 type rapid struct {
 	addr     netip.Addr
 	revision uint64
@@ -57,10 +57,10 @@ type exchangeOf struct {
 	xid dhcpv4.TransactionID
 }
 
-// tolerance is how much time may pass between a node's reading of its clocks and the judge's.
+// tolerance is the maximum time between a node's clock reading and the judge's.
 const tolerance = 50 * time.Millisecond
 
-// told judges a reply when it is sent, whether the client receives it or not.
+// told checks a reply when it is sent, whether or not the client receives it.
 func (j *judge) told(n *node, d *device, m *dhcpv4.DHCPv4) {
 	x := j.c.w.running.exchange
 	j.timely(n)
@@ -79,13 +79,17 @@ func (j *judge) told(n *node, d *device, m *dhcpv4.DHCPv4) {
 	}
 }
 
-// snubbed judges a NAK: no client is denied an address that it was just offered (O). The log does not know
-// the offers of nodes, so there are exceptions: the configuration has changed since; other clients have the
-// same identifier or circuit; an address that is reserved for the client has become free; a probe was
-// answered; the offering node had not applied all committed entries; the address is in a bucket of another
-// node, now or because the client asked for it; another client got it without an offer, for instance because
-// it had the address before; the client has two identifiers, and left one out; or no node runs any more that
-// could remember the offer.
+// snubbed checks a NAK: no client is denied an address that it was just offered (O). The log does not know
+// the nodes' offers, so there are exceptions:
+//   - the configuration has changed since the offer;
+//   - other clients have the same identifier or circuit;
+//   - an address that is reserved for the client has become free;
+//   - a probe was answered;
+//   - the offering node had not applied all committed entries;
+//   - the address is in another node's bucket, now or because the client requested it;
+//   - another client got the address without an offer, for example because it had it before;
+//   - the client has two identifiers, and omitted one;
+//   - no node that could remember the offer is still running.
 func (j *judge) snubbed(n *node, d *device, m *dhcpv4.DHCPv4, said *storage.Result) {
 	const hold = time.Duration(storage.OfferHold-1) * time.Second
 	now := j.c.w.now
@@ -108,19 +112,19 @@ func (j *judge) snubbed(n *node, d *device, m *dhcpv4.DHCPv4, said *storage.Resu
 		return
 	}
 	if d.flickers && storage.ViewOf(j.truth).Level() < 3 {
-		return // It is two clients until then.
+		return // Below level 3, the device is two clients.
 	}
 	if l, _ := storage.ViewOf(j.truth).Lease(d.addr); d.flickers && l.Has(1, string(d.hw)) {
-		return // Without its identifier, its firmware was offered what its system has, or the other way round.
+		return // Without an identifier, its firmware was offered its system's address, or vice versa.
 	}
 	j.broken("O: %s denies d%d %v, which it was offered %v ago: %v %s", n.id, d.id, d.addr, now-d.offered,
 		said.Refusal, said.Detail)
 }
 
-// terms returns a number that rises with every configuration and every change of reservations beside it.
+// terms returns a number that increases with every change of the configuration or the reservations.
 func terms(revision uint64, v storage.View) uint64 { return revision<<32 + v.Reservations().Revision }
 
-// timely judges that a node neither proposes nor answers for a message that is older than 10 s.
+// timely checks that a node neither proposes nor answers a message that is older than 10 s.
 func (j *judge) timely(n *node) {
 	x := j.c.w.running.exchange
 	if age := j.c.w.now - x.heard; age > scaled(10*time.Second, ppmMax)+tolerance && n.clocks.odd < x.heard {
@@ -128,8 +132,8 @@ func (j *judge) timely(n *node) {
 	}
 }
 
-// bounded judges a node's upper bound of cluster time: it is never below cluster time (P2), unless the
-// machine was stopped or an operator has advanced time.
+// bounded checks that a node's upper bound is never below cluster time (P2), unless the machine was paused or
+// an operator has advanced time.
 func (j *judge) bounded(n *node) {
 	at := j.clusterTime()
 	exact := n.pausedFor == 0 && !j.c.faults.over && !j.moved
@@ -138,12 +142,12 @@ func (j *judge) bounded(n *node) {
 	}
 }
 
-// offered judges an OFFER. A node does not offer an address to two clients at once (H), and while it is out
-// of touch with the leader it offers only what is bound to the client (P10).
+// offered checks an OFFER. A node does not offer an address to two clients at once (H). Without contact with
+// the leader, it offers only an address that is bound to the client (P10).
 func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	a, _ := netip.AddrFromSlice(m.YourIPAddr.To4())
 	if m.TransactionID != d.xid || d.phase != selecting || a.IsUnspecified() {
-		return // The client has something else in mind by now, and may be elsewhere; or is offered nothing.
+		return // The client has left this exchange and may have moved, or the OFFER has no address.
 	}
 	of, now := offerOf{n, n.life, a}, j.c.w.now
 	v := storage.ViewOf(n.state)
@@ -156,14 +160,14 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	_, promised := reservationAt(n, a)
 	l, _ := storage.ViewOf(n.state).Lease(a)
 	other, held := j.offers[of]
-	held = held && other.at > other.d.sent // Else it has asked again, and the node may have changed its mind.
+	held = held && other.at > other.d.sent // Otherwise the client has asked again, and may have another offer.
 	held = held && !j.c.smallTables && !other.d.mocked && !other.d.cloned && other.turn == other.d.turn &&
 		other.at > n.clocks.odd && other.d.identity() != d.identity() &&
 		now-other.at < time.Duration(storage.OfferHold-1)*time.Second
 	switch {
 	case !d.site.prefix.Contains(a) && !d.site.annex().Contains(a):
 		j.broken("H: d%d at %v is offered %v", d.id, d.site.prefix, a)
-	case x.said != nil: // The log has it on offer.
+	case x.said != nil: // The offer is committed in the log.
 		return
 	case j.outOfTouch(n) && !(l.Status == lease.Bound && d.has(&l)):
 		j.broken("P10: %s offers %v, and has not heard from a leader for %v", n.id, a, now-n.lastSync)
@@ -174,14 +178,15 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	j.offers[of] = offer{d, d.turn, now}
 }
 
-// outOfTouch says whether a node has not heard from a leader for so long that it may offer nothing.
+// outOfTouch reports whether a node has had no contact with a leader for so long that it must not offer free
+// addresses.
 func (j *judge) outOfTouch(n *node) bool {
 	return j.c.w.now-n.lastSync > scaled(3*time.Second, ppmMax)+tolerance &&
 		max(n.clocks.odd, n.stopped) < n.lastSync
 }
 
-// forgotten says whether the client of l accepted what no node remembers to have offered it: those that did
-// have restarted, and may have offered the address to another since.
+// forgotten reports whether the client of l accepted an offer that no node remembers. The offering nodes have
+// restarted, and may have offered the address to another client since.
 func (j *judge) forgotten(l *lease.Lease) bool {
 	offered := false
 	for of, o := range j.offers {
@@ -196,12 +201,12 @@ func (j *judge) forgotten(l *lease.Lease) bool {
 	return offered
 }
 
-// withdrawn notes that a node has no open offer to d any more.
+// withdrawn records that a node no longer has an open offer to d.
 func (j *judge) withdrawn(n *node, d *device) {
 	maps.DeleteFunc(j.offers, func(of offerOf, o offer) bool { return of.node == n && o.d == d })
 }
 
-// discovers notes what a client has when it begins an exchange that may bind it by its DISCOVER.
+// discovers records a client's addresses at the start of an exchange that may use rapid commit.
 func (j *judge) discovers(d *device) {
 	var has []netip.Addr
 	for a, l := range j.book {
@@ -214,9 +219,9 @@ func (j *judge) discovers(d *device) {
 	}
 }
 
-// granted judges an ACK. Its address is committed to the client, for at least as long as the ACK says (P2).
-// A client that is bound by its DISCOVER does not get a second address by it (P12); one that had two before
-// may be told either.
+// granted checks an ACK. Its address is committed to the client for at least the lease time in the ACK (P2).
+// Rapid commit does not give a client a second address (P12). A client that already had two addresses may get
+// either.
 func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	j.withdrawn(n, d)
 	a, _ := netip.AddrFromSlice(m.YourIPAddr.To4())
@@ -249,7 +254,7 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	j.bound[of] = rapid{a, j.under[a]}
 }
 
-// left returns for how long a node may tell the client of l that it has its address.
+// left returns the longest lease time that a node may grant to the client of l.
 func (j *judge) left(n *node, x *exchange, l *lease.Lease) time.Duration {
 	left := time.Duration(l.Booked-j.clusterTime().Floor())*time.Second + scaled(j.c.w.now-x.heard, ppmMax)
 	if n.pausedFor > 0 {
@@ -258,7 +263,7 @@ func (j *judge) left(n *node, x *exchange, l *lease.Lease) time.Duration {
 	return left
 }
 
-// clusterTime returns the time of the leader, or without one the clock of the committed state.
+// clusterTime returns the leader's time or, without a leader, the clock of the committed state.
 func (j *judge) clusterTime() ctime.Millis {
 	latest := slices.MaxFunc(j.c.nodes, func(a, b *node) int { return cmp.Compare(a.term, b.term) }).term
 	clock := storage.ViewOf(j.truth).Clock()
@@ -283,7 +288,7 @@ func reservationAt(n *node, a netip.Addr) (*config.CompiledReservation, bool) {
 // has reports whether l is the lease of d, by its identifier or its hardware address.
 func (d *device) has(l *lease.Lease) bool { return has(l, d.key(), string(d.hw)) }
 
-// key is the identity of d.
+// key returns the identity of d.
 func (d *device) key() lease.Key {
 	if d.booting {
 		return lease.ClientIDKey(d.firmwareID())
@@ -294,7 +299,7 @@ func (d *device) key() lease.Key {
 	return lease.HardwareKey(1, d.hw)
 }
 
-// seeks returns the identity that d shows in its DISCOVER.
+// seeks returns the identity that d uses in its DISCOVER.
 func (d *device) seeks() lease.Key {
 	if d.nameless(selecting) {
 		return lease.HardwareKey(1, d.hw)
@@ -302,13 +307,13 @@ func (d *device) seeks() lease.Key {
 	return d.key()
 }
 
-// held judges that no other client uses the address that d has just got (P1).
+// held checks that no other client uses the address that d has just received (P1).
 func (j *judge) held(d *device) {
 	j.acks++
 	now, apart := j.c.w.now, tellsApart(storage.ViewOf(j.truth).Config())
 	kept := slices.DeleteFunc(j.claims[d.addr], func(c claim) bool { return c.until <= now || c.d == d })
 	for _, other := range kept {
-		// What a clone has under the common identifier goes over to its own firmware, too.
+		// A clone's address under the shared identifier also passes to its own firmware.
 		if other.who != d.identity() && !d.isLike(other.d) || apart && other.apart {
 			j.broken("P1: %v is held by d%d until %v and by d%d until %v", d.addr, other.d.id, other.until, d.id,
 				d.until)
@@ -317,13 +322,13 @@ func (j *judge) held(d *device) {
 	j.claims[d.addr] = append(kept, claim{d, d.identity(), d.until, apart})
 }
 
-// gaveUp notes that d does not use its address any more.
+// gaveUp records that d no longer uses its address.
 func (j *judge) gaveUp(d *device) {
 	j.claims[d.addr] = slices.DeleteFunc(j.claims[d.addr], func(c claim) bool { return c.d == d })
 }
 
-// want is an address that a device could have, when its lease changed last, and since when the device has
-// looked for one.
+// want is an address that is available to a device, with the time of its last lease change and the time since
+// which the device has been looking for an address.
 type want struct {
 	addr  netip.Addr
 	last  lease.Instant
@@ -355,8 +360,8 @@ func (j *judge) waiting() map[*device]want {
 	return out
 }
 
-// atRest judges the world after a while without faults: all nodes have the same state (L2), and no client is
-// still without an address although the same one has been available to it all the time (L1).
+// atRest checks the world after a period without faults. All nodes have the same state (L2). No client is
+// still without an address if the same address was available to it during the whole period (L1).
 func (j *judge) atRest(waited map[*device]want, waited6 map[*ia]want) {
 	members := j.log[len(j.log)-1].conf
 	for i, n := range j.c.nodes {
@@ -383,7 +388,7 @@ func (j *judge) atRest(waited map[*device]want, waited6 map[*ia]want) {
 	}
 }
 
-// ended counts how an exchange ended.
+// ended counts the outcome of an exchange.
 func (j *judge) ended(n *node, o outcome.Outcome) {
 	j.seen[o]++
 	j.c.w.note("%-5s ends an exchange: %v", n.id, o)

@@ -13,9 +13,8 @@ import (
 	"port67/storage/lease"
 )
 
-// What overlaps what in IPv6 the judge finds out by looking at all there is, one after the other, and by
-// netip.Prefix alone. It shares nothing with the tables of package storage/lease, where this is done at a
-// glance, and may be done wrong.
+// The judge finds IPv6 overlaps by a linear search, using only netip.Prefix. It shares no code with the
+// indexed tables of package storage/lease, so it does not repeat their bugs.
 
 // claim6 is an address or a prefix that an IA believes it may use, until a moment of true time.
 type claim6 struct {
@@ -23,14 +22,14 @@ type claim6 struct {
 	holding
 }
 
-// promise6 is an address or a prefix that the log has given to an IA, and to nobody else before until.
+// promise6 is an address or a prefix that the log has booked for an IA. No other IA may get it before until.
 type promise6 struct {
 	unit   netip.Prefix
 	client lease.Key
 	until  lease.Instant
 }
 
-// unitOf returns what a lease is of, an address as a prefix of 128 bits.
+// unitOf returns the address or prefix of a lease. An address is a prefix of 128 bits.
 func unitOf(l *lease.Lease) netip.Prefix {
 	if l.Bits == 0 {
 		return netip.PrefixFrom(l.Addr, 128)
@@ -38,7 +37,7 @@ func unitOf(l *lease.Lease) netip.Prefix {
 	return netip.PrefixFrom(l.Addr, int(l.Bits))
 }
 
-// held6 judges that no other client uses anything of what an IA has just got (P1).
+// held6 checks that no other client uses any part of the unit that an IA has just received (P1).
 func (j *judge) held6(a *ia, h holding) {
 	j.acks++
 	now := j.c.w.now
@@ -54,15 +53,15 @@ func (j *judge) held6(a *ia, h holding) {
 	j.claims6 = append(j.claims6, claim6{a, h})
 }
 
-// gaveUp6 notes that an IA does not use a unit any more, or none if that is not valid.
+// gaveUp6 records that an IA no longer uses a unit or, if unit is invalid, any of its units.
 func (j *judge) gaveUp6(a *ia, unit netip.Prefix) {
 	j.claims6 = slices.DeleteFunc(j.claims6, func(c claim6) bool {
 		return c.ia == a && (!unit.IsValid() || c.unit == unit)
 	})
 }
 
-// bound6 judges that an entry gives nobody a part of what another may still use, or more than that (P6); nor
-// its own client, whose older booking would be forgotten (P3).
+// bound6 checks that an entry assigns no unit that overlaps a unit that another client may still use (P6).
+// The same applies to the client's own units, whose older bookings would be lost (P3).
 func (j *judge) bound6(index int, l *lease.Lease) {
 	clock, unit := storage.ViewOf(j.truth).Clock(), unitOf(l)
 	until := l.Reusable
@@ -90,7 +89,7 @@ func (j *judge) bound6(index int, l *lease.Lease) {
 	}
 }
 
-// reserved6 says whether anything of l, a lease of IPv6, is reserved, and not to who has it.
+// reserved6 reports whether any part of the IPv6 lease l is reserved for another client.
 func reserved6(c *config.Config, l *lease.Lease) bool {
 	circuit, _ := lease.RelayOption(l.RelayInfo, lease.SubOptionCircuitID)
 	names := func(list [][]byte, name string) bool {
@@ -109,15 +108,15 @@ func reserved6(c *config.Config, l *lease.Lease) bool {
 	return false
 }
 
-// firmware says whether a and b are IAs of one machine that has a new one at each start: what it had before
-// is its own then (design/clients.md).
+// firmware reports whether a and b are IAs of a machine that uses a new IAID at each start. Such a machine
+// may take over its earlier leases (design/clients.md).
 func (j *judge) firmware(a, b lease.Key) bool {
 	return a.DUID() == b.DUID() && slices.ContainsFunc(j.c.machines, func(m *machine) bool {
 		return m.renumbers && string(m.duid.ToBytes()) == a.DUID()
 	})
 }
 
-// told6 is what an answer says about one IA.
+// told6 is one IA in an answer.
 type told6 struct {
 	router bool
 	iaid   [4]byte
@@ -131,7 +130,7 @@ type toldLease struct {
 	preferred, valid time.Duration
 }
 
-// living returns what the IA gets.
+// living returns the units that the IA gets.
 func (t *told6) living() (out []netip.Prefix) {
 	for _, l := range t.leases {
 		if l.valid > 0 {
@@ -141,7 +140,7 @@ func (t *told6) living() (out []netip.Prefix) {
 	return out
 }
 
-// toldIn returns what an answer says about each IA.
+// toldIn returns the IAs of an answer.
 func toldIn(m *dhcpv6.Message) (out []told6) {
 	code := func(s *dhcpv6.OptStatusCode) iana.StatusCode {
 		if s == nil {
@@ -169,7 +168,7 @@ func toldIn(m *dhcpv6.Message) (out []told6) {
 	return out
 }
 
-// answered judges an answer when it is sent, whether the client receives it or not.
+// answered checks an answer when it is sent, whether or not the client receives it.
 func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 	x := j.c.w.running.exchange
 	j.timely(n)
@@ -196,7 +195,7 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 	}
 	asked := dhcpv6.MessageType(r.TransactionID[0])
 	renews := asked == dhcpv6.MessageTypeRenew || asked == dhcpv6.MessageTypeRebind
-	renews = renews && r.TransactionID == m.xid // Else the machine does not listen, and may be elsewhere.
+	renews = renews && r.TransactionID == m.xid // Otherwise the machine ignores the answer, and may have moved.
 	for i := range told {
 		j.promised6(n, m, &told[i], renews)
 		if asked == dhcpv6.MessageTypeRequest || asked == dhcpv6.MessageTypeSolicit {
@@ -205,7 +204,7 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 	}
 }
 
-// isBound6 reports whether t gives an IA of m exactly one unit, and the node has that as bound to m.
+// isBound6 reports whether t gives an IA of m exactly one unit, which is bound to m in the node's state.
 func isBound6(n *node, m *machine, t *told6) bool {
 	if len(t.living()) != 1 {
 		return false
@@ -215,8 +214,8 @@ func isBound6(n *node, m *machine, t *told6) bool {
 	return l.Status == lease.Bound && has(&l, k, string(m.hw)) && unitOf(&l) == t.living()[0]
 }
 
-// promised6 judges what a REPLY says of one IA: what it may use is committed to it for so long (P2), and what
-// nobody else can have is not taken from it (P13).
+// promised6 checks one IA of a REPLY. Each unit is committed to the IA for its whole lifetime (P2), and the
+// IA does not lose a unit that no other client can get yet (P13).
 func (j *judge) promised6(n *node, m *machine, t *told6, renews bool) {
 	x, v := j.c.w.running.exchange, storage.ViewOf(j.truth)
 	k := (&ia{m: m, iaid: t.iaid, router: t.router}).key()
@@ -248,12 +247,12 @@ func (j *judge) promised6(n *node, m *machine, t *told6, renews bool) {
 	}
 }
 
-// settled6 is for how long the links of a configuration have to be the same before every node that answers
-// knows them: as long as a message may take, and a node be out of touch with the leader.
+// settled6 is how long the configured links must be unchanged before every answering node knows them. It
+// covers the maximum message delay, and the time for which a node may lack contact with the leader.
 const settled6 = 15 * time.Second
 
-// onLink judges that a machine is told only what it has of another link that it is on another link (P13). It
-// would give up all of it.
+// onLink checks that a machine gets NotOnLink only for units of another link (P13), because the machine then
+// gives up all its units.
 func (j *judge) onLink(n *node, m *machine, r *dhcpv6.Message, told []told6) {
 	off := r.Options.Status() != nil && r.Options.Status().StatusCode == iana.StatusNotOnLink
 	for _, t := range told {
@@ -273,7 +272,7 @@ func (j *judge) onLink(n *node, m *machine, r *dhcpv6.Message, told []told6) {
 	j.broken("P13: %s tells m%d that it is on another link than %v", n.id, m.id, m.site.prefix6())
 }
 
-// offer6 is a unit that a node has on offer to an IA.
+// offer6 is a unit that a node has offered to an IA.
 type offer6 struct {
 	offerOf
 	unit netip.Prefix
@@ -282,8 +281,8 @@ type offer6 struct {
 	at   time.Duration
 }
 
-// advertised judges that a node does not offer two IAs what overlaps (H). The exceptions are those of
-// offered.
+// advertised checks that a node does not offer overlapping units to two IAs (H). The exceptions are the same
+// as in offered.
 func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *told6) {
 	a, now := m.ia(t), j.c.w.now
 	if a == nil || r.TransactionID != m.xid || m.phase != selecting || len(t.living()) == 0 {
@@ -304,20 +303,20 @@ func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *told6) {
 	j.offers6 = append(j.offers6, offer6{offerOf{node: n, life: n.life}, unit, a, m.turn, now})
 }
 
-// isReserved6 says whether anything of a unit is reserved, as far as the node knows.
+// isReserved6 reports whether any part of a unit is reserved in the node's state.
 func isReserved6(n *node, unit netip.Prefix) bool {
 	l := lease.Lease{Addr: unit.Addr(), Bits: uint8(unit.Bits() % 128)}
 	return reserved6(storage.ViewOf(n.state).Config().Config, &l)
 }
 
-// bound6Of is what a message has got for an IA, and by which configuration.
+// bound6Of is the binding that a message got for an IA, with the configuration that applied.
 type bound6Of struct {
 	xid      dhcpv6.TransactionID
 	unit     netip.Prefix
 	revision uint64
 }
 
-// once judges that a message gets one binding for each IA, however many nodes answer it (P12).
+// once checks that a message gets one binding for each IA, however many nodes answer it (P12).
 func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *told6) {
 	if len(t.living()) == 0 || m.renumbers {
 		return
@@ -326,7 +325,7 @@ func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *told6) {
 	got := bound6Of{r.TransactionID, t.living()[0], j.under[t.living()[0].Addr()]}
 	before, again := j.once6[k]
 	first, _ := v.Lease(before.unit.Addr())
-	// What is reserved may have been free only when a later copy was answered.
+	// A reserved unit may have become free just before a later copy of the message was answered.
 	again = again && !isReserved6(n, got.unit)
 	if again && before.xid == got.xid && before.revision == got.revision && before.unit != got.unit &&
 		first.Client == k && first.Status == lease.Bound && first.FreeFrom() > v.Clock() {
@@ -335,8 +334,9 @@ func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *told6) {
 	j.once6[k] = got
 }
 
-// moved6 says whether m is on another link now than l. A RENEW or REBIND tells it that l is over. It may have
-// been, too, if the configuration has changed since the log has said so: then l was on another link.
+// moved6 reports whether m is on another link than l, in which case a RENEW or REBIND ends l. It also returns
+// true if the configuration has changed since the log's decision, because l may have been on another link
+// then.
 func (j *judge) moved6(x *exchange, m *machine, l *lease.Lease) bool {
 	v := storage.ViewOf(j.truth)
 	if x.said != nil && x.said.Revision != v.Revision() {
@@ -348,16 +348,17 @@ func (j *judge) moved6(x *exchange, m *machine, l *lease.Lease) bool {
 	return ok && also && there.Link != here.Link
 }
 
-// isSeenIn says whether l has the hardware address that nodes see of the machine now. Else the machine has
-// gone where they see another one or none, and is another client if identity.match says that they count.
+// isSeenIn reports whether l has the hardware address that nodes currently see for the machine. Otherwise the
+// machine has moved to where they see another address or none, and is a different client if identity.match
+// uses hardware addresses.
 func (m *machine) isSeenIn(l *lease.Lease) bool { return l.CHAddr == m.shown() }
 
-// stillHeld says whether l is of a client that may use it, or may believe so: nobody else can have it.
+// stillHeld reports whether the client of l may use it, or may believe so. Then no other client can get it.
 func stillHeld(v storage.View, l *lease.Lease) bool {
 	return (l.Status == lease.Bound || l.Status == lease.Released) && l.FreeFrom() > v.Clock()
 }
 
-// waiting6 returns the IAs that have nothing although something is available to them.
+// waiting6 returns the IAs that have no lease although one is available to them.
 func (j *judge) waiting6() map[*ia]want {
 	out, v := map[*ia]want{}, storage.ViewOf(j.truth)
 	for _, m := range j.c.machines {

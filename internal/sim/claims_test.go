@@ -8,8 +8,8 @@ import (
 	"port67/storage/lease"
 )
 
-// TestWaiting_AsTheClientShowsItself has the only address of a link booked for a device that shows its
-// identifier. When it asks without it, it is another client below feature level 3, for whom nothing is free
+// The only address of a link is booked for a device that sends its identifier. Below feature level 3, the
+// same device without the identifier is another client, for which no address is free
 // (design/clients.md#missing-identifiers).
 func TestWaiting_AsTheClientShowsItself(t *testing.T) {
 	for _, test := range []struct {

@@ -12,27 +12,27 @@ import (
 	"port67/server/answering"
 )
 
-// site is where devices are: the nodes' own link, or a link behind a relay agent.
+// site is a link with devices: the nodes' own link, or a link behind a relay agent.
 type site struct {
 	giaddr  netip.Addr // invalid on the LAN
 	helpers []int      // nodes that the relay agent sends to
 	prefix  netip.Prefix
-	relays  int // through how many relay agents DHCPv6 comes from there
+	relays  int // the number of relay agents that DHCPv6 messages pass
 }
 
-// nth returns the address i of the site's pool, or after it.
+// nth returns address i of the site's pool. It may lie after the end of the pool.
 func (s *site) nth(i int) netip.Addr {
 	b := s.prefix.Addr().As4()
 	return netip.AddrFrom4([4]byte{b[0], b[1], byte(1 + i>>8), byte(i)})
 }
 
-// annex is a second subnet of the link, which a configuration may have or not.
+// annex returns a second subnet of the link, which only some configurations have.
 func (s *site) annex() netip.Prefix {
 	b := s.prefix.Addr().As4()
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{b[0], b[1] + 100, 0, 0}), 16)
 }
 
-// squatted says whether a machine that never asks uses the address.
+// squatted reports whether a machine without DHCP uses the address.
 func (c *cluster) squatted(a netip.Addr) bool {
 	return slices.ContainsFunc(c.sites, func(s *site) bool {
 		return s.prefix.Contains(a) && a.Less(s.nth(c.squatters)) ||
@@ -40,7 +40,7 @@ func (c *cluster) squatted(a netip.Addr) bool {
 	})
 }
 
-// forever is a span that no world lasts.
+// forever is a duration that is longer than any world.
 const forever = 1 << 60
 
 // phase is the state of a device (RFC 2131 figure 5).
@@ -56,17 +56,17 @@ const (
 	rebinding
 )
 
-// actor is whatever is a client, of DHCPv4 or DHCPv6.
+// actor is the common part of DHCPv4 and DHCPv6 clients.
 type actor struct {
 	c      *cluster
 	site   *site
-	ppm    int64 // how much its clock runs fast
-	absent bool  // for good
+	ppm    int64 // the rate error of its clock; positive is fast
+	absent bool  // it stays away permanently
 	phase  phase
-	turn   int // counts changes: what was planned before does not happen
+	turn   int // incremented at each change, which cancels the actions scheduled earlier
 }
 
-// later plans do unless the actor changes its mind before; span is in its own time.
+// later schedules do, unless the actor changes its state first. span is measured by the actor's clock.
 func (a *actor) later(span time.Duration, do func()) {
 	turn := a.turn
 	a.c.w.after(scaled(span, -a.ppm), func() {
@@ -88,9 +88,9 @@ type device struct {
 	hw  net.HardwareAddr
 	cid []byte
 	quirks
-	booting bool // its firmware speaks, not its system
-	mocked  bool // messages were sent in its name of which it knows nothing
-	cloned  bool // another device shows the same identifier
+	booting bool // its firmware is running, not its operating system
+	mocked  bool // forged messages were sent in its name
+	cloned  bool // another device sends the same identifier
 
 	xid    [4]byte
 	tries  int
@@ -100,18 +100,18 @@ type device struct {
 	server netip.Addr
 	t1, t2 time.Duration
 	until  time.Duration
-	// offered is when it took the OFFER that its REQUEST answers; 0: it invented one.
+	// offered is the time when it accepted the OFFER that its REQUEST answers, or 0 if it invented the offer.
 	offered time.Duration
-	terms   uint64 // the oldest configuration that it was made an offer by in this exchange
+	terms   uint64 // the oldest configuration under which it got an offer in this exchange
 }
 
-// hardware is the hardware address of device i.
+// hardware returns the hardware address of device i.
 func hardware(i int) net.HardwareAddr { return net.HardwareAddr{2, 0x67, 0, 0, byte(i >> 8), byte(i)} }
 
-// circuit is the circuit-id of the port that device i is at: two share one.
+// circuit returns the circuit ID of the port of device i. Two devices share each port.
 func circuit(i int) []byte { return []byte{'p', byte(i >> 9), byte(i >> 1)} }
 
-// identity is who the device is for DHCP.
+// identity returns the DHCP identity of the device.
 func (d *device) identity() string {
 	if d.booting {
 		return "c" + string(d.firmwareID())
@@ -122,10 +122,10 @@ func (d *device) identity() string {
 	return "h" + string(d.hw)
 }
 
-// firmwareID is the identifier that the device's firmware shows.
+// firmwareID returns the identifier that the device's firmware sends.
 func (d *device) firmwareID() []byte { return append([]byte{0, 'f'}, d.hw...) }
 
-// isLike says whether the other device shows the same identifier, as cloned machines do.
+// isLike reports whether the other device sends the same identifier, as cloned machines do.
 func (d *device) isLike(other *device) bool {
 	return d.cloned && other.cloned && string(d.cid) == string(other.cid)
 }
@@ -151,7 +151,7 @@ func (d *device) restart(p phase) {
 	d.transmit()
 }
 
-// transmit sends the message of the present phase and plans to do so again.
+// transmit sends the message of the current phase, and schedules its retransmission.
 func (d *device) transmit() {
 	m := d.message(dhcpv4.MessageTypeRequest)
 	switch d.phase {
@@ -160,7 +160,7 @@ func (d *device) transmit() {
 		if d.asksRapid() {
 			m.UpdateOption(dhcpv4.OptGeneric(dhcpv4.GenericOptionCode(80), nil))
 		}
-		if d.id%4 == 1 { // May it take a link-local address (RFC 2563)?
+		if d.id%4 == 1 { // It asks whether it may use a link-local address (RFC 2563).
 			m.UpdateOption(dhcpv4.OptGeneric(dhcpv4.GenericOptionCode(116), []byte{1}))
 		}
 		if d.addr.IsValid() && d.c.w.oneIn(2) {
@@ -188,13 +188,13 @@ func (d *device) transmit() {
 	d.later(d.patience(), d.timeout)
 }
 
-// asksRapid says whether the device wants to be bound by its DISCOVER (RFC 4039).
+// asksRapid reports whether the device requests rapid commit (RFC 4039).
 func (d *device) asksRapid() bool { return d.id%3 == 0 }
 
-// nameless says whether the device leaves out its identifier in the messages of a phase.
+// nameless reports whether the device omits its identifier in the messages of a phase.
 func (d *device) nameless(p phase) bool { return d.flickers && (p == selecting) == (d.id%2 == 0) }
 
-// patience is how long to wait for an answer (RFC 2131 §4.1), or until the next state.
+// patience returns the time to wait for an answer (RFC 2131 §4.1), or until the next state.
 func (d *device) patience() time.Duration {
 	wait := min(4*time.Second<<min(d.tries-1, 4), 64*time.Second) + d.c.w.between(-time.Second, time.Second)
 	switch d.phase {
@@ -206,7 +206,7 @@ func (d *device) patience() time.Duration {
 	return wait
 }
 
-// timeout is what happens when nobody answers.
+// timeout handles a missing answer.
 func (d *device) timeout() {
 	now := d.c.w.now
 	switch {
@@ -231,7 +231,7 @@ func (d *device) message(t dhcpv4.MessageType) *dhcpv4.DHCPv4 {
 		dhcpv4.WithRequestedOptions(dhcpv4.OptionSubnetMask, dhcpv4.OptionRouter),
 	)
 	if err != nil {
-		panic(err) // No input of ours can cause it.
+		panic(err) // The simulator's inputs cannot cause this.
 	}
 	m.NumSeconds = uint16(min((d.c.w.now-d.began)/time.Second, 0xffff))
 	if d.swapped {
@@ -246,7 +246,7 @@ func (d *device) message(t dhcpv4.MessageType) *dhcpv4.DHCPv4 {
 	return m
 }
 
-// emit puts m on the wire: to its server alone, or to all that hear the link.
+// emit sends m, either as a unicast to the device's server or to all nodes that serve the link.
 func (d *device) emit(m *dhcpv4.DHCPv4, unicast bool) {
 	src := netip.AddrPortFrom(netip.IPv4Unspecified(), 68)
 	if d.addr.IsValid() && !m.ClientIPAddr.IsUnspecified() {
@@ -277,7 +277,7 @@ func (d *device) emit(m *dhcpv4.DHCPv4, unicast bool) {
 	}
 }
 
-// carry brings a datagram to a node.
+// carry delivers a datagram to a node.
 func (c *cluster) carry(n *node, payload []byte, src netip.AddrPort, dst netip.Addr) {
 	c.net.pass(outside, n.index, func() {
 		in := n.ingress()
@@ -286,13 +286,13 @@ func (c *cluster) carry(n *node, payload []byte, src netip.AddrPort, dst netip.A
 	})
 }
 
-// reachable says whether a node is there that hears the clients at s.
+// reachable reports whether any node receives the messages of the clients at s.
 func (c *cluster) reachable(s *site) bool {
 	up := func(i int) bool { return c.nodes[i].up }
 	return !s.giaddr.IsValid() || slices.ContainsFunc(s.helpers, up)
 }
 
-// ingress is how messages come to the node.
+// ingress returns the interface on which the node receives messages.
 func (n *node) ingress() answering.Ingress {
 	return answering.Ingress{
 		IfIndex: 3, Interface: "eth0", Local: n.addr, MTU: 1500,
@@ -301,8 +301,8 @@ func (n *node) ingress() answering.Ingress {
 	}
 }
 
-// addressee returns what a reply says, and the device with its hardware address; nil if there is something
-// wrong with it.
+// addressee parses a reply, and returns it with the device that has its hardware address. It returns nil if
+// the reply is invalid.
 func (c *cluster) addressee(n *node, payload []byte) (*dhcpv4.DHCPv4, *device) {
 	m, err := dhcpv4.FromBytes(payload)
 	if err != nil {
@@ -319,7 +319,7 @@ func (c *cluster) addressee(n *node, payload []byte) (*dhcpv4.DHCPv4, *device) {
 	return m, d
 }
 
-// hear takes a reply.
+// hear handles a reply.
 func (d *device) hear(m *dhcpv4.DHCPv4) {
 	if m.TransactionID != d.xid || d.phase == off || d.phase == bound {
 		return
@@ -327,7 +327,7 @@ func (d *device) hear(m *dhcpv4.DHCPv4) {
 	addr, _ := netip.AddrFromSlice(m.YourIPAddr.To4())
 	server, _ := netip.AddrFromSlice(m.ServerIdentifier().To4())
 	switch t := m.MessageType(); {
-	case t == dhcpv4.MessageTypeOffer && addr.IsUnspecified(): // There is none for it. It goes on asking.
+	case t == dhcpv4.MessageTypeOffer && addr.IsUnspecified(): // No address is available, so the device keeps asking.
 	case t == dhcpv4.MessageTypeOffer && d.phase == selecting:
 		d.addr, d.server, d.tries, d.offered = addr, server, 0, d.c.w.now
 		d.become(requesting)
@@ -349,17 +349,17 @@ func (d *device) hear(m *dhcpv4.DHCPv4) {
 	}
 }
 
-// take believes an ACK.
+// take accepts an ACK.
 func (d *device) take(addr, server netip.Addr, m *dhcpv4.DHCPv4) {
 	from := d.sent
 	if d.hasty {
 		from = d.c.w.now
 	}
-	// Truly longer than it counts, if its clock runs slow.
+	// If the device's clock runs slow, the true duration is longer than the lease time.
 	span := func(told time.Duration) time.Duration { return scaled(told, -d.ppm) }
 	told := m.IPAddressLeaseTime(0)
 	if d.bootp {
-		told = forever // It is told of no end.
+		told = forever // The lease is infinite.
 	}
 	d.addr, d.server = addr, server
 	d.until = from + span(told)
@@ -370,14 +370,14 @@ func (d *device) take(addr, server netip.Addr, m *dhcpv4.DHCPv4) {
 	d.live()
 }
 
-// live is what a bound device does next.
+// live schedules the next action of a bound device.
 func (d *device) live() {
 	now := d.c.w.now
-	if d.bootp { // It is off and on again without a word.
+	if d.bootp { // It is power-cycled without sending a message.
 		d.later(d.c.w.between(time.Second, 10*time.Minute), func() { d.restart(selecting) })
 		return
 	}
-	if d.restless && d.c.w.oneIn(2) { // It boots anew at once.
+	if d.restless && d.c.w.oneIn(2) { // It reboots at once.
 		d.later(d.c.w.between(0, time.Second), func() { d.restart(selecting) })
 		return
 	}
@@ -386,7 +386,7 @@ func (d *device) live() {
 		d.later(max(0, d.t1-now), func() { d.restart(renewing) })
 	case n < d.c.weights.hurries:
 		d.later(d.c.w.between(0, max(time.Second, d.t1-now)), func() { d.restart(renewing) })
-	case n < d.c.weights.sleeps: // Switched off, and on again with its address in mind, in time or long after.
+	case n < d.c.weights.sleeps: // It is switched off, and later boots with its old address, in time or much too late.
 		d.become(off)
 		d.later(d.c.w.between(0, 2*(d.until-now)+time.Second), func() { d.restart(rebooting) })
 	case n < d.c.weights.forgets:
@@ -401,13 +401,13 @@ func (d *device) live() {
 			d.site = d.c.sites[d.c.w.chance.IntN(len(d.c.sites))]
 			d.restart([]phase{rebooting, selecting, rebinding}[d.c.w.chance.IntN(3)])
 		})
-	default: // Goes silent until its lease has ended, and is gone for long.
+	default: // It stays silent until its lease has expired, and is away for a long time.
 		d.become(off)
 		d.later(d.c.w.between(time.Minute, 20*time.Minute), func() { d.restart(selecting) })
 	}
 }
 
-// release gives the address back: it is not used any more from now on, however late the message.
+// release sends a RELEASE. The device stops using the address at once, however late the message arrives.
 func (d *device) release() {
 	m := d.message(dhcpv4.MessageTypeRelease)
 	m.ClientIPAddr = d.addr.AsSlice()
@@ -435,8 +435,8 @@ func (d *device) decline() {
 	d.later(d.c.w.between(10*time.Second, time.Minute), func() { d.restart(selecting) })
 }
 
-// forge sends a RELEASE or a DECLINE of the address of a device: in its name, of which it knows nothing, or
-// in that of another.
+// forge sends a forged RELEASE or DECLINE for the address of a device, in the name of that device or of
+// another device.
 func (d *device) forge() {
 	if !d.addr.IsValid() || !d.server.IsValid() || d.c.trusting {
 		return

@@ -12,13 +12,13 @@ import (
 	"port67/storage/lease"
 )
 
-// machine is a host or a router that speaks DHCPv6: one of its network cards. What it asks for it asks for by
-// identity associations (IA), each of which is a client.
+// machine is one network card of a DHCPv6 host or router. It requests leases in identity associations (IA),
+// each of which is a client.
 type machine struct {
 	actor
 	id    int
 	hw    net.HardwareAddr
-	local netip.Addr // its link-local address, by which answers find it
+	local netip.Addr // its link-local address, to which answers are sent
 	duid  dhcpv6.DUID
 	ias   []*ia
 	quirks6
@@ -31,35 +31,36 @@ type machine struct {
 	t1, t2 time.Duration
 }
 
-// quirks6 are a machine's deviations from RFC 9915, and its choices where that allows several.
+// quirks6 are a machine's deviations from RFC 9915, and its choices where the RFC allows several.
 type quirks6 struct {
-	renumbers bool // its firmware gives its IA another number at each start
-	overstays bool // goes on asking for what it had when that has ended
-	rapid     bool // wants to be bound by its SOLICIT
-	hidden    bool // its link-local address does not show its hardware address
-	mute      bool // sends no DECLINE of what is in use already, and begins anew
+	renumbers bool // its firmware uses a new IAID at each start
+	overstays bool // keeps renewing a lease that has expired
+	rapid     bool // requests rapid commit
+	hidden    bool // its link-local address is not derived from its hardware address
+	mute      bool // starts again without a DECLINE if its address is in use
 	muddled   bool // names its prefix with another length when it renews
-	switched  bool // is at a switch that says at which port, and is no router (RFC 6221)
-	wishes    int  // the length that a router would like its prefix to have; 0: any
+	switched  bool // is behind a switch that reports the port, but does not route (RFC 6221)
+	wishes    int  // the prefix length hint of a router; 0 for none
 }
 
-// ia is an identity association with what it has, and what it was offered.
+// ia is an identity association, with its leases and its offers.
 type ia struct {
 	m       *machine
 	iaid    [4]byte
-	router  bool // of prefixes, not of addresses
+	router  bool // it requests prefixes instead of addresses
 	has     []holding
 	offered []netip.Prefix
-	last    netip.Prefix // what it had last
+	last    netip.Prefix // its last lease
 }
 
-// holding is an address, as a prefix of 128 bits, or a delegated prefix that an IA may use for so long.
+// holding is a delegated prefix, or an address as a prefix of 128 bits, with the time for which an IA may use
+// it.
 type holding struct {
 	unit  netip.Prefix
 	until time.Duration
 }
 
-// key returns who the IA is for the product.
+// key returns the product's client key for the IA.
 func (a *ia) key() lease.Key {
 	number := uint32(a.iaid[0])<<24 | uint32(a.iaid[1])<<16 | uint32(a.iaid[2])<<8 | uint32(a.iaid[3])
 	if a.router {
@@ -68,13 +69,13 @@ func (a *ia) key() lease.Key {
 	return lease.AddressesKey(number, a.m.duid.ToBytes())
 }
 
-// forget ends the use of all that the IA has.
+// forget drops all leases of the IA.
 func (a *ia) forget() {
 	a.m.c.judge.gaveUp6(a, netip.Prefix{})
 	a.has = nil
 }
 
-// has says whether the machine may use anything, or anything for hosts alone.
+// has reports whether the machine has any lease or, with hostsOnly, any address.
 func (m *machine) has(hostsOnly bool) bool {
 	return slices.ContainsFunc(m.ias, func(a *ia) bool { return len(a.has) > 0 && !(hostsOnly && a.router) })
 }
@@ -117,7 +118,7 @@ var types6 = map[phase]dhcpv6.MessageType{
 	rebinding: dhcpv6.MessageTypeRebind,
 }
 
-// transmit sends the message of the present phase and plans to do so again.
+// transmit sends the message of the current phase, and schedules its retransmission.
 func (m *machine) transmit() {
 	out := m.message(types6[m.phase])
 	for _, a := range m.ias {
@@ -126,7 +127,7 @@ func (m *machine) transmit() {
 			switch {
 			case a.last.IsValid() && m.c.w.oneIn(2):
 				out.AddOption(a.option(a.last))
-			case a.router && m.c.w.oneIn(4): // It had that once, or somebody else has told it.
+			case a.router && m.c.w.oneIn(4): // It names a prefix that it once had, or got from another server.
 				out.AddOption(a.option(m.c.somePrefix(m.site)))
 			case a.router && m.wishes > 0:
 				out.AddOption(a.option(netip.PrefixFrom(netip.IPv6Unspecified(), m.wishes)))
@@ -150,7 +151,7 @@ func (m *machine) transmit() {
 	m.later(m.patience(), m.timeout)
 }
 
-// patience is how long to wait for an answer (RFC 9915 §15), or until the next phase.
+// patience returns the time to wait for an answer (RFC 9915 §15), or until the next phase.
 func (m *machine) patience() time.Duration {
 	wait := min(time.Second<<min(m.tries-1, 6), 64*time.Second) + m.c.w.between(0, 200*time.Millisecond)
 	if m.phase == renewing {
@@ -159,13 +160,13 @@ func (m *machine) patience() time.Duration {
 	return wait
 }
 
-// timeout is what happens when nobody answers.
+// timeout handles a missing answer.
 func (m *machine) timeout() {
 	now := m.c.w.now
 	switch {
 	case m.phase == requesting && m.tries >= 5:
 		m.restart(selecting)
-	case m.phase == rebooting && m.tries >= 3: // It goes on with what it has (RFC 9915 §18.2.3).
+	case m.phase == rebooting && m.tries >= 3: // It keeps using its leases (RFC 9915 §18.2.3).
 		m.live()
 	case m.phase == renewing && now >= m.t2:
 		m.restart(rebinding)
@@ -176,7 +177,7 @@ func (m *machine) timeout() {
 	}
 }
 
-// until returns when the last that the machine may use ends.
+// until returns the time when the machine's last lease ends.
 func (m *machine) until() (last time.Duration) {
 	for _, a := range m.ias {
 		for _, h := range a.has {
@@ -199,7 +200,7 @@ func (m *machine) message(t dhcpv6.MessageType) *dhcpv6.Message {
 	return out
 }
 
-// units returns what the IA has.
+// units returns the addresses or prefixes of the IA.
 func (a *ia) units() (out []netip.Prefix) {
 	for _, h := range a.has {
 		out = append(out, h.unit)
@@ -207,7 +208,7 @@ func (a *ia) units() (out []netip.Prefix) {
 	return out
 }
 
-// remembered returns what the IA believes to have.
+// remembered returns the units that the IA believes it has.
 func (a *ia) remembered() []netip.Prefix {
 	out := a.units()
 	if a.router && a.m.muddled {
@@ -218,7 +219,7 @@ func (a *ia) remembered() []netip.Prefix {
 	return out
 }
 
-// option returns the IA as it stands in a message that names units.
+// option returns the IA as an option that names units.
 func (a *ia) option(units ...netip.Prefix) dhcpv6.Option {
 	if !a.router {
 		out := &dhcpv6.OptIANA{IaId: a.iaid}
@@ -236,8 +237,8 @@ func (a *ia) option(units ...netip.Prefix) dhcpv6.Option {
 	return out
 }
 
-// emit puts a message on the wire, for all nodes that hear the link. It comes through as many relay agents as
-// there are behind the link, and a switch in front of them.
+// emit sends a message to all nodes that serve the link. The message passes the machine's switch, if any, and
+// then the relay agents of the link.
 func (m *machine) emit(out *dhcpv6.Message) {
 	m.c.w.note("m%-4d sends %s xid %x", m.id, out.Type(), out.TransactionID)
 	var wrapped dhcpv6.DHCPv6 = out
@@ -277,13 +278,13 @@ func (m *machine) emit(out *dhcpv6.Message) {
 	}
 }
 
-// relayed says whether a relay agent or a switch says where the machine is.
+// relayed reports whether a relay agent or a switch forwards the machine's messages.
 func (m *machine) relayed() bool { return m.site.giaddr.IsValid() || m.switched }
 
-// relayShows says whether the relay agent next to the machine tells its hardware address (RFC 6939).
+// relayShows reports whether the nearest relay agent sends the machine's hardware address (RFC 6939).
 func (m *machine) relayShows() bool { return m.relayed() && m.id%3 == 0 }
 
-// shown returns the hardware address that a node can know of the machine.
+// shown returns the hardware address that a node can see for the machine.
 func (m *machine) shown() string {
 	if m.hidden && !m.relayShows() {
 		return ""
@@ -291,7 +292,7 @@ func (m *machine) shown() string {
 	return string(m.hw)
 }
 
-// hear takes an answer.
+// hear handles an answer.
 func (m *machine) hear(r *dhcpv6.Message) {
 	if r.TransactionID != m.xid || m.phase == off || m.phase == bound {
 		return
@@ -306,7 +307,7 @@ func (m *machine) hear(r *dhcpv6.Message) {
 				some = some || len(a.offered) > 0
 			}
 		}
-		if some { // Else it goes on asking (RFC 9915 §18.2.9).
+		if some { // Otherwise it keeps soliciting (RFC 9915 §18.2.9).
 			m.server = r.Options.ServerID()
 			m.restart(requesting)
 		}
@@ -323,7 +324,7 @@ func (m *machine) hear(r *dhcpv6.Message) {
 	}
 }
 
-// ia returns the IA of the machine that t is about; nil if it has none of that number any more.
+// ia returns the machine's IA that t refers to, or nil if the machine no longer has that IAID.
 func (m *machine) ia(t *told6) *ia {
 	for _, a := range m.ias {
 		if a.router == t.router && a.iaid == t.iaid {
@@ -333,7 +334,7 @@ func (m *machine) ia(t *told6) *ia {
 	return nil
 }
 
-// take believes a REPLY. Lifetimes run from when it arrives.
+// take accepts a REPLY. Lifetimes start when the REPLY arrives.
 func (m *machine) take(server dhcpv6.DUID, answers []told6) {
 	now := m.c.w.now
 	span := func(told time.Duration) time.Duration { return scaled(told, -m.ppm) }
@@ -384,7 +385,7 @@ func (m *machine) take(server dhcpv6.DUID, answers []told6) {
 	m.live()
 }
 
-// live is what a machine does next that has what it wants.
+// live schedules the next action of a machine that has all its leases.
 func (m *machine) live() {
 	m.become(bound)
 	now, until, w := m.c.w.now, m.until(), m.c.w
@@ -393,7 +394,7 @@ func (m *machine) live() {
 		m.later(max(0, m.t1-now), func() { m.restart(renewing) })
 	case n < m.c.weights.hurries:
 		m.later(w.between(0, max(time.Second, m.t1-now)), func() { m.restart(renewing) })
-	case n < m.c.weights.sleeps: // Switched off, and on again in time or long after.
+	case n < m.c.weights.sleeps: // It is switched off, and later boots again, in time or much too late.
 		m.become(off)
 		m.later(w.between(0, 2*(until-now)+time.Second), func() { m.restart(rebooting) })
 	case n < m.c.weights.forgets:
@@ -408,14 +409,14 @@ func (m *machine) live() {
 			m.site = m.c.sites[w.chance.IntN(len(m.c.sites))]
 			m.restart([]phase{rebooting, selecting, rebinding}[w.chance.IntN(3)])
 		})
-	default: // Goes silent until all that it has has ended, and is gone for long.
+	default: // It stays silent until all its leases have expired, and is away for a long time.
 		m.become(off)
 		m.later(w.between(time.Minute, 20*time.Minute), func() { m.restart(selecting) })
 	}
 }
 
-// giveBack sends a RELEASE or a DECLINE of all that the machine has, which it does not use any more from now
-// on, however late the message. A router goes on with its prefix after a DECLINE.
+// giveBack sends a RELEASE or a DECLINE for all leases of the machine. The machine stops using them at once,
+// however late the message arrives. A router keeps its prefix after a DECLINE.
 func (m *machine) giveBack(t dhcpv6.MessageType) {
 	m.xid[0] = byte(t)
 	out := m.message(t)
@@ -432,34 +433,34 @@ func (m *machine) giveBack(t dhcpv6.MessageType) {
 	m.later(m.c.w.between(0, time.Minute), func() { m.restart(selecting) })
 }
 
-// prefix6 is the IPv6 subnet of the site.
+// prefix6 returns the IPv6 subnet of the site.
 func (s *site) prefix6() netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, 0, s.prefix.Addr().As4()[1]}), 64)
 }
 
-// area6 is what prefixes are delegated of on this link or, after an edit, on another one.
+// area6 returns the range from which prefixes are delegated on this link or, after an edit, on another link.
 func (s *site) area6() netip.Prefix {
 	b := s.prefix6().Addr().As16()
 	b[4] = 0x10
 	return netip.PrefixFrom(netip.AddrFrom16(b), 56)
 }
 
-// nth6 returns the address i of those that the site's pools are made of.
+// nth6 returns address i of the range that the site's pools are taken from.
 func (s *site) nth6(i int) netip.Addr {
 	b := s.prefix6().Addr().As16()
 	b[14], b[15] = 0x10, byte(i)
 	return netip.AddrFrom16(b)
 }
 
-// addr6 is the node's own address, on the link of the LAN.
+// addr6 returns the node's own address on the LAN.
 func (n *node) addr6() netip.Addr {
 	b := n.c.sites[0].prefix6().Addr().As16()
 	b[15] = byte(n.index + 2)
 	return netip.AddrFrom16(b)
 }
 
-// addressee6 returns what an answer says, and the machine that it goes to: that with the address to, or the
-// one that the last relay agent sends it to. It returns nil if there is something wrong with it.
+// addressee6 parses an answer, and returns it with its recipient: the machine with the address to, or the
+// machine to which the last relay agent forwards it. It returns nil if the answer is invalid.
 func (c *cluster) addressee6(n *node, payload []byte, to netip.Addr) (*dhcpv6.Message, *machine) {
 	r, err := dhcpv6.FromBytes(payload)
 	for err == nil && r.IsRelay() {

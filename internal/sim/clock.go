@@ -6,24 +6,25 @@ import (
 	"port67/cluster/ctime"
 )
 
-// ppmMax is how wrong the rate of a clock may be: half of the hundredth by which clients and nodes may differ
-// (safety.md §2).
+// ppmMax is the maximum rate error of a clock: half of the 1 % by which the clocks of clients and nodes may
+// differ (safety.md §2).
 const ppmMax = 5000
 
 // clocks are the clocks of a node's machine.
 type clocks struct {
 	w *world
-	// ppm is how much they run fast. It is the same for all three: they count one quartz.
+	// ppm is the rate error; positive is fast. All three clocks have the same error, because they share a
+	// quartz.
 	ppm int64
-	// raw, boot and wall are what they showed at the moment since.
+	// raw, boot and wall are the readings at the moment since.
 	raw, boot, wall time.Duration
 	since           time.Duration
-	// still says that the machine stands still as a whole, and no clock counts.
+	// still means that the whole machine is paused, so no clock advances.
 	still bool
-	// sleeps says that it was suspended, slept when.
+	// sleeps means that the machine is suspended, and slept is the time when it was suspended.
 	sleeps bool
 	slept  time.Duration
-	// odd is when, in true time, they last did anything but count.
+	// odd is the true time of the last irregularity of the clocks.
 	odd time.Duration
 }
 
@@ -45,7 +46,7 @@ func (c *clocks) Now() ctime.Reading {
 // CheapNow implements ctime.Clock.
 func (c *clocks) CheapNow() time.Time { return time.Unix(0, 0).Add(c.Now().Wall) }
 
-// passed is what the clocks have counted since they were set.
+// passed returns the time that the clocks have counted since they were set.
 func (c *clocks) passed() time.Duration {
 	if c.still {
 		return 0
@@ -53,19 +54,19 @@ func (c *clocks) passed() time.Duration {
 	return scaled(c.w.now-c.since, c.ppm)
 }
 
-// settle makes what was counted so far the new beginning.
+// settle adds the elapsed time to the stored readings.
 func (c *clocks) settle() {
 	passed := c.passed()
 	c.raw, c.boot, c.wall, c.since = c.raw+passed, c.boot+passed, c.wall+passed, c.w.now
 }
 
-// reboot begins to count anew, from any value.
+// reboot restarts the clocks from an arbitrary value.
 func (c *clocks) reboot() {
 	c.settle()
 	c.raw, c.boot = c.w.between(0, time.Hour), c.w.between(time.Hour, 2*time.Hour)
 }
 
-// drift changes how wrong the rate of the clocks is.
+// drift changes the rate error of the clocks.
 func (c *clocks) drift() {
 	c.settle()
 	c.ppm = c.w.ppm()
@@ -78,7 +79,7 @@ func (c *clocks) step(d time.Duration) {
 	c.odd = c.w.now
 }
 
-// stand stops all clocks, or lets them go on.
+// stand stops or resumes all clocks.
 func (c *clocks) stand(still bool) {
 	c.settle()
 	c.still, c.odd = still, c.w.now
@@ -92,7 +93,7 @@ func (c *clocks) sleep() {
 	}
 }
 
-// wake lets the clocks go on. Some have counted while the machine slept.
+// wake resumes the clocks. Some of them have advanced while the machine slept.
 func (c *clocks) wake() {
 	c.stand(false)
 	if c.sleeps {
@@ -102,10 +103,10 @@ func (c *clocks) wake() {
 	}
 }
 
-// wallTime is what server.Clock shows.
+// wallTime returns the time for server.Clock.
 func (c *clocks) wallTime() time.Time { return time.Unix(0, int64(c.Now().Wall)) }
 
-// scaled returns what a clock counts in the true span d if it runs fast by ppm.
+// scaled returns the time that a clock with the rate error ppm counts during the true duration d.
 func scaled(d time.Duration, ppm int64) time.Duration {
 	return d + d/1_000_000*time.Duration(ppm) + d%1_000_000*time.Duration(ppm)/1_000_000
 }

@@ -9,8 +9,8 @@ import (
 	"port67/storage"
 )
 
-// contract is what the model of the consensus library must be able to do. TestContract in package cluster
-// shows each of these of the library itself, by the same names.
+// contract lists the behaviours that the model of the consensus library must show. TestContract in package
+// cluster shows the same behaviours, under the same names, for the library itself.
 func contract() []string {
 	return []string{
 		"not leader", "leader unknown", "enqueue timed out", "leadership lost while the entry later commits",
@@ -21,27 +21,27 @@ func contract() []string {
 	}
 }
 
-// contractWatcher looks at a world between any two events, and counts what of the contract it sees.
+// contractWatcher inspects a world between any two events, and counts the behaviours of the contract.
 type contractWatcher struct {
 	c      *cluster
 	seen   map[string]int
 	before []nodeState
-	lost   []nodeState // leaders that were deposed with an entry under way
-	read   int         // how much of the committed log was looked at
+	lost   []nodeState // leaders that were deposed with an entry in flight
+	read   int         // the number of committed entries that were inspected
 	binds  map[string]time.Duration
 }
 
-// nodeState is a node as it was at the last look.
+// nodeState is the state of a node at the last inspection.
 type nodeState struct {
 	leading bool
 	queue   int
-	flight  int // index of the entry under way; 0: none
+	flight  int // the index of the entry in flight, or 0
 	term    uint64
 	life    int
 	saved   int
 }
 
-// TestContract plays worlds until everything has occurred.
+// TestContract runs worlds until every behaviour has occurred.
 func TestContract(t *testing.T) {
 	seen := map[string]int{}
 	missing := func() []string {
@@ -103,8 +103,7 @@ func (w *contractWatcher) see(item string, yes bool) {
 	}
 }
 
-// lose takes it that a leader was deposed while an entry was under way: whoever waited for it does not know
-// its fate.
+// lose records that a leader was deposed with an entry in flight, so the proposer does not know the result.
 func (w *contractWatcher) lose(was nodeState) {
 	if log := w.c.judge.log; was.flight <= len(log) && log[was.flight-1].term == was.term {
 		w.seen["committed but the answer lost"]++
@@ -113,7 +112,7 @@ func (w *contractWatcher) lose(was nodeState) {
 	w.lost = append(w.lost, was)
 }
 
-// follow reads on in what is committed.
+// follow inspects the newly committed entries.
 func (w *contractWatcher) follow() {
 	log := w.c.judge.log
 	for ; w.read < len(log); w.read++ {
@@ -136,7 +135,7 @@ func (w *contractWatcher) follow() {
 	}
 }
 
-// twice looks for a REQUEST that stands in the log within seconds of itself.
+// twice looks for a REQUEST that is in the log twice within seconds.
 func (w *contractWatcher) twice(r record) {
 	e, err := logcodec.Decode(r.data)
 	if err != nil {

@@ -9,22 +9,22 @@ import (
 	"port67/storage"
 )
 
-// stored is what a node has on its disk, and what it believes to have there.
+// stored is the data that a node has written, and the part of it that has reached the disk.
 type stored struct {
-	// hardState is as the node wrote it, durableState what has reached the disk of it.
+	// hardState is the state that the node wrote, and durableState the state that has reached the disk.
 	hardState
 	durableState hardState
-	// log is as the node wrote it. Its first durableIndex records have reached the disk.
+	// log is the log that the node wrote. Its first durableIndex records have reached the disk.
 	log          []record
 	durableIndex int
 	saved        saved
-	// known are the members that the node was told when it joined.
+	// known are the members that the node learned of when it joined.
 	known conf
 	// positions are the high-water marks of the other nodes, savedPositions those on the disk (safety.md §6).
 	positions, savedPositions []policy.LogPosition
 }
 
-// hardState is what a node must not forget once another node has seen it.
+// hardState is the state that a node must not lose once another node has seen it.
 type hardState struct {
 	term    uint64
 	voted   int    // the node it voted for in term
@@ -37,7 +37,7 @@ type saved struct {
 	data  []byte
 }
 
-// space is how much room a disk has.
+// space is the amount of free space on a disk.
 type space int
 
 const (
@@ -46,7 +46,7 @@ const (
 	full
 )
 
-// fsync has do happen when what was written is on disk.
+// fsync calls do when all earlier writes are on disk.
 func (n *node) fsync(do func()) {
 	written := n.hardState
 	n.later(n.c.w.between(100*time.Microsecond, time.Millisecond)+n.disk, func() {
@@ -58,8 +58,7 @@ func (n *node) fsync(do func()) {
 	})
 }
 
-// loseUnsynced loses what a dying node had written and not yet flushed: nothing of it, all of it, or what
-// came after some moment.
+// loseUnsynced simulates the loss of unsynced writes in a crash: none, all, or those after some moment.
 func (n *node) loseUnsynced() {
 	keep := len(n.log)
 	switch n.c.w.chance.IntN(3) {
@@ -73,7 +72,7 @@ func (n *node) loseUnsynced() {
 	n.positions = slices.Clone(n.savedPositions)
 }
 
-// diskImage is a copy of a disk, for a machine that is set back.
+// diskImage returns a copy of the disk, for a later rollback.
 func (n *node) diskImage() stored {
 	s := n.stored
 	s.hardState, s.log = s.durableState, s.log[:s.durableIndex:s.durableIndex]
@@ -81,7 +80,7 @@ func (n *node) diskImage() stored {
 	return s
 }
 
-// notePosition raises the high-water mark of the node i to what was seen of it.
+// notePosition raises the high-water mark of node i to the position seen.
 func (n *node) notePosition(i int, seen policy.LogPosition) {
 	if seen.Ahead(n.positions[i]) {
 		n.positions[i] = n.positions[i].Merge(seen)
@@ -91,7 +90,7 @@ func (n *node) notePosition(i int, seen policy.LogPosition) {
 // savePositions writes the high-water marks to the disk.
 func (n *node) savePositions() { copy(n.savedPositions, n.positions) }
 
-// snapshot saves the state as it is now.
+// snapshot saves the current state.
 func (n *node) snapshot() {
 	var b bytes.Buffer
 	if _, err := n.state.Freeze().WriteTo(&b); err != nil {
@@ -102,7 +101,7 @@ func (n *node) snapshot() {
 	n.saved = saved{n.applied, b.Bytes()}
 }
 
-// restore makes the state that of a snapshot.
+// restore replaces the state with a snapshot.
 func (n *node) restore(s saved) {
 	n.state, n.applied, n.lastTerm = storage.New(), 0, 0
 	if s.data == nil {
@@ -125,12 +124,12 @@ type fence struct {
 	shut     bool
 	since    time.Duration
 	answered map[storage.NodeID]bool
-	// latest is who takes part by the log that ends at latestEnd, the highest of those who have answered.
+	// latest is the membership according to the most advanced log among the answers, which ends at latestEnd.
 	latest    conf
 	latestEnd policy.LogPosition
 }
 
-// startup is what the node knows about the members that can confirm its data.
+// startup returns what the node knows about the members that can confirm its data.
 func (n *node) startup() policy.Startup {
 	voters := func(c conf) map[storage.NodeID]bool {
 		out := map[storage.NodeID]bool{}
@@ -155,7 +154,7 @@ func (n *node) startup() policy.Startup {
 	return s
 }
 
-// checkFence asks the others what they remember of this node, and opens the fence when it may.
+// checkFence asks the other members for this node's high-water marks, and opens the fence if they allow it.
 func (n *node) checkFence() {
 	s := n.startup()
 	silent, wait := s.Silent(), 4*startupTimeout
@@ -173,14 +172,14 @@ func (n *node) checkFence() {
 	}
 }
 
-// recall asks one of the others.
+// recall asks one other member.
 func (n *node) recall(to *node) {
 	life := n.life
 	n.send(to, func() {
 		seen, conf, end := to.positions[n.index], to.conf(), to.logEnd()
 		to.send(n, func() {
 			if n.life != life {
-				return // Nobody waits for the answer any more.
+				return // The node no longer waits for the answer.
 			}
 			n.fence.answered[to.id] = true
 			if end.Ahead(n.fence.latestEnd) {
@@ -193,13 +192,13 @@ func (n *node) recall(to *node) {
 	})
 }
 
-// logEnd is where the node's log ends.
+// logEnd returns the end of the node's log.
 func (n *node) logEnd() policy.LogPosition {
 	index, term := n.last()
 	return policy.LogPosition{Term: term, Index: uint64(index)}
 }
 
-// position is how far this node has come.
+// position returns the node's own high-water mark.
 func (n *node) position() policy.LogPosition {
 	return policy.LogPosition{Term: n.term, Index: uint64(len(n.log)), Voted: n.votedIn}
 }
@@ -217,7 +216,7 @@ func (n *node) openFence() {
 	}
 }
 
-// wentBack ends a node that has lost something. The cluster takes its host back as a new member.
+// wentBack stops a node that has lost data. Its host rejoins the cluster as a new member.
 func (n *node) wentBack(witness *node) {
 	n.note("has lost something, as %s remembers", witness.id)
 	if !n.setBack {

@@ -12,14 +12,14 @@ import (
 	"port67/storage/reservation"
 )
 
-// faults injects faults into a world. Each seed has other kinds, and another rate.
+// faults injects faults into a world. The kinds and the rate depend on the seed.
 type faults struct {
 	c      *cluster
 	kinds  []fault
 	pace   time.Duration
 	over   bool
 	counts map[string]int
-	// injected is how often something went wrong; schedule says what, and when.
+	// injected is the number of faults so far, and schedule lists them with their times.
 	injected int
 	schedule []string
 }
@@ -132,7 +132,7 @@ var kinds = []fault{
 	{"lease released by an operator", func(c *cluster) {
 		c.operate(func(v storage.View) storage.Command {
 			l := c.someLease(v)
-			if c.trusting { // Its client may use it.
+			if c.trusting { // With early reuse, the lease's client may still use the address.
 				return nil
 			}
 			return storage.ReleaseLease{Addr: l.Addr, Bits: l.Bits}
@@ -153,7 +153,7 @@ var kinds = []fault{
 	{"reservation changed", func(c *cluster) { c.operate(c.changeReservation) }},
 }
 
-// newFaults draws the kinds that occur, and plans the first fault.
+// newFaults draws the kinds of faults that occur, and schedules the first fault.
 func newFaults(c *cluster) *faults {
 	f := &faults{c: c, pace: c.w.between(2*time.Second, time.Minute), counts: map[string]int{}}
 	for _, k := range kinds {
@@ -209,8 +209,8 @@ func (c *cluster) anyNode() *node {
 	}
 }
 
-// setBack stops a node and starts it with the disk as it was a while ago. The cluster only promises to
-// notice this if the other members have been up all the time (safety.md §6).
+// setBack stops a node and restarts it with an older image of its disk. The cluster guarantees to detect this
+// only if the other members have been up all the time (safety.md §6).
 func (c *cluster) setBack() {
 	n := c.anyNode()
 	if !n.up {
@@ -219,7 +219,7 @@ func (c *cluster) setBack() {
 	past, began := n.diskImage(), c.w.now
 	c.w.after(c.w.between(2*time.Second, time.Minute), func() {
 		conf := n.conf()
-		needed := !conf.votes(n.index) || bits.OnesCount32(conf.voters) < 3 // Without it there is no leader.
+		needed := !conf.votes(n.index) || bits.OnesCount32(conf.voters) < 3 // The cluster needs this node for a quorum.
 		if !n.up || c.faults.over || n.leading || n.fence.shut || needed {
 			return
 		}
@@ -252,7 +252,7 @@ func (c *cluster) fill(to space) {
 	c.w.after(c.w.between(time.Second, time.Minute), func() { n.space = roomy })
 }
 
-// foreignLease is a lease that another server granted to somebody, as operators import them.
+// foreignLease returns a command that imports a lease of another server.
 func (c *cluster) foreignLease(v storage.View) storage.Command {
 	if len(c.machines) > 0 && v.Level() >= ipv6Level && c.w.oneIn(2) {
 		return c.foreignLease6()
@@ -266,7 +266,8 @@ func (c *cluster) foreignLease(v storage.View) storage.Command {
 	}
 }
 
-// changeReservation makes a reservation beside the configuration for some device, moves one or ends it.
+// changeReservation returns a command that creates, moves or deletes a device's reservation outside the
+// configuration.
 func (c *cluster) changeReservation(v storage.View) storage.Command {
 	if v.Level() < 3 {
 		return nil
@@ -299,7 +300,7 @@ func (c *cluster) blackout() {
 		if n.up {
 			n.crash()
 			c.w.after(lasts, func() {
-				n.clocks.wake() // Whether the machine was asleep before does not matter now.
+				n.clocks.wake() // The blackout also ends a suspension.
 				n.start()
 			})
 		}
@@ -355,8 +356,8 @@ func (c *cluster) partition(oneWay bool) {
 // healLater ends all partitions after a while.
 func (c *cluster) healLater() { c.w.after(c.w.between(time.Second, 40*time.Second), c.net.heal) }
 
-// reconfigure has the leader commit another configuration, now or together with the next binding. Sometimes
-// two administrators do so at once.
+// reconfigure makes the leader commit a new configuration, either now or together with the next binding.
+// Sometimes two administrators do so at once.
 func (c *cluster) reconfigure() {
 	if c.configWithBinding = c.w.oneIn(2); c.configWithBinding {
 		return

@@ -13,9 +13,9 @@ import (
 	"port67/storage/lease"
 )
 
-// What follows is what only the leader does, over and over, and what operators ask of it. As in the product,
-// all of it is decided by cluster/policy, and each step is looked at anew in every round, so that whoever
-// leads next goes on where the last one stopped.
+// This file has the leader's periodic tasks, and the operations that operators request. As in the product,
+// cluster/policy makes all decisions, and each step is evaluated again in every round. So a new leader
+// continues where the previous leader stopped.
 
 const (
 	leaderEvery    = time.Second
@@ -25,19 +25,20 @@ const (
 	promoteAfter   = 2 * time.Second
 )
 
-// leadership is what a leader keeps between its rounds. A new one begins with nothing.
+// leadership is the state that a leader keeps between its rounds. A new leader starts with an empty state.
 type leadership struct {
-	// listening is from when on the silence of others counts: since it leads, or since its process stood still.
+	// listening is the time from which the silence of other nodes is measured: the start of the leadership,
+	// or the end of the last pause of the process.
 	listening  time.Duration
 	lastRound  time.Duration
 	checked    time.Duration // when it committed its last checkpoint
-	checkpoint uint64        // index of that
+	checkpoint uint64        // the index of that checkpoint
 	promotions policy.Promotions
-	// disksLow says that most disks have no room for new bindings.
+	// disksLow means that most disks have no room for new bindings.
 	disksLow bool
 }
 
-// describe is what the node reports about itself.
+// describe returns the node's report about itself.
 func (n *node) describe() storage.Node {
 	return storage.Node{
 		ID: n.id, Name: n.name, PeerAddr: string(n.id) + ":1", Addresses: []netip.Addr{n.addr},
@@ -45,14 +46,14 @@ func (n *node) describe() storage.Node {
 	}
 }
 
-// healthReport is what the node reports about its health.
+// healthReport returns the node's report about its health.
 func (n *node) healthReport() health.Report {
 	return health.Report{
 		ID: n.id, Process: strconv.Itoa(n.life), Applied: uint64(n.applied), DiskLow: n.space != roomy,
 	}
 }
 
-// healthOfOthers is how the node, which leads, sees the others.
+// healthOfOthers returns the leader's view of the other nodes' health.
 func (n *node) healthOfOthers() (out []health.Seen) {
 	for _, other := range n.c.nodes {
 		if p := n.health.Peer(other.id); other != n && !p.LastContact.IsZero() {
@@ -62,7 +63,7 @@ func (n *node) healthOfOthers() (out []health.Seen) {
 	return out
 }
 
-// clusterView is what the node knows about all members now.
+// clusterView returns the node's current view of all members.
 func (n *node) clusterView() *policy.Cluster {
 	v, conf := storage.ViewOf(n.state), n.conf()
 	now := n.c.w.moment()
@@ -91,8 +92,8 @@ func (n *node) clusterView() *policy.Cluster {
 	return c
 }
 
-// open begins a leadership as cluster does: the clock goes on from the state's, and nothing is committed
-// before a tick that binds this clock to the term.
+// open starts a leadership as package cluster does. The clock continues from the state's clock, and nothing
+// is committed before a tick that binds this clock to the term.
 func (n *node) open() {
 	clear(n.reports)
 	n.clusterClock.StartLeading(n.term, storage.ViewOf(n.state).Clock(), n.lastTerm)
@@ -106,7 +107,7 @@ func (n *node) open() {
 			n.leads = leadership{listening: n.c.w.now, lastRound: n.c.w.now, checked: n.c.w.now}
 		case still():
 			n.later(100*time.Millisecond, func() {
-				if still() { // Its machine may have slept, and another node leads.
+				if still() { // Its machine may have slept while another node took over.
 					n.open()
 				}
 			})
@@ -115,11 +116,11 @@ func (n *node) open() {
 	n.propose([]*proposal{p})
 }
 
-// leaderRound is one round of a leader.
+// leaderRound runs one round of the leader's tasks.
 func (n *node) leaderRound() {
 	n.later(leaderEvery, n.leaderRound)
 	now := n.c.w.now
-	if now-n.leads.lastRound > contactTimeout/2 { // Its process stood still, or it did not lead.
+	if now-n.leads.lastRound > contactTimeout/2 { // Its process was paused, or it was not the leader.
 		n.leads.listening = now
 	}
 	if !n.ready {
@@ -151,10 +152,10 @@ func (c *cluster) indexOf(id storage.NodeID) int {
 	return slices.IndexFunc(c.nodes, func(n *node) bool { return n.id == id })
 }
 
-// command proposes what nobody waits for.
+// command proposes a command without waiting for the result.
 func (n *node) command(c storage.Command) { n.enqueue(&proposal{command: c}) }
 
-// shareBuckets commits another table of buckets when the present one is out of date.
+// shareBuckets commits a new bucket table if the current table is out of date.
 func (n *node) shareBuckets(c *policy.Cluster) {
 	owners, epoch := storage.ViewOf(n.state).Buckets()
 	if next := c.ShareBuckets(owners); next != owners {
@@ -162,7 +163,7 @@ func (n *node) shareBuckets(c *policy.Cluster) {
 	}
 }
 
-// tick moves the clock of an idle cluster.
+// tick advances the clock of an idle cluster.
 func (n *node) tick() {
 	v := storage.ViewOf(n.state)
 	at, _, leading := n.clusterClock.LeaderTime(v.Clock())
@@ -184,7 +185,7 @@ func (n *node) commitCheckpoint() {
 	}
 }
 
-// updateRecords commits what members, the leader included, report about themselves, if their records differ.
+// updateRecords commits the reports of members, including the leader, that differ from their records.
 func (n *node) updateRecords() {
 	n.reports[n.id] = n.describe()
 	for _, other := range n.c.nodes {
@@ -197,7 +198,8 @@ func (n *node) updateRecords() {
 	}
 }
 
-// transfer has another node stand for election, the best one if to is empty, unless it is unfit to lead.
+// transfer makes another node stand for election, unless that node is unfit to lead. If to is empty, it
+// chooses the best node.
 func (n *node) transfer(to storage.NodeID) {
 	var all []policy.Successor
 	for i, other := range n.c.nodes {
@@ -228,8 +230,8 @@ func (n *node) transfer(to storage.NodeID) {
 	}
 }
 
-// operation is something that an operator wants and that takes several steps. The leader takes the next one,
-// and says whether nothing is left to do.
+// operation is an operator's request that takes several steps. Each call makes the leader take the next step,
+// and reports whether the operation is complete.
 type operation func(leader *node, v storage.View) bool
 
 // spareHost returns a host that was never a member, nil if there is none left.
@@ -243,7 +245,7 @@ func (c *cluster) spareHost() *node {
 	return nil
 }
 
-// join has a new node become a member: by a token, without a vote until it has caught up.
+// join adds a new node with a token. The node has no vote until it has caught up.
 func (c *cluster) join() {
 	n := c.spareHost()
 	if n == nil {
@@ -269,14 +271,14 @@ func (c *cluster) join() {
 	})
 }
 
-// joins starts a new member, who knows the others from its invitation.
+// joins starts a new member, which knows the other members from its invitation.
 func (n *node) joins(leader *node) {
 	others := leader.conf().without(n.index)
-	n.known = conf{voters: others.voters | others.others} // It does not know yet who votes.
+	n.known = conf{voters: others.voters | others.others} // It does not know the voters yet.
 	n.start()
 }
 
-// remove has a node's membership end, if the others are a majority without it. It does not know at once.
+// remove removes a member if the other members are a majority without it. The node learns of this only later.
 func (c *cluster) remove(n *node) {
 	c.operations = append(c.operations, func(leader *node, v storage.View) bool {
 		m, known := v.Node(n.id)
@@ -284,7 +286,7 @@ func (c *cluster) remove(n *node) {
 		case !known || m.Removed:
 			in := c.restores
 			c.w.after(c.w.between(0, 30*time.Second), func() {
-				if c.restores == in && !c.allLost { // Else it is somebody else's host.
+				if c.restores == in && !c.allLost { // Otherwise the host belongs to another cluster.
 					n.retire()
 				}
 			})
@@ -301,7 +303,7 @@ func (c *cluster) remove(n *node) {
 	})
 }
 
-// replace takes the host of a node that has lost its state back as another member.
+// replace adds the host of a node that has lost its state as a new member.
 func (c *cluster) replace(old *node) {
 	next := c.spareHost()
 	if next == nil {
@@ -316,10 +318,10 @@ func (c *cluster) replace(old *node) {
 			record, _ := v.Node(old.id)
 			why := leader.clusterView().ReplacementRefusal(record, next.describe(), v.Clock(), v.Level())
 			if tries++; old == leader || why != "" {
-				return tries > 20 // It asks again, and not for ever.
+				return tries > 20 // It retries a limited number of times.
 			}
 			leader.changeMembers(leader.conf().without(old.index))
-		case !known && tries > 30: // It happened too often to this host.
+		case !known && tries > 30: // This host was replaced too often.
 			return true
 		case !known:
 			tries++
@@ -334,7 +336,7 @@ func (c *cluster) replace(old *node) {
 	})
 }
 
-// retire ends a node for good.
+// retire stops a node permanently.
 func (n *node) retire() {
 	if n.up {
 		n.crash()
@@ -342,8 +344,8 @@ func (n *node) retire() {
 	n.retired = true
 }
 
-// upgrade starts a node anew with another release: the next, or the one before if the cluster can still do
-// without.
+// upgrade restarts a node with the next release, or with the previous release if the feature level still
+// allows it.
 func (c *cluster) upgrade() {
 	n := c.anyNode()
 	if !n.up {
@@ -359,15 +361,15 @@ func (c *cluster) upgrade() {
 	}
 }
 
-// finalize has the cluster write what only the newest release can read, as soon as all can.
+// finalize raises the feature level as soon as all members support the newest level.
 func (c *cluster) finalize() {
 	c.operate(func(v storage.View) storage.Command { return storage.SetLevel{Level: v.Level() + 1} })
 }
 
-// isActiveLeader says whether the node leads and its process runs.
+// isActiveLeader reports whether the node is the leader and its process is running.
 func (n *node) isActiveLeader() bool { return n.up && n.ready && n.stopped <= n.c.w.now }
 
-// operate has the leader, if there is one, commit what an operator wants.
+// operate makes the leader, if there is one, commit an operator's command.
 func (c *cluster) operate(what func(v storage.View) storage.Command) {
 	for _, n := range c.nodes {
 		if n.isActiveLeader() {
@@ -378,7 +380,7 @@ func (c *cluster) operate(what func(v storage.View) storage.Command) {
 	}
 }
 
-// someLease returns a lease that the state has, zero if it has none.
+// someLease returns any lease of the state, or the zero value if there is none.
 func (c *cluster) someLease(v storage.View) (out lease.Lease) {
 	skip := c.w.chance.IntN(8)
 	for l := range v.Leases(netip.Addr{}) {

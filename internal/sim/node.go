@@ -23,21 +23,21 @@ const (
 	reportEvery = 500 * time.Millisecond
 	tellEvery   = 25 * time.Millisecond // as in cluster
 	askMax      = 50 * time.Millisecond // likewise
-	// tellsOffers is the level from which on a node runs a release that tells the others what it has on offer.
+	// tellsOffers is the first level whose release notifies the other nodes of its offers.
 	tellsOffers = 3
 	forwardMax  = 2 * time.Second
 	extendEvery = 100 * time.Millisecond
 	extendsMax  = 64
 )
 
-// node is a host with the product's spine, on ports of this world. What starts anew with each start of the
-// node is reset by start.
+// node is a host that runs the product's spine on the simulated ports of this world. The method start resets
+// the fields that do not survive a restart.
 type node struct {
 	c     *cluster
 	id    storage.NodeID
 	name  string
 	index int        // in cluster.nodes
-	addr  netip.Addr // its own, on the link of the LAN: its server identifier
+	addr  netip.Addr // its address on the LAN, and its server identifier
 
 	raftNode
 	clocks       *clocks // of the machine
@@ -46,36 +46,36 @@ type node struct {
 	server       *server.Server
 	fence        fence
 	health       *health.Table
-	reports      map[storage.NodeID]storage.Node // what others have reported about themselves since it leads
+	reports      map[storage.NodeID]storage.Node // the other nodes' reports since it became leader
 	leads        leadership                      // valid while ready is true
 
-	member  bool   // it is a member, or was
+	member  bool   // it is or was a member
 	retired bool   // it never starts again
-	setBack bool   // its disk was set back to an older state
+	setBack bool   // its disk was rolled back to an older state
 	level   uint32 // the highest feature level that its release reads
 	space   space
 
 	up     bool
-	life   int           // counts its starts: events that were planned in an earlier life do not happen
+	life   int           // counts its starts; events from an earlier life are discarded
 	born   time.Duration // when this life began
 	served time.Duration // how long it was up in earlier lives
 
 	stopped      time.Duration // true time until which the process is stopped
-	plannedPause time.Duration // for how long it will be stopped as soon as an exchange waits for others
-	pausedFor    time.Duration // how long the whole machine has been stopped in this life
-	disk         time.Duration // by how much writes take longer than usual
-	written      time.Duration // when it saved its high-water marks last
+	plannedPause time.Duration // the length of a pause that starts when an exchange next waits
+	pausedFor    time.Duration // how long the whole machine has been paused in this life
+	disk         time.Duration // the additional latency of writes
+	written      time.Duration // when it last saved its high-water marks
 	lastSync     time.Duration // when its last exchange with a leader began
 
-	tasks   []*task                      // exchanges that are being handled, and some that have ended
-	waits   []*wait                      // of those the ones that wait for other nodes to answer first
+	tasks   []*task                      // running exchanges, and some that have ended
+	waits   []*wait                      // the exchanges that wait for other nodes to answer first
 	standby map[datagramID]time.Duration // true arrival times of the datagrams that the server holds
 	extends []storage.Extend             // bookings to extend, collected for one proposal
 }
 
 // wait is an exchange that lets other nodes answer first.
 type wait struct {
-	done   <-chan struct{} // closed when one has
+	done   <-chan struct{} // closed when another node has answered
 	waiter *waiter
 }
 
@@ -83,7 +83,7 @@ func (n *node) note(format string, args ...any) {
 	n.c.w.note("%-5s %s", n.id, fmt.Sprintf(format, args...))
 }
 
-// later plans do for this life of the node. It waits while the process stands still.
+// later schedules do for this life of the node. The call is delayed while the process is paused.
 func (n *node) later(d time.Duration, do func()) {
 	life := n.life
 	n.c.w.after(d, func() { n.whenAwake(life, do) })
@@ -99,18 +99,18 @@ func (n *node) whenAwake(life int, do func()) {
 	}
 }
 
-// send has do happen at another node, if the message gets there and finds it alive.
+// send calls do at another node, if the message arrives and that node is running.
 func (n *node) send(to *node, do func()) {
 	life, in := n.life, n.c.restores
 	n.c.net.pass(n.index, to.index, func() {
-		// What was sent before a death may arrive after it, but no other cluster takes it.
+		// A message may arrive after its sender has crashed, but a restored cluster does not accept it.
 		if (n.life == life || n.c.w.oneIn(2)) && n.c.restores == in {
 			to.whenAwake(to.life, do)
 		}
 	})
 }
 
-// start begins a life with what is on disk.
+// start starts the node from the data on its disk.
 func (n *node) start() {
 	if n.retired || n.up || !n.member {
 		return
@@ -149,14 +149,14 @@ func (n *node) start() {
 	n.later(n.c.w.between(0, extendEvery), n.flushes)
 }
 
-// pauseIfPlanned stops the process if it was to be stopped in an exchange.
+// pauseIfPlanned pauses the process if a pause is planned for the next exchange.
 func (n *node) pauseIfPlanned() {
 	if n.plannedPause > 0 {
 		n.stopped, n.plannedPause = max(n.stopped, n.c.w.now+n.plannedPause), 0
 	}
 }
 
-// crash ends a life at once.
+// crash stops the node at once.
 func (n *node) crash() {
 	n.note("dies")
 	n.up = false
@@ -170,12 +170,12 @@ func (n *node) crash() {
 	n.loseUnsynced()
 }
 
-// hear takes a datagram of a client.
+// hear handles a client's datagram.
 func (n *node) hear(payload []byte, in answering.Ingress) {
 	if !n.up {
 		return
 	}
-	heard := n.clocks.wallTime() // The kernel's time: it counts while the process stands still.
+	heard := n.clocks.wallTime() // The kernel's time, which advances while the process is paused.
 	datagram, arrived := server.Datagram{Payload: payload, Heard: heard, Ingress: in}, n.c.w.now
 	if n.c.busy() {
 		n.later(n.c.w.between(0, queueMax), func() { n.read(datagram, arrived) })
@@ -220,8 +220,7 @@ func (n *node) Wait(ctx context.Context, d time.Duration, done <-chan struct{}) 
 	n.waits = slices.DeleteFunc(n.waits, func(other *wait) bool { return other == k })
 }
 
-// Probe implements server.Prober: whoever believes to have an address answers for it, if the question gets
-// there.
+// Probe implements server.Prober. A device that uses the address answers, if the probe reaches it.
 func (n *node) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
 	n.pauseIfPlanned()
 	n.c.w.sleep(n.c.w.between(time.Millisecond, 100*time.Millisecond))
@@ -236,7 +235,7 @@ func (n *node) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAn
 	return out, nil
 }
 
-// Handled implements server.Notifier. What nodes tell each other gathers for a while.
+// Handled implements server.Notifier. Notifications are collected for a while before they are sent.
 func (n *node) Handled(x answering.Exchange, offered netip.Addr) {
 	n.later(n.c.w.between(0, tellEvery), func() {
 		load := n.server.Load()
@@ -253,7 +252,7 @@ func (n *node) Handled(x answering.Exchange, offered netip.Addr) {
 	})
 }
 
-// Ask implements server.Notifier. Who does not answer in time has heard nothing.
+// Ask implements server.Notifier. A node that does not answer in time is assumed to have missed the message.
 func (n *node) Ask(x answering.Exchange, nodes []storage.NodeID) {
 	for _, id := range nodes {
 		to, answered := n.c.nodes[n.c.indexOf(id)], false
@@ -272,7 +271,7 @@ func (n *node) Ask(x answering.Exchange, nodes []storage.NodeID) {
 	}
 }
 
-// takeHandled takes the word of another node that it has answered x.
+// takeHandled handles another node's notification that it has answered x.
 func (n *node) takeHandled(from *node, x answering.Exchange, offered netip.Addr) {
 	if min(n.level, from.level) < tellsOffers {
 		offered = netip.Addr{}
@@ -281,7 +280,7 @@ func (n *node) takeHandled(from *node, x answering.Exchange, offered netip.Addr)
 	n.wakeWaits()
 }
 
-// wakeWaits has those go on whose waiting is over.
+// wakeWaits resumes the exchanges whose wait is over.
 func (n *node) wakeWaits() {
 	for _, k := range n.waits {
 		select {
@@ -292,7 +291,7 @@ func (n *node) wakeWaits() {
 	}
 }
 
-// sendOffers tells a node that has just been reached what this one has on offer.
+// sendOffers sends this node's open offers to a node that has just become reachable.
 func (n *node) sendOffers(to *node) {
 	n.server.OnOffer(func(x answering.Exchange, offered netip.Addr) {
 		n.send(to, func() {
@@ -323,8 +322,7 @@ func (n *node) Send6(_ context.Context, payload []byte, to answering.Dest) error
 	return n.dispatch(func() { m.hear(r) })
 }
 
-// dispatch puts a reply on the wire, which deliver handles where it arrives. Now and then it takes its
-// time.
+// dispatch sends a reply, sometimes with a delay. deliver handles the reply at its destination.
 func (n *node) dispatch(deliver func()) error {
 	if n.c.w.oneIn(50) {
 		n.c.w.sleep(n.c.w.between(0, 200*time.Millisecond))
@@ -403,7 +401,8 @@ func (n *node) ask(to *node) {
 	})
 }
 
-// verified reads the leader's time, has its leadership confirmed by a majority after that, and then tells it.
+// verified reads the leader's time, waits until a majority has confirmed the leadership, and then passes the
+// time to tell.
 func (n *node) verified(tell func(at ctime.Millis, term uint64, read ctime.Reading)) {
 	if !n.ready {
 		return

@@ -11,18 +11,18 @@ import (
 // quirks are a device's deviations from the RFCs, and its choices where they allow several.
 type quirks struct {
 	hasty     bool // counts its lease from the ACK, not from its REQUEST
-	deaf      bool // does not care about NAKs
-	liar      bool // goes on using what it has released or declined
-	overstays bool // goes on asking for its address as its holder when the lease has ended
-	inventive bool // asks for addresses that nobody offered, and of servers that nobody knows
-	swapped   bool // sends secs with their octets swapped
-	firmware  bool // boots over the network: now its firmware asks, now its system
-	bootp     bool // speaks BOOTP alone
-	flickers  bool // shows its identifier in DISCOVER only, or in all but that
-	restless  bool // boots anew as soon as it has an address
+	deaf      bool // ignores NAKs
+	liar      bool // keeps using an address that it has released or declined
+	overstays bool // keeps renewing its address after the lease has expired
+	inventive bool // requests addresses that were not offered, from unknown servers
+	swapped   bool // sends secs with swapped octets
+	firmware  bool // boots over the network, so firmware and operating system take turns
+	bootp     bool // supports only BOOTP
+	flickers  bool // sends its identifier only in DISCOVER, or only in the other messages
+	restless  bool // reboots as soon as it has an address
 }
 
-// drawQuirks draws one. Each world has quirks that do not occur in it.
+// drawQuirks draws the quirks of a device. Each world excludes some quirks.
 func (c *cluster) drawQuirks() (t quirks) {
 	for i, trait := range []*bool{
 		&t.hasty, &t.deaf, &t.liar, &t.overstays, &t.inventive, &t.swapped, &t.firmware, &t.bootp,
@@ -48,13 +48,13 @@ func (d *device) invent() phase {
 	return requesting
 }
 
-// oddXID begins the transactions of messages whose answers nobody waits for.
+// oddXID is the first octet of the xid of messages whose answers no client waits for.
 const oddXID = 0xff
 
 // odd is a message that no correct client sends, and how it arrives.
 type odd struct {
 	m       *dhcpv4.DHCPv4
-	payload []byte // instead of m
+	payload []byte // sent instead of m
 	in      answering.Ingress
 }
 
@@ -80,7 +80,7 @@ var oddities = []func(d *device, o *odd){
 			o.m.UpdateOption(dhcpv4.OptRequestedIPAddress([]byte{10, 99, 0, 9}))
 		}
 	},
-	func(d *device, o *odd) { // Of all addresses that there are, one after the other.
+	func(d *device, o *odd) { // A REQUEST for any address of the pool.
 		o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeRequest))
 		o.m.UpdateOption(dhcpv4.OptServerIdentifier(o.in.Local.AsSlice()))
 		o.m.UpdateOption(dhcpv4.OptRequestedIPAddress(d.site.nth(d.c.w.chance.IntN(d.c.o.Pool)).AsSlice()))
@@ -103,23 +103,23 @@ var oddities = []func(d *device, o *odd){
 		o.m.UpdateOption(dhcpv4.OptServerIdentifier([]byte{192, 0, 2, 1}))
 		o.m.UpdateOption(dhcpv4.OptRequestedIPAddress([]byte{192, 0, 2, 9}))
 	},
-	func(d *device, o *odd) { // A DECLINE of what is another's.
+	func(d *device, o *odd) { // A DECLINE of another client's address.
 		o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeDecline))
 		o.m.UpdateOption(dhcpv4.OptRequestedIPAddress(d.site.nth(d.c.w.chance.IntN(d.c.o.Pool)).AsSlice()))
 		o.relay(d.site.giaddr)
 	},
-	func(d *device, o *odd) { // What only relay agents add.
+	func(d *device, o *odd) { // Options that only relay agents may add.
 		o.m.UpdateOption(dhcpv4.OptRelayAgentInfo(dhcpv4.OptGeneric(dhcpv4.GenericOptionCode(1), circuit(d.id))))
 	},
 	func(_ *device, o *odd) {
 		o.in.Local, o.in.Dst = netip.Addr{}, netip.AddrFrom4([4]byte{255, 255, 255, 255})
 	},
-	func(d *device, o *odd) { // A device that can do without IPv4, or with a link-local address.
+	func(d *device, o *odd) { // A device that can work without IPv4, or with a link-local address.
 		o.m.UpdateOption(dhcpv4.OptParameterRequestList(dhcpv4.GenericOptionCode(108)))
 		o.m.UpdateOption(dhcpv4.OptGeneric(dhcpv4.GenericOptionCode(116), []byte{1}))
 		o.relay(d.site.giaddr)
 	},
-	func(d *device, o *odd) { // BOOTP: a boot file nobody knows, or a message that is too short.
+	func(d *device, o *odd) { // BOOTP: an unknown boot file, or a message that is too short.
 		o.m.Options = dhcpv4.Options{}
 		o.m.BootFileName = "unknown"
 		o.relay(d.site.giaddr)
@@ -129,7 +129,7 @@ var oddities = []func(d *device, o *odd){
 	},
 }
 
-// relay has the message come through a relay agent.
+// relay sends the message through a relay agent.
 func (o *odd) relay(giaddr netip.Addr) {
 	if giaddr.IsValid() {
 		o.m.GatewayIPAddr, o.m.HopCount = giaddr.AsSlice(), 1

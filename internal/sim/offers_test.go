@@ -10,17 +10,17 @@ import (
 	"port67/storage/lease"
 )
 
-// TestOffers_ToldToTheOtherNodes has new clients come all at once, over a network that loses a fifth of what
-// they say and hear, to a pool that has hardly more addresses than they need, and counts who hears a NAK of
-// what it was just offered: while nodes of release 0.1.0 run, which do not tell each other what they have on
-// offer, and after that (design/answering.md#offers).
+// Many new clients arrive at once, on a network that loses a fifth of their messages, at a pool that has
+// barely enough addresses. The test counts the clients that get a NAK for an address that they were just
+// offered. It compares nodes of release 0.1.0, which do not notify each other of their offers, with later
+// nodes (design/answering.md#offers).
 func TestOffers_ToldToTheOtherNodes(t *testing.T) {
 	const worlds, clients = 5, 200
 	for _, test := range []struct {
 		name  string
-		spare int // addresses that nobody needs
+		spare int // the number of surplus addresses
 		burst time.Duration
-		moves func(c *cluster, round int) // every second
+		moves func(c *cluster, round int) // called every second
 	}{
 		{"all within a second", 5, time.Second, func(*cluster, int) {}},
 		{"nodes are drained in turn", 5, 10 * time.Second, (*cluster).drainInTurn},
@@ -48,8 +48,7 @@ func TestOffers_ToldToTheOtherNodes(t *testing.T) {
 	}
 }
 
-// rush is a world of three nodes in which nothing goes wrong between them, and all clients begin within
-// burst.
+// rush returns a world of three nodes without faults between them, in which all clients start within burst.
 func rush(seed uint64, clients, spare int, burst time.Duration, level uint32) *cluster {
 	c := build(Options{
 		Seed: seed, Nodes: 3, Devices: clients, Pool: clients + spare, Lasts: 160 * time.Second, IPv4Only: true,
@@ -92,29 +91,28 @@ func rush(seed uint64, clients, spare int, burst time.Duration, level uint32) *c
 	return c
 }
 
-// drainInTurn drains the first node and the second in turn, and has them back.
+// drainInTurn alternately drains the first and the second node, and returns them to service.
 func (c *cluster) drainInTurn(round int) {
 	c.operate(func(storage.View) storage.Command {
 		return storage.DrainNode{ID: c.nodes[round%2].id, Drained: round/2%2 == 0}
 	})
 }
 
-// crashInTurn has one node after the other die for some seconds.
+// crashInTurn crashes one node after the other for some seconds.
 func (c *cluster) crashInTurn(round int) {
 	if round%10 == 0 {
 		c.nodes[round/10%3].crashFor(4 * time.Second)
 	}
 }
 
-// TestOffers_OfDHCPv6 has as many hosts come that speak DHCPv6. Nodes do not tell each other what they have on
-// offer to these, and need not: a host whose address has gone to another one gets one more with the same
-// REPLY, where a client of DHCPv4 hears a NAK and begins anew.
+// The same rush with DHCPv6 hosts. Nodes need not notify each other of these offers: if a host's address has
+// gone to another host, the REPLY contains a new address. A DHCPv4 client would get a NAK and start again.
 func TestOffers_OfDHCPv6(t *testing.T) {
 	const worlds, clients, spare = 2, 200, 5
 	for _, test := range []struct {
 		name  string
 		burst time.Duration
-		moves func(c *cluster, round int) // every second
+		moves func(c *cluster, round int) // called every second
 	}{
 		{"all within a second", time.Second, func(*cluster, int) {}},
 		{"nodes are drained in turn", 10 * time.Second, (*cluster).drainInTurn},
@@ -138,7 +136,7 @@ func TestOffers_OfDHCPv6(t *testing.T) {
 	}
 }
 
-// playRush plays the world of a rush to its end, with a move every second.
+// playRush runs the world of a rush to its end, and calls moves every second.
 func (c *cluster) playRush(moves func(c *cluster, round int)) {
 	var move func(round int)
 	move = func(round int) {
@@ -155,7 +153,7 @@ func (c *cluster) playRush(moves func(c *cluster, round int)) {
 	c.w.end()
 }
 
-// rush6 is rush with hosts that speak DHCPv6.
+// rush6 is like rush, but with DHCPv6 hosts.
 func rush6(seed uint64, clients, spare int, burst time.Duration) *cluster {
 	c := rush(seed, 2, 5, burst, ipv6Level)
 	for _, d := range c.devices {

@@ -18,47 +18,49 @@ import (
 	"port67/storage/lease"
 )
 
-// judge sees everything in true time and says what must not be; each failure begins with the promise that is
-// broken (safety.md §1). What the log does is judged here, what clients are told in claims.go. It implements
-// server.Observer.
+// judge observes the whole world in true time, and reports violations. Each failure begins with the number of
+// the violated guarantee (safety.md §1). This file checks the log, and claims.go checks the replies to
+// clients. judge implements server.Observer.
 type judge struct {
 	stoodBy, duringHandover int // see Verdict
 
 	c        *cluster
 	failures []string
 
-	// truth is the state after what was committed, command by command. By index of the log: what that was, the
-	// digests after it, and what came of its commands.
+	// truth is the state after all committed commands, applied one by one. The slices below have the entry,
+	// the digest after it, and the results of its commands, by log index.
 	truth   *storage.State
-	steps   uint64                     // commands applied to truth, which takes each for an entry
-	book    map[netip.Addr]lease.Lease // what was promised, as seen when it changed
+	steps   uint64                     // the number of commands applied to truth, each as its own entry
+	book    map[netip.Addr]lease.Lease // the leases as of their last change
 	log     []record
 	sums    [][32]byte
 	results [][]storage.Result
-	imports bool          // the command is about a lease that another server granted, whatever is reserved here
-	ahead   time.Duration // by how much cluster time was ahead of true time when it was least
-	moved   bool          // by an operator
+	imports bool          // the command imports a lease, regardless of reservations
+	ahead   time.Duration // the smallest lead of cluster time over true time so far
+	moved   bool          // an operator has advanced the time
 	renews  bool          // the command is a Bind of a client that renews or rebinds
-	dated   wallReading   // the last wall time that the log has
+	dated   wallReading   // the last wall time in the log
 
 	claims map[netip.Addr][]claim
 	offers map[offerOf]offer
-	// lent is when an address went to who was not offered it by a node; of none: when the parts changed.
+	// lent is the time when an address went to a client without a node's offer. The zero address has the time
+	// when the buckets last changed.
 	lent  map[netip.Addr]time.Duration
 	bound map[exchangeOf]rapid
-	// claims6 and promises6 are what clients of DHCPv6 may use, by what they were told and by the log.
+	// claims6 and promises6 are the units that DHCPv6 clients may use, according to the replies and to the
+	// log.
 	claims6   []claim6
 	promises6 []promise6
 	offers6   []offer6
 	once6     map[lease.Key]bound6Of
-	duid      dhcpv6.DUID   // under which nodes answer
-	edited    time.Duration // when the configuration changed last
+	duid      dhcpv6.DUID   // the DUID under which the nodes answer
+	edited    time.Duration // when the configuration last changed
 	// had are the addresses of clients that had more than one when they began an exchange.
 	had   map[exchangeOf][]netip.Addr
-	under map[netip.Addr]uint64 // the configuration by which an address was bound last
+	under map[netip.Addr]uint64 // the configuration under which an address was last bound
 	acks  int
-	// snubs is how often a client heard a NAK of what it was just offered, or in DHCPv6 did not get that;
-	// rebuffs how often it got nothing then.
+	// snubs counts the clients that got a NAK for an address that they were just offered or, in DHCPv6, did
+	// not get the offered unit. rebuffs counts those that then got no lease at all.
 	snubs   int
 	rebuffs int
 	reuses  int
@@ -83,7 +85,7 @@ func (j *judge) broken(format string, args ...any) {
 	j.failures = append(j.failures, text)
 }
 
-// committed takes it that all of log is committed, and that the first known of it were before.
+// committed records that all of log is committed. Its first known records were already committed before.
 func (j *judge) committed(log []record, known int) {
 	for i := known; i < len(log); i++ {
 		r := log[i]
@@ -98,10 +100,11 @@ func (j *judge) committed(log []record, known int) {
 	}
 }
 
-// restoreEvery is after how many entries the truth goes on from a snapshot of itself.
+// restoreEvery is the number of entries after which the truth is restored from a snapshot of itself.
 const restoreEvery = 97
 
-// happen applies one committed entry to the truth: its commands one by one, which must make no difference.
+// happen applies one committed entry to the truth. It applies the commands one by one, which must give the
+// same result.
 func (j *judge) happen(index int, r record) {
 	var results []storage.Result
 	if r.data != nil {
@@ -129,8 +132,8 @@ func (j *judge) happen(index int, r record) {
 	}
 }
 
-// paced judges the stamp of an entry: cluster time never runs faster than clocks may, from whatever earlier
-// entry on, for otherwise addresses rest for too short (P6).
+// paced checks the time of an entry. Measured from any earlier entry, cluster time never runs faster than the
+// maximum clock rate, because grace periods would otherwise be too short (P6).
 func (j *judge) paced(index int, at lease.Instant, stamped time.Duration) {
 	ahead := time.Duration(at-lease.Genesis)*time.Second - scaled(stamped, ppmMax)
 	if ahead > j.ahead+time.Second {
@@ -139,8 +142,8 @@ func (j *judge) paced(index int, at lease.Instant, stamped time.Duration) {
 	j.ahead = min(j.ahead, ahead)
 }
 
-// carryOutParts is carryOut for a command that may be a Joint: what it is made of is applied one by one,
-// which must make no difference either.
+// carryOutParts is like carryOut, but also accepts a Joint. It applies the Joint's commands one by one, which
+// must give the same result.
 func (j *judge) carryOutParts(index int, at lease.Instant, c storage.Command) storage.Result {
 	joint, ok := c.(storage.Joint)
 	if !ok || storage.ViewOf(j.truth).Level() < ipv6Level {
@@ -153,7 +156,7 @@ func (j *judge) carryOutParts(index int, at lease.Instant, c storage.Command) st
 	return r
 }
 
-// carryOut applies one command to the truth and judges what it has changed.
+// carryOut applies one command to the truth, and checks its changes.
 func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage.Result {
 	touched, clock := j.touched(c), max(storage.ViewOf(j.truth).Clock(), at)
 	if c, ok := c.(storage.AdvanceTime); ok {
@@ -174,7 +177,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 	}
 	if r.Refusal == storage.Granted {
 		j.under[r.Lease.Addr] = v.Revision()
-		maps.DeleteFunc(j.offers, func(of offerOf, o offer) bool { // It is somebody's by now.
+		maps.DeleteFunc(j.offers, func(of offerOf, o offer) bool { // The address is now leased.
 			return of.addr == r.Lease.Addr && !o.d.has(&r.Lease)
 		})
 		j.allowed(index, c, &r)
@@ -209,7 +212,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 	return r
 }
 
-// allowed judges whether a command that was carried out could be: by who has the address so far.
+// allowed checks that a successful command was permitted, given the previous client of the address.
 func (j *judge) allowed(index int, c storage.Command, r *storage.Result) {
 	switch c := c.(type) {
 	case storage.Bind:
@@ -239,7 +242,7 @@ func (j *judge) allowed(index int, c storage.Command, r *storage.Result) {
 	}
 }
 
-// touched returns the leases of the addresses that c names, as they are, and of the client that it is about.
+// touched returns the current leases of the addresses and the client that c names.
 func (j *judge) touched(c storage.Command) []lease.Lease {
 	v := storage.ViewOf(j.truth)
 	at := func(a netip.Addr) lease.Lease {
@@ -266,14 +269,14 @@ func (j *judge) touched(c storage.Command) []lease.Lease {
 	return nil
 }
 
-// compareAll looks at every address for what no command should have changed.
+// compareAll checks every address for changes that no command should have made.
 func (j *judge) compareAll(index int) {
 	for _, a := range slices.SortedFunc(maps.Keys(j.book), netip.Addr.Compare) {
 		j.compare(index, a)
 	}
 }
 
-// compare judges how an entry has changed what is promised of an address, against what was promised before.
+// compare checks how an entry has changed the lease of an address.
 func (j *judge) compare(index int, a netip.Addr) {
 	v := storage.ViewOf(j.truth)
 	j.checked++
@@ -290,7 +293,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 	j.book[a] = l
 	same := !had || j.sameClient(&old, &l)
 	adopted := j.renews && outdated(v, &old)
-	forgotten := a.Is6() && (old.FreeFrom() <= v.Clock() || outdated(v, &old)) // These may be, in IPv6 (P3).
+	forgotten := a.Is6() && (old.FreeFrom() <= v.Clock() || outdated(v, &old)) // P3 allows this in IPv6.
 	switch {
 	case (l.Booked < old.Booked || l.Reusable < old.Reusable) && !forgotten:
 		j.broken("P3: entry %d lowers %v from %d, %d to %d, %d", index, a, old.Booked, old.Reusable, l.Booked,
@@ -300,7 +303,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 			old.Reusable)
 	case old.Status == lease.Declined && old.FreeFrom() > v.Clock() && !outdated(v, &old) &&
 		(l.Status != old.Status || l.Withheld < old.Withheld) &&
-		!(same && v.Level() >= 3 && old.Withheld <= v.Clock()): // Its client can have it back.
+		!(same && v.Level() >= 3 && old.Withheld <= v.Clock()): // Its client can get it back.
 		j.broken("P7: entry %d has %v in service again at %d, before %d", index, a, v.Clock(), old.FreeFrom())
 	case l.Status == lease.Declined && old.Status != lease.Declined &&
 		l.Withheld < v.Clock().Add(quarantine(v)):
@@ -317,7 +320,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 	}
 }
 
-// quarantine returns for how long a declined address is out of service at least.
+// quarantine returns the minimum time for which a declined address is out of service.
 func quarantine(v storage.View) lease.Seconds {
 	full := v.Config().Config.Decline.Quarantine
 	if v.Level() >= 3 {
@@ -326,33 +329,32 @@ func quarantine(v storage.View) lease.Seconds {
 	return full
 }
 
-// outdated says whether l may be over since long: a backup had it so, and somebody may have the address
-// by now.
+// outdated reports whether l is an uncertain lease from a backup, so another client may have the address.
 func outdated(v storage.View, l *lease.Lease) bool {
 	recovers := v.Recovery() != 0 || len(v.SlowPools()) > 0
 	return l.Restored == lease.Uncertain || recovers && l.Reusable <= v.Clock()
 }
 
-// has says whether l is that of a client, by its Key or its hardware address.
+// has reports whether l belongs to a client, by its Key or its hardware address.
 func has(l *lease.Lease, k lease.Key, chaddr string) bool {
 	return l.Client == k || chaddr != "" && l.CHAddr == chaddr
 }
 
-// sameClient says whether two leases are one client's. Devices that show one identifier are one client,
-// unless the hardware address counts as well.
+// sameClient reports whether two leases belong to the same client. Devices with the same identifier are one
+// client, unless the hardware address is also part of the identity.
 func (j *judge) sameClient(a, b *lease.Lease) bool {
 	return a.CHAddr == b.CHAddr || a.Client == b.Client && !tellsApart(storage.ViewOf(j.truth).Config())
 }
 
-// tellsApart says whether devices with one identifier are several clients.
+// tellsApart reports whether devices with the same identifier are separate clients.
 func tellsApart(c *config.Compiled) bool {
 	m := c.Config.Identity.Match
 	return m == config.MatchHardware || m == config.MatchBoth
 }
 
-// rested says whether an address that is booked from now on rests for long enough after that: the client
-// stops after L(1+e/2) at the latest, another gets the address after (L+G)(1−e/2) at the earliest (safety.md
-// §2), where the fixed part of the grace does not count.
+// rested reports whether a booking that starts now has a long enough grace period. The client stops after
+// L(1+e/2) at the latest, and another client gets the address after (L+G)(1−e/2) at the earliest
+// (safety.md §2). The fixed part of the grace period is not included.
 func rested(l *lease.Lease, now lease.Instant, b *config.Booking) bool {
 	if l.Reusable == lease.Never {
 		return true
@@ -362,14 +364,14 @@ func rested(l *lease.Lease, now lease.Instant, b *config.Booking) bool {
 	return (span+share)*(2000-e) >= span*(2000+e)
 }
 
-// ofClone says whether another device may speak for that of l: which of them a reservation means, the lease
-// need not show.
+// ofClone reports whether the device of l has a clone. The lease may not show which of the two devices a
+// reservation matched.
 func (j *judge) ofClone(l *lease.Lease) bool {
 	d, ok := j.c.byHW[l.CHAddr]
 	return ok && d.cloned
 }
 
-// reserved says whether the address of l is reserved, and not to who has it.
+// reserved reports whether the address of l is reserved for another client.
 func reserved(c *config.Compiled, l *lease.Lease) bool {
 	if l.Addr.Is6() {
 		return reserved6(c.Config, l)
@@ -385,8 +387,8 @@ func reserved(c *config.Compiled, l *lease.Lease) bool {
 		!slices.ContainsFunc(r.DUID, is(l.Client.DUID())) && !slices.ContainsFunc(r.CircuitID, is(circuit))
 }
 
-// refusal judges why a client does not get the address that it names. Who had it last is not denied it before
-// others can have it (P13).
+// refusal checks why a client does not get the address that it requested. The last client of an address is
+// not denied it before other clients can get it (P13).
 func (j *judge) refusal(index int, c *storage.Bind, r *storage.Result) {
 	switch r.Refusal {
 	case storage.InUse, storage.Reserved, storage.NotInPool, storage.UnknownClient, storage.Filtered,
@@ -395,7 +397,7 @@ func (j *judge) refusal(index int, c *storage.Bind, r *storage.Result) {
 		return
 	}
 	if c.Client.Key.IsIA() && c.Mode == storage.Rapid {
-		return // It names a wish. What a client of DHCPv6 hears of what it has is judged when it is told.
+		return // The address is only a hint. For DHCPv6 clients, the reply is checked instead.
 	}
 	v := storage.ViewOf(j.truth)
 	l, ok := v.Lease(c.Addr)
@@ -421,7 +423,7 @@ func (j *judge) appliedBy(n *node, index int, results []storage.Result) {
 	}
 }
 
-// restored returns what a snapshot of s restores to, which must be s (P14).
+// restored takes a snapshot of s and returns the restored state, which must equal s (P14).
 func (j *judge) restored(who string, s *storage.State) *storage.State {
 	var b bytes.Buffer
 	_, err := s.Freeze().WriteTo(&b)
@@ -443,7 +445,7 @@ func (j *judge) restored(who string, s *storage.State) *storage.State {
 	return out
 }
 
-// contents is all of a state that can be seen, digests aside.
+// contents returns all visible contents of a state, except the digests.
 func contents(s *storage.State) []any {
 	v := storage.ViewOf(s)
 	owners, epoch := v.Buckets()

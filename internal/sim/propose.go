@@ -11,9 +11,8 @@ import (
 	"port67/storage"
 )
 
-// What follows is a model of cluster/propose.go and cluster/forward.go. The product uses goroutines,
-// channels and gRPC for it, whose order no seed can control. The decisions are the product's, in
-// cluster/policy.
+// This file is a model of cluster/propose.go and cluster/forward.go. The product uses goroutines, channels
+// and gRPC there, whose order no seed can control. The decisions are the product's own, from cluster/policy.
 
 // proposal is a command on its way into the log.
 type proposal struct {
@@ -21,7 +20,7 @@ type proposal struct {
 	settled bool
 	result  storage.Result
 	err     error
-	then    func() // when it is settled
+	then    func() // called when it has a result
 }
 
 func (p *proposal) settle(r storage.Result, err error) {
@@ -88,7 +87,8 @@ func (n *node) enqueue(p *proposal) {
 	n.pump()
 }
 
-// forward has the leader propose. Its answer may get lost. Command and result are encoded as in the product.
+// forward sends a proposal to the leader, whose answer may get lost. Command and result are encoded as in the
+// product.
 func (n *node) forward(leader *node, p *proposal) {
 	sent, err := logcodec.EncodeCommand(p.command)
 	if err != nil {
@@ -151,7 +151,7 @@ func (n *node) flushes() {
 	n.extends = nil
 }
 
-// pump proposes what was queued while the last entry was in flight.
+// pump proposes the commands that were queued while the last entry was in flight.
 func (n *node) pump() {
 	if !n.ready || n.flight != nil || len(n.queue) == 0 {
 		return
@@ -166,8 +166,8 @@ func (n *node) pump() {
 	}
 }
 
-// admitted ends the proposals that this leader must not take: commands that not all members can read (P16),
-// and those for which the leader's disk, or most disks, have no room (G4).
+// admitted fails the proposals that this leader must refuse, and returns the others. It refuses commands that
+// not all members can read (P16), and commands for which the leader's disk, or most disks, have no room (G4).
 func (n *node) admitted(batch []*proposal) []*proposal {
 	level, kept := storage.ViewOf(n.state).Level(), batch[:0]
 	short := n.space != roomy || n.leads.disksLow
@@ -183,7 +183,7 @@ func (n *node) admitted(batch []*proposal) []*proposal {
 	return kept
 }
 
-// needs is storage.MinLevel, except that some commands stand for those of future releases.
+// needs is like storage.MinLevel, except that some commands represent commands of future releases.
 func needs(c storage.Command) uint32 {
 	switch c.(type) {
 	case storage.ClearDeclined:

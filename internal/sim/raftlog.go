@@ -9,39 +9,39 @@ import (
 	"port67/storage"
 )
 
-// What follows is a model of the contract of hashicorp/raft, not of its code: terms, votes, logs that are
-// replicated and truncated, a deposed leader that does not know it yet, entries with an unknown result,
-// followers far behind, snapshots at any index. Each message is handled in one event, and a node may crash
-// between any two.
+// This file models the contract of hashicorp/raft, not its code: terms, votes, logs that are replicated and
+// truncated, a leader that does not know yet that it was deposed, entries with an unknown result, lagging
+// followers, and snapshots at any index. Each message is handled in one event, and a node may crash between
+// any two events.
 
 const (
 	beat        = 100 * time.Millisecond
-	patienceMin = 300 * time.Millisecond // of the election timeout
+	patienceMin = 300 * time.Millisecond // the minimum election timeout
 	patienceMax = 600 * time.Millisecond
-	// leaderLease is how long a leader goes on without an answer from a majority.
+	// leaderLease is how long a leader keeps leading without an answer from a majority.
 	leaderLease = 250 * time.Millisecond
 	nobody      = -1
 )
 
-// record is an entry of the log. Without data it is the first one of a new leader, or a change of members.
+// record is a log entry. A record without data is the first entry of a new leader, or a membership change.
 type record struct {
 	term uint64
-	conf conf // as it is from here on
+	conf conf // the membership from this record on
 	data []byte
-	// stamped is when, in true time, the leader looked at its clock.
+	// stamped is the true time at which the leader read its clock.
 	stamped time.Duration
 }
 
 // conf is Raft's configuration: sets of nodes by index.
 type conf struct {
 	voters, others uint32 // others get the log and have no vote
-	since          int    // the record that made it so
+	since          int    // the index of the record that set it
 }
 
 func (c conf) votes(i int) bool { return c.voters>>i&1 == 1 }
 func (c conf) has(i int) bool   { return (c.voters|c.others)>>i&1 == 1 }
 
-// with returns c with the node i as a voter or not, without as if it had never been there.
+// with returns c with node i as a voter or non-voter. without returns c without node i.
 func (c conf) with(i int, voter bool) conf {
 	c = c.without(i)
 	if voter {
@@ -57,40 +57,40 @@ func (c conf) without(i int) conf {
 	return c
 }
 
-// raftNode is a node's part in the consensus. All but stored is in memory, and lost in a crash.
+// raftNode is a node's Raft state. Everything except stored is in memory, and is lost in a crash.
 type raftNode struct {
 	stored
 
 	leading   bool
-	ready     bool          // leads, and has applied what was committed before; only then it takes proposals
-	leader    int           // nobody: unknown
+	ready     bool          // leads, has applied all earlier entries, and so accepts proposals
+	leader    int           // the constant nobody if unknown
 	commit    int           // index of the last record that is known to be committed; never above len(log)
 	applied   int           // index of the last record in state; never above commit
-	committed time.Duration // when a record was applied last
+	committed time.Duration // when a record was last applied
 	lastTerm  uint64        // of the record that set the state's clock; 0 if that is not known
-	heard     time.Duration // when a leader was heard last, or a vote given
-	patience  time.Duration // the present election timeout
+	heard     time.Duration // when it last heard from a leader, or granted a vote
+	patience  time.Duration // the current election timeout
 
-	votes uint32 // who has voted for this node, a set; 0 if it does not stand for election
+	votes uint32 // the set of nodes that voted for it; 0 if it is not a candidate
 
-	// Of a leader, by index of the node: the next record to send, the last one that it has, and when it
-	// answered.
+	// A leader's view of each node, by index: the next record to send, the last record that the node has, and
+	// the time of its last answer.
 	next     []int
 	match    []int
 	acked    []time.Duration
-	opening  int         // index of the record that this leader began with
-	flight   *flight     // nil: nothing is being committed
-	queue    []*proposal // wait until flight is settled
-	applying bool        // the next record will be applied by an event that is planned already
+	opening  int         // the index of this leader's first record
+	flight   *flight     // nil if no entry is being committed
+	queue    []*proposal // proposals that wait until flight has a result
+	applying bool        // an event that applies the next record is already scheduled
 }
 
-// flight is the one entry that a leader has proposed and not seen settled.
+// flight is the single entry that a leader has proposed, and whose result is not known yet.
 type flight struct {
 	index     int
 	proposals []*proposal
 }
 
-// conf is who takes part, as far as this node knows; whether that is committed does not matter.
+// conf returns the latest membership that this node knows, whether or not it is committed.
 func (n *node) conf() conf {
 	if len(n.log) == 0 {
 		return conf{}
@@ -126,7 +126,7 @@ func (n *node) tickRaft() {
 	}
 }
 
-// hasMajority reports whether such is true for a majority of the voters. It is for this node.
+// hasMajority reports whether such is true for a majority of the voters. It is assumed for this node.
 func (n *node) hasMajority(such func(i int) bool) bool {
 	conf, count, all := n.conf(), 0, 0
 	for i := range n.c.nodes {
@@ -145,7 +145,7 @@ func (n *node) patienceNow() time.Duration {
 	return n.c.w.between(patienceMin*n.c.pace, patienceMax*n.c.pace)
 }
 
-// campaign has the node stand for election. transfer says that the leader wants it to.
+// campaign makes the node stand for election. transfer means that the leader has asked it to.
 func (n *node) campaign(transfer bool) {
 	n.follow(n.term+1, nobody)
 	n.voted, n.votedIn, n.votes = n.index, n.term, 1<<n.index
@@ -155,7 +155,7 @@ func (n *node) campaign(transfer bool) {
 	lastIndex, lastTerm := n.last()
 	n.fsync(func() {
 		if n.term == term && n.hasMajority(func(int) bool { return false }) {
-			n.becomeLeader() // There is nobody else.
+			n.becomeLeader() // It is the only voter.
 		}
 		for i, to := range n.c.nodes {
 			if to != n && n.term == term && n.conf().votes(i) {
@@ -168,7 +168,7 @@ func (n *node) campaign(transfer bool) {
 // vote handles a request for a vote.
 func (n *node) vote(from *node, term uint64, lastIndex int, lastTerm uint64, transfer bool) {
 	if !transfer && n.leader != nobody && n.leader != from.index && n.c.w.now-n.heard < patienceMin*n.c.pace {
-		return // There is a leader: no reason to depose it.
+		return // The node has a leader, so it refuses to vote.
 	}
 	if conf := n.conf(); n.fence.shut || len(n.log) > 0 && !conf.votes(from.index) {
 		return
@@ -193,7 +193,7 @@ func (n *node) takeVote(from int, theirs, term uint64, granted bool) {
 		n.follow(theirs, nobody)
 	case granted && term == n.term && !n.leading && n.votes != 0:
 		n.notePosition(from, policy.LogPosition{Term: term, Voted: term})
-		n.savePositions() // Written down before it counts.
+		n.savePositions() // The vote is saved before it is counted.
 		n.votes |= 1 << from
 		if n.hasMajority(func(i int) bool { return n.votes>>i&1 == 1 }) {
 			n.becomeLeader()
@@ -235,7 +235,7 @@ func (n *node) follow(term uint64, leader int) {
 	n.queue = nil
 }
 
-// changeMembers has the leader propose another configuration, if the last one is committed.
+// changeMembers makes the leader propose a new membership, if the previous change is committed.
 func (n *node) changeMembers(next conf) {
 	if n.ready && n.conf().since <= n.commit {
 		next.since = len(n.log) + 1
@@ -244,7 +244,7 @@ func (n *node) changeMembers(next conf) {
 	}
 }
 
-// append adds a record to the leader's log and has it replicated.
+// append adds a record to the leader's log, and starts its replication.
 func (n *node) append(conf conf, data []byte) (index int) {
 	n.log = append(n.log, record{n.term, conf, data, n.c.w.now})
 	index = len(n.log)
@@ -276,14 +276,14 @@ func (n *node) persist(index int, do func()) {
 	})
 }
 
-// replicate sends to the node i what it lacks.
+// replicate sends node i the records that it lacks.
 func (n *node) replicate(i int) {
 	if !n.leading || i == n.index || !n.conf().has(i) {
 		return
 	}
 	to, term, sent := n.c.nodes[i], n.term, n.c.w.now
 	prev := n.next[i] - 1
-	unlogged := prev == 0 && n.c.restores > 0 // The log of a restored cluster begins behind a snapshot.
+	unlogged := prev == 0 && n.c.restores > 0 // The log of a restored cluster begins after a snapshot.
 	if prev < n.applied-n.c.o.TrailingLogs && n.saved.index > prev || unlogged {
 		data, index := n.saved.data, n.saved.index
 		n.send(to, func() { to.install(n, term, index, n.termAt(index), data, sent) })
@@ -293,7 +293,7 @@ func (n *node) replicate(i int) {
 	n.send(to, func() { to.receive(n, term, prev, prevTerm, records, commit, sent) })
 }
 
-// receive handles records from a leader, or none: a heartbeat.
+// receive handles records from a leader. A call without records is a heartbeat.
 func (n *node) receive(from *node, term uint64, prev int, prevTerm uint64, records []record, commit int,
 	sent time.Duration,
 ) {
@@ -314,7 +314,7 @@ func (n *node) receive(from *node, term uint64, prev int, prevTerm uint64, recor
 		if at <= n.commit {
 			n.c.judge.broken("%s cuts back committed entry %d", n.id, at)
 		}
-		if at <= len(n.log) { // What is under way still shows the old log.
+		if at <= len(n.log) { // Messages in flight still refer to the old log.
 			n.log = slices.Clone(n.log[:at-1])
 		}
 		n.log = append(n.log, records[i:]...)
@@ -328,7 +328,7 @@ func (n *node) receive(from *node, term uint64, prev int, prevTerm uint64, recor
 	n.persist(end, func() { n.send(from, func() { from.accepted(n.index, term, end, sent) }) })
 }
 
-// acceptLeader handles a sign of life of a leader. It returns false if that leader is deposed.
+// acceptLeader handles any message from a leader. It returns false if that leader has been deposed.
 func (n *node) acceptLeader(from *node, term uint64) bool {
 	if n.fence.shut {
 		return false
@@ -360,14 +360,14 @@ func (n *node) install(from *node, term uint64, index int, at uint64, data []byt
 		n.restore(saved{index, data})
 		n.saved = saved{index, data}
 		if len(n.log) < index || n.termAt(index) != at {
-			n.log = slices.Clone(from.log[:index]) // The model keeps what a snapshot stands for.
+			n.log = slices.Clone(from.log[:index]) // The model keeps the records that a snapshot replaces.
 		}
 		n.durableIndex, n.commit = max(n.durableIndex, index), max(n.commit, index)
 	}
 	n.fsync(func() { n.send(from, func() { from.accepted(n.index, term, index, sent) }) })
 }
 
-// refused handles the answer of a follower i that lacks what comes before.
+// refused handles the answer of a follower i that lacks the preceding records.
 func (n *node) refused(i int, term uint64, hint int) {
 	if n.leading && term == n.term {
 		n.next[i] = max(1, min(hint, n.next[i]-1))
@@ -386,7 +386,7 @@ func (n *node) accepted(i int, term uint64, index int, sent time.Duration) {
 	n.advance()
 }
 
-// advance commits what a majority has of this leader's term.
+// advance commits the records of this leader's term that a majority has.
 func (n *node) advance() {
 	if !n.leading {
 		return
@@ -411,7 +411,7 @@ func (n *node) advance() {
 	}
 }
 
-// apply has the committed records applied, one after the other, each in a moment of its own.
+// apply applies the committed records in order, each in its own event.
 func (n *node) apply() {
 	if n.applying || n.applied >= n.commit {
 		return
@@ -451,7 +451,7 @@ func (n *node) applyNext() {
 	if f := n.flight; f != nil && f.index == index && r.term == n.term && n.leading {
 		n.flight = nil
 		var err error
-		if n.c.doubtful && n.c.w.oneIn(3) { // It took too long: committed, and nobody believes it (G8).
+		if n.c.doubtful && n.c.w.oneIn(3) { // A timeout: the entry is committed, but its result is unknown (G8).
 			err = storage.ErrUnknown
 		}
 		for i, p := range f.proposals {
@@ -461,8 +461,8 @@ func (n *node) applyNext() {
 	n.pump()
 }
 
-// reads says whether this node's release knows all of an entry. If not it halts (P16): it was set back to an
-// earlier release, and only its record said that it could read it.
+// reads reports whether this node's release can read all of an entry. If not, the node stops (P16). This
+// happens if the node was downgraded while its record still had the higher level.
 func (n *node) reads(e storage.Entry) bool {
 	for _, c := range e.Commands {
 		if needs(c) <= n.level {

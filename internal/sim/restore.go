@@ -29,9 +29,8 @@ type backup struct {
 	dated    wallReading // the last wall time in the state
 }
 
-// loseAll takes a backup, and a while later destroys the data of all nodes. Then one of them founds a new
-// cluster from the backup, and others join it. Clients do not notice, and go on with the leases that they
-// have.
+// loseAll takes a backup, and a while later destroys the data of all nodes. Then one node creates a new
+// cluster from the backup, and the others join it. Clients do not notice, and keep using their leases.
 func (c *cluster) loseAll() {
 	var snapshot bytes.Buffer
 	if storage.ViewOf(c.judge.truth).Config() == nil {
@@ -65,7 +64,7 @@ func (c *cluster) loseAll() {
 // that have not ended (safety.md §6).
 func (c *cluster) trustsRenewals() bool { return c.allLost || c.restores > 0 }
 
-// wipe makes the node a host that never was a member.
+// wipe resets the node to a host that was never a member.
 func (n *node) wipe() {
 	n.member, n.retired, n.setBack, n.space = false, false, false, roomy
 	n.stored = n.blank()
@@ -73,7 +72,7 @@ func (n *node) wipe() {
 	n.clocks.wake()
 }
 
-// revive founds a cluster from a backup, on the first node.
+// revive creates a cluster from a backup, on the first node.
 func (c *cluster) revive(b backup) {
 	s, err := storage.Restore(bytes.NewReader(b.snapshot))
 	if err != nil {
@@ -82,7 +81,7 @@ func (c *cluster) revive(b backup) {
 	}
 	c.foreseeConfigs(s, c.judge.log[b.entries:])
 	n, wall := c.nodes[0], c.wallAtRestore(b.dated)
-	n.level = max(n.level, storage.ViewOf(s).Level(), storage.Level) // Who restores has this release.
+	n.level = max(n.level, storage.ViewOf(s).Level(), storage.Level) // The restore uses this release.
 	c.restores++
 	r := s.Revive(storage.Found{
 		ClusterID: fmt.Sprint("sim-", c.restores), CACert: []byte{1}, CAKey: []byte{2}, Node: n.describe(),
@@ -107,7 +106,7 @@ func (c *cluster) revive(b backup) {
 	for range 2 {
 		c.join()
 	}
-	if c.w.oneIn(2) { // No reply of the lost cluster is on its way after a minute.
+	if c.w.oneIn(2) { // After a minute, no reply of the lost cluster is still in transit.
 		restores := c.restores
 		c.w.after(c.w.between(time.Minute, 3*time.Minute), func() {
 			if c.restores == restores {
@@ -140,7 +139,7 @@ func (c *cluster) wallAtRestore(dated wallReading) int64 {
 	switch c.w.chance.IntN(8) {
 	case 0: // Ahead.
 		return right + int64(c.w.chance.IntN(600))
-	case 1: // Behind, by less than any grace that booking draws.
+	case 1: // Behind, by less than any grace period that booking draws.
 		return right - int64(c.w.chance.IntN(15))
 	case 2: // Before the backup.
 		return dated.wall - 1 - int64(c.w.chance.IntN(3600))
@@ -163,8 +162,8 @@ func (j *judge) revived(s *storage.State, first record, wall int64) {
 	clear(j.once6)
 }
 
-// bookingsKept judges the leases of a restored state against the backup and the lost cluster. No booking is
-// lowered (P3), and the lost cluster never reached the time at which it could give away a certain one (P1).
+// bookingsKept checks the leases of a restored state against the backup and the lost cluster. No booking is
+// lowered (P3), and the lost cluster never reached the time at which it could reassign a certain lease (P1).
 func (j *judge) bookingsKept(b backup, restored storage.View) {
 	before, err := storage.Restore(bytes.NewReader(b.snapshot))
 	if err != nil {
@@ -190,8 +189,8 @@ func (j *judge) bookingsKept(b backup, restored storage.View) {
 	}
 }
 
-// poolsClosed judges that no pool of a restored state opens while a client still uses an address of it that
-// the state does not keep from others for so long (P1).
+// poolsClosed checks that no pool of a restored state opens while a client still uses one of its addresses
+// without a sufficient booking (P1).
 func (j *judge) poolsClosed(v storage.View) {
 	check := func(a netip.Addr, until time.Duration) {
 		l, _ := v.Lease(a)

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// triesMax is how many worlds are played to make one that has failed smaller.
+// triesMax is the maximum number of worlds that are run to shrink a failed world.
 const triesMax = 300
 
-// Shrink returns the verdict on a smaller world than that of v, in which the same promise is broken: with
-// fewer faults, devices and nodes, and for a shorter time.
+// Shrink returns the verdict on a smaller world than that of v, which violates the same guarantee. The
+// smaller world has fewer faults, devices and nodes, and runs for a shorter time.
 func Shrink(v Verdict) Verdict {
 	s := shrinking{promise: v.promise(), left: triesMax, best: v}
 	for s.smaller = true; s.smaller; {
@@ -35,11 +35,11 @@ func Shrink(v Verdict) Verdict {
 type shrinking struct {
 	promise string
 	left    int
-	smaller bool // in this round
+	smaller bool // this round has found a smaller world
 	best    Verdict
 }
 
-// try plays a world, and takes it for the best so far if the same promise is broken in it.
+// try runs a world, and keeps it as the best so far if it violates the same guarantee.
 func (s *shrinking) try(o Options) bool {
 	if s.left == 0 {
 		return false
@@ -53,7 +53,8 @@ func (s *shrinking) try(o Options) bool {
 	return true
 }
 
-// leaveOut leaves out as much as it can of what is numbered from first on: halves, then ever smaller parts.
+// leaveOut removes as many as possible of the count items that are numbered from first. It tries halves, then
+// smaller and smaller parts.
 func (s *shrinking) leaveOut(count, first int, of func(*Options) *[]int) {
 	for size := (count + 1) / 2; size > 0; size /= 2 {
 		for from := first; from < first+count; from += size {
@@ -72,7 +73,7 @@ func (s *shrinking) leaveOut(count, first int, of func(*Options) *[]int) {
 	}
 }
 
-// promise is the name of what was broken first; empty if nothing was.
+// promise returns the name of the first violated guarantee, or "" if there is none.
 func (v *Verdict) promise() string {
 	if len(v.Failures) == 0 {
 		return ""
@@ -81,8 +82,7 @@ func (v *Verdict) promise() string {
 	return name
 }
 
-// Report says of a world that has failed what is broken, how to play it again, what went wrong in it, and
-// what happened last.
+// Report describes a failed world: the violations, the command to replay it, its faults, and its last events.
 func (v *Verdict) Report() string {
 	var b strings.Builder
 	o := &v.World

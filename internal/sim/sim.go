@@ -1,10 +1,11 @@
-// Package sim runs the product over virtual time, network, disks and clocks, with a model of what the
-// consensus library promises, and judges what clients were told. One seed replays one world exactly.
+// Package sim runs the product with virtual time, network, disks and clocks, and with a model of the
+// consensus library's contract. It checks the replies to clients against the guarantees. A seed replays its
+// world exactly.
 //
-// What runs is the product: server.Serve4 and everything below it, the codec of the log, Apply, snapshots,
-// cluster time. An exchange is a coroutine: it is held where it calls a port, and goes on, or dies, when the
-// world says so. Read world.go, node.go, raftlog.go and oracle.go in this order; swarm.go is how worlds
-// differ, faults.go and restore.go what goes wrong in them.
+// The simulation runs the real product code: server.Serve4 and everything below it, the log codec, Apply,
+// snapshots and cluster time. An exchange is a coroutine. It is suspended when it calls a port, and the world
+// decides when it resumes or dies. Read world.go, node.go, raftlog.go and oracle.go in this order. swarm.go
+// varies the worlds, and faults.go and restore.go inject the faults.
 //
 // This package is test machinery.
 package sim
@@ -22,52 +23,52 @@ import (
 	"port67/storage"
 )
 
-// Options say how large a world is. What is 0 is drawn by the seed.
+// Options set the size of a world. Fields that are 0 are drawn from the seed.
 type Options struct {
 	Seed    uint64
 	Nodes   int
 	Devices int
-	Pool    int           // addresses of each link
+	Pool    int           // addresses per link
 	Lasts   time.Duration // true time
-	// TrailingLogs is how many applied entries a leader keeps for those behind.
+	// TrailingLogs is the number of applied entries that a leader keeps for lagging followers.
 	TrailingLogs int
-	// Absent are devices that stay away, Spared the faults that do not happen, counted from 1. What the others
-	// do by chance stays the same.
+	// Absent lists devices that stay away, and Spared lists faults that are skipped, counted from 1. The
+	// random behaviour of the remaining devices and faults stays the same.
 	Absent, Spared []int
-	IPv4Only       bool // there is no DHCPv6
-	// Verbose is told each line of the trace.
+	IPv4Only       bool // disables DHCPv6
+	// Verbose is called with each line of the trace.
 	Verbose func(string)
 }
 
-// Verdict is what came of a world.
+// Verdict is the result of a world.
 type Verdict struct {
 	Seed     uint64
-	World    Options // with what the seed has drawn
+	World    Options // including the values drawn from the seed
 	Failures []string
-	Schedule []string // what went wrong, and when
-	Trace    uint64   // the same for the same seed and code
-	Tail     string   // the last that happened
+	Schedule []string // the faults, with their times
+	Trace    uint64   // a hash that is the same for the same seed and code
+	Tail     string   // the last events
 	ACKs     int
 	Reuses   int // addresses that went from one client to another
 	Entries  int
-	Leases   int // judged after an entry
+	Leases   int // the number of leases checked after entries
 	Simmed   time.Duration
-	NodeTime time.Duration // that nodes were up
-	// How often each occurred.
+	NodeTime time.Duration // the total uptime of the nodes
+	// The number of occurrences of each kind.
 	Faults, Outcomes, Refusals map[string]int
 	// StoodBy counts the messages that a node has left to another one without a full decision. DuringHandover
 	// counts the exchanges of followers while the leader handed clients over.
 	StoodBy, DuringHandover int
 
-	injected int // how often something went wrong, or was spared
+	injected int // the number of faults, including skipped faults
 }
 
-// Replay returns the command that plays the world again.
+// Replay returns the command that runs the world again.
 func (v *Verdict) Replay() string {
 	return fmt.Sprintf("go test ./internal/sim -run TestSeeds -seed %d", v.Seed)
 }
 
-// cluster is nodes, devices and what lies between.
+// cluster holds the nodes, the devices and the network of a world.
 type cluster struct {
 	o          Options
 	w          *world
@@ -81,39 +82,40 @@ type cluster struct {
 	weights    actionWeights
 	faults     *faults
 	operations []operation
-	quirkSet   uint   // that occur, a set of traits
-	edits6     uint64 // how often a configuration was drawn for DHCPv6
-	// strict says that the configuration may deny addresses to clients.
+	quirkSet   uint   // the set of quirks that occur
+	edits6     uint64 // the number of configurations drawn for DHCPv6
+	// strict means that the configuration may deny addresses to clients.
 	strict bool
-	// smallTables says that tables of exchanges and offers are much too small.
+	// smallTables means that the tables of exchanges and offers are much too small.
 	smallTables bool
-	slowLog     bool // nodes apply late
-	// trusting says that others get released addresses at once (early-reuse), and that no RELEASE is forged.
+	slowLog     bool // nodes apply entries late
+	// trusting means that other clients get released addresses at once (early-reuse), and that no RELEASE is
+	// forged.
 	trusting bool
-	// doubtful says that leaders often do not know what has become of what they proposed.
+	// doubtful means that leaders often do not learn the result of a proposal.
 	doubtful bool
-	// configWithBinding says that the configuration changes just before the next binding, or behind it.
+	// configWithBinding means that the configuration changes just before or just after the next binding.
 	configWithBinding bool
-	// annexed says that one of the links has a second subnet now and then.
+	// annexed means that one of the links sometimes has a second subnet.
 	annexed bool
-	// collects is for how long clients wait for more OFFERs before they take one (RFC 2131 §4.4.1).
+	// collects is the time for which clients collect OFFERs before they accept one (RFC 2131 §4.4.1).
 	collects time.Duration
-	// squatters is how many addresses of each link, from the first on, are used by machines that never ask.
+	// squatters is the number of addresses at the start of each link that are used by machines without DHCP.
 	squatters, squatters6 int
-	// allLost says that all nodes have lost everything; restores counts the restores from a backup.
+	// allLost means that all nodes have lost their data. restores counts the restores from a backup.
 	allLost  bool
 	restores int
-	// pace is how much slower than usual the nodes' heartbeats and elections are.
+	// pace is the factor by which the nodes' heartbeats and elections are slowed down.
 	pace time.Duration
-	// stillMax is how long a machine may stand still with all its clocks, unseen (safety.md §2).
+	// stillMax is the longest undetected pause of a machine and all its clocks (safety.md §2).
 	stillMax time.Duration
 }
 
-// actionWeights is what devices like to do, in upper bounds of a hundred.
+// actionWeights are the probabilities of a device's actions, as cumulative percentages.
 type actionWeights struct{ renews, hurries, sleeps, forgets, leaves, declines, moves int }
 
-// Run plays the world of a seed to its end, or to its first failure. If there is one, the world is played
-// once more to put into words what happened.
+// Run runs the world of a seed to its end, or to its first failure. After a failure, the world runs once more
+// to produce a readable trace.
 func Run(o Options) Verdict {
 	v := play(o, o.Verbose != nil)
 	if len(v.Failures) > 0 && o.Verbose == nil {
@@ -122,7 +124,7 @@ func Run(o Options) Verdict {
 	return v
 }
 
-// play plays a world. That the product panics is a failure as any other.
+// play runs a world. A panic of the product is reported like any other failure.
 func play(o Options, words bool) (v Verdict) {
 	c := build(o, words)
 	defer func() {
@@ -138,7 +140,7 @@ func play(o Options, words bool) (v Verdict) {
 	c.faults.stop()
 	c.w.run(c.o.Lasts+settleFor/6, failed)
 	waiting, waiting6 := c.judge.waiting(), c.judge.waiting6()
-	if c.allLost { // What the lost cluster had available says nothing about the restored one.
+	if c.allLost { // The addresses available in the lost cluster do not apply to the restored cluster.
 		waiting, waiting6 = nil, nil
 	}
 	c.w.run(c.o.Lasts+settleFor, failed)
@@ -171,10 +173,10 @@ func play(o Options, words bool) (v Verdict) {
 	return v
 }
 
-// settleFor is how long a world without faults gets to come to rest.
+// settleFor is the time that a world gets to settle after the last fault.
 const settleFor = 3 * time.Minute
 
-// lag is how long a node takes until it applies what is committed.
+// lag returns the delay with which a node applies committed entries.
 func (c *cluster) lag() time.Duration {
 	if c.slowLog && c.w.oneIn(4) {
 		return c.w.between(0, 3*time.Second)
@@ -182,7 +184,7 @@ func (c *cluster) lag() time.Duration {
 	return c.w.between(0, 500*time.Microsecond)
 }
 
-// Tally counts what has occurred in many worlds.
+// Tally counts the events of many worlds.
 type Tally struct {
 	Worlds, ACKs, Leases, Reuses, Entries int
 	StoodBy, DuringHandover               int
@@ -221,9 +223,9 @@ func (t *Tally) Print(w io.Writer) {
 	row("simulated hours", int(t.Simmed.Hours()))
 	row("simulated node-hours", int(t.NodeTime.Hours()))
 	row("log entries", t.Entries)
-	row("ACKs, each held against all others", t.ACKs)
-	row("leases judged after an entry", t.Leases)
-	row("addresses used again by another", t.Reuses)
+	row("ACKs checked for duplicates", t.ACKs)
+	row("leases checked after an entry", t.Leases)
+	row("addresses reused by other clients", t.Reuses)
 	row("messages left to another node", t.StoodBy)
 	row("followers' exchanges in a handover", t.DuringHandover)
 	for _, part := range []struct {
@@ -243,10 +245,10 @@ func (t *Tally) Print(w io.Writer) {
 	}
 }
 
-// Enough is how many worlds show all that can occur.
+// Enough is the number of worlds in which every possible fault, outcome and refusal occurs.
 const Enough = 20_000
 
-// elsewhere are the outcomes and refusals that cannot occur here, and why.
+// elsewhere lists the outcomes and refusals that cannot occur in the simulator, with the reasons.
 var elsewhere = []struct{ why, words string }{
 	{
 		"RARP commits nothing: it is tested in package server and in the lab",
@@ -274,7 +276,7 @@ var elsewhere = []struct{ why, words string }{
 	{"a failure wherever it occurs", "outcome panicked, refusal internal, refusal invalid_config"},
 }
 
-// Missing returns the faults, outcomes and refusals that did not occur and can.
+// Missing returns the faults, outcomes and refusals that can occur, but did not.
 func (t *Tally) Missing() (out []string) {
 	excused := map[string]bool{}
 	for _, e := range elsewhere {

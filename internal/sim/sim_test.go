@@ -14,8 +14,8 @@ var (
 	verbose = flag.Bool("lines", false, "with -seed: print all that happens")
 )
 
-// TestSeeds plays worlds, wants nothing that must not be to happen in any of them, and shows what did happen.
-// Thousands more are played by make sim.
+// TestSeeds runs a sample of worlds, checks that none violates a guarantee, and prints their statistics. make
+// sim runs thousands more.
 func TestSeeds(t *testing.T) {
 	if *first != 0 {
 		v := Run(Options{Seed: *first})
@@ -63,7 +63,7 @@ func report(t *testing.T, v *Verdict) {
 	}
 }
 
-// TestRun_OneSeedIsOneWorld holds two runs of a seed against each other.
+// TestRun_OneSeedIsOneWorld checks that two runs of a seed are identical.
 func TestRun_OneSeedIsOneWorld(t *testing.T) {
 	for seed := uint64(1); seed <= 20; seed++ {
 		a, b := Run(Options{Seed: seed}), Run(Options{Seed: seed})

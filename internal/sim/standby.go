@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// reportsLoad is the level from which on a node runs a release that reports its load.
+	// reportsLoad is the first level whose release reports its load.
 	reportsLoad = 4
 	// In a busy world, one message is enough for a node to count as busy, and the verdict lasts for
 	// busyInterval. So the leader hands clients over although a world has few of them.
@@ -39,7 +39,7 @@ type datagramID struct {
 
 func idOf(in *server.Datagram) datagramID { return datagramID{in.Heard.UnixNano(), string(in.Payload)} }
 
-// read does what the listener does with a datagram. arrived is in true time.
+// read handles a datagram as the listener does. arrived is in true time.
 func (n *node) read(in server.Datagram, arrived time.Duration) {
 	switch {
 	case n.fence.shut:

@@ -13,7 +13,7 @@ import (
 	"port67/storage/lease"
 )
 
-// build makes the world of a seed: a swarm, each with habits of its own.
+// build creates the world of a seed. Each world has its own random mix of features (swarm testing).
 func build(o Options, words bool) *cluster {
 	w := newWorld(o.Seed)
 	w.trace.words, w.trace.tell = words, o.Verbose
@@ -41,7 +41,7 @@ func build(o Options, words bool) *cluster {
 		*m = at
 	}
 	if w.withOwnChance(chanceOfTrust, func() { c.trusting = w.oneIn(4) }); c.trusting {
-		c.net.slowest = min(c.net.slowest, time.Second) // Nobody can tell how long a RELEASE was on its way.
+		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
 	}
 	c.judge = newJudge(c)
 	c.makeSites()
@@ -53,7 +53,7 @@ func build(o Options, words bool) *cluster {
 	return c
 }
 
-// makeSites makes the LAN and two links behind relay agents.
+// makeSites creates the LAN and two links behind relay agents.
 func (c *cluster) makeSites() {
 	for i := range 3 {
 		s := &site{
@@ -71,8 +71,8 @@ func (c *cluster) makeSites() {
 	}
 }
 
-// size draws how large the world is, where that is not given. Most are small: few clients that want fewer
-// addresses for some minutes meet each other more often than a thousand do, and cost less.
+// size draws the sizes that the options leave open. Most worlds are small, because a few clients that compete
+// for even fewer addresses collide more often than a thousand clients, and are cheaper to simulate.
 func (o *Options) size(w *world) {
 	nodes, devices, minutes := []int{1, 2, 3, 3, 3, 3, 3, 5}, 8, 8
 	switch n := w.chance.IntN(1000); {
@@ -94,8 +94,9 @@ func (o *Options) size(w *world) {
 	o.Lasts = cmp.Or(o.Lasts, w.between(2*time.Minute, time.Duration(minutes)*time.Minute))
 }
 
-// booking draws how long addresses are booked and rest. The grace covers what clients that count from the ACK
-// may be late: the way there and back, and a node that had the message for as long as it may (safety.md P11).
+// booking draws the length of bookings and grace periods. The grace period covers the late start of clients
+// that count from the ACK: the round trip, plus the maximum time for which a node may hold a message
+// (safety.md P11).
 func (c *cluster) booking() config.Booking {
 	late := lease.Seconds((2*c.net.slowest + 14*time.Second) / time.Second)
 	return config.Booking{
@@ -142,7 +143,7 @@ func (c *cluster) config() *config.Config {
 			s.Relays = []netip.Addr{s.Prefix.Addr().Next().Next()}
 		}
 		if c.strict && c.w.oneIn(8) && i > 0 {
-			continue // The subnet is no more, or not yet.
+			continue // The subnet is not in this configuration.
 		}
 		out.Subnets = append(out.Subnets, s)
 		if i == len(c.sites)-1 && c.annexed && c.w.oneIn(2) {
@@ -156,14 +157,14 @@ func (c *cluster) config() *config.Config {
 	return out
 }
 
-// reusesEarly says whether released addresses go to others at once. Below level 3 a late RELEASE was not told
-// from a new one.
+// reusesEarly reports whether released addresses go to other clients at once. Below level 3, a late RELEASE
+// cannot be distinguished from a new one.
 func (c *cluster) reusesEarly() bool {
 	level := cmp.Or(storage.ViewOf(c.judge.truth).Level(), c.nodes[0].level)
 	return c.trusting && level >= 3
 }
 
-// annex makes the last subnet one of two on its link.
+// annex adds a second subnet to the link of the last subnet.
 func (c *cluster) annex(out *config.Config) {
 	first := out.Subnets[len(out.Subnets)-1]
 	second := config.Subnet{Prefix: c.sites[len(c.sites)-1].annex(), EarlyReuse: c.reusesEarly()}
@@ -175,13 +176,13 @@ func (c *cluster) annex(out *config.Config) {
 	}
 }
 
-// habits draws settings that change who gets what, and must not change that nobody gets what another has.
+// habits draws settings that change which client gets which address, but must not cause duplicate addresses.
 func (c *cluster) habits(out *config.Config) {
 	if c.w.oneIn(2) {
 		matches := config.Matches()
 		out.Identity.Match = config.Match(matches[c.w.chance.IntN(len(matches))])
 	}
-	if c.w.oneIn(4) && !c.trusting { // Who comes back to a link would use what others have by now.
+	if c.w.oneIn(4) && !c.trusting { // A returning client would use an address that another client has by then.
 		out.Identity.OneLease = new(true)
 	}
 	if c.w.oneIn(3) {
@@ -226,7 +227,7 @@ func (c *cluster) denials(out *config.Config) {
 	} else if c.w.oneIn(4) {
 		out.Options = []config.Option{{Code: 116, Data: []byte{1}}}
 	}
-	if c.w.oneIn(4) && c.o.Devices <= 30 { // In a large world, chance would decide whose rate is known.
+	if c.w.oneIn(4) && c.o.Devices <= 30 { // In a large world, the table of rates would keep a random subset.
 		out.Limits.PerClient = &config.Rate{PerSecond: 1, Burst: 2}
 		out.Limits.Strangers = &config.Rate{PerSecond: 1, Burst: 2}
 	}
@@ -240,8 +241,8 @@ func (c *cluster) denials(out *config.Config) {
 	out.BOOTP.StrictFiles, out.BOOTP.ShortRequests = new(c.w.oneIn(2)), new(c.w.oneIn(2))
 }
 
-// reservations draws promises of addresses from first on: to some devices and, behind a relay agent, to some
-// circuits.
+// reservations draws reservations of the addresses from first on, for some devices and, behind a relay agent,
+// for some circuits.
 func (c *cluster) reservations(first netip.Addr, relayed bool) (out []config.Reservation) {
 	a := first
 	for i := range c.o.Devices {
@@ -260,10 +261,10 @@ func (c *cluster) reservations(first netip.Addr, relayed bool) (out []config.Res
 	return out
 }
 
-// sparesMax is how many hosts may become members in the course of a world.
+// sparesMax is the maximum number of hosts that may join during a world.
 const sparesMax = 3
 
-// makeNodes makes the hosts. Those that are members from the beginning have a log that says so.
+// makeNodes creates the hosts. The initial members start with a log that lists them.
 func (c *cluster) makeNodes() {
 	first := record{term: 1, conf: conf{voters: 1<<c.o.Nodes - 1, since: 1}}
 	level := 1 + uint32(c.w.chance.IntN(int(storage.Level)))
@@ -287,12 +288,12 @@ func (c *cluster) makeNodes() {
 	}
 }
 
-// rename gives a host its own name and address, after it may have taken over those of another.
+// rename resets a host's name and address, because it may have taken over those of another host.
 func (n *node) rename() {
 	n.name, n.addr = string(n.id), netip.AddrFrom4([4]byte{10, 67, 0, byte(n.index + 2)})
 }
 
-// blank is the disk of a host that never was a member.
+// blank returns the disk of a host that was never a member.
 func (n *node) blank() stored {
 	hosts, none := n.c.o.Nodes+sparesMax, hardState{voted: nobody}
 	return stored{
@@ -301,14 +302,14 @@ func (n *node) blank() stored {
 	}
 }
 
-// makeFounder makes the node a member from the beginning, by the first record of the log.
+// makeFounder makes the node an initial member, with the first record of the log.
 func (n *node) makeFounder(first record) {
 	n.member, n.log, n.durableIndex = true, []record{first}, 1
 	n.hardState = hardState{term: 1, voted: nobody}
 	n.durableState = n.hardState
 }
 
-// found gives the cluster its first entries, as the first node of a real one does.
+// found commits the cluster's first entries, as the first node of a real cluster does.
 func (c *cluster) found() {
 	var members []storage.Command
 	for i, n := range c.nodes[:c.o.Nodes] {
@@ -342,7 +343,7 @@ func (c *cluster) found() {
 	c.w.after(time.Second, begin)
 }
 
-// makeDevices makes the clients; some share an identifier, as cloned machines do.
+// makeDevices creates the clients. Some share an identifier, as cloned machines do.
 func (c *cluster) makeDevices() {
 	clones := c.w.oneIn(4)
 	for i := range c.o.Devices {
@@ -350,7 +351,7 @@ func (c *cluster) makeDevices() {
 	}
 }
 
-// makeDevice makes one. If it is a clone, it has the identifier of the one before.
+// makeDevice creates device i. A clone has the identifier of the previous device.
 func (c *cluster) makeDevice(i int, clone bool) {
 	d := &device{
 		actor: actor{

@@ -14,13 +14,13 @@ import (
 	"port67/storage/lease"
 )
 
-// ipv6Level is the feature level from which on there is DHCPv6.
+// ipv6Level is the first feature level that supports DHCPv6.
 const ipv6Level = 3
 
-// machinesMax is how many machines speak DHCPv6 at most.
+// machinesMax is the maximum number of DHCPv6 machines.
 const machinesMax = 8
 
-// makeMachines makes what speaks DHCPv6. Some are two cards of one host, with one DUID.
+// makeMachines creates the DHCPv6 machines. Some are two cards of one host, with one DUID.
 func (c *cluster) makeMachines() {
 	if c.o.IPv4Only || c.w.oneIn(4) {
 		return
@@ -50,7 +50,7 @@ func (c *cluster) makeMachines() {
 	}
 }
 
-// makeMachine makes machine i, a host without any quirks that asks for an address.
+// makeMachine creates machine i, a host without quirks that requests an address.
 func (c *cluster) makeMachine(i int) *machine {
 	id := c.o.Devices + i
 	hw := net.HardwareAddr{0, 0x67, 6, 0, byte(i >> 8), byte(i)}
@@ -67,13 +67,14 @@ func (c *cluster) makeMachine(i int) *machine {
 	return m
 }
 
-// config6 adds what DHCPv6 has: links whose pools come, go and move, also to another link, and delegate
-// prefixes of other lengths each time. So machines hold what lies across the pools of today.
+// config6 adds the DHCPv6 subnets. Between configurations, their pools appear, disappear and move, even to
+// other links, and delegate prefixes of different lengths. So machines hold leases that overlap the
+// boundaries of the current pools.
 func (c *cluster) config6(out *config.Config) {
 	areas := c.w.chance.Perm(len(c.sites))
 	for i, s := range c.sites {
 		if c.strict && c.w.oneIn(8) {
-			continue // The subnet is no more, or not yet.
+			continue // The subnet is not in this configuration.
 		}
 		sub := config.Subnet{Prefix: s.prefix6(), EarlyReuse: c.reusesEarly()}
 		if !c.w.oneIn(8) {
@@ -102,8 +103,8 @@ func (c *cluster) config6(out *config.Config) {
 	}
 }
 
-// edit6 changes what DHCPv6 has, and nothing else, again and again until there are no more faults: overlaps
-// of old and new prefixes come of nothing but edits.
+// edit6 repeatedly changes only the DHCPv6 part of the configuration, until the faults end. Only such edits
+// cause overlaps between old and new prefixes.
 func (c *cluster) edit6() {
 	if c.faults != nil && c.faults.over {
 		return
@@ -122,11 +123,11 @@ func (c *cluster) edit6() {
 	c.w.after(c.w.between(20*time.Second, 2*time.Minute), c.edit6)
 }
 
-// reservedBits is the length of reserved prefixes: each machine has one of its own in the smallest pool.
+// reservedBits is the length of reserved prefixes. The smallest pool has room for one per machine.
 const reservedBits = 60
 
-// reservations6 draws promises to some machines: of addresses of a link and, where that delegates any, of
-// prefixes.
+// reservations6 draws reservations for some machines: addresses of a link, and prefixes if the link delegates
+// any.
 func (c *cluster) reservations6(s *site, delegated netip.Prefix) (out []config.Reservation) {
 	for i, m := range c.machines {
 		if !c.w.oneIn(3) || i > 0 && m.duid == c.machines[i-1].duid {
@@ -151,7 +152,7 @@ func (c *cluster) reservations6(s *site, delegated netip.Prefix) (out []config.R
 	return out
 }
 
-// foreignLease6 is a lease of a machine that another server granted, as operators import them.
+// foreignLease6 returns a command that imports a machine's lease from another server.
 func (c *cluster) foreignLease6() storage.Command {
 	s, told := c.sites[c.w.chance.IntN(len(c.sites))], lease.Seconds(1+c.w.chance.IntN(1000))
 	duid := []byte{0, 3, 0, 1, 2, 0x67, 7, 0, 0, byte(c.w.chance.IntN(4))}
@@ -165,7 +166,7 @@ func (c *cluster) foreignLease6() storage.Command {
 	return take
 }
 
-// somePrefix returns a prefix that may be delegated at s some day.
+// somePrefix returns a prefix that some configuration may delegate at s.
 func (c *cluster) somePrefix(s *site) netip.Prefix {
 	b := s.area6().Addr().As16()
 	b[7] = byte(c.w.chance.IntN(256))

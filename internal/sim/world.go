@@ -19,7 +19,7 @@ type world struct {
 	queue   eventQueue
 	serial  uint64
 	seed    uint64
-	chance  *rand.Rand // of the event that is happening now
+	chance  *rand.Rand // the random numbers of the current event
 	running *task
 	idle    []*routine
 	trace   trace
@@ -34,22 +34,22 @@ func newWorld(seed uint64) *world {
 // event is something that will happen at a moment of true time.
 type event struct {
 	at     time.Duration
-	serial uint64 // of two events at one moment the lower one comes first
+	serial uint64 // orders events at the same moment, lowest first
 	chance *rand.Rand
 	do     func()
 }
 
-// moment returns true time as the product wants it.
+// moment returns true time as a time.Time.
 func (w *world) moment() time.Time { return time.Unix(0, 0).Add(w.now) }
 
-// after plans do for d from now.
+// after schedules do for d from now.
 func (w *world) after(d time.Duration, do func()) {
 	w.serial++
 	w.queue.push(event{w.now + max(0, d), w.serial, w.chance, do})
 }
 
-// withOwnChance calls do with random numbers of its own, which all events that follow from it use, too. So
-// the random numbers of everything else are the same whether do is called or not.
+// withOwnChance calls do with a separate random source, which all resulting events also use. So all other
+// random numbers are the same whether or not do is called.
 func (w *world) withOwnChance(who uint64, do func()) {
 	before := w.chance
 	w.chance = rand.New(rand.NewPCG(w.seed, who))
@@ -57,7 +57,7 @@ func (w *world) withOwnChance(who uint64, do func()) {
 	w.chance = before
 }
 
-// The seeds of own random numbers, counted from there.
+// The base values of the seeds for separate random sources.
 const (
 	chanceOfNodes   = 1 << 32
 	chanceOfDevices = 2 << 32
@@ -66,7 +66,7 @@ const (
 	chanceOfTrust   = 5 << 32
 )
 
-// run plays events until true time is end, or stop returns true.
+// run runs events until true time reaches end, or stop returns true.
 func (w *world) run(end time.Duration, stop func() bool) {
 	for len(w.queue) > 0 && w.queue[0].at <= end && !stop() {
 		h := w.queue.pop()
@@ -80,36 +80,36 @@ func (w *world) run(end time.Duration, stop func() bool) {
 	}
 }
 
-// between draws a span from low to high.
+// between draws a duration from low to high.
 func (w *world) between(low, high time.Duration) time.Duration {
 	return low + time.Duration(w.chance.Int64N(max(0, int64(high-low))+1))
 }
 
-// oneIn says true once in n.
+// oneIn returns true with a probability of 1/n.
 func (w *world) oneIn(n int) bool { return n > 0 && w.chance.IntN(n) == 0 }
 
-// ppm draws how much a clock runs fast.
+// ppm draws the rate error of a clock.
 func (w *world) ppm() int64 { return w.chance.Int64N(2*ppmMax+1) - ppmMax }
 
-// permille says true n times in a thousand.
+// permille returns true with a probability of n/1000.
 func (w *world) permille(n int) bool { return w.chance.IntN(1000) < n }
 
 // task is an exchange of the product, which can be suspended wherever it calls a port. Only one runs at a
 // time.
 type task struct {
-	on *routine // nil: it has ended
-	// exchange is what the task is about. awake has a thing done as soon as the node's process runs.
+	on *routine // nil after the task has ended
+	// exchange is the task's exchange. awake calls a function as soon as the node's process is running.
 	exchange *exchange
 	awake    func(do func())
 }
 
-// routine is a coroutine that runs one task after the other, since a new coroutine costs more than most
-// exchanges.
+// routine is a coroutine that runs one task after the other, because creating a coroutine costs more than
+// most exchanges.
 type routine struct {
 	next  func() (struct{}, bool)
 	stop  func()
 	yield func(struct{}) bool
-	work  func() // nil: done
+	work  func() // nil when done
 }
 
 // killed is the panic that ends a task whose node has crashed. It unwinds the product's stack.
@@ -130,7 +130,7 @@ func (w *world) begin(x *exchange, awake func(do func()), f func()) *task {
 	return t
 }
 
-// run does what the routine is given, one work after the other, until it is stopped.
+// run runs the routine's work items one after the other, until the routine is stopped.
 func (r *routine) run(yield func(struct{}) bool) {
 	defer func() {
 		if cause := recover(); cause != nil && cause != any(killed{}) {
@@ -144,7 +144,7 @@ func (r *routine) run(yield func(struct{}) bool) {
 	}
 }
 
-// resume lets t go on until it waits again or ends.
+// resume runs t until it waits again or ends.
 func (w *world) resume(t *task) {
 	r := t.on
 	if r == nil {
@@ -160,7 +160,7 @@ func (w *world) resume(t *task) {
 	}
 }
 
-// kill ends t where it stands.
+// kill ends t at the point where it is suspended.
 func (w *world) kill(t *task) {
 	if t.on != nil {
 		t.on.stop()
@@ -168,7 +168,7 @@ func (w *world) kill(t *task) {
 	}
 }
 
-// end ends what would outlive the world.
+// end stops the coroutines that would outlive the world.
 func (w *world) end() {
 	for _, r := range w.idle {
 		r.stop()
@@ -182,10 +182,10 @@ type waiter struct {
 	open bool
 }
 
-// waiter returns one for the task that runs.
+// waiter returns a waiter for the running task.
 func (w *world) waiter() *waiter { return &waiter{w: w, task: w.running, open: true} }
 
-// wait suspends the running task until wake is called, or true time is until.
+// wait suspends the running task until wake is called, or true time reaches until.
 func (k *waiter) wait(until time.Duration) {
 	k.w.after(until-k.w.now, k.wake)
 	if !k.task.on.yield(struct{}{}) {
@@ -201,16 +201,16 @@ func (k *waiter) wake() {
 	}
 }
 
-// sleep holds the task that runs for d.
+// sleep suspends the running task for d.
 func (w *world) sleep(d time.Duration) { w.waiter().wait(w.now + d) }
 
-// bounded is a context with an end in true time.
+// bounded is a context with a deadline in true time.
 type bounded struct {
 	context.Context
 	until time.Duration
 }
 
-// untilOf returns the end of a context, and a time that never comes if it has none.
+// untilOf returns the deadline of a context, or an unreachable time if it has none.
 func untilOf(ctx context.Context) time.Duration {
 	if b, ok := ctx.(bounded); ok {
 		return b.until
@@ -218,22 +218,22 @@ func untilOf(ctx context.Context) time.Duration {
 	return 1 << 62
 }
 
-// trace is what happened: a hash of all of it and, where somebody wants to know, the last of it in words.
+// trace records the events of a world: a hash of all events and, on request, the last events as text.
 type trace struct {
 	sum   uint64
-	words bool // somebody does
+	words bool // whether text is recorded
 	count int
 	last  [linesKept]string
 	tell  func(string)
 }
 
-// linesKept is how many lines of the trace a failure shows.
+// linesKept is the number of trace lines that a failure shows.
 const linesKept = 60
 
-// mix takes v into the hash (FNV-1a, by words).
+// mix adds v to the hash (FNV-1a, word by word).
 func (t *trace) mix(v uint64) { t.sum = (t.sum ^ v) * 1099511628211 }
 
-// note records that something happened.
+// note records an event.
 func (w *world) note(format string, args ...any) {
 	t := &w.trace
 	t.mix(uint64(len(format)))
@@ -248,7 +248,7 @@ func (w *world) note(format string, args ...any) {
 	}
 }
 
-// readable puts a dot for what is no text.
+// readable replaces an unprintable character with a dot.
 func readable(r rune) rune {
 	if unicode.IsPrint(r) && r != utf8.RuneError {
 		return r
@@ -303,23 +303,23 @@ func (a *eventQueue) pop() event {
 // net4 is the network between nodes, and between nodes and clients.
 type net4 struct {
 	w *world
-	// lost and doubled say how many of a thousand messages are.
+	// lost and doubled are the numbers of lost and duplicated messages per thousand.
 	lost, doubled int
-	// slow is the longest delay of a usual message; one in slowIn takes up to slowest.
+	// slow is the longest delay of a normal message. One message in slowIn takes up to slowest.
 	slow, slowest time.Duration
 	slowIn        int
-	// cut says that nothing goes from one place to another; places are nodes by index, and clients.
+	// cut marks the blocked directions between endpoints. An endpoint is a node's index, or outside.
 	cut map[[2]int]bool
-	// steady says that nothing gets lost between nodes, but while they are cut off.
+	// steady means that no message between nodes is lost, except during a partition.
 	steady bool
-	// calm is until when nothing gets lost or is late.
+	// calm is the time until which no message is lost or late.
 	calm time.Duration
 }
 
-// outside is the place of all clients and relay agents.
+// outside is the endpoint of all clients and relay agents.
 const outside = -1
 
-// pass delivers a message, which do handles: after a while, twice, or never.
+// pass delivers a message by calling do: after a delay, twice, or never.
 func (n *net4) pass(from, to int, do func()) {
 	if n.w.now < n.calm {
 		n.w.after(n.w.between(50*time.Microsecond, time.Millisecond), do)
@@ -345,7 +345,7 @@ func (n *net4) delay() time.Duration {
 	return n.w.between(50*time.Microsecond, n.slow)
 }
 
-// sever cuts the way from a to b, and the way back unless it is one-way.
+// sever blocks messages from a to b, and also from b to a unless oneWay is set.
 func (n *net4) sever(a, b int, oneWay bool) {
 	n.cut[[2]int{a, b}] = true
 	if !oneWay {

@@ -15,10 +15,10 @@ import (
 // goTest describes a call of go test.
 type goTest struct {
 	dir      string   // of the module; empty for the main module
-	flags    []string // that the command to repeat a test needs, too
+	flags    []string // also needed by the command that repeats a test
 	filter   []string // -run and -skip
 	packages []string
-	prefix   string // of the command to repeat a test, as in "sudo "
+	prefix   string // the prefix of the command that repeats a test, such as "sudo "
 }
 
 // part returns a part that consists of this call.
@@ -149,7 +149,7 @@ func (r *eventReader) end(id testID, s status) {
 	r.results = append(r.results, res)
 }
 
-// finish returns the results. err is how go test has ended. A call that fails without a failed test is a
+// finish returns the results. err is the error from go test. A call that fails without a failed test is a
 // failure, and so is a call that runs no test.
 func (r *eventReader) finish(err error) []result {
 	if len(r.blamed) > 0 || err == nil && len(r.results) > 0 {

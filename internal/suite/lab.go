@@ -90,7 +90,7 @@ type labRun struct {
 	short   bool      // as in go test -short
 	echo    io.Writer // gets a line for each test, with the figures that the test has measured
 
-	folder string // of the test programs, port67d and dhcpctl
+	folder string // contains the test programs, port67d and dhcpctl
 	mu     sync.Mutex
 }
 

@@ -120,8 +120,8 @@ func command(ctx context.Context, argv ...string) *exec.Cmd {
 	return cmd
 }
 
-// computing prefixes a command that only computes. Its low priority leaves the processors to tests that run
-// against the real clock. With less garbage collection, Go's tools need more memory and less time.
+// computing prefixes a CPU-bound command. Its low priority leaves the processors to tests that run against
+// the real clock. With less garbage collection, Go's tools need more memory and less time.
 func computing(argv ...string) []string {
 	return append([]string{"nice", "-n", "10", "env", "GOGC=400"}, argv...)
 }
@@ -146,7 +146,7 @@ func step(name, repeat string, argv []string) part {
 	}}
 }
 
-// target is a step that makes one target of the Makefile, which only computes.
+// target is a step that runs one CPU-bound target of the Makefile.
 func target(name string) part { return step(name, "make "+name, computing(makeArgs(name)...)) }
 
 // skip is a part that cannot run here.

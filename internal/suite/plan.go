@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// test is make test: all unit tests, which include a sample of the simulator, and one real cluster.
+// test runs make test: all unit tests, which include a sample of the simulator, and one real cluster.
 func (s *suite) test(ctx context.Context) {
 	unit := goTest{packages: []string{"./..."}}.part("unit")
 	if os.Geteuid() != 0 {
@@ -29,7 +29,7 @@ func (s *suite) test(ctx context.Context) {
 	s.play(ctx, unit, failover, host)
 }
 
-// verify is make verify. Tests that run against the real clock take turns in the first lane, so that they
+// verify runs make verify. Tests that run against the real clock take turns in the first lane, so that they
 // never need more than the processors can give. They spend much of their time waiting, and the second lane,
 // which only computes, uses that time at a low priority.
 func (s *suite) verify(ctx context.Context) {
@@ -53,7 +53,7 @@ func (s *suite) verify(ctx context.Context) {
 	s.play(ctx, target("inputs"), host)
 }
 
-// labAlone is make lab. It prints a line for each test.
+// labAlone runs make lab. It prints a line for each test.
 func (s *suite) labAlone(ctx context.Context, pattern string) {
 	if !s.needRoot("lab") || !s.play(ctx, install("packages-verify")) {
 		return
@@ -62,7 +62,7 @@ func (s *suite) labAlone(ctx context.Context, pattern string) {
 	s.play(ctx, part{"lab", (&labRun{pattern: pattern, jobs: s.jobs, echo: s.out}).run}, host)
 }
 
-// needRoot reports whether this process is root's, and records a failure otherwise.
+// needRoot reports whether this process runs as root, and records a failure otherwise.
 func (s *suite) needRoot(target string) bool {
 	if os.Geteuid() != 0 {
 		s.record(result{
@@ -72,7 +72,7 @@ func (s *suite) needRoot(target string) bool {
 	return os.Geteuid() == 0
 }
 
-// install makes a target that installs Debian packages.
+// install runs a target that installs Debian packages.
 func install(target string) part { return step("packages", "sudo make "+target, makeArgs(target)) }
 
 // chaos is three minutes of faults. With an odd seed the nodes are on one link, with an even seed in three
@@ -82,7 +82,7 @@ func chaos(seed string) part {
 	return step("chaos-"+seed, "sudo make "+strings.Join(args, " "), makeArgs(args...))
 }
 
-// vulnerabilities asks a database on the internet, so it has a time limit and never fails a run.
+// vulnerabilities queries a database on the internet, so it has a time limit and never fails a run.
 func vulnerabilities() part {
 	const name = "vulnerabilities"
 	return advisory(step(name, "make "+name, append([]string{"timeout", "5m"}, computing(makeArgs(name)...)...)))

@@ -1,6 +1,6 @@
-// Package synopsis is how both programs say how they are used. Cobra can say it by templates. But a program
-// that can run a template keeps every exported method of all its types, because the template could name any
-// of them: that is a sixth of the program.
+// Package synopsis prints the usage texts of both programs without Cobra's templates. A program that can run
+// a template keeps every exported method of all its types, because the template could call any of them. Those
+// methods would make up a sixth of the program.
 //
 // This package is a codec.
 package synopsis
@@ -13,14 +13,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Of gives root and all its commands their usage, and root the flag --version.
+// Of sets the usage function of root and all its commands, and adds the flag --version to root.
 func Of(root *cobra.Command, version string) {
 	usual := new(cobra.Command).UsageFunc()
 	root.SetUsageFunc(func(c *cobra.Command) error {
 		if !c.HasAvailableSubCommands() {
 			return usual(c)
 		}
-		// It needs a command: its usage has no line without one.
+		// The command requires a subcommand, so its usage must have no line without one.
 		var text bytes.Buffer
 		out := c.OutOrStderr()
 		c.SetOut(&text)

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 )
 
-// Limit returns a logger that writes each cause once a minute at most, at level from and above. It writes the
-// rest at level debug. The trouble is the text, and the place is the first attribute, unless that is an error
-// or a number: these can differ for the same cause.
+// Limit returns a logger that writes each cause at most once per minute, for records at level from and above.
+// It writes the repetitions at level debug. The cause consists of the message and the first attribute. That
+// attribute is ignored if it is an error or a number, because these can differ for the same cause.
 func Limit(to *slog.Logger, from slog.Level) *slog.Logger {
 	return slog.New(&handler{Handler: to.Handler(), from: from, limiter: new(Limiter)})
 }

@@ -1,5 +1,5 @@
-// Package warnings limits repeated warnings in the log: one a minute for each cause, with the number of
-// warnings that were left out. This package is a spine.
+// Package warnings limits repeated warnings in the log to one per minute for each cause, and counts the
+// suppressed warnings. This package is a spine.
 package warnings
 
 import (
@@ -10,24 +10,24 @@ import (
 )
 
 const (
-	// Every is how often the log warns of one cause.
+	// Every is the minimum interval between two warnings with the same cause.
 	Every = time.Minute
-	// PlacesMax is the number of places with a warning of the same trouble within Every. Without this limit,
-	// forged relay agents could fill the log.
+	// PlacesMax is the maximum number of places for which the same problem is logged within Every. Without
+	// this limit, forged relay agents could fill the log.
 	PlacesMax = 8
-	// troublesMax is the number of remembered troubles. The programs have fewer texts.
+	// troublesMax is the maximum number of remembered problems. The programs have fewer distinct messages.
 	troublesMax = 256
 )
 
-// Cause is a trouble, and the place where it was noticed.
+// Cause is a problem, and the place where it was noticed.
 type Cause struct{ Trouble, Place string }
 
-// Limiter has the time of the last warning of each cause, and the number of those left out since. The zero
-// value is ready for use.
+// Limiter stores the time of the last warning for each cause, and the number of warnings suppressed since.
+// The zero value is ready for use.
 type Limiter struct {
 	mu     sync.Mutex
 	causes *recent.Map[Cause, told]
-	spent  *recent.Map[string, told] // by trouble: the warnings of this minute
+	spent  *recent.Map[string, told] // the warnings of this minute, by problem
 }
 
 type told struct {
@@ -35,11 +35,11 @@ type told struct {
 	n    uint64
 }
 
-// over says whether t was long enough ago, or the clock was set back since.
+// over reports whether the interval since t has passed, or the clock was set back.
 func (t told) over(now time.Time) bool { return now.Sub(t.last) < 0 || now.Sub(t.last) >= Every }
 
-// Due says whether a warning of c is due, and assumes that the caller then logs it. leftOut is the number of
-// warnings of c that were not due since the last one.
+// Due reports whether a warning for c is due, and assumes that the caller then logs it. leftOut is the number
+// of warnings for c that were suppressed since the last logged warning.
 func (l *Limiter) Due(c Cause, now time.Time) (leftOut uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

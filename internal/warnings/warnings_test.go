@@ -36,7 +36,7 @@ func TestLimiter_OncePerMinuteAndCause(t *testing.T) {
 	}
 }
 
-// Whoever makes relay agents up fills no log with them.
+// Forged relay agents cannot fill the log.
 func TestLimiter_SoManyPlacesAMinute(t *testing.T) {
 	var l Limiter
 	now, warned := time.Unix(1_000_000, 0), 0

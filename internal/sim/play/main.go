@@ -1,5 +1,4 @@
-// Command play plays many worlds of package sim, on all processors at once, and says what came of them. It is
-// what make sim runs.
+// Command play runs many worlds of package sim on all processors, and prints the results. make sim runs it.
 //
 // This package is test machinery.
 package main
@@ -20,10 +19,10 @@ import (
 )
 
 func main() {
-	seeds := flag.Uint64("seeds", 1000, "how many worlds to play")
-	from := flag.Uint64("from", 1, "seed of the first")
+	seeds := flag.Uint64("seeds", 1000, "number of worlds to run")
+	from := flag.Uint64("from", 1, "seed of the first world")
 	flag.Parse()
-	debug.SetGCPercent(-1) // Worlds are small and leave nothing behind: to collect seldom is a fifth less work.
+	debug.SetGCPercent(-1) // Worlds are small and short-lived, so collecting rarely saves a fifth of the work.
 	debug.SetMemoryLimit(1 << 30)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -32,11 +31,12 @@ func main() {
 	}
 }
 
-// shrunkMax is how many of the worlds that have failed are made smaller at once. Each is when it is replayed.
+// shrunkMax is the maximum number of failed worlds that a run shrinks. The others are shrunk when they are
+// replayed.
 const shrunkMax = 3
 
-// play plays the worlds until all are played or ctx ends, and returns how many have failed; that they were
-// too tame counts as one. What is under way when ctx ends does not count.
+// play runs the worlds until all are done or ctx ends, and returns the number of failures. Insufficient
+// coverage counts as one failure. Worlds that are still running when ctx ends are ignored.
 func play(ctx context.Context, from, seeds uint64) (failed int) {
 	var next, shrunk atomic.Uint64
 	verdicts := make(chan sim.Verdict)
@@ -78,7 +78,7 @@ func play(ctx context.Context, from, seeds uint64) (failed int) {
 		fmt.Println(r)
 	}
 	if missing := len(tally.Missing()); missing > 0 && tally.Worlds >= sim.Enough {
-		fmt.Printf("%d things never occurred: the worlds are too tame\n", missing)
+		fmt.Printf("%d faults, outcomes or refusals never occurred\n", missing)
 		return len(replays) + 1
 	}
 	return len(replays)
