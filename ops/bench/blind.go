@@ -13,20 +13,20 @@ import (
 	"port67/ops/lab"
 )
 
-// startBlind starts what is no server at all: it makes an OFFER of each DISCOVER and an ACK of each REQUEST,
-// from the packet alone. No Go program on this machine answers more than this does with perfdhcp beside it.
+// startBlind starts a stateless responder, which turns each DISCOVER into an OFFER and each REQUEST into an
+// ACK. Its rate is an upper bound for any Go program that shares this machine with perfdhcp.
 func startBlind(ctx context.Context, _ options) (*bed, error) {
 	return blindly(ctx, func() error { return nil })
 }
 
-// startSyncing is startBlind, and syncs an octet to the disk before each ACK. No server that does not lose what it
-// has acknowledged answers sooner than this on this machine.
+// startSyncing is like startBlind, but syncs a byte to the disk before each ACK. Its delay is a lower bound
+// for any server on this machine that never loses an acknowledged lease.
 func startSyncing(ctx context.Context, _ options) (*bed, error) {
 	file, err := os.CreateTemp("", "bench-sync-")
 	if err != nil {
 		return nil, err
 	}
-	_, err = file.Write(make([]byte, 4096)) // To sync what is written already is one write less.
+	_, err = file.Write(make([]byte, 4096)) // Syncing an existing block saves one write.
 	b, errStart := blindly(ctx, func() error {
 		_, err := file.WriteAt([]byte{1}, 0)
 		return errors.Join(err, unix.Fdatasync(int(file.Fd())))
@@ -62,7 +62,7 @@ func blindly(ctx context.Context, store func() error) (*bed, error) {
 	return b, nil
 }
 
-// The places in a DHCP message that a blind answer is made of (RFC 2131 §2).
+// The offsets of the fields that a blind answer needs (RFC 2131 §2).
 const (
 	atYIAddr  = 16
 	atCHAddr  = 28
@@ -89,7 +89,8 @@ func answerBlindly(conn *net.UDPConn, self netip.Addr, store func() error) {
 				return
 			}
 		}
-		// The address is that of the client's number in its hardware address: unique without any memory.
+		// The address is derived from the client's number in its hardware address, so it is unique without
+		// any state.
 		binary.BigEndian.PutUint32(b[atYIAddr:], 10<<24|64<<16|binary.BigEndian.Uint32(b[atCHAddr+2:])&(1<<22-1))
 		reply := append(b[:atOptions], 53, 1, kind, 54, 4, id[0], id[1], id[2], id[3], 51, 4, 0, 0, 14, 16,
 			1, 4, 255, 192, 0, 0, 255)

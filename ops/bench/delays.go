@@ -11,19 +11,19 @@ import (
 	"port67/ops/load"
 )
 
-// equalRates are the rates at which all servers are compared as to how long clients wait: what a server can
-// do at most says little about a usual day.
+// equalRates returns the rates at which the delays of all servers are compared, because a server's maximum
+// rate says little about normal operation.
 func equalRates() []int { return []int{300, 1000, 2000} }
 
-// wait is how long clients wait at one rate.
+// wait holds the delays at one rate.
 type wait struct {
 	Offer, Ack delays
-	Renewal    delays // 0: not measured
+	Renewal    delays // 0 if not measured
 }
 
-// atEqualRates measures how long clients wait at each of the equal rates.
+// atEqualRates measures the delays at each of the equal rates.
 func atEqualRates(ctx context.Context, name string, b *bed, opts options) (all []wait, err error) {
-	if _, err := perfdhcp(ctx, b, equalRates()[0], opts); err != nil { // What is done once is not of interest.
+	if _, err := perfdhcp(ctx, b, equalRates()[0], opts); err != nil { // Warm up.
 		return nil, err
 	}
 	for _, rate := range equalRates() {
@@ -36,13 +36,13 @@ func atEqualRates(ctx context.Context, name string, b *bed, opts options) (all [
 		}
 		all = append(all, wait{Offer: delaysOf(o.offer), Ack: delaysOf(o.ack)})
 	}
-	if strings.HasPrefix(name, blind) { // It knows no renewals.
+	if strings.HasPrefix(name, blind) { // The blind responder does not support renewals.
 		return all, nil
 	}
 	return all, renewingAtEqualRates(ctx, name, b, opts, all)
 }
 
-// renewingAtEqualRates adds how long clients wait that renew.
+// renewingAtEqualRates adds the delays of renewals.
 func renewingAtEqualRates(ctx context.Context, name string, b *bed, opts options, all []wait) error {
 	return withClients(ctx, b, 1<<24, func(ctx context.Context, l *load.Load) error {
 		for i, rate := range equalRates() {
@@ -53,7 +53,7 @@ func renewingAtEqualRates(ctx context.Context, name string, b *bed, opts options
 			late := within.Err() != nil
 			stop()
 			if late && ctx.Err() == nil {
-				return nil // It cannot have so many at that rate.
+				return nil // The server cannot bind enough clients at that rate.
 			}
 			if err != nil {
 				return err
@@ -71,7 +71,7 @@ func renewingAtEqualRates(ctx context.Context, name string, b *bed, opts options
 	})
 }
 
-// waits compares how long clients wait at equal rates.
+// waits returns the table of delays at equal rates.
 func waits(found map[string][]figures, dhcp6 bool) table.Writer {
 	offer, answer := "OFFER", "ACK"
 	if dhcp6 {

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// hallClients are switched on within one second, as after a power cut.
+	// hallClients is the number of clients that are powered on within one second, as after a power cut.
 	hallClients = 50_000
-	// hallMax is when nobody waits any more for the last of them.
+	// hallMax is the time limit for the last client.
 	hallMax = 150 * time.Second
 )
 
-// hall is how long the clients of a hall wait from their first DISCOVER to their ACK: half of them, all but one in a
-// hundred, and the last one.
+// hall holds the times from the first DISCOVER to the ACK when a whole site is powered on: the median, the
+// 99th percentile and the maximum.
 type hall struct{ P50, P99, Last time.Duration }
 
 func (h hall) String() string {
@@ -27,7 +27,8 @@ func (h hall) String() string {
 	return fmt.Sprintf("%.1f, %.1f, %.1f s", h.P50.Seconds(), h.P99.Seconds(), h.Last.Seconds())
 }
 
-// switchedOn measures a hall. Its clients send again as real ones do, after 4, 8 and 16 seconds.
+// switchedOn measures the power-on of a site. The clients retransmit as real clients do, after 4, 8 and 16
+// seconds.
 func switchedOn(ctx context.Context, b *bed) (h hall, err error) {
 	err = withClients(ctx, b, 2<<24, func(ctx context.Context, l *load.Load) error {
 		crowd := l.Add(load.Group{Clients: hallClients, Rate: hallClients, Plan: load.Plan{Silent: true}})

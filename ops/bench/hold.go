@@ -12,10 +12,10 @@ import (
 	"port67/ops/lab"
 )
 
-// hold holds one rate and tells what an exchange costs each node. Where that time goes it writes down
-// meanwhile, and what memory is taken for, in files of a folder for go tool pprof.
+// hold runs a constant rate, and prints the processor time per exchange for each node. It also writes CPU and
+// allocation profiles for go tool pprof to a folder.
 func hold(ctx context.Context, name string, b *bed, opts options) error {
-	if _, err := perfdhcp(ctx, b, opts.hold, opts); err != nil { // What is done once is not of interest.
+	if _, err := perfdhcp(ctx, b, opts.hold, opts); err != nil { // Warm up.
 		return err
 	}
 	before, err := cpuTimes(b.nodes)
@@ -79,7 +79,7 @@ func cpuTimes(nodes []*lab.Node) (all []time.Duration, err error) {
 	return all, nil
 }
 
-// profile writes NAME.cpu, of as long as a rate is held, NAME.allocs and NAME.metrics.
+// profile writes NAME.cpu, which covers the time for which a rate is held, and NAME.allocs and NAME.metrics.
 func profile(ctx context.Context, n *lab.Node, opts options) error {
 	for _, p := range []struct{ file, name string }{
 		{"cpu", fmt.Sprintf("profile?seconds=%d", int(opts.period/time.Second))}, {"allocs", "allocs"},

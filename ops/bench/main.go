@@ -1,10 +1,10 @@
-// Command bench measures how many DHCP exchanges a second this server carries, beside the servers of others and a
-// responder that does nothing but answer, all on this machine and one after the other. perfdhcp is the load:
-// distinct clients, relayed, one whole DISCOVER-OFFER-REQUEST-ACK each. For DHCPv6 these are routers, which ask for
-// an address and a prefix.
+// Command bench measures the DHCP exchanges per second of Port67, of other servers, and of a stateless
+// responder. All run on this machine, one after the other. perfdhcp generates the load: distinct relayed
+// clients, each with one complete DISCOVER-OFFER-REQUEST-ACK. The DHCPv6 clients are routers that request an
+// address and a prefix.
 //
-// It needs root, and Debian's kea-admin (perfdhcp). Servers that are not installed are left out. Every run is bounded in
-// time; nothing leaves the network namespaces that it makes.
+// The command needs root, and Debian's kea-admin (perfdhcp). Servers that are not installed are skipped.
+// Every run has a time limit, and no packet leaves the command's network namespaces.
 //
 // This package is a shell.
 package main
@@ -29,20 +29,20 @@ import (
 func main() {
 	opts := options{}
 	flag.DurationVar(&opts.period, "period", 5*time.Second, "how long one rate is held")
-	flag.IntVar(&opts.first, "first", 2000, "the first rate, in exchanges a second")
-	flag.IntVar(&opts.last, "last", 60000, "no rate above this one")
-	flag.IntVar(&opts.rounds, "rounds", 1, "how often every server is measured, in turn; medians are told")
+	flag.IntVar(&opts.first, "first", 2000, "the first rate, in exchanges per second")
+	flag.IntVar(&opts.last, "last", 60000, "the maximum rate")
+	flag.IntVar(&opts.rounds, "rounds", 1, "number of measurements per server; the median is reported")
 	flag.StringVar(&opts.only, "only", "",
 		"measure only servers whose name matches one of these regular expressions, as in ^one node$,Kea single")
 	flag.StringVar(&opts.page, "page", "", "write the table into this page, between its marks")
-	flag.StringVar(&opts.keep, "keep", "", "add what is found to this file, and tell all that it has")
+	flag.StringVar(&opts.keep, "keep", "", "add the results to this file, and report all results in it")
 	flag.IntVar(&opts.hold, "hold", 0, "only hold this rate, and write profiles of the nodes to the folder of -profiles")
-	flag.StringVar(&opts.profiles, "profiles", ".", "where profiles go: NODE.cpu and NODE.allocs")
-	flag.IntVar(&opts.leases, "leases", 0, "how many leases our clusters have before they are measured")
+	flag.StringVar(&opts.profiles, "profiles", ".", "folder for the profiles NODE.cpu and NODE.allocs")
+	flag.IntVar(&opts.leases, "leases", 0, "number of leases to import into Port67 before the measurement")
 	flag.StringVar(&opts.bin, "bin", "", "measure port67d and dhcpctl of this folder; empty: build them")
 	flag.BoolVar(&opts.rates, "rates", false, "look for the clean rate only")
 	flag.BoolVar(&opts.delays, "delays", false, "measure only how long clients wait, at equal rates")
-	flag.DurationVar(&opts.idle, "idle", 0, "measure only the processor time of our nodes without clients, for so long")
+	flag.DurationVar(&opts.idle, "idle", 0, "measure only the processor time of our nodes without clients, for this duration")
 	flag.BoolVar(&opts.verbose, "v", false, "print every run")
 	flag.Parse()
 	if err := run(context.Background(), opts); err != nil {
@@ -70,7 +70,7 @@ type options struct {
 	profiles string
 }
 
-// wants says whether a subject is to be measured.
+// wants reports whether a subject is selected.
 func (o *options) wants(name string) bool {
 	for part := range strings.SplitSeq(o.only, ",") {
 		if matches, _ := regexp.MatchString(part, name); matches {
@@ -83,23 +83,23 @@ func (o *options) wants(name string) bool {
 // subject is one server, or one group of servers, that is measured alone.
 type subject struct {
 	name   string
-	commit string // what has happened to a lease when its ACK leaves
+	commit string // how a lease is stored when its ACK is sent
 	start  starterFunc
 	needs  string // a program that may be missing
-	waits  bool   // only its delays at equal rates are of interest
+	waits  bool   // only its delays at equal rates are measured
 }
 
 // starterFunc starts a subject.
 type starterFunc = func(ctx context.Context, opts options) (*bed, error)
 
-// bed is a running subject with a host beside it on which perfdhcp runs.
+// bed is a running subject, with a second host on which perfdhcp runs.
 type bed struct {
 	load   *lab.Host
-	six    bool       // it is DHCPv6 that is measured
-	addr   netip.Addr // of load
-	target []string   // what tells perfdhcp where to send
+	six    bool       // whether DHCPv6 is measured
+	addr   netip.Addr // the address of the load host
+	target []string   // the arguments that set perfdhcp's destination
 	lab    *lab.Lab
-	nodes  []*lab.Node // ours
+	nodes  []*lab.Node // the Port67 nodes
 	stop   func() error
 }
 
@@ -112,7 +112,7 @@ const (
 	dhcpd     = "ISC dhcpd"
 )
 
-// six is how the names of subjects begin that serve DHCPv6.
+// six is the name prefix of DHCPv6 subjects.
 const six = "DHCPv6: "
 
 func subjects() []subject {
@@ -157,7 +157,7 @@ func run(ctx context.Context, opts options) (err error) {
 				continue
 			}
 			if _, err := exec.LookPath(s.needs); s.needs != "" && err != nil {
-				fmt.Printf("%s: left out, for %s is not installed\n", s.name, s.needs)
+				fmt.Printf("%s: skipped, because %s is not installed\n", s.name, s.needs)
 				continue
 			}
 			f, err := measure(ctx, s, opts)
@@ -176,7 +176,7 @@ func run(ctx context.Context, opts options) (err error) {
 	return tell(found, opts)
 }
 
-// keep writes down what was found, if a file for that is named.
+// keep saves the results, if a file is given.
 func keep(found map[string][]figures, file string) error {
 	if file == "" {
 		return nil
@@ -188,7 +188,7 @@ func keep(found map[string][]figures, file string) error {
 	return os.WriteFile(file, text, 0o644)
 }
 
-// kept reads what earlier runs have found, if a file for that is named.
+// kept reads the results of earlier runs, if a file is given.
 func kept(file string) (map[string][]figures, error) {
 	found := map[string][]figures{}
 	if file == "" {
@@ -207,8 +207,9 @@ func kept(file string) (map[string][]figures, error) {
 	return found, err
 }
 
-// widenSockets gives new sockets room for 4 MiB. perfdhcp asks for none, sends and receives in one thread, and
-// would lose answers that come while it waits for a processor. What it loses would count as the server's.
+// widenSockets sets the default socket buffer to 4 MiB. perfdhcp does not set a buffer size, and sends and
+// receives in one thread. So it would drop the answers that arrive while it waits for a processor, and these
+// losses would be blamed on the server.
 func widenSockets() (restore func() error, err error) {
 	const file = "/proc/sys/net/core/rmem_default"
 	before, err := os.ReadFile(file)
@@ -251,14 +252,14 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	return f, errors.Join(err, b.stop())
 }
 
-// waiting finds how long clients wait on a usual day, and when a hall is switched on.
+// waiting measures the delays in normal operation, and when a whole site is powered on.
 func waiting(ctx context.Context, s subject, b *bed, opts options) (f figures, err error) {
 	if f.Equal, err = atEqualRates(ctx, s.name, b, opts); err != nil || strings.HasPrefix(s.name, blind) {
 		return f, err
 	}
 	f.Hall, err = switchedOn(ctx, b)
 	if opts.verbose && f.Hall.Last > 0 {
-		fmt.Printf("%-26s a hall: %v\n", s.name, f.Hall)
+		fmt.Printf("%-26s power-on: %v\n", s.name, f.Hall)
 	}
 	return f, err
 }

@@ -10,8 +10,8 @@ import (
 	"port67/ops/lab"
 )
 
-// starter returns a starter of servers that are not ours, so many of them, for one protocol. The load goes to the
-// first.
+// starter returns a function that starts count instances of another server, for one protocol. The load goes
+// to the first instance.
 func starter(count int, six bool, start func(context.Context, *lab.Node, other) error,
 ) starterFunc {
 	return func(ctx context.Context, _ options) (*bed, error) {
@@ -36,16 +36,17 @@ func starter(count int, six bool, start func(context.Context, *lab.Node, other) 
 	}
 }
 
-// other is how a server is started that is not ours.
+// other holds the options for starting another server.
 type other struct {
 	six  bool
-	pair bool // the other server gets every lease, too
+	pair bool // the partner server also gets every lease
 }
 
 // startDhcpd starts ISC dhcpd, which syncs its lease file before each ACK.
 func startDhcpd(_ context.Context, n *lab.Node, o other) error {
 	conf, leases := filepath.Join(n.Dir, "dhcpd.conf"), filepath.Join(n.Dir, "dhcpd.leases")
-	// It makes a record of each IPv4 address when it starts, so the pool is smaller than those of the others.
+	// dhcpd allocates a record for each IPv4 address at startup, so its pool is smaller than the other
+	// servers' pools.
 	protocol, subnet := "-4", "ping-check false; subnet 10.64.0.0 netmask 255.192.0.0 { range 10.80.0.0 10.80.255.250; }"
 	if o.six {
 		protocol, subnet = "-6", "subnet6 2001:db8:67::/64 { range6 2001:db8:67:0:1::/80; "+
@@ -59,8 +60,8 @@ func startDhcpd(_ context.Context, n *lab.Node, o other) error {
 	return err
 }
 
-// startKea starts Kea with a lease file, as Debian's default has it. Of a pair the first is active, and the second a
-// standby that gets every lease before the client gets its ACK.
+// startKea starts Kea with a lease file, as in Debian's default configuration. In a pair, the first server is
+// active, and the second is a standby that gets every lease before the client gets its ACK.
 func startKea(_ context.Context, n *lab.Node, o other) error {
 	dir := filepath.Join(n.Dir, "kea")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -76,11 +77,11 @@ func startKea(_ context.Context, n *lab.Node, o other) error {
 	}
 	version, listens := 4, "eth0"
 	subnet := `{"id": 1, "subnet": "10.64.0.0/10", "pools": [{"pool": "10.80.0.0-10.127.255.250"}]}`
-	if o.six { // It hears what is sent to an address of its own only if that is named.
+	if o.six { // Kea receives unicasts only on addresses that its configuration lists.
 		version, listens = 6, "eth0/"+addr6(n).String()
 		subnet = `{"id": 1, "subnet": "2001:db8:67::/64", "pools": [{"pool": "2001:db8:67:0:1::/80"}],
 "pd-pools": [{"prefix": "3fff:800::", "prefix-len": 24, "delegated-len": 56}]}`
-		hooks += `"server-id": {"type": "LL", "persist": false},` // Else it wants a folder for its DUID.
+		hooks += `"server-id": {"type": "LL", "persist": false},` // Otherwise Kea needs a folder for its DUID.
 	}
 	text := fmt.Sprintf(`{"Dhcp%[1]d": {
 "interfaces-config": {"interfaces": ["%[2]s"]},
@@ -100,8 +101,8 @@ func startKea(_ context.Context, n *lab.Node, o other) error {
 	return err
 }
 
-// haHooks is the part of Kea's configuration that makes two servers a hot-standby pair. Timeouts are Kea's
-// defaults; HTTP runs on threads of its own, the fastest way this release has.
+// haHooks returns the part of Kea's configuration that makes two servers a hot-standby pair. Timeouts are
+// Kea's defaults. HTTP runs on dedicated threads, which is the fastest mode of this release.
 func haHooks(name string) (string, error) {
 	found, err := filepath.Glob("/usr/lib/*/kea/hooks/libdhcp_ha.so")
 	if err != nil || len(found) == 0 {

@@ -12,29 +12,29 @@ import (
 	"time"
 )
 
-// figures are what was found of a subject. Rates are exchanges that were completed in a second.
+// figures are the results for a subject. Rates are completed exchanges per second.
 type figures struct {
 	Clean, Peak, Twice int
 	Offer, Ack         delays
 	Failover           time.Duration
-	Renewals           int // clean
+	Renewals           int // the clean rate
 	Renewal            delays
 	Equal              []wait // for each of equalRates
 	Hall               hall
 }
 
-// one is what came of one rate.
+// one is the result of a run at one rate.
 type one struct {
-	completed  int     // exchanges in a second
+	completed  int     // exchanges per second
 	offerDrops float64 // percent
 	ackDrops   float64
 	offer, ack []time.Duration // delays
-	acked      []time.Duration // when ACKs came
+	acked      []time.Duration // the arrival times of the ACKs
 	clients    int             // that have sent a message; only if all messages were captured
 	whole      []time.Duration // from the first message of a client to its ACK; likewise
 }
 
-// String is what -v prints.
+// String returns the line that -v prints.
 func (o one) String() string {
 	text := fmt.Sprintf("%6d/s, drops %.2f %% and %.2f %%", o.completed, o.offerDrops, o.ackDrops)
 	if len(o.ack) > 0 {
@@ -46,9 +46,9 @@ func (o one) String() string {
 // cleanDrops is the share of unanswered messages that still counts as clean, in percent.
 const cleanDrops = 0.1
 
-// ramp raises the rate until clearly less is completed than is asked for: the server has no more to give, or
-// perfdhcp. If not even the first rate is clean, it goes down. Between the highest clean rate and the lowest that is
-// not it looks twice in the middle.
+// ramp raises the rate until the completed rate is clearly below the requested rate, which means that the
+// server or perfdhcp is saturated. If even the first rate is not clean, ramp lowers the rate. Finally it
+// bisects twice between the highest clean rate and the lowest rate that is not clean.
 func ramp(name string, first int, opts options, hold func(rate int) (one, error)) (figures, error) {
 	var f figures
 	try := func(rate int) (clean bool, o one, err error) {
@@ -110,7 +110,7 @@ func ramp(name string, first int, opts options, hold func(rate int) (one, error)
 	return f, nil
 }
 
-// beyond looks at half the clean rate for the delays, and at twice of it for what is left under overload.
+// beyond measures the delays at half the clean rate, and the throughput at twice the clean rate.
 func beyond(ctx context.Context, name string, b *bed, opts options, f *figures) error {
 	half, err := sampled(b, func() (one, error) { return perfdhcp(ctx, b, f.Clean/2, opts) })
 	if err != nil {
@@ -125,7 +125,7 @@ func beyond(ctx context.Context, name string, b *bed, opts options, f *figures) 
 	}
 	f.Offer, f.Ack, f.Twice = delaysOf(half.offer), delaysOf(half.ack), twice.completed
 	err = renewing(ctx, name, b, opts, f)
-	if err == nil && len(b.nodes) > 1 { // Last: a node is dead afterwards.
+	if err == nil && len(b.nodes) > 1 { // This comes last, because it kills a node.
 		f.Failover, err = failover(ctx, b, f.Clean*8/10)
 	}
 	if opts.verbose {
@@ -134,8 +134,8 @@ func beyond(ctx context.Context, name string, b *bed, opts options, f *figures) 
 	return err
 }
 
-// failover kills the leader under a load that goes to another node, and returns the longest time in which no client
-// was given an address.
+// failover kills the leader under a load that goes to another node, and returns the longest time in which no
+// client got an address.
 func failover(ctx context.Context, b *bed, rate int) (time.Duration, error) {
 	const leader = 2
 	if _, err := b.lab.Ctl(ctx, 1, "cluster", "transfer", b.lab.Node(leader).Name); err != nil {
@@ -159,14 +159,14 @@ func failover(ctx context.Context, b *bed, rate int) (time.Duration, error) {
 	return pause, <-killed
 }
 
-// perfdhcp holds one rate for a while.
+// perfdhcp runs one rate for a while.
 func perfdhcp(ctx context.Context, b *bed, rate int, opts options) (one, error) {
 	return hit(ctx, b, opts.period, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(1<<22), "-W", "1000000",
 		"-p", strconv.Itoa(int(opts.period.Seconds())))
 }
 
-// hit runs perfdhcp once. Its exit status 3 says that some exchanges were not completed, which is what we want to
-// know and no error.
+// hit runs perfdhcp once. Exit status 3 means that some exchanges were not completed, which is a result and
+// not an error.
 func hit(ctx context.Context, b *bed, period time.Duration, wanted ...string) (one, error) {
 	args := b.arguments(wanted...)
 	out, err := b.load.Exec(ctx, "perfdhcp", args...)
@@ -182,8 +182,8 @@ var (
 	dropsPattern = regexp.MustCompile(`drops ratio: ([0-9.]+) %`)
 )
 
-// parse reads perfdhcp's report: the figures of DISCOVER-OFFER come before those of REQUEST-ACK. Its own rate
-// counts the wait for the last answers as time of the test; ours does not.
+// parse reads perfdhcp's report, in which the figures of DISCOVER-OFFER come before those of REQUEST-ACK.
+// parse computes the rate itself, because perfdhcp includes the wait for the last answers in the test time.
 func parse(out string, period time.Duration) (one, error) {
 	got := gotPattern.FindAllStringSubmatch(out, -1)
 	drops := dropsPattern.FindAllStringSubmatch(out, -1)

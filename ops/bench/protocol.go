@@ -9,11 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// arguments returns the arguments of perfdhcp for what is wanted of clients that no earlier run had. Those of
-// DHCPv6 are routers, of which each wants an address and a prefix, behind a relay agent at the host's address.
+// arguments returns perfdhcp's arguments: those in wanted, and those for clients that no earlier run has
+// used. DHCPv6 clients are routers that each request an address and a prefix, behind a relay agent at the
+// host's address.
 func (b *bed) arguments(wanted ...string) []string {
 	runs++
-	args := []string{"-b", fmt.Sprintf("mac=02:%02x:00:00:00:00", runs%256)} // Those of DUIDs are made of it.
+	args := []string{"-b", fmt.Sprintf("mac=02:%02x:00:00:00:00", runs%256)} // DUIDs are derived from it.
 	if b.six {
 		args = append(args, "-6", "-e", "address-and-prefix", "-A", "1", "-l", b.addr.String())
 	} else {
@@ -25,7 +26,7 @@ func (b *bed) arguments(wanted ...string) []string {
 // runs counts the runs of perfdhcp, so that every run has clients of its own.
 var runs int
 
-// what is a message in the course of an exchange.
+// what is the role of a message in an exchange.
 type what int
 
 const (
@@ -35,10 +36,10 @@ const (
 	confirms      // ACK, REPLY
 )
 
-// format is what a sample has to know of a protocol.
+// format describes a protocol for sampling.
 type format struct {
 	filter []bpf.Instruction
-	size   int // how much is kept of each message, headers of IP and UDP included
+	size   int // the captured length of each message, including the IP and UDP headers
 	client int // offset of the last four octets of the identifier in a message of a client
 	read   func(b []byte) (xid uint32, is what)
 }
@@ -56,13 +57,13 @@ func formatOf(six, sparse bool) format {
 	return format{filter4(mask), size4, atDHCP + 28 + 2, read4}
 }
 
-// Places in a packet, from the IP header on.
+// Offsets in a packet, from the start of the IP header.
 const (
-	atDHCP  = 20 + 8 // behind the headers of IPv4 and UDP
+	atDHCP  = 20 + 8 // after the IPv4 and UDP headers
 	size4   = atDHCP + atOptions + 3
-	atRelay = 40 + 8 // behind those of IPv6
-	// atRelayed is the client's message in that of a relay agent: behind 34 octets and the head of option 9 (RFC 9915
-	// §9). The relay agents of perfdhcp send no other option, and so get none.
+	atRelay = 40 + 8 // after the IPv6 and UDP headers
+	// atRelayed is the offset of the client's message in a relay message: after 34 octets and the header of
+	// option 9 (RFC 9915 §9). perfdhcp's relay agents send no other option, and so get none back.
 	atRelayed = atRelay + 34 + 4
 	size6     = atRelayed + 4 + 4 + 14 // The first option of perfdhcp is a DUID of 14 octets.
 )
@@ -99,7 +100,7 @@ func filter4(mask uint32) []bpf.Instruction {
 	return []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 9, Size: 1},
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.IPPROTO_UDP, SkipTrue: 8},
-		bpf.LoadMemShift{Off: 0}, // the length of that header
+		bpf.LoadMemShift{Off: 0}, // the length of the IP header
 		bpf.LoadIndirect{Off: 0, Size: 2},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: 67, SkipTrue: 2},
 		bpf.LoadIndirect{Off: 2, Size: 2},
@@ -111,8 +112,9 @@ func filter4(mask uint32) []bpf.Instruction {
 	}
 }
 
-// filter6 is the same for IPv6 and port 547. A relay agent sends and hears at that port. The last bit of the
-// transaction id may be set: perfdhcp counts up by one for each SOLICIT and each REQUEST, often by turns.
+// filter6 is like filter4, but for IPv6 and port 547, which a relay agent uses in both directions. The last
+// bit of the transaction ID may be set, because perfdhcp increments the ID for each SOLICIT and each REQUEST,
+// which often alternate.
 func filter6(mask uint32) []bpf.Instruction {
 	return []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 0, Size: 1},

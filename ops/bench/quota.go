@@ -94,7 +94,7 @@ func capacity(ctx context.Context, name string, b *bed, opts options) (int, erro
 		if opts.verbose {
 			fmt.Printf("%-26s rate %6d: %s; %d of %d in time\n", name, rate, o, served, o.clients)
 		}
-		// perfdhcp sends less than it is asked to if it lacks processor time.
+		// perfdhcp sends less than the requested rate if it lacks processor time.
 		if sent := rate * int(opts.period/time.Second); 100*served >= 99*o.clients && 100*o.clients >= 97*sent {
 			low = rate
 		} else {

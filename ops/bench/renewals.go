@@ -9,8 +9,9 @@ import (
 	"port67/ops/load"
 )
 
-// withClients calls do with clients of our own, numbered from first: perfdhcp cannot renew without binding as many new
-// ones, and loses answers when very many come at once. It does nothing for DHCPv6, which these clients do not speak.
+// withClients calls do with clients of package load, numbered from first. perfdhcp is unsuitable, because it
+// cannot renew without binding as many new clients, and loses answers when very many arrive at once.
+// withClients does nothing for DHCPv6, which package load does not support.
 func withClients(ctx context.Context, b *bed, first int, do func(context.Context, *load.Load) error) (err error) {
 	if b.six {
 		return nil
@@ -18,7 +19,7 @@ func withClients(ctx context.Context, b *bed, first int, do func(context.Context
 	var servers []netip.Addr
 	if server, err := netip.ParseAddr(b.target[0]); err == nil {
 		servers = append(servers, server)
-	} else { // It is an interface to send on, to all.
+	} else { // The target is an interface for broadcasts.
 		for _, n := range b.nodes {
 			servers = append(servers, netip.MustParseAddr(n.Addr))
 		}
@@ -40,7 +41,7 @@ func withClients(ctx context.Context, b *bed, first int, do func(context.Context
 	return do(ctx, l)
 }
 
-// renewing finds the clean rate of renewals, and their delays at half of it.
+// renewing measures the clean rate of renewals, and their delays at half that rate.
 func renewing(ctx context.Context, name string, b *bed, opts options, f *figures) error {
 	return withClients(ctx, b, 1<<24, func(ctx context.Context, l *load.Load) error {
 		clients := 6 * f.Clean
@@ -49,7 +50,7 @@ func renewing(ctx context.Context, name string, b *bed, opts options, f *figures
 		defer stop()
 		err := crowd.WaitBound(within, clients)
 		if within.Err() != nil && ctx.Err() == nil {
-			return nil // It cannot have so many.
+			return nil // The server cannot bind enough clients.
 		}
 		if err != nil {
 			return err
@@ -65,7 +66,7 @@ func renewing(ctx context.Context, name string, b *bed, opts options, f *figures
 	})
 }
 
-// renew has all clients of a crowd renew once at a rate, and waits a second for the last answers.
+// renew makes all clients of a crowd renew once at the given rate, and waits a second for the last answers.
 func renew(ctx context.Context, c *load.Crowd, rate int) (one, error) {
 	before := c.Report()
 	c.Renew(rate)

@@ -10,7 +10,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// The marks in a page between which the table stands.
+// The markers that enclose the tables in a page.
 const (
 	pageBegin = "<!-- measured: begin -->\n"
 	pageEnd   = "<!-- measured: end -->\n"
@@ -25,7 +25,7 @@ Power-on: how long clients wait when 50,000 of them are switched on within one s
 50,000 clients wait that are switched on within a second: half of them, all but one in a hundred, and the last one.
 `
 
-// tell prints what was found, and writes it into a page if one is named.
+// tell prints the results, and also writes them into a page if one is given.
 func tell(found map[string][]figures, opts options) error {
 	var tables []table.Writer
 	for _, dhcp6 := range []bool{false, true} {
@@ -61,7 +61,7 @@ func tell(found map[string][]figures, opts options) error {
 	return os.WriteFile(opts.page, []byte(text+legend+pageEnd+after), 0o644)
 }
 
-// rates compares exchanges a second, if they were measured.
+// rates returns the table of exchanges per second, if they were measured.
 func rates(found map[string][]figures, dhcp6 bool) table.Writer {
 	others, prefix, answer := []string{keaSingle, keaPair, dhcpd, blind}, "", "ACK"
 	if dhcp6 {
@@ -86,7 +86,7 @@ func rates(found map[string][]figures, dhcp6 bool) table.Writer {
 	return t
 }
 
-// moments tells how long clients wait, from day to day and when something happens to all of them.
+// moments returns the table of delays at half the clean rate, renewals and failover.
 func moments(found map[string][]figures, dhcp6 bool) table.Writer {
 	offer, answer := "OFFER", "ACK"
 	if dhcp6 {
@@ -113,7 +113,7 @@ func each(found map[string][]figures, dhcp6 bool, do func(subject, figures)) {
 	}
 }
 
-// orNone returns a figure that was measured, else a dash.
+// orNone returns the figure if it was measured, and otherwise a dash.
 func orNone(measured bool, figure any) any {
 	if !measured {
 		return "-"
@@ -138,10 +138,10 @@ func median(fs []figures) figures {
 	return fs[len(fs)/2]
 }
 
-// delays are how long answers took.
+// delays are the median and the 99th percentile of response times.
 type delays struct{ P50, P99 time.Duration }
 
-// String returns both in milliseconds.
+// String returns both values in milliseconds.
 func (d delays) String() string {
 	return fmt.Sprintf("%.2f, %.1f ms", d.P50.Seconds()*1000, d.P99.Seconds()*1000)
 }

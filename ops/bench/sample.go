@@ -10,24 +10,25 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sample is the messages of one in sixteen exchanges as they pass the interfaces of a host, with the time
-// at which the kernel saw each. perfdhcp can tell delays too, but counts its own, and keeps all messages
-// for it, which takes as much processor time as sending them: the server has less.
+// sample captures the messages of one exchange in sixteen on the interfaces of a host, with kernel
+// timestamps. perfdhcp can also measure delays, but it includes its own delays. It also has to keep all
+// messages, which takes as much processor time as sending them, at the server's expense.
 type sample struct {
 	format
 	fd int
 }
 
-// sampleRoom is for all messages of a sample: they are read in the end, so that nobody is woken for them
-// while a server is measured.
+// sampleRoom is the buffer size for all messages of a sample. They are read only at the end, so that no
+// process is woken for them during a measurement.
 const sampleRoom = 256 << 20
 
-// sampled begins a sample beside a server, runs a load, and adds to what came of it what the sample has.
+// sampled calls run while it takes a sample, and adds the sample's delays to the result.
 func sampled(b *bed, run func() (one, error)) (one, error) {
 	return observed(b, formatOf(b.six, true), run)
 }
 
-// captured is sampled with all messages. It needs more processor time, so it suits only low rates.
+// captured is like sampled, but captures all messages. It needs more processor time, so it suits only low
+// rates.
 func captured(b *bed, run func() (one, error)) (one, error) {
 	return observed(b, formatOf(b.six, false), run)
 }
@@ -66,14 +67,14 @@ func (s *sample) open() error {
 	return nil
 }
 
-// question is a message of a client that has no answer yet.
+// question is a client's message that has no answer yet.
 type question struct {
 	at     time.Duration
 	client uint32
 }
 
-// tell writes down when ACKs came, and how long the first answer to each DISCOVER and REQUEST took; likewise
-// for DHCPv6.
+// tell records the arrival times of ACKs, and the delay of the first answer to each DISCOVER and REQUEST.
+// DHCPv6 is handled in the same way.
 func (s *sample) tell(into *one) error {
 	asked := map[uint32]question{}
 	first := map[uint32]time.Duration{} // by client
@@ -117,7 +118,7 @@ func (s *sample) tell(into *one) error {
 	}
 }
 
-// stampOf returns the time that the kernel tells with a message.
+// stampOf returns the kernel's timestamp of a message.
 func stampOf(oob []byte) (time.Duration, error) {
 	told, err := unix.ParseSocketControlMessage(oob)
 	if err != nil {
@@ -129,5 +130,5 @@ func stampOf(oob []byte) (time.Duration, error) {
 				time.Duration(binary.NativeEndian.Uint64(m.Data[8:])), nil
 		}
 	}
-	return 0, errors.New("a message without its time")
+	return 0, errors.New("a message has no timestamp")
 }

@@ -25,25 +25,25 @@ subnets:
       - range: 16.0.0.16-16.255.255.250
 `
 
-// config6 has IPv6 beside it.
+// config6 adds an IPv6 subnet to config.
 const config6 = config + `  - prefix: 2001:db8:67::/64
     pools:
       - {range: "2001:db8:67::/64", limit: 100000000}
       - {range: "` + prefixes6 + `", length: 56}
 `
 
-// prefixes6 is where every server of DHCPv6 has the prefixes from that it delegates.
+// prefixes6 is the pool from which every DHCPv6 server delegates prefixes.
 const prefixes6 = "3fff:800::/24"
 
-// aim returns perfdhcp's arguments that say where it sends to from a host.
+// aim returns the arguments that set perfdhcp's destination on a host.
 type aim func(ctx context.Context, l *lab.Lab, from *lab.Host) ([]string, error)
 
-// toOne is a relay agent that knows one server.
+// toOne simulates a relay agent that sends to one server.
 func toOne(_ context.Context, l *lab.Lab, _ *lab.Host) ([]string, error) {
 	return []string{l.Node(1).Addr}, nil
 }
 
-// toOne6 is the same for DHCPv6.
+// toOne6 is like toOne, but for DHCPv6.
 func toOne6(_ context.Context, l *lab.Lab, _ *lab.Host) ([]string, error) {
 	return []string{addr6(l.Node(1)).String()}, nil
 }
@@ -51,14 +51,14 @@ func toOne6(_ context.Context, l *lab.Lab, _ *lab.Host) ([]string, error) {
 // addr6 returns the IPv6 address of a node.
 func addr6(n *lab.Node) netip.Addr { return beside(netip.MustParseAddr(n.Addr)) }
 
-// beside returns the IPv6 address that a host of a lab has beside an IPv4 address.
+// beside returns the IPv6 address that corresponds to the IPv4 address of a lab host.
 func beside(a netip.Addr) netip.Addr {
 	four := a.As4()
 	return netip.MustParseAddr(fmt.Sprintf("2001:db8:%d::%d", four[1], four[3]))
 }
 
-// spread is a relay agent that knows one address, behind which the network chooses a node for each client: here by
-// the client's hardware address, 28 octets behind a UDP header of 8.
+// spread simulates a relay agent that sends to one address, behind which the network chooses a node for each
+// client. The choice depends on the client's hardware address, at offset 28 after the 8-octet UDP header.
 func spread(ctx context.Context, l *lab.Lab, from *lab.Host) ([]string, error) {
 	const service = "10.67.0.99"
 	var nodes []string
@@ -72,22 +72,22 @@ func spread(ctx context.Context, l *lab.Lab, from *lab.Host) ([]string, error) {
 	return []string{service}, err
 }
 
-// broadcast sends everything to everybody.
+// broadcast sends every message to all nodes.
 func broadcast(context.Context, *lab.Lab, *lab.Host) ([]string, error) {
 	return []string{"-l", "eth0", "all"}, nil
 }
 
-// multicast is a relay agent of DHCPv6 that sends to all servers (RFC 9915 §7.1).
+// multicast simulates a DHCPv6 relay agent that sends to all servers (RFC 9915 §7.1).
 func multicast(context.Context, *lab.Lab, *lab.Host) ([]string, error) {
 	return []string{"ff05::1:3"}, nil
 }
 
-// startCluster returns a starter of so many of our nodes.
+// startCluster returns a function that starts a Port67 cluster with that number of nodes.
 func startCluster(nodes int, aim aim) starterFunc {
 	return startNodes(lab.Options{Nodes: nodes, Config: config, LogLevel: "warn"}, aim)
 }
 
-// startCluster6 is the same for DHCPv6.
+// startCluster6 is like startCluster, but for DHCPv6.
 func startCluster6(nodes int, aim aim) starterFunc {
 	return startNodes(lab.Options{Nodes: nodes, Config: config6, LogLevel: "warn", IPv6: true}, aim)
 }
@@ -113,7 +113,7 @@ func startNodes(o lab.Options, aim aim) starterFunc {
 	}
 }
 
-// fill books so many addresses, as a migration from Kea does.
+// fill imports that number of leases, as a migration from Kea does.
 func fill(ctx context.Context, l *lab.Lab, leases int) error {
 	if leases == 0 {
 		return nil
@@ -139,7 +139,7 @@ func fill(ctx context.Context, l *lab.Lab, leases int) error {
 	return err
 }
 
-// newBed puts the load beside a lab. perfdhcp plays a relay agent from the address of its host.
+// newBed adds a load host to a lab. perfdhcp acts as a relay agent with the address of that host.
 func newBed(ctx context.Context, l *lab.Lab, six bool, aim aim) (*bed, error) {
 	b := &bed{lab: l, addr: netip.AddrFrom4([4]byte{10, 67, 0, 100}), six: six, stop: l.Close}
 	var err error

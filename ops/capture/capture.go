@@ -1,8 +1,8 @@
-// Package capture writes DHCP messages that nodes have heard and sent as a capture file in pcapng format, for
-// Wireshark and its like.
+// Package capture writes the DHCP messages that nodes have received and sent to a pcapng file, for Wireshark
+// and similar tools.
 //
-// A node has UDP datagrams, not frames: the IPv4 and UDP headers in the file are made anew from the addresses
-// and ports, with checksums. What else is known of a message stands in comments.
+// A node sees UDP datagrams, not frames. So the IP and UDP headers in the file are rebuilt from the addresses
+// and ports, with checksums. Other information about a message is stored in packet comments.
 //
 // This package is a codec.
 package capture
@@ -28,17 +28,18 @@ type Writer struct {
 	began      time.Time
 }
 
-// Source is an interface of a node; without a name, that of messages for which the routing table chose one.
+// Source is an interface of a node. The interface name is empty for messages that were sent by the routing
+// table.
 type Source struct{ Node, Interface string }
 
-// stream is what was captured of a source.
+// stream is the state of the capture of one source.
 type stream struct {
 	Source
 	last              time.Time
 	received, dropped uint64
 }
 
-// NewWriter begins a file. Sources are those that are known now; there may come more.
+// NewWriter starts a file with the sources that are known so far. More sources can appear later.
 func NewWriter(w io.Writer, program string, sources []Source, began time.Time) (*Writer, error) {
 	out := &Writer{to: w, began: began}
 	file := newBlock(blockSection).number(byteOrder).
@@ -52,7 +53,7 @@ func NewWriter(w io.Writer, program string, sources []Source, began time.Time) (
 	return out, err
 }
 
-// describe returns a new interface as it stands in the file.
+// describe returns the block that describes a new interface.
 func (w *Writer) describe(s Source) []byte {
 	w.interfaces = append(w.interfaces, &stream{Source: s})
 	return newBlock(blockInterface).number(linkRaw).number(0). // packets of any length
@@ -73,7 +74,7 @@ func (w *Writer) Write(node string, m *adminv1.CapturedMessage) error {
 		i, blocks = len(w.interfaces), w.describe(source)
 	}
 	s := w.interfaces[i]
-	before := s.dropped // More than m knows of, if a Queue has put m behind a message that came later.
+	before := s.dropped // This can exceed the count in m, if a Queue has reordered the messages.
 	s.dropped = max(before, m.GetDropped())
 	s.received++
 	s.last = m.GetTime().AsTime()
@@ -91,8 +92,8 @@ func (w *Writer) Write(node string, m *adminv1.CapturedMessage) error {
 	return err
 }
 
-// Close ends the file with how many messages each interface had, and how many of them are missing. It does
-// not close what the file is written to.
+// Close ends the file with the numbers of captured and dropped messages for each interface. It does not close
+// the underlying writer.
 func (w *Writer) Close() error {
 	var blocks []byte
 	for i, s := range w.interfaces {
@@ -104,7 +105,7 @@ func (w *Writer) Close() error {
 	return err
 }
 
-// packetOf returns the packet that a message travelled in, of IPv4 or IPv6.
+// packetOf rebuilds the IPv4 or IPv6 packet that carried a message.
 func packetOf(m *adminv1.CapturedMessage) ([]byte, error) {
 	src, err := netip.ParseAddrPort(m.GetSource())
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// What is written is read again, with the library's reader: headers, times, comments, what is missing.
+// The library's reader reads back the headers, times, comments and drop counts.
 func TestWriter(t *testing.T) {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 123456789, time.UTC)
 	var file bytes.Buffer
@@ -99,7 +99,7 @@ func TestWriter(t *testing.T) {
 	}
 }
 
-// Messages that were put in the order of time may know of fewer that were dropped than those before them.
+// After messages are sorted by time, a message may have a lower drop count than its predecessor.
 func TestWriter_DroppedOutOfOrder(t *testing.T) {
 	var file bytes.Buffer
 	w, err := NewWriter(&file, "test", []Source{{"n1", "eth0"}}, time.Now())
@@ -139,7 +139,7 @@ func TestWriter_NoInterfaceYet(t *testing.T) {
 	}
 }
 
-// What a node tells late stands where it belongs, if it is not too late; nothing is lost.
+// A message that a node reports late is sorted into place, unless it is too late. No message is lost.
 func TestQueue(t *testing.T) {
 	began := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	after := func(s int) time.Time { return began.Add(time.Duration(s) * time.Second) }

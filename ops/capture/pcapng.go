@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The blocks and options of a pcapng file that are written here (draft-ietf-opsawg-pcapng). Everything is
-// little-endian, and ends at a multiple of four octets.
+// The pcapng blocks and options that this package writes (draft-ietf-opsawg-pcapng). All are little-endian,
+// and padded to a multiple of four octets.
 const (
 	blockSection    = 0x0A0D0D0A
 	blockInterface  = 1
@@ -14,7 +14,8 @@ const (
 	blockPacket     = 6
 
 	byteOrder = 0x1A2B3C4D
-	// linkRaw is packets of IPv4 and IPv6 without anything before them; the first octet tells which it is.
+	// linkRaw is the link type for IPv4 and IPv6 packets without a link-layer header. The first octet has the
+	// IP version.
 	linkRaw = 101
 
 	optionEnd         = 0
@@ -37,7 +38,7 @@ const (
 type block struct{ b []byte }
 
 func newBlock(kind uint32) *block {
-	return new(block).number(kind).number(0) // Its length follows when it is known.
+	return new(block).number(kind).number(0) // The length is filled in later.
 }
 
 func (k *block) number(n uint32) *block {
@@ -74,7 +75,7 @@ func (k *block) time(code uint16, t time.Time) *block {
 	return k.option(code, new(block).moment(t).b)
 }
 
-// whole returns the finished block: its length stands at both ends.
+// whole returns the finished block, with its length at both ends.
 func (k *block) whole() []byte {
 	length := uint32(len(k.b) + 8) // with optionEnd and the length
 	binary.LittleEndian.PutUint32(k.b[4:], length)

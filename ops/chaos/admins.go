@@ -19,17 +19,16 @@ import (
 
 const (
 	adminsMax = 3
-	// behindMax is how many changes may be made that the record has not seen; the cluster remembers 32
+	// behindMax is the maximum number of changes that may be missing from record. The cluster remembers 32
 	// revisions.
 	behindMax = 12
 )
 
-// admins are administrators who change and read the configuration, each at any node, all at once. What they
-// were told must be as if one had come after the other.
+// admins are administrators who concurrently change and read the configuration, at any node. Their results
+// must be linearizable.
 //
-// Every change carries a comment of its own. The revisions that the cluster remembers are written down
-// while they are there, so that it is known in the end of every change whether it was made, also if its
-// administrator was never told.
+// Every change has a unique comment, and the revisions are recorded while the cluster still remembers them.
+// So at the end it is known for every change whether it took effect, even if its administrator got no answer.
 type admins struct {
 	*eventLog
 	members []*member
@@ -38,11 +37,11 @@ type admins struct {
 	mu      sync.Mutex
 	history []porcupine.Operation
 	open    map[string]bool   // changes that were not answered, by comment
-	undone  map[string]string // changes of which was said that they were not made, by comment, and what was said
+	undone  map[string]string // changes that were reported as not made, with the error, by comment
 	record  map[uint64]string // comments by revision
 	texts   map[uint64]content
-	newest  uint64 // revision that anybody was told of
-	seen    uint64 // newest in record
+	newest  uint64 // the newest revision in any answer
+	seen    uint64 // the newest revision in record
 	marks   int
 }
 
@@ -53,7 +52,7 @@ func newAdmins(d *eventLog, members []*member, seed uint64) *admins {
 	}
 }
 
-// start lets them work until stop is called.
+// start runs the administrators until stop is called.
 func (c *admins) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -77,7 +76,7 @@ func (c *admins) start(ctx context.Context) (stop func()) {
 	}
 }
 
-// write writes down the revisions that a node remembers.
+// write records the revisions that a node remembers.
 func (c *admins) write(ctx context.Context, m *member) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -97,7 +96,7 @@ func (c *admins) write(ctx context.Context, m *member) bool {
 	return true
 }
 
-// work is one call of an administrator.
+// work makes one call as an administrator.
 func (c *admins) work(ctx context.Context, admin int, dice *rand.Rand) {
 	m := c.members[dice.IntN(len(c.members))]
 	verbs := []verb{show, show, show, list, list, apply, apply, reserve, reserve, unbook, unbook, restore}
@@ -183,7 +182,7 @@ func (w request) say(ctx context.Context, m *member, comment string) (said answe
 	return said, err
 }
 
-// note writes a call down with what is known of it.
+// note records a call and its result.
 func (c *admins) note(op porcupine.Operation, err error) {
 	w, said, comment := op.Input.(request), op.Output.(answer), op.Metadata.(string)
 	reads := w.verb == show || w.verb == list
@@ -197,10 +196,10 @@ func (c *admins) note(op porcupine.Operation, err error) {
 			c.texts[said.revision] = said.content
 		}
 	case reads:
-		if code == codes.Unknown { // The text could not be read.
+		if code == codes.Unknown { // The text could not be parsed.
 			c.fail("API: %v", err)
 		}
-		return // Who was told nothing cannot be told anything wrong.
+		return // A call without an answer cannot have a wrong answer.
 	case reason == "REVISION" && w.expected != 0:
 		said.moved = true
 	case w.verb == reserve && code == codes.InvalidArgument, w.verb == unbook && code == codes.NotFound:
@@ -221,7 +220,7 @@ func (c *admins) note(op porcupine.Operation, err error) {
 	c.history = append(c.history, op)
 }
 
-// reasonOf is the reason that an error carries for programs.
+// reasonOf returns the machine-readable reason of an error.
 func reasonOf(err error) string {
 	for _, d := range status.Convert(err).Details() {
 		switch d := d.(type) {
@@ -234,7 +233,7 @@ func reasonOf(err error) string {
 	return ""
 }
 
-// verdict says whether all that the admins were told can have come one after the other.
+// verdict returns an error if the administrators' results are not linearizable.
 func (c *admins) verdict(ctx context.Context) error {
 	for !c.write(ctx, c.members[0]) {
 		if err := pass(ctx, time.Second); err != nil {
@@ -253,13 +252,13 @@ func (c *admins) verdict(ctx context.Context) error {
 		made[comment] = revision
 	}
 	if len(c.record) != int(c.seen) {
-		return fmt.Errorf("%d of %d revisions were seen; nothing can be said of the changes", len(c.record), c.seen)
+		return fmt.Errorf("%d of %d revisions were seen; the changes cannot be checked", len(c.record), c.seen)
 	}
 	var history []porcupine.Operation
 	for _, op := range c.history {
 		if comment := op.Metadata.(string); c.open[comment] {
 			if made[comment] == 0 {
-				continue // What was never made has left no trace.
+				continue // A change that did not take effect has no revision.
 			}
 			op.Output, op.Return = answer{revision: made[comment]}, int64(c.now())
 		}
@@ -274,7 +273,7 @@ func (c *admins) verdict(ctx context.Context) error {
 	return c.explain(model, info, result)
 }
 
-// explain says where no order can be found any more.
+// explain describes the point at which linearization fails.
 func (c *admins) explain(model porcupine.Model, info porcupine.LinearizationInfo,
 	result porcupine.CheckResult,
 ) error {
@@ -287,6 +286,6 @@ func (c *admins) explain(model porcupine.Model, info porcupine.LinearizationInfo
 		lines = append(lines, fmt.Sprintf("%d–%d admin %d: %s", op.Call/1e6, op.Return/1e6, op.ClientId,
 			model.DescribeOperation(op.Input, op.Output)))
 	}
-	return fmt.Errorf("API: no order of the calls explains what the admins were told (%v); about here:\n  %s",
+	return fmt.Errorf("API: the calls are not linearizable (%v); near these calls:\n  %s",
 		result, strings.Join(lines, "\n  "))
 }

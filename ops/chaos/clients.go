@@ -11,7 +11,7 @@ import (
 	"port67/ops/load"
 )
 
-// habits are those of clients that come and go, in turn.
+// habits are assigned in turn to the clients that come and go.
 var habits = []load.Habits{
 	{},
 	{Flickers: true},
@@ -26,9 +26,9 @@ var habits = []load.Habits{
 	{Flickers: true, Identity: load.AtFirst},
 }
 
-// startClients lets clients come: behind relay agents that send to all nodes, to one and to two of them, to
-// one after the other, and to all twice; and on a link with the servers, or with a relay agent if these are
-// in racks. stop ends them.
+// startClients starts the clients. Some are behind relay agents that send to all nodes, to one node, to two
+// nodes, to the nodes in turn, or twice to all nodes. Others are on the servers' link, or behind a relay
+// agent if the servers are in racks. stop stops them.
 func (s *experiment) startClients(ctx context.Context) (stop func() error, err error) {
 	host, err := s.AddLoad(ctx)
 	if err != nil {
@@ -78,9 +78,9 @@ func (s *experiment) startClients(ctx context.Context) (stop func() error, err e
 	}, nil
 }
 
-// populate adds the clients of DHCPv4.
+// populate adds the DHCPv4 clients.
 func (s *experiment) populate() {
-	// Those who stay, and the addresses of those who go are given to others as soon as may be.
+	// Some clients stay. The addresses of departing clients are reassigned as soon as possible.
 	plan := load.Plan{RenewAfter: 4 * time.Second}
 	with := func(p load.Plan, h load.Habits) load.Plan { p.Habits = h; return p }
 	s.stay = []*load.Crowd{
@@ -110,7 +110,7 @@ func (s *experiment) populate() {
 	}
 }
 
-// expired counts the leases that ran out for those who stay and whom all nodes hear.
+// expired counts the expired leases of permanent clients whose messages reach all nodes.
 func (s *experiment) expired() (n int) {
 	for _, c := range s.stay[:2] {
 		n += c.Report().Expired
@@ -118,12 +118,13 @@ func (s *experiment) expired() (n int) {
 	return n
 }
 
-// served waits until clients that come only now have their leases.
+// served starts new clients, and waits until they have leases.
 func (s *experiment) served(ctx context.Context) error {
 	for _, direct := range []bool{false, true} {
 		fresh := s.load.Add(load.Group{Clients: 6, Direct: direct, Plan: load.Plan{ReleaseAfter: 20 * time.Second}})
 		if err := lab.Poll(ctx, "new clients are bound", patience, func(context.Context) error {
-			// A write that hung when all was mended may end its node as late as now, and some clients have no other.
+			// A write that hung at the time of the repair may stop its node only now, and some clients reach
+			// no other node.
 			if err := s.reviveAll(); err != nil {
 				return err
 			}
@@ -138,7 +139,7 @@ func (s *experiment) served(ctx context.Context) error {
 	return s.crowd6.served(ctx)
 }
 
-// pauseSince returns the longest time since a moment in which no client heard an ACK.
+// pauseSince returns the longest time after from in which no client received an ACK.
 func (s *experiment) pauseSince(from time.Duration) time.Duration {
 	r := s.load.Report()
 	times := slices.Concat(r.Bindings, r.RenewalsAt)

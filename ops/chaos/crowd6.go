@@ -17,9 +17,9 @@ import (
 	"port67/ops/lab"
 )
 
-// crowd6 is hosts and routers that speak DHCPv6, on the servers' link and behind relay agents, through
-// another codec than the servers. Those that stay keep what they have. The others release, decline, reboot
-// and vanish, and come back or are replaced.
+// crowd6 simulates DHCPv6 hosts and routers, on the servers' link and behind relay agents, with another codec
+// than the servers use. Permanent machines keep their leases. The others release, decline, reboot and vanish,
+// and then return or are replaced.
 type crowd6 struct {
 	*eventLog
 	now    func() time.Duration
@@ -30,19 +30,19 @@ type crowd6 struct {
 	others []*machine6
 
 	next                            atomic.Uint32 // number of the next machine
-	bound, answered, ranOut, unsent atomic.Int64  // how often
+	bound, answered, ranOut, unsent atomic.Int64  // counters
 
 	mu      sync.Mutex
 	waiting map[dhcpv6.TransactionID]chan *dhcpv6.Message
 }
 
-// way6 is how messages come to the servers.
+// way6 is a path by which messages reach the servers.
 type way6 struct {
 	conn *net.UDPConn
 	to   []*net.UDPAddr
-	// link is the address of the relay agent on its clients' link; not valid for a host on the servers' link.
+	// link is the relay agent's address on its clients' link. It is invalid for a host on the servers' link.
 	link netip.Addr
-	// inTurn sends each message to the next one of to instead of to all of them.
+	// inTurn sends each message to the next address in to, instead of to all of them.
 	inTurn bool
 	sent   atomic.Uint32
 }
@@ -72,11 +72,11 @@ func (w *way6) send(number uint32, m *dhcpv6.Message) error {
 	return errors.Join(errs...)
 }
 
-// directHosts6 is how many hosts speak DHCPv6 on the servers' link by themselves.
+// directHosts6 is the number of DHCPv6 hosts on the servers' link.
 const directHosts6 = 8
 
-// newCrowd6 opens the ways: from host, where all relay agents are, and from hosts of their own on the
-// servers' link. If the servers are in racks, there is a relay agent on that link, too.
+// newCrowd6 opens the paths from host, which runs all relay agents, and from separate hosts on the servers'
+// link. If the servers are in racks, that link has a relay agent, too.
 func newCrowd6(ctx context.Context, s *experiment, host *lab.Host) (*crowd6, error) {
 	c := &crowd6{
 		eventLog: s.eventLog, now: s.load.Now, waiting: map[dhcpv6.TransactionID]chan *dhcpv6.Message{},
@@ -118,7 +118,7 @@ func newCrowd6(ctx context.Context, s *experiment, host *lab.Host) (*crowd6, err
 	return c, nil
 }
 
-// listen6 opens a port of a host, and names its interface as addresses of the link need it.
+// listen6 opens a port on a host, and returns the zone for link-local addresses.
 func listen6(h *lab.Host, port int) (conn *net.UDPConn, zone string, err error) {
 	err = h.In(func() error {
 		eth0, err := net.InterfaceByName("eth0")
@@ -132,7 +132,7 @@ func listen6(h *lab.Host, port int) (conn *net.UDPConn, zone string, err error) 
 	return conn, zone, err
 }
 
-// machine makes a machine that is new to the servers.
+// machine creates a machine that the servers do not know yet.
 func (c *crowd6) machine(way *way6, router bool) *machine6 {
 	m := &machine6{crowd: c, way: way, router: router}
 	m.reinstall()
@@ -140,7 +140,7 @@ func (c *crowd6) machine(way *way6, router bool) *machine6 {
 	return m
 }
 
-// populate makes those that are there from the beginning, hosts and routers in turn.
+// populate creates the initial machines, alternating between hosts and routers.
 func (c *crowd6) populate() {
 	for i := range 40 {
 		c.stay = append(c.stay, c.machine(c.relays[i/2%len(c.relays)], i%2 == 1))
@@ -159,7 +159,7 @@ func (c *crowd6) populate() {
 	}
 }
 
-// run lets the machines live until ctx ends, and returns when all are silent.
+// run runs the machines until ctx ends, and returns when all have stopped.
 func (c *crowd6) run(ctx context.Context) {
 	var ears, machines sync.WaitGroup
 	conns := map[*net.UDPConn]bool{}
@@ -174,12 +174,12 @@ func (c *crowd6) run(ctx context.Context) {
 	}
 	machines.Wait()
 	for conn := range conns {
-		_ = conn.Close() // Ends hear.
+		_ = conn.Close() // This makes hear return.
 	}
 	ears.Wait()
 }
 
-// hear gives each answer to the machine that waits for it.
+// hear delivers each answer to the machine that waits for it.
 func (c *crowd6) hear(conn *net.UDPConn) {
 	b := make([]byte, 1<<16)
 	for {
@@ -198,13 +198,13 @@ func (c *crowd6) hear(conn *net.UDPConn) {
 		c.mu.Lock()
 		select {
 		case c.waiting[m.TransactionID] <- m:
-		default: // Nobody waits for it, or that one has an answer already.
+		default: // No machine waits for it, or the machine already has an answer.
 		}
 		c.mu.Unlock()
 	}
 }
 
-// parse6 returns the message for the client, out of what relay agents are told.
+// parse6 parses a datagram, and unwraps the client's message from any relay messages.
 func parse6(b []byte) (*dhcpv6.Message, error) {
 	m, err := dhcpv6.FromBytes(b)
 	if err != nil {
@@ -213,7 +213,7 @@ func parse6(b []byte) (*dhcpv6.Message, error) {
 	return m.GetInnerMessage()
 }
 
-// await returns where the answer to a message will be, until forget is called.
+// await returns a channel that receives the answer to a message, until forget is called.
 func (c *crowd6) await(xid dhcpv6.TransactionID) (answer chan *dhcpv6.Message, forget func()) {
 	answer = make(chan *dhcpv6.Message, 1)
 	c.mu.Lock()
@@ -226,7 +226,7 @@ func (c *crowd6) await(xid dhcpv6.TransactionID) (answer chan *dhcpv6.Message, f
 	}
 }
 
-// served waits until a host and a router that come only now have what they need, on both links.
+// served starts a new host and a new router on both links, and waits until they have their leases.
 func (c *crowd6) served(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -248,11 +248,11 @@ func (c *crowd6) served(ctx context.Context) error {
 	return nil
 }
 
-// settled says who of those that stay has not all that it needs.
+// settled returns an error if a permanent machine lacks a lease.
 func (c *crowd6) settled(context.Context) error {
 	for _, m := range c.stay {
 		if !m.served() {
-			return fmt.Errorf("%v have nothing, or not all", m.clients())
+			return fmt.Errorf("%v lack a lease", m.clients())
 		}
 	}
 	return nil

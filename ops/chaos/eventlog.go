@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// eventLog says what happens as it happens, one line each, and remembers it.
+// eventLog prints one line per event, and keeps the lines.
 type eventLog struct {
 	out   io.Writer
 	began time.Time
@@ -20,7 +20,7 @@ type eventLog struct {
 
 func newEventLog(out io.Writer) *eventLog { return &eventLog{out: out, began: time.Now()} }
 
-// now is the time that stands before the lines.
+// now returns the timestamp for a line.
 func (d *eventLog) now() time.Duration { return time.Since(d.began) }
 
 func (d *eventLog) say(format string, args ...any) {
@@ -36,7 +36,7 @@ func (d *eventLog) write(text string) {
 	fmt.Fprintln(d.out, line)
 }
 
-// fail notes that something is not as promised. It is said once; isNew says whether it was said now.
+// fail records a violation. Each violation is printed once, and isNew reports whether this call printed it.
 func (d *eventLog) fail(format string, args ...any) (isNew bool) {
 	text := fmt.Sprintf(format, args...)
 	d.mu.Lock()
@@ -51,7 +51,7 @@ func (d *eventLog) fail(format string, args ...any) (isNew bool) {
 	return true
 }
 
-// failures returns what was not as promised.
+// failures returns the violations.
 func (d *eventLog) failures() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -65,7 +65,7 @@ func (d *eventLog) last(n int) string {
 	return strings.Join(d.lines[max(0, len(d.lines)-n):], "\n")
 }
 
-// Write is for what the lab says; it makes eventLog an io.Writer.
+// Write implements io.Writer, for the lab's output.
 func (d *eventLog) Write(p []byte) (int, error) {
 	for line := range strings.Lines(string(p)) {
 		d.say("%s", strings.TrimSpace(line))

@@ -12,11 +12,11 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// linesKept is how many lines of each node are told of a client.
+// linesKept is the number of log lines about a client that are shown for each node.
 const linesKept = 8
 
-// logEvidence says what the nodes have written of a client and its address, and how the lease went according
-// to one of them: what was wrong should explain itself, since it may not come again for days.
+// logEvidence prints the nodes' log lines about a client and its address, and one node's history of the
+// lease. The output must be enough to explain a failure, because the failure may not recur for days.
 func (s *experiment) logEvidence(ctx context.Context, client string, addr netip.Addr) {
 	for _, m := range s.members {
 		for _, line := range linesAbout(m.LogFile(), client, " "+addr.String()+" ", "="+addr.String()+" ") {
@@ -38,7 +38,7 @@ func (s *experiment) logEvidence(ctx context.Context, client string, addr netip.
 	}
 }
 
-// linesAbout returns the last lines of a file that have one of the words.
+// linesAbout returns the last lines of a file that contain one of the words.
 func linesAbout(file string, words ...string) (lines []string) {
 	f, err := os.Open(file)
 	if err != nil {

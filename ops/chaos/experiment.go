@@ -15,8 +15,8 @@ import (
 	"port67/ops/load"
 )
 
-// patience is how long the experiment waits for what must come at last. It is no promise: a machine that does
-// other things too may need it.
+// patience is the time limit for events that must happen eventually. It is generous because the machine may
+// be busy, and is not a guarantee of the product.
 const patience = 4 * time.Minute
 
 // experiment is a lab with clients, administrators and faults.
@@ -24,10 +24,10 @@ type experiment struct {
 	*lab.Lab
 	*eventLog
 	o       options
-	dice    *rand.Rand // for what is no part of the schedule
+	dice    *rand.Rand // for choices outside the schedule
 	members []*member
 	load    *load.Load
-	stay    []*load.Crowd // clients that keep their leases for ever
+	stay    []*load.Crowd // clients that keep their leases permanently
 	crowd6  *crowd6
 	admins  *admins
 	judge   judge
@@ -36,26 +36,26 @@ type experiment struct {
 	broken  []span
 }
 
-// span is a time in which something was broken, in the load's time.
+// span is a period with a fault, in the load's time.
 type span struct{ from, to time.Duration }
 
-// recovery is how long after a fault was mended the nodes may need to agree again.
+// recovery is the time that the nodes may need to agree again after a fault is repaired.
 const recovery = 10 * time.Second
 
-// count is what is told of a kind of fault in the end.
+// count holds the statistics of one kind of fault.
 type count struct {
 	times int
-	pause time.Duration // the longest time in which no client heard an ACK
-	ends  int           // leases that ran out for clients that would have kept them
+	pause time.Duration // the longest time in which no client received an ACK
+	ends  int           // leases that expired although their clients tried to renew
 }
 
-// run makes the experiment and reports its result.
+// run runs the experiment and reports its result.
 func run(ctx context.Context, o options) error {
 	s := &experiment{
 		eventLog: newEventLog(os.Stdout), o: o, dice: diceOf(o.seed, 3), judge: newJudge(),
 		counts: make([]count, len(kinds)),
 	}
-	s.say("seed %d: %d nodes in %d racks, faults for %v; again with: make chaos SEED=%d TIME=%v", o.seed,
+	s.say("seed %d: %d nodes in %d racks, faults for %v; to repeat: make chaos SEED=%d TIME=%v", o.seed,
 		o.nodes, o.racks, o.time, o.seed, o.time)
 	build := []string{"-tags", "faults,grpcnotrace"}
 	if o.race {
@@ -75,13 +75,13 @@ func run(ctx context.Context, o options) error {
 	}
 	wrong := s.failures()
 	if len(wrong) > 0 {
-		err = errors.Join(fmt.Errorf("%d things are not as promised (seed %d):\n%s\n\nwhat happened last:\n%s",
+		err = errors.Join(fmt.Errorf("%d violations (seed %d):\n%s\n\nwhat happened last:\n%s",
 			len(wrong), o.seed, strings.Join(wrong, "\n"), s.last(40)), s.keepLogs())
 	}
 	return errors.Join(err, l.Close())
 }
 
-// keepLogs copies what the nodes wrote to where it survives the lab.
+// keepLogs copies the nodes' logs to a folder that outlives the lab.
 func (s *experiment) keepLogs() error {
 	dir, err := filepath.Abs(filepath.Join(s.o.logs, fmt.Sprint(s.o.seed)))
 	if err != nil {
@@ -98,7 +98,7 @@ func (s *experiment) keepLogs() error {
 	return fmt.Errorf("the nodes' logs are in %s", dir)
 }
 
-// play starts clients and administrators, injects faults until time is over, and judges.
+// play starts clients and administrators, injects faults until the time is up, and checks the results.
 func (s *experiment) play(ctx context.Context) error {
 	for _, n := range s.Nodes() {
 		m, err := newMember(n, s.dice)
@@ -127,7 +127,7 @@ func (s *experiment) play(ctx context.Context) error {
 	return err
 }
 
-// inject plays one round of faults after the other until time is over or something is wrong.
+// inject runs rounds of faults until the time is up or a check fails.
 func (s *experiment) inject(ctx context.Context) error {
 	if err := s.steady(ctx); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (s *experiment) inject(ctx context.Context) error {
 	for end := s.now() + s.o.time; s.now() < end && len(s.failures()) == 0; {
 		v := p.next()
 		began, ended := s.load.Now(), s.expired()
-		// Until all is well again, however long that takes. Some faults look at everything while they last.
+		// The period lasts until the cluster is healthy again. Some faults run all checks while they last.
 		s.broken = append(s.broken, span{began, math.MaxInt64})
 		var hit []int
 		for _, b := range v.faults {
@@ -165,7 +165,7 @@ func (s *experiment) inject(ctx context.Context) error {
 		s.broken[len(s.broken)-1].to = max(least, s.load.Now())
 		pause := s.pauseSince(began)
 		ended = s.expired() - ended
-		s.say("  all is well %.1f s after it was mended; longest time without an ACK %.1f s, leases run out: %d",
+		s.say("  healthy %.1f s after the repair; longest time without an ACK %.1f s, leases run out: %d",
 			(s.now() - mended).Seconds(), pause.Seconds(), ended)
 		for _, kind := range hit {
 			s.counts[kind].times++
@@ -185,7 +185,7 @@ func (s *experiment) open() []int {
 		}
 		if k.lacks != nil {
 			if why := k.lacks(s); why != "" {
-				s.say("not to be had: %s: %s", k.name, why)
+				s.say("unavailable: %s: %s", k.name, why)
 				continue
 			}
 		}
@@ -194,7 +194,7 @@ func (s *experiment) open() []int {
 	return open
 }
 
-// mend ends every fault, in any order of the nodes.
+// mend repairs all faults, with the nodes in any order.
 func (s *experiment) mend(ctx context.Context) error {
 	for rack := 1; rack <= s.o.racks; rack++ {
 		if err := s.Uplink(ctx, rack, true); err != nil {
@@ -232,7 +232,7 @@ func (s *experiment) mend(ctx context.Context) error {
 	return nil
 }
 
-// revive starts a node that does not run, and looks why it ended if that was not us.
+// revive starts a node that is not running. If the node exited by itself, revive checks the reason.
 func (s *experiment) revive(m *member) error {
 	if m.Running() {
 		return nil
@@ -243,7 +243,7 @@ func (s *experiment) revive(m *member) error {
 	return m.start(s.dice)
 }
 
-// reviveAll is revive for all nodes.
+// reviveAll calls revive for all nodes.
 func (s *experiment) reviveAll() error {
 	for _, m := range s.members {
 		if err := s.revive(m); err != nil {
@@ -253,7 +253,7 @@ func (s *experiment) reviveAll() error {
 	return nil
 }
 
-// pass waits, and returns an error when ctx ends before.
+// pass waits for d, and returns an error if ctx ends first.
 func pass(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

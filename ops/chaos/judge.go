@@ -17,30 +17,30 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// judge is what must hold. What clients are told is judged by load.Checker while it happens; this looks at
-// it, and at the nodes.
+// judge checks the guarantees. load.Checker checks the replies to clients as they arrive; judge collects its
+// findings, and inspects the nodes.
 type judge struct {
 	digests map[uint64]digest // by log index
-	leases  int               // looked up
+	leases  int               // the number of leases that were looked up
 	leases6 int
 }
 
-// digest is what a node said that its state is after an entry.
+// digest is a node's digest of its state after an entry.
 type digest struct{ node, hex string }
 
 func newJudge() judge { return judge{digests: map[uint64]digest{}} }
 
-// steady waits until everything is well again and looks whether everything is as promised: every node takes
-// part, new clients are served (L1), all nodes have come to the same (L2), and all that clients hold is
-// known (P2).
+// steady waits until the cluster is healthy again, and checks the guarantees: every node takes part, new
+// clients are served (L1), all nodes have the same state (L2), and the nodes know all leases that clients
+// hold (P2).
 func (s *experiment) steady(ctx context.Context) error {
 	if err := lab.Poll(ctx, "every node takes part", patience, s.whole); err != nil {
 		return err
 	}
 	if err := s.served(ctx); err != nil {
-		return fmt.Errorf("new clients after all was mended: %w", err)
+		return fmt.Errorf("new clients after the repair: %w", err)
 	}
-	if err := lab.Poll(ctx, "all nodes come to the same", patience, s.agree); err != nil {
+	if err := lab.Poll(ctx, "all nodes have the same state", patience, s.agree); err != nil {
 		return err
 	}
 	if err := lab.Poll(ctx, "the leases that the API knows", patience, s.leasesKnown); err != nil {
@@ -50,7 +50,7 @@ func (s *experiment) steady(ctx context.Context) error {
 	return nil
 }
 
-// settle ends with all clients that stay holding a lease.
+// settle waits until all permanent clients hold a lease.
 func (s *experiment) settle(ctx context.Context) error {
 	within, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -71,7 +71,7 @@ func (s *experiment) settle(ctx context.Context) error {
 	return s.admins.verdict(ctx)
 }
 
-// certified says which node's certificate has run out by its own calendar.
+// certified returns an error if a node's certificate has expired by that node's clock.
 func (s *experiment) certified(ctx context.Context) error {
 	for _, m := range s.members {
 		found, err := adminv1.NewClusterServiceClient(m.conn).ExamineNode(ctx, &adminv1.ExamineNodeRequest{})
@@ -86,7 +86,7 @@ func (s *experiment) certified(ctx context.Context) error {
 	return nil
 }
 
-// look takes in what has been seen to be wrong so far.
+// look collects the violations that were found so far.
 func (s *experiment) look(ctx context.Context) {
 	k := s.load.Checker()
 	for _, v := range k.Violations() {
@@ -96,7 +96,8 @@ func (s *experiment) look(ctx context.Context) {
 		s.report(ctx, d.Client, d.Addr, "P13: %v", d)
 	}
 	for _, c := range k.Complaints() {
-		// Nodes that were cut off or away may not know yet what the others have on offer, or was declined.
+		// Nodes that were partitioned or down may not know of the other nodes' offers, or of declined
+		// addresses.
 		if !moves(c.Addr) && !s.wasBroken(c.At) && !s.wasBroken(c.Declined) && !s.wasStalled(c.At, c.Declined) {
 			s.report(ctx, c.Client, c.Addr, "clients: %v", c)
 		}
@@ -110,19 +111,19 @@ func (s *experiment) look(ctx context.Context) {
 	}
 }
 
-// wasBroken says whether something was broken at a moment of the load's time, or had just been mended.
+// wasBroken reports whether a fault was active, or had just been repaired, at a moment of the load's time.
 func (s *experiment) wasBroken(at time.Duration) bool {
 	return slices.ContainsFunc(s.broken, func(b span) bool { return b.from <= at && at < b.to })
 }
 
-// report notes what a client was told wrongly, once, with all that the nodes know of it.
+// report records a wrong reply to a client once, with all information that the nodes have about it.
 func (s *experiment) report(ctx context.Context, client string, a netip.Addr, format string, args ...any) {
 	if s.fail(format, args...) {
 		s.logEvidence(ctx, client, a)
 	}
 }
 
-// whole says why the cluster is not whole. Nodes that have ended by themselves meanwhile are started again.
+// whole returns an error if the cluster is incomplete. It restarts nodes that have exited by themselves.
 func (s *experiment) whole(ctx context.Context) error {
 	if err := s.reviveAll(); err != nil {
 		return err
@@ -145,16 +146,16 @@ func (s *experiment) whole(ctx context.Context) error {
 			}
 		}
 		if well != len(s.members) || len(known.GetNodes()) != well || known.GetLeaderId() == "" {
-			return fmt.Errorf("%s sees %d that are well: %v", m.Name, well, known)
+			return fmt.Errorf("%s sees %d healthy nodes: %v", m.Name, well, known)
 		}
 	}
 	return nil
 }
 
-// agree says why it is not known that all nodes have come to the same: no log index was seen at all of them
-// yet. Two digests of one index are wrong whenever they are seen (P9).
+// agree returns an error until one log index has been seen at all nodes. Two different digests for the same
+// index are always a violation (P9).
 func (s *experiment) agree(ctx context.Context) error {
-	// A write that hung when all was mended may end its node as late as now.
+	// A write that hung at the time of the repair may stop its node only now.
 	if err := s.whole(ctx); err != nil {
 		return err
 	}
@@ -185,11 +186,12 @@ func (s *experiment) agree(ctx context.Context) error {
 	return nil
 }
 
-// blur is by how much a lease may end earlier for the cluster than for its client: cluster time counts whole
-// seconds, and may run a little fast against the client's. That is what the grace is for.
+// blur is the maximum time by which a lease may end earlier for the cluster than for its client. Cluster time
+// counts whole seconds, and may run slightly faster than the client's clock. The grace period covers this
+// difference.
 const blur = 2 * time.Second
 
-// leasesKnown looks whether a node knows every lease that a client holds (P2).
+// leasesKnown checks that a node knows every lease that a client holds (P2).
 func (s *experiment) leasesKnown(ctx context.Context) error {
 	before, before6 := s.load.Checker().Held(s.load.Now()), s.crowd6.ledger.held("", s.load.Now())
 	m := s.members[s.dice.IntN(len(s.members))]
@@ -209,7 +211,7 @@ func (s *experiment) leasesKnown(ctx context.Context) error {
 	}
 	type key struct {
 		addr, client string
-		from         time.Duration // Who gave it back and got it again had nothing in between.
+		from         time.Duration // A client that released the address and got it again had no lease in between.
 	}
 	still := map[key]bool{}
 	for _, c := range s.load.Checker().Held(s.load.Now() + blur) {
@@ -233,7 +235,7 @@ func holds(l *adminv1.Lease, c load.Claim) bool {
 		(strings.EqualFold(l.GetHardwareAddress(), c.Client) || l.GetClient() == c.Client)
 }
 
-// ended looks at a node that has ended without us: it must have had a reason that is documented.
+// ended checks that a node that exited by itself had a documented reason.
 func (j *judge) ended(s *experiment, m *member) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -241,17 +243,17 @@ func (j *judge) ended(s *experiment, m *member) {
 	lines := strings.Split(strings.TrimSpace(m.Log()), "\n")
 	last := lines[len(lines)-1]
 	if m.excuse == "" || !regexp.MustCompile(m.excuse).MatchString(last) {
-		s.fail("%s has ended by itself (%v): %s", m.Name, how, last)
+		s.fail("%s exited by itself (%v): %s", m.Name, how, last)
 		return
 	}
-	s.say("  %s has ended by itself, as it should: %s", m.Name, last)
+	s.say("  %s exited by itself, as expected: %s", m.Name, last)
 }
 
-// defects are lines that no log may have, whatever was done to the node.
+// defects matches lines that must not appear in any log, whatever the faults.
 var defects = regexp.MustCompile(
 	`(?m)^.*(DATA RACE|panic|fatal error:|the states of the nodes differ|this is a defect).*$`)
 
-// readLog looks through what a node has written since it was looked at last.
+// readLog checks the lines that a node has logged since the last call.
 func (j *judge) readLog(s *experiment, m *member) {
 	f, err := os.Open(m.LogFile())
 	if err != nil {
@@ -265,7 +267,7 @@ func (j *judge) readLog(s *experiment, m *member) {
 		return
 	}
 	b := make([]byte, info.Size()-m.read)
-	n, _ := f.ReadAt(b, m.read) // What is not there yet is read next time.
+	n, _ := f.ReadAt(b, m.read) // The rest is read next time.
 	m.read += int64(n)
 	for _, line := range defects.FindAllString(string(b[:n]), 3) {
 		s.fail("%s: %s", m.Name, line)

@@ -13,28 +13,28 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// ledger6 is what clients of DHCPv6 were told, and judges it: no two of them may have addresses or prefixes
-// that overlap, and nobody is refused what it has. Its methods may be called from several goroutines.
+// ledger6 records and checks the replies to DHCPv6 clients. No two clients may have overlapping addresses or
+// prefixes, and no client may be refused a lease that it holds. It is safe for concurrent use.
 type ledger6 struct {
 	mu       sync.Mutex
 	claims   []claim6
 	faults   []fault6
-	replies  int // that granted something
+	replies  int // the number of replies that granted a lease
 	overlaps int
 	refusals int
 }
 
-// claim6 is what a client believes: that it may use something from one moment until another one. Lifetimes
-// run from when the REPLY arrives.
+// claim6 is a client's belief that it may use an address or a prefix during a period. Lifetimes start when
+// the REPLY arrives.
 type claim6 struct {
 	client string       // an identity association, as the API names it: duid:HEX/na:1
 	unit   netip.Prefix // a delegated prefix, or an address as a prefix of 128 bits
 	from   time.Duration
 	until  time.Duration
-	old    bool // not for new connections: the client has something else instead
+	old    bool // deprecated, because the client has a replacement
 }
 
-// name is how the API names what is claimed.
+// name returns the claimed address or prefix in the API's notation.
 func (c *claim6) name() string {
 	if c.unit.IsSingleIP() {
 		return c.unit.Addr().String()
@@ -42,14 +42,14 @@ func (c *claim6) name() string {
 	return c.unit.String()
 }
 
-// fault6 is something that a client should not have been told.
+// fault6 is a reply that a client should not have received.
 type fault6 struct {
 	client string
 	addr   netip.Addr
 	text   string
 }
 
-// told6 is what a REPLY says to one client.
+// told6 is the part of a REPLY for one client.
 type told6 struct {
 	client    string
 	noBinding bool
@@ -61,7 +61,7 @@ type lease6 struct {
 	preferred, valid time.Duration
 }
 
-// toldIn returns what a message says to each IA of the machine with that DUID.
+// toldIn returns the part of a message for each IA of the machine with that DUID.
 func toldIn(m *dhcpv6.Message, duid dhcpv6.DUID) (out []told6) {
 	none := func(s *dhcpv6.OptStatusCode) bool { return s != nil && s.StatusCode == iana.StatusNoBinding }
 	for _, ia := range m.Options.IANA() {
@@ -84,7 +84,7 @@ func toldIn(m *dhcpv6.Message, duid dhcpv6.DUID) (out []told6) {
 	return out
 }
 
-// hear takes in what a client is told. renews says that it had asked to keep what it has.
+// hear records a reply to a client. renews means that the client had asked to keep its leases.
 func (k *ledger6) hear(t told6, now time.Duration, renews bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -113,7 +113,7 @@ func (k *ledger6) hear(t told6, now time.Duration, renews bool) {
 	}
 }
 
-// hold notes a claim. A newer word never takes away what an older one gave.
+// hold records a claim. A newer reply never shortens an older claim.
 func (k *ledger6) hold(c claim6) {
 	now, kept := c.from, k.claims[:0]
 	for _, other := range k.claims {
@@ -134,14 +134,14 @@ func (k *ledger6) hold(c claim6) {
 	k.claims = append(kept, c)
 }
 
-// refuse notes that a rightful holder was refused what it has.
+// refuse records that a client was refused a lease that it holds.
 func (k *ledger6) refuse(c claim6, now time.Duration, how string) {
 	k.refusals++
 	k.faults = append(k.faults, fault6{c.client, c.unit.Addr(), fmt.Sprintf(
 		"P13: %s has %v until %v, and at %v %s", c.client, c.unit, c.until, now, how)})
 }
 
-// denied notes that a client was told that its addresses do not belong to the link on which it still is.
+// denied records that a client got NotOnLink although it has not moved.
 func (k *ledger6) denied(client string, now time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -150,7 +150,7 @@ func (k *ledger6) denied(client string, now time.Duration) {
 	}
 }
 
-// give notes that a client uses nothing any more of what it had: it gave that back, or has forgotten it.
+// give records that a client has released or forgotten all its leases.
 func (k *ledger6) give(client string, now time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -168,7 +168,7 @@ func (k *ledger6) end(c claim6, now time.Duration) {
 	}
 }
 
-// of returns what a client has at a moment; of all clients if client is empty.
+// of returns the claims of a client at a moment, or the claims of all clients if client is empty.
 func (k *ledger6) of(client string, at time.Duration) (out []claim6) {
 	for _, c := range k.claims {
 		if (client == "" || c.client == client) && c.from <= at && at < c.until {
@@ -178,23 +178,23 @@ func (k *ledger6) of(client string, at time.Duration) (out []claim6) {
 	return out
 }
 
-// held is of for others.
+// held is like of, but takes the lock.
 func (k *ledger6) held(client string, at time.Duration) []claim6 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.of(client, at)
 }
 
-// verdict returns what was wrong so far, and how many REPLYs were judged.
+// verdict returns the violations so far, and the number of checked REPLYs.
 func (k *ledger6) verdict() (faults []fault6, replies, overlaps, refusals int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.Clone(k.faults), k.replies, k.overlaps, k.refusals
 }
 
-// lost6 returns the claims that a node should know, and does not: those that clients had before it was asked
-// for all leases, and have still after that. Who gave something back and got it again may have had nothing in
-// between.
+// lost6 returns the claims that a node should know but does not. These are claims that clients had both
+// before and after the node listed its leases. A client that released a lease and got it again may have had
+// no lease in between.
 func lost6(before, after []claim6, known map[string]*adminv1.Lease) (lost []claim6) {
 	type key struct {
 		client string

@@ -10,7 +10,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// The judge finds what no client of DHCPv6 may be told, and lets pass what it may.
+// The ledger reports forbidden replies to DHCPv6 clients, and accepts permitted replies.
 func TestLedger6(t *testing.T) {
 	const host, router, other = "duid:01/na:1", "duid:01/pd:1", "duid:02/pd:1"
 	told := func(client, unit string, at, valid time.Duration, renews bool) func(*ledger6) {
@@ -76,7 +76,7 @@ func TestLedger6(t *testing.T) {
 	}
 }
 
-// A lease that was acknowledged, and is not known or known to be another's, is noticed (P2).
+// An acknowledged lease is reported if the node does not know it, or has it for another client (P2).
 func TestLost6(t *testing.T) {
 	claim := func(client, unit string) claim6 { return claim6{client: client, unit: netip.MustParsePrefix(unit)} }
 	again := claim("duid:01/pd:1", "2001:db8:7000::/56")
@@ -89,7 +89,7 @@ func TestLost6(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		after []claim6
-		knows *adminv1.Lease // of the prefix
+		knows *adminv1.Lease // the node's lease of the prefix
 		want  int
 	}{
 		{"known", []claim6{host, router}, lease(router.client, bound), 0},
@@ -109,7 +109,7 @@ func TestLost6(t *testing.T) {
 	}
 }
 
-// What the judge is told is what stands in the message.
+// toldIn returns the contents of the message.
 func TestToldIn(t *testing.T) {
 	m := &machine6{crowd: &crowd6{}, router: true}
 	m.reinstall()

@@ -14,32 +14,32 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 )
 
-// machine6 is a host that wants an address by DHCPv6, or a router that wants a prefix for its network, too.
+// machine6 is a DHCPv6 host that requests an address, or a router that also requests a prefix.
 type machine6 struct {
 	crowd  *crowd6
 	way    *way6
 	router bool
-	stays  bool // keeps what it has for ever
+	stays  bool // keeps its leases permanently
 	dice   *rand.Rand
 
-	number uint32 // stands in its DUID
+	number uint32 // part of its DUID
 	duid   dhcpv6.DUID
 	server dhcpv6.DUID
 	t1, t2 time.Duration
 }
 
-// hurry is how long a machine waits at most before it renews, so that there is something to judge.
+// hurry is the longest time until a machine renews. It is short, so that there are many replies to check.
 const hurry = 6 * time.Second
 
-// reinstall makes another client of the machine.
+// reinstall gives the machine a new identity.
 func (m *machine6) reinstall() {
 	m.number = m.crowd.next.Add(1)
-	// The number that documents use for a vendor (RFC 5612).
+	// The enterprise number for documentation (RFC 5612).
 	id := binary.BigEndian.AppendUint32(nil, m.number)
 	m.duid = &dhcpv6.DUIDEN{EnterpriseNumber: 32473, EnterpriseIdentifier: id}
 }
 
-// clientOf is how the API names an identity association.
+// clientOf returns the name of an identity association in the API's notation.
 func clientOf(duid dhcpv6.DUID, router bool, iaid [4]byte) string {
 	kind := "na"
 	if router {
@@ -59,10 +59,10 @@ func (m *machine6) clients() []string {
 	return out
 }
 
-// iaid6 is the number of every identity association. IA_NA 1 and IA_PD 1 are two clients.
+// iaid6 is the IAID of every identity association. IA_NA 1 and IA_PD 1 are two clients.
 var iaid6 = [4]byte{3: 1}
 
-// served says whether the machine has all that it needs.
+// served reports whether the machine has all its leases.
 func (m *machine6) served() bool {
 	for _, client := range m.clients() {
 		if len(m.crowd.ledger.held(client, m.crowd.now())) == 0 {
@@ -72,13 +72,13 @@ func (m *machine6) served() bool {
 	return true
 }
 
-// live is the life of a machine until ctx ends.
+// live runs the machine until ctx ends.
 func (m *machine6) live(ctx context.Context) {
 	for m.obtain(ctx) && m.keep(ctx) {
 	}
 }
 
-// obtain asks until the machine has all that it needs. It is false if ctx has ended.
+// obtain requests leases until the machine has all of them. It returns false if ctx has ended.
 func (m *machine6) obtain(ctx context.Context) bool {
 	for {
 		if offer := m.ask(ctx, never6, dhcpv6.MessageTypeSolicit, nil); offer != nil {
@@ -89,7 +89,7 @@ func (m *machine6) obtain(ctx context.Context) bool {
 					offered[t.client] = append(offered[t.client], l.unit)
 				}
 			}
-			if len(offered) > 0 { // Else it goes on asking (RFC 9915 §18.2.9).
+			if len(offered) > 0 { // Otherwise it keeps soliciting (RFC 9915 §18.2.9).
 				m.take(m.ask(ctx, m.crowd.now()+10*time.Second, dhcpv6.MessageTypeRequest, offered), false)
 			}
 		}
@@ -103,8 +103,7 @@ func (m *machine6) obtain(ctx context.Context) bool {
 	}
 }
 
-// keep renews until the machine does something else, and returns when it is to begin anew. It is false if ctx
-// has ended.
+// keep renews the leases, and returns when the machine has to start again. It returns false if ctx has ended.
 func (m *machine6) keep(ctx context.Context) bool {
 	for m.served() {
 		if pass(ctx, min(m.t1, hurry)) != nil {
@@ -118,17 +117,17 @@ func (m *machine6) keep(ctx context.Context) bool {
 		case 0:
 			return m.leave(ctx, dhcpv6.MessageTypeRelease)
 		case 1:
-			if !m.router { // Whose prefix nobody else can be found to use.
+			if !m.router { // A router cannot detect that its prefix is in use.
 				return m.leave(ctx, dhcpv6.MessageTypeDecline)
 			}
-		case 2: // Its power fails, and it has forgotten all.
+		case 2: // Its power fails, and it forgets its leases.
 			m.forget()
 			return true
 		case 3:
 			return m.vanish(ctx)
 		case 4:
 			m.reboot(ctx)
-		case 5: // It was plugged in somewhere else, for all that it knows.
+		case 5: // It may have been moved to another link.
 			m.take(m.ask(ctx, m.until(), dhcpv6.MessageTypeRebind, m.has()), true)
 		default:
 			m.renew(ctx)
@@ -140,7 +139,7 @@ func (m *machine6) keep(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// renew asks the server that the machine knows until T2, and then any.
+// renew renews with the machine's server until T2, and then with any server.
 func (m *machine6) renew(ctx context.Context) {
 	reply := m.ask(ctx, m.crowd.now()+max(time.Second, m.t2-m.t1), dhcpv6.MessageTypeRenew, m.has())
 	if reply == nil {
@@ -149,8 +148,8 @@ func (m *machine6) renew(ctx context.Context) {
 	m.take(reply, true)
 }
 
-// reboot asks whether the machine is still where it was: a host by CONFIRM, which nobody need answer, a
-// router by REBIND (RFC 9915 §18.2.12).
+// reboot checks whether the machine is still on the same link. A host sends a CONFIRM, which servers need not
+// answer, and a router sends a REBIND (RFC 9915 §18.2.12).
 func (m *machine6) reboot(ctx context.Context) {
 	if m.router {
 		m.take(m.ask(ctx, m.until(), dhcpv6.MessageTypeRebind, m.has()), true)
@@ -168,21 +167,22 @@ func (m *machine6) reboot(ctx context.Context) {
 	}
 }
 
-// vanish is silent until all that the machine has is over. Another one comes in its place.
+// vanish stays silent until all leases of the machine have expired. Then a new machine replaces it.
 func (m *machine6) vanish(ctx context.Context) bool {
 	rest := m.until() - m.crowd.now() + time.Duration(m.dice.Int64N(int64(10*time.Second)))
 	m.reinstall()
 	return pass(ctx, rest) == nil
 }
 
-// giveBack gives back what the machine has, which it does not use from now on, however late the message is.
+// giveBack releases or declines the machine's leases. The machine stops using them at once, however late the
+// message arrives.
 func (m *machine6) giveBack(ctx context.Context, kind dhcpv6.MessageType) {
 	has := m.has()
 	m.forget()
 	m.ask(ctx, m.crowd.now()+5*time.Second, kind, has)
 }
 
-// leave gives back what the machine has, and rests. Perhaps another one comes in its place.
+// leave gives up the machine's leases, and pauses. Sometimes a new machine replaces it.
 func (m *machine6) leave(ctx context.Context, kind dhcpv6.MessageType) bool {
 	m.giveBack(ctx, kind)
 	if m.dice.IntN(2) == 0 {
@@ -197,7 +197,7 @@ func (m *machine6) forget() {
 	}
 }
 
-// has returns what the machine has, by client.
+// has returns the machine's leases, by client.
 func (m *machine6) has() map[string][]netip.Prefix {
 	out := map[string][]netip.Prefix{}
 	for _, client := range m.clients() {
@@ -208,7 +208,7 @@ func (m *machine6) has() map[string][]netip.Prefix {
 	return out
 }
 
-// until returns when the first of the machine's clients has nothing any more.
+// until returns the earliest time at which one of the machine's clients has no lease left.
 func (m *machine6) until() time.Duration {
 	first := never6
 	for _, client := range m.clients() {
@@ -221,7 +221,7 @@ func (m *machine6) until() time.Duration {
 	return first
 }
 
-// take believes a REPLY, if there is one. renews says that the machine had asked to keep what it has.
+// take accepts a REPLY, if there is one. renews means that the machine had asked to keep its leases.
 func (m *machine6) take(reply *dhcpv6.Message, renews bool) {
 	if reply == nil {
 		return
@@ -238,7 +238,7 @@ func (m *machine6) take(reply *dhcpv6.Message, renews bool) {
 	}
 }
 
-// message returns a message with what it names for each client.
+// message returns a message that names the given addresses and prefixes for each client.
 func (m *machine6) message(kind dhcpv6.MessageType, names map[string][]netip.Prefix,
 ) (*dhcpv6.Message, error) {
 	out, err := dhcpv6.NewMessage()
@@ -269,11 +269,11 @@ func (m *machine6) message(kind dhcpv6.MessageType, names map[string][]netip.Pre
 	return out, nil
 }
 
-// never6 is a moment that does not come.
+// never6 is an unreachable time.
 const never6 = time.Duration(1<<63 - 1)
 
-// ask sends a message until it is answered: after a second again, then each time after twice as long, but not
-// longer than 8 s. It returns nil if nobody has answered by the moment end, or ctx has ended.
+// ask sends a message until it is answered. The retransmission interval starts at a second, and doubles up to
+// 8 s. ask returns nil if there is no answer by the time end, or if ctx has ended.
 func (m *machine6) ask(ctx context.Context, end time.Duration, kind dhcpv6.MessageType,
 	names map[string][]netip.Prefix,
 ) *dhcpv6.Message {
@@ -288,7 +288,7 @@ func (m *machine6) ask(ctx context.Context, end time.Duration, kind dhcpv6.Messa
 	for wait := time.Second; ctx.Err() == nil && m.crowd.now() < end; wait = min(2*wait, 8*time.Second) {
 		out.UpdateOption(dhcpv6.OptElapsedTime(m.crowd.now() - began))
 		if err := m.way.send(m.number, out); err != nil {
-			m.crowd.unsent.Add(1) // As if it were lost on the way.
+			m.crowd.unsent.Add(1) // The message is treated as lost.
 		}
 		again := time.NewTimer(min(wait, end-m.crowd.now()))
 		select {

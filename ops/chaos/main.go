@@ -1,14 +1,14 @@
-// Command chaos has a cluster of real processes live through all that this kernel can do to it, while
-// clients come, stay and go and administrators change the configuration, and judges what all of them were
-// told. It needs root and the commands ip, tc and nft, and everything happens in network namespaces that go
-// away with it.
+// Command chaos exposes a cluster of real processes to all faults that the kernel can inject. Meanwhile
+// clients come, stay and go, and administrators change the configuration. The command checks all their
+// results against the guarantees. It needs root and the commands ip, tc and nft, and runs in temporary
+// network namespaces.
 //
-// The order of reading: plan.go says what happens when, as the seed has it; experiment.go lets it happen and
-// mends it again; strikes*.go are the faults; judge.go is what must hold, for leases and nodes; admins.go
-// and model.go are the administrators and what their API promises.
+// Read the files in this order: plan.go derives the schedule from the seed; experiment.go injects and repairs
+// the faults; strikes*.go define the faults; judge.go checks leases and nodes; admins.go and model.go are the
+// administrators and the model of their API.
 //
-// The seed repeats the schedule, not the outcome: the processes run in real time. It ends with status 1 if
-// anything was not as promised.
+// The seed reproduces the schedule but not the outcome, because the processes run in real time. The exit code
+// is 1 if any guarantee was violated.
 //
 // This package is test machinery.
 package main
@@ -37,13 +37,13 @@ type options struct {
 func main() {
 	var o options
 	flag.DurationVar(&o.time, "time", 10*time.Minute, "how long faults are injected")
-	flag.Uint64Var(&o.seed, "seed", 0, "the schedule; 0: another one each time")
+	flag.Uint64Var(&o.seed, "seed", 0, "seed of the schedule; 0: a new seed each time")
 	flag.IntVar(&o.nodes, "nodes", 0, "how many nodes, 3 to 7; 0: as the seed says, 3 or 5")
-	flag.IntVar(&o.racks, "racks", -1, "in how many racks they are, each a network of its own; "+
+	flag.IntVar(&o.racks, "racks", -1, "number of racks, each with its own network; "+
 		"0: all on one link; -1: as the seed says, 0 or 3")
 	flag.StringVar(&o.only, "only", "", "only faults whose name contains this")
 	flag.BoolVar(&o.race, "race", true, "build the nodes with the race detector")
-	flag.StringVar(&o.logs, "logs", "build/chaos", "where the nodes' logs are left if something is wrong")
+	flag.StringVar(&o.logs, "logs", "build/chaos", "folder for the nodes' logs after a failure")
 	flag.Parse()
 	if o.seed == 0 {
 		o.seed = rand.Uint64N(1_000_000) + 1

@@ -14,31 +14,33 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// injected is what a port67d with the tag faults reads from the file faults beside its data folder.
+// injected holds the faults that a port67d with the build tag faults reads from the file faults, next to its
+// data folder.
 type injected struct {
 	Wall, Raw, Boot time.Duration // added to its clocks
-	PerMillion      time.Duration // how much too fast they run
+	PerMillion      time.Duration // their rate error, in parts per million
 	SyncDelay       time.Duration
 	SyncFails       bool
 }
 
-// member is a node of the cluster with all that was done to it.
+// member is a node of the cluster, with its current faults.
 type member struct {
 	*lab.Node
 	conn  *grpc.ClientConn
 	wrong injected
 
-	away    bool   // ended by us
-	stopped bool   // by SIGSTOP
+	away    bool   // stopped by the experiment
+	stopped bool   // paused by SIGSTOP
 	cut     bool   // loses packets
 	slow    bool   // has a queueing discipline
-	excuse  string // what its log may give as the reason if it ends by itself
-	drained bool   // by the API
+	excuse  string // the reason that its log may give if it exits by itself
+	drained bool   // drained through the API
 	setBack bool   // has become a new member once
-	read    int64  // how much of its log was looked at
+	read    int64  // the number of log bytes that were checked
 }
 
-// rateMax is how wrong the nodes' clocks run in millionth parts, a bit less than they may (safety.md, ρ).
+// rateMax is the maximum rate error of the nodes' clocks in parts per million, slightly below the limit
+// (safety.md, ρ).
 const rateMax = 4000
 
 func newMember(n *lab.Node, dice *rand.Rand) (*member, error) {
@@ -52,7 +54,7 @@ func newMember(n *lab.Node, dice *rand.Rand) (*member, error) {
 	return m, m.tell()
 }
 
-// tell writes down what is wrong with the node.
+// tell writes the node's faults to its faults file.
 func (m *member) tell() error {
 	b, err := json.Marshal(m.wrong)
 	if err != nil {
@@ -61,7 +63,7 @@ func (m *member) tell() error {
 	return m.Break(string(b))
 }
 
-// start starts the node as after a reboot of its machine: the clocks that count from there begin anew.
+// start starts the node as if its machine had rebooted, so its monotonic clocks restart.
 func (m *member) start(dice *rand.Rand) error {
 	m.wrong.Raw = time.Duration(dice.Int64N(int64(time.Hour)))
 	m.wrong.Boot = m.wrong.Raw + time.Duration(dice.Int64N(int64(time.Hour)))
@@ -72,16 +74,16 @@ func (m *member) start(dice *rand.Rand) error {
 	return m.Start()
 }
 
-// kill ends the node by kill -9.
+// kill kills the node with SIGKILL.
 func (m *member) kill() error {
 	m.away, m.stopped = true, false
 	return m.Kill()
 }
 
-// fit says whether the node runs and is not stopped.
+// fit reports whether the node is running and not paused.
 func (m *member) fit() bool { return m.Running() && !m.stopped }
 
-// status asks the node what it knows.
+// status requests the node's status.
 func (m *member) status(ctx context.Context) (*adminv1.GetStatusResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -11,18 +11,18 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// reservable is how many reservations the administrators quarrel about.
+// reservable is the number of reservations that the administrators compete for.
 const reservable = 16
 
-// content is what a configuration says, as far as the administrators look at it.
+// content is the part of a configuration that the administrators compare.
 type content struct {
-	mark     int    // stands in the domain name; every text has another
+	mark     int    // part of the domain name; unique for each text
 	reserved uint32 // a bit for each reservation
 }
 
-// text is the configuration. Leases are as short and addresses rest as briefly as may be, declined ones,
-// too, so that they are given to others often. The mark changes the lease time and which addresses may be
-// given: some of those in use may not. Now and then it changes the length of delegated prefixes.
+// text returns the configuration. Leases, grace periods and quarantines are as short as possible, so that
+// addresses are reassigned often. The mark changes the lease time and the pools, which then exclude some
+// addresses that are in use. Sometimes it also changes the length of delegated prefixes.
 func (c content) text() string {
 	lease, first, last := 20, "10.70.1.1", "10.70.3.250"
 	if c.mark%3 == 1 {
@@ -64,8 +64,8 @@ subnets:
 	return b.String()
 }
 
-// moves says whether another configuration may not give the address any more, or keep it for somebody: a
-// client may be refused it although it was offered.
+// moves reports whether another configuration may exclude or reserve the address. If so, a client may be
+// refused the address although it was offered.
 func moves(a netip.Addr) bool {
 	fixed := func(first, last string) bool {
 		return !a.Less(netip.MustParseAddr(first)) && !netip.MustParseAddr(last).Less(a)
@@ -82,7 +82,7 @@ var (
 	reservedText = regexp.MustCompile(`(?i)02:aa:00:00:00:([0-9a-f]{2})`)
 )
 
-// read is the other way round, whoever wrote the text.
+// read is the inverse of text. It also accepts texts that the cluster has written.
 func read(text string) (c content, err error) {
 	mark := markText.FindStringSubmatch(text)
 	if mark == nil {
@@ -101,37 +101,37 @@ func read(text string) (c content, err error) {
 	return c, nil
 }
 
-// verb is what an administrator does.
+// verb is an administrator's action.
 type verb string
 
 const (
-	show    verb = "show"    // GetConfig as of now
-	list    verb = "list"    // ListReservations as of now
+	show    verb = "show"    // GetConfig of the current revision
+	list    verb = "list"    // ListReservations of the current revision
 	apply   verb = "apply"   // ApplyConfig
 	restore verb = "restore" // RollbackConfig to a revision whose text is known
 	reserve verb = "reserve" // CreateReservation
 	unbook  verb = "unbook"  // DeleteReservation
 )
 
-// request is a call of the API, answer what came back.
+// request is a call of the API, and answer is its result.
 type request struct {
 	verb     verb
-	expected uint64 // revision; 0: any
+	expected uint64 // the expected revision; 0 for any
 	content  content
-	which    int    // reservation
-	back     uint64 // revision to go back to
+	which    int    // the index of the reservation
+	back     uint64 // the revision to roll back to
 }
 
 type answer struct {
 	revision uint64
 	content  content
-	moved    bool // refused, since the configuration is at another revision than expected
-	no       bool // refused, since the reservation exists already, or does not
+	moved    bool // refused, because the current revision is not the expected revision
+	no       bool // refused, because the reservation already exists, or does not exist
 	same     bool // nothing to do
 }
 
-// revisionModel is what the cluster remembers of the configuration. It is what the API promises: one after
-// the other, each change makes the next revision, and who reads is told the present one (proto/admin/v1).
+// revisionModel is the cluster's configuration state, as the API specifies it: changes are serialized, each
+// change creates the next revision, and readers get the current revision (proto/admin/v1).
 type revisionModel struct {
 	revision uint64
 	content  content
@@ -170,7 +170,7 @@ func (b revisionModel) after(w request, said answer) (bool, revisionModel) {
 	}
 }
 
-// promise is revisionModel for the checker, which begins with the first configuration.
+// promise adapts revisionModel to the linearizability checker, starting from the first configuration.
 func promise(first revisionModel) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return first },

@@ -17,7 +17,7 @@ func TestContent_ReadsWhatItWrote(t *testing.T) {
 	}
 }
 
-// What the API must not do is found, and what it may do is let pass.
+// The model rejects forbidden histories of the API, and accepts permitted histories.
 func TestPromise(t *testing.T) {
 	first := revisionModel{1, content{mark: 1}}
 	second := content{mark: 2, reserved: 1}

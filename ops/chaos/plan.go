@@ -8,27 +8,27 @@ import (
 // fault is one fault of a round.
 type fault struct {
 	kind  int           // index of the kind
-	after time.Duration // since the fault before it
-	dice  *rand.Rand    // what is left to chance in it: who is hit, how hard
+	after time.Duration // the delay after the previous fault
+	dice  *rand.Rand    // for the fault's random choices, such as its targets and severity
 }
 
-// round is faults that come one after the other and stay together until all is mended.
+// round is a sequence of faults that accumulate until all are repaired together.
 type round struct {
 	faults []fault
-	lasts  time.Duration // from the last fault until it is mended
+	lasts  time.Duration // the time from the last fault to the repair
 }
 
 // plan is the endless schedule of a seed.
 type plan struct {
 	dice  *rand.Rand
 	kinds int
-	alone func(kind int) bool // a kind that comes by itself
+	alone func(kind int) bool // whether a kind must be the only fault of its round
 	order []int
 }
 
 func diceOf(seed, stream uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, stream)) }
 
-// nodesOf says how many nodes there are under a seed: mostly three.
+// nodesOf returns the number of nodes for a seed, which is usually three.
 func nodesOf(seed uint64) int {
 	if diceOf(seed, 1).IntN(4) == 0 {
 		return 5
@@ -36,15 +36,15 @@ func nodesOf(seed uint64) int {
 	return 3
 }
 
-// racksOf says in how many racks they are: none under every other seed.
+// racksOf returns the number of racks for a seed, which is 0 for every other seed.
 func racksOf(seed uint64) int { return int(seed+1) % 2 * 3 }
 
 func newPlan(seed uint64, kinds int, alone func(int) bool) *plan {
 	return &plan{dice: diceOf(seed, 2), kinds: kinds, alone: alone}
 }
 
-// next returns the next round: one fault, or two or three at once. No kind comes a second time before all
-// have come.
+// next returns the next round: one fault, or two or three at once. No kind is repeated before all kinds have
+// occurred.
 func (p *plan) next() round {
 	size := 1
 	for size < 3 && p.dice.IntN(3) == 0 {

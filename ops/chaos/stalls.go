@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// stallMin is the duration from which an exchange shows that its node was stalled. A node waits half as
-	// long at most for its turn.
+	// stallMin is the shortest duration of an exchange that indicates a stalled node. A node waits at most
+	// half as long for its turn.
 	stallMin = time.Second
 	// stallMargin extends a stall to the time before and after the slow exchange.
 	stallMargin = 2 * time.Second

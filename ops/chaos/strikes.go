@@ -13,15 +13,16 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// kind is a kind of fault. strike lets it happen and says to whom, in a few words; experiment.mend ends it.
+// kind is a kind of fault. strike injects it and returns a short description of its targets. experiment.mend
+// repairs it.
 type kind struct {
 	name   string
-	alone  bool                       // comes by itself: what is promised then needs the others to be well
-	lacks  func(s *experiment) string // why it cannot be had here; nil: it always can
+	alone  bool                       // is never combined, because its guarantees need the other nodes to be healthy
+	lacks  func(s *experiment) string // returns why it is unavailable; nil if it is always available
 	strike func(ctx context.Context, s *experiment, dice *rand.Rand) (string, error)
 }
 
-// kinds are all of them. It never changes.
+// kinds lists all kinds of faults. It never changes.
 var kinds = []kind{
 	{name: "kill -9 of a node", strike: killing(one)},
 	{name: "kill -9 of the leader", strike: killing(leader)},
@@ -70,7 +71,7 @@ var kinds = []kind{
 	{name: "member removed, another joined", alone: true, strike: exchange},
 }
 
-// choice picks nodes to be hit.
+// choice picks the targets of a fault.
 type choice func(ctx context.Context, s *experiment, dice *rand.Rand) []*member
 
 func one(_ context.Context, s *experiment, dice *rand.Rand) []*member { return s.some(dice, 1) }
@@ -83,7 +84,7 @@ func everyone(_ context.Context, s *experiment, dice *rand.Rand) []*member {
 	return s.some(dice, len(s.members))
 }
 
-// leader is whoever leads; anybody if that is not known.
+// leader picks the leader, or any node if the leader is unknown.
 func leader(ctx context.Context, s *experiment, dice *rand.Rand) []*member {
 	for _, m := range s.some(dice, len(s.members)) {
 		known, err := m.status(ctx)
@@ -99,7 +100,7 @@ func leader(ctx context.Context, s *experiment, dice *rand.Rand) []*member {
 	return s.some(dice, 1)
 }
 
-// some returns up to n nodes that are fit.
+// some returns up to n running nodes.
 func (s *experiment) some(dice *rand.Rand, n int) []*member {
 	var fit []*member
 	for _, i := range dice.Perm(len(s.members)) {
@@ -122,13 +123,13 @@ func names(list []*member) string {
 	return strings.Join(out, ", ")
 }
 
-// each does something to every node that is chosen.
+// each applies do to every chosen node.
 func each(who choice, do func(ctx context.Context, s *experiment, m *member, dice *rand.Rand) error,
 ) func(context.Context, *experiment, *rand.Rand) (string, error) {
 	return func(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 		hit := who(ctx, s, dice)
 		for _, m := range hit {
-			// One that has ended by itself meanwhile is looked at when it is started again.
+			// A node that has exited by itself in the meantime is checked when it is restarted.
 			if err := do(ctx, s, m, dice); err != nil && !errors.Is(err, lab.ErrStopped) {
 				return "", err
 			}
@@ -150,7 +151,7 @@ func (m *member) halt() error {
 	return m.Stop()
 }
 
-// drainAndEnd has a node end as an operator would.
+// drainAndEnd drains and stops a node, as an operator would.
 func drainAndEnd(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	return each(one, func(ctx context.Context, s *experiment, m *member, _ *rand.Rand) error {
 		m.away = true
@@ -163,7 +164,7 @@ func drainAndEnd(ctx context.Context, s *experiment, dice *rand.Rand) (string, e
 	})(ctx, s, dice)
 }
 
-// sleep is a machine that is suspended: nothing runs, and CLOCK_MONOTONIC_RAW stands still.
+// sleep simulates a suspended machine: nothing runs, and CLOCK_MONOTONIC_RAW stops.
 func sleep(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	d := time.Second + time.Duration(dice.Int64N(int64(12*time.Second)))
 	return s.doze(ctx, dice, d, func(w *injected, d time.Duration) { w.Raw -= d })
@@ -172,7 +173,7 @@ func sleep(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) 
 // pauseMax is shorter than the pause allowance of the configuration (safety.md §2, the assumption).
 const pauseMax = 900 * time.Millisecond
 
-// pause is a virtual machine that stands still with all of its clocks.
+// pause simulates a paused virtual machine, on which all clocks stop.
 func pause(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	return s.doze(ctx, dice, pauseMax, func(w *injected, d time.Duration) {
 		d = min(d, pauseMax)
@@ -180,7 +181,7 @@ func pause(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) 
 	})
 }
 
-// doze stops a node for a while and changes its clocks before it goes on.
+// doze pauses a node for a while, and changes its clocks before it resumes.
 func (s *experiment) doze(ctx context.Context, dice *rand.Rand, d time.Duration,
 	clocks func(*injected, time.Duration),
 ) (string, error) {
@@ -204,7 +205,7 @@ func (s *experiment) doze(ctx context.Context, dice *rand.Rand, d time.Duration,
 	return fmt.Sprintf("%s for %.1f s", m.Name, time.Since(began).Seconds()), m.Cont()
 }
 
-// stepWall sets the wall clock of a node to another time, for good.
+// stepWall permanently steps the wall clock of a node.
 func stepWall(_ context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	hit := s.some(dice, 1)
 	if len(hit) == 0 {
@@ -212,27 +213,27 @@ func stepWall(_ context.Context, s *experiment, dice *rand.Rand) (string, error)
 	}
 	by := time.Duration(dice.Int64N(int64(20*time.Hour))) - 10*time.Hour
 	if dice.IntN(2) == 0 {
-		by /= 10_000 // Seconds are as bad as hours, and are noticed later.
+		by /= 10_000 // Steps of seconds are as harmful as steps of hours, and harder to notice.
 	}
 	hit[0].wrong.Wall += by
 	return fmt.Sprintf("%s by %v", hit[0].Name, by.Round(time.Millisecond)), hit[0].tell()
 }
 
-// certificateLife is how long the certificates of nodes are valid.
+// certificateLife is the validity period of node certificates.
 const certificateLife = 365 * 24 * time.Hour
 
-// certificatesDue lets the calendar go on until all nodes need new certificates, whatever else breaks.
+// certificatesDue advances the date until all nodes need new certificates, regardless of other faults.
 func certificatesDue(_ context.Context, s *experiment, _ *rand.Rand) (string, error) {
 	return "all nodes", s.goOn(certificateLife * 3 / 4)
 }
 
-// certificatesRunOut is a cluster that is switched on after it was forgotten for two years.
+// certificatesRunOut simulates a cluster that is powered on after two years of downtime.
 func certificatesRunOut(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	hit, err := killing(everyone)(ctx, s, dice)
 	return hit, errors.Join(err, s.goOn(2*certificateLife))
 }
 
-// goOn moves the calendar of all nodes.
+// goOn advances the date of all nodes.
 func (s *experiment) goOn(by time.Duration) error {
 	for _, m := range s.members {
 		m.wrong.Wall += by
@@ -257,7 +258,7 @@ func drainAndBack(ctx context.Context, s *experiment, dice *rand.Rand) (string, 
 	return names(hit), nil
 }
 
-// undrain takes back what drainAndBack did.
+// undrain reverts drainAndBack.
 func (m *member) undrain(ctx context.Context) error {
 	if !m.drained {
 		return nil
@@ -269,7 +270,7 @@ func (m *member) undrain(ctx context.Context) error {
 	return err
 }
 
-// short is an error in one line that is not too long.
+// short formats an error as one short line.
 func short(err error) string {
 	text, _, _ := strings.Cut(err.Error(), "\n")
 	return text[:min(len(text), 150)]

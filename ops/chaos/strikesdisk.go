@@ -23,14 +23,14 @@ func slowDisk(ctx context.Context, s *experiment, dice *rand.Rand) (string, erro
 	return fmt.Sprintf("%v for each write at %s", delay, who), err
 }
 
-// hangingDisk hangs a write for longer than a node bears (safety.md G3).
+// hangingDisk blocks a write for longer than a node tolerates (safety.md G3).
 func hangingDisk(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	return spoil(ctx, s, dice, func(m *member) {
 		m.excuse, m.wrong.SyncDelay = "the disk does not answer", time.Minute
 	})
 }
 
-// failingDisk has a write fail, after which a node must end (safety.md G4).
+// failingDisk makes a write fail, after which the node must exit (safety.md G4).
 func failingDisk(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	return spoil(ctx, s, dice, func(m *member) {
 		m.excuse, m.wrong.SyncFails = "says that this write fails", true
@@ -54,8 +54,8 @@ func fullDisks(ctx context.Context, s *experiment, dice *rand.Rand) (string, err
 	return s.fill(ctx, dice, everyone)
 }
 
-// fill leaves so little of the file systems of some nodes, or nothing. With nothing left a node may end
-// (safety.md G4).
+// fill leaves little or no free space on the file systems of some nodes. Without any free space, a node may
+// exit (safety.md G4).
 func (s *experiment) fill(ctx context.Context, dice *rand.Rand, who choice) (string, error) {
 	left := []int{0, 500, 2048, 6000}[dice.IntN(4)]
 	hit, err := each(who, func(ctx context.Context, _ *experiment, m *member, _ *rand.Rand) error {
@@ -67,9 +67,8 @@ func (s *experiment) fill(ctx context.Context, dice *rand.Rand, who choice) (str
 	return fmt.Sprintf("%d KiB left at %s", left, hit), err
 }
 
-// setBack puts an earlier copy of a node's data folder back, as a virtual machine is set back to a
-// snapshot. The node has to notice and to become another member (safety.md §6), which it may do once an
-// hour.
+// setBack restores an earlier copy of a node's data folder, as if its virtual machine were rolled back to a
+// snapshot. The node must detect this and become a new member (safety.md §6), which it may do once per hour.
 func setBack(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	var m *member
 	for _, other := range s.some(dice, len(s.members)) {
@@ -105,7 +104,7 @@ func setBack(ctx context.Context, s *experiment, dice *rand.Rand) (string, error
 	return fmt.Sprintf("%s by more than %v", m.Name, lived), err
 }
 
-// inOrder does one step after the other until one has an error.
+// inOrder runs the steps in order, and stops at the first error.
 func inOrder(steps ...func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -115,12 +114,12 @@ func inOrder(steps ...func() error) error {
 	return nil
 }
 
-// exchange removes a member for good, and another joins under its name.
+// exchange removes a member permanently, and lets a new node join under the same name.
 func exchange(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	hit := s.some(dice, 2)
 	old, other := hit[0], hit[1]
 	old.away = true
-	// On a slow machine a step may take longer than its command waits; it is then done again if need be.
+	// On a slow machine, a step may outlast the timeout of its command, so it is retried if necessary.
 	err := lab.Poll(ctx, old.Name+" is removed and ends", patience, func(ctx context.Context) error {
 		if !old.Running() {
 			return nil
@@ -141,7 +140,7 @@ func exchange(ctx context.Context, s *experiment, dice *rand.Rand) (string, erro
 	return old.Name, err
 }
 
-// empty removes what is in a folder, which may be a file system of its own.
+// empty removes the contents of a folder, which may be a mount point.
 func empty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {

@@ -14,8 +14,8 @@ import (
 // transferMax is how long an administrator waits for a transfer of leadership.
 const transferMax = 10 * time.Second
 
-// transfer asks one node to hand leadership to another, and says what came of it: a refusal is an answer,
-// too. There may be nobody who could lead, or who could be asked.
+// transfer asks one node to hand leadership to another, and describes the result. A refusal is a valid
+// result, because there may be no node that can lead or that can be asked.
 func transfer(ctx context.Context, asked, to *member) string {
 	ctx, cancel := context.WithTimeout(ctx, transferMax)
 	defer cancel()
@@ -27,7 +27,7 @@ func transfer(ctx context.Context, asked, to *member) string {
 	return "to " + to.Name
 }
 
-// moveLeader is a transfer as it should be.
+// moveLeader performs a normal leadership transfer.
 func moveLeader(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	hit := s.some(dice, 1)
 	if len(hit) == 0 {
@@ -36,8 +36,8 @@ func moveLeader(ctx context.Context, s *experiment, dice *rand.Rand) (string, er
 	return transfer(ctx, hit[0], hit[0]), nil
 }
 
-// moveLeaderTo hands leadership to a node that has just become unable to lead, and after that perhaps
-// takes the leader its majority while it still waits.
+// moveLeaderTo hands leadership to a node that has just become unable to lead. Sometimes it then cuts the
+// leader off from its majority while the transfer is pending.
 func moveLeaderTo(bad func(ctx context.Context, s *experiment, m *member, dice *rand.Rand) error,
 ) func(context.Context, *experiment, *rand.Rand) (string, error) {
 	return func(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
@@ -77,8 +77,8 @@ func slowed(_ context.Context, _ *experiment, m *member, dice *rand.Rand) error 
 	return m.tell()
 }
 
-// moveLeaderTwice has two administrators who each want another node to lead, at the same time or one right
-// after the other.
+// moveLeaderTwice simulates two administrators who transfer leadership to different nodes, at the same time
+// or in quick succession.
 func moveLeaderTwice(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	hit := s.some(dice, 2)
 	if len(hit) < 2 {
@@ -96,7 +96,8 @@ func moveLeaderTwice(ctx context.Context, s *experiment, dice *rand.Rand) (strin
 	return strings.Join(said, ", "), nil
 }
 
-// moveLeaderInElection kills the leader and wants each of the others to lead while they elect one.
+// moveLeaderInElection kills the leader, and requests a transfer to each of the other nodes during the
+// election.
 func moveLeaderInElection(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	who, err := killing(leader)(ctx, s, dice)
 	said := []string{who + " killed"}

@@ -8,10 +8,10 @@ import (
 	"port67/ops/lab"
 )
 
-// abilities are what not every kernel has.
+// abilities are the optional features of the kernel.
 type abilities struct{ netem bool }
 
-// explore tries the kernel.
+// explore detects the kernel's features.
 func (s *experiment) explore(ctx context.Context) (a abilities) {
 	_, err := s.Relay().Exec(ctx, "tc", "qdisc", "replace", "dev", "eth1", "root", "netem", "delay", "1ms")
 	if err == nil {
@@ -35,7 +35,7 @@ func fewNodes(s *experiment) string {
 	if len(s.members) > 3 {
 		return ""
 	}
-	return "of three nodes each is the neighbour of all"
+	return "a ring of three nodes is fully connected"
 }
 
 func noRacks(s *experiment) string {
@@ -45,7 +45,7 @@ func noRacks(s *experiment) string {
 	return "all nodes are on one link"
 }
 
-// darkRack takes a rack its only way to the others, and to the clients.
+// darkRack cuts a rack off from the other racks and from the clients.
 func darkRack(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	rack := 1 + dice.IntN(s.o.racks)
 	return fmt.Sprint("rack ", rack), s.Uplink(ctx, rack, false)
@@ -58,7 +58,7 @@ func cutting(who choice, c lab.Cut) func(context.Context, *experiment, *rand.Ran
 	})
 }
 
-// parting cuts every two nodes off from each other that do not stay in touch. Places are those in a random
+// parting partitions each pair of nodes for which inTouch returns false. The nodes are numbered in a random
 // order.
 func parting(inTouch func(a, b, nodes int) bool,
 ) func(context.Context, *experiment, *rand.Rand) (string, error) {
@@ -86,7 +86,7 @@ func halves(ctx context.Context, s *experiment, dice *rand.Rand) (string, error)
 	return parting(func(a, b, n int) bool { return (a < n/2) == (b < n/2) })(ctx, s, dice)
 }
 
-// bridge leaves one node in touch with all, and the others with it alone.
+// bridge leaves one node connected to all others, and the others connected only to that node.
 func bridge(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	return parting(func(a, b, _ int) bool { return a == 0 || b == 0 })(ctx, s, dice)
 }
@@ -95,7 +95,7 @@ func ring(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	return parting(func(a, b, n int) bool { return (a+1)%n == b || (b+1)%n == a })(ctx, s, dice)
 }
 
-// losing has every node lose a part of its packets.
+// losing makes every node lose a share of its packets.
 func losing(what lab.Traffic) func(context.Context, *experiment, *rand.Rand) (string, error) {
 	return func(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 		percent := 5 + dice.IntN(30)
@@ -109,7 +109,7 @@ func netem(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) 
 		"duplicate", "5%", "reorder", "10%")
 }
 
-// slowLink lets packets of a node wait behind each other for up to half a second.
+// slowLink queues the packets of a node for up to half a second.
 func slowLink(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	rate := fmt.Sprintf("%dkbit", 150+dice.IntN(400))
 	return s.queue(ctx, dice, "tbf", "rate", rate, "burst", "4kb", "latency", "500ms")
@@ -128,7 +128,7 @@ func (s *experiment) queue(ctx context.Context, dice *rand.Rand, args ...string)
 	return fmt.Sprint(names(hit), " ", args), nil
 }
 
-// quicken ends what queue did.
+// quicken reverts queue.
 func (s *experiment) quicken(ctx context.Context, m *member) error {
 	if !m.slow {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// table says in the end what was done and what was checked.
+// table prints the final summary of the faults and the checks.
 func (s *experiment) table(out io.Writer) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\nfault\ttimes\tlongest without an ACK\tleases run out")

@@ -9,14 +9,15 @@ import (
 	"time"
 )
 
-// Checker remembers what every client was told and says whether an address was ever held by two. It believes
-// the clients: a client holds an address from the moment it hears the ACK until its own send of the REQUEST
-// plus the lease time, or until it gives the address up. Several loads may share one Checker; its methods may
-// be called from several goroutines.
+// Checker records the replies to every client, and detects addresses that two clients held at the same time.
+// It takes the clients' view: a client holds an address from the arrival of the ACK until the time of its
+// REQUEST plus the lease time, or until it gives the address up. Several loads may share one Checker. It is
+// safe for concurrent use.
 type Checker struct {
-	// Start is the moment that all times count from.
+	// Start is the origin of all times.
 	Start time.Time
-	// Started says when the process of a server began: it does not know what was on offer before; nil: all know.
+	// Started returns when a server's process started, because a server does not know of earlier offers. If
+	// Started is nil, all servers are assumed to know all their offers.
 	Started func(server netip.Addr) time.Time
 
 	mu         sync.Mutex
@@ -29,7 +30,7 @@ type Checker struct {
 	acks       int
 }
 
-// Claim is one client's belief to hold one address. Times are spans since Checker.Start.
+// Claim is a client's belief that it holds an address. Times are durations since Checker.Start.
 type Claim struct {
 	Addr   netip.Addr
 	Client string // hardware address; id:HEX for clones
@@ -38,20 +39,20 @@ type Claim struct {
 	Server netip.Addr // option 54 of the ACK
 }
 
-// Violation is two clients that held one address at one moment.
+// Violation records that two clients held the same address at the same time.
 type Violation struct {
 	At          time.Duration
 	First, Then Claim
 }
 
-// String says who held what when.
+// String describes both claims.
 func (v Violation) String() string {
-	return fmt.Sprintf("%s: at %v %s was told by %s that it holds it until %v, %s was told so by %s until %v",
+	return fmt.Sprintf("%s: at %v %s holds it from %s until %v, and %s holds it from %s until %v",
 		v.Then.Addr, v.At, v.Then.Client, v.Then.Server, v.Then.Until,
 		v.First.Client, v.First.Server, v.First.Until)
 }
 
-// Addr returns the address that both held.
+// Addr returns the address that both clients held.
 func (v Violation) Addr() netip.Addr { return v.Then.Addr }
 
 // Denial is a NAK to a client that held the address it asked for.
@@ -59,20 +60,20 @@ type Denial struct {
 	At     time.Duration
 	Addr   netip.Addr
 	Client string        // hardware address; id:HEX for clones
-	Server netip.Addr    // where the NAK came from
+	Server netip.Addr    // the sender of the NAK
 	Until  time.Duration // end of the lease
-	// ID is the server that the NAK names (option 54), Why what it gives as the reason (option 56), XID the
-	// transaction and Asked how the client had asked.
+	// ID is the NAK's server identifier (option 54), and Why is its message (option 56). XID is the
+	// transaction ID, and Asked describes the client's request.
 	ID    netip.Addr
 	Why   string
 	XID   uint32
 	Asked string
 }
 
-// String says who was refused what when.
+// String describes the denial.
 func (d Denial) String() string {
-	return fmt.Sprintf("%s: at %v %s refused it to %s, which was told that it holds it until %v; it had asked by %s, "+
-		"and the NAK names server %v and as the reason %q (xid %d)",
+	return fmt.Sprintf("%s: at %v %s refused it to %s, whose lease lasts until %v; the request was: %s, "+
+		"and the NAK names server %v with the reason %q (xid %d)",
 		d.Addr, d.At, d.Server, d.Client, d.Until, d.Asked, d.ID, d.Why, d.XID)
 }
 
@@ -92,7 +93,7 @@ func (k *Checker) Hold(c Claim) {
 	for _, other := range list {
 		switch {
 		case other.Client == c.Client:
-			// A newer word to the same client never takes away what an older one gave.
+			// A newer ACK to the same client never shortens an older claim.
 			if other.Until >= now {
 				c.From, c.Until = min(c.From, other.From), max(c.Until, other.Until)
 			}
@@ -104,7 +105,7 @@ func (k *Checker) Hold(c Claim) {
 	k.claims[c.Addr] = append(kept, c)
 }
 
-// Give records that a client holds an address no longer: it released it, was refused it or forgot it.
+// Give records that a client no longer holds an address, because it released it, got a NAK or forgot it.
 func (k *Checker) Give(addr netip.Addr, client string, at time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -123,7 +124,7 @@ func (k *Checker) Deny(d Denial) {
 	k.denials = append(k.denials, d)
 }
 
-// Denials returns every rightful holder that was refused its address.
+// Denials returns all NAKs to rightful holders.
 func (k *Checker) Denials() []Denial {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -137,14 +138,14 @@ func (k *Checker) Violations() []Violation {
 	return slices.Clone(k.violations)
 }
 
-// ACKs returns how many ACKs were recorded.
+// ACKs returns the number of recorded ACKs.
 func (k *Checker) ACKs() int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.acks
 }
 
-// Held returns who holds what at a moment, by address.
+// Held returns the claims that are valid at a moment, ordered by address.
 func (k *Checker) Held(at time.Duration) []Claim {
 	k.mu.Lock()
 	defer k.mu.Unlock()

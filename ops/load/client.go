@@ -7,21 +7,22 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// Plan is what a client does once it is bound. The zero Plan stays and renews at T1.
+// Plan describes the behaviour of a bound client. With the zero Plan, the client stays and renews at T1.
 type Plan struct {
-	// RenewAfter renews that long after the ACK although T1 is later; 0: at T1.
+	// RenewAfter is the time from an ACK to an early renewal. If it is 0, the client renews at T1.
 	RenewAfter time.Duration
-	// ReleaseAfter gives the address back that long after the first ACK and is silent from then on; 0: never.
+	// ReleaseAfter is the time after the first ACK at which the client releases its address and falls silent.
+	// 0 means never.
 	ReleaseAfter time.Duration
-	// RebootAfter forgets the binding but not the address that long after the first ACK, once, and asks for
-	// it again by INIT-REBOOT; 0: never.
+	// RebootAfter is the time after the first ACK at which the client reboots once, and requests its address
+	// in INIT-REBOOT. 0 means never.
 	RebootAfter time.Duration
-	// Silent never renews: the client is switched off after its ACK, and its lease runs out.
+	// Silent means that the client is switched off after its ACK, so its lease expires.
 	Silent bool
 	Habits
 }
 
-// state is where a client is in figure 5 of RFC 2131.
+// state is a client's state in figure 5 of RFC 2131.
 type state uint8
 
 const (
@@ -32,37 +33,37 @@ const (
 	renewing
 	rebinding
 	rebooting
-	insisting // the lease has run out, and it goes on asking
+	insisting // the lease has expired, but the client keeps renewing
 	gone
 )
 
-// never is a time that does not come.
+// never is an unreachable time.
 const never = time.Duration(1<<63 - 1)
 
-// requestTries is how often a REQUEST is sent before the client begins anew, with waits of 4, 8, 16 and 32
-// seconds (RFC 2131 §4.1 and §4.4.1).
+// requestTries is the number of times that a REQUEST is sent before the client starts again, with waits of 4,
+// 8, 16 and 32 seconds (RFC 2131 §4.1 and §4.4.1).
 const requestTries = 4
 
-// client is one DHCP client. Times are spans since the start of the load. It changes by wake and hear alone;
-// what it wants to say and what befalls it goes to a world.
+// client is one DHCP client. Times are durations since the start of the load. Only wake and hear change its
+// state, and it passes its messages and events to a world.
 type client struct {
 	id         int
 	hw         [6]byte
 	identifier []byte // option 61
-	name       string // in what is told: the hardware address, or the identifier that others have, too
+	name       string // for reports: the hardware address, or the identifier of clones
 	relay      int    // index of its relay agent; -1 for a direct client
 	plan       Plan
 
 	state     state
 	xid       uint32
-	began     time.Duration // of this exchange: option secs counts from here
-	sent      time.Duration // of the last message
+	began     time.Duration // the start of this exchange, from which secs is counted
+	sent      time.Duration // the time of the last message
 	tries     int           // messages sent in this exchange
 	due       time.Duration // next wake
 	server    netip.Addr    // option 54 of the offer or the ACK
 	addr      netip.Addr    // offered or bound
-	bound     time.Duration // first ACK; 0 before
-	acked     time.Duration // last ACK
+	bound     time.Duration // the time of the first ACK, or 0
+	acked     time.Duration // the time of the last ACK
 	t1, t2    time.Duration
 	until     time.Duration // end of the lease as the client counts it
 	rebooted  bool
@@ -70,16 +71,16 @@ type client struct {
 	flickered bool
 	declined  []declined
 
-	lastXID  uint32 // of the exchange before, and when its last message was sent
+	lastXID  uint32 // the previous exchange, and the time of its last message
 	lastSent time.Duration
 
 	group   *group
-	place   int           // in the agenda
-	first   time.Duration // when it first speaks
-	counted bool          // among the bindings of its group
+	place   int           // its index in the agenda
+	first   time.Duration // the time of its first message
+	counted bool          // it is included in the bindings of its group
 }
 
-// world is what a client can do to its surroundings.
+// world is a client's interface to its environment.
 type world interface {
 	send(c *client, r request, unicast bool)
 	nextXID(c *client) uint32
@@ -90,7 +91,7 @@ type world interface {
 	offered(c *client, now time.Duration, r reply)
 }
 
-// loss is how a client came to hold its address no longer, or an exchange to nothing.
+// loss is the reason why a client lost its address, or why an exchange failed.
 type loss uint8
 
 const (
@@ -98,10 +99,10 @@ const (
 	lossNAK
 	lossExpiry
 	lossReboot
-	lossGaveUp // a REQUEST that nobody answered
+	lossGaveUp // an unanswered REQUEST
 )
 
-// wake is called when due has come.
+// wake is called when the time due is reached.
 func (c *client) wake(now time.Duration, w world) {
 	switch c.state {
 	case idle:
@@ -187,8 +188,8 @@ func (c *client) begin(now time.Duration, w world, s state) {
 	c.transmit(now, w)
 }
 
-// transmit sends the message of the present exchange, again if it was sent before, with the seconds since the
-// exchange began (RFC 2131 §4.4.1).
+// transmit sends or retransmits the message of the current exchange, with the seconds since the exchange
+// began (RFC 2131 §4.4.1).
 func (c *client) transmit(now time.Duration, w world) {
 	if c.plan.Renumbers && c.tries > 0 {
 		c.xid = w.nextXID(c)
@@ -217,9 +218,9 @@ func (c *client) transmit(now time.Duration, w world) {
 	w.send(c, r, c.state == renewing)
 }
 
-// patience is how long to wait for an answer to the message just sent: 4 s, then twice as long each time up
-// to 64 s, ±1 s (RFC 2131 §4.1). A renewal waits half of what is left, but 4 s at least and never beyond the end
-// of its state: RFC 2131 §4.4.5 has 60 s at least, and real clients are quicker.
+// patience returns the time to wait for an answer to the last message: 4 s, doubling up to 64 s, ±1 s
+// (RFC 2131 §4.1). A renewal waits for half of the remaining time, but at least 4 s, and never beyond the end
+// of its state. RFC 2131 §4.4.5 requires at least 60 s, but real clients are quicker.
 func (c *client) patience(now time.Duration, w world) time.Duration {
 	wait := min(4*time.Second<<min(c.tries-1, 4), 64*time.Second) + w.jitter()
 	switch c.state {
@@ -231,7 +232,7 @@ func (c *client) patience(now time.Duration, w world) time.Duration {
 	return wait
 }
 
-// hear takes a reply whose transaction is the client's present one.
+// hear handles a reply to the client's current transaction.
 func (c *client) hear(now time.Duration, r reply, w world) {
 	switch {
 	case c.ignores(r):
@@ -247,7 +248,7 @@ func (c *client) hear(now time.Duration, r reply, w world) {
 	}
 }
 
-// waits says whether an ACK or a NAK is what the client waits for.
+// waits reports whether the client is waiting for an ACK or a NAK.
 func (c *client) waits() bool {
 	switch c.state {
 	case requesting, rebooting, renewing, rebinding, insisting:
@@ -256,7 +257,7 @@ func (c *client) waits() bool {
 	return false
 }
 
-// take believes an ACK. The lease counts from the REQUEST that was sent last.
+// take accepts an ACK. The lease starts at the time of the last REQUEST.
 func (c *client) take(now time.Duration, r reply, w world) {
 	if !r.hasLease || !r.yiaddr.IsValid() {
 		return
@@ -294,7 +295,7 @@ func (c *client) take(now time.Duration, r reply, w world) {
 	w.held(c, now, r)
 }
 
-// nextStep is when a bound client does something by itself.
+// nextStep returns the time of a bound client's next action.
 func (c *client) nextStep() time.Duration {
 	next := c.t1
 	if c.plan.RenewAfter > 0 {

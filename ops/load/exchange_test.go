@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// BenchmarkFleet_Renewal is what one renewal costs the clients' side: the request made, the answer read and judged.
-// Sockets come on top.
+// BenchmarkFleet_Renewal measures the clients' cost of one renewal, without sockets: building the request,
+// and parsing and checking the answer.
 func BenchmarkFleet_Renewal(b *testing.B) {
 	relay := Relay{GIAddr: netip.MustParseAddr("10.70.0.1"), Servers: []netip.Addr{netip.MustParseAddr("10.67.0.2")}}
 	f := newFleet(Options{NoUnicast: true, Relays: []Relay{relay}, Checker: NewChecker(time.Time{})})

@@ -9,16 +9,16 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// parcel is a message on its way out, for whoever has sockets.
+// parcel is an outgoing message, which the owner of the sockets sends.
 type parcel struct {
 	payload []byte
-	relay   int        // index of the relay agent that forwards it; -1: it is a direct client's
-	hw      [6]byte    // of the client
-	from    netip.Addr // source address of a unicast; invalid: a broadcast, or a relay agent's
-	to      netip.Addr // destination of a unicast; invalid: a broadcast, or all of the relay agent's servers
+	relay   int        // the index of the forwarding relay agent; -1 for a direct client
+	hw      [6]byte    // the client's hardware address
+	from    netip.Addr // the source of a unicast; invalid for a broadcast or a relayed message
+	to      netip.Addr // the destination of a unicast; invalid for a broadcast or a relayed message
 }
 
-// fleet is many clients without clock and sockets: the same times and replies give the same parcels.
+// fleet manages many clients, without a clock or sockets. The same times and replies give the same parcels.
 type fleet struct {
 	relays  []Relay
 	unicast bool
@@ -31,14 +31,14 @@ type fleet struct {
 	checker *Checker
 	groups  []*group
 	strange int
-	// unsent counts parcels that the kernel refused, the last one for unsentWhy.
+	// unsent counts the parcels that the kernel refused, and unsentWhy is the last error.
 	unsent    int
 	unsentWhy string
-	from      netip.Addr // sender of the datagram that is being heard
-	reply     reply      // the datagram
+	from      netip.Addr // the sender of the current datagram
+	reply     reply      // the current datagram
 }
 
-// group is clients that were added together.
+// group is a set of clients that were added together.
 type group struct {
 	clients []*client
 	tally   tally
@@ -51,7 +51,8 @@ func newFleet(o Options) *fleet {
 	}
 }
 
-// add makes more clients, the first of which speaks at now. Hardware addresses count on from first.
+// add creates more clients, the first of which starts at now. Their hardware addresses are numbered from
+// first.
 func (f *fleet) add(now time.Duration, g Group, first int) *group {
 	made := &group{tally: newTally()}
 	f.groups = append(f.groups, made)
@@ -82,7 +83,7 @@ func (f *fleet) add(now time.Duration, g Group, first int) *group {
 	return made
 }
 
-// renew has the clients of g that hold a lease renew it, one after the other from now on.
+// renew makes the bound clients of g renew their leases, one after the other, starting at now.
 func (f *fleet) renew(now time.Duration, g *group, rate int) {
 	n := 0
 	for _, c := range g.clients {
@@ -94,7 +95,7 @@ func (f *fleet) renew(now time.Duration, g *group, rate int) {
 	}
 }
 
-// next says when step has something to do.
+// next returns the time at which step next has work to do.
 func (f *fleet) next() time.Duration {
 	if len(f.agenda) == 0 {
 		return never
@@ -102,7 +103,7 @@ func (f *fleet) next() time.Duration {
 	return f.agenda[0].due
 }
 
-// step wakes every client whose time has come and returns what they say.
+// step wakes every client that is due, and returns their messages.
 func (f *fleet) step(now time.Duration) []parcel {
 	for len(f.agenda) > 0 && f.agenda[0].due <= now {
 		c := f.agenda[0]
@@ -112,7 +113,7 @@ func (f *fleet) step(now time.Duration) []parcel {
 	return f.drain()
 }
 
-// heard takes a datagram that came from a server and returns what is said in answer.
+// heard handles a datagram from a server, and returns the messages that respond to it.
 func (f *fleet) heard(now time.Duration, from netip.Addr, payload []byte) []parcel {
 	r, ok := f.quick.decode(payload)
 	if !ok {
@@ -120,7 +121,7 @@ func (f *fleet) heard(now time.Duration, from netip.Addr, payload []byte) []parc
 		return nil
 	}
 	if to, known := f.byHW[r.hw]; known && r.kind == dhcpv4.MessageTypeOffer {
-		f.checker.offered(r.yiaddr, offer{to.name, r.server, now}) // Taken or not: the server keeps it for a while.
+		f.checker.offered(r.yiaddr, offer{to.name, r.server, now}) // The server holds the offer for a while, even if it is not accepted.
 	}
 	c, ok := f.byXID[r.xid]
 	if ok && c.hw == r.hw {
@@ -136,8 +137,8 @@ func (f *fleet) heard(now time.Duration, from netip.Addr, payload []byte) []parc
 	return f.drain()
 }
 
-// late looks at a reply to an exchange that is over. A client might have believed it, so a lease in it
-// counts, from the REQUEST that it answers; not if there has been another exchange since.
+// late handles a reply to a finished exchange. A real client might have accepted the reply, so its lease is
+// recorded from the time of the REQUEST, unless there has been another exchange since.
 func (f *fleet) late(now time.Duration, r reply) {
 	c, ok := f.byHW[r.hw]
 	if !ok {
@@ -263,7 +264,7 @@ func name(hw [6]byte) string {
 	return fmt.Sprintf("%02x:%02x:%02x:%02x:%02x:%02x", hw[0], hw[1], hw[2], hw[3], hw[4], hw[5])
 }
 
-// agenda is the clients by their next wake.
+// agenda is a heap of the clients, ordered by their next wake.
 type agenda []*client
 
 func (a agenda) Len() int           { return len(a) }
@@ -280,7 +281,8 @@ func (a *agenda) Push(x any) {
 	*a = append(*a, c)
 }
 
-// Pop is part of heap.Interface. No client ever leaves the agenda: one that has nothing to do waits for ever.
+// Pop is part of heap.Interface. No client ever leaves the agenda: an idle client has an unreachable due
+// time.
 func (a *agenda) Pop() any {
 	old := *a
 	last := old[len(old)-1]

@@ -12,8 +12,8 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// The server of these tests is made of octets by hand, so that neither the library that the clients speak
-// through nor the product's codec judges itself.
+// The server of these tests builds its messages by hand, so that neither the clients' library nor the
+// product's codec is tested against itself.
 const (
 	bootRequest   = 1
 	bootReply     = 2
@@ -49,7 +49,7 @@ type bench struct {
 	flying []flight
 	server *fakeServer
 	log    []string
-	heard  []request // by the server
+	heard  []request // the requests that the server received
 }
 
 type flight struct {
@@ -58,7 +58,7 @@ type flight struct {
 	payload []byte
 }
 
-// fakeServer is as simple as a server can be. The fields break it.
+// fakeServer is a minimal server. Its fields inject faults.
 type fakeServer struct {
 	id     netip.Addr
 	lease  uint32
@@ -67,8 +67,8 @@ type fakeServer struct {
 
 	deaf     func(kind dhcpv4.MessageType, now time.Duration) bool // loses a message
 	nak      func(kind dhcpv4.MessageType, now time.Duration) bool // refuses a REQUEST
-	careless bool                                                  // gives one address to all
-	echo     int                                                   // answers everything that many times
+	careless bool                                                  // gives the same address to all clients
+	echo     int                                                   // repeats every answer that many times
 }
 
 func newBench(t *testing.T, o Options) *bench {
@@ -84,7 +84,7 @@ func newBench(t *testing.T, o Options) *bench {
 	}}
 }
 
-// run plays until the given time.
+// run runs the bench until the given time.
 func (b *bench) run(until time.Duration) Report {
 	b.t.Helper()
 	for steps := 0; ; steps++ {
@@ -175,7 +175,7 @@ func (s *fakeServer) encode(q request, kind dhcpv4.MessageType, a netip.Addr) []
 	return append(b, optEnd)
 }
 
-// parseRequest reads what a client sent.
+// parseRequest parses a client's message.
 func parseRequest(t *testing.T, b []byte) request {
 	t.Helper()
 	if len(b) < payloadMin || b[0] != bootRequest || binary.BigEndian.Uint32(b[headerLen:]) != magicCookie {
@@ -375,7 +375,7 @@ func TestDecode_Malformed(t *testing.T) {
 		t.Fatalf("whole: %+v %v", r, ok)
 	}
 	for n := range len(whole) - 1 {
-		// A prefix is refused or read without its last options; it never makes decode panic.
+		// A truncated message is refused, or parsed without its last options. It never makes decode panic.
 		if r, ok := decode(whole[:n]); ok && r.hasLease && n < len(whole)-1 {
 			continue
 		} else if ok && n < headerLen+4 {

@@ -17,22 +17,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Flood is a hostile host behind a relay agent: it sends DISCOVERs, each with a hardware address of its own, as
-// fast as it is told, and listens to nobody.
+// Flood is a hostile host behind a relay agent. It sends DISCOVERs at a given rate, each with a new hardware
+// address, and ignores all replies.
 type Flood struct {
 	Relay Relay
-	Rate  int // messages a second to each of the relay agent's servers
+	Rate  int // messages per second to each of the relay agent's servers
 	Seed  uint32
 	Sent  *atomic.Int64 // counts the messages that went out to each server
 }
 
-// floodTick is how often a flood looks at the clock; what is due goes out at once.
+// floodTick is the interval at which a flood sends the messages that are due.
 const floodTick = time.Millisecond
 
-// Run sends until ctx ends. What the kernel refuses is lost; a machine that is too slow for the rate sends fewer.
+// Run sends until ctx ends. Messages that the kernel refuses are lost. A machine that is too slow for the
+// rate sends fewer messages.
 func (f Flood) Run(ctx context.Context) (err error) {
 	if f.Rate <= 0 || len(f.Relay.Servers) == 0 {
-		return fmt.Errorf("load: a flood of %d a second to %d servers", f.Rate, len(f.Relay.Servers))
+		return fmt.Errorf("load: invalid flood: %d messages per second to %d servers", f.Rate, len(f.Relay.Servers))
 	}
 	at := net.UDPAddrFromAddrPort(netip.AddrPortFrom(f.Relay.GIAddr, serverPort))
 	conn, err := net.ListenUDP("udp4", at)
@@ -52,7 +53,7 @@ func (f Flood) Run(ctx context.Context) (err error) {
 		case <-tick.C:
 		}
 		due := int(time.Since(began).Seconds() * float64(f.Rate))
-		// What could not be sent in time is not made up for: that would be another rate.
+		// The flood does not catch up on a backlog, because that would exceed the rate.
 		if behind := f.Rate / 10; due-sent > behind {
 			began = began.Add(time.Duration(due-sent-behind) * time.Second / time.Duration(f.Rate))
 			due = sent + behind
@@ -61,7 +62,7 @@ func (f Flood) Run(ctx context.Context) (err error) {
 			n := min(due-sent, floodBatch)
 			for left := batch.of(f.Seed+uint32(sent), n); len(left) > 0; {
 				done, err := out.WriteBatch(left, 0)
-				left = left[max(done, 1):] // What cannot be sent is passed over.
+				left = left[max(done, 1):] // A message that cannot be sent is skipped.
 				if errors.Is(err, net.ErrClosed) {
 					return err
 				}
@@ -72,12 +73,12 @@ func (f Flood) Run(ctx context.Context) (err error) {
 	}
 }
 
-// floodBatch is how many messages go to a server by one call: less than the 64 that the kernel takes apart.
+// floodBatch is the number of messages per call and server. It is below the kernel's limit of 64 segments.
 const floodBatch = 48
 
-// floodMessages is room for the messages of a flood, one behind the other. The kernel makes datagrams of them
-// (UDP_SEGMENT, udp(7)), and each server gets them from the same octets: so the flood leaves the processor to
-// those that it is for.
+// floodMessages is a buffer of consecutive flood messages. The kernel splits it into datagrams (UDP_SEGMENT,
+// udp(7)), and all servers get the same buffer. So the flood leaves most of the processor time to the
+// servers.
 type floodMessages struct {
 	octets []byte
 	size   int            // of one message
@@ -96,7 +97,7 @@ func (f Flood) batch() *floodMessages {
 	return m
 }
 
-// of returns what sends the messages of n clients to every server; first is the number of the first of them.
+// of returns the batch that sends the messages of n clients, numbered from first, to every server.
 func (m *floodMessages) of(first uint32, n int) []ipv4.Message {
 	for i := range n {
 		message := m.octets[i*m.size:]
@@ -109,7 +110,7 @@ func (m *floodMessages) of(first uint32, n int) []ipv4.Message {
 	return m.out
 }
 
-// segment has the kernel make datagrams of that size of whatever is sent by conn.
+// segment makes the kernel split all data sent on conn into datagrams of that size.
 func segment(conn *net.UDPConn, size int) error {
 	raw, err := conn.SyscallConn()
 	if err != nil {

@@ -9,59 +9,61 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// Identity is by what the clients of a group are told apart.
+// Identity selects how the clients of a group identify themselves.
 type Identity uint8
 
 const (
-	// ByHardware shows no identifier.
+	// ByHardware sends no client identifier.
 	ByHardware Identity = iota
-	// ByIdentifier shows one of its own in every message (option 61).
+	// ByIdentifier sends a unique client identifier in every message (option 61).
 	ByIdentifier
-	// AtFirst shows one in its DISCOVER and none later, as some boot loaders do.
+	// AtFirst sends an identifier only in the DISCOVER, as some boot loaders do.
 	AtFirst
-	// Cloned are machines that were copied with the identifier of the first: for a server they are one client.
+	// Cloned machines all send the identifier of the first machine, so a server sees them as one client.
 	Cloned
-	// ClonedHardware are copies with one hardware address, which differ in their identifiers.
+	// ClonedHardware machines share one hardware address, but have different identifiers.
 	ClonedHardware
 )
 
-// Habits are what real clients do beside the RFCs, or make of the liberties that these leave.
+// Habits are the deviations of real clients from the RFCs, and their choices where the RFCs allow several.
 type Habits struct {
 	Identity Identity
 	// Hostname is the name that the client sends in option 12. If it is empty, the client sends no name.
 	Hostname string
-	// Declines is how many of the addresses that it is given the client finds in use by somebody else. It declines
-	// them, and begins again after ten seconds (RFC 2131 §3.1 step 5).
+	// Declines is the number of assigned addresses that the client finds in use. It declines each of them,
+	// and starts again after ten seconds (RFC 2131 §3.1 step 5).
 	Declines int
-	// Flickers loses its power as soon as it is offered an address, once, and begins again with another
-	// transaction.
+	// Flickers makes the client lose power once, as soon as it gets an offer, and start a new transaction.
 	Flickers bool
-	// CutAfter loses its power that long after the first ACK, once, and begins again as if it had never been
-	// there: a DISCOVER, and no RELEASE; 0: never.
+	// CutAfter is the time after the first ACK at which the client loses power once. It then sends a DISCOVER
+	// like a new client, without a RELEASE. 0 means never.
 	CutAfter time.Duration
-	// Remembers asks in a DISCOVER for the address that it had last, by option 50 and by ciaddr, too. So
-	// NetworkManager does once its lease has run out, although ciaddr should be 0 then.
+	// Remembers makes the client request its last address in a DISCOVER, both in option 50 and in ciaddr.
+	// NetworkManager does this after its lease has expired, although ciaddr should then be 0.
 	Remembers bool
-	// Relies goes on with its lease if nobody answers when it boots again, as dhclient, dhcpcd and wicked do.
+	// Relies makes the client keep its lease if it gets no answer after a reboot, as dhclient, dhcpcd and
+	// wicked do.
 	Relies bool
-	// Insists goes on asking for its address when its lease has run out, as desk telephones do that go on using it,
-	// until somebody says yes or no.
+	// Insists makes the client keep requesting its address after the lease has expired, until it gets an ACK
+	// or a NAK. Some desk telephones do this, and keep using the address.
 	Insists bool
-	// Stubborn asks for what it was offered until it is answered, as dhcpcd did for years, also of a server that is gone.
+	// Stubborn makes the client repeat its REQUEST for an offer until it gets an answer, even if the server
+	// is gone. dhcpcd did this for years.
 	Stubborn bool
-	// Deaf does not hear a NAK when it renews, as NetworkManager, or when it boots again, as Zephyr: it counts on
-	// its lease until that ends.
+	// Deaf makes the client ignore a NAK when it renews, like NetworkManager, or when it reboots, like
+	// Zephyr. It keeps its lease until the lease expires.
 	Deaf bool
-	// Picky hears only the server whose offer it has taken until that one answers, as iPXE, NetworkManager and Zephyr.
+	// Picky makes the client ignore all other servers until the server whose offer it accepted has answered,
+	// like iPXE, NetworkManager and Zephyr.
 	Picky bool
-	// Renumbers takes another transaction identifier for each message, as small network stacks do.
+	// Renumbers makes the client use a new transaction ID for each message, as small network stacks do.
 	Renumbers bool
 }
 
 // declinePause is how long a client waits after it has declined an address (RFC 2131 §3.1).
 const declinePause = 10 * time.Second
 
-// identify gives the client number i of a group that begins with number first what it is told apart by.
+// identify sets the client's identity. first is the number of the first client in its group.
 func (c *client) identify(first int) {
 	own := append([]byte{1}, c.hw[:]...)
 	shared := []byte{0xff, byte(first >> 24), byte(first >> 16), byte(first >> 8), byte(first), 0, 2, 'c', 'l', 'o', 'n', 'e'}
@@ -80,7 +82,7 @@ func (c *client) identify(first int) {
 	}
 }
 
-// shown is the identifier that a message carries.
+// shown returns the client identifier for a message of that type.
 func (c *client) shown(kind dhcpv4.MessageType) []byte {
 	if c.plan.Identity == AtFirst && kind != dhcpv4.MessageTypeDiscover {
 		return nil
@@ -88,7 +90,7 @@ func (c *client) shown(kind dhcpv4.MessageType) []byte {
 	return c.identifier
 }
 
-// ignores says whether the client does not listen to a reply that the RFCs would have it obey.
+// ignores reports whether the client ignores a reply that the RFCs require it to obey.
 func (c *client) ignores(r reply) bool {
 	switch {
 	case r.kind == dhcpv4.MessageTypeNak && (c.state == renewing || c.state == rebooting):
@@ -99,7 +101,7 @@ func (c *client) ignores(r reply) bool {
 	return false
 }
 
-// offered takes an OFFER: mostly it asks for what is offered.
+// offered handles an OFFER. The client usually requests the offered address.
 func (c *client) offered(now time.Duration, r reply, w world) {
 	w.answered(c, now)
 	w.offered(c, now, r)
@@ -110,11 +112,11 @@ func (c *client) offered(now time.Duration, r reply, w world) {
 	}
 	c.server, c.addr = r.server, r.yiaddr
 	c.state, c.tries = requesting, 0
-	// The transaction goes on: same xid, same beginning (RFC 2131 §4.4.1).
+	// The transaction continues with the same xid and start time (RFC 2131 §4.4.1).
 	c.transmit(now, w)
 }
 
-// decline gives back an address that was just given, since somebody else uses it.
+// decline declines a newly assigned address, because another host uses it.
 func (c *client) decline(now time.Duration, r reply, w world) {
 	c.declined = append(c.declined, declined{r.yiaddr, now})
 	c.xid = w.nextXID(c)
@@ -125,13 +127,13 @@ func (c *client) decline(now time.Duration, r reply, w world) {
 	c.state, c.due = idle, now+declinePause
 }
 
-// declined is an address that the client knows to be used by somebody else, and since when.
+// declined is an address that the client has declined, with the time of the DECLINE.
 type declined struct {
 	addr netip.Addr
 	at   time.Duration
 }
 
-// asked says in words how the client has asked for what it is refused.
+// asked describes the request that was refused.
 func (c *client) asked() string {
 	how := map[state]string{
 		rebooting: "INIT-REBOOT", renewing: "renewal", rebinding: "rebinding", insisting: "rebinding after the end",

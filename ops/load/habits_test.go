@@ -9,7 +9,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// habit plays one client with a habit for a while.
+// habit runs one client with a habit for a while.
 func habit(t *testing.T, plan Plan, until time.Duration) *bench {
 	b := newBench(t, Options{})
 	b.fleet.add(0, Group{Clients: 1, Plan: plan}, 0)
@@ -17,7 +17,7 @@ func habit(t *testing.T, plan Plan, until time.Duration) *bench {
 	return b
 }
 
-// wants fails unless the messages of the log are of these kinds.
+// wants fails the test unless the logged messages have these types.
 func (b *bench) wants(kinds ...dhcpv4.MessageType) {
 	b.t.Helper()
 	var got []string
@@ -122,7 +122,8 @@ func TestHabits_Stubborn(t *testing.T) {
 	}
 }
 
-// Clones of one identifier are one client for a server and for the judge; clones of one hardware address are not.
+// Clones with the same identifier are one client for a server and for the Checker. Clones with the same
+// hardware address are separate clients.
 func TestHabits_Clones(t *testing.T) {
 	for identity, want := range map[Identity]int{Cloned: 0, ClonedHardware: 1} {
 		b := newBench(t, Options{})
@@ -136,7 +137,7 @@ func TestHabits_Clones(t *testing.T) {
 
 func TestChecker_Complaints(t *testing.T) {
 	b := newBench(t, Options{})
-	b.server.careless = true // It offers what was declined.
+	b.server.careless = true // The server offers the declined address again.
 	b.fleet.add(0, Group{Clients: 1, Plan: Plan{Habits: Habits{Declines: 1}}}, 0)
 	b.run(20 * time.Second)
 	if c := b.fleet.checker.Complaints(); len(c) != 1 || !strings.Contains(c[0].String(), "had declined at") {
@@ -167,7 +168,7 @@ func TestChecker_Complaints(t *testing.T) {
 			t.Errorf("%s: %v, raced %d, want %d and %d", c.name, got, k.Raced(), c.want, c.raced)
 		}
 	}
-	// The server has been started again since it offered the address to the other client.
+	// The server has restarted since it offered the address to the other client.
 	k := NewChecker(time.Time{})
 	k.Started = func(netip.Addr) time.Time { return k.Start.Add(time.Second) }
 	k.offered(a, offer{"y", one, 0})
@@ -176,7 +177,7 @@ func TestChecker_Complaints(t *testing.T) {
 	if got := k.Complaints(); len(got) != 0 || k.Raced() != 1 {
 		t.Errorf("one server, started again: %v, raced %d, want none and 1", got, k.Raced())
 	}
-	// The other server's offer to the other client is heard a moment after the NAK.
+	// The other server's offer to the other client arrives just after the NAK.
 	k = NewChecker(time.Time{})
 	k.offered(a, offer{"x", one, 0})
 	k.refused(a, "x", two, time.Second, "why")

@@ -9,49 +9,51 @@ import (
 	"time"
 )
 
-// Options says through what the clients of a load speak.
+// Options configures how the clients of a load reach the servers.
 type Options struct {
-	// Relays are the relay agents, each an address of this machine; none: direct clients only.
+	// Relays are the relay agents, each with an address of this machine. If it is empty, all clients are
+	// direct.
 	Relays []Relay
-	// Interface is the one that direct clients are on; empty: no direct clients.
+	// Interface is the interface of the direct clients. If it is empty, there are no direct clients.
 	Interface string
 	// Send replaces all sockets: it gets each message of a client, and Load.Deliver passes the replies back.
 	// For a broadcast, from and to are invalid. Send must not block. Relays and Interface must be empty.
 	Send func(from, to netip.Addr, payload []byte) error
-	// NoUnicast makes clients renew as they rebind, by broadcast or through their relay agent. Without it
-	// they send from their own addresses, and the machine has to take these for its own.
+	// NoUnicast makes clients renew as they rebind, by broadcast or through their relay agent. Otherwise they
+	// send from their own addresses, which the machine must treat as local.
 	NoUnicast bool
-	// FirstClient is the number of the first client; it stands in the hardware address.
+	// FirstClient is the number of the first client. The number is part of the hardware address.
 	FirstClient int
-	// Seed makes another load of it: other transaction identifiers, other waits.
+	// Seed varies the transaction IDs and the waiting times.
 	Seed uint64
-	// Checker judges; a new one if nil.
+	// Checker checks the replies. If it is nil, the load creates its own.
 	Checker *Checker
 }
 
-// Relay is a relay agent without a network of its own: it sends what its clients say from GIAddr, port 67, to
-// port 67 of servers, and passes on what they answer.
+// Relay is a relay agent without a network of its own. It sends its clients' messages from GIAddr, port 67,
+// to port 67 of the servers, and passes their replies back.
 type Relay struct {
 	GIAddr  netip.Addr
 	Servers []netip.Addr
-	// InTurn sends each message to the next one of Servers instead of to all of them.
+	// InTurn sends each message to the next address in Servers, instead of to all of them.
 	InTurn bool
 }
 
-// Group is clients that are started together.
+// Group is a set of clients that are started together.
 type Group struct {
 	Clients int
-	// Rate is how many of them speak for the first time in a second; all at once if 0.
+	// Rate is the number of clients that start per second. If it is 0, all start at once.
 	Rate int
 	Plan Plan
-	// Habits, if any, are those of the clients in turn, instead of the plan's.
+	// Habits, if not empty, are assigned to the clients in turn, instead of the plan's habits.
 	Habits []Habits
-	// Via are the relay agents they are behind, by index, in turn; all if empty. Direct clients are behind none.
+	// Via lists the indexes of the relay agents that the clients use in turn. If it is empty, they use all
+	// relay agents. Direct clients use none.
 	Via    []int
 	Direct bool
 }
 
-// Load is a number of clients with sockets and a clock.
+// Load is a set of clients with sockets and a clock.
 type Load struct {
 	opts    Options
 	sockets *sockets
@@ -65,11 +67,11 @@ type Load struct {
 // Open opens the sockets. Close closes them.
 func Open(o Options) (*Load, error) {
 	if len(o.Relays) == 0 && o.Interface == "" && o.Send == nil {
-		return nil, errors.New("load: neither a relay agent nor an interface")
+		return nil, errors.New("load: a relay agent or an interface is required")
 	}
 	for _, r := range o.Relays {
 		if !r.GIAddr.Is4() || len(r.Servers) == 0 {
-			return nil, fmt.Errorf("load: relay agent %v to %d servers", r.GIAddr, len(r.Servers))
+			return nil, fmt.Errorf("load: invalid relay agent %v with %d servers", r.GIAddr, len(r.Servers))
 		}
 	}
 	if o.Checker == nil {
@@ -84,13 +86,13 @@ func Open(o Options) (*Load, error) {
 	}, nil
 }
 
-// Close closes the sockets; Run ends.
+// Close closes the sockets, which makes Run return.
 func (l *Load) Close() error { return l.sockets.close() }
 
-// Checker returns the judge.
+// Checker returns the load's Checker.
 func (l *Load) Checker() *Checker { return l.opts.Checker }
 
-// Now returns the time of the load: the span since Checker.Start.
+// Now returns the time of the load: the duration since Checker.Start.
 func (l *Load) Now() time.Duration { return time.Since(l.opts.Checker.Start) }
 
 // Crowd is a group of clients that was added to a load.
@@ -109,7 +111,7 @@ func (l *Load) Add(g Group) *Crowd {
 	return &Crowd{load: l, group: made}
 }
 
-// wake has Run look at the agenda again.
+// wake makes Run check the agenda again.
 func (l *Load) wake() {
 	select {
 	case l.kick <- struct{}{}:
@@ -117,7 +119,7 @@ func (l *Load) wake() {
 	}
 }
 
-// Run lets the clients speak and hear until ctx ends. It returns when its goroutines are gone.
+// Run runs the clients until ctx ends. It returns when its goroutines have exited.
 func (l *Load) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -137,7 +139,7 @@ func (l *Load) Run(ctx context.Context) error {
 		case <-timer.C:
 		case <-l.kick:
 		}
-		for more := true; more; { // Whoever was answered does not ask again because this program is late.
+		for more := true; more; { // Handle all waiting replies first, so that a delay in this program causes no retransmissions.
 			select {
 			case d := <-heard:
 				l.hear(d)
@@ -162,7 +164,7 @@ func (l *Load) Deliver(from netip.Addr, payload []byte) {
 	l.wake() // The reply may have moved the client's next timer.
 }
 
-// hear gives a datagram to its client.
+// hear delivers a datagram to its client.
 func (l *Load) hear(d datagram) {
 	l.mu.Lock()
 	out := l.fleet.heard(l.Now(), d.from, d.payload)
@@ -170,7 +172,8 @@ func (l *Load) hear(d datagram) {
 	l.send(out)
 }
 
-// send passes parcels on. One that the kernel refuses is lost, as on a network; Report counts it.
+// send sends the parcels. A parcel that the kernel refuses is lost, as on a network, and is counted in
+// Report.
 func (l *Load) send(parcels []parcel) {
 	for _, p := range parcels {
 		if err := l.sockets.send(p); err != nil {
@@ -182,21 +185,22 @@ func (l *Load) send(parcels []parcel) {
 	}
 }
 
-// Report returns what all clients have seen so far.
+// Report returns the current statistics of all clients.
 func (l *Load) Report() Report {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.fleet.report(l.Now(), l.fleet.groups)
 }
 
-// Report returns what the clients of the group have seen so far.
+// Report returns the current statistics of the group's clients.
 func (c *Crowd) Report() Report {
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
 	return c.load.fleet.report(c.load.Now(), []*group{c.group})
 }
 
-// Renew has every client of the group that holds a lease renew it, one after the other, rate of them in a second.
+// Renew makes the bound clients of the group renew their leases, one after the other, at rate clients per
+// second.
 func (c *Crowd) Renew(rate int) {
 	l := c.load
 	l.mu.Lock()
@@ -205,14 +209,14 @@ func (c *Crowd) Renew(rate int) {
 	l.wake()
 }
 
-// Bound returns how many clients of the group have ever been bound.
+// Bound returns the number of clients in the group that have ever been bound.
 func (c *Crowd) Bound() int {
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
 	return len(c.group.tally.bindings)
 }
 
-// Holding returns how many clients of the group hold a lease now.
+// Holding returns the number of clients in the group that currently hold a lease.
 func (c *Crowd) Holding() int {
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
@@ -229,7 +233,7 @@ func (c *Crowd) WaitHolding(ctx context.Context, n int) error {
 	return c.wait(ctx, fmt.Sprintf("%d clients holding a lease", n), func() bool { return c.Holding() >= n })
 }
 
-// WaitReleased waits until n clients of the group have given their address back.
+// WaitReleased waits until n clients of the group have released their addresses.
 func (c *Crowd) WaitReleased(ctx context.Context, n int) error {
 	return c.wait(ctx, fmt.Sprintf("%d clients without their address", n), func() bool {
 		c.load.mu.Lock()

@@ -15,29 +15,30 @@ type offer struct {
 }
 
 const (
-	// offersKept is how many offers of an address are remembered.
+	// offersKept is the number of offers that are remembered for each address.
 	offersKept = 8
-	// fresh is how long a client may count on what it was offered, however the servers fare.
+	// fresh is the time for which a client can rely on an offer, whatever happens to the servers.
 	fresh = 2 * time.Second
-	// rivalry is how long ago another client may have been offered the address and still ask for it.
+	// rivalry is the time for which another client may still request an address that it was offered.
 	rivalry = 2 * time.Minute
 )
 
-// Complaint is something that a client should not have heard, though no address had two holders by it.
+// Complaint is a reply that a client should not have received, although it caused no duplicate address.
 type Complaint struct {
 	At     time.Duration
 	Addr   netip.Addr
 	Client string
-	Server netip.Addr // where it came from
+	Server netip.Addr // the sender of the reply
 	What   string
-	// Declined is when the client had declined the address, if that is the matter: nobody sends a DECLINE twice,
-	// and servers that cannot hear it, or cannot agree, do not know of it.
+	// Declined is the time when the client declined the address, if the complaint is about a declined
+	// address. A DECLINE is never retransmitted, so servers that missed it or could not commit it do not know
+	// of it.
 	Declined time.Duration
 
-	offeredBy netip.Addr // who had offered what was refused
+	offeredBy netip.Addr // the server that had offered the refused address
 }
 
-// String says who heard what when.
+// String describes the complaint.
 func (c Complaint) String() string {
 	return fmt.Sprintf("%s: at %v %s told %s: %s", c.Addr, c.At, c.Server, c.Client, c.What)
 }
@@ -65,7 +66,7 @@ func (k *Checker) offered(a netip.Addr, o offer) {
 		list = append(list[:0], list[1:]...)
 	}
 	k.offers[a] = append(list, o)
-	// The offer to the other client may be heard after the NAK that it explains.
+	// The offer to the other client may arrive after the NAK that it explains.
 	before := len(k.complaints)
 	k.complaints = slices.DeleteFunc(k.complaints, func(c Complaint) bool {
 		return c.offeredBy.IsValid() && c.Addr == a && c.Client != o.client && o.at-c.At < fresh
@@ -73,10 +74,10 @@ func (k *Checker) offered(a netip.Addr, o offer) {
 	k.raced += before - len(k.complaints)
 }
 
-// refused judges a NAK to a client that asked for what it had just been offered. Servers that do not hear each
-// other may offer one address to two, and one of these is refused then. So may one server whose own addresses
-// are used up: it asks the log for any, which does not know what servers have on offer. But no server offers
-// what it has offered to another client since it was started.
+// refused checks a NAK for an address that the client was just offered. Servers that cannot reach each other
+// may offer the same address to two clients, one of which is then refused. The same can happen if a server
+// has used up its own addresses, because it then asks the log, which does not know of open offers. But a
+// server must not offer an address that it has offered to another client since it started.
 func (k *Checker) refused(a netip.Addr, client string, from netip.Addr, at time.Duration, why string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -107,8 +108,8 @@ func (k *Checker) refused(a netip.Addr, client string, from netip.Addr, at time.
 	})
 }
 
-// Raced returns how many clients were refused what they had just been offered since another server had offered it
-// to another client.
+// Raced returns the number of clients that were refused an offered address because another server had offered
+// it to another client.
 func (k *Checker) Raced() int {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 )
 
-// request is what a client says. A zero address is left out.
+// request is a client's message. Addresses that are zero are omitted.
 type request struct {
 	kind       dhcpv4.MessageType
 	xid        uint32
@@ -22,11 +22,11 @@ type request struct {
 	server     netip.Addr // option 54
 	identifier []byte     // option 61; none if empty
 	hostname   string     // option 12; none if empty
-	broadcast  bool       // it hears broadcasts only
-	params     []byte     // option 55; some usual ones if empty
+	broadcast  bool       // the client can receive only broadcasts
+	params     []byte     // option 55; paramsUsual if empty
 }
 
-// paramsUsual is what clients ask for who do not say it: mask, router, name servers, domain.
+// paramsUsual is the default request list: mask, router, name servers, domain.
 var paramsUsual = []byte{1, 3, 6, 15}
 
 // encode returns r as a UDP payload. With a relay agent it carries the agent's address and option 82.
@@ -72,14 +72,14 @@ func xidOf(n uint32) dhcpv4.TransactionID {
 	return dhcpv4.TransactionID{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}
 }
 
-// reply is what a client hears.
+// reply is a server's message.
 type reply struct {
 	told
 	why     string // option 56
 	options dhcpv4.Options
 }
 
-// told is what a client goes by.
+// told holds the fields of a reply that a client acts on.
 type told struct {
 	kind          dhcpv4.MessageType
 	xid           uint32
@@ -90,7 +90,7 @@ type told struct {
 	hasLease      bool
 }
 
-// decode reads a UDP payload. ok is false for what is no DHCP reply to an Ethernet client. It keeps no
+// decode parses a UDP payload. ok is false if it is not a DHCP reply to an Ethernet client. decode keeps no
 // reference to b.
 func decode(b []byte) (r reply, ok bool) {
 	m, err := read(b)
@@ -113,7 +113,7 @@ func decode(b []byte) (r reply, ok bool) {
 	return r, r.kind != dhcpv4.MessageTypeNone
 }
 
-// Where the fields of a message stand (RFC 2131 §2).
+// The offsets of the fields of a message (RFC 2131 §2).
 const (
 	xidAt     = 4
 	secsAt    = 8
@@ -123,11 +123,11 @@ const (
 	snameAt   = 44
 	fileAt    = 108
 	vendAt    = 236
-	optionsAt = vendAt + 4 // behind the magic cookie
+	optionsAt = vendAt + 4 // after the magic cookie
 )
 
-// read is dhcpv4.FromBytes with what that leaves out: options that stand in file and sname (RFC 2131 §4.1), and
-// messages that fill their last octet and have no End option, as some servers send them.
+// read is like dhcpv4.FromBytes, but also parses options in file and sname (RFC 2131 §4.1). It also accepts
+// messages that are full and have no End option, which some servers send.
 func read(b []byte) (*dhcpv4.DHCPv4, error) {
 	m, err := dhcpv4.FromBytes(b)
 	if errors.Is(err, io.ErrUnexpectedEOF) {

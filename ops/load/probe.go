@@ -10,24 +10,24 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// Probe is one client that tells what it says and what it is answered. It is on Interface, or behind Relay.
+// Probe is a single client that reports its messages and their answers. It is on Interface, or behind Relay.
 type Probe struct {
 	Interface string
 	Relay     Relay
-	Circuit   string // circuit ID that the relay agent adds; empty: no relay agent information
+	Circuit   string // the circuit ID that the relay agent adds; if empty, there is no option 82
 	Hardware  [6]byte
-	// Bind has it take the first address that it is offered, and give it back.
+	// Bind makes the probe accept the first offer, and then release the address.
 	Bind bool
-	// Wait is how long it listens for the answers to each message.
+	// Wait is the time for which the probe collects the answers to each message.
 	Wait time.Duration
 }
 
 // Said is one message of the exchange of a Probe.
 type Said struct {
-	After   time.Duration // since the client's message that it answers; 0 for those of the client itself
+	After   time.Duration // the delay since the client's message; 0 for the client's own messages
 	Type    dhcpv4.MessageType
-	From    netip.Addr // where an answer came from; invalid for the client's own messages
-	Address netip.Addr // given, taken or given back; invalid if there is none
+	From    netip.Addr // the sender of an answer; invalid for the client's own messages
+	Address netip.Addr // the assigned, requested or released address; invalid if there is none
 	Options []SaidOption
 }
 
@@ -37,13 +37,13 @@ type SaidOption struct {
 	Data []byte
 }
 
-// The ways in which an exchange does not come to its end.
+// The errors of an incomplete exchange.
 var (
 	ErrNoAnswer = errors.New("no server answered")
 	ErrRefused  = errors.New("the server refused the address that it had offered")
 )
 
-// exchange is a Probe that goes on.
+// exchange is the state of a running Probe.
 type exchange struct {
 	Probe
 	sockets *sockets
@@ -53,7 +53,7 @@ type exchange struct {
 	sent    time.Time
 }
 
-// Run plays the exchange, and calls tell for each message as it is sent or heard.
+// Run runs the exchange, and calls tell for each message that is sent or received.
 func (p Probe) Run(ctx context.Context, tell func(Said)) error {
 	o := Options{Interface: p.Interface, NoUnicast: true}
 	if p.Interface == "" {
@@ -77,7 +77,7 @@ func (p Probe) Run(ctx context.Context, tell func(Said)) error {
 	return errors.Join(err, <-read)
 }
 
-// play asks, and if it is to bind takes the first offer and gives the address back.
+// play sends a DISCOVER. If Bind is set, it accepts the first offer and then releases the address.
 func (x *exchange) play(ctx context.Context) error {
 	offers, err := x.say(ctx, dhcpv4.MessageTypeOffer, 0)
 	switch {
@@ -105,7 +105,7 @@ func (x *exchange) play(ctx context.Context) error {
 	return x.send()
 }
 
-// send says the present message.
+// send sends the current message.
 func (x *exchange) send() error {
 	m := &x.message
 	p := parcel{relay: -1, hw: x.Hardware, payload: m.encode(netip.Addr{}, "")}
@@ -121,8 +121,8 @@ func (x *exchange) send() error {
 	return x.sockets.send(p)
 }
 
-// say says the present message and returns the answers of the types that are wanted. It listens as long as Wait
-// says if it wants to hear every server, and else to the first answer: then last is set.
+// say sends the current message, and returns the answers of the wanted types. If last is not 0, it returns at
+// the first answer. Otherwise it collects the answers of all servers for the time Wait.
 func (x *exchange) say(ctx context.Context, wanted, last dhcpv4.MessageType) (answers []reply, err error) {
 	if err := x.send(); err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func (x *exchange) say(ctx context.Context, wanted, last dhcpv4.MessageType) (an
 	return answers, nil
 }
 
-// saidBy returns what a server has answered.
+// saidBy converts a server's answer to a Said.
 func saidBy(d datagram, r reply, after time.Duration) Said {
 	said := Said{After: after, Type: r.kind, From: d.from}
 	if !r.yiaddr.IsUnspecified() {
@@ -157,7 +157,7 @@ func saidBy(d datagram, r reply, after time.Duration) Said {
 	}
 	for _, code := range codesIn(d.payload) {
 		data, there := r.options[code]
-		if there && code != dhcpv4.OptionDHCPMessageType.Code() { // That is said already.
+		if there && code != dhcpv4.OptionDHCPMessageType.Code() { // The message type has its own field.
 			said.Options = append(said.Options, SaidOption{code, data})
 		}
 		delete(r.options, code)
@@ -165,8 +165,8 @@ func saidBy(d datagram, r reply, after time.Duration) Said {
 	return said
 }
 
-// codesIn returns what may be the codes of a message's options as they stand in it, since some clients depend on
-// their order and the library forgets it. Names in file and sname give codes that are none.
+// codesIn returns the option codes of a message in their original order, because some clients depend on the
+// order and the library does not keep it. Names in file and sname can produce spurious codes.
 func codesIn(b []byte) (codes []uint8) {
 	for _, field := range [][]byte{b[optionsAt:], b[fileAt:vendAt], b[snameAt:fileAt]} {
 		walk(field, func(code uint8, _ int, _ []byte) { codes = append(codes, code) })

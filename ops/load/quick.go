@@ -8,18 +8,18 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// The library takes several times as long for a message as all that a client does otherwise, and the machine
-// that plays the clients often has the servers, too. So quick has the library write the first message of each
-// form and changes the values in copies of it; and it reads answers by itself once the library has read one of the
-// same form alike.
+// quick is a fast path for encoding and parsing. The library takes several times as long per message as all
+// other work of a client, and the servers often run on the same machine. So the library encodes only the
+// first message of each form, and quick changes the values in copies of it. quick parses answers itself once
+// the library has given the same result for an answer with the same layout.
 type quick struct {
 	written map[form]stamp
-	read    map[uint64]bool // by layout: whether plain may be believed
+	read    map[uint64]bool // whether the result of plain is reliable, by layout
 }
 
 func newQuick() *quick { return &quick{written: map[form]stamp{}, read: map[uint64]bool{}} }
 
-// form is what messages have in common that differ in values of one length.
+// form describes messages that differ only in values of the same length.
 type form struct {
 	kind                       dhcpv4.MessageType
 	giaddr                     netip.Addr
@@ -27,13 +27,14 @@ type form struct {
 	requested, server, hearsBC bool
 }
 
-// stamp is a message and the places of the values in it that differ; 0: it has none.
+// stamp is a template message, with the offsets of its variable values. An offset of 0 means that the value
+// is absent.
 type stamp struct {
 	octets                                 []byte
 	requested, server, identifier, circuit int
 }
 
-// encode returns what r.encode returns.
+// encode returns the same octets as r.encode.
 func (q *quick) encode(r *request, giaddr netip.Addr, circuit string) []byte {
 	if len(r.params) > 0 || r.hostname != "" {
 		return r.encode(giaddr, circuit)
@@ -53,7 +54,7 @@ func (q *quick) encode(r *request, giaddr netip.Addr, circuit string) []byte {
 			case 61:
 				s.identifier = at
 			case 82:
-				s.circuit = at + 2 // behind code and length of the sub-option
+				s.circuit = at + 2 // after the code and length of the sub-option
 			}
 		})
 		q.written[f] = s
@@ -72,7 +73,7 @@ func (q *quick) encode(r *request, giaddr netip.Addr, circuit string) []byte {
 	return b
 }
 
-// put writes an address at a place; an invalid one is 0.0.0.0, and place 0 is none.
+// put writes an address at an offset, unless the offset is 0. An invalid address is written as 0.0.0.0.
 func put(b []byte, at int, a netip.Addr) {
 	if at == 0 {
 		return
@@ -84,7 +85,7 @@ func put(b []byte, at int, a netip.Addr) {
 	copy(b[at:], octets[:])
 }
 
-// decode returns what decode returns, without what only a Probe looks at.
+// decode is like the function decode, but omits the fields that only a Probe needs.
 func (q *quick) decode(b []byte) (reply, bool) {
 	r, layout, ok := plain(b)
 	if ok && q.read[layout] {
@@ -97,8 +98,7 @@ func (q *quick) decode(b []byte) (reply, bool) {
 	return whole, fine
 }
 
-// plain reads an answer that has nothing out of the ordinary. Its layout is a hash of the codes and lengths of its
-// options: FNV-1a.
+// plain parses an ordinary answer. layout is an FNV-1a hash of the codes and lengths of its options.
 func plain(b []byte) (r told, layout uint64, ok bool) {
 	if len(b) < optionsAt || b[0] != 2 || b[1] != 1 || b[2] != 6 || [4]byte(b[vendAt:]) != [4]byte{99, 130, 83, 99} {
 		return r, 0, false
@@ -111,7 +111,7 @@ func plain(b []byte) (r told, layout uint64, ok bool) {
 		layout = (layout ^ uint64(len(v))) * 1099511628211
 		switch {
 		case code == 52 || code == 56:
-			ok = false // Options stand elsewhere; somebody wants to know why.
+			ok = false // The library handles overloaded fields and error messages.
 		case code == 53 && len(v) == 1:
 			r.kind = dhcpv4.MessageType(v[0])
 		case len(v) != 4:
@@ -128,7 +128,7 @@ func plain(b []byte) (r told, layout uint64, ok bool) {
 	return r, layout, ok && whole && r.kind != 0
 }
 
-// walk goes through options up to their End, and says whether there was one.
+// walk calls each for the options up to End, and reports whether there was an End option.
 func walk(b []byte, each func(code uint8, at int, value []byte)) bool {
 	for at := 0; at < len(b); {
 		switch code := b[at]; {

@@ -11,7 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// maybe is an address, or none.
+// maybe returns a random address, or the zero address.
 func maybe(dice *rand.Rand) netip.Addr {
 	if dice.IntN(2) == 0 {
 		return netip.Addr{}
@@ -27,7 +27,7 @@ func octets(dice *rand.Rand, n int) []byte {
 	return b
 }
 
-// What is changed in a copy of a message is what the library would have written.
+// A modified copy of a message equals the library's encoding.
 func TestQuick_WritesAsTheLibrary(t *testing.T) {
 	dice, q := rand.New(rand.NewPCG(67, 1)), newQuick()
 	for range 20_000 {
@@ -49,8 +49,8 @@ func TestQuick_WritesAsTheLibrary(t *testing.T) {
 	}
 }
 
-// What is read without the library is what the library reads, also of answers that are broken, that have values of
-// odd lengths or twice, or options in file and sname.
+// quick parses answers like the library, including malformed answers, values with wrong lengths, duplicate
+// options, and options in file and sname.
 func TestQuick_ReadsAsTheLibrary(t *testing.T) {
 	dice, q := rand.New(rand.NewPCG(67, 2)), newQuick()
 	heard, plainly := 0, 0
@@ -96,7 +96,8 @@ func TestQuick_ReadsAsTheLibrary(t *testing.T) {
 	}
 }
 
-// Answers of other servers that clients take and the library refuses or reads in part.
+// decode handles answers of other servers that clients accept, but that the library refuses or parses only in
+// part.
 func TestDecode_WhatClientsTake(t *testing.T) {
 	s := fakeServer{id: netip.MustParseAddr("10.67.0.2"), lease: 600}
 	whole := s.encode(request{xid: 1}, dhcpv4.MessageTypeAck, netip.MustParseAddr("10.70.1.1"))

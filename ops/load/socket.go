@@ -19,8 +19,8 @@ import (
 const (
 	serverPort = 67
 	clientPort = 68
-	// room is for the answers to all clients of a load: real ones have a socket each, and lose nothing because many
-	// are answered at once.
+	// room is the buffer size for the answers to all clients of a load. Real clients have one socket each, so
+	// they lose no answers when many clients are answered at once.
 	room      = 256 << 20
 	etherIPv4 = 0x0800
 	protoUDP  = 17
@@ -32,7 +32,7 @@ type datagram struct {
 	payload []byte
 }
 
-// sockets are all the ways by which clients speak and hear.
+// sockets are all sockets that the clients use.
 type sockets struct {
 	relays []*net.UDPConn
 	turn   []int // index of the next server of each relay that sends in turn
@@ -75,7 +75,7 @@ func openSockets(o Options) (s *sockets, err error) {
 	return s, nil
 }
 
-// setRoom has the kernel keep what was not read yet.
+// setRoom enlarges the receive buffer of conn.
 func setRoom(conn *net.UDPConn) error {
 	raw, err := conn.SyscallConn()
 	if err != nil {
@@ -152,7 +152,7 @@ func (s *sockets) run(ctx context.Context, heard chan<- datagram) error {
 			defer cancel()
 			if err := read(heard, ctx.Done()); ctx.Err() == nil {
 				errs[i] = err
-			} // else closing was how it was told to end
+			} // Otherwise the error comes from closing the socket.
 		})
 	}
 	<-ctx.Done()
@@ -179,7 +179,7 @@ func readRelay(c *net.UDPConn, h chan<- datagram, done <-chan struct{}) error {
 	}
 }
 
-// readUnicast hears what is sent to a client's own address. Broadcasts are for readRaw.
+// readUnicast receives the datagrams to a client's own address. readRaw receives the broadcasts.
 func (s *sockets) readUnicast(h chan<- datagram, done <-chan struct{}) error {
 	b := make([]byte, 1<<16)
 	for {
@@ -193,8 +193,8 @@ func (s *sockets) readUnicast(h chan<- datagram, done <-chan struct{}) error {
 	}
 }
 
-// readRaw hears broadcasts and frames to the clients' hardware addresses, and leaves alone what the kernel
-// delivers to readUnicast: frames to the interface's own address.
+// readRaw receives broadcasts, and frames to the clients' hardware addresses. It ignores frames to the
+// interface's own address, which the kernel delivers to readUnicast.
 func (s *sockets) readRaw(h chan<- datagram, done <-chan struct{}) error {
 	b := make([]byte, 1<<16)
 	for {
@@ -226,7 +226,7 @@ func (s *sockets) parseFrame(b []byte) (from netip.Addr, payload []byte, ok bool
 	return netip.AddrFrom4([4]byte(ip[12:16])), udp[8:size], true
 }
 
-// send puts a parcel on the wire. What the kernel refuses is lost, and the error says why.
+// send sends a parcel. If the kernel refuses it, the parcel is lost and send returns the error.
 func (s *sockets) send(p parcel) error {
 	switch {
 	case s.opts.Send != nil:
@@ -242,7 +242,7 @@ func (s *sockets) send(p parcel) error {
 		_, err := s.raw.WriteTo(frame, &packet.Addr{HardwareAddr: broadcastHW()})
 		return err
 	}
-	return errors.New("a direct client without an interface")
+	return errors.New("a direct client needs an interface")
 }
 
 func (s *sockets) relay(p parcel) error {
@@ -265,8 +265,8 @@ func (s *sockets) relay(p parcel) error {
 
 func broadcastHW() net.HardwareAddr { return net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff} }
 
-// broadcastFrame is payload from a client without an address to everybody: Ethernet, IPv4 and UDP headers
-// with their checksums.
+// broadcastFrame wraps payload in a broadcast from a client without an address: Ethernet, IPv4 and UDP
+// headers with their checksums.
 func broadcastFrame(hw [6]byte, payload []byte) []byte {
 	b := make([]byte, 0, 14+20+8+len(payload))
 	b = append(b, broadcastHW()...)

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inOwnNetwork calls f on a thread with a network of its own in which only lo is up.
+// inOwnNetwork calls f on a thread with its own network namespace, in which only lo is up.
 func inOwnNetwork(t testing.TB, f func() error) {
 	t.Helper()
 	done := make(chan error, 1)
@@ -39,8 +39,7 @@ func inOwnNetwork(t testing.TB, f func() error) {
 	}
 }
 
-// TestLoad_OverRealSockets has clients behind a relay agent that get and renew leases from a server on
-// another loopback address, and give them back.
+// Clients behind a relay agent get, renew and release leases from a server on another loopback address.
 func TestLoad_OverRealSockets(t *testing.T) {
 	var l *Load
 	var server *net.UDPConn
@@ -86,7 +85,7 @@ func TestLoad_OverRealSockets(t *testing.T) {
 	}
 }
 
-// TestLoad_DirectClients has clients on a link of their own, who are heard by raw broadcast and hear so.
+// Direct clients on their own link send and receive raw broadcasts.
 func TestLoad_DirectClients(t *testing.T) {
 	var l *Load
 	var server *net.UDPConn
@@ -232,7 +231,7 @@ func TestOpen_Refuses(t *testing.T) {
 	}
 }
 
-// checksum is the sum of RFC 1071, not complemented, on top of sum.
+// checksum adds b to sum as in RFC 1071, without the final complement.
 func checksum(b []byte, sum uint32) uint16 {
 	for ; len(b) >= 2; b = b[2:] {
 		sum += uint32(b[0])<<8 | uint32(b[1])

@@ -11,14 +11,14 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// tally counts what the clients of one fleet said, heard and got.
+// tally counts the messages and leases of the clients of one fleet.
 type tally struct {
 	sentKind  map[dhcpv4.MessageType]int
 	heardKind map[dhcpv4.MessageType]int
 	servers   map[netip.Addr]int // ACKs by option 54
 	sources   map[netip.Addr]int // ACKs by the sender's address
 	boundBy   map[netip.Addr]int // clients by the sender of their first ACK
-	tries     []int              // tries[n-1]: exchanges that were answered to message n
+	tries     []int              // tries[n-1] counts the exchanges that were answered at attempt n
 	lost      map[loss]int
 	bindings  []time.Duration // when clients were first bound, in order
 	dora      []time.Duration // from the first DISCOVER to the first ACK
@@ -62,27 +62,27 @@ func (t *tally) held(c *client, now time.Duration, from netip.Addr) {
 	t.renewals = append(t.renewals, now)
 }
 
-// Report is what a load has seen so far. Times are spans since Checker.Start.
+// Report has the statistics of a load so far. Times are durations since Checker.Start.
 type Report struct {
-	Clients int // that have spoken, or will
-	Holding int // that hold a lease now
-	Bound   int // that have ever held one
+	Clients int // all clients, including those that have not started
+	Holding int // clients that currently hold a lease
+	Bound   int // clients that have ever held a lease
 
-	Discovers, Offers, Requests, ACKs, NAKs int // messages; Discovers and Requests with retransmissions
-	// Servers are the ACKs by option 54, Sources by the address they came from; BoundBy are the clients by the
-	// address that their first ACK came from.
+	Discovers, Offers, Requests, ACKs, NAKs int // messages, including retransmissions
+	// Servers counts the ACKs by option 54, and Sources counts them by sender. BoundBy counts the clients by
+	// the sender of their first ACK.
 	Servers, Sources, BoundBy map[netip.Addr]int
-	// Answered[n] is how many exchanges were answered to their message number n+1; an exchange is a DISCOVER
-	// or a REQUEST with its retransmissions.
+	// Answered[n] is the number of exchanges that were answered at attempt n+1. An exchange is a DISCOVER or
+	// a REQUEST with its retransmissions.
 	Answered []int
-	GaveUp   int // REQUESTs that nobody answered, four times
-	Expired  int // leases that ran out although the client tried to renew
+	GaveUp   int // REQUESTs that went unanswered four times
+	Expired  int // leases that expired although the client tried to renew
 	Released int
 	Refused  int // leases and requests ended by NAK
 	Renewals int // ACKs after a client's first
-	Late     int // replies to exchanges that were over
-	Strange  int // datagrams that were no reply to a client of this load
-	Unsent   int // messages that the kernel refused to send, the last one for UnsentWhy
+	Late     int // replies to finished exchanges
+	Strange  int // datagrams that were not a reply to a client of this load
+	Unsent   int // messages that the kernel refused to send; UnsentWhy is the last error
 
 	UnsentWhy string
 
@@ -147,10 +147,10 @@ func (r *Report) add(g *group, now time.Duration) {
 	r.DORA = append(r.DORA, t.dora...)
 }
 
-// LongestPause returns the longest time between two new bindings next to each other, and when it began.
+// LongestPause returns the longest time between two consecutive new bindings, and when that pause began.
 func (r Report) LongestPause() (pause, at time.Duration) { return longest(r.Bindings) }
 
-// LongestRenewalPause is LongestPause for renewals.
+// LongestRenewalPause is like LongestPause, but for renewals.
 func (r Report) LongestRenewalPause() (pause, at time.Duration) { return longest(r.RenewalsAt) }
 
 func longest(times []time.Duration) (pause, at time.Duration) {
@@ -170,7 +170,8 @@ func (r Report) Quantile(permille int) time.Duration {
 	return r.DORA[min(len(r.DORA)-1, len(r.DORA)*permille/1000)]
 }
 
-// Histogram shows how long clients waited for their first lease, as bars. Each row is twice as long as the one before.
+// Histogram returns a bar chart of the time that clients waited for their first lease. Each row covers twice
+// the time of the previous row.
 func (r Report) Histogram() string {
 	var b strings.Builder
 	const widest = 50
@@ -190,7 +191,7 @@ func (r Report) Histogram() string {
 	return b.String()
 }
 
-// String is the report in a few lines for people.
+// String returns a short, human-readable summary.
 func (r Report) String() string {
 	var b strings.Builder
 	pause, at := r.LongestPause()
@@ -198,7 +199,7 @@ func (r Report) String() string {
 		r.Clients, r.Bound, r.Holding, r.Renewals, r.Released)
 	fmt.Fprintf(&b, "messages: DISCOVER %d, OFFER %d, REQUEST %d, ACK %d, NAK %d; late %d, strange %d\n",
 		r.Discovers, r.Offers, r.Requests, r.ACKs, r.NAKs, r.Late, r.Strange)
-	fmt.Fprintf(&b, "answered to message 1, 2, 3, …: %v; gave up %d, expired %d, refused %d\n",
+	fmt.Fprintf(&b, "answered at attempt 1, 2, 3, …: %v; gave up %d, expired %d, refused %d\n",
 		r.Answered, r.GaveUp, r.Expired, r.Refused)
 	fmt.Fprintf(&b, "first lease after: median %v, 99 %% %v, all %v\n", r.Quantile(500).Round(time.Microsecond),
 		r.Quantile(990).Round(time.Microsecond), r.Quantile(1000).Round(time.Microsecond))
@@ -208,7 +209,7 @@ func (r Report) String() string {
 		fmt.Fprintf(&b, "not sent: %d, %s\n", r.Unsent, r.UnsentWhy)
 	}
 	for _, a := range slices.SortedFunc(maps.Keys(r.Sources), netip.Addr.Compare) {
-		fmt.Fprintf(&b, "from %s: ACKs %d, first ones %d\n", a, r.Sources[a], r.BoundBy[a])
+		fmt.Fprintf(&b, "from %s: ACKs %d, first ACKs %d\n", a, r.Sources[a], r.BoundBy[a])
 	}
 	fmt.Fprintf(&b, "addresses held by two clients: %d\n", len(r.Violations))
 	for _, v := range r.Violations[:min(5, len(r.Violations))] {

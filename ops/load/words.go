@@ -13,8 +13,8 @@ import (
 	"github.com/insomniacslk/dhcp/rfc1035label"
 )
 
-// Words returns the value of an option as a configuration file has it, read by the library that plays the
-// clients. It returns "" for options whose form that does not know, and for values that have another form.
+// Words formats the value of an option as in a configuration file, using the clients' library. It returns ""
+// if the library does not know the option's format, or the value does not match the format.
 func Words(code uint8, data []byte) string {
 	c, o := dhcpv4.GenericOptionCode(code), dhcpv4.Options{code: data}
 	switch code {
@@ -48,7 +48,7 @@ func Words(code uint8, data []byte) string {
 	return ""
 }
 
-// joined is all of list in one line; "" if there is no word for one of them.
+// joined formats the elements of list in one line. It returns "" if any element cannot be formatted.
 func joined[T any](list []T, word func(T) string) string {
 	words := make([]string, 0, len(list))
 	for _, x := range list {
@@ -60,7 +60,7 @@ func joined[T any](list []T, word func(T) string) string {
 	return strings.Join(words, ", ")
 }
 
-// printable is s if people can read it, else "".
+// printable returns s if it is printable, and otherwise "".
 func printable(s string) string {
 	if !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
 		return ""
