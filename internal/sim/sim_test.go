@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	seeds   = flag.Int("seeds", 60, "how many worlds to play")
+	seeds   = flag.Int("seeds", 60, "number of worlds to run")
 	first   = flag.Uint64("seed", 0, "play this world alone")
 	verbose = flag.Bool("lines", false, "with -seed: print all that happens")
 )

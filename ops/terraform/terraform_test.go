@@ -257,10 +257,10 @@ func TestReservation_Refused(t *testing.T) {
 		},
 		"by the provider": {
 			{`hardware = ["02:67:00:00:00"]`, `address = "10.67.0.21"`, "is not a hardware address"},
-			{`address = "10.67.0"`, device, "is no IP address"},
+			{`address = "10.67.0"`, device, "is not an IP address"},
 			{`subnet = "10.67.1.0/16"`, device, "use the subnet's prefix"},
-			{"", `address = "10.67.0.21"`, "For whom"},
-			{"", device, "Which address?"},
+			{"", `address = "10.67.0.21"`, "Missing client identifier"},
+			{"", device, "Missing address or subnet"},
 		},
 	} {
 		n := newNetwork(t)
