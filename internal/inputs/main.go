@@ -44,11 +44,11 @@ var (
 	told = regexp.MustCompile(`Fuzz\w*/` + prefix + `[0-9a-f]+`)
 )
 
-// made maps the names of subtests to the generated files.
-type made map[string]string
+// generatedFiles maps the names of subtests to the generated files.
+type generatedFiles map[string]string
 
 // remove removes the generated files, and any folders that become empty.
-func (m made) remove() {
+func (m generatedFiles) remove() {
 	for _, file := range m {
 		_ = os.Remove(file)
 	}
@@ -64,7 +64,7 @@ func run(corpora string, seed uint64, count int) error {
 	if err != nil {
 		return err
 	}
-	files := made{}
+	files := generatedFiles{}
 	defer files.remove()
 	args := []string{"test", "-count", "1", "-timeout", "10m", "-run", "^Fuzz"}
 	for _, dir := range slices.Sorted(maps.Keys(targets)) {
@@ -149,7 +149,7 @@ func inputs(folders ...string) (known []input, err error) {
 }
 
 // write writes count mutations of the known inputs to the folder dir.
-func (m made) write(dir string, known []input, r *rand.Rand, count int) error {
+func (m generatedFiles) write(dir string, known []input, r *rand.Rand, count int) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}

@@ -53,8 +53,8 @@ func (p *programs) of(m *mutant) string {
 	return filepath.Join(p.dir, strings.ReplaceAll(m.tests[0], "/", "-")+".test")
 }
 
-// fate is the result of testing a mutant.
-type fate struct {
+// mutantResult is the result of testing a mutant.
+type mutantResult struct {
 	mutant
 	broke string // the violated guarantee; empty if the mutant was not detected
 	world string // the world in which it was detected, or "tests"
@@ -62,11 +62,11 @@ type fate struct {
 	err   error
 }
 
-func (f *fate) caught() bool { return f.broke != "" }
+func (f *mutantResult) caught() bool { return f.broke != "" }
 
 // judge tests m in at most seeds worlds.
-func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) fate {
-	f := fate{mutant: m}
+func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) mutantResult {
+	f := mutantResult{mutant: m}
 	if m.harmless { // All its worlds run to the end, which takes minutes.
 		seeds /= 4
 	}

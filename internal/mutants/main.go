@@ -61,9 +61,9 @@ func run(ctx context.Context, seeds uint64, only string) error {
 		return err
 	}
 	began := time.Now()
-	fates := make([]chan fate, len(mutants))
+	fates := make([]chan mutantResult, len(mutants))
 	for i := range fates {
-		fates[i] = make(chan fate, 1)
+		fates[i] = make(chan mutantResult, 1)
 	}
 	var next atomic.Int64
 	for range runtime.NumCPU() {

@@ -15,9 +15,9 @@ import (
 	"strings"
 )
 
-// field is a file with all its mutants planted at once. Each mutated function gets a copy with the bug, and
+// mutatedFile is a file with all its mutants planted at once. Each mutated function gets a copy with the bug, and
 // calls that copy if the environment selects the mutant. So the product is compiled only once.
-type field struct {
+type mutatedFile struct {
 	text    string
 	places  map[int]string // the inserted code, by offset in text
 	copies  []string
@@ -29,7 +29,7 @@ const variable = "PLANTED_MUTANT"
 
 // plant returns the files with all mutants planted, and some helper files, by their path relative to root.
 func plant(root string, mutants []mutant) (map[string]string, error) {
-	fields, out := map[string]*field{}, map[string]string{}
+	fields, out := map[string]*mutatedFile{}, map[string]string{}
 	for _, m := range mutants {
 		for _, c := range m.changes {
 			f, ok := fields[c.file]
@@ -38,7 +38,7 @@ func plant(root string, mutants []mutant) (map[string]string, error) {
 				if err != nil {
 					return nil, err
 				}
-				f = &field{text: string(b), places: map[int]string{}}
+				f = &mutatedFile{text: string(b), places: map[int]string{}}
 				fields[c.file] = f
 			}
 			if err := f.take(&m, &c); err != nil {
@@ -59,7 +59,7 @@ func plant(root string, mutants []mutant) (map[string]string, error) {
 }
 
 // take adds copies of the functions that change c of mutant m modifies.
-func (f *field) take(m *mutant, c *change) error {
+func (f *mutatedFile) take(m *mutant, c *change) error {
 	changed, err := c.of(f.text)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (f *field) take(m *mutant, c *change) error {
 }
 
 // whole returns the text of the file with all insertions.
-func (f *field) whole() string {
+func (f *mutatedFile) whole() string {
 	var b strings.Builder
 	last := 0
 	for _, at := range slices.Sorted(maps.Keys(f.places)) {

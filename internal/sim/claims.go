@@ -40,19 +40,19 @@ type offer struct {
 	at   time.Duration
 }
 
-type offerOf struct {
+type offerKey struct {
 	node *node
 	life int
 	addr netip.Addr
 }
 
-// rapid is the address that a client got by rapid commit.
-type rapid struct {
+// rapidBinding is the address that a client got by rapid commit.
+type rapidBinding struct {
 	addr     netip.Addr
 	revision uint64
 }
 
-type exchangeOf struct {
+type exchangeKey struct {
 	d   *device
 	xid dhcpv4.TransactionID
 }
@@ -149,7 +149,7 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	if m.TransactionID != d.xid || d.phase != selecting || a.IsUnspecified() {
 		return // The client has left this exchange and may have moved, or the OFFER has no address.
 	}
-	of, now := offerOf{n, n.life, a}, j.c.w.now
+	of, now := offerKey{n, n.life, a}, j.c.w.now
 	v := storage.ViewOf(n.state)
 	d.terms = min(d.terms, terms(v.Revision(), v))
 	own := storage.ViewOf(n.state).BucketsOf(n.id)
@@ -203,7 +203,7 @@ func (j *judge) forgotten(l *lease.Lease) bool {
 
 // withdrawn records that a node no longer has an open offer to d.
 func (j *judge) withdrawn(n *node, d *device) {
-	maps.DeleteFunc(j.offers, func(of offerOf, o offer) bool { return of.node == n && o.d == d })
+	maps.DeleteFunc(j.offers, func(of offerKey, o offer) bool { return of.node == n && o.d == d })
 }
 
 // discovers records a client's addresses at the start of an exchange that may use rapid commit.
@@ -215,7 +215,7 @@ func (j *judge) discovers(d *device) {
 		}
 	}
 	if len(has) > 1 {
-		j.had[exchangeOf{d, d.xid}] = has
+		j.had[exchangeKey{d, d.xid}] = has
 	}
 }
 
@@ -243,7 +243,7 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	if !m.Options.Has(dhcpv4.GenericOptionCode(80)) {
 		return
 	}
-	of := exchangeOf{d, m.TransactionID}
+	of := exchangeKey{d, m.TransactionID}
 	before, again := j.bound[of]
 	_, promised := reservationAt(n, a)
 	again = again && before.addr != a && before.revision == j.under[a] && !promised && !d.mocked && !d.cloned
@@ -251,7 +251,7 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	if first, ok := v.Lease(before.addr); again && ok && first.Status == lease.Bound && d.has(&first) {
 		j.broken("P12: d%d has got %v and %v by one DISCOVER", d.id, before.addr, a)
 	}
-	j.bound[of] = rapid{a, j.under[a]}
+	j.bound[of] = rapidBinding{a, j.under[a]}
 }
 
 // left returns the longest lease time that a node may grant to the client of l.
@@ -327,17 +327,17 @@ func (j *judge) gaveUp(d *device) {
 	j.claims[d.addr] = slices.DeleteFunc(j.claims[d.addr], func(c claim) bool { return c.d == d })
 }
 
-// want is an address that is available to a device, with the time of its last lease change and the time since
+// availableAddr is an address that is available to a device, with the time of its last lease change and the time since
 // which the device has been looking for an address.
-type want struct {
+type availableAddr struct {
 	addr  netip.Addr
 	last  lease.Instant
 	since time.Duration
 }
 
 // waiting returns the devices that have no address although one is available to them.
-func (j *judge) waiting() map[*device]want {
-	out := map[*device]want{}
+func (j *judge) waiting() map[*device]availableAddr {
+	out := map[*device]availableAddr{}
 	v := storage.ViewOf(j.truth)
 	for _, d := range j.c.devices {
 		if d.phase != selecting && d.phase != requesting || !d.c.reachable(d.site) || v.Config() == nil {
@@ -354,7 +354,7 @@ func (j *judge) waiting() map[*device]want {
 		}
 		if a, r := v.Suitable(c, sub.Link.Name, netip.Addr{}, nil, nil); r == storage.Granted && !j.c.squatted(a) {
 			l, _ := v.Lease(a)
-			out[d] = want{a, l.Last, d.began}
+			out[d] = availableAddr{a, l.Last, d.began}
 		}
 	}
 	return out
@@ -362,7 +362,7 @@ func (j *judge) waiting() map[*device]want {
 
 // atRest checks the world after a period without faults. All nodes have the same state (L2). No client is
 // still without an address if the same address was available to it during the whole period (L1).
-func (j *judge) atRest(waited map[*device]want, waited6 map[*ia]want) {
+func (j *judge) atRest(waited map[*device]availableAddr, waited6 map[*ia]availableAddr) {
 	members := j.log[len(j.log)-1].conf
 	for i, n := range j.c.nodes {
 		if n.up && members.has(i) && n.applied < len(j.log)-64 {

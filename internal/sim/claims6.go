@@ -19,11 +19,11 @@ import (
 // claim6 is an address or a prefix that an IA believes it may use, until a moment of true time.
 type claim6 struct {
 	ia *ia
-	holding
+	heldLease
 }
 
-// promise6 is an address or a prefix that the log has booked for an IA. No other IA may get it before until.
-type promise6 struct {
+// booking6 is an address or a prefix that the log has booked for an IA. No other IA may get it before until.
+type booking6 struct {
 	unit   netip.Prefix
 	client lease.Key
 	until  lease.Instant
@@ -38,7 +38,7 @@ func unitOf(l *lease.Lease) netip.Prefix {
 }
 
 // held6 checks that no other client uses any part of the unit that an IA has just received (P1).
-func (j *judge) held6(a *ia, h holding) {
+func (j *judge) held6(a *ia, h heldLease) {
 	j.acks++
 	now := j.c.w.now
 	j.claims6 = slices.DeleteFunc(j.claims6, func(c claim6) bool {
@@ -65,7 +65,7 @@ func (j *judge) gaveUp6(a *ia, unit netip.Prefix) {
 func (j *judge) bound6(index int, l *lease.Lease) {
 	clock, unit := storage.ViewOf(j.truth).Clock(), unitOf(l)
 	until := l.Reusable
-	j.promises6 = slices.DeleteFunc(j.promises6, func(p promise6) bool {
+	j.promises6 = slices.DeleteFunc(j.promises6, func(p booking6) bool {
 		if p.unit == unit && p.client == l.Client {
 			until = max(until, p.until)
 			return true
@@ -85,7 +85,7 @@ func (j *judge) bound6(index int, l *lease.Lease) {
 		}
 	}
 	if l.Status != lease.Offered {
-		j.promises6 = append(j.promises6, promise6{unit, l.Client, until})
+		j.promises6 = append(j.promises6, booking6{unit, l.Client, until})
 	}
 }
 
@@ -116,22 +116,22 @@ func (j *judge) firmware(a, b lease.Key) bool {
 	})
 }
 
-// told6 is one IA in an answer.
-type told6 struct {
+// replyIA is one IA in an answer.
+type replyIA struct {
 	router bool
 	iaid   [4]byte
 	status iana.StatusCode
 	t1, t2 time.Duration
-	leases []toldLease
+	leases []replyLease
 }
 
-type toldLease struct {
+type replyLease struct {
 	unit             netip.Prefix
 	preferred, valid time.Duration
 }
 
 // living returns the units that the IA gets.
-func (t *told6) living() (out []netip.Prefix) {
+func (t *replyIA) living() (out []netip.Prefix) {
 	for _, l := range t.leases {
 		if l.valid > 0 {
 			out = append(out, l.unit)
@@ -141,7 +141,7 @@ func (t *told6) living() (out []netip.Prefix) {
 }
 
 // toldIn returns the IAs of an answer.
-func toldIn(m *dhcpv6.Message) (out []told6) {
+func toldIn(m *dhcpv6.Message) (out []replyIA) {
 	code := func(s *dhcpv6.OptStatusCode) iana.StatusCode {
 		if s == nil {
 			return iana.StatusSuccess
@@ -149,19 +149,19 @@ func toldIn(m *dhcpv6.Message) (out []told6) {
 		return s.StatusCode
 	}
 	for _, o := range m.Options.IANA() {
-		t := told6{iaid: o.IaId, status: code(o.Options.Status()), t1: o.T1, t2: o.T2}
+		t := replyIA{iaid: o.IaId, status: code(o.Options.Status()), t1: o.T1, t2: o.T2}
 		for _, l := range o.Options.Addresses() {
 			a, _ := netip.AddrFromSlice(l.IPv6Addr)
-			t.leases = append(t.leases, toldLease{netip.PrefixFrom(a, 128), l.PreferredLifetime, l.ValidLifetime})
+			t.leases = append(t.leases, replyLease{netip.PrefixFrom(a, 128), l.PreferredLifetime, l.ValidLifetime})
 		}
 		out = append(out, t)
 	}
 	for _, o := range m.Options.IAPD() {
-		t := told6{router: true, iaid: o.IaId, status: code(o.Options.Status()), t1: o.T1, t2: o.T2}
+		t := replyIA{router: true, iaid: o.IaId, status: code(o.Options.Status()), t1: o.T1, t2: o.T2}
 		for _, l := range o.Options.Prefixes() {
 			a, _ := netip.AddrFromSlice(l.Prefix.IP)
 			bits, _ := l.Prefix.Mask.Size()
-			t.leases = append(t.leases, toldLease{netip.PrefixFrom(a, bits), l.PreferredLifetime, l.ValidLifetime})
+			t.leases = append(t.leases, replyLease{netip.PrefixFrom(a, bits), l.PreferredLifetime, l.ValidLifetime})
 		}
 		out = append(out, t)
 	}
@@ -205,7 +205,7 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 }
 
 // isBound6 reports whether t gives an IA of m exactly one unit, which is bound to m in the node's state.
-func isBound6(n *node, m *machine, t *told6) bool {
+func isBound6(n *node, m *machine, t *replyIA) bool {
 	if len(t.living()) != 1 {
 		return false
 	}
@@ -216,7 +216,7 @@ func isBound6(n *node, m *machine, t *told6) bool {
 
 // promised6 checks one IA of a REPLY. Each unit is committed to the IA for its whole lifetime (P2), and the
 // IA does not lose a unit that no other client can get yet (P13).
-func (j *judge) promised6(n *node, m *machine, t *told6, renews bool) {
+func (j *judge) promised6(n *node, m *machine, t *replyIA, renews bool) {
 	x, v := j.c.w.running.exchange, storage.ViewOf(j.truth)
 	k := (&ia{m: m, iaid: t.iaid, router: t.router}).key()
 	for _, told := range t.leases {
@@ -253,7 +253,7 @@ const settled6 = 15 * time.Second
 
 // onLink checks that a machine gets NotOnLink only for units of another link (P13), because the machine then
 // gives up all its units.
-func (j *judge) onLink(n *node, m *machine, r *dhcpv6.Message, told []told6) {
+func (j *judge) onLink(n *node, m *machine, r *dhcpv6.Message, told []replyIA) {
 	off := r.Options.Status() != nil && r.Options.Status().StatusCode == iana.StatusNotOnLink
 	for _, t := range told {
 		off = off || t.status == iana.StatusNotOnLink
@@ -274,7 +274,7 @@ func (j *judge) onLink(n *node, m *machine, r *dhcpv6.Message, told []told6) {
 
 // offer6 is a unit that a node has offered to an IA.
 type offer6 struct {
-	offerOf
+	offerKey
 	unit netip.Prefix
 	ia   *ia
 	turn int
@@ -283,7 +283,7 @@ type offer6 struct {
 
 // advertised checks that a node does not offer overlapping units to two IAs (H). The exceptions are the same
 // as in offered.
-func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *told6) {
+func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *replyIA) {
 	a, now := m.ia(t), j.c.w.now
 	if a == nil || r.TransactionID != m.xid || m.phase != selecting || len(t.living()) == 0 {
 		return
@@ -300,7 +300,7 @@ func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *told6) {
 			j.broken("H: %s offers %v to m%d, and has %v on offer to m%d", n.id, unit, m.id, o.unit, o.ia.m.id)
 		}
 	}
-	j.offers6 = append(j.offers6, offer6{offerOf{node: n, life: n.life}, unit, a, m.turn, now})
+	j.offers6 = append(j.offers6, offer6{offerKey{node: n, life: n.life}, unit, a, m.turn, now})
 }
 
 // isReserved6 reports whether any part of a unit is reserved in the node's state.
@@ -309,20 +309,20 @@ func isReserved6(n *node, unit netip.Prefix) bool {
 	return reserved6(storage.ViewOf(n.state).Config().Config, &l)
 }
 
-// bound6Of is the binding that a message got for an IA, with the configuration that applied.
-type bound6Of struct {
+// binding6 is the binding that a message got for an IA, with the configuration that applied.
+type binding6 struct {
 	xid      dhcpv6.TransactionID
 	unit     netip.Prefix
 	revision uint64
 }
 
 // once checks that a message gets one binding for each IA, however many nodes answer it (P12).
-func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *told6) {
+func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *replyIA) {
 	if len(t.living()) == 0 || m.renumbers {
 		return
 	}
 	k, v := (&ia{m: m, iaid: t.iaid, router: t.router}).key(), storage.ViewOf(j.truth)
-	got := bound6Of{r.TransactionID, t.living()[0], j.under[t.living()[0].Addr()]}
+	got := binding6{r.TransactionID, t.living()[0], j.under[t.living()[0].Addr()]}
 	before, again := j.once6[k]
 	first, _ := v.Lease(before.unit.Addr())
 	// A reserved unit may have become free just before a later copy of the message was answered.
@@ -359,8 +359,8 @@ func stillHeld(v storage.View, l *lease.Lease) bool {
 }
 
 // waiting6 returns the IAs that have no lease although one is available to them.
-func (j *judge) waiting6() map[*ia]want {
-	out, v := map[*ia]want{}, storage.ViewOf(j.truth)
+func (j *judge) waiting6() map[*ia]availableAddr {
+	out, v := map[*ia]availableAddr{}, storage.ViewOf(j.truth)
 	for _, m := range j.c.machines {
 		if m.phase != selecting && m.phase != requesting || !j.c.reachable(m.site) || v.Config() == nil {
 			continue
@@ -378,7 +378,7 @@ func (j *judge) waiting6() map[*ia]want {
 			at, _, r := v.SuitableIA(c, sub.Link.Name, netip.Addr{}, 0, nil, nil)
 			if r == storage.Granted && !j.c.squatted(at) {
 				l, _ := v.Lease(at)
-				out[a] = want{at, l.Last, m.began}
+				out[a] = availableAddr{at, l.Last, m.began}
 			}
 		}
 	}

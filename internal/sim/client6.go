@@ -48,14 +48,14 @@ type ia struct {
 	m       *machine
 	iaid    [4]byte
 	router  bool // it requests prefixes instead of addresses
-	has     []holding
+	has     []heldLease
 	offered []netip.Prefix
 	last    netip.Prefix // its last lease
 }
 
-// holding is a delegated prefix, or an address as a prefix of 128 bits, with the time for which an IA may use
+// heldLease is a delegated prefix, or an address as a prefix of 128 bits, with the time for which an IA may use
 // it.
-type holding struct {
+type heldLease struct {
 	unit  netip.Prefix
 	until time.Duration
 }
@@ -87,7 +87,7 @@ func (m *machine) restart(p phase) {
 	}
 	for _, a := range m.ias {
 		if !m.overstays || m.c.trustsRenewals() {
-			a.has = slices.DeleteFunc(a.has, func(h holding) bool { return h.until <= m.c.w.now })
+			a.has = slices.DeleteFunc(a.has, func(h heldLease) bool { return h.until <= m.c.w.now })
 		}
 	}
 	switch {
@@ -325,7 +325,7 @@ func (m *machine) hear(r *dhcpv6.Message) {
 }
 
 // ia returns the machine's IA that t refers to, or nil if the machine no longer has that IAID.
-func (m *machine) ia(t *told6) *ia {
+func (m *machine) ia(t *replyIA) *ia {
 	for _, a := range m.ias {
 		if a.router == t.router && a.iaid == t.iaid {
 			return a
@@ -335,7 +335,7 @@ func (m *machine) ia(t *told6) *ia {
 }
 
 // take accepts a REPLY. Lifetimes start when the REPLY arrives.
-func (m *machine) take(server dhcpv6.DUID, answers []told6) {
+func (m *machine) take(server dhcpv6.DUID, answers []replyIA) {
 	now := m.c.w.now
 	span := func(told time.Duration) time.Duration { return scaled(told, -m.ppm) }
 	m.server, m.t1, m.t2 = server, forever, forever
@@ -356,12 +356,12 @@ func (m *machine) take(server dhcpv6.DUID, answers []told6) {
 			m.c.w.note("m%-4d was offered %v and gets %v", m.id, a.offered, t.living())
 		}
 		for _, l := range t.leases {
-			a.has = slices.DeleteFunc(a.has, func(h holding) bool { return h.unit == l.unit })
+			a.has = slices.DeleteFunc(a.has, func(h heldLease) bool { return h.unit == l.unit })
 			if l.valid == 0 {
 				m.c.judge.gaveUp6(a, l.unit)
 				continue
 			}
-			h := holding{l.unit, now + span(l.valid)}
+			h := heldLease{l.unit, now + span(l.valid)}
 			if m.c.squatted(l.unit.Addr()) {
 				m.c.w.note("m%-4d finds %v in use", m.id, l.unit)
 				a.has, taken = append(a.has, h), true

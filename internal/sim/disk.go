@@ -17,7 +17,7 @@ type stored struct {
 	// log is the log that the node wrote. Its first durableIndex records have reached the disk.
 	log          []record
 	durableIndex int
-	saved        saved
+	saved        snapshotFile
 	// known are the members that the node learned of when it joined.
 	known conf
 	// positions are the high-water marks of the other nodes, savedPositions those on the disk (safety.md §6).
@@ -31,8 +31,8 @@ type hardState struct {
 	votedIn uint64 // the latest term in which it voted
 }
 
-// saved is a snapshot.
-type saved struct {
+// snapshotFile is a snapshot.
+type snapshotFile struct {
 	index int
 	data  []byte
 }
@@ -98,11 +98,11 @@ func (n *node) snapshot() {
 		return
 	}
 	n.c.judge.restored(string(n.id), n.state)
-	n.saved = saved{n.applied, b.Bytes()}
+	n.saved = snapshotFile{n.applied, b.Bytes()}
 }
 
 // restore replaces the state with a snapshot.
-func (n *node) restore(s saved) {
+func (n *node) restore(s snapshotFile) {
 	n.state, n.applied, n.lastTerm = storage.New(), 0, 0
 	if s.data == nil {
 		return

@@ -209,7 +209,7 @@ func (n *node) Now() time.Time { return n.clocks.wallTime() }
 
 // WithTimeout implements server.Clock.
 func (n *node) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	return bounded{ctx, min(untilOf(ctx), n.c.w.now+d)}, func() {}
+	return deadlineContext{ctx, min(untilOf(ctx), n.c.w.now+d)}, func() {}
 }
 
 // Wait implements server.Clock.

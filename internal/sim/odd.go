@@ -51,42 +51,42 @@ func (d *device) invent() phase {
 // oddXID is the first octet of the xid of messages whose answers no client waits for.
 const oddXID = 0xff
 
-// odd is a message that no correct client sends, and how it arrives.
-type odd struct {
+// oddMessage is a message that no correct client sends, and how it arrives.
+type oddMessage struct {
 	m       *dhcpv4.DHCPv4
 	payload []byte // sent instead of m
 	in      answering.Ingress
 }
 
 // oddities are the kinds of odd messages.
-var oddities = []func(d *device, o *odd){
-	func(_ *device, o *odd) { o.payload = []byte("no DHCP message") },
-	func(_ *device, o *odd) { o.m.HopCount = 17 },
-	func(_ *device, o *odd) { o.m.ClientHWAddr = nil; o.m.Options.Del(dhcpv4.OptionClientIdentifier) },
-	func(_ *device, o *odd) { o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeOffer)) },
-	func(d *device, o *odd) { // An INFORM, from its link or from another.
+var oddities = []func(d *device, o *oddMessage){
+	func(_ *device, o *oddMessage) { o.payload = []byte("no DHCP message") },
+	func(_ *device, o *oddMessage) { o.m.HopCount = 17 },
+	func(_ *device, o *oddMessage) { o.m.ClientHWAddr = nil; o.m.Options.Del(dhcpv4.OptionClientIdentifier) },
+	func(_ *device, o *oddMessage) { o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeOffer)) },
+	func(d *device, o *oddMessage) { // An INFORM, from its link or from another.
 		o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeInform))
 		o.m.ClientIPAddr = d.c.sites[d.c.w.chance.IntN(len(d.c.sites))].nth(200).AsSlice()
 		o.relay(d.site.giaddr)
 	},
-	func(d *device, o *odd) { // A RELEASE that comes from elsewhere.
+	func(d *device, o *oddMessage) { // A RELEASE that comes from elsewhere.
 		o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeRelease))
 		o.m.ClientIPAddr = d.site.nth(0).AsSlice()
 		o.in.Src = netip.AddrPortFrom(d.site.nth(1), 68)
 	},
-	func(d *device, o *odd) { // From a link that is not configured.
+	func(d *device, o *oddMessage) { // From a link that is not configured.
 		if o.relay(netip.AddrFrom4([4]byte{10, 99, 0, 1})); d.c.w.oneIn(2) {
 			o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeRequest))
 			o.m.UpdateOption(dhcpv4.OptRequestedIPAddress([]byte{10, 99, 0, 9}))
 		}
 	},
-	func(d *device, o *odd) { // A REQUEST for any address of the pool.
+	func(d *device, o *oddMessage) { // A REQUEST for any address of the pool.
 		o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeRequest))
 		o.m.UpdateOption(dhcpv4.OptServerIdentifier(o.in.Local.AsSlice()))
 		o.m.UpdateOption(dhcpv4.OptRequestedIPAddress(d.site.nth(d.c.w.chance.IntN(d.c.o.Pool)).AsSlice()))
 		o.relay(d.site.giaddr)
 	},
-	func(d *device, o *odd) { // A LEASEQUERY by address, by hardware address or by both, relayed or not.
+	func(d *device, o *oddMessage) { // A LEASEQUERY by address, by hardware address or by both, relayed or not.
 		o.m.UpdateOption(dhcpv4.OptMessageType(10))
 		if d.c.w.oneIn(2) {
 			o.m.ClientIPAddr = d.site.nth(0).AsSlice()
@@ -97,29 +97,29 @@ var oddities = []func(d *device, o *odd){
 		o.m.Options.Del(dhcpv4.OptionClientIdentifier)
 		o.relay(d.site.giaddr)
 	},
-	func(_ *device, o *odd) { o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeRequest)) },
-	func(_ *device, o *odd) { // For another server.
+	func(_ *device, o *oddMessage) { o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeRequest)) },
+	func(_ *device, o *oddMessage) { // For another server.
 		o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeRequest))
 		o.m.UpdateOption(dhcpv4.OptServerIdentifier([]byte{192, 0, 2, 1}))
 		o.m.UpdateOption(dhcpv4.OptRequestedIPAddress([]byte{192, 0, 2, 9}))
 	},
-	func(d *device, o *odd) { // A DECLINE of another client's address.
+	func(d *device, o *oddMessage) { // A DECLINE of another client's address.
 		o.m.UpdateOption(dhcpv4.OptMessageType(dhcpv4.MessageTypeDecline))
 		o.m.UpdateOption(dhcpv4.OptRequestedIPAddress(d.site.nth(d.c.w.chance.IntN(d.c.o.Pool)).AsSlice()))
 		o.relay(d.site.giaddr)
 	},
-	func(d *device, o *odd) { // Options that only relay agents may add.
+	func(d *device, o *oddMessage) { // Options that only relay agents may add.
 		o.m.UpdateOption(dhcpv4.OptRelayAgentInfo(dhcpv4.OptGeneric(dhcpv4.GenericOptionCode(1), circuit(d.id))))
 	},
-	func(_ *device, o *odd) {
+	func(_ *device, o *oddMessage) {
 		o.in.Local, o.in.Dst = netip.Addr{}, netip.AddrFrom4([4]byte{255, 255, 255, 255})
 	},
-	func(d *device, o *odd) { // A device that can work without IPv4, or with a link-local address.
+	func(d *device, o *oddMessage) { // A device that can work without IPv4, or with a link-local address.
 		o.m.UpdateOption(dhcpv4.OptParameterRequestList(dhcpv4.GenericOptionCode(108)))
 		o.m.UpdateOption(dhcpv4.OptGeneric(dhcpv4.GenericOptionCode(116), []byte{1}))
 		o.relay(d.site.giaddr)
 	},
-	func(d *device, o *odd) { // BOOTP: an unknown boot file, or a message that is too short.
+	func(d *device, o *oddMessage) { // BOOTP: an unknown boot file, or a message that is too short.
 		o.m.Options = dhcpv4.Options{}
 		o.m.BootFileName = "unknown"
 		o.relay(d.site.giaddr)
@@ -130,7 +130,7 @@ var oddities = []func(d *device, o *odd){
 }
 
 // relay sends the message through a relay agent.
-func (o *odd) relay(giaddr netip.Addr) {
+func (o *oddMessage) relay(giaddr netip.Addr) {
 	if giaddr.IsValid() {
 		o.m.GatewayIPAddr, o.m.HopCount = giaddr.AsSlice(), 1
 		o.in.Src = netip.AddrPortFrom(giaddr, 67)
@@ -142,7 +142,7 @@ func (d *device) misbehave() {
 	d.mocked = true
 	n, kind := d.c.anyNode(), oddities[d.c.w.chance.IntN(len(oddities))]
 	for range 1 + d.c.w.chance.IntN(8) {
-		o := odd{m: d.message(dhcpv4.MessageTypeDiscover), in: n.ingress()}
+		o := oddMessage{m: d.message(dhcpv4.MessageTypeDiscover), in: n.ingress()}
 		o.m.TransactionID = [4]byte{oddXID, byte(d.c.w.chance.Uint32()), 0, 1}
 		o.in.Src, o.in.Dst = netip.AddrPortFrom(netip.IPv4Unspecified(), 68), n.addr
 		kind(d, &o)

@@ -42,21 +42,21 @@ type judge struct {
 	dated   wallReading   // the last wall time in the log
 
 	claims map[netip.Addr][]claim
-	offers map[offerOf]offer
+	offers map[offerKey]offer
 	// lent is the time when an address went to a client without a node's offer. The zero address has the time
 	// when the buckets last changed.
 	lent  map[netip.Addr]time.Duration
-	bound map[exchangeOf]rapid
+	bound map[exchangeKey]rapidBinding
 	// claims6 and promises6 are the units that DHCPv6 clients may use, according to the replies and to the
 	// log.
 	claims6   []claim6
-	promises6 []promise6
+	promises6 []booking6
 	offers6   []offer6
-	once6     map[lease.Key]bound6Of
+	once6     map[lease.Key]binding6
 	duid      dhcpv6.DUID   // the DUID under which the nodes answer
 	edited    time.Duration // when the configuration last changed
 	// had are the addresses of clients that had more than one when they began an exchange.
-	had   map[exchangeOf][]netip.Addr
+	had   map[exchangeKey][]netip.Addr
 	under map[netip.Addr]uint64 // the configuration under which an address was last bound
 	acks  int
 	// snubs counts the clients that got a NAK for an address that they were just offered or, in DHCPv6, did
@@ -72,8 +72,8 @@ type judge struct {
 func newJudge(c *cluster) *judge {
 	return &judge{
 		c: c, truth: storage.New(), book: map[netip.Addr]lease.Lease{}, ahead: 1 << 62,
-		claims: map[netip.Addr][]claim{}, offers: map[offerOf]offer{}, bound: map[exchangeOf]rapid{},
-		had: map[exchangeOf][]netip.Addr{}, once6: map[lease.Key]bound6Of{},
+		claims: map[netip.Addr][]claim{}, offers: map[offerKey]offer{}, bound: map[exchangeKey]rapidBinding{},
+		had: map[exchangeKey][]netip.Addr{}, once6: map[lease.Key]binding6{},
 		under: map[netip.Addr]uint64{}, lent: map[netip.Addr]time.Duration{},
 		seen: map[outcome.Outcome]int{}, refused: map[storage.Refusal]int{},
 	}
@@ -177,7 +177,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 	}
 	if r.Refusal == storage.Granted {
 		j.under[r.Lease.Addr] = v.Revision()
-		maps.DeleteFunc(j.offers, func(of offerOf, o offer) bool { // The address is now leased.
+		maps.DeleteFunc(j.offers, func(of offerKey, o offer) bool { // The address is now leased.
 			return of.addr == r.Lease.Addr && !o.d.has(&r.Lease)
 		})
 		j.allowed(index, c, &r)

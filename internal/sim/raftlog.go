@@ -357,8 +357,8 @@ func (n *node) install(from *node, term uint64, index int, at uint64, data []byt
 	}
 	if index > n.applied {
 		n.note("installs the snapshot of index %d", index)
-		n.restore(saved{index, data})
-		n.saved = saved{index, data}
+		n.restore(snapshotFile{index, data})
+		n.saved = snapshotFile{index, data}
 		if len(n.log) < index || n.termAt(index) != at {
 			n.log = slices.Clone(from.log[:index]) // The model keeps the records that a snapshot replaces.
 		}

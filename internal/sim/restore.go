@@ -98,7 +98,7 @@ func (c *cluster) revive(b backup) {
 	c.allLost = false
 	first := record{term: 1, conf: conf{voters: 1, since: 1}}
 	n.makeFounder(first)
-	n.saved = saved{1, data.Bytes()}
+	n.saved = snapshotFile{1, data.Bytes()}
 	c.judge.bookingsKept(b, storage.ViewOf(s))
 	c.judge.poolsClosed(storage.ViewOf(s))
 	c.judge.revived(s, first, wall)

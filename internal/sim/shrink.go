@@ -13,7 +13,7 @@ const triesMax = 300
 // Shrink returns the verdict on a smaller world than that of v, which violates the same guarantee. The
 // smaller world has fewer faults, devices and nodes, and runs for a shorter time.
 func Shrink(v Verdict) Verdict {
-	s := shrinking{promise: v.promise(), left: triesMax, best: v}
+	s := shrinker{promise: v.promise(), left: triesMax, best: v}
 	for s.smaller = true; s.smaller; {
 		s.smaller = false
 		s.leaveOut(s.best.injected, 1, func(o *Options) *[]int { return &o.Spared })
@@ -31,8 +31,8 @@ func Shrink(v Verdict) Verdict {
 	return play(s.best.World, true)
 }
 
-// shrinking is the search for a smaller world.
-type shrinking struct {
+// shrinker is the search for a smaller world.
+type shrinker struct {
 	promise string
 	left    int
 	smaller bool // this round has found a smaller world
@@ -40,7 +40,7 @@ type shrinking struct {
 }
 
 // try runs a world, and keeps it as the best so far if it violates the same guarantee.
-func (s *shrinking) try(o Options) bool {
+func (s *shrinker) try(o Options) bool {
 	if s.left == 0 {
 		return false
 	}
@@ -55,7 +55,7 @@ func (s *shrinking) try(o Options) bool {
 
 // leaveOut removes as many as possible of the count items that are numbered from first. It tries halves, then
 // smaller and smaller parts.
-func (s *shrinking) leaveOut(count, first int, of func(*Options) *[]int) {
+func (s *shrinker) leaveOut(count, first int, of func(*Options) *[]int) {
 	for size := (count + 1) / 2; size > 0; size /= 2 {
 		for from := first; from < first+count; from += size {
 			o := s.best.World

@@ -112,8 +112,8 @@ type routine struct {
 	work  func() // nil when done
 }
 
-// killed is the panic that ends a task whose node has crashed. It unwinds the product's stack.
-type killed struct{}
+// killSignal is the panic that ends a task whose node has crashed. It unwinds the product's stack.
+type killSignal struct{}
 
 // begin runs f as a task until it waits for the first time.
 func (w *world) begin(x *exchange, awake func(do func()), f func()) *task {
@@ -133,7 +133,7 @@ func (w *world) begin(x *exchange, awake func(do func()), f func()) *task {
 // run runs the routine's work items one after the other, until the routine is stopped.
 func (r *routine) run(yield func(struct{}) bool) {
 	defer func() {
-		if cause := recover(); cause != nil && cause != any(killed{}) {
+		if cause := recover(); cause != nil && cause != any(killSignal{}) {
 			panic(cause)
 		}
 	}()
@@ -189,7 +189,7 @@ func (w *world) waiter() *waiter { return &waiter{w: w, task: w.running, open: t
 func (k *waiter) wait(until time.Duration) {
 	k.w.after(until-k.w.now, k.wake)
 	if !k.task.on.yield(struct{}{}) {
-		panic(killed{})
+		panic(killSignal{})
 	}
 }
 
@@ -204,15 +204,15 @@ func (k *waiter) wake() {
 // sleep suspends the running task for d.
 func (w *world) sleep(d time.Duration) { w.waiter().wait(w.now + d) }
 
-// bounded is a context with a deadline in true time.
-type bounded struct {
+// deadlineContext is a context with a deadline in true time.
+type deadlineContext struct {
 	context.Context
 	until time.Duration
 }
 
 // untilOf returns the deadline of a context, or an unreachable time if it has none.
 func untilOf(ctx context.Context) time.Duration {
-	if b, ok := ctx.(bounded); ok {
+	if b, ok := ctx.(deadlineContext); ok {
 		return b.until
 	}
 	return 1 << 62

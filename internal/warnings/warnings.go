@@ -26,17 +26,17 @@ type Cause struct{ Trouble, Place string }
 // The zero value is ready for use.
 type Limiter struct {
 	mu     sync.Mutex
-	causes *recent.Map[Cause, told]
-	spent  *recent.Map[string, told] // the warnings of this minute, by problem
+	causes *recent.Map[Cause, counter]
+	spent  *recent.Map[string, counter] // the warnings of this minute, by problem
 }
 
-type told struct {
+type counter struct {
 	last time.Time
 	n    uint64
 }
 
 // over reports whether the interval since t has passed, or the clock was set back.
-func (t told) over(now time.Time) bool { return now.Sub(t.last) < 0 || now.Sub(t.last) >= Every }
+func (t counter) over(now time.Time) bool { return now.Sub(t.last) < 0 || now.Sub(t.last) >= Every }
 
 // Due reports whether a warning for c is due, and assumes that the caller then logs it. leftOut is the number
 // of warnings for c that were suppressed since the last logged warning.
@@ -44,13 +44,13 @@ func (l *Limiter) Due(c Cause, now time.Time) (leftOut uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.causes == nil {
-		l.causes = recent.NewMap[Cause, told](PlacesMax * troublesMax)
-		l.spent = recent.NewMap[string, told](troublesMax)
+		l.causes = recent.NewMap[Cause, counter](PlacesMax * troublesMax)
+		l.spent = recent.NewMap[string, counter](troublesMax)
 	}
 	before, _ := l.causes.Get(c)
 	spent, _ := l.spent.Get(c.Trouble)
 	if spent.over(now) {
-		spent = told{last: now}
+		spent = counter{last: now}
 	}
 	if !before.over(now) || spent.n == PlacesMax {
 		before.n++
@@ -59,6 +59,6 @@ func (l *Limiter) Due(c Cause, now time.Time) (leftOut uint64, ok bool) {
 	}
 	spent.n++
 	l.spent.Put(c.Trouble, spent)
-	l.causes.Put(c, told{last: now})
+	l.causes.Put(c, counter{last: now})
 	return before.n, true
 }

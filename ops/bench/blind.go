@@ -15,13 +15,13 @@ import (
 
 // startBlind starts a stateless responder, which turns each DISCOVER into an OFFER and each REQUEST into an
 // ACK. Its rate is an upper bound for any Go program that shares this machine with perfdhcp.
-func startBlind(ctx context.Context, _ options) (*bed, error) {
+func startBlind(ctx context.Context, _ options) (*testbed, error) {
 	return blindly(ctx, func() error { return nil })
 }
 
 // startSyncing is like startBlind, but syncs a byte to the disk before each ACK. Its delay is a lower bound
 // for any server on this machine that never loses an acknowledged lease.
-func startSyncing(ctx context.Context, _ options) (*bed, error) {
+func startSyncing(ctx context.Context, _ options) (*testbed, error) {
 	file, err := os.CreateTemp("", "bench-sync-")
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func startSyncing(ctx context.Context, _ options) (*bed, error) {
 }
 
 // blindly starts a responder that calls store before each ACK.
-func blindly(ctx context.Context, store func() error) (*bed, error) {
+func blindly(ctx context.Context, store func() error) (*testbed, error) {
 	l, err := lab.New(ctx, lab.Options{Nodes: 1, Members: -1})
 	if err != nil {
 		return nil, err

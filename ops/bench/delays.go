@@ -15,26 +15,26 @@ import (
 // rate says little about normal operation.
 func equalRates() []int { return []int{300, 1000, 2000} }
 
-// wait holds the delays at one rate.
-type wait struct {
+// rateDelays holds the delays at one rate.
+type rateDelays struct {
 	Offer, Ack delays
 	Renewal    delays // 0 if not measured
 }
 
 // atEqualRates measures the delays at each of the equal rates.
-func atEqualRates(ctx context.Context, name string, b *bed, opts options) (all []wait, err error) {
+func atEqualRates(ctx context.Context, name string, b *testbed, opts options) (all []rateDelays, err error) {
 	if _, err := perfdhcp(ctx, b, equalRates()[0], opts); err != nil { // Warm up.
 		return nil, err
 	}
 	for _, rate := range equalRates() {
-		o, err := sampled(b, func() (one, error) { return perfdhcp(ctx, b, rate, opts) })
+		o, err := sampled(b, func() (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
 		if err != nil {
 			return nil, err
 		}
 		if opts.verbose {
 			fmt.Printf("%-26s rate %6d: %s\n", name, rate, o)
 		}
-		all = append(all, wait{Offer: delaysOf(o.offer), Ack: delaysOf(o.ack)})
+		all = append(all, rateDelays{Offer: delaysOf(o.offer), Ack: delaysOf(o.ack)})
 	}
 	if strings.HasPrefix(name, blind) { // The blind responder does not support renewals.
 		return all, nil
@@ -43,7 +43,7 @@ func atEqualRates(ctx context.Context, name string, b *bed, opts options) (all [
 }
 
 // renewingAtEqualRates adds the delays of renewals.
-func renewingAtEqualRates(ctx context.Context, name string, b *bed, opts options, all []wait) error {
+func renewingAtEqualRates(ctx context.Context, name string, b *testbed, opts options, all []rateDelays) error {
 	return withClients(ctx, b, 1<<24, func(ctx context.Context, l *load.Load) error {
 		for i, rate := range equalRates() {
 			clients := rate * int(opts.period/time.Second)
@@ -58,7 +58,7 @@ func renewingAtEqualRates(ctx context.Context, name string, b *bed, opts options
 			if err != nil {
 				return err
 			}
-			o, err := sampled(b, func() (one, error) { return renew(ctx, crowd, rate) })
+			o, err := sampled(b, func() (runResult, error) { return renew(ctx, crowd, rate) })
 			if err != nil {
 				return err
 			}

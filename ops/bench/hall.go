@@ -16,11 +16,11 @@ const (
 	hallMax = 150 * time.Second
 )
 
-// hall holds the times from the first DISCOVER to the ACK when a whole site is powered on: the median, the
+// powerOnDelays holds the times from the first DISCOVER to the ACK when a whole site is powered on: the median, the
 // 99th percentile and the maximum.
-type hall struct{ P50, P99, Last time.Duration }
+type powerOnDelays struct{ P50, P99, Last time.Duration }
 
-func (h hall) String() string {
+func (h powerOnDelays) String() string {
 	if h.Last >= hallMax {
 		return fmt.Sprintf("%.1f, %.1f, over %.0f s", h.P50.Seconds(), h.P99.Seconds(), hallMax.Seconds())
 	}
@@ -29,7 +29,7 @@ func (h hall) String() string {
 
 // switchedOn measures the power-on of a site. The clients retransmit as real clients do, after 4, 8 and 16
 // seconds.
-func switchedOn(ctx context.Context, b *bed) (h hall, err error) {
+func switchedOn(ctx context.Context, b *testbed) (h powerOnDelays, err error) {
 	err = withClients(ctx, b, 2<<24, func(ctx context.Context, l *load.Load) error {
 		crowd := l.Add(load.Group{Clients: hallClients, Rate: hallClients, Plan: load.Plan{Silent: true}})
 		within, stop := context.WithTimeout(ctx, hallMax)
@@ -44,7 +44,7 @@ func switchedOn(ctx context.Context, b *bed) (h hall, err error) {
 			}
 			return hallMax
 		}
-		h = hall{at(500), at(990), at(1000)}
+		h = powerOnDelays{at(500), at(990), at(1000)}
 		return nil
 	})
 	return h, err

@@ -14,7 +14,7 @@ import (
 
 // hold runs a constant rate, and prints the processor time per exchange for each node. It also writes CPU and
 // allocation profiles for go tool pprof to a folder.
-func hold(ctx context.Context, name string, b *bed, opts options) error {
+func hold(ctx context.Context, name string, b *testbed, opts options) error {
 	if _, err := perfdhcp(ctx, b, opts.hold, opts); err != nil { // Warm up.
 		return err
 	}
@@ -27,7 +27,7 @@ func hold(ctx context.Context, name string, b *bed, opts options) error {
 	for i, n := range b.nodes {
 		wg.Go(func() { errs[i] = profile(ctx, n, opts) })
 	}
-	o, err := sampled(b, func() (one, error) { return perfdhcp(ctx, b, opts.hold, opts) })
+	o, err := sampled(b, func() (runResult, error) { return perfdhcp(ctx, b, opts.hold, opts) })
 	wg.Wait()
 	after, errCPU := cpuTimes(b.nodes)
 	if err = errors.Join(append(errs, err, errCPU)...); err != nil {
@@ -43,7 +43,7 @@ func hold(ctx context.Context, name string, b *bed, opts options) error {
 }
 
 // idle prints the share of a core that each node uses without clients.
-func idle(ctx context.Context, name string, b *bed, period time.Duration) error {
+func idle(ctx context.Context, name string, b *testbed, period time.Duration) error {
 	before, err := cpuTimes(b.nodes)
 	if err != nil {
 		return err

@@ -90,10 +90,10 @@ type subject struct {
 }
 
 // starterFunc starts a subject.
-type starterFunc = func(ctx context.Context, opts options) (*bed, error)
+type starterFunc = func(ctx context.Context, opts options) (*testbed, error)
 
-// bed is a running subject, with a second host on which perfdhcp runs.
-type bed struct {
+// testbed is a running subject, with a second host on which perfdhcp runs.
+type testbed struct {
 	load   *lab.Host
 	six    bool       // whether DHCPv6 is measured
 	addr   netip.Addr // the address of the load host
@@ -244,7 +244,7 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	if err != nil || opts.delays || s.waits {
 		return waited, errors.Join(err, b.stop())
 	}
-	f, err := ramp(s.name, opts.first, opts, func(rate int) (one, error) { return perfdhcp(ctx, b, rate, opts) })
+	f, err := ramp(s.name, opts.first, opts, func(rate int) (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
 	if err == nil && f.Clean > 0 && !opts.rates {
 		err = beyond(ctx, s.name, b, opts, &f)
 	}
@@ -253,7 +253,7 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 }
 
 // waiting measures the delays in normal operation, and when a whole site is powered on.
-func waiting(ctx context.Context, s subject, b *bed, opts options) (f figures, err error) {
+func waiting(ctx context.Context, s subject, b *testbed, opts options) (f figures, err error) {
 	if f.Equal, err = atEqualRates(ctx, s.name, b, opts); err != nil || strings.HasPrefix(s.name, blind) {
 		return f, err
 	}

@@ -12,9 +12,9 @@ import (
 
 // starter returns a function that starts count instances of another server, for one protocol. The load goes
 // to the first instance.
-func starter(count int, six bool, start func(context.Context, *lab.Node, other) error,
+func starter(count int, six bool, start func(context.Context, *lab.Node, serverOptions) error,
 ) starterFunc {
-	return func(ctx context.Context, _ options) (*bed, error) {
+	return func(ctx context.Context, _ options) (*testbed, error) {
 		l, err := lab.New(ctx, lab.Options{Nodes: count, Members: -1, IPv6: six})
 		if err != nil {
 			return nil, err
@@ -28,7 +28,7 @@ func starter(count int, six bool, start func(context.Context, *lab.Node, other) 
 			return nil, err
 		}
 		for _, n := range l.Nodes() {
-			if err := start(ctx, n, other{six: six, pair: count == 2}); err != nil {
+			if err := start(ctx, n, serverOptions{six: six, pair: count == 2}); err != nil {
 				return nil, errors.Join(err, l.Close())
 			}
 		}
@@ -36,14 +36,14 @@ func starter(count int, six bool, start func(context.Context, *lab.Node, other) 
 	}
 }
 
-// other holds the options for starting another server.
-type other struct {
+// serverOptions holds the options for starting another server.
+type serverOptions struct {
 	six  bool
 	pair bool // the partner server also gets every lease
 }
 
 // startDhcpd starts ISC dhcpd, which syncs its lease file before each ACK.
-func startDhcpd(_ context.Context, n *lab.Node, o other) error {
+func startDhcpd(_ context.Context, n *lab.Node, o serverOptions) error {
 	conf, leases := filepath.Join(n.Dir, "dhcpd.conf"), filepath.Join(n.Dir, "dhcpd.leases")
 	// dhcpd allocates a record for each IPv4 address at startup, so its pool is smaller than the other
 	// servers' pools.
@@ -62,7 +62,7 @@ func startDhcpd(_ context.Context, n *lab.Node, o other) error {
 
 // startKea starts Kea with a lease file, as in Debian's default configuration. In a pair, the first server is
 // active, and the second is a standby that gets every lease before the client gets its ACK.
-func startKea(_ context.Context, n *lab.Node, o other) error {
+func startKea(_ context.Context, n *lab.Node, o serverOptions) error {
 	dir := filepath.Join(n.Dir, "kea")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

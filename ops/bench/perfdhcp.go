@@ -19,12 +19,12 @@ type figures struct {
 	Failover           time.Duration
 	Renewals           int // the clean rate
 	Renewal            delays
-	Equal              []wait // for each of equalRates
-	Hall               hall
+	Equal              []rateDelays // for each of equalRates
+	Hall               powerOnDelays
 }
 
-// one is the result of a run at one rate.
-type one struct {
+// runResult is the result of a run at one rate.
+type runResult struct {
 	completed  int     // exchanges per second
 	offerDrops float64 // percent
 	ackDrops   float64
@@ -35,7 +35,7 @@ type one struct {
 }
 
 // String returns the line that -v prints.
-func (o one) String() string {
+func (o runResult) String() string {
 	text := fmt.Sprintf("%6d/s, drops %.2f %% and %.2f %%", o.completed, o.offerDrops, o.ackDrops)
 	if len(o.ack) > 0 {
 		text += fmt.Sprintf(", delays %v and %v", delaysOf(o.offer), delaysOf(o.ack))
@@ -49,9 +49,9 @@ const cleanDrops = 0.1
 // ramp raises the rate until the completed rate is clearly below the requested rate, which means that the
 // server or perfdhcp is saturated. If even the first rate is not clean, ramp lowers the rate. Finally it
 // bisects twice between the highest clean rate and the lowest rate that is not clean.
-func ramp(name string, first int, opts options, hold func(rate int) (one, error)) (figures, error) {
+func ramp(name string, first int, opts options, hold func(rate int) (runResult, error)) (figures, error) {
 	var f figures
-	try := func(rate int) (clean bool, o one, err error) {
+	try := func(rate int) (clean bool, o runResult, err error) {
 		o, err = hold(rate)
 		if err != nil {
 			return false, o, err
@@ -111,8 +111,8 @@ func ramp(name string, first int, opts options, hold func(rate int) (one, error)
 }
 
 // beyond measures the delays at half the clean rate, and the throughput at twice the clean rate.
-func beyond(ctx context.Context, name string, b *bed, opts options, f *figures) error {
-	half, err := sampled(b, func() (one, error) { return perfdhcp(ctx, b, f.Clean/2, opts) })
+func beyond(ctx context.Context, name string, b *testbed, opts options, f *figures) error {
+	half, err := sampled(b, func() (runResult, error) { return perfdhcp(ctx, b, f.Clean/2, opts) })
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func beyond(ctx context.Context, name string, b *bed, opts options, f *figures) 
 
 // failover kills the leader under a load that goes to another node, and returns the longest time in which no
 // client got an address.
-func failover(ctx context.Context, b *bed, rate int) (time.Duration, error) {
+func failover(ctx context.Context, b *testbed, rate int) (time.Duration, error) {
 	const leader = 2
 	if _, err := b.lab.Ctl(ctx, 1, "cluster", "transfer", b.lab.Node(leader).Name); err != nil {
 		return 0, err
@@ -144,7 +144,7 @@ func failover(ctx context.Context, b *bed, rate int) (time.Duration, error) {
 	killed := make(chan error, 1)
 	timer := time.AfterFunc(3*time.Second, func() { killed <- b.lab.Node(leader).Kill() })
 	defer timer.Stop()
-	o, err := sampled(b, func() (one, error) {
+	o, err := sampled(b, func() (runResult, error) {
 		return hit(ctx, b, 8*time.Second, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(1<<22), "-W", "3000000", "-p", "8",
 			"-d", "5")
 	})
@@ -160,19 +160,19 @@ func failover(ctx context.Context, b *bed, rate int) (time.Duration, error) {
 }
 
 // perfdhcp runs one rate for a while.
-func perfdhcp(ctx context.Context, b *bed, rate int, opts options) (one, error) {
+func perfdhcp(ctx context.Context, b *testbed, rate int, opts options) (runResult, error) {
 	return hit(ctx, b, opts.period, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(1<<22), "-W", "1000000",
 		"-p", strconv.Itoa(int(opts.period.Seconds())))
 }
 
 // hit runs perfdhcp once. Exit status 3 means that some exchanges were not completed, which is a result and
 // not an error.
-func hit(ctx context.Context, b *bed, period time.Duration, wanted ...string) (one, error) {
+func hit(ctx context.Context, b *testbed, period time.Duration, wanted ...string) (runResult, error) {
 	args := b.arguments(wanted...)
 	out, err := b.load.Exec(ctx, "perfdhcp", args...)
 	var exit *exec.ExitError
 	if err != nil && (!errors.As(err, &exit) || exit.ExitCode() != 3) {
-		return one{}, fmt.Errorf("perfdhcp %s: %w", strings.Join(args, " "), err)
+		return runResult{}, fmt.Errorf("perfdhcp %s: %w", strings.Join(args, " "), err)
 	}
 	return parse(out, period)
 }
@@ -184,10 +184,10 @@ var (
 
 // parse reads perfdhcp's report, in which the figures of DISCOVER-OFFER come before those of REQUEST-ACK.
 // parse computes the rate itself, because perfdhcp includes the wait for the last answers in the test time.
-func parse(out string, period time.Duration) (one, error) {
+func parse(out string, period time.Duration) (runResult, error) {
 	got := gotPattern.FindAllStringSubmatch(out, -1)
 	drops := dropsPattern.FindAllStringSubmatch(out, -1)
-	o := one{offerDrops: 100, ackDrops: 100}
+	o := runResult{offerDrops: 100, ackDrops: 100}
 	if len(got) != 2 {
 		return o, fmt.Errorf("perfdhcp: no figures of both exchanges in its report:\n%s", out)
 	}

@@ -12,7 +12,7 @@ import (
 // arguments returns perfdhcp's arguments: those in wanted, and those for clients that no earlier run has
 // used. DHCPv6 clients are routers that each request an address and a prefix, behind a relay agent at the
 // host's address.
-func (b *bed) arguments(wanted ...string) []string {
+func (b *testbed) arguments(wanted ...string) []string {
 	runs++
 	args := []string{"-b", fmt.Sprintf("mac=02:%02x:00:00:00:00", runs%256)} // DUIDs are derived from it.
 	if b.six {
@@ -26,14 +26,14 @@ func (b *bed) arguments(wanted ...string) []string {
 // runs counts the runs of perfdhcp, so that every run has clients of its own.
 var runs int
 
-// what is the role of a message in an exchange.
-type what int
+// messageRole is the role of a message in an exchange.
+type messageRole int
 
 const (
-	nothing  what = iota
-	asks          // DISCOVER, REQUEST, SOLICIT
-	offers        // OFFER, ADVERTISE
-	confirms      // ACK, REPLY
+	nothing  messageRole = iota
+	asks                 // DISCOVER, REQUEST, SOLICIT
+	offers               // OFFER, ADVERTISE
+	confirms             // ACK, REPLY
 )
 
 // format describes a protocol for sampling.
@@ -41,7 +41,7 @@ type format struct {
 	filter []bpf.Instruction
 	size   int // the captured length of each message, including the IP and UDP headers
 	client int // offset of the last four octets of the identifier in a message of a client
-	read   func(b []byte) (xid uint32, is what)
+	read   func(b []byte) (xid uint32, is messageRole)
 }
 
 // formatOf returns the format of DHCPv4, or of DHCPv6 behind a relay agent. Its filter passes one exchange
@@ -68,7 +68,7 @@ const (
 	size6     = atRelayed + 4 + 4 + 14 // The first option of perfdhcp is a DUID of 14 octets.
 )
 
-func read4(b []byte) (xid uint32, is what) {
+func read4(b []byte) (xid uint32, is messageRole) {
 	xid = binary.BigEndian.Uint32(b[atDHCP+4:])
 	switch {
 	case b[atDHCP+atOptions] != 53:
@@ -82,7 +82,7 @@ func read4(b []byte) (xid uint32, is what) {
 	return xid, nothing
 }
 
-func read6(b []byte) (xid uint32, is what) {
+func read6(b []byte) (xid uint32, is messageRole) {
 	xid = binary.BigEndian.Uint32(b[atRelayed:]) & 0xffffff
 	switch {
 	case b[atRelay] == 12: // RELAY-FORW

@@ -26,7 +26,7 @@ const (
 
 // withQuota limits each node of a cluster to the quota.
 func withQuota(start starterFunc) starterFunc {
-	return func(ctx context.Context, opts options) (*bed, error) {
+	return func(ctx context.Context, opts options) (*testbed, error) {
 		b, err := start(ctx, opts)
 		if err != nil {
 			return nil, err
@@ -78,10 +78,10 @@ func limit(n *lab.Node) (group string, err error) {
 
 // capacity returns the highest rate at which 99 of 100 new clients have their address in time. It raises the
 // rate by half until a rate fails, and then bisects three times.
-func capacity(ctx context.Context, name string, b *bed, opts options) (int, error) {
+func capacity(ctx context.Context, name string, b *testbed, opts options) (int, error) {
 	low, high := 0, 0
 	for rate, bisections := opts.first/2, 0; bisections <= 3 && rate > 0 && rate <= opts.last; {
-		o, err := captured(b, func() (one, error) { return perfdhcp(ctx, b, rate, opts) })
+		o, err := captured(b, func() (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
 		if err != nil {
 			return 0, err
 		}

@@ -23,20 +23,20 @@ type sample struct {
 const sampleRoom = 256 << 20
 
 // sampled calls run while it takes a sample, and adds the sample's delays to the result.
-func sampled(b *bed, run func() (one, error)) (one, error) {
+func sampled(b *testbed, run func() (runResult, error)) (runResult, error) {
 	return observed(b, formatOf(b.six, true), run)
 }
 
 // captured is like sampled, but captures all messages. It needs more processor time, so it suits only low
 // rates.
-func captured(b *bed, run func() (one, error)) (one, error) {
+func captured(b *testbed, run func() (runResult, error)) (runResult, error) {
 	return observed(b, formatOf(b.six, false), run)
 }
 
-func observed(b *bed, f format, run func() (one, error)) (one, error) {
+func observed(b *testbed, f format, run func() (runResult, error)) (runResult, error) {
 	s := sample{format: f}
 	if err := b.load.In(s.open); err != nil {
-		return one{}, fmt.Errorf("sample of messages: %w", err)
+		return runResult{}, fmt.Errorf("sample of messages: %w", err)
 	}
 	o, err := run()
 	return o, errors.Join(err, s.tell(&o), unix.Close(s.fd))
@@ -67,16 +67,16 @@ func (s *sample) open() error {
 	return nil
 }
 
-// question is a client's message that has no answer yet.
-type question struct {
+// pendingMessage is a client's message that has no answer yet.
+type pendingMessage struct {
 	at     time.Duration
 	client uint32
 }
 
 // tell records the arrival times of ACKs, and the delay of the first answer to each DISCOVER and REQUEST.
 // DHCPv6 is handled in the same way.
-func (s *sample) tell(into *one) error {
-	asked := map[uint32]question{}
+func (s *sample) tell(into *runResult) error {
+	asked := map[uint32]pendingMessage{}
 	first := map[uint32]time.Duration{} // by client
 	b, oob := make([]byte, s.size), make([]byte, 128)
 	for {
@@ -98,7 +98,7 @@ func (s *sample) tell(into *one) error {
 		q, known := asked[xid]
 		switch {
 		case is == asks:
-			q = question{at, binary.BigEndian.Uint32(b[s.client:])}
+			q = pendingMessage{at, binary.BigEndian.Uint32(b[s.client:])}
 			if _, again := first[q.client]; !again {
 				first[q.client] = at
 				into.clients++

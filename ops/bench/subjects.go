@@ -35,8 +35,8 @@ const config6 = config + `  - prefix: 2001:db8:67::/64
 // prefixes6 is the pool from which every DHCPv6 server delegates prefixes.
 const prefixes6 = "3fff:800::/24"
 
-// aim returns the arguments that set perfdhcp's destination on a host.
-type aim func(ctx context.Context, l *lab.Lab, from *lab.Host) ([]string, error)
+// targetFunc returns the arguments that set perfdhcp's destination on a host.
+type targetFunc func(ctx context.Context, l *lab.Lab, from *lab.Host) ([]string, error)
 
 // toOne simulates a relay agent that sends to one server.
 func toOne(_ context.Context, l *lab.Lab, _ *lab.Host) ([]string, error) {
@@ -83,17 +83,17 @@ func multicast(context.Context, *lab.Lab, *lab.Host) ([]string, error) {
 }
 
 // startCluster returns a function that starts a Port67 cluster with that number of nodes.
-func startCluster(nodes int, aim aim) starterFunc {
+func startCluster(nodes int, aim targetFunc) starterFunc {
 	return startNodes(lab.Options{Nodes: nodes, Config: config, LogLevel: "warn"}, aim)
 }
 
 // startCluster6 is like startCluster, but for DHCPv6.
-func startCluster6(nodes int, aim aim) starterFunc {
+func startCluster6(nodes int, aim targetFunc) starterFunc {
 	return startNodes(lab.Options{Nodes: nodes, Config: config6, LogLevel: "warn", IPv6: true}, aim)
 }
 
-func startNodes(o lab.Options, aim aim) starterFunc {
-	return func(ctx context.Context, opts options) (*bed, error) {
+func startNodes(o lab.Options, aim targetFunc) starterFunc {
+	return func(ctx context.Context, opts options) (*testbed, error) {
 		if opts.bin != "" {
 			o.Daemon, o.Ctl = filepath.Join(opts.bin, "port67d"), filepath.Join(opts.bin, "dhcpctl")
 		}
@@ -140,8 +140,8 @@ func fill(ctx context.Context, l *lab.Lab, leases int) error {
 }
 
 // newBed adds a load host to a lab. perfdhcp acts as a relay agent with the address of that host.
-func newBed(ctx context.Context, l *lab.Lab, six bool, aim aim) (*bed, error) {
-	b := &bed{lab: l, addr: netip.AddrFrom4([4]byte{10, 67, 0, 100}), six: six, stop: l.Close}
+func newBed(ctx context.Context, l *lab.Lab, six bool, aim targetFunc) (*testbed, error) {
+	b := &testbed{lab: l, addr: netip.AddrFrom4([4]byte{10, 67, 0, 100}), six: six, stop: l.Close}
 	var err error
 	if b.load, err = l.AddHost(ctx, "load", lab.LAN, b.addr.String()+"/16"); err == nil {
 		if six {
@@ -156,7 +156,7 @@ func newBed(ctx context.Context, l *lab.Lab, six bool, aim aim) (*bed, error) {
 }
 
 // waitAnswers waits until a single exchange is completed.
-func waitAnswers(ctx context.Context, b *bed) error {
+func waitAnswers(ctx context.Context, b *testbed) error {
 	return lab.Poll(ctx, "a first exchange", time.Minute, func(ctx context.Context) error {
 		o, err := perfdhcp(ctx, b, 10, options{period: time.Second})
 		if err == nil && o.completed == 0 {

@@ -24,8 +24,8 @@ type crowd6 struct {
 	*eventLog
 	now    func() time.Duration
 	ledger ledger6
-	relays []*way6
-	direct []*way6
+	relays []*path6
+	direct []*path6
 	stay   []*machine6
 	others []*machine6
 
@@ -36,8 +36,8 @@ type crowd6 struct {
 	waiting map[dhcpv6.TransactionID]chan *dhcpv6.Message
 }
 
-// way6 is a path by which messages reach the servers.
-type way6 struct {
+// path6 is a path by which messages reach the servers.
+type path6 struct {
 	conn *net.UDPConn
 	to   []*net.UDPAddr
 	// link is the relay agent's address on its clients' link. It is invalid for a host on the servers' link.
@@ -48,7 +48,7 @@ type way6 struct {
 }
 
 // send sends a message of a machine.
-func (w *way6) send(number uint32, m *dhcpv6.Message) error {
+func (w *path6) send(number uint32, m *dhcpv6.Message) error {
 	payload := m.ToBytes()
 	if w.link.IsValid() {
 		mac := binary.BigEndian.AppendUint32(nil, number)
@@ -93,13 +93,13 @@ func newCrowd6(ctx context.Context, s *experiment, host *lab.Host) (*crowd6, err
 		})
 	}
 	far := netip.MustParseAddr("2001:db8:70::1")
-	c.relays = []*way6{
+	c.relays = []*path6{
 		{conn: conn, link: far, to: all}, {conn: conn, link: far, to: append(all[:len(all):len(all)], all...)},
 		{conn: conn, link: far, to: all[:1]}, {conn: conn, link: far, to: all[1:3]},
 		{conn: conn, link: far, to: all, inTurn: true},
 	}
 	if s.o.racks > 0 {
-		c.direct = []*way6{{conn: conn, link: netip.MustParseAddr("2001:db8:67::9"), to: all}}
+		c.direct = []*path6{{conn: conn, link: netip.MustParseAddr("2001:db8:67::9"), to: all}}
 	}
 	for len(c.direct) < directHosts6 && s.o.racks == 0 {
 		h, err := s.AddHost(ctx, "", lab.LAN, "")
@@ -110,7 +110,7 @@ func newCrowd6(ctx context.Context, s *experiment, host *lab.Host) (*crowd6, err
 		if err != nil {
 			return nil, err
 		}
-		c.direct = append(c.direct, &way6{conn: conn, to: []*net.UDPAddr{
+		c.direct = append(c.direct, &path6{conn: conn, to: []*net.UDPAddr{
 			{IP: dhcpv6.AllDHCPRelayAgentsAndServers, Port: dhcpv6.DefaultServerPort, Zone: zone},
 		}})
 	}
@@ -133,7 +133,7 @@ func listen6(h *lab.Host, port int) (conn *net.UDPConn, zone string, err error) 
 }
 
 // machine creates a machine that the servers do not know yet.
-func (c *crowd6) machine(way *way6, router bool) *machine6 {
+func (c *crowd6) machine(way *path6, router bool) *machine6 {
 	m := &machine6{crowd: c, way: way, router: router}
 	m.reinstall()
 	m.dice = diceOf(uint64(m.number), 6)
@@ -231,7 +231,7 @@ func (c *crowd6) served(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var all sync.WaitGroup
-	for _, way := range []*way6{c.relays[0], c.direct[0]} {
+	for _, way := range []*path6{c.relays[0], c.direct[0]} {
 		for _, router := range []bool{false, true} {
 			m := c.machine(way, router)
 			all.Go(func() {

@@ -31,7 +31,7 @@ type experiment struct {
 	crowd6  *crowd6
 	admins  *admins
 	judge   judge
-	can     abilities
+	can     kernelFeatures
 	counts  []count // by kind
 	broken  []span
 }

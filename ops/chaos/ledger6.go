@@ -49,8 +49,8 @@ type fault6 struct {
 	text   string
 }
 
-// told6 is the part of a REPLY for one client.
-type told6 struct {
+// replyIA is the part of a REPLY for one client.
+type replyIA struct {
 	client    string
 	noBinding bool
 	leases    []lease6
@@ -62,10 +62,10 @@ type lease6 struct {
 }
 
 // toldIn returns the part of a message for each IA of the machine with that DUID.
-func toldIn(m *dhcpv6.Message, duid dhcpv6.DUID) (out []told6) {
+func toldIn(m *dhcpv6.Message, duid dhcpv6.DUID) (out []replyIA) {
 	none := func(s *dhcpv6.OptStatusCode) bool { return s != nil && s.StatusCode == iana.StatusNoBinding }
 	for _, ia := range m.Options.IANA() {
-		t := told6{client: clientOf(duid, false, ia.IaId), noBinding: none(ia.Options.Status())}
+		t := replyIA{client: clientOf(duid, false, ia.IaId), noBinding: none(ia.Options.Status())}
 		for _, l := range ia.Options.Addresses() {
 			a, _ := netip.AddrFromSlice(l.IPv6Addr)
 			t.leases = append(t.leases, lease6{netip.PrefixFrom(a, 128), l.PreferredLifetime, l.ValidLifetime})
@@ -73,7 +73,7 @@ func toldIn(m *dhcpv6.Message, duid dhcpv6.DUID) (out []told6) {
 		out = append(out, t)
 	}
 	for _, ia := range m.Options.IAPD() {
-		t := told6{client: clientOf(duid, true, ia.IaId), noBinding: none(ia.Options.Status())}
+		t := replyIA{client: clientOf(duid, true, ia.IaId), noBinding: none(ia.Options.Status())}
 		for _, l := range ia.Options.Prefixes() {
 			a, _ := netip.AddrFromSlice(l.Prefix.IP)
 			bits, _ := l.Prefix.Mask.Size()
@@ -85,7 +85,7 @@ func toldIn(m *dhcpv6.Message, duid dhcpv6.DUID) (out []told6) {
 }
 
 // hear records a reply to a client. renews means that the client had asked to keep its leases.
-func (k *ledger6) hear(t told6, now time.Duration, renews bool) {
+func (k *ledger6) hear(t replyIA, now time.Duration, renews bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if t.noBinding && renews {

@@ -15,14 +15,14 @@ func TestLedger6(t *testing.T) {
 	const host, router, other = "duid:01/na:1", "duid:01/pd:1", "duid:02/pd:1"
 	told := func(client, unit string, at, valid time.Duration, renews bool) func(*ledger6) {
 		return func(k *ledger6) {
-			k.hear(told6{client: client, leases: []lease6{{netip.MustParsePrefix(unit), valid / 2, valid}}}, at, renews)
+			k.hear(replyIA{client: client, leases: []lease6{{netip.MustParsePrefix(unit), valid / 2, valid}}}, at, renews)
 		}
 	}
 	gives := func(client string, at time.Duration) func(*ledger6) {
 		return func(k *ledger6) { k.give(client, at) }
 	}
 	nothing := func(client string, at time.Duration, renews bool) func(*ledger6) {
-		return func(k *ledger6) { k.hear(told6{client: client, noBinding: true}, at, renews) }
+		return func(k *ledger6) { k.hear(replyIA{client: client, noBinding: true}, at, renews) }
 	}
 	const long, short, beside = "2001:db8:7000::/56", "2001:db8:7000::/52", "2001:db8:7000:1000::/56"
 	for _, c := range []struct {

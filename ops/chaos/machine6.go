@@ -17,7 +17,7 @@ import (
 // machine6 is a DHCPv6 host that requests an address, or a router that also requests a prefix.
 type machine6 struct {
 	crowd  *crowd6
-	way    *way6
+	way    *path6
 	router bool
 	stays  bool // keeps its leases permanently
 	dice   *rand.Rand

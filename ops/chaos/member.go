@@ -14,9 +14,9 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// injected holds the faults that a port67d with the build tag faults reads from the file faults, next to its
+// faultSettings holds the faults that a port67d with the build tag faults reads from the file faults, next to its
 // data folder.
-type injected struct {
+type faultSettings struct {
 	Wall, Raw, Boot time.Duration // added to its clocks
 	PerMillion      time.Duration // their rate error, in parts per million
 	SyncDelay       time.Duration
@@ -27,7 +27,7 @@ type injected struct {
 type member struct {
 	*lab.Node
 	conn  *grpc.ClientConn
-	wrong injected
+	wrong faultSettings
 
 	away    bool   // stopped by the experiment
 	stopped bool   // paused by SIGSTOP
@@ -49,7 +49,7 @@ func newMember(n *lab.Node, dice *rand.Rand) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	wrong := injected{PerMillion: time.Duration(dice.IntN(2*rateMax+1) - rateMax)}
+	wrong := faultSettings{PerMillion: time.Duration(dice.IntN(2*rateMax+1) - rateMax)}
 	m := &member{Node: n, conn: conn, wrong: wrong}
 	return m, m.tell()
 }

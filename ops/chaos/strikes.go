@@ -71,8 +71,8 @@ var kinds = []kind{
 	{name: "member removed, another joined", alone: true, strike: exchange},
 }
 
-// choice picks the targets of a fault.
-type choice func(ctx context.Context, s *experiment, dice *rand.Rand) []*member
+// nodePicker picks the targets of a fault.
+type nodePicker func(ctx context.Context, s *experiment, dice *rand.Rand) []*member
 
 func one(_ context.Context, s *experiment, dice *rand.Rand) []*member { return s.some(dice, 1) }
 
@@ -124,7 +124,7 @@ func names(list []*member) string {
 }
 
 // each applies do to every chosen node.
-func each(who choice, do func(ctx context.Context, s *experiment, m *member, dice *rand.Rand) error,
+func each(who nodePicker, do func(ctx context.Context, s *experiment, m *member, dice *rand.Rand) error,
 ) func(context.Context, *experiment, *rand.Rand) (string, error) {
 	return func(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 		hit := who(ctx, s, dice)
@@ -138,11 +138,11 @@ func each(who choice, do func(ctx context.Context, s *experiment, m *member, dic
 	}
 }
 
-func killing(who choice) func(context.Context, *experiment, *rand.Rand) (string, error) {
+func killing(who nodePicker) func(context.Context, *experiment, *rand.Rand) (string, error) {
 	return each(who, func(_ context.Context, _ *experiment, m *member, _ *rand.Rand) error { return m.kill() })
 }
 
-func stopping(who choice) func(context.Context, *experiment, *rand.Rand) (string, error) {
+func stopping(who nodePicker) func(context.Context, *experiment, *rand.Rand) (string, error) {
 	return each(who, func(_ context.Context, _ *experiment, m *member, _ *rand.Rand) error { return m.halt() })
 }
 
@@ -167,7 +167,7 @@ func drainAndEnd(ctx context.Context, s *experiment, dice *rand.Rand) (string, e
 // sleep simulates a suspended machine: nothing runs, and CLOCK_MONOTONIC_RAW stops.
 func sleep(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	d := time.Second + time.Duration(dice.Int64N(int64(12*time.Second)))
-	return s.doze(ctx, dice, d, func(w *injected, d time.Duration) { w.Raw -= d })
+	return s.doze(ctx, dice, d, func(w *faultSettings, d time.Duration) { w.Raw -= d })
 }
 
 // pauseMax is shorter than the pause allowance of the configuration (safety.md §2, the assumption).
@@ -175,7 +175,7 @@ const pauseMax = 900 * time.Millisecond
 
 // pause simulates a paused virtual machine, on which all clocks stop.
 func pause(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
-	return s.doze(ctx, dice, pauseMax, func(w *injected, d time.Duration) {
+	return s.doze(ctx, dice, pauseMax, func(w *faultSettings, d time.Duration) {
 		d = min(d, pauseMax)
 		w.Raw, w.Boot, w.Wall = w.Raw-d, w.Boot-d, w.Wall-d
 	})
@@ -183,7 +183,7 @@ func pause(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) 
 
 // doze pauses a node for a while, and changes its clocks before it resumes.
 func (s *experiment) doze(ctx context.Context, dice *rand.Rand, d time.Duration,
-	clocks func(*injected, time.Duration),
+	clocks func(*faultSettings, time.Duration),
 ) (string, error) {
 	hit := s.some(dice, 1)
 	if len(hit) == 0 {

@@ -15,7 +15,7 @@ import (
 
 func slowDisk(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	delay := time.Duration(20+dice.IntN(600)) * time.Millisecond
-	who, err := each([]choice{one, leader, everyone}[dice.IntN(3)],
+	who, err := each([]nodePicker{one, leader, everyone}[dice.IntN(3)],
 		func(_ context.Context, _ *experiment, m *member, _ *rand.Rand) error {
 			m.wrong.SyncDelay = delay
 			return m.tell()
@@ -39,7 +39,7 @@ func failingDisk(ctx context.Context, s *experiment, dice *rand.Rand) (string, e
 
 // spoil breaks the disk of a node, often the leader's.
 func spoil(ctx context.Context, s *experiment, dice *rand.Rand, how func(*member)) (string, error) {
-	who := []choice{one, leader}[dice.IntN(2)]
+	who := []nodePicker{one, leader}[dice.IntN(2)]
 	return each(who, func(_ context.Context, _ *experiment, m *member, _ *rand.Rand) error {
 		how(m)
 		return m.tell()
@@ -56,7 +56,7 @@ func fullDisks(ctx context.Context, s *experiment, dice *rand.Rand) (string, err
 
 // fill leaves little or no free space on the file systems of some nodes. Without any free space, a node may
 // exit (safety.md G4).
-func (s *experiment) fill(ctx context.Context, dice *rand.Rand, who choice) (string, error) {
+func (s *experiment) fill(ctx context.Context, dice *rand.Rand, who nodePicker) (string, error) {
 	left := []int{0, 500, 2048, 6000}[dice.IntN(4)]
 	hit, err := each(who, func(ctx context.Context, _ *experiment, m *member, _ *rand.Rand) error {
 		m.excuse = "no space left on device"

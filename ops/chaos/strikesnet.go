@@ -8,11 +8,11 @@ import (
 	"port67/ops/lab"
 )
 
-// abilities are the optional features of the kernel.
-type abilities struct{ netem bool }
+// kernelFeatures are the optional features of the kernel.
+type kernelFeatures struct{ netem bool }
 
 // explore detects the kernel's features.
-func (s *experiment) explore(ctx context.Context) (a abilities) {
+func (s *experiment) explore(ctx context.Context) (a kernelFeatures) {
 	_, err := s.Relay().Exec(ctx, "tc", "qdisc", "replace", "dev", "eth1", "root", "netem", "delay", "1ms")
 	if err == nil {
 		a.netem = true
@@ -51,7 +51,7 @@ func darkRack(ctx context.Context, s *experiment, dice *rand.Rand) (string, erro
 	return fmt.Sprint("rack ", rack), s.Uplink(ctx, rack, false)
 }
 
-func cutting(who choice, c lab.Cut) func(context.Context, *experiment, *rand.Rand) (string, error) {
+func cutting(who nodePicker, c lab.Cut) func(context.Context, *experiment, *rand.Rand) (string, error) {
 	return each(who, func(ctx context.Context, s *experiment, m *member, _ *rand.Rand) error {
 		m.cut = true
 		return s.Cut(ctx, m.Index, c)

@@ -18,7 +18,7 @@ import (
 // that commits every proposal.
 type Ports struct {
 	*storagetest.Alone
-	unobserved
+	nopObserver
 	Wall time.Time
 }
 
@@ -76,12 +76,12 @@ func (p *Ports) WithTimeout(ctx context.Context, _ time.Duration) (context.Conte
 // Wait implements server.Clock: there are no other nodes to wait for.
 func (p *Ports) Wait(context.Context, time.Duration, <-chan struct{}) {}
 
-// unobserved implements server.Observer, and ignores all events.
-type unobserved struct{}
+// nopObserver implements server.Observer, and ignores all events.
+type nopObserver struct{}
 
-func (unobserved) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
-func (unobserved) Ignored(int)                                          {}
-func (unobserved) Irregular(outcome.Irregularity)                       {}
-func (unobserved) Omitted(int)                                          {}
-func (unobserved) ClassErrors(int)                                      {}
-func (unobserved) Limited(outcome.Limit)                                {}
+func (nopObserver) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
+func (nopObserver) Ignored(int)                                          {}
+func (nopObserver) Irregular(outcome.Irregularity)                       {}
+func (nopObserver) Omitted(int)                                          {}
+func (nopObserver) ClassErrors(int)                                      {}
+func (nopObserver) Limited(outcome.Limit)                                {}

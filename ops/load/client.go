@@ -69,13 +69,13 @@ type client struct {
 	rebooted  bool
 	cut       bool
 	flickered bool
-	declined  []declined
+	declined  []declinedAddr
 
 	lastXID  uint32 // the previous exchange, and the time of its last message
 	lastSent time.Duration
 
 	group   *group
-	place   int           // its index in the agenda
+	place   int           // its index in the timer queue
 	first   time.Duration // the time of its first message
 	counted bool          // it is included in the bindings of its group
 }

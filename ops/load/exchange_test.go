@@ -13,7 +13,7 @@ func BenchmarkFleet_Renewal(b *testing.B) {
 	f := newFleet(Options{NoUnicast: true, Relays: []Relay{relay}, Checker: NewChecker(time.Time{})})
 	g := f.add(0, Group{Clients: 1}, 0)
 	now := time.Second
-	answer := func(out []parcel, kind byte) []parcel {
+	answer := func(out []outgoing, kind byte) []outgoing {
 		p := out[0].payload
 		p[0] = bootReply
 		copy(p[16:], []byte{10, 70, 1, 1})

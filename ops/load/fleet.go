@@ -9,8 +9,8 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// parcel is an outgoing message, which the owner of the sockets sends.
-type parcel struct {
+// outgoing is an outgoing message, which the owner of the sockets sends.
+type outgoing struct {
 	payload []byte
 	relay   int        // the index of the forwarding relay agent; -1 for a direct client
 	hw      [6]byte    // the client's hardware address
@@ -18,20 +18,20 @@ type parcel struct {
 	to      netip.Addr // the destination of a unicast; invalid for a broadcast or a relayed message
 }
 
-// fleet manages many clients, without a clock or sockets. The same times and replies give the same parcels.
+// fleet manages many clients, without a clock or sockets. The same times and replies give the same messages.
 type fleet struct {
 	relays  []Relay
 	unicast bool
-	quick   *quick
-	agenda  agenda
+	quick   *fastCodec
+	agenda  timerQueue
 	byXID   map[uint32]*client
 	byHW    map[[6]byte]*client
 	random  uint64
-	out     []parcel
+	out     []outgoing
 	checker *Checker
 	groups  []*group
 	strange int
-	// unsent counts the parcels that the kernel refused, and unsentWhy is the last error.
+	// unsent counts the messages that the kernel refused, and unsentWhy is the last error.
 	unsent    int
 	unsentWhy string
 	from      netip.Addr // the sender of the current datagram
@@ -46,7 +46,7 @@ type group struct {
 
 func newFleet(o Options) *fleet {
 	return &fleet{
-		quick: newQuick(), relays: o.Relays, unicast: !o.NoUnicast, random: o.Seed, checker: o.Checker,
+		quick: newFastCodec(), relays: o.Relays, unicast: !o.NoUnicast, random: o.Seed, checker: o.Checker,
 		byXID: map[uint32]*client{}, byHW: map[[6]byte]*client{},
 	}
 }
@@ -104,7 +104,7 @@ func (f *fleet) next() time.Duration {
 }
 
 // step wakes every client that is due, and returns their messages.
-func (f *fleet) step(now time.Duration) []parcel {
+func (f *fleet) step(now time.Duration) []outgoing {
 	for len(f.agenda) > 0 && f.agenda[0].due <= now {
 		c := f.agenda[0]
 		c.wake(now, f)
@@ -114,7 +114,7 @@ func (f *fleet) step(now time.Duration) []parcel {
 }
 
 // heard handles a datagram from a server, and returns the messages that respond to it.
-func (f *fleet) heard(now time.Duration, from netip.Addr, payload []byte) []parcel {
+func (f *fleet) heard(now time.Duration, from netip.Addr, payload []byte) []outgoing {
 	r, ok := f.quick.decode(payload)
 	if !ok {
 		f.strange++
@@ -158,7 +158,7 @@ func (f *fleet) late(now time.Duration, r reply) {
 	}
 }
 
-func (f *fleet) drain() []parcel {
+func (f *fleet) drain() []outgoing {
 	out := f.out
 	f.out = nil
 	return out
@@ -168,7 +168,7 @@ func (f *fleet) drain() []parcel {
 func (f *fleet) send(c *client, r request, unicast bool) {
 	r.identifier, r.hostname = c.shown(r.kind), c.plan.Hostname
 	c.group.tally.sent(r)
-	p := parcel{relay: c.relay, hw: c.hw}
+	p := outgoing{relay: c.relay, hw: c.hw}
 	if unicast && f.unicast && c.server.IsValid() {
 		p.from, p.to = c.addr, c.server
 		p.payload = f.quick.encode(&r, netip.Addr{}, "")
@@ -264,30 +264,30 @@ func name(hw [6]byte) string {
 	return fmt.Sprintf("%02x:%02x:%02x:%02x:%02x:%02x", hw[0], hw[1], hw[2], hw[3], hw[4], hw[5])
 }
 
-// agenda is a heap of the clients, ordered by their next wake.
-type agenda []*client
+// timerQueue is a heap of the clients, ordered by their next wake.
+type timerQueue []*client
 
-func (a agenda) Len() int           { return len(a) }
-func (a agenda) Less(i, j int) bool { return a[i].due < a[j].due }
-func (a agenda) Swap(i, j int) {
+func (a timerQueue) Len() int           { return len(a) }
+func (a timerQueue) Less(i, j int) bool { return a[i].due < a[j].due }
+func (a timerQueue) Swap(i, j int) {
 	a[i], a[j] = a[j], a[i]
 	a[i].place, a[j].place = i, j
 }
 
 // Push is part of heap.Interface.
-func (a *agenda) Push(x any) {
+func (a *timerQueue) Push(x any) {
 	c := x.(*client)
 	c.place = len(*a)
 	*a = append(*a, c)
 }
 
-// Pop is part of heap.Interface. No client ever leaves the agenda: an idle client has an unreachable due
+// Pop is part of heap.Interface. No client ever leaves the timer queue: an idle client has an unreachable due
 // time.
-func (a *agenda) Pop() any {
+func (a *timerQueue) Pop() any {
 	old := *a
 	last := old[len(old)-1]
 	*a = old[:len(old)-1]
 	return last
 }
 
-func (a *agenda) fix(c *client) { heap.Fix(a, c.place) }
+func (a *timerQueue) fix(c *client) { heap.Fix(a, c.place) }

@@ -111,7 +111,7 @@ func (b *bench) run(until time.Duration) Report {
 	}
 }
 
-func (b *bench) serve(parcels []parcel) {
+func (b *bench) serve(parcels []outgoing) {
 	for _, p := range parcels {
 		q := parseRequest(b.t, p.payload)
 		b.heard = append(b.heard, q)

@@ -118,7 +118,7 @@ func (c *client) offered(now time.Duration, r reply, w world) {
 
 // decline declines a newly assigned address, because another host uses it.
 func (c *client) decline(now time.Duration, r reply, w world) {
-	c.declined = append(c.declined, declined{r.yiaddr, now})
+	c.declined = append(c.declined, declinedAddr{r.yiaddr, now})
 	c.xid = w.nextXID(c)
 	w.send(c, request{
 		kind: dhcpv4.MessageTypeDecline, xid: c.xid, hw: c.hw, requested: r.yiaddr, server: r.server,
@@ -127,8 +127,8 @@ func (c *client) decline(now time.Duration, r reply, w world) {
 	c.state, c.due = idle, now+declinePause
 }
 
-// declined is an address that the client has declined, with the time of the DECLINE.
-type declined struct {
+// declinedAddr is an address that the client has declined, with the time of the DECLINE.
+type declinedAddr struct {
 	addr netip.Addr
 	at   time.Duration
 }

@@ -111,7 +111,7 @@ func (l *Load) Add(g Group) *Crowd {
 	return &Crowd{load: l, group: made}
 }
 
-// wake makes Run check the agenda again.
+// wake makes Run check the timer queue again.
 func (l *Load) wake() {
 	select {
 	case l.kick <- struct{}{}:
@@ -172,9 +172,9 @@ func (l *Load) hear(d datagram) {
 	l.send(out)
 }
 
-// send sends the parcels. A parcel that the kernel refuses is lost, as on a network, and is counted in
+// send sends the messages. A message that the kernel refuses is lost, as on a network, and is counted in
 // Report.
-func (l *Load) send(parcels []parcel) {
+func (l *Load) send(parcels []outgoing) {
 	for _, p := range parcels {
 		if err := l.sockets.send(p); err != nil {
 			l.mu.Lock()

@@ -74,13 +74,13 @@ func xidOf(n uint32) dhcpv4.TransactionID {
 
 // reply is a server's message.
 type reply struct {
-	told
+	replyFields
 	why     string // option 56
 	options dhcpv4.Options
 }
 
-// told holds the fields of a reply that a client acts on.
-type told struct {
+// replyFields holds the fields of a reply that a client acts on.
+type replyFields struct {
 	kind          dhcpv4.MessageType
 	xid           uint32
 	yiaddr        netip.Addr

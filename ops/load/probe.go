@@ -108,7 +108,7 @@ func (x *exchange) play(ctx context.Context) error {
 // send sends the current message.
 func (x *exchange) send() error {
 	m := &x.message
-	p := parcel{relay: -1, hw: x.Hardware, payload: m.encode(netip.Addr{}, "")}
+	p := outgoing{relay: -1, hw: x.Hardware, payload: m.encode(netip.Addr{}, "")}
 	if x.Interface == "" {
 		p.relay, p.payload = 0, m.encode(x.Relay.GIAddr, x.Circuit)
 	}

@@ -8,16 +8,18 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// quick is a fast path for encoding and parsing. The library takes several times as long per message as all
-// other work of a client, and the servers often run on the same machine. So the library encodes only the
-// first message of each form, and quick changes the values in copies of it. quick parses answers itself once
+// fastCodec is a fast path for encoding and parsing. The library takes several times as long per message as
+// all other work of a client, and the servers often run on the same machine. So the library encodes only the
+// first message of each form, and the codec changes the values in copies of it. It parses answers itself once
 // the library has given the same result for an answer with the same layout.
-type quick struct {
-	written map[form]stamp
+type fastCodec struct {
+	written map[form]template
 	read    map[uint64]bool // whether the result of plain is reliable, by layout
 }
 
-func newQuick() *quick { return &quick{written: map[form]stamp{}, read: map[uint64]bool{}} }
+func newFastCodec() *fastCodec {
+	return &fastCodec{written: map[form]template{}, read: map[uint64]bool{}}
+}
 
 // form describes messages that differ only in values of the same length.
 type form struct {
@@ -27,15 +29,15 @@ type form struct {
 	requested, server, hearsBC bool
 }
 
-// stamp is a template message, with the offsets of its variable values. An offset of 0 means that the value
+// template is a template message, with the offsets of its variable values. An offset of 0 means that the value
 // is absent.
-type stamp struct {
+type template struct {
 	octets                                 []byte
 	requested, server, identifier, circuit int
 }
 
 // encode returns the same octets as r.encode.
-func (q *quick) encode(r *request, giaddr netip.Addr, circuit string) []byte {
+func (q *fastCodec) encode(r *request, giaddr netip.Addr, circuit string) []byte {
 	if len(r.params) > 0 || r.hostname != "" {
 		return r.encode(giaddr, circuit)
 	}
@@ -86,20 +88,20 @@ func put(b []byte, at int, a netip.Addr) {
 }
 
 // decode is like the function decode, but omits the fields that only a Probe needs.
-func (q *quick) decode(b []byte) (reply, bool) {
+func (q *fastCodec) decode(b []byte) (reply, bool) {
 	r, layout, ok := plain(b)
 	if ok && q.read[layout] {
-		return reply{told: r}, true
+		return reply{replyFields: r}, true
 	}
 	whole, fine := decode(b)
 	if _, seen := q.read[layout]; ok && !seen {
-		q.read[layout] = fine && whole.told == r
+		q.read[layout] = fine && whole.replyFields == r
 	}
 	return whole, fine
 }
 
 // plain parses an ordinary answer. layout is an FNV-1a hash of the codes and lengths of its options.
-func plain(b []byte) (r told, layout uint64, ok bool) {
+func plain(b []byte) (r replyFields, layout uint64, ok bool) {
 	if len(b) < optionsAt || b[0] != 2 || b[1] != 1 || b[2] != 6 || [4]byte(b[vendAt:]) != [4]byte{99, 130, 83, 99} {
 		return r, 0, false
 	}

@@ -29,7 +29,7 @@ func octets(dice *rand.Rand, n int) []byte {
 
 // A modified copy of a message equals the library's encoding.
 func TestQuick_WritesAsTheLibrary(t *testing.T) {
-	dice, q := rand.New(rand.NewPCG(67, 1)), newQuick()
+	dice, q := rand.New(rand.NewPCG(67, 1)), newFastCodec()
 	for range 20_000 {
 		r := request{
 			kind: dhcpv4.MessageType(1 + dice.IntN(8)), xid: dice.Uint32(), secs: uint16(dice.Uint32()),
@@ -49,10 +49,10 @@ func TestQuick_WritesAsTheLibrary(t *testing.T) {
 	}
 }
 
-// quick parses answers like the library, including malformed answers, values with wrong lengths, duplicate
+// fastCodec parses answers like the library, including malformed answers, values with wrong lengths, duplicate
 // options, and options in file and sname.
 func TestQuick_ReadsAsTheLibrary(t *testing.T) {
-	dice, q := rand.New(rand.NewPCG(67, 2)), newQuick()
+	dice, q := rand.New(rand.NewPCG(67, 2)), newFastCodec()
 	heard, plainly := 0, 0
 	for range 100_000 {
 		b := make([]byte, optionsAt, 400)
@@ -81,13 +81,13 @@ func TestQuick_ReadsAsTheLibrary(t *testing.T) {
 		}
 		got, ok := q.decode(b)
 		want, fine := decode(b)
-		if ok != fine || ok && got.told != want.told {
-			t.Fatalf("% x\n got %+v %v\nwant %+v %v", b[optionsAt:], got.told, ok, want.told, fine)
+		if ok != fine || ok && got.replyFields != want.replyFields {
+			t.Fatalf("% x\n got %+v %v\nwant %+v %v", b[optionsAt:], got.replyFields, ok, want.replyFields, fine)
 		}
 		if ok {
 			heard++
 		}
-		if ok && reflect.DeepEqual(got, reply{told: want.told}) {
+		if ok && reflect.DeepEqual(got, reply{replyFields: want.replyFields}) {
 			plainly++
 		}
 	}
@@ -102,13 +102,13 @@ func TestDecode_WhatClientsTake(t *testing.T) {
 	s := fakeServer{id: netip.MustParseAddr("10.67.0.2"), lease: 600}
 	whole := s.encode(request{xid: 1}, dhcpv4.MessageTypeAck, netip.MustParseAddr("10.70.1.1"))
 	if r, ok := decode(whole[:len(whole)-1]); !ok || r.lease != 600 {
-		t.Errorf("without End: %+v %v, want the lease time of 600", r.told, ok)
+		t.Errorf("without End: %+v %v, want the lease time of 600", r.replyFields, ok)
 	}
 	over := bytes.Clone(whole[:optionsAt])
 	copy(over[fileAt:], []byte{optLease, 4, 0, 0, 1, 0, optEnd})
 	copy(over[snameAt:], []byte{58, 4, 0, 0, 0, 9, optEnd})
 	over = append(over, 52, 1, 3, optType, 1, 5, optServer, 4, 10, 67, 0, 2, optEnd)
 	if r, ok := decode(over); !ok || r.lease != 256 || r.t1 != 9 || r.server != s.id {
-		t.Errorf("options in file and sname: %+v %v, want 256, 9 and %v", r.told, ok, s.id)
+		t.Errorf("options in file and sname: %+v %v, want 256, 9 and %v", r.replyFields, ok, s.id)
 	}
 }

@@ -226,8 +226,8 @@ func (s *sockets) parseFrame(b []byte) (from netip.Addr, payload []byte, ok bool
 	return netip.AddrFrom4([4]byte(ip[12:16])), udp[8:size], true
 }
 
-// send sends a parcel. If the kernel refuses it, the parcel is lost and send returns the error.
-func (s *sockets) send(p parcel) error {
+// send sends a message. If the kernel refuses it, the message is lost and send returns the error.
+func (s *sockets) send(p outgoing) error {
 	switch {
 	case s.opts.Send != nil:
 		return s.opts.Send(p.from, p.to, p.payload)
@@ -245,7 +245,7 @@ func (s *sockets) send(p parcel) error {
 	return errors.New("a direct client needs an interface")
 }
 
-func (s *sockets) relay(p parcel) error {
+func (s *sockets) relay(p outgoing) error {
 	r := s.opts.Relays[p.relay]
 	servers := r.Servers
 	if r.InTurn {

@@ -150,18 +150,20 @@ func (m *reservation) attribute(err error) string {
 	return ""
 }
 
-// unready replaces the connection while the provider's settings depend on resources that do not exist yet.
+// unconfiguredConn replaces the connection while the provider's settings depend on resources that do not exist yet.
 // New resources can be planned without a connection.
-type unready struct{}
+type unconfiguredConn struct{}
 
 var errUnready = status.Error(codes.FailedPrecondition, "the settings of the provider depend on resources "+
 	"that do not exist yet: create them first, with -target")
 
 // Invoke implements grpc.ClientConnInterface.
-func (unready) Invoke(context.Context, string, any, any, ...grpc.CallOption) error { return errUnready }
+func (unconfiguredConn) Invoke(context.Context, string, any, any, ...grpc.CallOption) error {
+	return errUnready
+}
 
 // NewStream implements grpc.ClientConnInterface.
-func (unready) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption,
+func (unconfiguredConn) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	return nil, errUnready
 }

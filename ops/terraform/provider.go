@@ -78,7 +78,7 @@ func (port67) Configure(ctx context.Context, req provider.ConfigureRequest,
 		return
 	}
 	if !req.Config.Raw.IsFullyKnown() {
-		c := newCluster(unready{})
+		c := newCluster(unconfiguredConn{})
 		resp.ResourceData, resp.DataSourceData = c, c
 		return
 	}

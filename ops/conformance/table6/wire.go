@@ -24,12 +24,12 @@ type Wire struct {
 	id   dhcpv6.DUID
 
 	mu      sync.Mutex
-	waiting map[dhcpv6.TransactionID]chan heard
+	waiting map[dhcpv6.TransactionID]chan parseResult
 	homes   map[netip.Addr][6]byte // the hardware address for each IP address
 }
 
-// heard is a reply, or the error from parsing it.
-type heard struct {
+// parseResult is a reply, or the error from parsing it.
+type parseResult struct {
 	reply *Reply
 	err   error
 }
@@ -42,7 +42,7 @@ func NewWire(ctx context.Context, end, at *lab.Host, ours bool) (*Wire, error) {
 		return nil, err
 	}
 	w := &Wire{
-		Tap: tap, ours: ours, waiting: map[dhcpv6.TransactionID]chan heard{}, homes: map[netip.Addr][6]byte{},
+		Tap: tap, ours: ours, waiting: map[dhcpv6.TransactionID]chan parseResult{}, homes: map[netip.Addr][6]byte{},
 	}
 	go w.Frames(w.sort)
 	if err = w.Attract(ctx, at, relayAddr); err == nil {
@@ -82,7 +82,7 @@ func (w *Wire) Hear(d *Draft, silence bool) (*Reply, error) {
 	if err := udp.SetNetworkLayerForChecksum(ip); err != nil {
 		return nil, err
 	}
-	came := make(chan heard, 8)
+	came := make(chan parseResult, 8)
 	w.mu.Lock()
 	w.waiting[d.Message.TransactionID] = came
 	w.homes[d.Src.Addr()] = src
@@ -140,7 +140,7 @@ func (w *Wire) sort(frame []byte, _ bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	select {
-	case w.waiting[id] <- heard{r, err}:
+	case w.waiting[id] <- parseResult{r, err}:
 	default: // No step waits for the reply.
 	}
 }
