@@ -120,7 +120,7 @@ func (s *settings) saved(getenv func(string) string) (contexts.Context, error) {
 	}
 	i := file.Find(name)
 	if i < 0 {
-		return environment, fmt.Errorf("context %s not found; to list all contexts: dhcpctl context list", name)
+		return environment, fmt.Errorf("context %s: not found; to list all contexts: dhcpctl context list", name)
 	}
 	return file.Contexts[i], nil
 }
@@ -178,7 +178,7 @@ func read(setting, value string) ([]byte, error) {
 		return []byte(value), nil
 	}
 	if value == "" {
-		return nil, fmt.Errorf("%s is missing: set it to a file path", setting)
+		return nil, fmt.Errorf("%s: missing: set it to a file path", setting)
 	}
 	b, err := os.ReadFile(value)
 	if err != nil {
