@@ -15,8 +15,8 @@ import (
 	"strings"
 )
 
-// mutatedFile is a file with all its mutants planted at once. Each mutated function gets a copy with the bug, and
-// calls that copy if the environment selects the mutant. So the product is compiled only once.
+// mutatedFile is a file with all its mutants planted at once. Each mutated function gets a copy with the bug,
+// and calls that copy if the environment selects the mutant. So the product is compiled only once.
 type mutatedFile struct {
 	text    string
 	places  map[int]string // the inserted code, by offset in text

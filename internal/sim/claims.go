@@ -327,8 +327,8 @@ func (j *judge) gaveUp(d *device) {
 	j.claims[d.addr] = slices.DeleteFunc(j.claims[d.addr], func(c claim) bool { return c.d == d })
 }
 
-// availableAddr is an address that is available to a device, with the time of its last lease change and the time since
-// which the device has been looking for an address.
+// availableAddr is an address that is available to a device, with the time of its last lease change and the
+// time since which the device has been looking for an address.
 type availableAddr struct {
 	addr  netip.Addr
 	last  lease.Instant

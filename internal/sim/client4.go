@@ -327,7 +327,7 @@ func (d *device) hear(m *dhcpv4.DHCPv4) {
 	addr, _ := netip.AddrFromSlice(m.YourIPAddr.To4())
 	server, _ := netip.AddrFromSlice(m.ServerIdentifier().To4())
 	switch t := m.MessageType(); {
-	case t == dhcpv4.MessageTypeOffer && addr.IsUnspecified(): // No address is available, so the device keeps asking.
+	case t == dhcpv4.MessageTypeOffer && addr.IsUnspecified(): // No address is free. It keeps asking.
 	case t == dhcpv4.MessageTypeOffer && d.phase == selecting:
 		d.addr, d.server, d.tries, d.offered = addr, server, 0, d.c.w.now
 		d.become(requesting)
@@ -386,7 +386,7 @@ func (d *device) live() {
 		d.later(max(0, d.t1-now), func() { d.restart(renewing) })
 	case n < d.c.weights.hurries:
 		d.later(d.c.w.between(0, max(time.Second, d.t1-now)), func() { d.restart(renewing) })
-	case n < d.c.weights.sleeps: // It is switched off, and later boots with its old address, in time or much too late.
+	case n < d.c.weights.sleeps: // It is switched off, and later boots with its old address.
 		d.become(off)
 		d.later(d.c.w.between(0, 2*(d.until-now)+time.Second), func() { d.restart(rebooting) })
 	case n < d.c.weights.forgets:

@@ -53,8 +53,8 @@ type ia struct {
 	last    netip.Prefix // its last lease
 }
 
-// heldLease is a delegated prefix, or an address as a prefix of 128 bits, with the time for which an IA may use
-// it.
+// heldLease is a delegated prefix, or an address as a prefix of 128 bits, with the time for which an IA may
+// use it.
 type heldLease struct {
 	unit  netip.Prefix
 	until time.Duration

@@ -219,7 +219,7 @@ func (c *cluster) setBack() {
 	past, began := n.diskImage(), c.w.now
 	c.w.after(c.w.between(2*time.Second, time.Minute), func() {
 		conf := n.conf()
-		needed := !conf.votes(n.index) || bits.OnesCount32(conf.voters) < 3 // The cluster needs this node for a quorum.
+		needed := !conf.votes(n.index) || bits.OnesCount32(conf.voters) < 3 // The quorum needs this node.
 		if !n.up || c.faults.over || n.leading || n.fence.shut || needed {
 			return
 		}

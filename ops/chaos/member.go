@@ -14,8 +14,8 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// faultSettings holds the faults that a port67d with the build tag faults reads from the file faults, next to its
-// data folder.
+// faultSettings holds the faults that a port67d with the build tag faults reads from the file faults, next to
+// its data folder.
 type faultSettings struct {
 	Wall, Raw, Boot time.Duration // added to its clocks
 	PerMillion      time.Duration // their rate error, in parts per million

@@ -150,8 +150,8 @@ func (m *reservation) attribute(err error) string {
 	return ""
 }
 
-// unconfiguredConn replaces the connection while the provider's settings depend on resources that do not exist yet.
-// New resources can be planned without a connection.
+// unconfiguredConn replaces the connection while the provider's settings depend on resources that do not
+// exist yet. New resources can be planned without a connection.
 type unconfiguredConn struct{}
 
 var errUnready = status.Error(codes.FailedPrecondition, "the settings of the provider depend on resources "+

@@ -60,7 +60,7 @@ func (*reservations) Schema(_ context.Context, _ resource.SchemaRequest, resp *r
 				Computed: true, Description: "The permanent number of the reservation.",
 				PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
 			},
-			"subnet":     chosen(spellPrefix, "The prefix of a configured subnet. Default: the subnet of the address."),
+			"subnet":     chosen(spellPrefix, "The prefix of a configured subnet. Default: that of the address."),
 			"address":    chosen(spellAddress, "The reserved address. Default: the cluster chooses a free address."),
 			"hardware":   set(spellHardware, "Ethernet addresses of the device."),
 			"client_id":  set(spellHex(config.ParseClientID), "Client identifiers: hex digits, or text:NAME."),
