@@ -386,7 +386,7 @@ func (d *device) live() {
 		d.later(max(0, d.t1-now), func() { d.restart(renewing) })
 	case n < d.c.weights.hurries:
 		d.later(d.c.w.between(0, max(time.Second, d.t1-now)), func() { d.restart(renewing) })
-	case n < d.c.weights.sleeps: // It is switched off, and later boots with its old address.
+	case n < d.c.weights.sleeps: // It is switched off, and later boots with its old address, maybe expired.
 		d.become(off)
 		d.later(d.c.w.between(0, 2*(d.until-now)+time.Second), func() { d.restart(rebooting) })
 	case n < d.c.weights.forgets:

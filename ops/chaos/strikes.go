@@ -17,7 +17,7 @@ import (
 // repairs it.
 type kind struct {
 	name   string
-	alone  bool                       // why it is unavailable; nil if always available
+	alone  bool                       // never combined: its guarantees need healthy peers
 	lacks  func(s *experiment) string // returns why it is unavailable; nil if it is always available
 	strike func(ctx context.Context, s *experiment, dice *rand.Rand) (string, error)
 }
