@@ -1,5 +1,5 @@
-// Package warnings limits repeated warnings in the log: one a minute for each cause, with the number of
-// warnings that were left out. This package is a spine.
+// Package warnings limits repeated warnings in the log to one per minute for each cause, and counts the
+// suppressed warnings. This package is a spine.
 package warnings
 
 import (
@@ -10,47 +10,47 @@ import (
 )
 
 const (
-	// Every is how often the log warns of one cause.
+	// Every is the minimum interval between two warnings with the same cause.
 	Every = time.Minute
-	// PlacesMax is the number of places with a warning of the same trouble within Every. Without this limit,
-	// forged relay agents could fill the log.
+	// PlacesMax is the maximum number of places for which the same problem is logged within Every. Without
+	// this limit, forged relay agents could fill the log.
 	PlacesMax = 8
-	// troublesMax is the number of remembered troubles. The programs have fewer texts.
+	// troublesMax is the maximum number of remembered problems. The programs have fewer distinct messages.
 	troublesMax = 256
 )
 
-// Cause is a trouble, and the place where it was noticed.
+// Cause is a problem, and the place where it was noticed.
 type Cause struct{ Trouble, Place string }
 
-// Limiter has the time of the last warning of each cause, and the number of those left out since. The zero
-// value is ready for use.
+// Limiter stores the time of the last warning for each cause, and the number of warnings suppressed since.
+// The zero value is ready for use.
 type Limiter struct {
 	mu     sync.Mutex
-	causes *recent.Map[Cause, told]
-	spent  *recent.Map[string, told] // by trouble: the warnings of this minute
+	causes *recent.Map[Cause, counter]
+	spent  *recent.Map[string, counter] // the warnings of this minute, by problem
 }
 
-type told struct {
+type counter struct {
 	last time.Time
 	n    uint64
 }
 
-// over says whether t was long enough ago, or the clock was set back since.
-func (t told) over(now time.Time) bool { return now.Sub(t.last) < 0 || now.Sub(t.last) >= Every }
+// over reports whether the interval since t has passed, or the clock was set back.
+func (t counter) over(now time.Time) bool { return now.Sub(t.last) < 0 || now.Sub(t.last) >= Every }
 
-// Due says whether a warning of c is due, and assumes that the caller then logs it. leftOut is the number of
-// warnings of c that were not due since the last one.
+// Due reports whether a warning for c is due, and assumes that the caller then logs it. leftOut is the number
+// of warnings for c that were suppressed since the last logged warning.
 func (l *Limiter) Due(c Cause, now time.Time) (leftOut uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.causes == nil {
-		l.causes = recent.NewMap[Cause, told](PlacesMax * troublesMax)
-		l.spent = recent.NewMap[string, told](troublesMax)
+		l.causes = recent.NewMap[Cause, counter](PlacesMax * troublesMax)
+		l.spent = recent.NewMap[string, counter](troublesMax)
 	}
 	before, _ := l.causes.Get(c)
 	spent, _ := l.spent.Get(c.Trouble)
 	if spent.over(now) {
-		spent = told{last: now}
+		spent = counter{last: now}
 	}
 	if !before.over(now) || spent.n == PlacesMax {
 		before.n++
@@ -59,6 +59,6 @@ func (l *Limiter) Due(c Cause, now time.Time) (leftOut uint64, ok bool) {
 	}
 	spent.n++
 	l.spent.Put(c.Trouble, spent)
-	l.causes.Put(c, told{last: now})
+	l.causes.Put(c, counter{last: now})
 	return before.n, true
 }

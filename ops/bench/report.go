@@ -10,22 +10,22 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// The marks in a page between which the table stands.
+// The markers that enclose the tables in a page.
 const (
 	pageBegin = "<!-- measured: begin -->\n"
 	pageEnd   = "<!-- measured: end -->\n"
 )
 
-// legend explains the tables.
-const legend = `new clients /s: the highest rate at which 99 of 100 have their address within half a second.
-clean: the most exchanges completed in a second while at most 0.1 % of DISCOVERs and REQUESTs went unanswered
-within 1 s; peak: the most at all; at twice: those completed when twice the clean rate is asked for. Renewals: likewise the
-most in a second, of clients that are bound already. Delays are the 50th and 99th percentile at half the clean rate.
-failover: how long nobody is given an address when the leader is killed at 80 % of the clean rate. A hall: how long its
+const legend = `New clients /s: the highest rate at which 99 of 100 clients have their address within half a second.
+Clean: the highest number of exchanges completed per second while at most 0.1 % of DISCOVERs and REQUESTs went
+unanswered for 1 s. Peak: the highest number regardless of losses. At twice: the number completed when the load is twice
+the clean rate. Renewals: the clean rate for clients that already have a lease. Delays: the 50th and 99th percentile at
+half the clean rate. Failover: how long no client gets an address after the leader is killed at 80 % of the clean rate.
+Power-on: how long clients wait when 50,000 of them are switched on within one second (median, 99th percentile, maximum).
 50,000 clients wait that are switched on within a second: half of them, all but one in a hundred, and the last one.
 `
 
-// tell prints what was found, and writes it into a page if one is named.
+// tell prints the results, and also writes them into a page if one is given.
 func tell(found map[string][]figures, opts options) error {
 	var tables []table.Writer
 	for _, dhcp6 := range []bool{false, true} {
@@ -61,7 +61,7 @@ func tell(found map[string][]figures, opts options) error {
 	return os.WriteFile(opts.page, []byte(text+legend+pageEnd+after), 0o644)
 }
 
-// rates compares exchanges a second, if they were measured.
+// rates returns the table of exchanges per second, if they were measured.
 func rates(found map[string][]figures, dhcp6 bool) table.Writer {
 	others, prefix, answer := []string{keaSingle, keaPair, dhcpd, blind}, "", "ACK"
 	if dhcp6 {
@@ -72,7 +72,7 @@ func rates(found map[string][]figures, dhcp6 bool) table.Writer {
 	for _, other := range others {
 		header = append(header, "÷ "+other)
 	}
-	t.AppendHeader(append(header, "a lease is, at its "+answer))
+	t.AppendHeader(append(header, "lease storage at the "+answer))
 	each(found, dhcp6, func(s subject, f figures) {
 		if f.Peak == 0 {
 			return
@@ -86,7 +86,7 @@ func rates(found map[string][]figures, dhcp6 bool) table.Writer {
 	return t
 }
 
-// moments tells how long clients wait, from day to day and when something happens to all of them.
+// moments returns the table of delays at half the clean rate, renewals and failover.
 func moments(found map[string][]figures, dhcp6 bool) table.Writer {
 	offer, answer := "OFFER", "ACK"
 	if dhcp6 {
@@ -113,7 +113,7 @@ func each(found map[string][]figures, dhcp6 bool, do func(subject, figures)) {
 	}
 }
 
-// orNone returns a figure that was measured, else a dash.
+// orNone returns the figure if it was measured, and otherwise a dash.
 func orNone(measured bool, figure any) any {
 	if !measured {
 		return "-"
@@ -138,10 +138,10 @@ func median(fs []figures) figures {
 	return fs[len(fs)/2]
 }
 
-// delays are how long answers took.
+// delays are the median and the 99th percentile of response times.
 type delays struct{ P50, P99 time.Duration }
 
-// String returns both in milliseconds.
+// String returns both values in milliseconds.
 func (d delays) String() string {
 	return fmt.Sprintf("%.2f, %.1f ms", d.P50.Seconds()*1000, d.P99.Seconds()*1000)
 }

@@ -10,32 +10,33 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sample is the messages of one in sixteen exchanges as they pass the interfaces of a host, with the time
-// at which the kernel saw each. perfdhcp can tell delays too, but counts its own, and keeps all messages
-// for it, which takes as much processor time as sending them: the server has less.
+// sample captures the messages of one exchange in sixteen on the interfaces of a host, with kernel
+// timestamps. perfdhcp can also measure delays, but it includes its own delays. It also has to keep all
+// messages, which takes as much processor time as sending them, at the server's expense.
 type sample struct {
 	format
 	fd int
 }
 
-// sampleRoom is for all messages of a sample: they are read in the end, so that nobody is woken for them
-// while a server is measured.
+// sampleRoom is the buffer size for all messages of a sample. They are read only at the end, so that no
+// process is woken for them during a measurement.
 const sampleRoom = 256 << 20
 
-// sampled begins a sample beside a server, runs a load, and adds to what came of it what the sample has.
-func sampled(b *bed, run func() (one, error)) (one, error) {
+// sampled calls run while it takes a sample, and adds the sample's delays to the result.
+func sampled(b *testbed, run func() (runResult, error)) (runResult, error) {
 	return observed(b, formatOf(b.six, true), run)
 }
 
-// captured is sampled with all messages. It needs more processor time, so it suits only low rates.
-func captured(b *bed, run func() (one, error)) (one, error) {
+// captured is like sampled, but captures all messages. It needs more processor time, so it suits only low
+// rates.
+func captured(b *testbed, run func() (runResult, error)) (runResult, error) {
 	return observed(b, formatOf(b.six, false), run)
 }
 
-func observed(b *bed, f format, run func() (one, error)) (one, error) {
+func observed(b *testbed, f format, run func() (runResult, error)) (runResult, error) {
 	s := sample{format: f}
 	if err := b.load.In(s.open); err != nil {
-		return one{}, fmt.Errorf("sample of messages: %w", err)
+		return runResult{}, fmt.Errorf("sample of messages: %w", err)
 	}
 	o, err := run()
 	return o, errors.Join(err, s.tell(&o), unix.Close(s.fd))
@@ -66,16 +67,16 @@ func (s *sample) open() error {
 	return nil
 }
 
-// question is a message of a client that has no answer yet.
-type question struct {
+// pendingMessage is a client's message that has no answer yet.
+type pendingMessage struct {
 	at     time.Duration
 	client uint32
 }
 
-// tell writes down when ACKs came, and how long the first answer to each DISCOVER and REQUEST took; likewise
-// for DHCPv6.
-func (s *sample) tell(into *one) error {
-	asked := map[uint32]question{}
+// tell records the arrival times of ACKs, and the delay of the first answer to each DISCOVER and REQUEST.
+// DHCPv6 is handled in the same way.
+func (s *sample) tell(into *runResult) error {
+	asked := map[uint32]pendingMessage{}
 	first := map[uint32]time.Duration{} // by client
 	b, oob := make([]byte, s.size), make([]byte, 128)
 	for {
@@ -97,7 +98,7 @@ func (s *sample) tell(into *one) error {
 		q, known := asked[xid]
 		switch {
 		case is == asks:
-			q = question{at, binary.BigEndian.Uint32(b[s.client:])}
+			q = pendingMessage{at, binary.BigEndian.Uint32(b[s.client:])}
 			if _, again := first[q.client]; !again {
 				first[q.client] = at
 				into.clients++
@@ -117,7 +118,7 @@ func (s *sample) tell(into *one) error {
 	}
 }
 
-// stampOf returns the time that the kernel tells with a message.
+// stampOf returns the kernel's timestamp of a message.
 func stampOf(oob []byte) (time.Duration, error) {
 	told, err := unix.ParseSocketControlMessage(oob)
 	if err != nil {
@@ -129,5 +130,5 @@ func stampOf(oob []byte) (time.Duration, error) {
 				time.Duration(binary.NativeEndian.Uint64(m.Data[8:])), nil
 		}
 	}
-	return 0, errors.New("a message without its time")
+	return 0, errors.New("a message has no timestamp")
 }
