@@ -13,19 +13,19 @@ import (
 	"port67/storage/option6"
 )
 
-// classNames is the classes of the file as far as they were translated.
+// classNames tracks the classes of the file that have been translated so far.
 type classNames struct {
-	ours      map[string]string            // our name of Kea's
-	taken     map[string]bool              // our names that are in use
-	templates map[string]expression.Phrase // what a template class is made of, by Kea's name
-	kept      map[string]bool              // template classes that are templates here, too, by Kea's name
-	demanded  map[string]bool              // classes that count where they are asked for only, by Kea's name
-	lost      map[string]string            // Kea's name of a class that was not imported, and why
-	assigned  map[string]roll              // the clients that reservations put into a class, by Kea's name
-	scoped    map[string]bool              // Kea's names of classes whose test names a scope of a pair
+	ours      map[string]string            // our class name, by Kea name
+	taken     map[string]bool              // our class names that are in use
+	templates map[string]expression.Phrase // the expression of each template class, by Kea name
+	kept      map[string]bool              // template classes that remain templates, by Kea name
+	demanded  map[string]bool              // classes that apply only where they are required, by Kea name
+	lost      map[string]string            // the reason why a class was not imported, by Kea name
+	assigned  map[string]roll              // the clients that reservations assign to a class, by Kea name
+	scoped    map[string]bool              // Kea names of classes whose test refers to an HA scope
 }
 
-// clientClasses translates the classes, in their order.
+// clientClasses translates the classes in file order.
 func (t *translator) clientClasses(obj *node, above level) {
 	t.classes = classNames{
 		ours: make(map[string]string), taken: make(map[string]bool),
@@ -33,11 +33,11 @@ func (t *translator) clientClasses(obj *node, above level) {
 		lost:   make(map[string]string),
 		scoped: make(map[string]bool), assigned: make(map[string]roll),
 	}
-	for name := range t.named { //tidy:sorted each by itself
-		t.classes.taken[name] = true // Of DHCPv4, in the same configuration.
+	for name := range t.named { //tidy:sorted the iterations are independent
+		t.classes.taken[name] = true // DHCPv4 classes share the configuration.
 	}
 	for _, name := range config.ReadyMade() {
-		t.classes.taken[name] = true // Kea's class of that name is another one.
+		t.classes.taken[name] = true // A Kea class with this name is a different class.
 	}
 	t.callRoll(obj)
 	for _, n := range t.objects(obj, "client-classes") {
@@ -48,16 +48,16 @@ func (t *translator) clientClasses(obj *node, above level) {
 	}
 }
 
-// orderClasses puts the classes into the order in which they count in Kea where two of them disagree: those
-// that need no test, those that reservations put clients into, all others as they stand in the file, and last
-// what depends on whether a client has a reservation.
+// orderClasses sorts the classes by Kea's order of precedence: first classes without a test, then classes
+// assigned by reservations, then all others in file order, and last the classes that depend on whether the
+// client has a reservation.
 func (t *translator) orderClasses() {
 	late := make(map[string]bool)
 	rank := func(k *class) int {
 		test := k.test + k.template
 		depends := strings.Contains(test, `member("`+config.Known+`")`) ||
 			strings.Contains(test, `member("`+config.Unknown+`")`)
-		for name := range late { //tidy:sorted any of them
+		for name := range late { //tidy:sorted one match is enough
 			depends = depends || strings.Contains(test, "member("+expression.TextLiteral(name)+")")
 		}
 		template, value := config.TemplateOf(k.name)
@@ -79,7 +79,7 @@ func (t *translator) orderClasses() {
 	slices.SortStableFunc(t.draft.classes, func(a, b *class) int { return ranks[a] - ranks[b] })
 }
 
-// lose leaves a class behind. What it guards is not opened by that.
+// lose omits a class. Anything restricted to the class does not become available to other clients.
 func (t *translator) lose(n *node, name, why, todo string) {
 	t.classes.lost[name] = why
 	t.left(n, why, todo)
@@ -88,11 +88,11 @@ func (t *translator) lose(n *node, name, why, todo string) {
 func (t *translator) clientClass(n *node, above level) {
 	name, at := t.text(n, "name")
 	if at == nil || name == "" {
-		t.left(n, "no name", "give it one; Kea would refuse it, too")
+		t.left(n, "the class has no name", "add a name; Kea also requires one")
 		return
 	}
 	if t.isScope(name) && n.get("test") == nil {
-		t.left(n, "a scope of a pair of servers has no meaning here", "")
+		t.left(n, "the scopes of a high-availability pair do not apply to a cluster", "")
 		return
 	}
 	k := &class{at: n, kea: name, ignore: name == dropClass, onDemand: onDemand(n)}
@@ -100,9 +100,9 @@ func (t *translator) clientClass(n *node, above level) {
 	value, isValue := t.valueOf(name)
 	isValue = isValue && !hasTest(n) && t.classes.assigned[name].empty()
 	if err := t.testOf(s, n, k); err != nil {
-		t.lose(n, name, "its test cannot be expressed here: "+err.Error(),
-			"write the test by hand, as classes[].test; "+
-				"until then nobody is in the class, and what is for it alone is left out")
+		t.lose(n, name, "the test cannot be converted: "+err.Error(),
+			"write the test by hand in classes[].test; until then the class has no members, and everything "+
+				"restricted to it is omitted")
 		return
 	}
 	if t.half(n, s, name, k.test) {
@@ -116,9 +116,9 @@ func (t *translator) clientClass(n *node, above level) {
 	}
 	switch {
 	case k.ignore:
-		t.changed(at, "became ignore: on", "")
+		t.changed(at, "converted to ignore: on", "")
 	case k.name != name:
-		t.changed(at, "became "+k.name, "")
+		t.changed(at, "renamed to "+k.name, "")
 	default:
 		t.taken(at)
 	}
@@ -131,7 +131,8 @@ func (t *translator) clientClass(n *node, above level) {
 	t.local = nil
 	for _, key := range []string{"test", "template-test"} {
 		if test := n.get(key); test != nil {
-			t.changed(test, strings.Join(append([]string{"became " + k.test + k.template}, s.Notes...), "; "), "")
+			t.changed(test, strings.Join(append([]string{"converted to " + k.test + k.template}, s.Notes...), "; "),
+				"")
 		}
 	}
 	t.keepComment(n, "name: "+k.name)
@@ -141,18 +142,18 @@ func (t *translator) clientClass(n *node, above level) {
 	}
 }
 
-// hasTest says whether a class has an expression of its own.
+// hasTest reports whether a class has its own expression.
 func hasTest(n *node) bool { return textOf(n, "test") != "" || textOf(n, "template-test") != "" }
 
 // dropClass is the class whose clients Kea does not answer.
 const dropClass = "DROP"
 
-// builtIn are the tests of classes that are there by themselves in Kea.
+// builtIn maps Kea's built-in classes to equivalent tests.
 var builtIn = map[string]string{
 	"ALL": "true", "KNOWN": `member("known")`, "UNKNOWN": `member("unknown")`, "BOOTP": `member("bootp")`,
 }
 
-// testOf says who is in a class in our words: by a test, or by a template.
+// testOf translates the membership condition of a class into a test or a template.
 func (t *translator) testOf(s *expression.Speaker, n *node, k *class) error {
 	src, at := t.text(n, "test")
 	template, _ := t.text(n, "template-test")
@@ -174,9 +175,9 @@ func (t *translator) testOf(s *expression.Speaker, n *node, k *class) error {
 	case k.onDemand && roll.empty():
 		k.test = "true"
 	case roll.empty() && !t.hooked:
-		k.test = "false" // No reservation names it, and nothing else could: nobody is in it.
+		k.test = "false" // Neither a reservation nor a hook assigns the class, so it has no members.
 	case roll.empty():
-		err = errors.New("there is none: clients come into it by reservations, hook libraries or " +
+		err = errors.New("the class has no test: its clients are assigned by reservations, hook libraries or " +
 			"lists of additional classes")
 	}
 	if wrong != nil {
@@ -194,13 +195,14 @@ func (t *translator) testOf(s *expression.Speaker, n *node, k *class) error {
 		k.test = "(" + k.test + ") || " + roll.test()
 	}
 	if n := max(len(k.test), len(k.template)); n > testMax {
-		return fmt.Errorf("it would have %d octets, at most %d", n, testMax)
+		return fmt.Errorf("the result would be %d bytes long, and the maximum is %d", n, testMax)
 	}
 	return nil
 }
 
-// templateOf reads a template. It stays one if it makes text and nobody else is in the class; else the class
-// has a test, and so have the values that are named.
+// templateOf translates a template. The class remains a template if the expression yields a string and no
+// reservation assigns clients to it. Otherwise the class gets a test, and so does each value that the file
+// names.
 func (t *translator) templateOf(s *expression.Speaker, src string, k *class, roll roll) *expression.Error {
 	p, wrong := s.Template(src)
 	if wrong != nil {
@@ -211,7 +213,7 @@ func (t *translator) templateOf(s *expression.Speaker, src string, k *class, rol
 	case p.IsText() && roll.empty():
 		k.template = p.String()
 		t.classes.kept[k.kea] = true
-		s.Note("only values of 1 to 64 printable ASCII characters make classes")
+		s.Note("only values of 1 to 64 printable ASCII characters create a class")
 	case p.IsText():
 		k.test = p.Close() + ` != ""`
 	default:
@@ -220,8 +222,9 @@ func (t *translator) templateOf(s *expression.Speaker, src string, k *class, rol
 	return nil
 }
 
-// half says whether a class is the other half of one before it: the same test, once the scopes of a pair of
-// servers are taken out, and no settings. Then it is that class, so that the pools of both are one.
+// half reports whether a class is the counterpart of an earlier class in an HA pair: it has no settings, and
+// the same test once the HA scopes are removed. Both then become one class, so that their pools can be
+// merged.
 func (t *translator) half(n *node, s *expression.Speaker, name, test string) bool {
 	if !s.Scoped {
 		return false
@@ -235,28 +238,29 @@ func (t *translator) half(n *node, s *expression.Speaker, name, test string) boo
 	for _, k := range t.draft.classes {
 		if t.classes.scoped[k.kea] && k.test == test && len(k.at.members) == 2 {
 			t.classes.ours[name] = k.name
-			t.changed(n, "the same as "+k.name+", without the scope of a pair of servers", "")
+			t.changed(n, "merged with the class "+k.name+", which differs only in its high-availability scope", "")
 			return true
 		}
 	}
 	return false
 }
 
-// testMax bounds a test in our words.
+// testMax is the maximum length of a translated test.
 const testMax = 4096
 
-// The names of classes that Kea makes by itself.
+// Name prefixes of the classes that Kea creates automatically.
 const (
 	vendorClassPrefix = "VENDOR_CLASS_"
 	spawnPrefix       = "SPAWN_"
 )
 
-// vendorClassTest returns the test of a class that Kea makes of a vendor class. It is the same for DHCPv6.
+// vendorClassTest returns the test for a class that Kea derives from a vendor class. It also works for
+// DHCPv6.
 func vendorClassTest(vendor string) string {
 	return `pkt.raw("vendor-class-identifier") == ` + expression.BytesLiteral(vendor)
 }
 
-// speaker returns a translator of expressions for this file.
+// speaker returns an expression translator for this file.
 func (t *translator) speaker() *expression.Speaker {
 	s := &expression.Speaker{
 		Option: t.optionName, Member: t.memberTest, IPv6: t.ipv6,
@@ -269,12 +273,12 @@ func (t *translator) speaker() *expression.Speaker {
 	return s
 }
 
-// textual says whether the value of an option is text, or octets that may be text.
+// textual reports whether an option's value is text, or octets that may be text.
 func textual(t option.Type) bool {
 	return len(t.Fields) == 1 && (t.Fields[0].Kind == option.Text || t.Fields[0].Kind == option.Hex)
 }
 
-// optionName returns the code of an option, and how tests name it.
+// optionName returns the code of an option and the name that tests use for it.
 func (t *translator) optionName(word string) (int, string, error) {
 	def, err := t.definitions.Find(t.ownCode(dhcp4Space, word))
 	if err != nil {
@@ -298,7 +302,7 @@ func (t *translator) optionName6(word string) (int, string, error) {
 	return int(def.Code), expression.TextLiteral(def.Name), nil
 }
 
-// ownCode returns the code of an option that the file defines by that name, and other words as they are.
+// ownCode returns the code of the option that the file defines under the name word, or else word unchanged.
 func (t *translator) ownCode(in, word string) string {
 	for _, f := range t.forms {
 		if f.space.name == in && f.optionForm.name == word {
@@ -308,13 +312,13 @@ func (t *translator) ownCode(in, word string) string {
 	return word
 }
 
-// memberTest returns what stands for member('NAME'): that a client is in a class.
+// memberTest returns the translation of member('NAME'), the test for class membership.
 func (t *translator) memberTest(name string) (string, error) {
 	switch {
 	case t.classes.lost[name] != "":
 		return "", fmt.Errorf("class %s was not imported", name)
 	case t.classes.demanded[name]:
-		return "", fmt.Errorf("class %s counts in some subnets only", name)
+		return "", fmt.Errorf("class %s applies only in some subnets", name)
 	case t.classes.ours[name] != "":
 		return "member(" + expression.TextLiteral(t.classes.ours[name]) + ")", nil
 	case t.isScope(name):
@@ -326,10 +330,10 @@ func (t *translator) memberTest(name string) (string, error) {
 	case strings.HasPrefix(name, spawnPrefix):
 		return t.spawned(name)
 	}
-	return "", fmt.Errorf("class %s is not defined before this", name)
+	return "", fmt.Errorf("class %s is not defined earlier in the file", name)
 }
 
-// valueOf returns our name of a class that a template class makes, if the template is one here, too.
+// valueOf returns our name for a class spawned by a template class, if that class remains a template.
 func (t *translator) valueOf(name string) (string, bool) {
 	rest, ok := strings.CutPrefix(name, spawnPrefix)
 	for i := range len(rest) {
@@ -340,7 +344,7 @@ func (t *translator) valueOf(name string) (string, bool) {
 	return "", false
 }
 
-// spawned returns the test of a class that a template class makes: SPAWN_TEMPLATE_value.
+// spawned returns the test for a class spawned by a template class: SPAWN_TEMPLATE_value.
 func (t *translator) spawned(name string) (string, error) {
 	rest := strings.TrimPrefix(name, spawnPrefix)
 	for i := range len(rest) {
@@ -359,10 +363,10 @@ func (t *translator) spawned(name string) (string, error) {
 			return p.Close() + " == " + expression.TextLiteral(value), nil
 		}
 	}
-	return "", fmt.Errorf("class %s is made by no template class before this", name)
+	return "", fmt.Errorf("class %s is not spawned by any earlier template class", name)
 }
 
-// nameClass gives a class a name that ours may have, each once.
+// nameClass assigns a class a name that is valid and unique in our configuration.
 func (t *translator) nameClass(name string) string {
 	out := strings.TrimPrefix(cleanName(name), notPrefix)
 	if out == "" {

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// drafted translates a text as far as the draft, before what a release cannot hold is taken out of it.
+// drafted translates a configuration and returns the draft before pruning.
 func drafted(t *testing.T, src string) *draft {
 	t.Helper()
 	tr, err := translate(Sources{Files: []File{{"kea.conf", []byte(src)}}, Open: func(string) ([]byte, error) {
@@ -20,7 +20,8 @@ func drafted(t *testing.T, src string) *draft {
 	return tr.draft
 }
 
-// classesOf returns the classes of a draft with their tests, and networks, subnets and pools with theirs.
+// classesOf returns the classes of a draft with their tests, and its networks, subnets and pools with their
+// guards.
 func classesOf(d *draft) (classes, pools []string) {
 	for _, k := range d.classes {
 		classes = append(classes, k.name+": "+k.test+k.template)
@@ -45,8 +46,8 @@ func classesOf(d *draft) (classes, pools []string) {
 	return classes, pools
 }
 
-// TestClasses_HalvesOfAPair: pools that a pair of servers split by classes are one again, and keep the rest
-// of their guard.
+// TestClasses_HalvesOfAPair checks that pools that an HA pair split by class are merged, and keep the rest of
+// their guard.
 func TestClasses_HalvesOfAPair(t *testing.T) {
 	classes, pools := classesOf(drafted(t, `{ "Dhcp4": {
 		"hooks-libraries": [ { "library": "/x/libdhcp_ha.so", "parameters": { "high-availability": [ {
@@ -75,8 +76,8 @@ func TestClasses_HalvesOfAPair(t *testing.T) {
 	}
 }
 
-// TestClasses_Guards: guards stay at their levels; Kea's own classes get a definition; what is for a class
-// that is not known is not imported.
+// TestClasses_Guards checks that guards stay at their levels, that Kea's built-in classes get a definition,
+// and that elements restricted to an unknown class are not imported.
 func TestClasses_Guards(t *testing.T) {
 	classes, pools := classesOf(drafted(t, `{ "Dhcp4": { "client-classes": [
 		{ "name": "a", "test": "option[60].exists" }, { "name": "b", "test": "option[61].exists" },
@@ -105,13 +106,14 @@ func TestClasses_Guards(t *testing.T) {
 	if diff := cmp.Diff([]string{
 		"x a", "192.0.2.0/24 b c-d", "192.0.2.7", "192.0.3.0/24 a", "192.0.3.7",
 		"192.0.5.1 VENDOR_CLASS_docsis3.0", "192.0.5.2 SPAWN_by-mac_abc", "192.0.5.3", "192.0.5.4 known b", "192.0.5.5",
-		// What is for nobody (and HA_server1 is no pair's) is left out.
+		// The pools for the undefined classes nobody and HA_server1 are omitted.
 	}, pools); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// TestClasses_OfReservations: a class that reservations put clients into has them in its test.
+// TestClasses_OfReservations checks that the test of a class includes the clients that reservations assign to
+// it.
 func TestClasses_OfReservations(t *testing.T) {
 	classes, pools := classesOf(drafted(t, `{ "Dhcp4": { "client-classes": [
 		{ "name": "printers" }, { "name": "phones", "test": "option[60].hex == 'x'" }, { "name": "empty" } ],

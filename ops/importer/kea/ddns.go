@@ -11,20 +11,20 @@ import (
 	"port67/storage/lease"
 )
 
-// Names in the DNS: what Dhcp4 and Dhcp6 say about them, and DhcpDdns, the configuration of kea-dhcp-ddns,
-// which sends the updates.
+// This file translates DNS updates: the settings in Dhcp4 and Dhcp6, and DhcpDdns, the configuration of
+// kea-dhcp-ddns, which sends the updates.
 
-// dnsZone is a zone into which names are written.
+// dnsZone is a zone that receives updates.
 type dnsZone struct {
 	at *node
-	by *node // Dhcp4 or Dhcp6, by which its policies are
-	// used says that clients have their names there.
+	by *node // the Dhcp4 or Dhcp6 object that supplied the zone's policies
+	// used is set if client names are written to the zone.
 	used bool
 	config.DNSZone
 }
 
-// updatesOf translates the configuration of kea-dhcp-ddns. Without one, nothing says where names go, and none
-// are written.
+// updatesOf translates the configuration of kea-dhcp-ddns. Without that configuration the zones are unknown,
+// so no names are written.
 func (t *translator) updatesOf(n *node) {
 	if n == nil {
 		return
@@ -42,12 +42,12 @@ func (t *translator) updatesOf(n *node) {
 			}
 		case "hooks-libraries":
 			for _, h := range t.objects(n, m.key) {
-				t.left(h, noHook, "for zones of Active Directory see docs/operations/active-directory.md")
+				t.left(h, noHook, "for Active Directory zones, see docs/operations/active-directory.md")
 			}
 		case "user-context", "comment":
 			t.unknown(m.key, m.value)
 		default:
-			t.say(m.value, importer.Imported, "the node that leads sends the updates", "")
+			t.say(m.value, importer.Imported, "the leader sends the DNS updates", "")
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (t *translator) zone(n *node) {
 	name, at := t.text(n, "name")
 	z := &dnsZone{at: n, DNSZone: config.DNSZone{Zone: domainName(name)}}
 	if z.Zone == "" || z.Zone == "*" {
-		t.left(n, "has no name of a zone", "add the zone of your DNS server to ddns-zones")
+		t.left(n, "the domain has no zone name", "add the zone of your DNS server to ddns-zones")
 		return
 	}
 	if p, whole, reverse := config.ParseReverseName(z.Zone); reverse && !whole {
@@ -67,7 +67,7 @@ func (t *translator) zone(n *node) {
 	if slices.ContainsFunc(t.draft.zones, func(o *dnsZone) bool {
 		return o.Zone == z.Zone && o.at.file != n.file
 	}) {
-		t.say(n, importer.Imported, "stands in the other file, too", "")
+		t.say(n, importer.Imported, "the other file defines the same zone", "")
 		return
 	}
 	key, keyAt := t.text(n, "key-name")
@@ -75,7 +75,7 @@ func (t *translator) zone(n *node) {
 		text, at := t.text(s, "ip-address")
 		a, err := netip.ParseAddr(text)
 		if err != nil {
-			t.left(s, "has no address", "add the server to ddns-zones")
+			t.left(s, "the DNS server has no IP address", "add the server to ddns-zones")
 			continue
 		}
 		port, portAt := t.uint(s, "port")
@@ -83,19 +83,21 @@ func (t *translator) zone(n *node) {
 			Addr: netip.AddrPortFrom(a, uint16(*cmp.Or(port, new(uint32(portDNS))))),
 		})
 		if a.IsLoopback() {
-			t.changed(at, "is another server for each node", "write an address that all nodes reach into ddns-zones")
+			t.changed(at, "a loopback address refers to a different server on each node",
+				"in ddns-zones, enter an address that all nodes can reach")
 			at = nil
 		}
 		own, ownAt := t.text(s, "key-name")
 		if own != "" && key != "" && own != key {
-			t.left(ownAt, "a zone has one key here", "")
+			t.left(ownAt, "a zone can have only one key", "")
 			ownAt = nil
 		}
 		key = cmp.Or(key, own)
 		t.taken(at, portAt, ownAt)
 	}
 	if len(z.Servers) == 0 {
-		t.left(n, "no server of it has an address", "add the zone to ddns-zones, with the address of its server")
+		t.left(n, "none of the zone's servers has an IP address",
+			"add the zone to ddns-zones, with the address of its server")
 		return
 	}
 	z.Key = domainName(key)
@@ -105,12 +107,12 @@ func (t *translator) zone(n *node) {
 
 const portDNS = 53
 
-// domainName returns a name without the dot at its end, in lower case.
+// domainName returns a name in lower case, without the trailing dot.
 func domainName(s string) string {
 	return strings.ToLower(strings.TrimSuffix(strings.TrimSpace(s), "."))
 }
 
-// tsigKey tells how to bring a key into the cluster. Its secret is written nowhere.
+// tsigKey reports how to add a key to the cluster. The secret is never written to the output.
 func (t *translator) tsigKey(n *node) {
 	name, _ := t.text(n, "name")
 	algorithm, _ := t.text(n, "algorithm")
@@ -118,17 +120,17 @@ func (t *translator) tsigKey(n *node) {
 	add, file := "dhcpctl zone key add "+name+" < ", strings.TrimSuffix(name, ".key")+".key"
 	switch {
 	case strings.EqualFold(algorithm, "hmac-md5"):
-		t.left(n, "HMAC-MD5 is not supported", "make a new key for the DNS server and the cluster: tsig-keygen "+
+		t.left(n, "HMAC-MD5 is not supported", "create a new key for the DNS server and the cluster: tsig-keygen "+
 			name+" > "+file+", then "+add+file)
-	case t.classesFirst: // The file has keys in the form of BIND.
+	case t.classesFirst: // The file contains keys in BIND format.
 		t.left(n, "secrets are not part of the configuration", add+n.file)
 	default:
-		t.left(n, "secrets are not part of the configuration", add+"FILE, which is the file of BIND or Knot that "+
-			"has the key")
+		t.left(n, "secrets are not part of the configuration",
+			add+"FILE, where FILE is the BIND or Knot file that contains the key")
 	}
 }
 
-// domain translates whether the names of clients at a level are written, and behind which domain.
+// domain translates whether client names are written to the DNS at a level, and under which domain.
 func (t *translator) domain(obj *node, s *settings, l *level) {
 	if len(t.draft.zones) == 0 || t.noUpdates || l.alone || obj.get("pool") != nil {
 		return
@@ -138,7 +140,7 @@ func (t *translator) domain(obj *node, s *settings, l *level) {
 		l.unsent = !*send
 	}
 	key := "ddns-qualifying-suffix"
-	if t.classesFirst { // The names that clients hear remain as they are.
+	if t.classesFirst { // The host names sent to clients stay unchanged.
 		key = "dns-domain"
 	}
 	text, suffixAt := t.text(obj, key)
@@ -152,8 +154,8 @@ func (t *translator) domain(obj *node, s *settings, l *level) {
 		domain = ""
 	case z != nil:
 		z.used = true
-	case t.classesFirst && suffixAt != nil: // It may be an option, which was imported.
-		t.leftIn(suffixAt, suffixAt.element+", names in the DNS", noZone)
+	case t.classesFirst && suffixAt != nil: // The node may be an option, which was itself imported.
+		t.leftIn(suffixAt, suffixAt.element+", DNS updates", noZone)
 		domain = ""
 	default:
 		t.left(suffixAt, noZone, "")
@@ -165,9 +167,9 @@ func (t *translator) domain(obj *node, s *settings, l *level) {
 	}
 }
 
-const noZone = "there is no zone for it, so no names are written there"
+const noZone = "no zone is configured for this domain, so no names are written to it"
 
-// zoneFor returns the zone into which names of a domain are written: the longest that fits, nil if none does.
+// zoneFor returns the longest zone that contains a domain, or nil if there is none.
 func (t *translator) zoneFor(domain string) (found *dnsZone) {
 	for _, z := range t.draft.zones {
 		if strings.HasSuffix("."+domain, "."+z.Zone) && (found == nil || len(z.Zone) > len(found.Zone)) {
@@ -177,25 +179,24 @@ func (t *translator) zoneFor(domain string) (found *dnsZone) {
 	return found
 }
 
-// unusedZones leaves out the zones that no client has a name in.
+// unusedZones omits the zones to which no client names are written.
 func (t *translator) unusedZones() {
 	t.draft.zones = slices.DeleteFunc(t.draft.zones, func(z *dnsZone) bool {
 		_, err := netip.ParsePrefix(z.Zone)
 		unused := err != nil && !z.used
 		if unused {
-			t.left(z.at, "no subnet has its names there", "")
+			t.left(z.at, "no subnet writes client names to this zone", "")
 		}
 		return unused
 	})
 }
 
-// policies translates what Kea says globally and zones say here: whose names a client may get, and how long
-// resolvers keep them.
+// policies translates the settings that are global in Kea but per zone here: conflict resolution and TTL.
 func (t *translator) policies(obj *node) {
 	if len(t.draft.zones) == 0 || t.noUpdates {
 		return
 	}
-	if first := t.draft.zones[0].by; first != nil { // One policy holds for both protocols.
+	if first := t.draft.zones[0].by; first != nil { // One policy applies to both protocols.
 		for _, key := range []string{"ddns-conflict-resolution-mode", "ddns-use-conflict-resolution", "ddns-ttl"} {
 			if n := obj.get(key); n != nil && textOf(first, key) == n.text && first.get(key) != nil {
 				t.taken(n)
@@ -213,8 +214,8 @@ func (t *translator) policies(obj *node) {
 	}
 	var conflict config.Conflict
 	var dhcid *bool
-	const newest = "became conflict: newest, which takes over the names that Kea has written: the newest " +
-		"client has a name, and in Kea the first"
+	const newest = "converted to conflict: newest, so that the cluster takes over the names that Kea has " +
+		"written; a name goes to the newest client, whereas Kea keeps it for the first"
 	switch mode {
 	case "check-exists-with-dhcid":
 		t.taken(at)
@@ -226,9 +227,9 @@ func (t *translator) policies(obj *node) {
 		t.taken(at)
 	default:
 		if at != nil {
-			t.changed(at, newest, "set conflict: first in ddns-zones if other DHCP servers write there, too")
+			t.changed(at, newest, "set conflict: first in ddns-zones if other DHCP servers also update the zone")
 		} else {
-			t.remarkOn(obj, "ddns-conflict-resolution-mode", "not there: "+newest)
+			t.remarkOn(obj, "ddns-conflict-resolution-mode", "not set: "+newest)
 		}
 	}
 	ttl, ttlAt := t.uint(obj, "ddns-ttl")
@@ -241,26 +242,29 @@ func (t *translator) policies(obj *node) {
 	}
 }
 
-// updateWords says what becomes of keywords about names in the DNS, if they are written.
+// updateWords holds the results for DNS keywords when DNS updates are enabled.
 var updateWords = map[string]word{
 	"dhcp-ddns": {
-		importer.Changed, "the node that leads writes the names of all clients, also of those that want to do it " +
-			"themselves, or that want none", "",
+		importer.Changed, "the leader writes the names of all clients, including clients that ask to update " +
+			"the DNS themselves or ask for no update", "",
 	},
 	"ddns-override-no-update":     needless("the names of all clients are written"),
 	"ddns-override-client-update": needless("the names of all clients are written"),
 	"ddns-replace-client-name": {
-		importer.Changed, "clients without a name of their own have none in the DNS",
-		"reserve a host name for those that need one",
+		importer.Changed, "clients that send no host name get no name in the DNS",
+		"reserve a host name for clients that need one",
 	},
-	"ddns-generated-prefix":         needless("no names are made up"),
-	"ddns-update-on-renew":          needless("each name is written again once a day"),
-	"ddns-qualifying-suffix":        left("is a matter of a whole subnet", "set ddns there"),
-	"ddns-send-updates":             left("is a matter of a whole subnet", "set ddns there"),
-	"ddns-conflict-resolution-mode": left("is a matter of a whole zone", "set conflict in ddns-zones"),
-	"ddns-use-conflict-resolution":  left("is a matter of a whole zone", "set conflict in ddns-zones"),
-	"ddns-ttl":                      left("is a matter of a whole zone", "set ttl in ddns-zones"),
-	"ddns-ttl-percent":              {importer.Changed, "a third of the lease time, and at least 10m", ""},
-	"ddns-ttl-min":                  {importer.Changed, "a third of the lease time, and at least 10m", ""},
-	"ddns-ttl-max":                  {importer.Changed, "a third of the lease time, and at least 10m", ""},
+	"ddns-generated-prefix":         needless("names are never generated"),
+	"ddns-update-on-renew":          needless("each name is rewritten once a day"),
+	"ddns-qualifying-suffix":        left("this can only be set for a whole subnet", "set ddns in the subnet"),
+	"ddns-send-updates":             left("this can only be set for a whole subnet", "set ddns in the subnet"),
+	"ddns-conflict-resolution-mode": left("this can only be set for a whole zone", "set conflict in ddns-zones"),
+	"ddns-use-conflict-resolution":  left("this can only be set for a whole zone", "set conflict in ddns-zones"),
+	"ddns-ttl":                      left("this can only be set for a whole zone", "set ttl in ddns-zones"),
+	"ddns-ttl-percent": {importer.Changed, "the TTL is a third of the lease time, at least 10m",
+		""},
+	"ddns-ttl-min": {importer.Changed, "the TTL is a third of the lease time, at least 10m",
+		""},
+	"ddns-ttl-max": {importer.Changed, "the TTL is a third of the lease time, at least 10m",
+		""},
 }

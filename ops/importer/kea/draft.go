@@ -9,8 +9,9 @@ import (
 	"port67/storage/config"
 )
 
-// settings is what is said at one level, and where each of it stands. The keys of at are those of our file,
-// an option's is that of its optionID. Guarded options are not in the Settings, but in guarded.
+// settings holds the settings of one level and their source positions. The keys of at are the keys of our
+// configuration file, or optionID.key for an option. Options restricted to classes are in guarded, not in
+// Settings.
 type settings struct {
 	config.Settings
 	at      map[string]*node
@@ -18,23 +19,23 @@ type settings struct {
 	byClass []*forClasses
 }
 
-// forClasses are settings of a level for some classes.
+// forClasses holds the settings of a level that apply only to some classes.
 type forClasses struct {
 	settings
 	at      *node
 	classes []string
 }
 
-// guarded is an option for some classes, with its place.
+// guarded is an option restricted to some classes, with its source position.
 type guarded struct {
 	at     *node
-	demand bool // it comes from a class that the level asked for
-	gone   bool // it is to be taken out
+	demand bool // the option comes from a class that the level requires
+	gone   bool // the option is marked for removal
 	config.GuardedOption
-	six *config.Option6 // of DHCPv6; then the GuardedOption has the classes only
+	six *config.Option6 // set for DHCPv6; GuardedOption then holds only the classes
 }
 
-// optionID is an option of one of the two protocols: its code, and above that whether it is of DHCPv6.
+// optionID identifies an option of either protocol: the code in the low 16 bits, and a flag for DHCPv6.
 type optionID uint32
 
 const ofDHCPv6 optionID = 1 << 16
@@ -57,7 +58,7 @@ func (g *guarded) id() optionID {
 	return id4(g.Code)
 }
 
-// plain returns the options of s for all clients, of both protocols, each with its place.
+// plain returns the unrestricted options of s for both protocols, each with its source position.
 func (s *settings) plain() []guarded {
 	var out []guarded
 	for _, o := range s.Options {
@@ -69,13 +70,13 @@ func (s *settings) plain() []guarded {
 	return out
 }
 
-// drop takes the options for all clients out of s for which gone says so.
+// drop removes the unrestricted options for which gone returns true.
 func (s *settings) drop(gone func(optionID) bool) {
 	s.Options = slices.DeleteFunc(s.Options, func(o config.Option) bool { return gone(id4(o.Code)) })
 	s.Options6 = slices.DeleteFunc(s.Options6, func(o config.Option6) bool { return gone(id6(o.Code)) })
 }
 
-// always notes that an option goes out unasked.
+// always records that an option is sent even if the client does not request it.
 func (s *settings) always(id optionID) {
 	if id&ofDHCPv6 != 0 {
 		s.AlwaysSend6 = appendOnce(s.AlwaysSend6, uint16(id))
@@ -91,7 +92,7 @@ func (s *settings) note(key string, n *node) {
 	s.at[key] = n
 }
 
-// never notes that an option never goes out.
+// never records that an option is never sent.
 func (s *settings) never(id optionID) {
 	if id&ofDHCPv6 != 0 {
 		s.NeverSend6 = appendOnce(s.NeverSend6, uint16(id))
@@ -100,8 +101,8 @@ func (s *settings) never(id optionID) {
 	}
 }
 
-// draft is our configuration in the making: everything has its place in Kea's file, and can be taken out
-// again.
+// draft is our configuration under construction. Every part records its position in Kea's file and can be
+// removed again.
 type draft struct {
 	settings
 	root        *node
@@ -112,12 +113,12 @@ type draft struct {
 	classes     []*class
 	networks    []*network
 	subnets     []*subnet
-	// reservations are those that are in no subnet.
+	// reservations holds the global reservations.
 	reservations []*reservation
 	serverDUIDs  [][]byte
 	zones        []*dnsZone
-	lookedFor    []string // by what Kea looks for clients, in its order and words
-	global       *bool    // whether the former count, nil as by default
+	lookedFor    []string // Kea's reservation identifiers, with Kea's order and names
+	global       *bool    // whether global reservations apply; nil means the default
 }
 
 type definition struct {
@@ -125,32 +126,32 @@ type definition struct {
 	config.OptionDefinition
 }
 
-// optionSpace is a space of sub-options. kea is its name there.
+// optionSpace is a space of sub-options. kea is its name in Kea.
 type optionSpace struct {
-	at         *node // the first definition in it
+	at         *node // the first definition in the space
 	kea        string
 	name       string
 	enterprise uint32
 	options    []*definition
 }
 
-// class is a client class. kea is its name there.
+// class is a client class. kea is its name in Kea.
 type class struct {
 	settings
 	at       *node
 	kea      string
 	name     string
 	test     string
-	template string // in the place of a test
-	byTest   string // the class that has own for its test, if something needs it
-	own      string // its test without those whom reservations put into it, if there are such
+	template string // replaces the test
+	byTest   string // name of a helper class whose test is own; set only if needed
+	own      string // the test without the clients assigned by reservations; set only if there are any
 	ignore   bool
 	limit    uint32
-	// onDemand says that the class counts only where it is asked for by name; then options are what it brings
-	// there, and always those of them that go out unasked.
+	// onDemand is set if the class applies only where it is required by name. options then holds the options
+	// that the class adds there, and always lists the options that are sent without being requested.
 	onDemand bool
 	options  []guarded
-	boot     config.Settings // and this, of what to boot from where
+	boot     config.Settings // the boot settings that the class adds there
 	always   []optionID
 }
 
@@ -159,28 +160,28 @@ type network struct {
 	at      *node
 	name    string
 	classes []string
-	global  *bool // whether global reservations count, nil as above
+	global  *bool // whether global reservations apply; nil means inherited
 	agents  []agent
-	iface   string // of all its subnets; empty if that is not said
+	iface   string // the interface of all its subnets; empty if not set
 }
 
 type subnet struct {
 	settings
-	global       *bool // as of a network
-	countsGlobal bool  // whether global reservations count
+	global       *bool // as in network
+	countsGlobal bool  // whether global reservations apply, after inheritance
 	at           *node
-	network      *network // nil if it is a link by itself
+	network      *network // nil if the subnet is not in a shared network
 	prefix       netip.Prefix
-	id           uint32 // 0 if the file gives it no number
-	iface        string // on which it is, there and here; empty if that is not said
+	id           uint32 // 0 if the file gives the subnet no ID
+	iface        string // the subnet's interface; empty if not set
 	agents       []agent
 	classes      []string
 	exclude      []config.AddrRange
-	excluded     map[netip.Addr]bool // the same addresses
+	excluded     map[netip.Addr]bool // the addresses in exclude, as a set
 	allocation   config.Allocation
 	pools        []*pool
 	reservations []*reservation
-	promised     map[netip.Addr]bool // the addresses of the first so many reservations
+	promised     map[netip.Addr]bool // cache of the addresses in reservations[:promises]
 	promises     int
 }
 
@@ -188,11 +189,11 @@ type pool struct {
 	settings
 	at      *node
 	span    config.AddrRange
-	length  uint8 // of the prefixes that are delegated; 0 for addresses
+	length  uint8 // length of the delegated prefixes; 0 for an address pool
 	uplink  config.Uplink
-	host    *reservation // the only one that gets the prefix; nil if anybody does
+	host    *reservation // the only reservation that gets the prefix; nil if any client can
 	classes []string
-	ha      bool // its guard was one of a pair's scopes
+	ha      bool // the pool was restricted to an HA scope
 }
 
 type reservation struct {
@@ -201,9 +202,10 @@ type reservation struct {
 	hardware, clientID, duid, circuitID, remoteID [][]byte
 	class                                         []string
 	address                                       netip.Addr
-	prefix                                        netip.Prefix // of IPv6, for a router
+	prefix                                        netip.Prefix // the IPv6 prefix to delegate to a router
 	hostname                                      string
-	names                                         []string // of each of hardware, if they differ
+	// one host name per hardware address, if the names differ
+	names []string
 }
 
 // config returns the draft as a Config.
@@ -243,7 +245,7 @@ func (d *draft) config() *config.Config {
 	return c
 }
 
-// reserve writes what is said of reservations outside of subnets, as far as there is anything to say.
+// reserve adds the global reservations and the related settings to c, where they are needed.
 func (d *draft) reserve(c *config.Config) {
 	used, byDUID := make(map[config.Identifier]bool), false
 	note := func(list []*reservation) {
@@ -282,7 +284,7 @@ func (d *draft) reserve(c *config.Config) {
 	}
 }
 
-// levels returns the settings of all levels, the global ones first.
+// levels returns the settings of all levels, starting with the global level.
 func (d *draft) levels() []*settings {
 	out := []*settings{&d.settings}
 	for _, k := range d.classes {
@@ -322,7 +324,7 @@ func (d *draft) prefixes() map[*network][]netip.Prefix {
 	return out
 }
 
-// subnetsAround returns a function that finds the subnets in whose prefixes an address lies.
+// subnetsAround returns a function that finds the subnets that contain an address.
 func (d *draft) subnetsAround() func(netip.Addr) []*subnet {
 	of := make(map[netip.Prefix][]*subnet)
 	var lengths []int
@@ -372,7 +374,7 @@ func (r *reservation) config() config.Reservation {
 	return out
 }
 
-// config returns s with its options in the order that a Config has them.
+// config returns s with its options in the order that Config requires.
 func (s *settings) config() config.Settings {
 	out := s.Settings
 	out.Options = slices.Clone(s.Options)
@@ -398,14 +400,14 @@ func (s *settings) config() config.Settings {
 	return out
 }
 
-// has says whether the level has a value of an option of its own, for everybody or for some.
+// has reports whether the level sets the option itself, for all clients or for some classes.
 func (s *settings) has(id optionID) bool {
 	return slices.ContainsFunc(s.Options, func(o config.Option) bool { return id4(o.Code) == id }) ||
 		slices.ContainsFunc(s.Options6, func(o config.Option6) bool { return id6(o.Code) == id }) ||
 		slices.ContainsFunc(s.guarded, func(g guarded) bool { return g.id() == id && !g.demand })
 }
 
-// reserved says whether a is promised to somebody in s.
+// reserved reports whether a is reserved in s.
 func (s *subnet) reserved(a netip.Addr) bool {
 	if s.promised == nil || s.promises != len(s.reservations) {
 		s.promised, s.promises = make(map[netip.Addr]bool), len(s.reservations)
@@ -416,7 +418,7 @@ func (s *subnet) reserved(a netip.Addr) bool {
 	return s.promised[a]
 }
 
-// keep makes sure that no pool of s gives a away. It says whether one would have.
+// keep makes sure that no pool of s assigns a. It reports whether a had to be excluded.
 func (s *subnet) keep(a netip.Addr) bool {
 	given := slices.ContainsFunc(s.pools, func(p *pool) bool { return p.span.Contains(a) })
 	if !a.IsValid() || !given || s.excluded[a] || s.reserved(a) {

@@ -8,7 +8,7 @@ import (
 	"port67/storage/config"
 )
 
-// TestExpression6: the words for messages of DHCPv6. What comes of each is a test that compiles.
+// TestExpression6 checks the translation of DHCPv6 expressions, and that each result compiles.
 func TestExpression6(t *testing.T) {
 	for src, want := range map[string]string{
 		`option[25].exists`:                                    `pkt6.has("ia-pd")`,
@@ -52,14 +52,14 @@ func TestExpression6(t *testing.T) {
 		}
 	}
 	for src, want := range map[string]string{
-		`pkt4.mac == 0x01`:                  `column 1: pkt4: no word of Kea's language for DHCPv6`,
-		`relay4[1].exists`:                  `column 1: relay4: no word`,
-		`relay6[0].frob == 'x'`:             `column 1: relay6[N] has .option[…]`,
-		`relay6[x].option[18].exists`:       `give the number of the relay agent`,
+		`pkt4.mac == 0x01`:                  `column 1: pkt4 is not a keyword of Kea's expression language for DHCPv6`,
+		`relay4[1].exists`:                  `column 1: relay4 is not a keyword`,
+		`relay6[0].frob == 'x'`:             `column 1: relay6[N] must be followed by .option[…]`,
+		`relay6[x].option[18].exists`:       `specify the number of the relay agent`,
 		`option[no-such].exists`:            `option no-such unknown`,
-		`option[23].text == '2001:db8::1'`:  `Kea compares how it prints the option`,
-		`vendor-class[4491].data[1] == 'x'`: `of vendor-class there are here`,
-		`pkt.len == 300`:                    `pkt.len: there is no such field`,
+		`option[23].text == '2001:db8::1'`:  `compares Kea's printed form of the option`,
+		`vendor-class[4491].data[1] == 'x'`: `vendor-class supports only`,
+		`pkt.len == 300`:                    `pkt.len: this field is not supported`,
 	} {
 		tr := tongue(t)
 		tr.ipv6 = true

@@ -7,8 +7,8 @@ import (
 	"port67/ops/importer/kea/expression"
 )
 
-// tongue is a translator of expressions over a file with the classes "phones" and "boot.x", the template
-// class "by-mac", and nothing else.
+// tongue returns a translator for a file that has only the classes "phones" and "boot x" and the template
+// class "by-mac".
 func tongue(t *testing.T) *translator {
 	t.Helper()
 	tr := &translator{draft: &draft{}, pair: true}
@@ -21,7 +21,7 @@ func tongue(t *testing.T) *translator {
 	return tr
 }
 
-// TestExpression holds the translation of Kea's expressions, in the order of its manual, to our words.
+// TestExpression checks the translation of Kea's expressions, in the order of Kea's manual.
 func TestExpression(t *testing.T) {
 	for src, want := range map[string]string{
 		// Literals and options.
@@ -107,44 +107,45 @@ func TestExpression(t *testing.T) {
 	}
 }
 
-// TestExpression_Refused: what cannot be said is told with its place, never guessed at.
+// TestExpression_Refused checks that an expression that cannot be translated yields an error with its
+// position.
 func TestExpression_Refused(t *testing.T) {
 	for src, want := range map[string]string{
-		``:                                               `column 1: the end where an expression is wanted`,
-		`option[60].hex`:                                 `column 1: octets where true or false is wanted`,
-		`option[60].hex == `:                             `column 19: the end where an expression is wanted`,
-		`option[60].hex = 'x'`:                           `column 16: '=': no such sign`,
-		`option[60.hex == 'x'`:                           `where a closing bracket is wanted`,
+		``:                                               `column 1: found the end of the expression, expected an expression`,
+		`option[60].hex`:                                 `column 1: found octets, expected true or false`,
+		`option[60].hex == `:                             `column 19: found the end of the expression, expected an expression`,
+		`option[60].hex = 'x'`:                           `column 16: unexpected character '='`,
+		`option[60.hex == 'x'`:                           `expected a closing bracket`,
 		`option[no-such].hex == 'x'`:                     `column 1: option no-such unknown`,
-		`'x == option[60].hex`:                           `column 1: a text without its end`,
-		`(option[60].exists`:                             `where a closing parenthesis is wanted`,
-		`option[60].exists x`:                            `column 19: "x" behind the end`,
-		`option[60].frob`:                                `column 1: an option has .hex`,
-		`option[60].exists and pkt.len == 300`:           `column 23: pkt.len: there is no such field`,
-		`pkt4.yiaddr == 10.0.0.1`:                        `column 1: pkt4.yiaddr: there is no such field`,
-		`substring(pkt4.giaddr, 0, 3) == 0x0a00`:         `column 11: octets are wanted`,
-		`substring(option[60].hex, 4, -2) == 'x'`:        `column 30: a length below 0`,
-		`split(option[12].hex, '.-', 1) == 'x'`:          `column 23: one sign in quotes`,
-		`member('nobody')`:                               `column 1: class nobody is not defined before this`,
-		`member('VENDOR')`:                               `class VENDOR is not defined before this`,
+		`'x == option[60].hex`:                           `column 1: unterminated string`,
+		`(option[60].exists`:                             `expected a closing parenthesis`,
+		`option[60].exists x`:                            `column 19: unexpected "x" after the end`,
+		`option[60].frob`:                                `column 1: an option must be followed by .hex`,
+		`option[60].exists and pkt.len == 300`:           `column 23: pkt.len: this field is not supported`,
+		`pkt4.yiaddr == 10.0.0.1`:                        `column 1: pkt4.yiaddr: this field is not supported`,
+		`substring(pkt4.giaddr, 0, 3) == 0x0a00`:         `column 11: this value cannot be converted to octets`,
+		`substring(option[60].hex, 4, -2) == 'x'`:        `column 30: a negative length`,
+		`split(option[12].hex, '.-', 1) == 'x'`:          `column 23: the delimiter must be one character in quotes`,
+		`member('nobody')`:                               `column 1: class nobody is not defined earlier in the file`,
+		`member('VENDOR')`:                               `class VENDOR is not defined earlier in the file`,
 		`member('odd')`:                                  `class odd was not imported`,
-		`member('SPAWN_none_x')`:                         `is made by no template class`,
-		`match('(?=x)', option[12].hex)`:                 `column 7: the regular expression has what RE2 does not know`,
-		`lcase(option[12].hex) == option[60].hex`:        `compare that with a text in quotes`,
-		`lcase(option[12].hex) == 0xff`:                  `beyond ASCII`,
-		`pkt4.hlen == pkt4.giaddr`:                       `two things of different kinds`,
-		`frobnicate(option[60].hex) == 'x'`:              `no function that is known here`,
-		`relay6[0].option[37].exists`:                    `no word of Kea's language for DHCPv4`,
-		`vendor[*].option[1].hex == 'x'`:                 `of vendor there are here`,
-		`substring(option[60].hex, 0) == 'x'`:            `substring wants 3 arguments, and has 2`,
-		`option[60].exists == option[61].exists`:         `true or false cannot be compared`,
-		`option[routers].text == '10.0.0.1'`:             `column 1: option[routers].text: Kea compares`,
+		`member('SPAWN_none_x')`:                         `is not spawned by any earlier template class`,
+		`match('(?=x)', option[12].hex)`:                 `column 7: the regular expression is not valid RE2 syntax`,
+		`lcase(option[12].hex) == option[60].hex`:        `can only be compared with a quoted string`,
+		`lcase(option[12].hex) == 0xff`:                  `non-ASCII octets`,
+		`pkt4.hlen == pkt4.giaddr`:                       `the two sides have different types`,
+		`frobnicate(option[60].hex) == 'x'`:              `the function frobnicate is not supported`,
+		`relay6[0].option[37].exists`:                    `is not a keyword of Kea's expression language for DHCPv4`,
+		`vendor[*].option[1].hex == 'x'`:                 `vendor supports only`,
+		`substring(option[60].hex, 0) == 'x'`:            `substring requires 3 arguments, but has 2`,
+		`option[60].exists == option[61].exists`:         `boolean values cannot be compared`,
+		`option[routers].text == '10.0.0.1'`:             `column 1: option[routers].text compares Kea's`,
 		strings.Repeat(`(`, 100):                         `nested more than 64 levels deep`,
 		strings.Repeat(`not `, 100) + `member('phones')`: `nested more than 64 levels deep`,
 		strings.Repeat(` `, 10000):                       `longer than`,
-		`or`:                                             `"or" where an expression is wanted`,
-		`'a' == not`:                                     `"not" where an expression is wanted`,
-		`text == 'text'`:                                 `"text" where an expression is wanted`,
+		`or`:                                             `found "or", expected an expression`,
+		`'a' == not`:                                     `found "not", expected an expression`,
+		`text == 'text'`:                                 `found "text", expected an expression`,
 	} {
 		got, err := tongue(t).speaker().Test(src)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -160,7 +161,7 @@ func FuzzExpression(f *testing.F) {
 	f.Fuzz(func(t *testing.T, src string) {
 		got, err := tongue(t).speaker().Test(src)
 		if err == nil && got == "" {
-			t.Errorf("%q became nothing", src)
+			t.Errorf("%q: the translation is empty", src)
 		}
 	})
 }

@@ -10,8 +10,8 @@ import (
 	"port67/storage/config"
 )
 
-// elements is every element that is met in the field, with a value that Kea would take: in %s goes the
-// element. The list is that of Kea's manual for DHCPv4, and of the old names.
+// elements holds every element that occurs in practice, with a value that Kea accepts. Each element replaces
+// the %s in its map key. The list follows Kea's DHCPv4 manual, plus the older names.
 var elements = map[string][]string{
 	`{"Dhcp4": {%s}}`: {
 		`"valid-lifetime": 4000`, `"min-valid-lifetime": 3000`, `"max-valid-lifetime": 5000`, `"renew-timer": 1000`,
@@ -84,8 +84,8 @@ var elements = map[string][]string{
 	`{%s, "Dhcp4": {}}`: {`"Logging": {"loggers": []}`, `"Control-agent": {}`, `"Dhcp6": {}`, `"DhcpDdns": {}`},
 }
 
-// TestImport_NothingInSilence: whatever element is met, the report says what became of it, and the rest is a
-// valid configuration.
+// TestImport_NothingInSilence checks that the report covers every element, and that the resulting
+// configuration is valid.
 func TestImport_NothingInSilence(t *testing.T) {
 	for frame, list := range elements {
 		for _, e := range list {
@@ -96,10 +96,10 @@ func TestImport_NothingInSilence(t *testing.T) {
 				return strings.Contains("."+r.Element, "."+key) || r.Verdict == importer.Omitted
 			})
 			if !spoken {
-				t.Errorf("%s: nothing is said of it:\n%s", e, out.Report.Text(importer.Imported, importer.Changed, importer.Omitted))
+				t.Errorf("%s: missing from the report:\n%s", e, out.Report.Text(importer.Imported, importer.Changed, importer.Omitted))
 			}
 			for _, r := range out.Report.Entries {
-				if known := key != "no-such-keyword"; known == strings.Contains(r.Why, "not known to this importer") &&
+				if known := key != "no-such-keyword"; known == strings.Contains(r.Why, "the importer does not know this setting") &&
 					strings.HasSuffix(r.Element, key) {
 					t.Errorf("%s: known %t: %s", e, known, r)
 				}
@@ -111,7 +111,7 @@ func TestImport_NothingInSilence(t *testing.T) {
 	}
 }
 
-// TestImport_TwiceInOneObject: Kea refuses that; the first counts, and the second is told.
+// TestImport_TwiceInOneObject checks that the first of two duplicate keys is used and the second is reported.
 func TestImport_TwiceInOneObject(t *testing.T) {
 	out := load(t, `{"Dhcp4": {"valid-lifetime": 100, "valid-lifetime": 200}}`)
 	if d := out.Config.Lease.Default; d == nil || *d != 100 {
@@ -122,7 +122,8 @@ func TestImport_TwiceInOneObject(t *testing.T) {
 	}
 }
 
-// TestImport_MatchClientID: off is the hardware address alone, for whole links; on is not quite what Kea means.
+// With match-client-id off, whole links match by hardware address. With it on, they use strict matching,
+// which differs slightly from Kea.
 func TestImport_V4_082_MatchClientID(t *testing.T) {
 	const subnets = `"subnet4": [{"subnet": "192.0.2.0/24"%s}], "shared-networks": [{"name": "n"%s,
 		"subnet4": [{"subnet": "198.51.100.0/24"%s}]}]`
@@ -130,7 +131,7 @@ func TestImport_V4_082_MatchClientID(t *testing.T) {
 	for _, tt := range []struct {
 		name                   string
 		global, alone, net, in string
-		want                   [2]config.Match // of the two links
+		want                   [2]config.Match // for the two links
 		left                   int
 	}{
 		{"nowhere", "", "", "", "", [2]config.Match{config.MatchStrict, config.MatchStrict}, 0},

@@ -8,7 +8,8 @@ import (
 	"port67/storage/config"
 )
 
-// guardOf returns the guard of n: client-class of old, or client-classes. nil if there is none.
+// guardOf returns the class restriction of n: client-classes or the older client-class. It returns nil if
+// there is none.
 func guardOf(n *node) *node {
 	for _, key := range []string{"client-class", "client-classes"} {
 		if g := n.get(key); g != nil && (g.text != "" || len(g.items) > 0) {
@@ -18,14 +19,14 @@ func guardOf(n *node) *node {
 	return nil
 }
 
-// isScope says whether a class is a scope of a pair of servers: what the one or the other of them serves.
+// isScope reports whether a class is an HA scope, which holds the clients that one server of a pair serves.
 func (t *translator) isScope(name string) bool {
 	return t.pair && strings.HasPrefix(name, "HA_") && (len(t.scopes) == 0 || slices.Contains(t.scopes, name))
 }
 
-// guard returns our names of the classes that n is for, none if it is for everybody. kept is false if all of
-// them were not imported, or one that it excludes: then n must not be there, for without its guard it would
-// be. l, which may be nil, is told of scopes of a pair.
+// guard returns our names of the classes that n is restricted to, or nil if n is for all clients. kept is
+// false if none of these classes was imported, or if an excluded class was not imported. The caller must then
+// omit n, because n would otherwise be open to other clients. If l is not nil, guard records HA scopes in it.
 func (t *translator) guard(n *node, l *level) (classes []string, kept bool) {
 	g := guardOf(n)
 	if g == nil {
@@ -40,7 +41,7 @@ func (t *translator) guard(n *node, l *level) (classes []string, kept bool) {
 	everybody := false
 	for _, name := range names {
 		if t.isScope(name) && t.classes.ours[name] == "" && t.classes.lost[name] == "" {
-			t.changed(g, "the scope of a pair of servers was dropped: every node serves the whole", "")
+			t.changed(g, "the high-availability scope was dropped: every node serves all clients", "")
 			if l != nil {
 				l.ha = true
 			}
@@ -73,7 +74,7 @@ func (t *translator) guard(n *node, l *level) (classes []string, kept bool) {
 		only, lost = nil, nil
 	}
 	if len(lost) > 0 && len(only) > 0 {
-		t.leftIn(g, g.element, noClass+strings.Join(lost, ", ")+": its clients are kept out")
+		t.leftIn(g, g.element, noClass+strings.Join(lost, ", ")+"; its clients are excluded")
 	}
 	if !g.told {
 		t.taken(g)
@@ -81,11 +82,11 @@ func (t *translator) guard(n *node, l *level) (classes []string, kept bool) {
 	return slices.Concat(only, without), len(only) > 0 || len(lost) == 0
 }
 
-// notPrefix before the name of a class excludes its clients. Kea has no word for that, Translate does.
+// notPrefix before a class name excludes the clients of the class. Only Translate accepts it; Kea does not.
 const notPrefix = "not-"
 
-// excluded returns the class that a guard excludes by that name. Where there are classes of both names, it
-// cannot be known which is meant, and the guard is not kept.
+// excluded returns the class that a name in a guard excludes. If classes exist both with and without the
+// prefix, the name is ambiguous and the guard is not kept.
 func (t *translator) excluded(name string) (string, bool) {
 	class, ok := strings.CutPrefix(name, notPrefix)
 	if !ok || !t.classesFirst {
@@ -105,14 +106,14 @@ func appendOnce[T comparable](list []T, item T) []T {
 	return append(list, item)
 }
 
-// What is said of guards that cannot be kept.
+// Report texts for guards that cannot be kept.
 const (
-	noClass = "of the classes there is here no "
-	noGuard = "without its client classes it would be open to everybody: "
-	doGuard = "define the class by hand, and import this again"
+	noClass = "missing or not imported: class "
+	noGuard = "it would be open to all clients without its class restriction: "
+	doGuard = "define the class by hand, then add this element again"
 )
 
-// shut leaves behind what none of its classes could be kept for.
+// shut omits an element because none of the classes that it is restricted to was imported.
 func (t *translator) shut(n *node) {
 	g := guardOf(n)
 	names := g.text
@@ -122,8 +123,8 @@ func (t *translator) shut(n *node) {
 	t.left(n, noGuard+"class "+names, doGuard)
 }
 
-// beforeHosts returns the guard of a subnet by itself or of a shared network. Kea chooses these before it
-// looks for reservations, so that whom a reservation puts into a class is not in it yet.
+// beforeHosts returns the guard for a standalone subnet or a shared network. Kea selects these before it
+// looks up reservations, so clients that a reservation assigns to a class are not yet members.
 func (t *translator) beforeHosts(classes []string) []string {
 	out := slices.Clone(classes)
 	for i, name := range out {
@@ -141,8 +142,8 @@ func (t *translator) beforeHosts(classes []string) []string {
 	return out
 }
 
-// guardName returns our name of a class that guards something, none if there is no such class here. One that
-// Kea makes by itself gets a definition.
+// guardName returns our name for a class used in a guard, or "" if the class does not exist here. A class
+// that Kea creates automatically gets a definition.
 func (t *translator) guardName(name string, g *node) string {
 	switch {
 	case t.classes.ours[name] != "" && !t.classes.demanded[name]:
@@ -163,12 +164,12 @@ func (t *translator) guardName(name string, g *node) string {
 	}
 	k := &class{at: g, kea: name, name: t.nameClass(name), test: test}
 	t.draft.classes = append(t.draft.classes, k)
-	t.changed(g, "Kea's own class became "+k.name+": "+k.test, "")
+	t.changed(g, "Kea's built-in class was converted to "+k.name+": "+k.test, "")
 	return k.name
 }
 
-// onDemandKeys are what a class has that counts only where it is asked for, and what asks for it; the older
-// word first.
+// onDemandKeys mark a class that applies only where it is required, and demandKeys require such classes. The
+// older keyword comes first.
 var (
 	onDemandKeys = []string{"only-if-required", "only-in-additional-list"}
 	demandKeys   = []string{"require-client-classes", "evaluate-additional-classes"}
@@ -183,13 +184,13 @@ func onDemand(n *node) bool {
 	return false
 }
 
-// demanded takes the settings of a class that counts only where it is asked for. Its options wait for those
-// who do; what else it sets has no place.
+// demanded saves the options of a class that applies only where it is required, for the levels that require
+// it. Settings that cannot be used there are omitted.
 func (t *translator) demanded(n *node, k *class) {
 	t.classes.demanded[k.kea] = true
 	for _, key := range []string{"valid-lifetime", "min-valid-lifetime", "max-valid-lifetime"} {
 		if m := n.get(key); m != nil {
-			t.left(m, "counts nowhere: Kea gives the lease before it looks at classes on demand", "")
+			t.left(m, "has no effect: Kea assigns the lease before it evaluates additional classes", "")
 		}
 	}
 	s := k.settings
@@ -203,24 +204,26 @@ func (t *translator) demanded(n *node, k *class) {
 		k.always = append(k.always, id6(code))
 	}
 	for _, g := range s.guarded {
-		t.left(g.at, "only for some classes, in a class that is for some subnets only", "say it in these")
+		t.left(g.at, "the option is restricted to classes, inside a class that applies only in some subnets",
+			"set the option in these subnets")
 	}
 	if only := firstOf(n, onDemandKeys...); only != nil {
-		t.changed(only, "what it sets is set in the subnets and pools that ask for it, for the class", "")
+		t.changed(only, "the settings of the class were copied to the subnets and pools that require it, "+
+			"restricted to the class", "")
 	}
 }
 
-// demand puts the options of the classes that n asks for into its settings. What Kea would say there without
-// them counts before them: what n itself or the levels around it have.
+// demand adds the options of the classes that n requires to its settings. As in Kea, options set by n or by
+// an enclosing level take precedence.
 func (t *translator) demand(n *node, s *settings, around ...*settings) {
 	for _, name := range slices.Concat(itemsOf(n, demandKeys[0]), itemsOf(n, demandKeys[1])) {
 		i := slices.IndexFunc(t.draft.classes, func(k *class) bool { return k.kea == name.text })
 		switch {
 		case i < 0:
-			t.left(name, "there is no class "+name.text+" here", "")
+			t.left(name, "class "+name.text+" is missing or was not imported", "")
 			continue
 		case !t.draft.classes[i].onDemand:
-			t.taken(name) // It counts for every client anyway.
+			t.taken(name) // The class is evaluated for every client anyway.
 			continue
 		}
 		k := t.draft.classes[i]
@@ -228,7 +231,7 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 			taken := slices.ContainsFunc(append(around, s), func(l *settings) bool { return l.has(o.id()) })
 			if taken {
 				t.remarkOn(name, name.element+", "+o.id().key(),
-					"has a value there, which counts before that of the class")
+					"the option is already set there, and that value takes precedence over the value of the class")
 				continue
 			}
 			o.demand, o.Classes = true, []string{k.name}
@@ -242,12 +245,12 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 			c.Settings = k.boot
 			s.byClass = append(s.byClass, c)
 		}
-		t.changed(name, "what it sets is set here, for the class "+k.name, "")
+		t.changed(name, "the settings of the class were copied to this level, restricted to the class "+k.name, "")
 	}
 }
 
-// yield moves options of classes to the global level where a network, a subnet or a pool says something else:
-// Kea looks at classes behind these, and we before.
+// yield moves an option of a class to the global level if a network, subnet or pool also sets it. In Kea
+// these levels take precedence over classes, whereas here classes take precedence.
 func (t *translator) yield() {
 	d := t.draft
 	var inner []*settings
@@ -271,8 +274,8 @@ func (t *translator) yield() {
 			}
 			g.Classes = []string{k.name}
 			moved = append(moved, g)
-			t.instead(g.at, "stands among the global options, for the class "+k.name+": in Kea what a subnet or "+
-				"pool says counts before what a class says")
+			t.instead(g.at, "moved to the global options, restricted to the class "+k.name+
+				", because in Kea the options of a subnet or pool take precedence over those of a class")
 		}
 		k.settings.drop(moves)
 	}

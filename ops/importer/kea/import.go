@@ -1,16 +1,18 @@
-// Package kea reads what a Kea DHCP server leaves behind: its configuration (JSON with comments and
-// includes) and its leases (memfile CSV), and writes leases back in that form.
+// Package kea reads the configuration of a Kea DHCP server (JSON with comments and includes) and its leases
+// (memfile CSV). It also exports leases in the memfile format.
 //
-// Read this file first. parse.go makes a tree in which every value knows its place, translate.go and its
-// neighbours make a draft of our configuration out of it, links.go says which subnets are on one link,
-// report.go what became of every keyword, prune.go takes out of the draft what our configuration cannot hold.
-// Package expression translates the tests of classes. leases.go has leases, memfile.go their file.
+// Read this file first. parse.go builds a tree in which every value has its source position. translate.go and
+// the related files turn the tree into a draft of our configuration. links.go determines which subnets share
+// a link, report.go reports the result for every keyword, and prune.go removes from the draft whatever our
+// configuration cannot express. Package expression translates the tests of classes. leases.go holds leases,
+// and memfile.go reads and writes the lease file.
 //
-// DHCPv4 and DHCPv6 go the same way. What only DHCPv6 has stands in subnets6.go and options6.go; the first
-// also makes one configuration of both. ddns.go has names in the DNS.
+// DHCPv4 and DHCPv6 use the same code. The parts specific to DHCPv6 are in options6.go and in subnets6.go,
+// which also merges both protocols into one configuration. ddns.go translates DNS updates.
 //
-// Nothing is opened here: files come through a function. What is not understood is never guessed at, and
-// what is guarded by something that was not understood is not opened to everybody.
+// The package opens no files itself; the caller supplies a function for that. It never guesses the meaning of
+// an element. If it cannot translate a class restriction, it does not open the restricted element to all
+// clients.
 //
 // This package is a codec.
 package kea
@@ -26,44 +28,43 @@ import (
 	"port67/storage/option"
 )
 
-// Imported is what was made of a Kea configuration.
+// Imported is the result of importing a Kea configuration.
 type Imported struct {
-	// Config is valid: Validate has nothing to say about it.
+	// Config is valid: Validate finds no problems in it.
 	Config *config.Config
 	Report importer.Report
-	// SubnetIDs are the numbers that Kea's leases name subnets by.
+	// SubnetIDs holds the IDs by which Kea's leases refer to subnets.
 	SubnetIDs map[netip.Prefix]uint32
 	// LeaseFile is the memfile that the configuration names; empty if it names none.
 	LeaseFile string
-	// Reserved is what people call reservations, by address. The configuration has no place for it.
+	// Reserved holds the descriptions of reservations, by address. The configuration file cannot store them.
 	Reserved map[netip.Addr]config.About
 }
 
-// Import reads a Kea configuration (JSON with comments and includes) and returns ours. It does not fail on
-// what it does not know: the report lists every element that was changed or not imported, with its line, so
-// that an operator can decide whether the rest is good enough. The error, a *SyntaxError, is for input that
-// is no Kea configuration at all.
+// Import reads a Kea configuration (JSON with comments and includes) and returns ours. Unknown elements are
+// not an error: the report lists every element that was changed or not imported, with its line, so that the
+// operator can decide whether the result is good enough. Import returns a *SyntaxError if the input is not a
+// Kea configuration at all.
 //
-// name is the file's name for the report, open returns the files that it includes. checks say more than
-// Validate about what is wrong with a configuration, in the same paths: what they object to is not imported,
-// too.
+// name is the file name for the report, and open reads included files. checks find problems in addition to
+// those of Validate, and use the same paths. Elements that they reject are not imported either.
 func Import(name string, src []byte, open Open, checks ...Check) (*Imported, error) {
 	return ImportFrom(Sources{Files: []File{{name, src}}, Open: open}, checks...)
 }
 
-// File is a file with its name for the report.
+// File is the content of a file, with its name for the report.
 type File struct {
 	Name string
 	Text []byte
 }
 
-// Sources is what a configuration is made of.
+// Sources holds the input files of an import.
 type Sources struct {
-	// Files are those of kea-dhcp4 and of kea-dhcp6, or one of them: one configuration has both.
+	// Files holds the configuration of kea-dhcp4, kea-dhcp6 or both, which are merged into one.
 	Files []File
-	// Open returns the files that they include.
+	// Open reads included files.
 	Open Open
-	// ServerDUIDs are the files in which servers of DHCPv6 keep their DUID, ServerDUIDFile.
+	// ServerDUIDs holds the files in which DHCPv6 servers store their DUID (ServerDUIDFile).
 	ServerDUIDs []File
 }
 
@@ -76,7 +77,7 @@ func ImportFrom(from Sources, checks ...Check) (*Imported, error) {
 	return t.end(checks), nil
 }
 
-// translate makes the draft.
+// translate builds the draft.
 func translate(from Sources) (*translator, error) {
 	t := newTranslator()
 	for _, f := range from.ServerDUIDs {
@@ -107,8 +108,8 @@ func translate(from Sources) (*translator, error) {
 				continue
 			}
 			if found = true; *one.to != nil {
-				return nil, &SyntaxError{f.Name, dhcp.line, dhcp.column, one.key + " is in " + (*one.to).dhcp.file +
-					", too: name one file for each protocol"}
+				return nil, &SyntaxError{f.Name, dhcp.line, dhcp.column, one.key + " is also in " + (*one.to).dhcp.file +
+					": pass only one file per protocol"}
 			}
 			*one.to = &source4or6{file, dhcp}
 		}
@@ -117,8 +118,8 @@ func translate(from Sources) (*translator, error) {
 		}
 	}
 	if four == nil && six == nil {
-		return nil, &SyntaxError{from.Files[0].Name, 1, 1, "this is for updates of the DNS: name the file of " +
-			"kea-dhcp4 or kea-dhcp6, too"}
+		return nil, &SyntaxError{from.Files[0].Name, 1, 1,
+			"this file only configures DNS updates: also pass the file of kea-dhcp4 or kea-dhcp6"}
 	}
 	if !four.updates() && !six.updates() {
 		t.say(t.ddns, importer.Imported, noUpdates, "")
@@ -129,16 +130,16 @@ func translate(from Sources) (*translator, error) {
 	return t, nil
 }
 
-// source4or6 is the object of one protocol, and the one around it.
+// source4or6 holds the Dhcp4 or Dhcp6 object and the object that contains it.
 type source4or6 struct{ file, dhcp *node }
 
-// updates says whether Kea writes the names of clients.
+// updates reports whether Kea writes client names to the DNS.
 func (s *source4or6) updates() bool {
 	on := s != nil && s.dhcp.get("dhcp-ddns").get("enable-updates") != nil
 	return on && s.dhcp.get("dhcp-ddns").get("enable-updates").yes
 }
 
-// families translates what there is of both protocols into one draft.
+// families translates the configurations of one or both protocols into one draft.
 func (t *translator) families(four, six *source4or6) {
 	switch {
 	case six == nil:
@@ -154,22 +155,22 @@ func (t *translator) families(four, six *source4or6) {
 	}
 }
 
-// Translate does the same for the configuration of another server that was said in Kea's words: v is what
-// Dhcp4 holds. What a class says counts there before what a subnet or a pool says, and not-NAME in
-// client-class or client-classes excludes the clients of NAME.
+// Translate is like Import for another server's configuration that was converted to Kea's format; v is the
+// content of Dhcp4. Unlike in Kea, the settings of a class take precedence over those of a subnet or pool,
+// and not-NAME in client-class or client-classes excludes the clients of NAME.
 func Translate(v *importer.Value, checks ...Check) *Imported {
 	return TranslateBoth(Said{DHCPv4: v}, checks...)
 }
 
-// Said is the configuration of another server in Kea's words.
+// Said is another server's configuration, converted to Kea's format.
 type Said struct {
-	// DHCPv4 is what Dhcp4 holds, DHCPv6 what Dhcp6 does; nil if the server does not speak that protocol.
+	// DHCPv4 and DHCPv6 are the contents of Dhcp4 and Dhcp6; nil if the server does not serve that protocol.
 	DHCPv4, DHCPv6 *importer.Value
-	// ServerDUIDs are those by which clients of DHCPv6 know the server.
+	// ServerDUIDs holds the DUIDs by which DHCPv6 clients know the server.
 	ServerDUIDs [][]byte
 }
 
-// TranslateBoth is Translate for a server that speaks both protocols, or DHCPv6 alone.
+// TranslateBoth is Translate for a server that serves both protocols, or only DHCPv6.
 func TranslateBoth(said Said, checks ...Check) *Imported {
 	t := newTranslator()
 	t.classesFirst, t.limited, t.duids = true, true, said.ServerDUIDs
@@ -188,7 +189,7 @@ func TranslateBoth(said Said, checks ...Check) *Imported {
 	return t.end(checks)
 }
 
-// nodeOf returns v as a part of the tree; both have the same forms.
+// nodeOf converts v to a node of the tree. Form and form have the same values.
 func nodeOf(v *importer.Value, parent *node) *node {
 	n := &node{
 		form: form(v.Form), text: v.Text, yes: v.Text == "true", parent: parent,
@@ -204,7 +205,7 @@ func nodeOf(v *importer.Value, parent *node) *node {
 	return n
 }
 
-// end takes out of the draft what our configuration cannot hold, and makes the report.
+// end removes from the draft whatever our configuration cannot express, and builds the report.
 func (t *translator) end(checks []Check) *Imported {
 	t.checks = checks
 	t.unusedZones()
@@ -220,27 +221,27 @@ func (t *translator) end(checks []Check) *Imported {
 	return t.out
 }
 
-// Check returns what is wrong with a configuration.
+// Check returns the problems of a configuration.
 type Check func(*config.Config) []config.Problem
 
-// oddities tells what Kea would have refused, and which included files were somewhere else.
+// oddities reports duplicate keys, which Kea would reject, and included files found at another path.
 func (t *translator) oddities(read *parsed) {
 	for _, n := range read.twice {
 		t.number(n)
-		t.left(n, "stands twice in one object, and Kea would refuse that; the first was read", "remove one of them")
+		t.left(n, "duplicate key, which Kea would reject; the first value was used", "remove one of the keys")
 	}
 	for _, n := range read.elsewhere {
 		t.number(n)
-		t.changed(n, "there is no such file here: read from "+n.text, "")
+		t.changed(n, "the file does not exist at this path, so it was read from "+n.text, "")
 	}
 }
 
-// hasDHCP says whether n holds the configuration of a DHCP server.
+// hasDHCP reports whether n holds the configuration of a DHCP server.
 func hasDHCP(n *node) bool { return n.get("Dhcp4") != nil || n.get("Dhcp6") != nil }
 
-// configOf returns the object that holds Dhcp4 or Dhcp6, and the path to it. A file is that, or what Kea
-// answered to config-get, which its control agent puts into a list; what stands beside the configuration
-// there needs nothing.
+// configOf returns the object that holds Dhcp4 or Dhcp6, and the path to it. The root is either that object
+// or Kea's response to config-get, which the control agent wraps in a list. The other members of a response
+// are ignored.
 func configOf(root *node) (*node, string) {
 	answer := root
 	if root.form == isList {
@@ -263,63 +264,65 @@ func configOf(root *node) (*node, string) {
 	return file, file.element + "."
 }
 
-// noDHCP says why a file without Dhcp4 and Dhcp6 is none of ours.
+// noDHCP returns the error for a file that has neither Dhcp4 nor Dhcp6.
 func noDHCP(name string, root *node) *SyntaxError {
 	e := &SyntaxError{File: name, Line: root.line, Column: root.column}
 	switch {
 	case root.get("result") != nil:
-		e.Text = "an answer of Kea without a configuration (" + textOf(root, "text") + "): save that to config-get"
+		e.Text = "this Kea response contains no configuration (" + textOf(root,
+			"text") + "): save the response to config-get instead"
 	case root.form != isObject:
-		e.Text = "begins with " + root.form.String() + ": a Kea configuration is an object, {\"Dhcp4\": {…}}"
+		e.Text = "the file begins with " + root.form.String() +
+			", but a Kea configuration is an object: {\"Dhcp4\": {…}}"
 	case root.get("Control-agent") != nil || root.get("DhcpDdns") != nil || root.get("Netconf") != nil:
-		e.Text = "a configuration of another of Kea's daemons: name the file of kea-dhcp4 or kea-dhcp6"
+		e.Text = "this file configures another Kea daemon: pass the file of kea-dhcp4 or kea-dhcp6"
 	default:
-		e.Text = "neither Dhcp4 nor Dhcp6 in it: name the file that kea-dhcp4 or kea-dhcp6 is started with, " +
-			"usually /etc/kea/kea-dhcp4.conf"
+		e.Text = "the file contains neither Dhcp4 nor Dhcp6: pass the file that kea-dhcp4 or kea-dhcp6 is " +
+			"started with, usually /etc/kea/kea-dhcp4.conf"
 	}
 	return e
 }
 
-// translator makes a draft of our configuration out of the tree of Kea's, and remarks on every node.
+// translator builds a draft of our configuration from Kea's tree, and records a result for every node.
 type translator struct {
 	*ledger
 	out    *Imported
 	draft  *draft
 	checks []Check
 
-	ipv6        bool            // this is about Dhcp6
-	six         *translator     // of Dhcp6 beside Dhcp4; nil if there is none
-	named       map[string]bool // names of classes that Dhcp4 has
-	others      []promise       // what reservations promised that is nobody's here
-	roots       []*node         // of the files
-	written     bool            // by Kea itself: then it has all defaults spelled out, which say nothing
+	ipv6        bool            // the translator handles Dhcp6
+	six         *translator     // the translator for Dhcp6 if there is also Dhcp4; otherwise nil
+	named       map[string]bool // class names used by Dhcp4
+	others      []promise       // addresses and prefixes of omitted reservations
+	roots       []*node         // the root of each file
+	written     bool            // Kea wrote the file itself, with all defaults filled in
 	definitions *option.Definitions
 	forms       []defined // the options that the file defines
-	local       []defined // those that the class in hand defines for itself
+	local       []defined // the options that the current class defines for itself
 	classes     classNames
 	globals     []*node // global reservations
 	ddns        *node   // the configuration of kea-dhcp-ddns; nil if there is none
-	flex        *flexID // nil without the hook, or if its expression cannot be said
-	suffix      string  // what stands behind host names, global
-	// noLastOctets is what has addresses that end in .0 or .255 given to nobody, nil if nothing does.
+	flex        *flexID // nil without the hook, or if its expression cannot be translated
+	suffix      string  // the global suffix of host names
+	// noLastOctets is the setting that excludes addresses ending in .0 or .255; nil if it is not set.
 	noLastOctets *node
-	rolled       []*node  // classes that reservations put their clients into
-	hooked       bool     // there are hook libraries, which may put clients into classes
+	rolled       []*node  // class names in the client-classes of reservations
+	hooked       bool     // hook libraries are loaded, which may assign clients to classes
 	pings        bool     // the ping check hook is loaded
-	noUpdates    bool     // the file says that Kea updates no names in the DNS
-	pair         bool     // the servers are a pair, or more
-	limited      bool     // the hook library for limits is there
-	scopes       []string // of the pair: HA_ and the name of a server; none where the file does not say
-	// classesFirst says that a class counts before a subnet, as here, and not behind it, as in Kea.
+	noUpdates    bool     // the file disables DNS updates
+	pair         bool     // the server is part of an HA pair or group
+	limited      bool     // the limits hook is loaded
+	scopes       []string // the HA scopes: HA_ plus a server name; empty if the file names none
+	// classesFirst is set if classes take precedence over subnets, as they do here but not in Kea.
 	classesFirst bool
 }
 
-// ledger is what is said of the nodes of all files.
+// ledger collects the remarks about the nodes of all files.
 type ledger struct {
 	remarks []remark
-	order   map[*node]int // the place of a node in the order of reading
-	duids   [][]byte      // of servers of DHCPv6, from files of their own
-	around  []string      // the paths of what holds Dhcp4 and Dhcp6, which the report leaves out
+	order   map[*node]int // the position of each node in reading order
+	duids   [][]byte      // DHCPv6 server DUIDs, read from separate files
+	around  []string      // path prefixes before Dhcp4 and Dhcp6, which the report omits
 }
 
 func newTranslator() *translator {
@@ -329,7 +332,7 @@ func newTranslator() *translator {
 	}
 }
 
-// number gives the nodes their order.
+// number records the reading order of n and its descendants.
 func (t *translator) number(n *node) {
 	t.order[n] = len(t.order)
 	for _, m := range n.members {
@@ -340,7 +343,7 @@ func (t *translator) number(n *node) {
 	}
 }
 
-// text returns the text of a member. Another form is not imported.
+// text returns the value of a string member. A member of another type is reported as not imported.
 func (t *translator) text(obj *node, key string) (string, *node) {
 	n := obj.get(key)
 	if n == nil || n.told {
@@ -353,7 +356,7 @@ func (t *translator) text(obj *node, key string) (string, *node) {
 	return n.text, n
 }
 
-// bool returns a truth, nil if it is not there.
+// bool returns the value of a boolean member, or nil if it is missing.
 func (t *translator) bool(obj *node, key string) (*bool, *node) {
 	n := obj.get(key)
 	if n == nil || n.told {
@@ -366,7 +369,7 @@ func (t *translator) bool(obj *node, key string) (*bool, *node) {
 	return &n.yes, n
 }
 
-// uint returns a number of 32 bits, nil if it is not there.
+// uint returns the value of a 32-bit unsigned member, or nil if it is missing.
 func (t *translator) uint(obj *node, key string) (*uint32, *node) {
 	n := obj.get(key)
 	if n == nil || n.told {
@@ -374,7 +377,7 @@ func (t *translator) uint(obj *node, key string) (*uint32, *node) {
 	}
 	v, ok := parseUint(n.text, 32)
 	if n.form != isNumber || !ok {
-		t.wrongForm(n, "a whole number of 32 bits")
+		t.wrongForm(n, "an unsigned 32-bit integer")
 		return nil, nil
 	}
 	u := uint32(v)
@@ -407,7 +410,7 @@ func (t *translator) objects(obj *node, key string) []*node {
 	return out
 }
 
-// words returns the texts of a list.
+// words returns the strings in a list.
 func (t *translator) words(n *node) []string {
 	var out []string
 	for _, i := range n.items {
@@ -421,19 +424,20 @@ func (t *translator) words(n *node) []string {
 }
 
 func (t *translator) wrongForm(n *node, want string) {
-	t.left(n, fmt.Sprintf("is %s where Kea wants %s", n.form, want), "correct it; Kea would refuse it, too")
+	t.left(n, fmt.Sprintf("the value is %s, but must be %s", n.form, want),
+		"correct the value; Kea would also reject it")
 }
 
-// ServerDUIDFile is where kea-dhcp6 keeps its DUID, in its data folder.
+// ServerDUIDFile is the file in which kea-dhcp6 stores its DUID, in its data folder.
 const ServerDUIDFile = "kea-dhcp6-serverid"
 
-// serverDUID reads that file. Clients that renew name the server by its DUID.
+// serverDUID parses a ServerDUIDFile. Renewing clients identify the server by its DUID.
 func serverDUID(f File) ([]byte, error) {
 	text := strings.TrimSpace(string(f.Text))
 	duid, err := colonHex(text, 130)
 	if err != nil || len(duid) < 3 {
-		return nil, &SyntaxError{f.Name, 1, 1, fmt.Sprintf("%.40q is no DUID in hex: name the file %s in the data "+
-			"folder of kea-dhcp6", text, ServerDUIDFile)}
+		return nil, &SyntaxError{f.Name, 1, 1, fmt.Sprintf("%.40q is not a DUID in hex: pass the file %s from "+
+			"the data folder of kea-dhcp6", text, ServerDUIDFile)}
 	}
 	return duid, nil
 }

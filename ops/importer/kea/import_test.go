@@ -20,9 +20,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the expectations in the archives")
 
-// TestImport plays the archives of testdata: a Kea configuration with the files that it includes, perhaps one
-// of kea-dhcp6 beside it (kea6.conf) or of kea-dhcp-ddns (ddns.conf), with the DUID of its server (serverid), what it becomes (dhcp.yaml), and
-// what the report says (report).
+// TestImport runs the archives in testdata. Each has a Kea configuration with its included files, optionally
+// files for kea-dhcp6 (kea6.conf), kea-dhcp-ddns (ddns.conf) and the server DUID (serverid), and the expected
+// configuration (dhcp.yaml) and report (report).
 func TestImport(t *testing.T) {
 	names, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(names) == 0 {
@@ -65,7 +65,7 @@ func TestImport(t *testing.T) {
 	}
 }
 
-// checkArchive compares what came out with the files of an archive, or rewrites them.
+// checkArchive compares the results with the files of an archive, or updates the files.
 func checkArchive(t *testing.T, name string, a *txtar.Archive, got map[string]string) {
 	t.Helper()
 	changed := false
@@ -102,7 +102,7 @@ func from(files map[string][]byte) kea.Open {
 	}
 }
 
-// load imports a text that is a configuration.
+// load imports a configuration from a string, and checks that the result is valid.
 func load(t *testing.T, src string) *kea.Imported {
 	t.Helper()
 	out, err := kea.Import("kea.conf", []byte(src), from(nil))
@@ -126,27 +126,27 @@ func find(r *importer.Report, element string) []importer.Entry {
 	return out
 }
 
-// TestImport_NoConfiguration: input that is no Kea configuration is refused, with place and remedy.
+// TestImport_NoConfiguration checks that invalid input is refused, with a position and a remedy.
 func TestImport_NoConfiguration(t *testing.T) {
 	deep := strings.Repeat(`{"a":`, 70)
 	for src, want := range map[string]string{
-		``:                             `kea.conf:1:1: nothing where a value is wanted`,
-		`[1]`:                          `kea.conf:1:1: begins with a list`,
-		`{"Control-agent": {}}`:        `another of Kea's daemons`,
-		`{"a": 1}`:                     `neither Dhcp4 nor Dhcp6 in it`,
-		"{\n  \"Dhcp4\" {}}":           `kea.conf:2:11: '{' where a colon is wanted`,
-		`{"Dhcp4": {}`:                 `the file ends before '}' of line 1 is closed`,
-		`{"Dhcp4": {} "x": 1}`:         `is the comma missing in the line before?`,
-		`{"Dhcp4": {}} {}`:             `behind the end`,
-		`{"Dhcp4": {"a": yes}}`:        `"yes": neither text`,
-		`{"Dhcp4": {"a": "\q"}}`:       `an escape that JSON does not have`,
-		"{\"Dhcp4\": {\"a\": \"b\n}":   `close the quotes in the same line`,
+		``:                             `kea.conf:1:1: expected a value, found the end of the file`,
+		`[1]`:                          `kea.conf:1:1: the file begins with a list`,
+		`{"Control-agent": {}}`:        `another Kea daemon`,
+		`{"a": 1}`:                     `contains neither Dhcp4 nor Dhcp6`,
+		"{\n  \"Dhcp4\" {}}":           `kea.conf:2:11: found '{', expected a colon`,
+		`{"Dhcp4": {}`:                 `the file ends without the '}' that closes line 1`,
+		`{"Dhcp4": {} "x": 1}`:         `is a comma missing on the previous line?`,
+		`{"Dhcp4": {}} {}`:             `after the end`,
+		`{"Dhcp4": {"a": yes}}`:        `"yes" is not a string`,
+		`{"Dhcp4": {"a": "\q"}}`:       `invalid escape in a string`,
+		"{\"Dhcp4\": {\"a\": \"b\n}":   `close the quotes on the same line`,
 		`{/* "Dhcp4": {}}`:             `close it with */`,
-		`{"Dhcp4": <?include "x"?>}`:   `include "x": no such file; looked for as x: copy the file`,
-		`{"Dhcp4": <?embed "x"?>}`:     `no include`,
+		`{"Dhcp4": <?include "x"?>}`:   `include "x": no such file; tried x: copy the file`,
+		`{"Dhcp4": <?embed "x"?>}`:     `invalid include`,
 		deep:                           `nested more than 64 levels deep`,
 		"{\n  \"a\": \"B\xfcro\"}":     `kea.conf:2:10: octet 0xfc is no UTF-8 (ü in Latin-1): save the file as UTF-8`,
-		`[{"result": 1, "text": "x"}]`: `an answer of Kea without a configuration (x): save that to config-get`,
+		`[{"result": 1, "text": "x"}]`: `this Kea response contains no configuration (x): save the response to config-get`,
 	} {
 		_, err := kea.Import("kea.conf", []byte(src), from(nil))
 		var syntax *kea.SyntaxError
@@ -156,7 +156,8 @@ func TestImport_NoConfiguration(t *testing.T) {
 	}
 }
 
-// TestImport_Checks: what a check beyond Validate objects to is not imported like anything else.
+// TestImport_Checks checks that elements rejected by an additional Check are omitted, like those that
+// Validate rejects.
 func TestImport_Checks(t *testing.T) {
 	noSecond := func(c *config.Config) []config.Problem {
 		if len(c.Subnets) < 2 {
@@ -174,13 +175,13 @@ func TestImport_Checks(t *testing.T) {
 	}
 }
 
-// TestImport_IncludesThatIncludeThemselves: cycles end, and so do chains.
+// TestImport_IncludesThatIncludeThemselves checks that include cycles and long include chains are refused.
 func TestImport_IncludesThatIncludeThemselves(t *testing.T) {
 	chain := map[string][]byte{"a": []byte(`<?include "b"?>`), "b": []byte(`<?include "a"?>`)}
 	for i := range 20 {
 		chain[fmt.Sprint(i)] = []byte(fmt.Sprintf(`<?include "%d"?>`, i+1))
 	}
-	for first, want := range map[string]string{"a": "includes itself", "0": "more than 10 files deep"} {
+	for first, want := range map[string]string{"a": "includes itself", "0": "more than 10 levels deep"} {
 		_, err := kea.Import("kea.conf", []byte(`{"Dhcp4": <?include "`+first+`"?>}`), from(chain))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", first, err, want)
@@ -215,7 +216,7 @@ func FuzzImport(f *testing.F) {
 	})
 }
 
-// TestImport_Hooks: what a hook library does and we do in another place is told with that place.
+// TestImport_Hooks checks that the report names the replacement for a hook library.
 func TestImport_Hooks(t *testing.T) {
 	for library, want := range map[string]string{
 		"legal_log": "lease-log: {folder: ", "rbac": "dhcpctl user add ", "run_script": "dhcpctl events",
@@ -227,7 +228,8 @@ func TestImport_Hooks(t *testing.T) {
 	}
 }
 
-// TestImport_PingCheck: the hook becomes probing by ICMP, globally and for subnets that say otherwise.
+// TestImport_PingCheck checks that the hook is converted to ICMP probes, globally and in subnets that
+// override it.
 func TestImport_PingCheck(t *testing.T) {
 	out := load(t, `{"Dhcp4": {"hooks-libraries": [{"library": "/x/libdhcp_ping_check.so", "parameters": {
 		"min-ping-requests": 2, "reply-timeout": 900, "ping-cltt-secs": 60, "ping-channel-threads": 0}}],
@@ -246,14 +248,14 @@ func TestImport_PingCheck(t *testing.T) {
 		t.Errorf("the second subnet: %+v", p)
 	}
 	text := out.Report.Text(importer.Imported, importer.Changed, importer.Omitted)
-	for _, want := range []string{"became probe", "one request is sent", "became 500 ms", "user-context.floor: not imported"} {
+	for _, want := range []string{"converted to probe", "only one echo request is sent", "changed to 500 ms", "user-context.floor: not imported"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report does not say %q:\n%s", want, text)
 		}
 	}
 }
 
-// TestImport_ManyFaults: what is wrong in many places goes in few rounds, and alone.
+// TestImport_ManyFaults checks that many invalid options are removed without losing their subnet or its pool.
 func TestImport_ManyFaults(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(`{"Dhcp4": {"client-classes": [`)
@@ -271,7 +273,7 @@ func TestImport_ManyFaults(t *testing.T) {
 	}
 }
 
-// TestImport_TooMany: of more subnets than can be, those come over that can.
+// TestImport_TooMany checks that subnets are imported up to the limit.
 func TestImport_TooMany(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(`{"Dhcp4": {"subnet4": [`)
@@ -284,7 +286,7 @@ func TestImport_TooMany(t *testing.T) {
 	}
 }
 
-// TestImport_Comments: what people said of a thing stands behind it.
+// TestImport_Comments checks that comments are appended to the corresponding lines.
 func TestImport_Comments(t *testing.T) {
 	out := load(t, `{"Dhcp4": {"subnet4": [{"subnet": "10.67.0.0/24", "comment": "floor 3",
 		"pools": [{"pool": "10.67.0.10-10.67.0.19", "user-context": {"comment": "guests", "vlan": 7}}],
@@ -304,8 +306,8 @@ func TestImport_Comments(t *testing.T) {
 	}
 }
 
-// A class that no reservation names has nobody in it, and "not" of it is everybody; unless a hook library might put
-// clients into it.
+// A class without a test that no reservation assigns has no members, so its negation matches all clients.
+// This does not hold if a hook library might assign clients to the class.
 func TestClasses_NobodyIsIn(t *testing.T) {
 	const rest = `"client-classes": [{"name": "a"}, {"name": "b", "test": "not member('a')"}],
 		"subnet4": [{"id": 1, "subnet": "10.67.0.0/16", "pools": [{"pool": "10.67.1.0/24", "client-class": "b"}]}]}}`
@@ -318,7 +320,7 @@ func TestClasses_NobodyIsIn(t *testing.T) {
 	}
 }
 
-// A number that Kea does not take, because another subnet has it, is not written down. 0 stands for none.
+// A duplicate subnet ID, which Kea would reject, is not imported. 0 means no ID.
 func TestImport_SubnetIDs(t *testing.T) {
 	const file = `{"Dhcp4": {"subnet4": [{"id": 5, "subnet": "10.67.0.0/24"}, {"id": 5, "subnet": "10.67.1.0/24"},
 		{"id": 0, "subnet": "10.67.2.0/24"}, {"subnet": "10.67.3.0/24"}]}}`
@@ -331,7 +333,7 @@ func TestImport_SubnetIDs(t *testing.T) {
 			t.Errorf("subnet %d: got %d, want %d", i, got, want)
 		}
 	}
-	if said := fmt.Sprint(in.Report.Entries); !strings.Contains(said, "5 is the number of another subnet, too") {
-		t.Errorf("got %s, want that the second 5 is left out", said)
+	if said := fmt.Sprint(in.Report.Entries); !strings.Contains(said, "another subnet also has the ID 5") {
+		t.Errorf("got %s, want the second ID 5 to be omitted", said)
 	}
 }

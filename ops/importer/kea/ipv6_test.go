@@ -16,7 +16,8 @@ import (
 const leaseHeader6 = "address,duid,valid_lifetime,expire,subnet_id,pref_lifetime,lease_type,iaid,prefix_len," +
 	"fqdn_fwd,fqdn_rev,hostname,hwaddr,state,user_context,hwtype,hwaddr_source,pool_id"
 
-// TestLeases6_Columns: older releases have fewer columns, and an IA is known by its kind, number and DUID.
+// TestLeases6_Columns checks files of older releases with fewer columns, and that an IA is identified by its
+// type, IAID and DUID.
 func TestLeases6_Columns(t *testing.T) {
 	duid := []byte{0, 3, 0, 1, 2, 0x67, 0, 0, 0, 1}
 	const text = "00:03:00:01:02:67:00:00:00:01"
@@ -46,14 +47,14 @@ func TestLeases6_Columns(t *testing.T) {
 	}
 }
 
-// TestLeases6_NotImported: what this release does not have is told with its reason.
+// TestLeases6_NotImported checks that unsupported or invalid leases are reported with a reason.
 func TestLeases6_NotImported(t *testing.T) {
 	for row, want := range map[string]string{
 		"2001:db8::5,00:01:02,3600,1700003600,1,0,1,7,128,0,0,,,0,,1,2,0": "IA_TA",
 		"2001:db8::5,00:01:02,3600,1700003600,1,0,0,7,128,0,0,,,4,,1,2,0": "registered it",
-		"2001:db8::5,00:01:02,3600,1700003600,1,0,2,7,56,0,0,,,0,,1,2,0":  "no prefix that can be delegated",
-		"2001:db8::5,00:00:00,3600,1700003600,1,0,0,7,128,0,0,,,0,,1,2,0": "nobody's lease",
-		"10.67.0.5,00:01:02,3600,1700003600,1,0,0,7,128,0,0,,,0,,1,2,0":   "is no IPv6 address",
+		"2001:db8::5,00:01:02,3600,1700003600,1,0,2,7,56,0,0,,,0,,1,2,0":  "is not a prefix that can be delegated",
+		"2001:db8::5,00:00:00,3600,1700003600,1,0,0,7,128,0,0,,,0,,1,2,0": "has no client identifier, DUID or hardware address",
+		"10.67.0.5,00:01:02,3600,1700003600,1,0,0,7,128,0,0,,,0,,1,2,0":   "is not an IPv6 address",
 	} {
 		got := readAll(t, leaseHeader6+"\n"+row+"\n")
 		if text := got.Report.Text(importer.Omitted); len(got.All()) != 0 || !strings.Contains(text, want) {
@@ -62,7 +63,8 @@ func TestLeases6_NotImported(t *testing.T) {
 	}
 }
 
-// TestLeases6_RelayAgents: what the agent next to the client says counts, in the form of option 82.
+// TestLeases6_RelayAgents checks that the options of the relay agent closest to the client are converted to
+// option 82.
 func TestLeases6_RelayAgents(t *testing.T) {
 	got := readAll(t, leaseHeader6+"\n2001:db8::5,00:01:02,3600,1700003600,1,0,0,7,128,0,0,,,0,"+
 		`{ "ISC": { "relay-info": [ { "hop": 1&#x2c "options": "0x00120001AA" }&#x2c `+
@@ -72,8 +74,8 @@ func TestLeases6_RelayAgents(t *testing.T) {
 	}
 }
 
-// TestImport6_PoolsOfPrefixes: no prefix is open to everybody that one reservation alone had, and none takes the
-// addresses of a link.
+// TestImport6_PoolsOfPrefixes checks that a reserved prefix does not become open to all clients, and that no
+// delegated prefix contains the addresses of a link.
 func TestImport6_PoolsOfPrefixes(t *testing.T) {
 	for name, c := range map[string]struct {
 		subnet string
@@ -105,7 +107,7 @@ func TestImport6_PoolsOfPrefixes(t *testing.T) {
 	}
 }
 
-// TestImport6_ServerDUID: a file that is none is refused, with the name of the right one.
+// TestImport6_ServerDUID checks that an invalid file is refused, and that the error names the right file.
 func TestImport6_ServerDUID(t *testing.T) {
 	_, err := kea.ImportFrom(kea.Sources{ServerDUIDs: []kea.File{{Name: "x", Text: []byte("{}")}}})
 	if err == nil || !strings.Contains(err.Error(), kea.ServerDUIDFile) {
@@ -113,7 +115,7 @@ func TestImport6_ServerDUID(t *testing.T) {
 	}
 }
 
-// TestClasses_OfReservations6: clients of DHCPv6 are known by the DUID that they show.
+// TestClasses_OfReservations6 checks that DHCPv6 clients are matched by their DUID.
 func TestClasses_OfReservations6(t *testing.T) {
 	out := load(t, `{"Dhcp6": {"client-classes": [{"name": "routers"}], "subnet6": [{"subnet": "2001:db8::/64",
 		"pools": [{"pool": "2001:db8::/64", "client-class": "routers"}],
@@ -123,7 +125,7 @@ func TestClasses_OfReservations6(t *testing.T) {
 	}
 }
 
-// TestImport6_CableModems: Kea knows the options of cable modems in two spaces, and sends those of one.
+// TestImport6_CableModems checks both of Kea's spaces for cable modem options, of which Kea sends only one.
 func TestImport6_CableModems(t *testing.T) {
 	const text = `{"Dhcp6": {"option-data": [{"space": %q, "name": "device-type", "data": "ECM"}],
 		"subnet6": [{"subnet": "2001:db8:1::/64"}]}}`

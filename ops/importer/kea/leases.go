@@ -11,16 +11,16 @@ import (
 	"port67/storage/lease"
 )
 
-// infinite is a lifetime without end in the file.
+// infinite is the value of an infinite lifetime in the file.
 const infinite = math.MaxUint32
 
-// The states of a lease in the file. Reclaimed (2) and released ones are remembered for their clients.
+// The states of a lease in the file. Reclaimed and released leases are remembered for their clients.
 const (
 	stateAssigned  = 0
 	stateDeclined  = 1
 	stateReclaimed = 2
 	stateReleased  = 3
-	// stateRegistered is an address that its client made itself (RFC 9686).
+	// stateRegistered marks an address that the client generated itself (RFC 9686).
 	stateRegistered = 4
 )
 
@@ -29,22 +29,21 @@ type Lease struct {
 	Addr      netip.Addr
 	CHAddr    []byte
 	ClientID  []byte // option 61, type octet included
-	DUID      []byte // of DHCPv6
+	DUID      []byte // DHCPv6 only
 	IAID      uint32
 	Bits      uint8  // the length of a delegated prefix that begins at Addr; 0 for an address
-	Lifetime  uint32 // seconds; 4294967295 is without end
+	Lifetime  uint32 // seconds; 4294967295 means infinite
 	Expire    int64  // seconds since 1970
 	SubnetID  uint32
 	Hostname  string
 	Declined  bool
-	Ended     bool   // it was released, or its end was seen: nobody uses it, whatever Expire says
+	Ended     bool   // the lease was released or reclaimed, so it is unused whatever Expire says
 	RelayInfo []byte // option 82
 	File      string
 	Line      int
 }
 
-// Key returns who the client is for us, as in lease.Lease. It is empty for a declined address without a
-// client.
+// Key returns the client's identity, as in lease.Lease. It is empty for a declined address without a client.
 func (l *Lease) Key() lease.Key {
 	switch {
 	case l.Addr.Is6() && len(l.DUID) == 0:
@@ -69,7 +68,7 @@ type unit struct {
 
 func (l *Lease) unit() unit { return unit{l.Addr, l.Bits} }
 
-// Unit returns the address, or the prefix as in 2001:db8:1000:ab00::/56.
+// Unit returns the address, or the prefix in the form 2001:db8:1000:ab00::/56.
 func (l *Lease) Unit() string {
 	if l.Bits > 0 {
 		return netip.PrefixFrom(l.Addr, int(l.Bits)).String()
@@ -77,13 +76,13 @@ func (l *Lease) Unit() string {
 	return l.Addr.String()
 }
 
-// Heard returns when the client was last told, in seconds since 1970.
+// Heard returns when the client was last served, in seconds since 1970.
 func (l *Lease) Heard() int64 { return l.Expire - int64(l.Lifetime) }
 
-// Endless says whether l has no end.
+// Endless reports whether l is infinite.
 func (l *Lease) Endless() bool { return l.Lifetime == infinite }
 
-// Left returns what is left of l at now, seconds since 1970: 0 if it has ended.
+// Left returns the remaining time of l at now (seconds since 1970), or 0 if l has expired.
 func (l *Lease) Left(now int64) lease.Seconds {
 	if l.Lifetime == infinite {
 		return lease.Infinite
@@ -91,13 +90,13 @@ func (l *Lease) Left(now int64) lease.Seconds {
 	return lease.Seconds(min(max(l.Expire-now, 0), infinite-1))
 }
 
-// Age returns how long ago the client was last told.
+// Age returns the time since the client was last served.
 func (l *Lease) Age(now int64) lease.Seconds {
 	return lease.Seconds(min(max(now-l.Heard(), 0), infinite-1))
 }
 
-// LeaseFiles returns the files that hold the leases of a memfile, in the order in which they are read: what
-// its cleaner (LFC) not imported comes first.
+// LeaseFiles returns the files of a memfile in reading order. The files left by the lease file cleanup (LFC)
+// come first.
 func LeaseFiles(name string, exists func(string) bool) []string {
 	var out []string
 	for _, group := range [][]string{{name + ".completed"}, {name + ".2", name + ".1"}} {
@@ -116,19 +115,19 @@ func LeaseFiles(name string, exists func(string) bool) []string {
 	return out
 }
 
-// Leases is what the files of a memfile say, the last row of an address alone.
+// Leases holds the content of a memfile's files. Only the last row of each address is kept.
 type Leases struct {
 	Report importer.Report
 	byAddr map[unit]Lease
-	first  map[unit]Lease // those of the other server of a pair, which was read before
-	now    int64          // at which it counts whether they live
+	first  map[unit]Lease // the leases of the other server of a pair, which were read earlier
+	now    int64          // the time at which leases are checked for expiry
 	rows   int
 	dns    int
 }
 
-// Another says that what is read or added from here on is of the other server of a pair. Of two leases of an
-// address the one that has not ended at now, seconds since 1970, counts, and of two alike the one whose
-// client was told later, whichever server is read first.
+// Another declares that the following leases come from the other server of a pair. If both servers have a
+// lease for an address, the lease that is active at now (seconds since 1970) wins. If both or neither are
+// active, the lease whose client was served last wins, whichever server is read first.
 func (s *Leases) Another(now int64) { s.first, s.byAddr, s.now = s.merged(), nil, now }
 
 // merged returns the leases of all servers.
@@ -137,7 +136,7 @@ func (s *Leases) merged() map[unit]Lease {
 		return s.byAddr
 	}
 	out := maps.Clone(s.first)
-	for a, l := range s.byAddr { //tidy:sorted each by itself
+	for a, l := range s.byAddr { //tidy:sorted the iterations are independent
 		other, both := s.first[a]
 		living, otherLives := !l.Ended && l.Left(s.now) > 0, !other.Ended && other.Left(s.now) > 0
 		if !both || living && !otherLives || living == otherLives && l.Heard() >= other.Heard() {
@@ -147,7 +146,7 @@ func (s *Leases) merged() map[unit]Lease {
 	return out
 }
 
-// Add adds a lease of another server. It overrules what was added or read of its address before.
+// Add adds a lease from a server other than Kea. It replaces any earlier lease for the same address.
 func (s *Leases) Add(l Lease) {
 	if s.byAddr == nil {
 		s.byAddr = make(map[unit]Lease)
@@ -155,10 +154,10 @@ func (s *Leases) Add(l Lease) {
 	s.byAddr[l.unit()] = l
 }
 
-// Leave reports a lease that cannot be taken over.
+// Leave reports a lease that cannot be imported.
 func (s *Leases) Leave(l Lease, why error) {
 	s.say(&l, importer.Omitted, why.Error(),
-		"its client may be using the address: exclude it until that is known")
+		"a client may still be using the address: exclude the address until you know that it is free")
 }
 
 func (s *Leases) say(l *Lease, v importer.Verdict, why, todo string) {
@@ -184,17 +183,17 @@ func (s *Leases) All() []Lease {
 	return out
 }
 
-// Rows returns how many rows were read.
+// Rows returns the number of rows read.
 func (s *Leases) Rows() int { return s.rows }
 
-// InDNS returns how many rows say that Kea put a name into the DNS.
+// InDNS returns the number of rows for which Kea wrote a name to the DNS.
 func (s *Leases) InDNS() int { return s.dns }
 
-// LastHeard returns when the last client was told, in seconds since 1970; 0 if there are no leases. It
-// cannot lie in the future, unless two clocks differ.
+// LastHeard returns when a client was last served, in seconds since 1970, or 0 if there are no leases. The
+// time is in the future only if the clocks of the two hosts differ.
 func (s *Leases) LastHeard() int64 {
 	var last int64
-	for _, l := range s.merged() { //tidy:sorted the greatest of all
+	for _, l := range s.merged() { //tidy:sorted the order does not affect a maximum
 		last = max(last, l.Heard())
 	}
 	return last

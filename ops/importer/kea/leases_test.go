@@ -22,7 +22,7 @@ const leaseHeader = "address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fq
 
 var sameAddr = cmp.Comparer(func(a, b netip.Addr) bool { return a == b })
 
-// readAll reads files in their order.
+// readAll reads the files in order.
 func readAll(t *testing.T, files ...string) *kea.Leases {
 	t.Helper()
 	out := new(kea.Leases)
@@ -52,7 +52,8 @@ func TestLeases_Columns(t *testing.T) {
 	}
 }
 
-// TestLeases_LastRowCounts: later rows overrule, and a lifetime of zero deletes.
+// TestLeases_LastRowCounts checks that later rows replace earlier ones, and that a lifetime of zero deletes a
+// lease.
 func TestLeases_LastRowCounts(t *testing.T) {
 	row := func(address, lifetime, name string) string {
 		return address + ",02:67:00:00:00:03,," + lifetime + ",1700003600,1,0,0," + name + ",0,,0\n"
@@ -135,18 +136,19 @@ func TestLeases_RelayAgent(t *testing.T) {
 	}
 }
 
-// TestLeases_BadRows: a row that cannot be read is told with its line, and the others count.
+// TestLeases_BadRows checks that an unreadable row is reported with its line, and that the other rows are
+// imported.
 func TestLeases_BadRows(t *testing.T) {
 	const good = "192.0.2.99,02:67:00:00:00:01,,3600,1700003600,1,0,0,,0,,0\n"
 	for row, want := range map[string]string{
-		"192.0.2.1,02:67": "2 columns, at least 9: cut off?",
-		"2001:db8::1,02:67:00:00:00:01,,3600,1700003600,1,0,0,,0,,0":                               "is no IPv4 address",
-		"192.0.2.1,02:6x:00:00:00:01,,3600,1700003600,1,0,0,,0,,0":                                 "no octets as in",
-		"192.0.2.1,02:67:00:00:00:01,,99999999999,1700003600,1,0,0,,0,,0":                          "no numbers that could be",
-		"192.0.2.1,02:67:00:00:00:01,,3600,-5,1,0,0,,0,,0":                                         "no numbers that could be",
+		"192.0.2.1,02:67": "found 2 columns, expected at least 9: is the row truncated?",
+		"2001:db8::1,02:67:00:00:00:01,,3600,1700003600,1,0,0,,0,,0":                               "is not an IPv4 address",
+		"192.0.2.1,02:6x:00:00:00:01,,3600,1700003600,1,0,0,,0,,0":                                 "is not a list of octets such as",
+		"192.0.2.1,02:67:00:00:00:01,,99999999999,1700003600,1,0,0,,0,,0":                          "is not a valid number",
+		"192.0.2.1,02:67:00:00:00:01,,3600,-5,1,0,0,,0,,0":                                         "is not a valid number",
 		"192.0.2.1,02:67:00:00:00:01,,3600,1700003600,1,0,0,,9,,0":                                 "state \"9\"",
-		"192.0.2.1,,,3600,1700003600,1,0,0,,0,,0":                                                  "nobody's lease",
-		"192.0.2.1," + strings.Repeat("02:", 20) + "02,,3600,1700003600,1,0,0,,0,,0":               "at most 16",
+		"192.0.2.1,,,3600,1700003600,1,0,0,,0,,0":                                                  "has no client identifier, DUID or hardware address",
+		"192.0.2.1," + strings.Repeat("02:", 20) + "02,,3600,1700003600,1,0,0,,0,,0":               "more than 16",
 		"192.0.2.1,02:67:00:00:00:01,,3600,1700003600,1,0,0," + strings.Repeat("x", 300) + ",0,,0": "without its host name",
 	} {
 		got := readAll(t, leaseHeader+row+"\n"+good)
@@ -154,16 +156,16 @@ func TestLeases_BadRows(t *testing.T) {
 			t.Errorf("%.60s: %v, want %q", row, e, want)
 		}
 		if all := got.All(); all[len(all)-1].Addr.String() != "192.0.2.99" {
-			t.Errorf("%.60s: the row behind it is lost", row)
+			t.Errorf("%.60s: the next row is lost", row)
 		}
 	}
 }
 
 func TestLeases_NoLeaseFile(t *testing.T) {
 	for text, want := range map[string]string{
-		"address,duid,valid_lifetime\n": "3 columns, at least 12: no memfile of kea-dhcp6",
+		"address,duid,valid_lifetime\n": "found 3 columns, expected at least 12: this is not a memfile of kea-dhcp6",
 		"lease 10.0.0.1 {\n":            `column 1 is "lease 10.0.0.1 {"`,
-		"address,hwaddr\n":              "2 columns, at least 9",
+		"address,hwaddr\n":              "2 columns, expected at least 9",
 		strings.Repeat("x", 2<<20):      "is this a lease file?",
 	} {
 		err := new(kea.Leases).Read("f", strings.NewReader(text))
@@ -173,11 +175,11 @@ func TestLeases_NoLeaseFile(t *testing.T) {
 	}
 	var syntax *kea.SyntaxError
 	if err := new(kea.Leases).Read("f", strings.NewReader("x\n")); !errors.As(err, &syntax) || syntax.Line != 1 {
-		t.Errorf("no place: %v", err)
+		t.Errorf("no position: %v", err)
 	}
 }
 
-// TestLeaseWriter_IsReadBack: what is written is read as it was.
+// TestLeaseWriter_IsReadBack checks that written leases are read back unchanged.
 func TestLeaseWriter_IsReadBack(t *testing.T) {
 	want := []kea.Lease{
 		{
@@ -206,10 +208,10 @@ func TestLeaseWriter_IsReadBack(t *testing.T) {
 	}
 }
 
-// full is a disk that takes nothing.
+// full is a writer that behaves like a full disk.
 type full struct{}
 
-// Write takes nothing.
+// Write always fails.
 func (full) Write([]byte) (int, error) { return 0, os.ErrClosed }
 
 func FuzzLeases(f *testing.F) {
@@ -238,15 +240,15 @@ func FuzzLeases(f *testing.F) {
 	})
 }
 
-// TestLeases_OfAPair: of the two files of a pair a living lease counts before one that has ended, and of two
-// living ones the later, whichever file is read first.
+// TestLeases_OfAPair checks that an active lease wins over an expired one, and the later of two active leases
+// wins, whichever file of a pair is read first.
 func TestLeases_OfAPair(t *testing.T) {
 	row := func(address, mac, lifetime, expire, state string) string {
 		return address + ",02:67:00:00:00:" + mac + ",," + lifetime + "," + expire + ",1,0,0,," + state + ",,0\n"
 	}
 	const now = 1_700_000_000
-	one := leaseHeader + row("10.67.0.1", "01", "600", "1699999000", "0") + // ended
-		row("10.67.0.2", "01", "7200", "1700003000", "0") + // told before the other
+	one := leaseHeader + row("10.67.0.1", "01", "600", "1699999000", "0") + // expired
+		row("10.67.0.2", "01", "7200", "1700003000", "0") + // served earlier than the other lease
 		row("10.67.0.3", "01", "600", "1700000500", "2") + // reclaimed
 		row("10.67.0.4", "01", "600", "1700000500", "0")
 	two := leaseHeader + row("10.67.0.1", "02", "4294967295", "5994000000", "0") +
@@ -270,7 +272,7 @@ func TestLeases_OfAPair(t *testing.T) {
 	}
 }
 
-// TestLeases_UTF16: a table that went through PowerShell is the same table.
+// TestLeases_UTF16 checks that a file that PowerShell saved as UTF-16 is read correctly.
 func TestLeases_UTF16(t *testing.T) {
 	file := []byte{0xff, 0xfe}
 	for _, c := range []byte(leaseHeader + "10.67.0.1,02:67:00:00:00:03,,3600,1700003600,1,0,0,x,0,,0\r\n") {

@@ -10,13 +10,13 @@ import (
 	"port67/storage/config"
 )
 
-// agent is a relay agent that a subnet or a shared network names, with its place.
+// agent is a relay agent listed by a subnet or a shared network, with its source position.
 type agent struct {
 	at   *node
 	addr netip.Addr
 }
 
-// agentsOf returns the relay agents that n names.
+// agentsOf returns the relay agents that n lists.
 func (t *translator) agentsOf(n *node) []agent {
 	relay := n.get("relay")
 	list := []*node{relay.get("ip-address")}
@@ -28,13 +28,13 @@ func (t *translator) agentsOf(n *node) []agent {
 		if i == nil {
 			continue
 		}
-		if i.text == "" || i.text == "0.0.0.0" || i.text == "::" { // Not set, as Kea writes it.
+		if i.text == "" || i.text == "0.0.0.0" || i.text == "::" { // Kea writes these values for "not set".
 			t.taken(i)
 			continue
 		}
 		a, err := netip.ParseAddr(i.text)
 		if err != nil || !t.fits(a) {
-			t.left(i, fmt.Sprintf("%q is no %s address", i.text, t.version()), "correct it")
+			t.left(i, fmt.Sprintf("%q is not an %s address", i.text, t.version()), "correct the value")
 			continue
 		}
 		out = append(out, agent{i, a})
@@ -42,16 +42,15 @@ func (t *translator) agentsOf(n *node) []agent {
 	return out
 }
 
-// link is what Kea serves from one place: a shared network, or a subnet by itself.
+// link is a unit of Kea's subnet selection: a shared network or a standalone subnet.
 type link struct {
-	network *network // nil for a subnet by itself
+	network *network // nil for a standalone subnet
 	subnets []*subnet
 	agents  []agent
 }
 
-// links makes shared networks where Kea finds a client's subnet by something that is not an address in it: by
-// the class of the client, of several subnets behind one relay agent, and by the address of a relay agent
-// that lies elsewhere.
+// links creates shared networks where Kea selects a subnet by something other than an address in it: by the
+// client's class, among several subnets behind one relay agent, or by a relay address outside the subnet.
 func (t *translator) links() {
 	list := t.linksOfFile()
 	for _, group := range grouped(list) {
@@ -66,7 +65,7 @@ func (t *translator) links() {
 	}
 }
 
-// linksOfFile returns the links in the order in which Kea looks for a client's subnet: by their numbers.
+// linksOfFile returns the links in the order in which Kea searches for a client's subnet: by subnet ID.
 func (t *translator) linksOfFile() []*link {
 	var out []*link
 	ofNetwork := make(map[*network]*link)
@@ -90,8 +89,8 @@ func (t *translator) linksOfFile() []*link {
 	return out
 }
 
-// grouped returns the subnets by themselves of which Kea takes one by the class of the client, as they share
-// a relay agent. Behind one that is for everybody no other is ever looked at.
+// grouped returns the groups of standalone subnets that share a relay agent, among which Kea selects by
+// client class. A group ends at the first unrestricted subnet, because Kea never looks further.
 func grouped(list []*link) [][]*link {
 	var out [][]*link
 	done := make(map[*link]bool)
@@ -130,7 +129,7 @@ func grouped(list []*link) [][]*link {
 	return out
 }
 
-// join makes a shared network of subnets, each of which is for those clients that no one before it is for.
+// join puts subnets into one shared network. Each subnet serves the clients that no earlier subnet serves.
 func (t *translator) join(group []*link) {
 	first := group[0].subnets[0]
 	k := t.newNetwork(first)
@@ -147,8 +146,8 @@ func (t *translator) join(group []*link) {
 		t.toNetwork(s, k)
 		l.network = k
 	}
-	t.remarkOn(first.at, first.at.element, "of the subnets there Kea takes the first that is for a client's "+
-		"classes: they became the shared network "+k.name)
+	t.remarkOn(first.at, first.at.element, "Kea selects the first subnet behind this relay agent that "+
+		"admits the client's classes, so these subnets were combined into the shared network "+k.name)
 }
 
 // newNetwork adds a shared network to the draft, for a subnet that has none.
@@ -165,7 +164,7 @@ func (t *translator) newNetwork(s *subnet) *network {
 	return k
 }
 
-// toNetwork puts a subnet into a shared network. How clients are matched is a matter of the whole.
+// toNetwork puts a subnet into a shared network. Client matching can only be set for the whole network.
 func (t *translator) toNetwork(s *subnet, k *network) {
 	s.network = k
 	switch {
@@ -173,27 +172,31 @@ func (t *translator) toNetwork(s *subnet, k *network) {
 	case k.Identity == (config.Identity{}) || k.Identity == s.Identity:
 		k.Identity = s.Identity
 	default:
-		t.left(s.at.get("match-client-id"), "how clients are matched is a matter of the whole shared network",
-			"set identity.match there")
+		t.left(s.at.get("match-client-id"), "client matching can only be set for the whole shared network",
+			"set identity.match in the shared network")
 	}
 	s.Identity = config.Identity{}
 }
 
-// agent has the clients of a relay agent served from l. Here its address says on which link they are: one
-// that lies in no subnet becomes a subnet of the link, without a pool. foreign has those that did.
+// agent makes sure that the clients of a relay agent are served from l. Here the agent's address determines
+// the link, so an address outside all subnets becomes a subnet of the link, without a pool. foreign records
+// these addresses.
 func (t *translator) agent(l *link, a agent, around []*subnet, foreign map[netip.Addr]*network) {
 	here := func(s *subnet) bool {
 		return slices.Contains(l.subnets, s) || s.network != nil && s.network == l.network
 	}
 	switch {
 	case slices.ContainsFunc(around, here):
-		t.changed(a.at, "lies in the prefix and so selects the subnet anyway",
-			"to shut other relay agents out, write relays: ["+a.addr.String()+"]")
+		t.changed(a.at, "the address is inside the prefix, so it selects the subnet anyway",
+			"to reject other relay agents, set relays: ["+a.addr.String()+"]")
 	case len(around) > 0:
-		t.left(a.at, fmt.Sprintf("lies in %s, and a relay agent's clients are on the link that its address is on",
-			around[0].prefix), "let it send link selection (RFC 3527), or give it an address of the subnet")
+		t.left(a.at, fmt.Sprintf(
+			"the address is in %s, and clients are served from the link that contains their relay agent's address",
+			around[0].prefix),
+			"configure the relay agent to send link selection (RFC 3527), or give it an address in this subnet")
 	case foreign[a.addr] != nil && foreign[a.addr] != l.network:
-		t.left(a.at, "Kea serves its clients from "+foreign[a.addr].name+", which names it before this", "")
+		t.left(a.at, "Kea serves the clients of this relay agent from "+foreign[a.addr].name+
+			", which lists the agent first", "")
 	case foreign[a.addr] != nil:
 		t.taken(a.at)
 	default:
@@ -205,13 +208,13 @@ func (t *translator) agent(l *link, a agent, around []*subnet, foreign map[netip
 		t.draft.subnets = append(t.draft.subnets, &subnet{
 			at: a.at, network: l.network, prefix: netip.PrefixFrom(a.addr, a.addr.BitLen()),
 		})
-		t.changed(a.at, "became a subnet without a pool in the shared network "+l.network.name+
-			", so that its clients are served from there", "")
+		t.changed(a.at, "converted to a subnet without a pool in the shared network "+l.network.name+
+			", so that the relay agent's clients are served from that network", "")
 	}
 }
 
-// delegate has no subnet of IPv6 overlap a prefix of which parts are delegated: hosts are on a /64 here, and
-// Kea's subnets are often the whole prefix of a site. It gives reserved prefixes a pool if they have none.
+// delegate makes sure that no IPv6 subnet overlaps a delegation pool. Hosts are on a /64 here, whereas a Kea
+// subnet is often the whole prefix of a site. It also creates pools for reserved prefixes that have none.
 func (t *translator) delegate() {
 	t.poolReserved()
 	var delegated []netip.Prefix
@@ -237,7 +240,7 @@ func (t *translator) delegate() {
 	}
 }
 
-// prefixOf returns the prefix of which a pool delegates parts.
+// prefixOf returns the prefix from which a pool delegates.
 func prefixOf(p *pool) netip.Prefix {
 	bits := 0
 	for first, last := p.span.First.As16(), p.span.Last.As16(); bits < 128; bits++ {
@@ -252,7 +255,7 @@ func comparePrefixes(a, b netip.Prefix) int {
 	return cmp.Or(a.Addr().Compare(b.Addr()), cmp.Compare(a.Bits(), b.Bits()))
 }
 
-// poolReserved adds a pool for each reserved prefix that lies in none: Kea gives it without.
+// poolReserved adds a pool for each reserved prefix outside all pools, because Kea needs no pool for it.
 func (t *translator) poolReserved() {
 	for _, s := range t.draft.subnets {
 		for _, r := range s.reservations {
@@ -266,7 +269,7 @@ func (t *translator) poolReserved() {
 	t.poolGlobal()
 }
 
-// poolGlobal does the same for global reservations, if there is one link only on which they count.
+// poolGlobal does the same for global reservations, if they apply on only one link.
 func (t *translator) poolGlobal() {
 	var on *subnet
 	for _, s := range t.draft.subnets {
@@ -290,20 +293,21 @@ func (t *translator) poolGlobal() {
 	}
 }
 
-// poolFor adds a pool that has a reserved prefix and no other.
+// poolFor adds a pool that contains only a reserved prefix.
 func (s *subnet) poolFor(t *translator, r *reservation) {
 	hosts := func(p *pool) bool { return p.length == 0 && r.prefix.Contains(p.span.First) }
 	around := r.prefix.Contains(s.prefix.Addr()) && r.prefix.Bits() <= s.prefix.Bits()
 	if around || slices.ContainsFunc(s.pools, hosts) {
-		t.left(r.at.get("prefixes"), r.prefix.String()+" has the addresses of the subnet", "reserve another prefix")
+		t.left(r.at.get("prefixes"), r.prefix.String()+" contains the addresses of the subnet",
+			"reserve another prefix")
 		r.prefix = netip.Prefix{}
 		return
 	}
 	s.pools = append(s.pools, &pool{at: r.at, span: rangeOf(r.prefix), length: uint8(r.prefix.Bits()), host: r})
-	t.remarkOn(r.at, r.at.element, r.prefix.String()+" got a pool of its own, since it lies in none")
+	t.remarkOn(r.at, r.at.element, r.prefix.String()+" is outside all pools, so a pool was created for it")
 }
 
-// apart makes subnets of a /64 each of one that is wider: one for each in which it has addresses.
+// apart splits a subnet that is larger than a /64 into one subnet for each /64 in which it has addresses.
 func (t *translator) apart(s *subnet, delegated []netip.Prefix) {
 	whole := s.prefix
 	var parts []*subnet
@@ -362,7 +366,7 @@ func (t *translator) apart(s *subnet, delegated []netip.Prefix) {
 	t.tellParts(s, whole, parts)
 }
 
-// firstFree returns the first address of whole that lies in none of these prefixes, which are in order.
+// firstFree returns the first address of whole that is outside the delegated prefixes, which must be sorted.
 func firstFree(whole netip.Prefix, delegated []netip.Prefix) netip.Addr {
 	a := whole.Addr()
 	for _, d := range delegated {
@@ -377,7 +381,7 @@ func firstFree(whole netip.Prefix, delegated []netip.Prefix) netip.Addr {
 	return a
 }
 
-// like returns a subnet with the settings of s, and nothing in it.
+// like returns an empty subnet with the settings of s.
 func (s *subnet) like() *subnet {
 	out := &subnet{
 		settings: s.settings, global: s.global, countsGlobal: s.countsGlobal, at: s.at, network: s.network,
@@ -387,7 +391,7 @@ func (s *subnet) like() *subnet {
 	return out
 }
 
-// tellParts puts the parts of a subnet onto one link, and tells of them.
+// tellParts puts the parts of a split subnet on one link, and reports the split.
 func (t *translator) tellParts(s *subnet, whole netip.Prefix, parts []*subnet) {
 	if len(parts) > 1 && s.network == nil {
 		t.toNetwork(s, t.newNetwork(s))
@@ -405,11 +409,11 @@ func (t *translator) tellParts(s *subnet, whole netip.Prefix, parts []*subnet) {
 		t.out.SubnetIDs[s.prefix] = id
 	}
 	t.out.Report.Renote("prefix: "+whole.String(), "prefix: "+s.prefix.String())
-	t.instead(s.at.get("subnet"), "became "+strings.Join(words, ", ")+
-		": prefixes for routers are delegated of the rest, and hosts on a link use addresses of one /64 each")
+	t.instead(s.at.get("subnet"), "converted to "+strings.Join(words, ", ")+
+		": hosts on a link use addresses from one /64, and prefixes for routers are delegated from the rest")
 }
 
-// excludeLinks keeps the subnets that lie in a prefix of which parts are delegated out of these.
+// excludeLinks excludes subnets from the delegation pools that contain them.
 func (t *translator) excludeLinks() {
 	links := make([]netip.Prefix, len(t.draft.subnets))
 	for i, s := range t.draft.subnets {
@@ -428,7 +432,7 @@ func (t *translator) excludeLinks() {
 			for ; i < len(links) && whole.Contains(links[i].Addr()); i++ {
 				if links[i] != s.prefix {
 					s.exclude = append(s.exclude, rangeOf(links[i]))
-					t.remarkOn(p.at, p.at.element, "the subnet "+links[i].String()+" lies in it, and was excluded")
+					t.remarkOn(p.at, p.at.element, "the subnet "+links[i].String()+" is inside the pool and was excluded")
 				}
 			}
 			pools = append(pools, t.beside(s, p)...)
@@ -437,8 +441,8 @@ func (t *translator) excludeLinks() {
 	}
 }
 
-// beside returns a pool of prefixes of s, or the pools that are left of it without the prefix of s itself:
-// to exclude that would take the addresses of s, too.
+// beside returns the delegation pool p, split into several pools around the prefix of s if p contains that
+// prefix. An exclusion would not work, because it would also remove the addresses of s.
 func (t *translator) beside(s *subnet, p *pool) []*pool {
 	whole := prefixOf(p)
 	if !whole.Contains(s.prefix.Addr()) || whole.Bits() > s.prefix.Bits() {
@@ -453,22 +457,23 @@ func (t *translator) beside(s *subnet, p *pool) []*pool {
 		out = append(out, &part)
 	}
 	if len(out) == 0 {
-		t.left(p.at, "the subnet "+s.prefix.String()+" lies in its only prefix", "delegate of another prefix")
+		t.left(p.at, "the subnet "+s.prefix.String()+" is inside the only prefix of the pool",
+			"delegate from another prefix")
 		return nil
 	}
 	slices.SortFunc(out, func(a, b *pool) int { return a.span.First.Compare(b.span.First) })
 	t.remarkOn(p.at, p.at.element,
-		fmt.Sprintf("became %d pools, beside the subnet %s, which lies in it", len(out), s.prefix))
+		fmt.Sprintf("split into %d pools around the subnet %s, which is inside the pool", len(out), s.prefix))
 	return out
 }
 
-// excludePromise excludes from the pools of s what was promised by a reservation that was not imported.
+// excludePromise excludes the address or prefix of an omitted reservation from the pools of s.
 func (t *translator) excludePromise(s *subnet, o promise) {
 	given := slices.ContainsFunc(s.pools, func(p *pool) bool {
 		return p.span.Contains(o.First) && p.span.Contains(o.Last)
 	})
 	if given && !s.reserved(o.First) && !slices.Contains(s.exclude, o.AddrRange) {
 		s.exclude = append(s.exclude, o.AddrRange)
-		t.remarkOn(o.at, o.at.element, o.String()+" was excluded from the pools, since it was promised")
+		t.remarkOn(o.at, o.at.element, o.String()+" was excluded from the pools because it was reserved")
 	}
 }

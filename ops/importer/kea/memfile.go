@@ -17,7 +17,8 @@ import (
 	"port67/storage/text"
 )
 
-// The columns of a memfile, in its order. Files of older releases end earlier, but not before hostname.
+// The columns of a memfile, in order. Files of older releases have fewer columns, but always include
+// hostname.
 const (
 	leaseColumns = "address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fqdn_fwd,fqdn_rev,hostname," +
 		"state,user_context,pool_id"
@@ -25,10 +26,10 @@ const (
 		"fqdn_fwd,fqdn_rev,hostname,hwaddr,state,user_context,hwtype,hwaddr_source,pool_id"
 )
 
-// schema is what the columns of a file are.
+// schema describes the columns of a file.
 type schema struct {
 	names []string
-	least int // how many every file has
+	least int // the minimum number of columns
 	ipv6  bool
 }
 
@@ -43,7 +44,7 @@ type record struct {
 	fields []string
 }
 
-// get returns a column, empty if the file is of a release that had none.
+// get returns a column, or "" if the Kea release that wrote the file did not have the column.
 func (r *record) get(name string) string {
 	if i := slices.Index(r.names, name); i >= 0 && i < len(r.fields) {
 		return r.fields[i]
@@ -51,11 +52,11 @@ func (r *record) get(name string) string {
 	return ""
 }
 
-// lineMax bounds a line: a user context may be long, but not everything.
+// lineMax is the maximum length of a line. It leaves room for a long user context.
 const lineMax = 1 << 20
 
-// Read adds the rows of one file; they overrule those that were read before. The error is for input that is
-// no memfile, or that could not be read to its end.
+// Read adds the rows of one file, which replace earlier rows for the same address. It returns an error if the
+// input is not a memfile or cannot be read to its end.
 func (s *Leases) Read(file string, r io.Reader) error {
 	if s.byAddr == nil {
 		s.byAddr = make(map[unit]Lease)
@@ -87,8 +88,8 @@ func (s *Leases) Read(file string, r io.Reader) error {
 	return nil
 }
 
-// asUTF8 returns a reader of the same text in UTF-8, if it was saved as UTF-16: by PowerShell, for one, which
-// a table may have gone through. What a server has written itself is read as it comes, line by line.
+// asUTF8 returns a reader that converts UTF-16 input to UTF-8. PowerShell, for example, saves files as
+// UTF-16. Other input is streamed unchanged.
 func asUTF8(r io.Reader) (io.Reader, error) {
 	b := bufio.NewReader(r)
 	if head, _ := b.Peek(2); len(head) < 2 || head[0] != 0 && head[1] != 0 && head[0] < 0xfe {
@@ -98,7 +99,7 @@ func asUTF8(r io.Reader) (io.Reader, error) {
 	return strings.NewReader(text.Lenient(all)), err
 }
 
-// header checks the first line, and returns what the columns of the file are.
+// header checks the first line and returns the columns of the file.
 func header(file string, line int, names string) (schema, error) {
 	got, want, server := strings.Split(strings.TrimPrefix(names, "\ufeff"), ","), schemaOf(leaseColumns), "4"
 	if len(got) > 1 && got[1] == "duid" {
@@ -106,19 +107,20 @@ func header(file string, line int, names string) (schema, error) {
 	}
 	for i := range min(len(got), len(want.names)) {
 		if got[i] != want.names[i] {
-			return schema{}, &SyntaxError{file, line, 1, fmt.Sprintf("column %d is %.40q where %s is wanted: no "+
-				"memfile of kea-dhcp%s; from a database, dump one with kea-admin lease-dump", i+1, got[i], want.names[i],
-				server)}
+			return schema{}, &SyntaxError{file, line, 1, fmt.Sprintf("column %d is %.40q, expected %s: this is "+
+				"not a memfile of kea-dhcp%s; to export leases from a database, use kea-admin lease-dump",
+				i+1, got[i], want.names[i], server)}
 		}
 	}
 	if len(got) < want.least {
 		return schema{}, &SyntaxError{file, line, 1, fmt.Sprintf(
-			"%d columns, at least %d: no memfile of kea-dhcp%s", len(got), want.least, server)}
+			"found %d columns, expected at least %d: this is not a memfile of kea-dhcp%s", len(got), want.least,
+			server)}
 	}
 	return want, nil
 }
 
-// row reads one row. A row that cannot be read is not imported, and said so.
+// row reads one row. An unreadable row is reported as not imported.
 func (s *Leases) row(file string, line int, r record) {
 	l := Lease{File: file, Line: line}
 	deleted, err := l.parse(&r, s)
@@ -133,10 +135,11 @@ func (s *Leases) row(file string, line int, r record) {
 	s.rows++
 }
 
-// parse reads the columns of a row. A row with the lifetime 0 says that the lease was deleted.
+// parse reads the columns of a row. A lifetime of 0 means that the lease was deleted.
 func (l *Lease) parse(r *record, s *Leases) (deleted bool, err error) {
 	if len(r.fields) < r.least {
-		return false, fmt.Errorf("%d columns, at least %d: cut off?", len(r.fields), r.least)
+		return false, fmt.Errorf("found %d columns, expected at least %d: is the row truncated?", len(r.fields),
+			r.least)
 	}
 	if r.ipv6 {
 		err = l.client6(r)
@@ -146,7 +149,7 @@ func (l *Lease) parse(r *record, s *Leases) (deleted bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	longest := 16 // The field of a DHCPv4 message; DHCPv6 has none.
+	longest := 16 // The size of chaddr in DHCPv4; DHCPv6 has no such field.
 	if r.ipv6 {
 		longest = 20
 	}
@@ -165,51 +168,53 @@ func (l *Lease) parse(r *record, s *Leases) (deleted bool, err error) {
 		return false, err
 	}
 	if l.Lifetime != 0 && l.Key() == "" && !l.Declined {
-		return false, errors.New("nothing that its client is known by: nobody's lease")
+		return false, errors.New("the lease has no client identifier, DUID or hardware address")
 	}
 	if l.Lifetime != 0 && len(l.CHAddr) > 0 && len(l.CHAddr) != 6 && l.Key().IsHardware() {
-		s.say(l, importer.Changed, "no type of the hardware address in the file: treated as Ethernet's", "")
+		s.say(l, importer.Changed, "the file does not give the hardware type, so Ethernet was assumed", "")
 	}
 	return l.Lifetime == 0, nil
 }
 
-// client4 reads who has which address.
+// client4 reads the address and the client identifier.
 func (l *Lease) client4(r *record) (err error) {
 	if l.Addr, err = netip.ParseAddr(r.get("address")); err != nil || !l.Addr.Is4() {
-		return fmt.Errorf("%.40q is no IPv4 address", r.get("address"))
+		return fmt.Errorf("%.40q is not an IPv4 address", r.get("address"))
 	}
 	l.ClientID, err = colonHex(r.get("client_id"), 255)
 	return err
 }
 
-// The types of a lease of DHCPv6.
+// The types of a DHCPv6 lease.
 const (
 	typeAddress   = "0"
 	typeTemporary = "1"
 	typePrefix    = "2"
 )
 
-// client6 reads who has which address or prefix. Only declined addresses have an empty DUID, 00:00:00 or 00.
+// client6 reads the address or prefix and the client's identity. Only declined addresses have an empty DUID,
+// written as 00:00:00 or 00.
 func (l *Lease) client6(r *record) (err error) {
 	if l.Addr, err = netip.ParseAddr(r.get("address")); err != nil || !l.Addr.Is6() || l.Addr.Is4In6() {
-		return fmt.Errorf("%.40q is no IPv6 address", r.get("address"))
+		return fmt.Errorf("%.40q is not an IPv6 address", r.get("address"))
 	}
 	switch kind := r.get("lease_type"); kind {
 	case typeAddress:
 	case typeTemporary:
-		return errors.New("a temporary address (IA_TA): RFC 9915 has them no more, and hosts make their own")
+		return errors.New(
+			"temporary addresses (IA_TA) are not supported: RFC 9915 removed them, and hosts generate their own")
 	case typePrefix:
 		bits, err := strconv.ParseUint(r.get("prefix_len"), 10, 8)
 		if err != nil || !lease.ValidPrefix(l.Addr, uint8(bits)) {
-			return fmt.Errorf("%s/%.20s is no prefix that can be delegated", l.Addr, r.get("prefix_len"))
+			return fmt.Errorf("%s/%.20s is not a prefix that can be delegated", l.Addr, r.get("prefix_len"))
 		}
 		l.Bits = uint8(bits)
 	default:
-		return fmt.Errorf("lease_type %.20q: one of 0 to 2", kind)
+		return fmt.Errorf("lease_type %.20q is not 0, 1 or 2", kind)
 	}
 	iaid, err := strconv.ParseUint(r.get("iaid"), 10, 32)
 	if err != nil {
-		return fmt.Errorf("iaid %.20q: no number of 32 bits", r.get("iaid"))
+		return fmt.Errorf("iaid %.20q is not a 32-bit number", r.get("iaid"))
 	}
 	l.IAID = uint32(iaid)
 	if l.DUID, err = colonHex(r.get("duid"), 130); err == nil && strings.Trim(string(l.DUID), "\x00") == "" {
@@ -218,48 +223,50 @@ func (l *Lease) client6(r *record) (err error) {
 	return err
 }
 
-// times reads for how long the lease is, and of which subnet.
+// times reads the lifetime, the expiry time and the subnet ID.
 func (l *Lease) times(r *record) error {
 	lifetime, err1 := strconv.ParseUint(r.get("valid_lifetime"), 10, 32)
 	expire, err2 := strconv.ParseInt(r.get("expire"), 10, 64)
 	id, err3 := strconv.ParseUint(r.get("subnet_id"), 10, 32)
 	if err1 != nil || err2 != nil || err3 != nil || expire < 0 || expire > 1<<40 {
-		return fmt.Errorf("lifetime %.20q, expire %.20q, subnet %.20q: no numbers that could be",
+		return fmt.Errorf("lifetime %.20q, expire %.20q or subnet %.20q is not a valid number",
 			r.get("valid_lifetime"), r.get("expire"), r.get("subnet_id"))
 	}
 	l.Lifetime, l.Expire, l.SubnetID = uint32(lifetime), expire, uint32(id)
 	return nil
 }
 
-// state reads what has become of the lease.
+// state reads the state of the lease.
 func (l *Lease) state(word string, ipv6 bool) error {
 	if word == "" {
-		return nil // Of a release that kept assigned ones only.
+		return nil // Old releases stored only assigned leases.
 	}
 	n, err := strconv.ParseUint(word, 10, 8)
 	if err == nil && ipv6 && n == stateRegistered {
-		return errors.New("the client made the address itself and registered it: nothing is leased")
+		return errors.New("this is not a lease: the client generated the address itself and registered it")
 	}
 	if err != nil || n > stateReleased {
-		return fmt.Errorf("state %.20q: one of 0 to %d", word, stateReleased)
+		return fmt.Errorf("state %.20q is not a number from 0 to %d", word, stateReleased)
 	}
 	l.Declined, l.Ended = n == stateDeclined, n == stateReclaimed || n == stateReleased
 	return nil
 }
 
-// colonHex reads octets as in 02:67:00. Declined addresses have none.
+// colonHex parses octets in the form 02:67:00. The field is empty for declined addresses.
 func colonHex(s string, most int) ([]byte, error) {
 	if s == "" {
 		return nil, nil
 	}
 	b, err := hex.DecodeString(strings.ReplaceAll(s, ":", ""))
 	if err != nil || len(b) > most {
-		return nil, fmt.Errorf("%.60q: no octets as in 02:67:00:00:00:01, at most %d", s, most)
+		return nil, fmt.Errorf(
+			"%.60q is not a list of octets such as 02:67:00:00:00:01, or has more than %d octets", s, most)
 	}
 	return b, nil
 }
 
-// unescape reads a text with &#x2c in the place of what CSV cannot hold. What is none stays as it is.
+// unescape decodes escapes such as &#x2c, which Kea writes for characters that CSV cannot hold. Invalid
+// escapes are left unchanged.
 func unescape(s string) string {
 	if !strings.Contains(s, "&#x") {
 		return s
@@ -278,26 +285,27 @@ func unescape(s string) string {
 	return b.String()
 }
 
-// hostname reads a host name. One that would harm those who show it is not imported.
+// hostname reads a host name. A name that is unsafe to display is not imported.
 func (l *Lease) hostname(s string, all *Leases) {
 	name, ok := importer.Hostname(unescape(s))
 	if !ok {
-		all.say(l, importer.Changed, "imported without its host name, which is too long or no text", "")
+		all.say(l, importer.Changed, "imported without its host name, which is too long or not valid text", "")
 	}
 	l.Hostname = name
 }
 
-// relayInfo reads what the relay agent said from the user context: {"ISC": {"relay-agent-info": …}}, as an
-// object with sub-options, or of old as the octets alone. Whatever else is in it stays behind.
+// relayInfo reads the relay agent information from the user context: {"ISC": {"relay-agent-info": …}}. The
+// value is an object with sub-options or, in older releases, only the octets. The rest of the context is not
+// imported.
 func (l *Lease) relayInfo(context string, s *Leases) {
 	if context == "" {
 		return
 	}
 	read, err := parse(l.File, []byte(context), func(string) ([]byte, error) {
-		return nil, fmt.Errorf("not in a lease")
+		return nil, fmt.Errorf("includes are not allowed in a lease")
 	})
 	if err != nil {
-		s.say(l, importer.Changed, "imported without its user context, which is no JSON", "")
+		s.say(l, importer.Changed, "imported without its user context, which is not valid JSON", "")
 		return
 	}
 	if agents := itemsOf(read.root.get("ISC"), "relay-info"); len(agents) > 0 {
@@ -314,14 +322,15 @@ func (l *Lease) relayInfo(context string, s *Leases) {
 	}
 	octets, err := parseOctets(info.text)
 	if err != nil || len(octets) > 4096 {
-		s.say(l, importer.Changed, "imported without what the relay agent said, which is no hex", "")
+		s.say(l, importer.Changed,
+			"imported without its relay agent information, which is not valid hex or is too long", "")
 		return
 	}
 	l.RelayInfo = octets
 }
 
-// relayInfo6 returns what relay agents of DHCPv6 said of the place of a client, in the form of option 82: of
-// each option that of the agent next to the client.
+// relayInfo6 converts the DHCPv6 relay options that identify a client's location to the format of option 82.
+// For each option, the value from the relay agent closest to the client is used.
 func relayInfo6(agents []*node) []byte {
 	var out []byte
 	said := make(map[uint16]bool)
@@ -336,7 +345,7 @@ func relayInfo6(agents []*node) []byte {
 			options = options[size:]
 			sub := relayOptions[code]
 			if code == optionRemoteID6 && len(value) >= 4 {
-				value = value[4:] // Without the enterprise number.
+				value = value[4:] // Skip the enterprise number.
 			}
 			if sub != 0 && !said[code] && len(value) > 0 && len(value) <= 255 {
 				said[code] = true
@@ -349,21 +358,21 @@ func relayInfo6(agents []*node) []byte {
 
 const optionRemoteID6 = 37
 
-// relayOptions are the sub-options of option 82 for the options of relay agents of DHCPv6: interface-id,
-// remote-id, subscriber-id and relay-id.
+// relayOptions maps DHCPv6 relay options to sub-options of option 82: interface-id, remote-id, subscriber-id
+// and relay-id.
 var relayOptions = map[uint16]byte{18: 1, optionRemoteID6: 2, 38: 6, 53: 12}
 
 // LeaseWriter writes leases as a memfile that Kea reads.
 type LeaseWriter struct{ w *bufio.Writer }
 
-// NewLeaseWriter writes the header. Its error comes from Flush.
+// NewLeaseWriter writes the header. Flush returns any write error.
 func NewLeaseWriter(w io.Writer) *LeaseWriter {
 	b := bufio.NewWriter(w)
-	_, _ = b.WriteString(leaseColumns + "\n") // The first error stays, and Flush tells of it.
+	_, _ = b.WriteString(leaseColumns + "\n") // The writer keeps the first error, and Flush returns it.
 	return &LeaseWriter{b}
 }
 
-// Write adds a lease. All columns are written, which Kea reads since 2.4.
+// Write adds a lease. It writes all columns of the format that Kea uses since 2.4.
 func (w *LeaseWriter) Write(l *Lease) {
 	state := stateAssigned
 	if l.Declined {
@@ -378,7 +387,7 @@ func (w *LeaseWriter) Write(l *Lease) {
 		escape(context))
 }
 
-// Flush ends the file.
+// Flush writes the buffered rows and returns the first write error.
 func (w *LeaseWriter) Flush() error { return w.w.Flush() }
 
 func withColons(octets []byte) string {
@@ -389,7 +398,7 @@ func withColons(octets []byte) string {
 	return strings.Join(words, ":")
 }
 
-// escape writes what CSV cannot hold as &#x2c.
+// escape encodes characters that CSV cannot hold in the form &#x2c.
 func escape(s string) string {
 	var b strings.Builder
 	for i := range len(s) {

@@ -17,13 +17,13 @@ func (t *translator) optionDefs(obj *node) {
 	t.definitions = t.draft.config().Definitions()
 }
 
-// optionDef reads one definition. One that is a class's own is known to the class only.
+// optionDef reads one definition. If own is set, the definition is local to the current class.
 func (t *translator) optionDef(n *node, own bool) {
 	name, nameAt := t.text(n, "name")
 	code, codeAt := t.uint(n, "code")
 	kind, kindAt := t.text(n, "type")
 	if nameAt == nil || codeAt == nil || kindAt == nil {
-		t.left(n, "no name, code or type", "complete it; Kea would refuse it, too")
+		t.left(n, "the name, code or type is missing", "complete the definition; Kea would also reject it")
 		return
 	}
 	in, _ := t.text(n, "space")
@@ -41,7 +41,7 @@ func (t *translator) optionDef(n *node, own bool) {
 	}
 	if kind == "string" && inner != "" {
 		f.encapsulates = ""
-		t.remarkOn(n, n.element+".encapsulate", "Kea sends no options behind text")
+		t.remarkOn(n, n.element+".encapsulate", "Kea sends no sub-options after a string")
 	}
 	if in == "" {
 		in = t.space()
@@ -49,37 +49,40 @@ func (t *translator) optionDef(n *node, own bool) {
 	switch {
 	case own:
 		t.local = append(t.local, defined{space{in, *code}, f})
-		t.changed(n, "values were encoded by it; the definition itself has no place in a class", "")
+		t.changed(n, "the definition was used to encode values, but was not kept because a class cannot "+
+			"contain definitions", "")
 		return
 	case t.ipv6:
-		t.changed(n, "values were encoded by it; options of DHCPv6 are named by their number here", "")
+		t.changed(n,
+			"the definition was used to encode values; custom DHCPv6 options are identified by their code here", "")
 	case in == agentSpace:
-		t.changed(n, "sub-options of option 82 are named by their number", "")
+		t.changed(n, "sub-options of option 82 are identified by their code here", "")
 	case *code == 0 || *code > 254:
-		t.left(n, fmt.Sprintf("code %d: codes go from 1 to 254", *code), "")
+		t.left(n, fmt.Sprintf("code %d is not in the range 1 to 254", *code), "")
 	case in == dhcp4Space && option.Reserved(uint8(*code)):
 		def := new(config.Config).Definitions().ByCode(uint8(*code))
-		t.changed(n, fmt.Sprintf("option %d is a standard one here: %s; values were encoded as Kea's file has it",
-			*code, def.Name), "")
+		t.changed(n,
+			fmt.Sprintf("option %d is the standard option %s here; its values were encoded as defined in Kea's file",
+				*code, def.Name), "")
 	default:
 		t.define(n, in, uint8(*code), f)
 	}
 	t.forms = append(t.forms, defined{space{in, *code}, f})
 }
 
-// define puts a definition into the draft.
+// define adds a definition to the draft.
 func (t *translator) define(n *node, in string, code uint8, f optionForm) {
 	def := &definition{n, config.OptionDefinition{Name: f.name, Code: code}}
 	if name := cleanName(f.name); name != f.name {
 		def.Name = name
-		t.changed(n, "became "+name, "")
+		t.changed(n, "renamed to "+name, "")
 	}
 	switch {
 	case f.encapsulates != "" && len(f.fields) == 1 && f.fields[0] == "empty":
 		def.Space = t.spaceOf(n, f.encapsulates).name
 	case f.encapsulates != "":
 		def.Type = []string{"hex"}
-		t.changed(n, "the options inside become part of the value", "")
+		t.changed(n, "the encapsulated options are included in the value", "")
 	default:
 		for i, k := range f.fields {
 			w := ourTypes[k]
@@ -104,8 +107,8 @@ func (t *translator) define(n *node, in string, code uint8, f optionForm) {
 	s.options = append(s.options, def)
 }
 
-// spaceOf returns a space of sub-options, which it makes if there is none of Kea's name. A name that means
-// another space here becomes another.
+// spaceOf returns the option space with a Kea name, and creates it if necessary. The space is renamed if its
+// name is already in use here.
 func (t *translator) spaceOf(n *node, kea string) *optionSpace {
 	for _, s := range t.draft.spaces {
 		if s.kea == kea {
@@ -126,13 +129,13 @@ func (t *translator) spaceOf(n *node, kea string) *optionSpace {
 		s.name = fmt.Sprintf("%s-%d", base, i)
 	}
 	if s.name != kea {
-		t.remarkOn(n, n.element, "the space "+kea+" became "+s.name)
+		t.remarkOn(n, n.element, "the space "+kea+" was renamed to "+s.name)
 	}
 	t.draft.spaces = append(t.draft.spaces, s)
 	return s
 }
 
-// ourSpace returns our name of a space, none if the file defines nothing in it.
+// ourSpace returns our name for a space, or "" if the file defines nothing in it.
 func (t *translator) ourSpace(kea string) string {
 	for _, s := range t.draft.spaces {
 		if s.kea == kea {
@@ -142,10 +145,10 @@ func (t *translator) ourSpace(kea string) string {
 	return ""
 }
 
-// standAlone makes octets of sub-options that we would put together with those of other levels: Kea does that
-// for enterprises only (option 125).
+// standAlone converts an option to raw octets if its sub-options would be merged with those of other levels.
+// Kea merges only the sub-options of enterprises (option 125).
 func (t *translator) standAlone() {
-	sets := make(map[string]map[string]bool) // of codes, by option and space
+	sets := make(map[string]map[string]bool) // sets of codes, by option and space
 	t.eachComposed(func(o *config.Option, _ *node) {
 		key := fmt.Sprintf("%d %s", o.Code, o.Space)
 		if sets[key] == nil {
@@ -158,11 +161,11 @@ func (t *translator) standAlone() {
 			return
 		}
 		o.Space = ""
-		t.instead(at, "became octets, so that it gets none of the sub-options that other levels have")
+		t.instead(at, "converted to octets, so that it does not inherit sub-options from other levels")
 	})
 }
 
-// eachComposed calls f with every option that is made of sub-options but those of enterprises.
+// eachComposed calls f for every option that consists of sub-options, except enterprise options.
 func (t *translator) eachComposed(f func(o *config.Option, at *node)) {
 	for _, s := range t.draft.levels() {
 		for i := range s.Options {
@@ -178,7 +181,7 @@ func (t *translator) eachComposed(f func(o *config.Option, at *node)) {
 	}
 }
 
-// codesIn returns the codes of sub-options, as Encode puts them together.
+// codesIn returns the codes of the sub-options in data, which Encode produced.
 func codesIn(data []byte) string {
 	var codes []byte
 	for len(data) >= 2 {

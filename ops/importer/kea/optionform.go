@@ -13,24 +13,24 @@ import (
 	"port67/storage/option"
 )
 
-// space is an option of an option space.
+// space identifies an option by its option space and code.
 type space struct {
 	name string
 	code uint32
 }
 
-// The spaces that Kea has by itself.
+// Kea's built-in option spaces.
 const (
 	dhcp4Space  = "dhcp4"
 	dhcp6Space  = "dhcp6"
 	vendorSpace = "vendor-encapsulated-options-space"
 	agentSpace  = "dhcp-agent-options-space"
-	// enterprisePrefix stands before the number of an enterprise whose sub-options in option 125 a space is.
+	// enterprisePrefix plus an enterprise number names the space of that enterprise's sub-options in option 125.
 	enterprisePrefix = "vendor-"
 )
 
-// optionForm is what Kea knows of an option: the types of its fields in its own words, whether the last
-// repeats, and the space of the options that stand inside.
+// optionForm is Kea's definition of an option: the Kea types of its fields, whether the last field repeats,
+// and the space of the encapsulated options.
 type optionForm struct {
 	name         string
 	fields       []string
@@ -44,7 +44,8 @@ type defined struct {
 	optionForm
 }
 
-// keaTypes are the words for our kinds, where they differ. Kea has no words for the forms of single options.
+// keaTypes maps our field kinds to Kea's type names, where they differ. Kea has no type names for formats
+// that only one option uses.
 var keaTypes = map[option.Kind]string{
 	option.Hex: "binary", option.Bool: "boolean", option.Text: "string", option.Domain: "fqdn",
 	option.AddressPair: "ipv4-address", option.Route: "route", option.CountedText: "tuple",
@@ -54,14 +55,14 @@ var keaTypes = map[option.Kind]string{
 	option.Resolver6: "resolver6",
 }
 
-// ourTypes are the words of option-definitions for Kea's. What is missing we cannot define.
+// ourTypes maps Kea's type names to those of option-definitions. Other types cannot be defined here.
 var ourTypes = map[string]string{
 	"binary": "hex", "empty": "empty", "ipv4-address": "ipv4-address", "ipv6-address": "ipv6-address",
 	"boolean": "bool", "uint8": "uint8", "uint16": "uint16", "uint32": "uint32", "int8": "int8",
 	"int16": "int16", "int32": "int32", "string": "text", "fqdn": "domain-name", "tuple": "counted-text",
 }
 
-// formOf returns what Kea knows of an option whose value has that form.
+// formOf returns Kea's definition of an option of type t.
 func formOf(name string, t option.Type) optionForm {
 	f := optionForm{name: name, array: t.List}
 	for _, field := range t.Fields {
@@ -77,7 +78,7 @@ func formOf(name string, t option.Type) optionForm {
 	return f
 }
 
-// standardForm returns what Kea knows of an option of the registry.
+// standardForm returns Kea's definition of a standard option.
 func standardForm(def option.Def) optionForm {
 	f := formOf(def.Name, def.Type)
 	switch def.Code {
@@ -91,7 +92,7 @@ func standardForm(def option.Def) optionForm {
 	return f
 }
 
-// csvFields cuts a value at its commas.
+// csvFields splits a value at its commas.
 func csvFields(data string) []string {
 	out := tokens(data, ',')
 	for i := range out {
@@ -100,8 +101,8 @@ func csvFields(data string) []string {
 	return out
 }
 
-// tokens cuts a text at a sign, as Kea does: of several signs in a row only one counts, one with a backslash
-// before it is part of the text, and two backslashes are one.
+// tokens splits s at a separator, as Kea does: consecutive separators count as one, a backslash escapes a
+// separator, and two backslashes yield one backslash.
 func tokens(s string, sign byte) []string {
 	var out []string
 	var b []byte
@@ -132,8 +133,8 @@ func tokens(s string, sign byte) []string {
 	return out
 }
 
-// encode returns the octets of a value that is written with commas between its fields, and how many of the
-// fields Kea would pass over.
+// encode returns the octets of a comma-separated value, and the number of surplus fields that Kea would
+// ignore.
 func (f optionForm) encode(d *option.Definitions, data string) (octets []byte, ignored int, err error) {
 	items := csvFields(data)
 	if strings.TrimSpace(data) == "" {
@@ -160,7 +161,7 @@ func (f optionForm) encode(d *option.Definitions, data string) (octets []byte, i
 		}
 	}
 	if len(items) < len(f.fields) && len(items) > 0 {
-		return nil, 0, fmt.Errorf("%d values where %d are wanted", len(items), len(f.fields))
+		return nil, 0, fmt.Errorf("found %d values, expected %d", len(items), len(f.fields))
 	}
 	return octets, 0, nil
 }
@@ -173,7 +174,7 @@ func appendKea(d *option.Definitions, b []byte, kind, s string) ([]byte, error) 
 		return append(b, data...), err
 	case "string":
 		if s == "" {
-			return nil, errors.New("empty text")
+			return nil, errors.New("the text is empty")
 		}
 		return append(b, s...), nil
 	case "boolean":
@@ -188,12 +189,12 @@ func appendKea(d *option.Definitions, b []byte, kind, s string) ([]byte, error) 
 		return appendKeaName(d, b, kind, s)
 	case "long-tuple":
 		if len(s) > 65535 {
-			return nil, errors.New("text of more than 65535 octets")
+			return nil, errors.New("the text is longer than 65535 octets")
 		}
 		return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...), nil
 	case "tuple":
 		if len(s) > 255 {
-			return nil, errors.New("text of more than 255 octets")
+			return nil, errors.New("the text is longer than 255 octets")
 		}
 		return append(append(b, byte(len(s))), s...), nil
 	}
@@ -208,7 +209,7 @@ func appendKeaName(d *option.Definitions, b []byte, kind, s string) ([]byte, err
 	}
 	k, ok := words[kind]
 	if !ok {
-		return nil, fmt.Errorf("type %s: not known here", kind)
+		return nil, fmt.Errorf("unknown type %s", kind)
 	}
 	if kind == "route" { // 10.229.0.128/25 - 10.229.0.1
 		prefix, router, _ := strings.Cut(s, " - ")
@@ -218,7 +219,7 @@ func appendKeaName(d *option.Definitions, b []byte, kind, s string) ([]byte, err
 	return append(b, octets...), err
 }
 
-// appendKeaBool appends true or false, in any letters, or a number that is 1 or 0.
+// appendKeaBool appends a boolean, written as true or false in any case, or as 1 or 0.
 func appendKeaBool(b []byte, s string) ([]byte, error) {
 	word := strings.ToLower(s)
 	if v, ok := parseUint(word, 8); ok && v < 2 {
@@ -230,8 +231,8 @@ func appendKeaBool(b []byte, s string) ([]byte, error) {
 	return appendKeaBool(b, map[string]string{"true": "1", "false": "0"}[word])
 }
 
-// appendKeaNumber appends a number. Its digits are decimal, with zeros before them or not; what is no such
-// number is hex, with 0x before it or not.
+// appendKeaNumber appends a number. It is parsed as decimal, even with leading zeros. If that fails, it is
+// parsed as hex, with or without 0x.
 func appendKeaNumber(b []byte, kind, s string) ([]byte, error) {
 	bits, _ := strconv.Atoi(strings.TrimLeft(kind, "uint"))
 	v, err := strconv.ParseInt(s, 10, 64)
@@ -243,37 +244,37 @@ func appendKeaNumber(b []byte, kind, s string) ([]byte, error) {
 		least, most = -1<<(bits-1), 1<<(bits-1)-1
 	}
 	if err != nil || v < least || v > most {
-		return nil, fmt.Errorf("%q is no %s", s, kind)
+		return nil, fmt.Errorf("%q is not a valid %s", s, kind)
 	}
 	var octets [8]byte
 	binary.BigEndian.PutUint64(octets[:], uint64(v))
 	return append(b, octets[8-bits/8:]...), nil
 }
 
-// appendIPv6Prefix appends a prefix: its length, and as many octets as that needs.
+// appendIPv6Prefix appends a prefix: its length, followed by the significant octets.
 func appendIPv6Prefix(b []byte, s string) ([]byte, error) {
 	p, err := netip.ParsePrefix(strings.ReplaceAll(s, " ", ""))
 	if err != nil || !p.Addr().Is6() {
-		return nil, fmt.Errorf("%q is no IPv6 prefix: write as in 2001:db8::/32", s)
+		return nil, fmt.Errorf("%q is not an IPv6 prefix: use the form 2001:db8::/32", s)
 	}
 	addr := p.Masked().Addr().As16()
 	return append(append(b, byte(p.Bits())), addr[:(p.Bits()+7)/8]...), nil
 }
 
-// appendPSID appends a port set, written as in 3/4: the length, and the bits at the front of two octets
+// appendPSID appends a port set, written as 3/4: the length, then the PSID left-aligned in two octets
 // (RFC 7618 §9).
 func appendPSID(b []byte, s string) ([]byte, error) {
 	text, lengthText, _ := strings.Cut(s, "/")
 	psid, ok := parseUint(strings.TrimSpace(text), 16)
 	length, isLength := parseUint(strings.TrimSpace(lengthText), 8)
 	if !ok || !isLength || length > 16 || psid>>length != 0 {
-		return nil, fmt.Errorf("%q is no port set: write as in 3/4", s)
+		return nil, fmt.Errorf("%q is not a port set: use the form 3/4", s)
 	}
 	return binary.BigEndian.AppendUint16(append(b, byte(length)), uint16(psid<<(16-length))), nil
 }
 
-// parseOctets reads octets as Kea lets them be written: 0x0a0b, 0a0b, 0a:0b, 0a 0b, or 'text' in single
-// quotes. A group of one digit is an octet, too.
+// parseOctets parses octets in the notations that Kea accepts: 0x0a0b, 0a0b, 0a:0b, 0a 0b, or 'text' in
+// single quotes. A group with one digit is also an octet.
 func parseOctets(s string) ([]byte, error) {
 	s = strings.TrimSpace(s)
 	if len(s) >= 2 && s[0] == '\'' && s[len(s)-1] == '\'' {
@@ -293,7 +294,7 @@ func parseOctets(s string) ([]byte, error) {
 	}
 	b, err := hex.DecodeString(digits)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no hex: write as in 0x0a0b, 0a:0b, or 'text'", s)
+		return nil, fmt.Errorf("%q is not valid hex: use the form 0x0a0b, 0a:0b or 'text'", s)
 	}
 	return b, nil
 }
@@ -307,15 +308,15 @@ func (t *translator) parseRange(s string) (config.AddrRange, error) {
 	if strings.Contains(s, "/") {
 		p, err := netip.ParsePrefix(strings.ReplaceAll(s, " ", ""))
 		if err != nil {
-			return config.AddrRange{}, fmt.Errorf("%q is no prefix", s)
+			return config.AddrRange{}, fmt.Errorf("%q is not a prefix", s)
 		}
 		return parse(p.Masked().String())
 	}
 	return parse(s)
 }
 
-// appendResolvers appends encrypted resolvers (RFC 9463): in DHCPv4 all that there are, in DHCPv6 the one of
-// the option.
+// appendResolvers appends encrypted resolvers (RFC 9463). A DHCPv4 option holds all resolvers, and a DHCPv6
+// option holds one.
 func appendResolvers(d *option.Definitions, b []byte, kind option.Kind, data string) ([]byte, error) {
 	list, err := resolversIn(data)
 	if err != nil {
@@ -324,7 +325,7 @@ func appendResolvers(d *option.Definitions, b []byte, kind option.Kind, data str
 	var value any = list
 	if kind == option.Resolver6 {
 		if len(list) != 1 {
-			return nil, errors.New("a resolver for each option")
+			return nil, errors.New("each option must contain exactly one resolver")
 		}
 		value = list[0]
 	}
@@ -333,15 +334,16 @@ func appendResolvers(d *option.Definitions, b []byte, kind option.Kind, data str
 	return append(b, octets...), err
 }
 
-// resolversIn reads encrypted resolvers as Kea has them written: PRIORITY, NAME, ADDRESSES, PARAMETERS, with
-// a bar between two of them and blanks between addresses and between parameters. Commas and bars that are
-// part of a value have a backslash before them.
+// resolversIn parses encrypted resolvers in Kea's notation: PRIORITY, NAME, ADDRESSES, PARAMETERS. Resolvers
+// are separated by vertical bars, and addresses and parameters by spaces. A backslash escapes commas and bars
+// inside a value.
 func resolversIn(data string) ([]any, error) {
 	var list []any
 	for _, one := range tokens(data, '|') {
 		fields := tokens(one, ',')
 		if len(fields) < 2 || len(fields) > 4 {
-			return nil, errors.New("a resolver is PRIORITY, NAME, and optionally ADDRESSES and PARAMETERS")
+			return nil, errors.New(
+				"a resolver must have the form PRIORITY, NAME, optionally followed by ADDRESSES and PARAMETERS")
 		}
 		m := option.Mapping{
 			{Name: "priority", Value: strings.TrimSpace(fields[0])},
@@ -362,13 +364,13 @@ func resolversIn(data string) ([]any, error) {
 	return list, nil
 }
 
-// serviceParams reads KEY=VALUE with blanks between them, as in alpn=dot,doq port=8530.
+// serviceParams parses space-separated KEY=VALUE pairs, such as alpn=dot,doq port=8530.
 func serviceParams(s string) (option.Mapping, error) {
 	var out option.Mapping
 	for _, word := range strings.Fields(s) {
 		key, value, found := strings.Cut(word, "=")
 		if !found {
-			return nil, errors.New("a parameter of a resolver is KEY=VALUE")
+			return nil, errors.New("a resolver parameter must have the form KEY=VALUE")
 		}
 		p := option.Pair{Name: key, Value: value}
 		if key == "alpn" {

@@ -20,8 +20,8 @@ type datum struct {
 	code    uint32
 	form    optionForm
 	octets  []byte
-	classes []string // for which alone it is
-	inside  bool     // it became part of another
+	classes []string // the classes that the option is restricted to
+	inside  bool     // the option was encapsulated in another option
 }
 
 // options translates the options of one level.
@@ -53,7 +53,7 @@ func (t *translator) options(obj *node, s *settings) {
 	}
 }
 
-// space returns the space of the options that stand in a message themselves.
+// space returns the space of the top-level options of a message.
 func (t *translator) space() string {
 	if t.ipv6 {
 		return dhcp6Space
@@ -61,7 +61,7 @@ func (t *translator) space() string {
 	return dhcp4Space
 }
 
-// idOf returns the option that a code means, and why it cannot be configured; empty if it can be.
+// idOf returns the ID for an option code, and the reason why the option cannot be configured, if any.
 func (t *translator) idOf(code uint32) (id optionID, refused string) {
 	if t.ipv6 {
 		return id6(uint16(code)), option6.Refused(uint16(code))
@@ -69,8 +69,8 @@ func (t *translator) idOf(code uint32) (id optionID, refused string) {
 	return id4(uint8(code)), config.RefusedOption(uint8(code))
 }
 
-// lastOfEach leaves out what stands again further down at the same level, for all clients: Kea sends the last
-// one.
+// lastOfEach drops unrestricted options that are set again later at the same level, because Kea sends the
+// last value.
 func (t *translator) lastOfEach(data []datum) []datum {
 	last := make(map[space]*node)
 	for _, d := range data {
@@ -80,17 +80,18 @@ func (t *translator) lastOfEach(data []datum) []datum {
 	}
 	return slices.DeleteFunc(data, func(d datum) bool {
 		if t.ipv6 && d.in == dhcp6Space && d.code == optionVendor6 {
-			return false // One for each enterprise.
+			return false // The option occurs once per enterprise.
 		}
 		again := len(d.classes) == 0 && last[space{d.in, d.code}] != d.at
 		if again {
-			t.left(d.at, "stands again further down, and Kea sends the last one", "remove one of them")
+			t.left(d.at, "the option is set again further down, and Kea sends the last value",
+				"remove one of the entries")
 		}
 		return again
 	})
 }
 
-// setOption puts an option of DHCP into s, with the options that stand inside of it.
+// setOption adds a DHCPv4 option to s, including its encapsulated options.
 func (t *translator) setOption(s *settings, d *datum, data []datum) {
 	code := uint8(d.code)
 	if why := config.RefusedOption(code); why != "" {
@@ -99,7 +100,8 @@ func (t *translator) setOption(s *settings, d *datum, data []datum) {
 	}
 	same := func(o config.Option) bool { return o.Code == code }
 	if slices.ContainsFunc(s.Options, same) {
-		t.left(d.at, "the option stands before this for all clients; that was used", "remove one of them")
+		t.left(d.at, "the option is already set for all clients further up, and that value was used",
+			"remove one of the entries")
 		return
 	}
 	o := t.composed(d, data)
@@ -115,8 +117,8 @@ func (t *translator) setOption(s *settings, d *datum, data []datum) {
 	}
 }
 
-// composed returns an option with all that stands inside of it: as sub-options of a space where that can be
-// said, else as octets.
+// composed returns an option with its encapsulated options: as sub-options of a space if possible, otherwise
+// as octets.
 func (t *translator) composed(d *datum, data []datum) config.Option {
 	code := uint8(d.code)
 	def := t.definitions.ByCode(code)
@@ -146,8 +148,8 @@ func (t *translator) composed(d *datum, data []datum) config.Option {
 	return config.Option{Code: code, Data: append(value, inner.octets()...)}
 }
 
-// canonical returns the octets that we make of a list of domain names: Kea does not let them share their ends
-// (RFC 3397 §2), and a client reads the same.
+// canonical re-encodes a list of domain names in our way. Kea does not compress the names (RFC 3397 §2), but
+// clients decode the same list.
 func (t *translator) canonical(def option.Def, octets []byte) ([]byte, bool) {
 	if len(def.Type.Fields) != 1 || def.Type.Fields[0].Kind != option.SearchList {
 		return nil, false
@@ -160,17 +162,17 @@ func (t *translator) canonical(def option.Def, octets []byte) ([]byte, bool) {
 	return octets, err == nil
 }
 
-// suboption is an option of a space with its value. In DHCPv6 its code and its length have two octets each.
+// suboption is an option of a space with its value. In DHCPv6 the code and the length have two octets each.
 type suboption struct {
 	code   uint16
 	octets []byte
 	wide   bool
 }
 
-// suboptions is the options of one space, by ascending code.
+// suboptions holds the options of one space, by ascending code.
 type suboptions []suboption
 
-// octets returns them as they stand inside of an option: code, length, value each.
+// octets returns the wire format of the sub-options: code, length and value of each.
 func (list suboptions) octets() []byte {
 	var out []byte
 	for _, o := range list {
@@ -184,7 +186,7 @@ func (list suboptions) octets() []byte {
 	return out
 }
 
-// mapping returns them as an administrator would write them, without their names.
+// mapping returns the sub-options in configuration form, keyed by code instead of by name.
 func (list suboptions) mapping() option.Mapping {
 	var out option.Mapping
 	for _, o := range list {
@@ -193,10 +195,10 @@ func (list suboptions) mapping() option.Mapping {
 	return out
 }
 
-// suboptionDepthMax is how deep options may lie in others.
+// suboptionDepthMax is the maximum nesting depth of options.
 const suboptionDepthMax = 3
 
-// suboptions returns the options of a space at this level, with those that stand inside of them.
+// suboptions returns the options of a space at this level, including their encapsulated options.
 func (t *translator) suboptions(in string, data []datum, depth int) suboptions {
 	var out suboptions
 	if in == "" || depth == suboptionDepthMax {
@@ -211,15 +213,15 @@ func (t *translator) suboptions(in string, data []datum, depth int) suboptions {
 		switch {
 		case d.inside || !d.at.told:
 		default:
-			continue // Left behind.
+			continue // The option was omitted.
 		}
 		if most := t.suboptionMax(); d.code > most || len(octets) > int(most) {
-			t.left(d.at, fmt.Sprintf("the code and the length of a sub-option are at most %d", most), "")
+			t.left(d.at, fmt.Sprintf("the code and the length of a sub-option must not exceed %d", most), "")
 			continue
 		}
 		if out = append(out, suboption{uint16(d.code), octets, t.ipv6}); !d.inside {
 			d.inside = true
-			t.changed(d.at, "became part of the option that contains it", "")
+			t.changed(d.at, "included in the option that encapsulates it", "")
 		}
 	}
 	slices.SortStableFunc(out, func(a, b suboption) int { return cmp.Compare(a.code, b.code) })
@@ -233,8 +235,8 @@ func (t *translator) suboptionMax() uint32 {
 	return 255
 }
 
-// suboptionAlone puts options of vendor spaces into option 43 or 125 where the level does not name these:
-// Kea sends them all the same.
+// suboptionAlone puts options of vendor spaces into option 43 or 125 if the level does not set that option,
+// because Kea sends them anyway.
 func (t *translator) suboptionAlone(s *settings, d *datum, data []datum) {
 	enterprise, vendor := strings.CutPrefix(d.in, enterprisePrefix)
 	number, isNumber := parseUint(enterprise, 32)
@@ -245,10 +247,10 @@ func (t *translator) suboptionAlone(s *settings, d *datum, data []datum) {
 	case vendor && isNumber:
 		holder.code, holder.octets = 125, binary.BigEndian.AppendUint32(nil, uint32(number))
 	case d.in == agentSpace:
-		t.left(d.at, "option 82 belongs to the relay agent and goes back as it came", "")
+		t.left(d.at, "option 82 is set by the relay agent and is returned unchanged", "")
 		return
 	default:
-		t.left(d.at, "no option at this level holds the space "+d.in, "set the option that contains it")
+		t.left(d.at, "no option at this level encapsulates the space "+d.in, "set the encapsulating option")
 		return
 	}
 	code := uint8(holder.code)
@@ -261,11 +263,12 @@ func (t *translator) suboptionAlone(s *settings, d *datum, data []datum) {
 	case code == 125 && o.Space == option.Enterprises && s.Options[i].Space == o.Space:
 		s.Options[i].Data, _ = option.Merge(o.Space, s.Options[i].Data, o.Data)
 	default:
-		t.left(d.at, fmt.Sprintf("option %d has another value at this level", code), "write it by hand, with hex:…")
+		t.left(d.at, fmt.Sprintf("option %d already has a different value at this level", code),
+			"set the option by hand, using hex:…")
 	}
 }
 
-// optionData reads one entry. It notes what is always and what is never sent.
+// optionData reads one entry of option-data, and records always-send and never-send.
 func (t *translator) optionData(n *node, s *settings) (datum, bool) {
 	d, ok := t.whichOption(n)
 	if !ok {
@@ -275,7 +278,7 @@ func (t *translator) optionData(n *node, s *settings) (datum, bool) {
 		d.form.encapsulates = inner
 	}
 	if most := t.codeMax(); d.in == t.space() && (d.code == 0 || d.code > most) {
-		t.left(n, fmt.Sprintf("code %d: codes go from 1 to %d", d.code, most), "")
+		t.left(n, fmt.Sprintf("code %d is not in the range 1 to %d", d.code, most), "")
 		return d, false
 	}
 	if d.in == t.space() && t.ipv6 && d.code != optionPreference6 && d.code != optionUnicast6 {
@@ -293,8 +296,8 @@ func (t *translator) optionData(n *node, s *settings) (datum, bool) {
 	always, _ := t.bool(n, "always-send")
 	never, _ := t.bool(n, "never-send")
 	if len(d.classes) > 0 && never != nil && *never {
-		t.left(n, "never sent to some classes, which is not supported here",
-			"say never-send in the class")
+		t.left(n, "never-send cannot be restricted to classes here",
+			"set never-send in the class")
 		return d, false
 	}
 	if d.in == t.space() && (always != nil && *always || never != nil && *never) {
@@ -322,7 +325,7 @@ func (t *translator) optionValue(n *node, d datum, s *settings) (datum, bool) {
 	var err error
 	switch {
 	case at == nil && n.get("data") != nil:
-		t.left(n, "its data is no text", "correct it")
+		t.left(n, "data is not a string", "correct the value")
 		return d, false
 	case csv != nil && !*csv, d.form.fields == nil:
 		d.octets, err = parseOctets(text)
@@ -330,17 +333,18 @@ func (t *translator) optionValue(n *node, d datum, s *settings) (datum, bool) {
 		d.octets, ignored, err = d.form.encode(t.definitions, text)
 	}
 	if err != nil {
-		t.left(n, "data: "+err.Error(), "write the option by hand, with hex:… if need be")
+		t.left(n, "data: "+err.Error(), "set the option by hand, using hex:… if necessary")
 		return d, false
 	}
 	holds := d.form.encapsulates != "" || d.code == 125 && !t.ipv6
 	if len(d.octets) == 0 && d.in == t.space() && !holds && !slices.Equal(d.form.fields, []string{"empty"}) {
-		t.left(n, "no data, and no option that contains others", "remove it, or say its value")
+		t.left(n, "the option has no data and encapsulates no other options",
+			"remove the option, or give it a value")
 		return d, false
 	}
 	if ignored > 0 {
-		t.changed(n, fmt.Sprintf("the option has room for less: %d behind it left out, as by Kea; a comma in a "+
-			"text is written \\\\,", ignored), "")
+		t.changed(n, fmt.Sprintf("the option has too many values, so the surplus (%d) was dropped, as in Kea; "+
+			"write a comma inside a string as \\\\,", ignored), "")
 	}
 	d.at = n
 	if d.in == t.space() && len(d.classes) == 0 {
@@ -350,21 +354,21 @@ func (t *translator) optionValue(n *node, d datum, s *settings) (datum, bool) {
 	return d, true
 }
 
-// optionGuard notes for which classes alone an entry is. It says whether the entry can be kept.
+// optionGuard records the classes that an entry is restricted to. It reports whether the entry can be kept.
 func (t *translator) optionGuard(n *node, d *datum) bool {
 	var kept bool
 	switch d.classes, kept = t.guard(n, nil); {
 	case !kept:
 		t.shut(n)
 	case len(d.classes) > 0 && d.in != t.space():
-		t.left(n, "only for some classes, and here that is said of an option as a whole",
-			"set the option that contains it for these classes")
+		t.left(n, "a sub-option cannot be restricted to classes here, only a whole option can",
+			"set the encapsulating option for these classes")
 		return false
 	}
 	return kept
 }
 
-// codeMax returns the greatest code of an option.
+// codeMax returns the highest option code.
 func (t *translator) codeMax() uint32 {
 	if t.ipv6 {
 		return 65535
@@ -372,7 +376,7 @@ func (t *translator) codeMax() uint32 {
 	return 254
 }
 
-// whichOption finds the option that an entry is about.
+// whichOption identifies the option that an entry sets.
 func (t *translator) whichOption(n *node) (datum, bool) {
 	d := datum{at: n, in: t.space()}
 	if in, at := t.text(n, "space"); at != nil {
@@ -401,12 +405,12 @@ func (t *translator) whichOption(n *node) (datum, bool) {
 	}
 	switch {
 	case d.in != t.space() && codeAt == nil:
-		t.left(n, "option "+name+" of the space "+d.in+" is not defined", "define it, or give its code")
+		t.left(n, "option "+name+" in the space "+d.in+" is not defined", "define the option, or specify its code")
 		return d, false
 	case d.in != t.space(), codeAt != nil && *code > t.codeMax():
 		return d, true
 	case codeAt == nil && nameAt == nil:
-		t.left(n, "neither name nor code", "complete it; Kea would refuse it, too")
+		t.left(n, "the option has neither a name nor a code", "add one; Kea would also reject the entry")
 		return d, false
 	}
 	word := name
@@ -437,7 +441,7 @@ func (t *translator) whichOption(n *node) (datum, bool) {
 	return d, true
 }
 
-// standardSub returns a sub-option of an enterprise that the registry knows, by name or code.
+// standardSub looks up an enterprise sub-option in the registry, by name or code.
 func (t *translator) standardSub(in, name string, code *uint32) (option.Def, bool) {
 	enterprise, _ := strings.CutPrefix(in, enterprisePrefix)
 	number, ok := parseUint(enterprise, 32)

@@ -12,7 +12,7 @@ import (
 	"port67/storage/option6"
 )
 
-// Options of DHCPv6 that are not only octets.
+// DHCPv6 options that need special treatment.
 const (
 	optionPreference6 = 7
 	optionUnicast6    = 12
@@ -22,13 +22,13 @@ const (
 	optionCivic6      = 36
 )
 
-// encapsulated6 are the spaces of the options that stand in others, by the code of these.
+// encapsulated6 maps the code of an option to the space of the options that it encapsulates.
 var encapsulated6 = map[uint16]string{
 	56: ntp6,
 	94: "s46-cont-mape-options", 95: "s46-cont-mapt-options", 96: "s46-cont-lw-options",
 }
 
-// The records of RFC 7598 in the words of Kea.
+// Kea's definitions of the options of RFC 7598.
 var (
 	ruleOf46 = optionForm{
 		name: "s46-rule", fields: []string{"uint8", "uint8", "uint8", "ipv4-address", "ipv6-prefix"},
@@ -38,16 +38,16 @@ var (
 	portsOf46  = optionForm{name: "s46-portparams", fields: []string{"uint8", "psid"}}
 )
 
-// docsis6 is a space in which Kea knows the options of cable modems. It sends those of docsisSent.
+// docsis6 is a space in which Kea defines the cable modem options. Kea sends only the options in docsisSent.
 const (
 	docsis6    = "docsis3-v6"
 	docsisSent = "vendor-4491"
 )
 
-// ntp6 is the space in option 56.
+// ntp6 is the space encapsulated by option 56.
 const ntp6 = "v6-ntp-server-suboptions"
 
-// inside6 are the options in the spaces that Kea knows by itself.
+// inside6 holds the options of Kea's built-in spaces.
 var inside6 = []defined{
 	{space{ntp6, 1}, optionForm{name: "ntp-server-address", fields: []string{"ipv6-address"}}},
 	{space{ntp6, 2}, optionForm{name: "ntp-server-multicast", fields: []string{"ipv6-address"}}},
@@ -66,10 +66,10 @@ var inside6 = []defined{
 	{space{docsisSent, 10}, optionForm{name: "vendor-type", fields: []string{"string"}}},
 }
 
-// vendorNames6 are the names that Kea has for sub-options of enterprises, where ours are others.
+// vendorNames6 maps Kea's names of enterprise sub-options to ours, where they differ.
 var vendorNames6 = map[string]string{"config-file": "configuration-file"}
 
-// standardForm6 returns what Kea knows of an option of DHCPv6.
+// standardForm6 returns Kea's definition of a DHCPv6 option.
 func standardForm6(def option6.Def) optionForm {
 	f := formOf(def.Name, def.Type)
 	switch inner := encapsulated6[def.Code]; {
@@ -78,16 +78,16 @@ func standardForm6(def option6.Def) optionForm {
 	case def.Code == optionCivic6:
 		f.fields = []string{"uint8", "uint16", "binary"}
 	case def.Code == optionNIS6 || def.Code == optionNISP6:
-		f.array = true // Kea sends as many names as there are.
+		f.array = true // Kea sends all the names.
 	case inner != "":
 		f.fields, f.encapsulates = []string{"empty"}, inner
 	case def.Space != "":
-		f.fields = nil // Octets: Kea does not know it.
+		f.fields = nil // Kea does not know the option, so the value is raw octets.
 	}
 	return f
 }
 
-// standardSub6 returns an option of a space that Kea knows by itself, by name or code.
+// standardSub6 looks up an option in one of Kea's built-in spaces, by name or code.
 func standardSub6(in, name string, code *uint32) (defined, bool) {
 	is := func(c uint32, n string) bool { return code == nil && n == name || code != nil && c == *code }
 	known := in
@@ -112,14 +112,14 @@ func standardSub6(in, name string, code *uint32) (defined, bool) {
 	return defined{}, false
 }
 
-// enterpriseOf returns whose sub-options a space is, if it is one of option 125 or of option 17 of DHCPv6.
+// enterpriseOf returns the enterprise number of a space that belongs to option 125 or to DHCPv6 option 17.
 func enterpriseOf(in string) (uint32, bool) {
 	number, ok := strings.CutPrefix(in, enterprisePrefix)
 	v, isNumber := parseUint(number, 32)
 	return uint32(v), ok && isNumber
 }
 
-// setOption6 puts an option of DHCPv6 into s, with the options that stand inside of it.
+// setOption6 adds a DHCPv6 option to s, including its encapsulated options.
 func (t *translator) setOption6(s *settings, d *datum, data []datum) {
 	code := uint16(d.code)
 	if t.instead6(s, d) {
@@ -143,7 +143,7 @@ func (t *translator) setOption6(s *settings, d *datum, data []datum) {
 	}
 }
 
-// add6 gives s an option of DHCPv6, or another one of that code.
+// add6 adds a DHCPv6 option to s, or another instance if s already has the option.
 func (s *settings) add6(code uint16, value []byte) {
 	i := slices.IndexFunc(s.Options6, func(o config.Option6) bool { return o.Code == code })
 	if i < 0 {
@@ -152,11 +152,11 @@ func (s *settings) add6(code uint16, value []byte) {
 	}
 	s.Options6[i].Data = append(s.Options6[i].Data, value)
 	if code == optionVendor6 {
-		slices.SortFunc(s.Options6[i].Data, bytes.Compare) // By the number of the enterprise.
+		slices.SortFunc(s.Options6[i].Data, bytes.Compare) // Sort by enterprise number.
 	}
 }
 
-// instead6 translates options that are settings here. It says whether d is one.
+// instead6 translates options that are settings here. It reports whether d is such an option.
 func (t *translator) instead6(s *settings, d *datum) bool {
 	switch {
 	case len(d.classes) > 0:
@@ -164,27 +164,29 @@ func (t *translator) instead6(s *settings, d *datum) bool {
 	case d.code == optionPreference6 && len(d.octets) == 1:
 		s.Preference = &d.octets[0]
 		s.note("preference", d.at)
-		t.changed(d.at, fmt.Sprintf("became preference: %d", d.octets[0]), "")
+		t.changed(d.at, fmt.Sprintf("converted to preference: %d", d.octets[0]), "")
 	case d.code == optionUnicast6 && len(d.octets) == 16:
 		s.Unicast = config.UnicastAnswer
 		s.note("unicast", d.at)
-		t.changed(d.at, "became unicast: answer; new clients are not told an address (RFC 9915)", "")
+		t.changed(d.at,
+			"converted to unicast: answer; the unicast address is not sent to new clients (RFC 9915)", "")
 	default:
 		return false
 	}
 	return true
 }
 
-// suboptionAlone6 puts sub-options of an enterprise into option 17 where the level does not name that: Kea
-// sends them all the same.
+// suboptionAlone6 puts enterprise sub-options into option 17 if the level does not set that option, because
+// Kea sends them anyway.
 func (t *translator) suboptionAlone6(s *settings, d *datum, data []datum) {
 	enterprise, ok := enterpriseOf(d.in)
 	if d.in == docsis6 {
-		t.left(d.at, "Kea knows the options of this space, and sends none", "write the space as "+docsisSent)
+		t.left(d.at, "Kea accepts the options of this space but never sends them",
+			"change the space to "+docsisSent)
 		return
 	}
 	if !ok {
-		t.left(d.at, "no option at this level holds the space "+d.in, "set the option that contains it")
+		t.left(d.at, "no option at this level encapsulates the space "+d.in, "set the encapsulating option")
 		return
 	}
 	value := binary.BigEndian.AppendUint32(nil, enterprise)
@@ -192,7 +194,7 @@ func (t *translator) suboptionAlone6(s *settings, d *datum, data []datum) {
 	s.note(id6(optionVendor6).key(), d.at)
 }
 
-// setting6 takes one setting out of s that only DHCPv6 has, if that is what key names.
+// setting6 removes a setting from s if key names a setting that is specific to DHCPv6.
 func (r *remover) setting6(s *settings, key, rest string, p config.Problem) bool {
 	switch key {
 	case "options6":
@@ -213,7 +215,7 @@ func (r *remover) setting6(s *settings, key, rest string, p config.Problem) bool
 	return true
 }
 
-// option6 takes out of s the option of DHCPv6 that path names, or all if there are too many octets.
+// option6 removes the DHCPv6 option that path names from s, or all options if they are too large together.
 func (r *remover) option6(s *settings, path string, p config.Problem) {
 	name, tail, nested := strings.Cut(path, "[")
 	about := func(code uint16) bool { return path == "" || option6.Name(code) == name }

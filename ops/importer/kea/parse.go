@@ -10,14 +10,14 @@ import (
 	"port67/storage/text"
 )
 
-// What a configuration may be at most: nobody's typing mistake eats the memory of a host, or its stack.
+// Limits for a configuration, so that a typing mistake cannot exhaust the memory or the stack.
 const (
-	octetsMax   = 64 << 20 // of all files
-	depthMax    = 64       // of nested values
-	includesMax = 10       // of files that include each other, as in Kea
+	octetsMax   = 64 << 20 // total size of all files
+	depthMax    = 64       // nesting depth of values
+	includesMax = 10       // nesting depth of includes, as in Kea
 )
 
-// form is what a value is.
+// form is the JSON type of a value.
 type form uint8
 
 const (
@@ -29,12 +29,12 @@ const (
 	isNull
 )
 
-// String returns the form in words.
+// String returns the name of the type for messages.
 func (f form) String() string {
 	return [...]string{"nothing", "an object", "a list", "text", "a number", "true or false", "null"}[f]
 }
 
-// node is one value of the file. text is the octets of a text, or the digits of a number as they stand.
+// node is one value of the file. text holds the bytes of a string, or the digits of a number as written.
 type node struct {
 	form    form
 	text    string
@@ -45,19 +45,20 @@ type node struct {
 	file         string
 	line, column int
 	parent       *node
-	element      string // as in subnet4[0].pools[1].pool
-	told         bool   // the report says what became of it, and of all in it
-	// Of what was said of it, the first so many remarks were taken back, or those of them that it was taken.
+	element      string // for example subnet4[0].pools[1].pool
+	told         bool   // the report covers the node and all its descendants
+	// Remarks about the node with an index below revoked are withdrawn. Those below untaken are withdrawn if
+	// their verdict is Imported.
 	revoked, untaken int
 }
 
-// member is a key of an object with its value. at is where the key stands.
+// member is a key of an object with its value.
 type member struct {
 	key   string
 	value *node
 }
 
-// get returns the value of a key, nil if there is none.
+// get returns the value of a key, or nil if the key is missing.
 func (n *node) get(key string) *node {
 	if n == nil || n.form != isObject {
 		return nil
@@ -70,7 +71,7 @@ func (n *node) get(key string) *node {
 	return nil
 }
 
-// empty says whether n asks for nothing: Kea writes down what nobody set as empty text, 0, false, or nothing.
+// empty reports whether n is unset. Kea writes unset values as "", 0, false, or an empty list or object.
 func (n *node) empty() bool {
 	switch n.form {
 	case isText:
@@ -83,20 +84,20 @@ func (n *node) empty() bool {
 	return len(n.members)+len(n.items) == 0
 }
 
-// place is where the reader stands in a file. Columns count octets from 1.
+// place is a position in a file. Columns count bytes, starting at 1.
 type place struct {
 	file         string
 	line, column int
 }
 
-// SyntaxError is why input is no Kea configuration at all.
+// SyntaxError is the error for input that is not a Kea configuration.
 type SyntaxError struct {
 	File         string
 	Line, Column int
-	Text         string // what was found, what to do
+	Text         string // the problem and the remedy
 }
 
-// Error returns place and text.
+// Error returns the position and the text.
 func (e *SyntaxError) Error() string {
 	if e.Line == 0 {
 		return e.File + ": " + e.Text
@@ -111,10 +112,10 @@ type source struct {
 	place
 }
 
-// Open returns the octets of an included file, as os.ReadFile does.
+// Open returns the content of an included file, like os.ReadFile.
 type Open func(name string) ([]byte, error)
 
-// parser reads one configuration with all that it includes.
+// parser reads one configuration and the files that it includes.
 type parser struct {
 	open   Open
 	stack  []source // the innermost file last
@@ -123,14 +124,14 @@ type parser struct {
 	err *SyntaxError
 }
 
-// parsed is a configuration as it was read, and what is to be said of the reading.
+// parsed is a parsed configuration, with the irregularities to report.
 type parsed struct {
 	root      *node
-	twice     []*node // members that stand twice in their object: all but the first
-	elsewhere []*node // includes that were found beside the file, not by their names; text is where
+	twice     []*node // duplicate members of an object, except the first
+	elsewhere []*node // includes found next to the file instead of at their path; text is the path used
 }
 
-// parse returns the one value that a file is.
+// parse parses a file, which must contain exactly one value.
 func parse(name string, src []byte, open Open) (*parsed, error) {
 	p := &parser{open: open}
 	p.push(name, src)
@@ -138,7 +139,7 @@ func parse(name string, src []byte, open Open) (*parsed, error) {
 	if p.err == nil {
 		p.space()
 		if c, ok := p.peek(); ok && p.err == nil {
-			p.fail("%q behind the end of the configuration: it is one object in braces", c)
+			p.fail("unexpected %q after the end of the configuration, which must be one object in braces", c)
 		}
 	}
 	if p.err != nil {
@@ -150,7 +151,7 @@ func parse(name string, src []byte, open Open) (*parsed, error) {
 func (p *parser) push(name string, src []byte) {
 	p.stack = append(p.stack, source{place: place{name, 1, 1}})
 	if p.octets += len(src); p.octets > octetsMax {
-		p.fail("more than %d octets in all: this is no configuration that Kea would load", octetsMax)
+		p.fail("the files have more than %d bytes in total, which is too large for a Kea configuration", octetsMax)
 		return
 	}
 	s, err := text.Decode(src)
@@ -172,8 +173,8 @@ func (p *parser) failAt(at place, format string, args ...any) {
 	}
 }
 
-// peek returns the next octet of the innermost file. A file that is at its end gives way to the one that
-// included it.
+// peek returns the next byte of the innermost file. At the end of an included file, it continues in the
+// including file.
 func (p *parser) peek() (byte, bool) {
 	for {
 		s := &p.stack[len(p.stack)-1]
@@ -187,7 +188,7 @@ func (p *parser) peek() (byte, bool) {
 	}
 }
 
-// skip passes n octets of the innermost file.
+// skip advances n bytes in the innermost file.
 func (p *parser) skip(n int) {
 	s := &p.stack[len(p.stack)-1]
 	for i := range n {
@@ -200,13 +201,13 @@ func (p *parser) skip(n int) {
 	s.at += n
 }
 
-// rest returns what is left of the innermost file.
+// rest returns the unread part of the innermost file.
 func (p *parser) rest() string {
 	s := &p.stack[len(p.stack)-1]
 	return s.text[s.at:]
 }
 
-// space passes what stands between values: blanks, comments, includes.
+// space skips white space and comments, and follows includes.
 func (p *parser) space() {
 	for {
 		c, ok := p.peek()
@@ -226,7 +227,7 @@ func (p *parser) space() {
 		case strings.HasPrefix(rest, "/*"):
 			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
-				p.fail("a comment without its end: close it with */")
+				p.fail("unterminated comment: close it with */")
 				return
 			}
 			p.skip(end + 4)
@@ -238,21 +239,21 @@ func (p *parser) space() {
 	}
 }
 
-// include goes on in the file that <?include "NAME"?> names.
+// include continues reading in the file that <?include "NAME"?> names.
 func (p *parser) include() {
 	at := p.here()
 	inside, _, found := strings.Cut(p.rest(), "?>")
 	name, isInclude := strings.CutPrefix(strings.TrimSpace(strings.TrimPrefix(inside, "<?")), "include")
 	name = strings.TrimSpace(name)
 	if !found || !isInclude || len(name) < 3 || name[0] != '"' || name[len(name)-1] != '"' {
-		p.fail(`no include: write as in <?include "subnets.json"?>`)
+		p.fail(`invalid include: use the form <?include "subnets.json"?>`)
 		return
 	}
 	name = name[1 : len(name)-1]
 	p.skip(len(inside) + 2)
 	full, octets, err := p.find(at.file, name)
 	if err != nil {
-		p.failAt(at, "include %q: %v: copy the file beside the configuration, or correct its name", name, err)
+		p.failAt(at, "include %q: %v: copy the file next to the configuration, or correct its name", name, err)
 		return
 	}
 	if filepath.IsAbs(name) && full != name {
@@ -267,14 +268,14 @@ func (p *parser) include() {
 		}
 	}
 	if len(p.stack) > includesMax {
-		p.failAt(at, "include %q: more than %d files deep", name, includesMax)
+		p.failAt(at, "include %q: includes are nested more than %d levels deep", name, includesMax)
 		return
 	}
 	p.push(full, octets)
 }
 
-// find opens an included file: by its name, which Kea takes from the folder it runs in, and else beside the
-// file that includes it, where it lies when both were copied.
+// find opens an included file. It tries the given name, which Kea resolves from its working directory, and
+// the directory of the including file, where the file is if both were copied.
 func (p *parser) find(from, name string) (string, []byte, error) {
 	beside := filepath.Dir(from)
 	names := []string{name}
@@ -297,7 +298,7 @@ func (p *parser) find(from, name string) (string, []byte, error) {
 		}
 		tried = append(tried, full)
 	}
-	return "", nil, fmt.Errorf("%w; looked for as %s", first, strings.Join(tried, ", then "))
+	return "", nil, fmt.Errorf("%w; tried %s", first, strings.Join(tried, ", then "))
 }
 
 // value reads one value.
@@ -309,9 +310,9 @@ func (p *parser) value(parent *node, element string, depth int) *node {
 	switch {
 	case p.err != nil:
 	case !ok:
-		p.fail("nothing where a value is wanted: is the file cut off?")
+		p.fail("expected a value, found the end of the file: is the file truncated?")
 	case depth > depthMax:
-		p.fail("nested more than %d levels deep", depthMax)
+		p.fail("values are nested more than %d levels deep", depthMax)
 	case c == '{':
 		n.form = isObject
 		p.object(n, depth)
@@ -326,7 +327,7 @@ func (p *parser) value(parent *node, element string, depth int) *node {
 	return n
 }
 
-// sequence reads what stands between brackets. Kea allows a comma before the closing one, and so do we.
+// sequence reads the items between brackets. Like Kea, it allows a trailing comma.
 func (p *parser) sequence(closing byte, item func()) {
 	opened := p.here()
 	p.skip(1)
@@ -337,12 +338,12 @@ func (p *parser) sequence(closing byte, item func()) {
 		case p.err != nil:
 			return
 		case !ok:
-			p.fail("the file ends before %q of line %d is closed", closing, opened.line)
+			p.fail("the file ends without the %q that closes line %d", closing, opened.line)
 			return
 		case c == closing:
 			p.skip(1)
 			return
-		case c == ',': // One too many.
+		case c == ',': // A surplus comma.
 			p.skip(1)
 			continue
 		}
@@ -350,29 +351,29 @@ func (p *parser) sequence(closing byte, item func()) {
 		p.space()
 		c, ok = p.peek()
 		if p.err == nil && ok && c != ',' && c != closing {
-			p.fail("%s where a comma or %q is wanted: is the comma missing in the line before?", p.found(), closing)
+			p.fail("found %s, expected a comma or %q: is a comma missing on the previous line?", p.found(), closing)
 		}
 	}
 }
 
-// found names what stands here.
+// found describes the next character for an error message.
 func (p *parser) found() string {
 	if c, ok := p.peek(); ok {
 		return fmt.Sprintf("%q", c)
 	}
-	return "the end"
+	return "the end of the file"
 }
 
 func (p *parser) object(n *node, depth int) {
 	p.sequence('}', func() {
 		if c, _ := p.peek(); c != '"' {
-			p.fail("%s where a key in double quotes is wanted", p.found())
+			p.fail("found %s, expected a key in double quotes", p.found())
 			return
 		}
 		key := p.string()
 		p.space()
 		if c, _ := p.peek(); c != ':' {
-			p.fail("%s where a colon is wanted, behind the key %q", p.found(), key)
+			p.fail("found %s, expected a colon after the key %q", p.found(), key)
 			return
 		}
 		p.skip(1)
@@ -413,15 +414,16 @@ func (p *parser) word(n *node) {
 	case n.text != "" && strings.Trim(n.text, "+-.0123456789eE") == "":
 		n.form = isNumber
 	case n.text != "":
-		p.fail("%q: neither text in double quotes, nor a number, nor true or false", n.text)
+		p.fail("%q is not a string in double quotes, a number, true or false", n.text)
 	default:
-		p.fail("%s where a value is wanted: this is no JSON as Kea reads it; kea-dhcp4 -t FILE may say more",
+		p.fail(
+			"found %s, expected a value: this is not JSON that Kea accepts; kea-dhcp4 -t FILE may give more details",
 			p.found())
 	}
 	p.skip(end)
 }
 
-// string reads a text in double quotes.
+// string reads a string in double quotes.
 func (p *parser) string() string {
 	rest := p.rest()
 	var b strings.Builder
@@ -431,24 +433,24 @@ func (p *parser) string() string {
 			p.skip(i + 1)
 			return b.String()
 		case c == '\n':
-			p.fail("a text without its end: close the quotes in the same line")
+			p.fail("unterminated string: close the quotes on the same line")
 			return ""
 		case c != '\\':
 			b.WriteByte(c)
 		default:
 			n := p.escape(&b, rest[i:])
 			if n == 0 {
-				p.fail("text with an escape that JSON does not have: one of \\\" \\\\ \\/ \\b \\f \\n \\r \\t \\u0000")
+				p.fail("invalid escape in a string: use one of \\\" \\\\ \\/ \\b \\f \\n \\r \\t \\u0000")
 				return ""
 			}
 			i += n - 1
 		}
 	}
-	p.fail("a text without its end: close the quotes")
+	p.fail("unterminated string: close the quotes")
 	return ""
 }
 
-// escape reads the escape at the front of s and returns its length, 0 if it is none.
+// escape decodes the escape at the start of s and returns its length, or 0 if the escape is invalid.
 func (p *parser) escape(b *strings.Builder, s string) int {
 	if len(s) < 2 {
 		return 0
@@ -468,7 +470,7 @@ func (p *parser) escape(b *strings.Builder, s string) int {
 		}
 		r = r<<4 | rune(digit)
 	}
-	if r < 0x100 { // Kea reads \u00XX as one octet, and knows no others.
+	if r < 0x100 { // Kea reads \u00XX as one octet, and supports no higher code points.
 		b.WriteByte(byte(r))
 	} else {
 		b.WriteRune(r)

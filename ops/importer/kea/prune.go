@@ -11,12 +11,12 @@ import (
 	"port67/storage/option"
 )
 
-// roundsMax bounds how often single settings are taken out of the draft. After that, whatever a problem is
-// about goes as a whole, so that a large configuration with many faults does not take for ever.
+// roundsMax is the maximum number of rounds in which single settings are removed. After that, the whole
+// element with the problem is removed, so that a large configuration with many errors is done quickly.
 const roundsMax = 64
 
-// prune takes out of the draft what our configuration cannot hold, as Validate tells, until it is valid. So
-// the importer needs no list of what a release can do: what the next one can, it takes.
+// prune removes the parts of the draft that Validate rejects, until the draft is valid. The importer
+// therefore needs no list of supported features, and imports new features as soon as a release has them.
 func (t *translator) prune() *config.Config {
 	var before []config.Problem
 	for round := 0; ; round++ {
@@ -41,27 +41,27 @@ func (t *translator) prune() *config.Config {
 			r.problem(p)
 		}
 		if stuck && len(r.drop) == 0 {
-			break // Nothing is left that could go.
+			break // Nothing more can be removed.
 		}
 		r.sweep()
 		before = problems
 	}
-	t.left(t.draft.root, "could not be made into a valid configuration", "this is a defect: please report it")
+	t.left(t.draft.root, "the result is not a valid configuration", "this is a bug: please report it")
 	return &config.Config{}
 }
 
-// remover takes what is wrong out of a draft. The indexes of the problems hold until sweep.
+// remover removes the invalid parts of a draft. The indexes in the problems stay valid until sweep.
 type remover struct {
 	t           *translator
 	draft       *draft
 	definitions *option.Definitions
 	drop        map[any]bool
-	inside      map[*settings]bool   // in which something for some classes goes
-	codes       map[*[]uint8][]uint8 // lists of codes as the problems count them
-	whole       bool                 // no setting goes alone, but what has it
+	inside      map[*settings]bool   // levels that lose a class-specific setting
+	codes       map[*[]uint8][]uint8 // the code lists that the problems' indexes refer to
+	whole       bool                 // remove whole elements instead of single settings
 }
 
-// step is one piece of a path: a key, and the index behind it, -1 if there is none.
+// step is one component of a path: a key and its index, or -1 if it has no index.
 type step struct {
 	key   string
 	index int
@@ -80,7 +80,7 @@ func cutStep(path string) (step, string) {
 	return step{key, i}, rest
 }
 
-// problem takes out the innermost part of the draft that p is about.
+// problem removes the innermost part of the draft that p refers to.
 func (r *remover) problem(p config.Problem) {
 	first, rest := cutStep(p.Path)
 	d := r.draft
@@ -109,12 +109,12 @@ func (r *remover) problem(p config.Problem) {
 	case first.key == "subnets":
 		r.tooMany(p)
 	case !r.setting(&d.settings, p.Path, p):
-		r.t.leftIn(d.root, p.Path, p.Text+": this is a defect: please report it")
+		r.t.leftIn(d.root, p.Path, p.Text+": this is a bug: please report it")
 	}
 }
 
-// tooMany takes out subnets from the end on, until there are no more of them, of pools or of reservations
-// than can be.
+// tooMany removes subnets from the end until the number of subnets, pools or reservations is within its
+// limit.
 func (r *remover) tooMany(p config.Problem) {
 	over := excess(p.Text)
 	for _, s := range slices.Backward(r.draft.subnets) {
@@ -133,7 +133,7 @@ func (r *remover) tooMany(p config.Problem) {
 	}
 }
 
-// excess returns by how much the first number of a text is above the last one; at least 1.
+// excess returns by how much the first number in text exceeds the last number, but at least 1.
 func excess(text string) int {
 	numbers := strings.FieldsFunc(text, func(r rune) bool { return r < '0' || r > '9' })
 	if len(numbers) < 2 {
@@ -146,7 +146,7 @@ func excess(text string) int {
 
 func within[T any](list []T, i int) bool { return i >= 0 && i < len(list) }
 
-// out marks a part of the draft.
+// out marks a part of the draft for removal.
 func (r *remover) out(part any, at *node, why string) {
 	if !r.drop[part] {
 		r.drop[part] = true
@@ -154,8 +154,8 @@ func (r *remover) out(part any, at *node, why string) {
 	}
 }
 
-// class takes out a class with all that asks for it: the pools that it guards, and the classes whose tests
-// name it, because a class that is nowhere is one that nobody is in, and "not" of it is everybody.
+// class removes a class, the pools restricted to it, and the classes whose tests refer to it. A missing class
+// has no members, so a test that negates it would match every client.
 func (r *remover) class(k *class, why string) {
 	if r.drop[k] {
 		return
@@ -164,7 +164,7 @@ func (r *remover) class(k *class, why string) {
 	for _, other := range r.draft.classes {
 		asks := strings.TrimSuffix("member("+expression.TextLiteral(k.name), `"`)
 		if strings.Contains(other.test, asks+`")`) || strings.Contains(other.test, asks+":") {
-			r.class(other, "its test names the class "+k.name+", which was not imported")
+			r.class(other, "its test refers to the class "+k.name+", which was not imported")
 		}
 	}
 	why = noGuard + "class " + k.name + " was not imported"
@@ -201,7 +201,7 @@ func (r *remover) class(k *class, why string) {
 	}
 }
 
-// reservedFor takes out the reservations for a class that goes, or for one of its values.
+// reservedFor removes the reservations for a removed class or for one of its values.
 func (r *remover) reservedFor(list []*reservation, k *class) {
 	for _, one := range list {
 		if slices.ContainsFunc(one.class, func(c string) bool {
@@ -212,7 +212,7 @@ func (r *remover) reservedFor(list []*reservation, k *class) {
 	}
 }
 
-// unguard takes a class out of a guard, and part with it if it would be open to more clients then.
+// unguard removes a class from a guard. It also removes part if part would then be open to more clients.
 func (r *remover) unguard(classes []string, k *class, part any, at *node, why string) []string {
 	rest, kept := without(classes, k.name)
 	if !kept {
@@ -222,8 +222,8 @@ func (r *remover) unguard(classes []string, k *class, part any, at *node, why st
 	return rest
 }
 
-// without returns a guard that does not name a class. kept is false if that would open it to clients whom it
-// shuts out: it was for the clients of the class alone, or excludes them.
+// without returns a guard without the named class. kept is false if the result would admit more clients,
+// because the guard admitted only that class or excluded it.
 func without(classes []string, name string) (rest []string, kept bool) {
 	isIt := func(c string) bool { return c == name || strings.HasPrefix(c, name+":") }
 	excludes := func(c string) bool { return !isIt(c) && isIt(strings.TrimPrefix(c, notPrefix)) }
@@ -237,8 +237,7 @@ func without(classes []string, name string) (rest []string, kept bool) {
 	return rest, slices.ContainsFunc(rest, func(c string) bool { return !strings.HasPrefix(c, notPrefix) })
 }
 
-// space takes a definition out of a space, or the space as a whole. Options that are made of it become
-// octets.
+// space removes a definition from a space, or the whole space. Options that use it are converted to octets.
 func (r *remover) space(s *optionSpace, rest string, p config.Problem) {
 	next, _ := cutStep(rest)
 	if next.key == "options" && within(s.options, next.index) {
@@ -257,7 +256,7 @@ func (r *remover) network(n *network, rest string, p config.Problem) {
 	r.inNetwork(n)
 }
 
-// inNetwork marks what is in a network that goes.
+// inNetwork marks the subnets of a removed network.
 func (r *remover) inNetwork(n *network) {
 	for _, s := range r.draft.subnets {
 		if s.network == n {
@@ -285,7 +284,7 @@ func (r *remover) subnet(s *subnet, rest string, p config.Problem) {
 func (r *remover) reservation(k *reservation, inner string, p config.Problem) {
 	if strings.HasPrefix(inner, "hostname") {
 		k.hostname = ""
-		r.t.left(k.at.get("hostname"), p.Text, "give the client a host name by the rules")
+		r.t.left(k.at.get("hostname"), p.Text, "give the client a valid host name")
 		return
 	}
 	if inner == "prefix" {
@@ -298,7 +297,7 @@ func (r *remover) reservation(k *reservation, inner string, p config.Problem) {
 	}
 }
 
-// setting takes one setting out of s, if that is what path names.
+// setting removes a setting from s if path names a single setting.
 func (r *remover) setting(s *settings, path string, p config.Problem) bool {
 	first, rest := cutStep(path)
 	key := first.key
@@ -341,7 +340,7 @@ func (r *remover) setting(s *settings, path string, p config.Problem) bool {
 	return true
 }
 
-// byClass takes out one setting that is for some classes, or all that are.
+// byClass removes one setting of a by-class entry, or the whole entry.
 func (r *remover) byClass(s *settings, i int, rest string, p config.Problem) bool {
 	if !within(s.byClass, i) {
 		return false
@@ -353,7 +352,7 @@ func (r *remover) byClass(s *settings, i int, rest string, p config.Problem) boo
 	return true
 }
 
-// leave says that a setting was not imported.
+// leave reports that a setting was not imported.
 func (r *remover) leave(s *settings, key string, p config.Problem) {
 	switch at := s.at[key]; {
 	case at == nil:
@@ -365,7 +364,7 @@ func (r *remover) leave(s *settings, key string, p config.Problem) {
 	}
 }
 
-// code takes the i-th code out of a list, or all if there is none, and returns the key of its place.
+// code removes the i-th code from a list, or all codes if i is out of range, and returns its key in at.
 func (r *remover) code(list *[]uint8, i int) string {
 	if r.codes[list] == nil {
 		r.codes[list] = slices.Clone(*list)
@@ -381,8 +380,8 @@ func (r *remover) code(list *[]uint8, i int) string {
 
 func optionKey(code uint8) string { return id4(code).key() }
 
-// option takes out the option of that path, or all if there are too many octets. One that could not be made
-// of sub-options stays, as octets.
+// option removes the option that path names, or all options if they are too large together. An option whose
+// sub-options are invalid is kept as octets.
 func (r *remover) option(s *settings, path string, p config.Problem) bool {
 	about := func(code uint8) bool {
 		rest, ok := strings.CutPrefix(path, r.definitions.Name(code))
@@ -391,7 +390,7 @@ func (r *remover) option(s *settings, path string, p config.Problem) bool {
 	for i := range s.Options {
 		if o := &s.Options[i]; about(o.Code) && o.Space != "" && path != "" && !strings.Contains(path, "[") {
 			o.Space = ""
-			r.t.remarkOn(s.at[optionKey(o.Code)], p.Path, "became octets: "+p.Text)
+			r.t.remarkOn(s.at[optionKey(o.Code)], p.Path, "converted to octets: "+p.Text)
 			return true
 		}
 	}
@@ -413,7 +412,7 @@ func (r *remover) option(s *settings, path string, p config.Problem) bool {
 	return true
 }
 
-// guardedOption takes out one of the values that an option has for some classes: NAME[I].
+// guardedOption removes one class-specific value of an option: NAME[I].
 func (r *remover) guardedOption(s *settings, path string, about func(uint8) bool, p config.Problem) bool {
 	name, tail, _ := strings.Cut(path, "[")
 	number, _, _ := strings.Cut(tail, "]")
@@ -431,7 +430,7 @@ func (r *remover) guardedOption(s *settings, path string, about func(uint8) bool
 		}
 		if g := &s.guarded[i]; g.Space != "" {
 			g.Space = ""
-			r.t.remarkOn(g.at, p.Path, "became octets: "+p.Text)
+			r.t.remarkOn(g.at, p.Path, "converted to octets: "+p.Text)
 			return true
 		}
 		r.t.left(s.guarded[i].at, p.Text, "")
@@ -442,11 +441,11 @@ func (r *remover) guardedOption(s *settings, path string, about func(uint8) bool
 	return true
 }
 
-// sweep takes out what was marked. The address of a reservation that goes stays nobody's, in whatever subnet
-// it lies: it was promised.
+// sweep removes the marked parts. The address of a removed reservation is excluded from the pools of every
+// subnet that contains it, because its client may still use it.
 func (r *remover) sweep() {
 	d := r.draft
-	for s := range r.inside { //tidy:sorted each by itself
+	for s := range r.inside { //tidy:sorted the iterations are independent
 		s.guarded = slices.DeleteFunc(s.guarded, func(g guarded) bool { return g.gone })
 		s.byClass = keepers(s.byClass, r.drop)
 	}
@@ -486,7 +485,7 @@ func (r *remover) sweep() {
 	d.networks = slices.DeleteFunc(keepers(d.networks, r.drop), func(n *network) bool {
 		empty := len(prefixes[n]) == 0
 		if empty && !r.drop[n] {
-			r.t.left(n.at, "no subnet is left in it", "")
+			r.t.left(n.at, "none of its subnets was imported", "")
 		}
 		return empty
 	})

@@ -7,14 +7,14 @@ import (
 	"port67/ops/importer"
 )
 
-// remark is what the report will say about a node.
+// remark is a future report entry about a node.
 type remark struct {
 	at      *node
 	verdict importer.Verdict
 	element string
 	why     string
 	todo    string
-	inside  bool // of something that at does not hold as a value of its own: the rest of at counts
+	inside  bool // the remark concerns an implied part of at; the rest of at is unaffected
 }
 
 func (t *translator) say(n *node, v importer.Verdict, why, todo string) {
@@ -25,7 +25,7 @@ func (t *translator) say(n *node, v importer.Verdict, why, todo string) {
 	t.remarks = append(t.remarks, remark{at: n, verdict: v, element: n.element, why: why, todo: todo})
 }
 
-// taken says that nodes mean the same with us. Nodes that are nil are not there.
+// taken reports nodes as imported with the same meaning. Nil nodes are skipped.
 func (t *translator) taken(nodes ...*node) {
 	for _, n := range nodes {
 		t.say(n, importer.Imported, "", "")
@@ -34,7 +34,7 @@ func (t *translator) taken(nodes ...*node) {
 
 func (t *translator) changed(n *node, why, todo string) { t.say(n, importer.Changed, why, todo) }
 
-// instead says that a node was changed after all, of which it was said that it was taken.
+// instead reports a node as changed, and withdraws earlier remarks that reported it as imported.
 func (t *translator) instead(n *node, why string) {
 	if n != nil {
 		n.untaken = len(t.remarks)
@@ -42,7 +42,7 @@ func (t *translator) instead(n *node, why string) {
 	t.changed(n, why, "")
 }
 
-// left says that a node was not imported. What was said of it, or of anything in it, is taken back.
+// left reports a node as not imported, and withdraws earlier remarks about the node and its descendants.
 func (t *translator) left(n *node, why, todo string) {
 	if n != nil {
 		n.revoked = len(t.remarks)
@@ -50,7 +50,8 @@ func (t *translator) left(n *node, why, todo string) {
 	t.say(n, importer.Omitted, why, todo)
 }
 
-// remarkOn adds what the file does not say, but Kea means, at the place of n.
+// remarkOn reports, at the position of n, a change to something that Kea implies but the file does not
+// contain.
 func (t *translator) remarkOn(n *node, element, why string) {
 	if n == nil {
 		return
@@ -59,19 +60,19 @@ func (t *translator) remarkOn(n *node, element, why string) {
 	t.remarks = append(t.remarks, r)
 }
 
-// leftIn says that something which Kea means at n, without a value of its own, was not imported.
+// leftIn reports that something that n implies, and that has no node of its own, was not imported.
 func (t *translator) leftIn(n *node, element, why string) {
 	r := remark{at: n, verdict: importer.Omitted, element: element, why: why, inside: true}
 	t.remarks = append(t.remarks, r)
 }
 
-// keepComment writes what people said of n behind a line of our file: its comment, and a user context that is
-// words and numbers. Line is what stands in that line, without a dash.
+// keepComment appends the comment of n to a line of our file, and also its user context if that contains only
+// scalar values. line is the content of that line, without a leading dash.
 func (t *translator) keepComment(n *node, line string) {
 	var words []string
 	if c := n.get("comment"); c != nil && c.form == isText && c.text != "" {
 		words = append(words, c.text)
-		t.say(c, importer.Imported, "became a comment behind "+line, "")
+		t.say(c, importer.Imported, "kept as a comment after "+line, "")
 	}
 	context := n.get("user-context")
 	plain := func(m member) bool { return !m.value.told && m.value.form != isObject && m.value.form != isList }
@@ -84,14 +85,14 @@ func (t *translator) keepComment(n *node, line string) {
 				words = append(words, m.key+": "+m.value.text)
 			}
 		}
-		t.say(context, importer.Imported, "became a comment behind "+line, "")
+		t.say(context, importer.Imported, "kept as a comment after "+line, "")
 	}
 	if len(words) > 0 {
 		t.out.Report.Note(line, strings.Join(words, "; "))
 	}
 }
 
-// untold leaves behind what nobody said anything about, so that nothing is lost in silence.
+// untold reports every node that has no remark yet as not imported, so that nothing is dropped silently.
 func (t *translator) untold(n *node) {
 	switch {
 	case n.told:
@@ -106,14 +107,15 @@ func (t *translator) untold(n *node) {
 			t.untold(i)
 		}
 	case n.form == isObject || n.form == isList:
-		t.taken(n) // Empty: nothing was asked for.
+		t.taken(n) // The object or list is empty.
 	default:
-		t.left(n, "not known to this importer", "look it up in Kea's manual; nothing was made of it")
+		t.left(n, "the importer does not know this setting",
+			"look it up in Kea's manual, and check whether you need it")
 	}
 }
 
-// unknown tells of a member by the table of keywords, or else looks into it. Of a user context a hook library
-// may have read a part.
+// unknown reports a member according to the keyword table, or else descends into it. Part of a user context
+// may already have been read for a hook library.
 func (t *translator) unknown(key string, n *node) {
 	why, known := keywords[key]
 	if strings.HasPrefix(key, "ddns-") || key == "dhcp-ddns" {
@@ -140,7 +142,7 @@ func (t *translator) unknown(key string, n *node) {
 	}
 }
 
-// finish makes the report: in the order of the file, without what was said about parts of what was left.
+// finish builds the report in file order, without the remarks about parts of omitted elements.
 func (t *translator) finish() {
 	gone := make(map[*node]bool)
 	var valid []remark
@@ -169,7 +171,7 @@ func (t *translator) finish() {
 	}
 }
 
-// within returns the name of an element without the path of what holds the configuration.
+// within returns an element's name without the path of the object that holds the configuration.
 func (t *translator) within(element string) string {
 	for _, around := range t.around {
 		if rest, ok := strings.CutPrefix(element, around); ok && around != "" {
@@ -179,15 +181,15 @@ func (t *translator) within(element string) string {
 	return element
 }
 
-// counted are the lists whose objects a report counts.
+// counted maps the lists whose objects the report counts to their kinds.
 var counted = map[string]importer.Kind{
 	"subnet4": importer.Subnet, "subnet6": importer.Subnet, "pools": importer.Range, "pd-pools": importer.Range,
 	"reservations":   importer.Reservation,
 	"client-classes": importer.Class, "option-data": importer.Option,
 }
 
-// count notes which subnets, ranges and the like the file has in n, and which of them imported. gone are the
-// nodes that were not imported, lost says that n lies in one of them.
+// count records the subnets, ranges and other counted elements in n, and whether they were imported. gone
+// holds the omitted nodes, and lost is set if n is inside such a node.
 func (t *translator) count(n *node, gone map[*node]bool, lost bool) {
 	for _, m := range n.members {
 		kind, inside := counted[m.key], lost || gone[m.value]
@@ -202,7 +204,7 @@ func (t *translator) count(n *node, gone map[*node]bool, lost bool) {
 	}
 }
 
-// partOf says whether n lies in a node of gone, and is not that node.
+// partOf reports whether an ancestor of n is in gone.
 func partOf(n *node, gone map[*node]bool) bool {
 	for p := n.parent; p != nil; p = p.parent {
 		if gone[p] {
@@ -219,7 +221,7 @@ func orWhole(element string) string {
 	return element
 }
 
-// word is what becomes of a keyword that nothing translates.
+// word is the report entry for a keyword that has no translation.
 type word struct {
 	verdict importer.Verdict
 	why     string
@@ -229,67 +231,68 @@ type word struct {
 func left(why, todo string) word { return word{importer.Omitted, why, todo} }
 func needless(why string) word   { return word{importer.Imported, why, ""} }
 
-// What stands more than once in the table.
+// Texts that occur more than once in the table.
 const (
-	noUpdates     = "Kea makes no DNS updates by this file"
+	noUpdates     = "this file does not enable DNS updates"
 	noDDNS        = "the DNS servers are in the configuration of kea-dhcp-ddns"
-	stayDDNS      = "name that file, too: usually /etc/kea/kea-dhcp-ddns.conf"
-	noHook        = "hook libraries are Kea's"
-	inYAML        = "write it as a comment of the YAML file"
-	by4o6         = "DHCPv4 over DHCPv6 is not served"
+	stayDDNS      = "also pass that file, usually /etc/kea/kea-dhcp-ddns.conf"
+	noHook        = "Kea's hook libraries cannot be loaded"
+	inYAML        = "add it as a comment in the YAML file"
+	by4o6         = "DHCPv4 over DHCPv6 is not supported"
 	pingCheckHook = "libdhcp_ping_check"
-	perThread     = "how work is spread over threads is not configured"
+	perThread     = "threads need no configuration"
 )
 
-// keywords says of every keyword that has no translation why, wherever it stands. To extend the importer,
-// give a keyword a translation and take it out here.
+// keywords holds the report entry for every keyword that has no translation, at any level. To extend the
+// importer, add a translation for a keyword and remove the keyword here.
 var keywords = map[string]word{
 	// Globals.
-	"dhcp-queue-control":             needless("a full queue sheds the oldest datagrams"),
-	"packet-queue-size":              needless("a full queue sheds the oldest datagrams"),
+	"dhcp-queue-control":             needless("a full queue drops the oldest packets"),
+	"packet-queue-size":              needless("a full queue drops the oldest packets"),
 	"multi-threading":                needless(perThread),
 	"thread-pool-size":               needless(perThread),
-	"statistic-default-sample-count": needless("metrics are counters; samples are kept by who scrapes them"),
-	"statistic-default-sample-age":   needless("metrics are counters; samples are kept by who scrapes them"),
+	"statistic-default-sample-count": needless("metrics are counters; the monitoring system stores the samples"),
+	"statistic-default-sample-age":   needless("metrics are counters; the monitoring system stores the samples"),
 	"server-tag":                     needless("all nodes share one configuration"),
 	"config-control": left(
-		"the configuration is replicated, not in a database",
-		"dump it into the file",
+		"the configuration is replicated in the cluster, not read from a database",
+		"export the configuration to the file",
 	),
 	"config-databases": left(
-		"the configuration is replicated, not in a database",
-		"dump it into the file",
+		"the configuration is replicated in the cluster, not read from a database",
+		"export the configuration to the file",
 	),
 	"hosts-database": left(
 		"reservations in a database are not read",
-		"write them into the file: kea-shell reservation-get-all",
+		"export them to the file: kea-shell reservation-get-all",
 	),
 	"hosts-databases": left(
 		"reservations in a database are not read",
-		"write them into the file: kea-shell reservation-get-all",
+		"export them to the file: kea-shell reservation-get-all",
 	),
 	"control-socket": left(
-		"the admin API takes its place",
+		"the admin API replaces it",
 		"set admin.socket in node.yaml; see dhcpctl --help",
 	),
 	"control-sockets": left(
-		"the admin API takes its place",
+		"the admin API replaces it",
 		"set admin.listen and admin.socket in node.yaml",
 	),
-	"ip-reservations-unique":           needless("an address is promised once, to one host or place"),
-	"early-global-reservations-lookup": left("reservations are looked up when the link is known", ""),
-	"reservations-lookup-first":        needless("reservations count before pools"),
-	"expired-leases-processing":        needless("leases end by cluster time; nothing has to be reclaimed"),
-	"sanity-checks":                    needless("leases are checked when they are imported"),
-	"parked-packet-limit":              needless("exchanges in flight are bounded"),
+	"ip-reservations-unique":           needless("an address is reserved for only one host or location"),
+	"early-global-reservations-lookup": left("reservations are looked up after the link is known", ""),
+	"reservations-lookup-first":        needless("reservations take precedence over pools"),
+	"expired-leases-processing": needless(
+		"leases expire by the cluster's clock and do not have to be reclaimed"),
+	"sanity-checks":       needless("leases are checked when they are imported"),
+	"parked-packet-limit": needless("the number of exchanges in progress is always limited"),
 	"allocator": left(
-		"the order of free addresses is a subnet's", "set allocation in the subnet",
+		"the allocation order is set per subnet", "set allocation in the subnet",
 	),
-	"offer-lifetime":      left("an address on offer is kept for 120 s", ""),
-	"cache-threshold":     needless("renewals inside the booking are answered without the log"),
-	"cache-max-age":       needless("renewals inside the booking are answered without the log"),
-	"stash-agent-options": needless("what a relay agent said is kept for renewals"),
-	"store-extended-info": needless("what a relay agent said is kept with the lease"),
+	"offer-lifetime":      left("an offered address is always held for 120 s", ""),
+	"cache-threshold":     needless("renewals within the booking are answered without writing to the log"),
+	"cache-max-age":       needless("renewals within the booking are answered without writing to the log"),
+	"stash-agent-options": needless("relay agent information is kept for renewals"),
+	"store-extended-info": needless("relay agent information is stored with the lease"),
 
 	// DNS.
 	"dhcp-ddns":                     left(noDDNS, stayDDNS),
@@ -310,73 +313,79 @@ var keywords = map[string]word{
 	"hostname-char-replacement":     needless("host names from clients are sanitised"),
 
 	// Networks, subnets, pools.
-	"interface-id": left("is for DHCPv6", ""),
-	"rapid-commit": left("is for DHCPv6", ""),
-	"pd-allocator": needless("prefixes are spread over their pool, by client"),
+	"interface-id": left("this applies only to DHCPv6", ""),
+	"rapid-commit": left("this applies only to DHCPv6", ""),
+	"pd-allocator": needless("prefixes are spread over their pool, based on the client's identity"),
 	"mac-sources": {
-		importer.Changed, "the hardware address is what the relay agent says (RFC 6939), that of the frame, or " +
-			"that in the address of the client; never that in a DUID", "",
+		importer.Changed, "the hardware address is taken from the relay agent (RFC 6939), the frame, or the " +
+			"client's address, but never from a DUID", "",
 	},
-	"relay-supplied-options": left("of the options that relay agents supply for clients, 65 is passed on and "+
-		"no other (RFC 6422)", "set them in options6 of the subnet"),
-	"data-directory":   needless("each node has a data folder of its own"),
-	"pool-id":          needless("pools are known by their range"),
+	"relay-supplied-options": left("option 65 is the only relay-supplied option that is passed on to "+
+		"clients (RFC 6422)", "set the other options in options6 of the subnet"),
+	"data-directory":   needless("each node has its own data folder"),
+	"pool-id":          needless("pools are identified by their range"),
 	"4o6-interface":    left(by4o6, ""),
 	"4o6-interface-id": left(by4o6, ""),
 	"4o6-subnet":       left(by4o6, ""),
 	"dhcp4o6-port":     needless(by4o6),
 
 	// Anywhere.
-	"user-context": left("the configuration has no room for it", inYAML),
-	"comment":      left("the configuration has no room for it", inYAML),
-	"metadata":     left("the configuration has no room for it", inYAML),
+	"user-context": left("the configuration has no key for this", inYAML),
+	"comment":      left("the configuration has no key for this", inYAML),
+	"metadata":     left("the configuration has no key for this", inYAML),
 
-	// Roots of old and of other daemons.
-	"Logging":       left("logs are a node's own", "set log.level and log.format in node.yaml"),
-	"Control-agent": left("the admin API takes its place", ""),
-	"Netconf":       left("the admin API takes its place", ""),
+	// Top-level objects of older releases and of other daemons.
+	"Logging":       left("logging is configured on each node", "set log.level and log.format in node.yaml"),
+	"Control-agent": left("the admin API replaces it", ""),
+	"Netconf":       left("the admin API replaces it", ""),
 }
 
-// hooks says of Kea's own hook libraries what becomes of what they do; the key is part of the file's name.
+// hooks holds the report entry for each of Kea's standard hook libraries. name is part of the file name.
 var hooks = []struct {
 	name string
 	word word
 }{
 	{"libdhcp_ha", word{
-		importer.Changed, "the cluster takes the place of the pair", "make more nodes with port67d join",
+		importer.Changed, "the cluster replaces the high-availability pair", "add nodes with port67d join",
 	}},
-	{"libdhcp_lease_cmds", needless("dhcpctl lease")},
-	{"libdhcp_stat_cmds", needless("metrics, and dhcpctl subnet list")},
-	{"libdhcp_subnet_cmds", needless("dhcpctl config")},
-	{"libdhcp_class_cmds", needless("dhcpctl config")},
-	{"libdhcp_cb_cmds", needless("dhcpctl config")},
+	{"libdhcp_lease_cmds", needless("replaced by dhcpctl lease")},
+	{"libdhcp_stat_cmds", needless("replaced by metrics and dhcpctl subnet list")},
+	{"libdhcp_subnet_cmds", needless("replaced by dhcpctl config")},
+	{"libdhcp_class_cmds", needless("replaced by dhcpctl config")},
+	{"libdhcp_cb_cmds", needless("replaced by dhcpctl config")},
 	{"libdhcp_host_cmds", left(
-		"reservations that the hook keeps in a database are not read",
-		"write them into the file first",
+		"reservations that the hook stores in a database are not read",
+		"export them to the file first",
 	)},
-	{"libdhcp_host_cache", needless("reservations are in memory")},
-	{"libdhcp_mysql", left("nothing is kept in a database", "dump it: kea-admin lease-dump")},
-	{"libdhcp_pgsql", left("nothing is kept in a database", "dump it: kea-admin lease-dump")},
-	{pingCheckHook, word{importer.Changed, "became probe; addresses are probed ahead of need, too", ""}},
-	{"libdhcp_flex_option", left("options are not computed", "say them per class, pool or reservation")},
+	{"libdhcp_host_cache", needless("reservations are always kept in memory")},
+	{"libdhcp_mysql", left("the cluster does not use a database", "export the leases: kea-admin lease-dump")},
+	{"libdhcp_pgsql", left("the cluster does not use a database", "export the leases: kea-admin lease-dump")},
+	{pingCheckHook, word{importer.Changed,
+		"converted to probe; addresses are also probed before they are needed", ""}},
+	{"libdhcp_flex_option", left("option values cannot be computed",
+		"set the options per class, pool or reservation")},
 	{"libdhcp_limits", word{
-		importer.Changed, "address-limit of classes became limit; see where they are",
-		"limits drops what comes too often: look at limits in the reference of the configuration",
+		importer.Changed, "address-limit of each class was converted to limit; see the entries for the classes",
+		"for rate limits, see limits in the configuration reference",
 	}},
 	{"libdhcp_legal_log", left(
-		"the record of who had which address is a node's own",
-		"in node.yaml of two nodes at least: lease-log: {folder: /var/log/port67}",
+		"the log of address assignments is configured on each node",
+		"in node.yaml of at least two nodes, set lease-log: {folder: /var/log/port67}",
 	)},
 	{"libdhcp_lease_query", left(
-		"who may ask is said once for all", "name its requesters in leasequery.requesters",
+		"leasequery access is configured once for the whole cluster",
+		"list the requesters in leasequery.requesters",
 	)},
-	{"libdhcp_ddns_tuning", left("names are not computed", "reserve host names")},
-	{"libdhcp_radius", left("RADIUS is not asked", "")},
-	{"libdhcp_rbac", left("accounts have roles", "make them: dhcpctl user add NAME --role viewer")},
-	{"libdhcp_run_script", left("no script is run", "have one follow dhcpctl events")},
-	{"libdhcp_perfmon", needless("metrics")},
+	{"libdhcp_ddns_tuning", left("host names cannot be computed", "reserve host names")},
+	{"libdhcp_radius", left("RADIUS is not supported", "")},
+	{"libdhcp_rbac", left("access is controlled by the roles of accounts",
+		"create the accounts: dhcpctl user add NAME --role viewer")},
+	{"libdhcp_run_script", left("the nodes do not run scripts",
+		"let your script read the output of dhcpctl events")},
+	{"libdhcp_perfmon", needless("replaced by metrics")},
 	{"libdhcp_bootp", word{
-		importer.Changed, "of clients that speak BOOTP, only those with a reserved address get one",
-		"set bootp: {dynamic: on} where the others are to get one, too, and keep it for ever",
+		importer.Changed, "BOOTP clients get an address only if they have a reservation",
+		"set bootp: {dynamic: on} where other BOOTP clients should also get an address, which they keep " +
+			"permanently",
 	}},
 }

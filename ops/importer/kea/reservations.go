@@ -14,8 +14,7 @@ import (
 	"port67/storage/config"
 )
 
-// reservationIdentifiers says by what clients can be reserved for, and what that is here; nothing for what is
-// not possible.
+// reservationIdentifiers maps Kea's reservation identifiers to ours.
 var reservationIdentifiers = []struct {
 	key string
 	by  config.Identifier
@@ -25,10 +24,10 @@ var reservationIdentifiers = []struct {
 	{"circuit-id", config.ByCircuitID},
 	{"flex-id", config.ByClass},
 	{"duid", config.ByClientID},
-	{"remote-id", config.ByRemoteID}, // Kea has no such word, other servers do.
+	{"remote-id", config.ByRemoteID}, // Used by other servers; Kea does not have it.
 }
 
-// byIdentifier returns what Kea's identifier of that name is here.
+// byIdentifier returns our identifier for a Kea identifier.
 func byIdentifier(key string) config.Identifier {
 	for _, id := range reservationIdentifiers {
 		if id.key == key {
@@ -38,8 +37,8 @@ func byIdentifier(key string) config.Identifier {
 	return ""
 }
 
-// reservation translates a reservation, nil if its client cannot be known here. suffix is what stands behind
-// host names there.
+// reservation translates a reservation. It returns nil if the client cannot be identified here. suffix is
+// appended to the host name.
 func (t *translator) reservation(n *node, suffix string) *reservation {
 	r := &reservation{at: n}
 	var wrong, todo string
@@ -56,7 +55,7 @@ func (t *translator) reservation(n *node, suffix string) *reservation {
 	}
 	if r.kinds() == nil {
 		if wrong == "" {
-			wrong = "no identifier of a client"
+			wrong = "the reservation has no client identifier"
 		}
 		t.left(n, wrong, todo)
 		return nil
@@ -84,34 +83,34 @@ func (t *translator) reservation(n *node, suffix string) *reservation {
 	}
 	for _, name := range itemsOf(n, "client-classes") {
 		if byFlexID {
-			t.left(name, "classes by flex-id are not possible: the classes stand before it", "")
+			t.left(name, "a reservation by flex-id cannot assign classes, because classes are evaluated first", "")
 		}
 	}
 	return r
 }
 
-// identify gives r an identifier, or says why it cannot have it and what to do.
+// identify adds an identifier to r. If that is not possible, it returns the reason and the remedy.
 func (t *translator) identify(r *reservation, key string, by config.Identifier, text string,
 ) (why, todo string) {
 	octets, err := parseOctets(text)
 	switch {
 	case err != nil:
-		return key + ": " + err.Error(), "correct it"
+		return key + ": " + err.Error(), "correct the value"
 	case !slices.Contains(t.draft.lookedFor, key):
-		return "Kea does not look for " + key + ": it is not among host-reservation-identifiers", ""
-	case len(r.circuitID) > 0 && by == config.ByRemoteID: // Both name the place.
+		return "Kea ignores " + key + " because it is not listed in host-reservation-identifiers", ""
+	case len(r.circuitID) > 0 && by == config.ByRemoteID: // Both identify the client's location.
 	case r.kinds() != nil && (by == config.ByCircuitID || by == config.ByClass || r.circuitID != nil):
-		return "an identifier beside another one, which Kea would refuse", "keep one"
+		return "the reservation has more than one identifier, which Kea would reject", "keep only one identifier"
 	}
 	switch {
 	case key == "duid":
 		if n := len(octets); n < 3 || n > 130 {
-			return fmt.Sprintf("%d octets: a DUID has 3 to 130", n), "correct it"
+			return fmt.Sprintf("the DUID has %d octets, but must have 3 to 130", n), "correct the value"
 		}
 		r.duid = append(r.duid, octets)
 	case by == config.ByHardware:
 		if len(octets) != 6 {
-			return "hw-address is no Ethernet address", "reserve by client-id"
+			return "hw-address is not an Ethernet address", "reserve by client-id"
 		}
 		r.hardware = append(r.hardware, octets)
 	case by == config.ByClientID:
@@ -123,7 +122,7 @@ func (t *translator) identify(r *reservation, key string, by config.Identifier, 
 	default:
 		class, ok := t.flexClass(octets)
 		if !ok {
-			return "no expression makes this flex-id here, or it has more than 64 characters",
+			return "no imported expression produces this flex-id, or it is longer than 64 characters",
 				"write a class with a template, and reserve by class"
 		}
 		r.class = append(r.class, class)
@@ -131,7 +130,7 @@ func (t *translator) identify(r *reservation, key string, by config.Identifier, 
 	return "", ""
 }
 
-// kinds returns by what the client of r is known.
+// kinds returns the kinds of identifiers that r has.
 func (r *reservation) kinds() []config.Identifier {
 	var out []config.Identifier
 	add := func(n int, by config.Identifier) {
@@ -147,16 +146,16 @@ func (r *reservation) kinds() []config.Identifier {
 	return out
 }
 
-// flexID is the class that stands for Kea's flexible identifier.
+// flexID is the class that replaces Kea's flexible identifier.
 type flexID struct {
 	name  string
-	words bool // its values are text, else octets in hex
+	words bool // the values are text rather than octets in hex
 }
 
-// flexIDHook is the library that makes flexible identifiers.
+// flexIDHook is the hook library for flexible identifiers.
 const flexIDHook = "libdhcp_flex_id"
 
-// flexIdentifier translates the expression of the hook into a class whose template makes the identifier.
+// flexIdentifier translates the hook's expression into a class whose template yields the identifier.
 func (t *translator) flexIdentifier(obj *node) {
 	for _, n := range itemsOf(obj, "hooks-libraries") {
 		if !strings.HasPrefix(path.Base(textOf(n, "library")), flexIDHook) {
@@ -165,13 +164,13 @@ func (t *translator) flexIdentifier(obj *node) {
 		params := n.get("parameters")
 		src, at := t.text(params, "identifier-expression")
 		if at == nil {
-			t.left(n, "no identifier-expression", "give it one; Kea would refuse it, too")
+			t.left(n, "identifier-expression is missing", "add it; Kea also requires it")
 			continue
 		}
 		s := t.speaker()
 		p, wrong := s.Template(src)
 		if wrong != nil {
-			t.left(n, "its identifier-expression cannot be expressed here: "+wrong.Error(),
+			t.left(n, "identifier-expression cannot be converted: "+wrong.Error(),
 				"write a class with a template by hand, and reserve by class")
 			continue
 		}
@@ -186,16 +185,16 @@ func (t *translator) flexIdentifier(obj *node) {
 		}
 		t.flex = flex
 		t.draft.classes = append(t.draft.classes, k)
-		t.changed(n, "became the class "+flex.name+", whose template is "+k.template, "")
+		t.changed(n, "converted to the class "+flex.name+", whose template is "+k.template, "")
 		if replaces := params.get("replace-client-id"); replaces != nil && replaces.yes {
-			t.left(replaces, "leases stay known by option 61 or the hardware address: a device that takes the place "+
-				"of another gets its address when that one can no longer use it",
-				"set one-device: on in the reservations of places where there is only ever one device")
+			t.left(replaces, "leases are still identified by option 61 or the hardware address, so a replacement "+
+				"device gets the address only when the old device can no longer use it",
+				"set one-device: on in the reservations for locations that never have more than one device")
 		}
 	}
 }
 
-// flexClass returns the class of the clients that have a flexible identifier.
+// flexClass returns the class of the clients with a given flexible identifier.
 func (t *translator) flexClass(octets []byte) (string, bool) {
 	switch {
 	case t.flex == nil:
@@ -206,8 +205,8 @@ func (t *translator) flexClass(octets []byte) (string, bool) {
 	return config.ClassOfValue(t.flex.name, hex.EncodeToString(octets))
 }
 
-// mergeHosts makes one reservation of those that have one address, which Kea takes where
-// ip-reservations-unique is false: they are the interfaces of one host, or places of which one is in use.
+// mergeHosts merges reservations with the same address, which Kea accepts if ip-reservations-unique is false.
+// They are the interfaces of one host, or locations of which only one is in use.
 func (t *translator) mergeHosts(list []*reservation) []*reservation {
 	first := make(map[netip.Addr]*reservation)
 	return slices.DeleteFunc(list, func(r *reservation) bool {
@@ -225,15 +224,15 @@ func (t *translator) mergeHosts(list []*reservation) []*reservation {
 		k.hardware, k.clientID = append(k.hardware, r.hardware...), append(k.clientID, r.clientID...)
 		k.duid = append(k.duid, r.duid...)
 		k.circuitID, k.class = append(k.circuitID, r.circuitID...), append(k.class, r.class...)
-		t.remarkOn(r.at, r.at.element, "has the address of another one: they are one reservation with both "+
-			"identifiers, and their clients one client if they are devices")
+		t.remarkOn(r.at, r.at.element, "another reservation has the same address, so both were merged into "+
+			"one reservation with both identifiers; if they identify devices, these count as one client")
 		t.joinNames(k, r)
 		return true
 	})
 }
 
-// joinNames gives k the name of r as well, of which it has the identifiers now. A device may have a name for
-// each of them, a place has one.
+// joinNames adds the host name of r to k, after r was merged into k. A device can have one name per hardware
+// address, but a location has only one name.
 func (t *translator) joinNames(k, r *reservation) {
 	all := len(k.hardware) + len(k.clientID)
 	switch {
@@ -241,7 +240,7 @@ func (t *translator) joinNames(k, r *reservation) {
 	case k.hostname == "":
 		k.hostname = r.hostname
 	case len(k.clientID)+len(k.duid) > 0 || len(k.hardware) == 0:
-		t.left(r.at.get("hostname"), "the host has one name here: "+k.hostname, "")
+		t.left(r.at.get("hostname"), "the host can have only one name here: "+k.hostname, "")
 	default:
 		for len(k.names) < all-len(r.hardware) {
 			k.names = append(k.names, k.hostname)
@@ -252,7 +251,7 @@ func (t *translator) joinNames(k, r *reservation) {
 	}
 }
 
-// firstOf returns the first member of those keys that nothing was said of.
+// firstOf returns the first member with one of the keys that has no remark yet.
 func firstOf(n *node, keys ...string) *node {
 	for _, k := range keys {
 		if m := n.get(k); m != nil && !m.told {
@@ -262,8 +261,8 @@ func firstOf(n *node, keys ...string) *node {
 	return nil
 }
 
-// hostname translates a host name. Kea puts the suffix for names in the DNS behind it, whether it updates
-// them or not, and tells it in small letters.
+// hostname translates a host name. Kea appends the DDNS suffix, even if DNS updates are off, and sends the
+// name in lower case.
 func (t *translator) hostname(n *node, r *reservation, suffix string) {
 	name, at := t.text(n, "hostname")
 	if at == nil {
@@ -282,18 +281,18 @@ func (t *translator) hostname(n *node, r *reservation, suffix string) {
 		t.taken(at)
 		return
 	}
-	t.changed(at, "became "+r.hostname+", which is what Kea tells the client", "")
+	t.changed(at, "converted to "+r.hostname+", the name that Kea sends to the client", "")
 }
 
-// globalReservations translates the reservations that are in no subnet, if they count anywhere. The address
-// of one counts only in a subnet where they do.
+// globalReservations translates the global reservations, if they apply in any subnet. A reserved address is
+// imported only if it is in a subnet where global reservations apply.
 func (t *translator) globalReservations() {
 	d, around := t.draft, t.draft.subnetsAround()
 	counts := func(s *subnet) bool { return s.countsGlobal }
 	anywhere := slices.ContainsFunc(d.subnets, counts)
 	for _, n := range t.globals {
 		if !anywhere {
-			t.left(n, "Kea passes over global reservations unless reservations-global is true", "")
+			t.left(n, "Kea ignores global reservations unless reservations-global is true", "")
 			continue
 		}
 		r := t.reservation(n, t.suffix)
@@ -303,7 +302,7 @@ func (t *translator) globalReservations() {
 		}
 		if r.address.IsValid() && !slices.ContainsFunc(around(r.address), counts) {
 			t.left(cmp.Or(n.get("ip-address"), n.get("ip-addresses")),
-				r.address.String()+" lies in no subnet that global reservations count for", "")
+				r.address.String()+" is not in any subnet where global reservations apply", "")
 			r.address = netip.Addr{}
 		}
 		d.reservations = append(d.reservations, r)
@@ -311,19 +310,19 @@ func (t *translator) globalReservations() {
 	d.reservations = t.mergeHosts(d.reservations)
 }
 
-// duidExpression is the DUID in an identifier that has one: ff, four octets of IAID, and the DUID (RFC 4361
-// §6.1). Kea looks at nothing else of it.
+// duidExpression extracts the DUID from a client identifier that consists of ff, four octets of IAID, and the
+// DUID (RFC 4361 §6.1). Kea compares only the DUID.
 const duidExpression = `substring(pkt.raw("dhcp-client-identifier"), 5, -1)`
 
-// roll is the clients that reservations put into a class.
+// roll holds the clients that reservations assign to a class.
 type roll struct {
 	hardware, clientIDs, circuits, duids []string
-	ipv6                                 bool // they are clients of DHCPv6
+	ipv6                                 bool // the clients are DHCPv6 clients
 }
 
 func (r roll) empty() bool { return len(r.hardware)+len(r.clientIDs)+len(r.circuits)+len(r.duids) == 0 }
 
-// test returns the test that these clients pass.
+// test returns a test that matches these clients.
 func (r roll) test() string {
 	var parts []string
 	if len(r.hardware) > 0 {
@@ -345,8 +344,8 @@ func (r roll) test() string {
 	return strings.Join(parts, " || ")
 }
 
-// callRoll collects who is put into which class. A client that cannot be known here is in none, and its
-// reservation is not imported.
+// callRoll collects the clients that reservations assign to each class. A client that cannot be identified
+// here is in no class, and its reservation is not imported.
 func (t *translator) callRoll(obj *node) {
 	global := obj.get("reservations-global")
 	t.rollOf(obj, global != nil && global.yes || textOf(obj, "reservation-mode") == "global")
@@ -362,7 +361,7 @@ func (t *translator) callRoll(obj *node) {
 	}
 }
 
-// countsInSubnet says whether reservations in subnets count at a level.
+// countsInSubnet reports whether subnet reservations apply at a level.
 func countsInSubnet(n *node, above bool) bool {
 	if mode := textOf(n, "reservation-mode"); mode != "" {
 		above = mode == "all" || mode == "out-of-pool"
@@ -373,7 +372,7 @@ func countsInSubnet(n *node, above bool) bool {
 	return above
 }
 
-// rollOf collects from the reservations of one level, if they count.
+// rollOf collects the class assignments from the reservations of one level, if these reservations apply.
 func (t *translator) rollOf(obj *node, counts bool) {
 	if !counts {
 		return
@@ -399,7 +398,7 @@ func (t *translator) rollOf(obj *node, counts bool) {
 	}
 }
 
-// itemsOf returns the items of a list, if it is one.
+// itemsOf returns the items of obj[key], or nil if that member is not a list.
 func itemsOf(obj *node, key string) []*node {
 	if n := obj.get(key); n != nil && n.form == isList {
 		return n.items
@@ -414,8 +413,8 @@ func textOf(obj *node, key string) string {
 	return ""
 }
 
-// tellRoll tells what became of the classes that reservations put their clients into, once it is known which
-// classes are kept.
+// tellRoll reports the result for the classes that reservations assign. It runs after pruning, when it is
+// known which classes are kept.
 func (t *translator) tellRoll() {
 	kept := make(map[string]bool)
 	for _, k := range t.draft.classes {
@@ -423,9 +422,9 @@ func (t *translator) tellRoll() {
 	}
 	for _, name := range t.rolled {
 		if ours := t.classes.ours[name.text]; kept[ours] {
-			t.changed(name, "its client stands in the test of "+ours+", on whatever link it is", "")
+			t.changed(name, "the client was added to the test of the class "+ours+", which applies on every link", "")
 		} else {
-			t.left(name, "there is no such class here", "")
+			t.left(name, "the class is missing or was not imported", "")
 		}
 	}
 }

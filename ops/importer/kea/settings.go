@@ -11,75 +11,77 @@ import (
 	"port67/storage/lease"
 )
 
-// What Kea does where its file says nothing.
+// Kea's defaults.
 const (
 	keaLifetime    = 7200
 	keaT1Permille  = 500
 	keaT2Permille  = 875
 	keaT2Permille6 = 800
-	// keaPreferred is for how many seconds an IPv6 address is preferred, whatever the lease time is. Here it is
-	// usualPreferred of the lease time where nothing is said.
+	// keaPreferred is Kea's default preferred lifetime in seconds, which does not depend on the lease time. Our
+	// default is usualPreferred, in thousandths of the lease time.
 	keaPreferred   = 3600
 	usualPreferred = 625
 	keaQuarantine  = 86400
 )
 
-// level is what holds at one level of the file, inherited from above.
+// level holds the effective settings at one level of the file, including inherited settings.
 type level struct {
 	lifetime config.LeaseTimes
-	// said are the lease times as they stand in the file, each from the nearest level that says it.
+	// said holds the lease times as written in the file, each from the nearest level that sets it.
 	said lifetimes
-	// alone says that this is a class or a reservation, whose lease times have nothing to do with others.
+	// alone is set for a class or a reservation, which does not inherit lease times.
 	alone  bool
-	renew  *uint32 // seconds, nil where Kea has none
+	renew  *uint32 // seconds; nil if not set
 	rebind *uint32
 	share  bool // calculate-tee-times
 	t1, t2 config.Permille
-	sent1  config.Permille // what our configuration says so far
+	sent1  config.Permille // the value that our configuration has so far
 	sent2  config.Permille
-	usual2 config.Permille // T2 where the file says nothing
-	// preferred is preferred-lifetime, nil where nothing is said, and sentPreferred what is said here so far.
+	usual2 config.Permille // the default T2
+	// preferred is preferred-lifetime, or nil if it is not set. sentPreferred is the value that our
+	// configuration has so far.
 	preferred     *uint32
 	sentPreferred config.Permille
 	rapid         bool // rapid-commit
-	ha            bool // a scope of a pair was among the guards
+	ha            bool // one of the guards was an HA scope
 	inSubnet      bool // reservations-in-subnet
 	global        bool // reservations-global
-	// threshold is the use of a pool from which the shortest lease time is told; nil if there is none.
+	// threshold is the pool usage above which clients get the minimum lease time; nil if it is not set.
 	threshold  *config.Permille
 	allocation config.Allocation
 	byMAC      bool   // match-client-id is off
-	suffix     string // of host names
-	behind     string // names in the DNS, if they are written: a domain
-	domain     string // where they are written; empty: nowhere
+	suffix     string // appended to host names
+	behind     string // the configured domain for DNS updates
+	domain     string // the domain that names are written to; empty if none are written
 	unsent     bool   // ddns-send-updates is off
 }
 
-// lifetimes are valid-lifetime, min-valid-lifetime and max-valid-lifetime; nil where nothing is said.
+// lifetimes holds valid-lifetime, min-valid-lifetime and max-valid-lifetime; each is nil if not set.
 type lifetimes struct{ value, least, most *uint32 }
 
-// times returns what Kea makes of them: what is not said is as the others are. wrong is why it would refuse
-// them.
+// times returns the lease times that Kea uses: a missing value equals the values that are set. wrong is the
+// reason why Kea would reject them.
 func (l lifetimes) times() (t config.LeaseTimes, wrong string) {
 	value := cmp.Or(l.value, l.least, l.most)
 	if l.value == nil && l.least != nil && l.most != nil {
-		return t, "bounds without a valid-lifetime"
+		return t, "the minimum and maximum are set without valid-lifetime"
 	}
 	least, most := cmp.Or(l.least, value), cmp.Or(l.most, value)
 	if *value == 0 || *least > *value || *value > *most {
-		return t, fmt.Sprintf("min %d, default %d and max %d are not in ascending order, or zero", *least, *value,
+		return t, fmt.Sprintf("min %d, default %d and max %d must be in ascending order and not zero", *least,
+			*value,
 			*most)
 	}
 	return config.LeaseTimes{Default: seconds(*value), Min: seconds(*least), Max: seconds(*most)}, ""
 }
 
-// sameTimes says whether two levels have the same lease times.
+// sameTimes reports whether two levels have the same lease times.
 func sameTimes(a, b config.LeaseTimes) bool {
 	same := func(a, b *lease.Seconds) bool { return a == b || a != nil && b != nil && *a == *b }
 	return same(a.Default, b.Default) && same(a.Min, b.Min) && same(a.Max, b.Max)
 }
 
-// firstLevel returns what holds before anything is said.
+// firstLevel returns the defaults.
 func (t *translator) firstLevel() level {
 	value, t2 := uint32(keaLifetime), config.Permille(keaT2Permille)
 	var preferred *uint32
@@ -95,13 +97,13 @@ func (t *translator) firstLevel() level {
 	}
 }
 
-// apart returns l for a class or a reservation.
+// apart returns a copy of l for a class or a reservation.
 func (l level) apart() level {
 	l.said, l.preferred, l.alone = lifetimes{}, nil, true
 	return l
 }
 
-// settingsOf translates what may stand at most levels, and returns what holds there.
+// settingsOf translates the settings that most levels can have, and returns the effective settings.
 func (t *translator) settingsOf(obj *node, s *settings, above level) level {
 	l := t.pressure(obj, s, t.lifetimes(obj, s, above))
 	if t.ipv6 {
@@ -123,7 +125,7 @@ func (t *translator) settingsOf(obj *node, s *settings, above level) level {
 	if t.classesFirst {
 		t.beyondKea(obj, s)
 	}
-	if obj != t.draft.root { // Global options name classes, which are not read yet.
+	if obj != t.draft.root { // Global options refer to classes, which have not been read yet.
 		t.options(obj, s)
 		t.byClass(obj, s, l)
 	}
@@ -135,8 +137,8 @@ func (t *translator) settingsOf(obj *node, s *settings, above level) level {
 	return l
 }
 
-// boot translates the fields of a message that say what to boot from where. Empty ones are unset. 0.0.0.0 has
-// a subnet or a network say that there is no server, and is unset elsewhere: so Kea writes what nobody set.
+// boot translates the boot fields of the message header. Empty values are unset. In a subnet or network,
+// 0.0.0.0 means that there is no boot server. Elsewhere it means unset, because Kea writes it as the default.
 func (t *translator) boot(obj *node, s *settings, above level) {
 	if n := obj.get("next-server"); n != nil && n.text == "" {
 		t.taken(n)
@@ -160,7 +162,7 @@ func (t *translator) boot(obj *node, s *settings, above level) {
 	}
 }
 
-// address returns an address of the protocol.
+// address returns the value of a member that holds an address of the current protocol.
 func (t *translator) address(obj *node, key string) (netip.Addr, *node) {
 	text, n := t.text(obj, key)
 	if n == nil {
@@ -168,14 +170,14 @@ func (t *translator) address(obj *node, key string) (netip.Addr, *node) {
 	}
 	a, err := netip.ParseAddr(text)
 	if err != nil || !t.fits(a) {
-		t.left(n, fmt.Sprintf("%q is no %s address", text, t.version()), "correct it")
+		t.left(n, fmt.Sprintf("%q is not an %s address", text, t.version()), "correct the value")
 		return netip.Addr{}, nil
 	}
 	return a, n
 }
 
-// lifetimes translates valid-lifetime with its bounds. Each is inherited by itself; a class and a reservation
-// have their own alone.
+// lifetimes translates valid-lifetime and its bounds. Each value is inherited separately, but classes and
+// reservations inherit none.
 func (t *translator) lifetimes(obj *node, s *settings, above level) level {
 	l := above
 	value, nv := t.uint(obj, "valid-lifetime")
@@ -188,7 +190,7 @@ func (t *translator) lifetimes(obj *node, s *settings, above level) level {
 	times, wrong := l.said.times()
 	if wrong != "" {
 		for _, n := range []*node{nv, nl, nm} {
-			t.left(n, wrong+": Kea would refuse that", "set lease by hand")
+			t.left(n, wrong+"; Kea would also reject this", "set lease by hand")
 		}
 		return above
 	}
@@ -202,7 +204,8 @@ func (t *translator) lifetimes(obj *node, s *settings, above level) level {
 		}
 	}
 	if *times.Min == *times.Max && nl == nil && nm == nil && s.Lease != (config.LeaseTimes{}) {
-		t.changed(nv, "became default, min and max: with Kea, clients cannot ask for another lease time", "")
+		t.changed(nv,
+			"converted to default, min and max, because Kea does not let clients request another lease time", "")
 		return l
 	}
 	t.taken(nv, nl, nm)
@@ -214,7 +217,7 @@ func seconds(v uint32) *lease.Seconds {
 	return &s
 }
 
-// pressure translates the use of a pool from which Kea tells no more than min-valid-lifetime.
+// pressure translates the pool usage above which Kea grants at most min-valid-lifetime.
 func (t *translator) pressure(obj *node, s *settings, l level) level {
 	n := obj.get("adaptive-lease-time-threshold")
 	if n != nil && !n.told {
@@ -234,14 +237,14 @@ func (t *translator) pressure(obj *node, s *settings, l level) level {
 	case l.threshold == nil:
 		return l
 	case n == nil && s.Lease == (config.LeaseTimes{}):
-		return l // As above.
+		return l // The inherited value applies.
 	case n != nil && !shorter:
-		t.left(n, "min-valid-lifetime, which Kea tells then, is not shorter than valid-lifetime here",
-			"set lease.pressure if lease times are to be shorter when a pool fills up")
+		t.left(n, "has no effect, because min-valid-lifetime is not shorter than valid-lifetime at this level",
+			"set lease.pressure to shorten leases when a pool fills up")
 		l.threshold = nil
 		return l
 	case n != nil:
-		t.instead(n, fmt.Sprintf("became lease.pressure: at most %s from %s of a pool on",
+		t.instead(n, fmt.Sprintf("converted to lease.pressure: leases last at most %s once %s of a pool is in use",
 			config.FormatSeconds(*least), *l.threshold))
 		s.note("lease", n)
 	}
@@ -249,9 +252,9 @@ func (t *translator) pressure(obj *node, s *settings, l level) level {
 	return l
 }
 
-// timers translates T1 and T2: spans that are the same whatever the lease time is, or shares of it where Kea
-// is told to calculate them. A span counts before a share, at whatever level it stands. Where Kea sends
-// neither, clients take the usual shares.
+// timers translates T1 and T2. They are fixed durations, or fractions of the lease time if Kea is configured
+// to calculate them. A duration takes precedence over a fraction, at whichever level it is set. If Kea sends
+// neither timer, clients use the default fractions.
 func (t *translator) timers(obj *node, s *settings, l level) level {
 	share, ns := t.bool(obj, "calculate-tee-times")
 	if share != nil {
@@ -266,7 +269,8 @@ func (t *translator) timers(obj *node, s *settings, l level) level {
 	late := (n1 != nil || n2 != nil) && l.renew != nil && l.rebind != nil && *l.rebind > 0 &&
 		*l.renew >= *l.rebind
 	if late {
-		t.left(cmp.Or(n1, n2), fmt.Sprintf("T1 of %d s is not before T2 of %d s, and so not sent by Kea", *l.renew,
+		t.left(cmp.Or(n1, n2), fmt.Sprintf("T1 (%d s) is not less than T2 (%d s), so Kea does not send it",
+			*l.renew,
 			*l.rebind), "")
 		n1, l.renew = nil, new(uint32)
 	}
@@ -300,7 +304,7 @@ func (t *translator) timers(obj *node, s *settings, l level) level {
 	return l
 }
 
-// percent reads a share that Kea writes as in 0.875.
+// percent reads a fraction, which Kea writes in the form 0.875.
 func (t *translator) percent(obj *node, key string, above config.Permille) config.Permille {
 	n := obj.get(key)
 	if n == nil || n.told {
@@ -310,32 +314,34 @@ func (t *translator) percent(obj *node, key string, above config.Permille) confi
 	digits := (fraction + "000")[:3]
 	v, err := strconv.ParseUint(digits, 10, 32)
 	if n.form != isNumber || strings.Trim(whole, "0") != "" || err != nil || v == 0 {
-		t.left(n, "no share between 0 and 1, as in 0.5", "set what stands for it by hand")
+		t.left(n, "the value is not a fraction between 0 and 1, such as 0.5", "set the corresponding key by hand")
 		return above
 	}
 	if len(fraction) > 3 && strings.Trim(fraction[3:], "0") != "" {
-		t.changed(n, "rounded down to a thousandth", "")
+		t.changed(n, "rounded down to three decimal places", "")
 	} else {
 		t.taken(n)
 	}
 	return config.Permille(v)
 }
 
-// keaMatch is how Kea's match-client-id differs from what it became.
-const keaMatch = "who shows an identifier and who shows none, from one hardware address, is one client in " +
-	"Kea and two here"
+// keaMatch describes how the imported setting differs from Kea's match-client-id.
+const keaMatch = "a device that sends a client identifier in only some of its messages is one client in " +
+	"Kea and two clients here"
 
-// keaMatchTodo is what to do about it.
-const keaMatchTodo = "identity: {match: cid-then-mac} is Kea's rule, where no hosts share a hardware address"
+// keaMatchTodo is the remedy for keaMatch.
+const keaMatchTodo = "for Kea's behavior, set identity: {match: cid-then-mac}, but only if no hosts " +
+	"share a hardware address"
 
-// matchClientID translates whether Kea looks at identifiers. within says that the level is inside of a link,
-// where clients cannot be matched in another way than around it.
+// matchClientID translates whether Kea uses client identifiers. within is set for a level inside a link,
+// which must match clients in the same way as the link.
 func (t *translator) matchClientID(obj *node, s *settings, l *level, within bool) {
 	b, n := t.bool(obj, "match-client-id")
 	switch {
 	case n == nil:
 	case within && *b == l.byMAC:
-		t.left(n, "how clients are matched is a matter of the whole shared network", "set identity.match there")
+		t.left(n, "client matching can only be set for the whole shared network",
+			"set identity.match in the shared network")
 	case *b:
 		if l.byMAC {
 			s.Identity.Match = config.MatchStrict
@@ -351,7 +357,7 @@ func (t *translator) matchClientID(obj *node, s *settings, l *level, within bool
 	}
 }
 
-// compatibility translates the flags for clients and relay agents that break the rules.
+// compatibility translates the flags for non-compliant clients and relay agents.
 func (t *translator) compatibility(n *node) {
 	if n == nil {
 		return
@@ -361,22 +367,22 @@ func (t *translator) compatibility(n *node) {
 		switch {
 		case at == nil:
 		case m.key == "lenient-option-parsing", !*on:
-			t.taken(at) // Options that cannot be read are passed over, always.
+			t.taken(at) // Malformed options are always skipped.
 		case m.key == "ignore-rai-link-selection":
 			t.draft.relays = append(t.draft.relays, config.Relay{
 				Address: netip.PrefixFrom(netip.IPv4Unspecified(), 0), LinkSelection: new(bool),
 			})
-			t.changed(at, "became link-selection: off for the relay agents of 0.0.0.0/0, which are all", "")
+			t.changed(at, "converted to link-selection: off for all relay agents (0.0.0.0/0)", "")
 		case m.key == "exclude-first-last-24":
-			t.noLastOctets = at // When the pools are known.
+			t.noLastOctets = at // Applied later, when the pools are known.
 		case m.key == "ignore-dhcp-server-identifier":
-			t.left(at, "clients that chose another server are left to it",
-				"set service-address to the identifier that they name")
+			t.left(at, "clients that selected another server are not answered",
+				"set service-address to the server identifier that these clients send")
 		}
 	}
 }
 
-// reservationModes translates where Kea looks for reservations; the old reservation-mode, too.
+// reservationModes translates where Kea looks for reservations, including the older reservation-mode.
 func (t *translator) reservationModes(obj *node, l *level) {
 	if mode, n := t.text(obj, "reservation-mode"); n != nil {
 		l.inSubnet = mode == "all" || mode == "out-of-pool"
@@ -392,17 +398,17 @@ func (t *translator) reservationModes(obj *node, l *level) {
 		t.taken(n)
 	}
 	if _, n := t.bool(obj, "reservations-out-of-pool"); n != nil {
-		t.taken(n) // An address may be reserved in a pool or outside of it.
+		t.taken(n) // Addresses can always be reserved inside or outside a pool.
 	}
 }
 
-// parseUint reads a number in decimal digits.
+// parseUint parses a decimal number.
 func parseUint(s string, bits int) (uint64, bool) {
 	v, err := strconv.ParseUint(s, 10, bits)
 	return v, err == nil
 }
 
-// byClass translates what a level of another server says for some classes alone.
+// byClass translates the class-specific settings of a level. Only servers other than Kea have them.
 func (t *translator) byClass(obj *node, s *settings, l level) {
 	if !t.classesFirst {
 		return
@@ -419,7 +425,7 @@ func (t *translator) byClass(obj *node, s *settings, l level) {
 	}
 }
 
-// truths are the members of other servers that are on or off at a level, and where they go.
+// truths maps the boolean settings of other servers to their fields.
 var truths = map[string]func(*settings) **bool{
 	"always-broadcast":     func(s *settings) **bool { return &s.AlwaysBroadcast },
 	"dynamic-bootp":        func(s *settings) **bool { return &s.BOOTP.Dynamic },
@@ -428,7 +434,7 @@ var truths = map[string]func(*settings) **bool{
 	"one-lease-per-client": func(s *settings) **bool { return &s.Identity.OneLease },
 }
 
-// beyondKea translates what Kea has no words for, and other servers have. Translate alone knows it.
+// beyondKea translates settings that other servers have but Kea does not. It is used only by Translate.
 func (t *translator) beyondKea(obj *node, s *settings) {
 	for _, m := range obj.members {
 		field, ok := truths[m.key]
@@ -449,13 +455,13 @@ func (t *translator) beyondKea(obj *node, s *settings) {
 	}
 }
 
-// truthPaths are the keys of our file under which a problem with them would be told.
+// truthPaths maps the keys of truths to the keys under which Validate reports their problems.
 var truthPaths = map[string]string{
 	"always-broadcast": "always-broadcast", "dynamic-bootp": "bootp", "always-reply-rfc1048": "bootp",
 	"ping-check": "probe", "one-lease-per-client": "identity",
 }
 
-// alwaysAsked notes an option that other servers send unasked at a level, wherever its value comes from.
+// alwaysAsked records an option that another server always sends at a level, whichever level sets its value.
 func (t *translator) alwaysAsked(n *node, d *datum, s *settings) bool {
 	always := n.get("always-send")
 	if !t.classesFirst || n.get("data") != nil || always == nil || !always.yes || d.in != t.space() ||

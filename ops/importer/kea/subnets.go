@@ -14,7 +14,7 @@ import (
 // network translates a shared network with its subnets.
 func (t *translator) network(n *node, above level) {
 	if len(itemsOf(n, t.subnets())) == 0 {
-		t.say(n, importer.Imported, "no subnet is in it, and so there is nothing to serve", "")
+		t.say(n, importer.Imported, "the shared network has no subnets, so it is not needed", "")
 		return
 	}
 	name, at := t.text(n, "name")
@@ -22,9 +22,10 @@ func (t *translator) network(n *node, above level) {
 	switch {
 	case at == nil:
 		k.name = fmt.Sprintf("network-%d", len(t.draft.networks)+1)
-		t.remarkOn(n, n.element, "has no name, and got "+k.name)
+		t.remarkOn(n, n.element, "the shared network has no name, so it was named "+k.name)
 	case k.name != name:
-		t.changed(at, "became "+k.name+": names have letters, digits, hyphen, underscore and dot only", "")
+		t.changed(at,
+			"renamed to "+k.name+": names can contain only letters, digits, hyphens, underscores and dots", "")
 	default:
 		t.taken(at)
 	}
@@ -40,7 +41,7 @@ func (t *translator) network(n *node, above level) {
 		return
 	}
 	k.classes = t.beforeHosts(k.classes)
-	t.allocator(n, &l, "of each of its subnets")
+	t.allocator(n, &l, "in each subnet")
 	t.demand(n, &k.settings)
 	t.draft.networks = append(t.draft.networks, k)
 	k.agents, k.iface = t.agentsOf(n), t.iface(n)
@@ -51,7 +52,7 @@ func (t *translator) network(n *node, above level) {
 	}
 }
 
-// cleanName returns s as a name may be.
+// cleanName converts s to a valid name.
 func cleanName(s string) string {
 	out := strings.Map(func(r rune) rune {
 		if r == '-' || r == '_' || r == '.' || r >= '0' && r <= '9' || r|0x20 >= 'a' && r|0x20 <= 'z' {
@@ -73,12 +74,12 @@ func (t *translator) subnet(n *node, in *network, above level) {
 	text, at := t.text(n, "subnet")
 	p, err := netip.ParsePrefix(text)
 	if at == nil || err != nil || !t.fits(p.Addr()) {
-		t.left(n, fmt.Sprintf("subnet %q is no %s prefix", text, t.version()), "correct it")
+		t.left(n, fmt.Sprintf("subnet %q is not an %s prefix", text, t.version()), "correct the value")
 		return
 	}
 	s := &subnet{at: n, network: in, prefix: p.Masked()}
 	if p != s.prefix {
-		t.changed(at, "has bits set outside its mask: became "+s.prefix.String(), "")
+		t.changed(at, "the prefix has host bits set, so it was changed to "+s.prefix.String(), "")
 	} else {
 		t.taken(at)
 	}
@@ -128,7 +129,7 @@ func (t *translator) hosts(n *node, s *subnet, l level) {
 	var lost []*node
 	for _, k := range t.objects(n, "reservations") {
 		if !l.inSubnet {
-			t.left(k, "Kea passes over the reservations of this subnet (reservations-in-subnet)", "")
+			t.left(k, "Kea ignores the reservations of this subnet (reservations-in-subnet)", "")
 			continue
 		}
 		if r := t.reservation(k, l.suffix); r != nil {
@@ -143,35 +144,36 @@ func (t *translator) hosts(n *node, s *subnet, l level) {
 	}
 }
 
-// iface translates the interface on which a subnet or the subnets of a network are. Like Kea's, our subnets
-// that name one are taken for the clients there in their order, whatever address the server has.
+// iface translates the interface of a subnet or shared network. As in Kea, subnets that name an interface are
+// tried in order for the clients on that interface, whatever address the server has there.
 func (t *translator) iface(n *node) string {
 	name, at := t.text(n, "interface")
 	switch {
 	case at == nil:
-	case name == "": // Not set, as Kea writes it.
+	case name == "": // Kea writes "" for "not set".
 		t.taken(at)
 	default:
-		t.changed(at, "became interfaces: ["+name+"]", "name those of the nodes, if they have other names")
+		t.changed(at, "converted to interfaces: ["+name+"]",
+			"change the name if the nodes' interfaces are named differently")
 	}
 	return name
 }
 
-// subnetID translates the number by which leases, scripts and other programs know a subnet.
+// subnetID translates the ID by which leases, scripts and other programs refer to a subnet.
 func (t *translator) subnetID(n *node, s *subnet) {
 	id, at := t.uint(n, "id")
 	if at == nil {
 		return
 	}
 	if *id != 0 && slices.ContainsFunc(t.draft.subnets, func(o *subnet) bool { return o.id == *id }) {
-		t.left(at, fmt.Sprintf("%d is the number of another subnet, too", *id), "give this one a kea-id")
+		t.left(at, fmt.Sprintf("another subnet also has the ID %d", *id), "give this subnet a different kea-id")
 		return
 	}
 	t.out.SubnetIDs[s.prefix], s.id = *id, *id
-	t.taken(at) // 0 stands for no number, as in our file a missing kea-id.
+	t.taken(at) // 0 means no ID, like a missing kea-id in our file.
 }
 
-// allocator translates the order in which free addresses are taken, for the subnets of this level.
+// allocator translates the order in which free addresses are assigned in the subnets of this level.
 func (t *translator) allocator(n *node, l *level, of string) {
 	word, at := t.text(n, "allocator")
 	if of != "" {
@@ -180,41 +182,41 @@ func (t *translator) allocator(n *node, l *level, of string) {
 	switch {
 	case at == nil:
 	case word == "iterative" && t.written:
-		t.taken(at) // As where the file says nothing.
+		t.taken(at) // This is Kea's default.
 	case word == "iterative":
 		l.allocation = config.AllocationLowest
-		t.changed(at, "became allocation: lowest"+of, "")
+		t.changed(at, "converted to allocation: lowest"+of, "")
 	case word == "random":
 		l.allocation = config.AllocationSpread
-		t.changed(at, "became allocation: spread"+of+": over the pools, by client", "")
+		t.changed(at, "converted to allocation: spread"+of+", which spreads clients over the pools", "")
 	case word == "flq":
 		l.allocation = config.AllocationSpread
-		t.changed(at, "became allocation: spread"+of+", by client: a free address is found at once in any order, "+
-			"and of those that were used before the longest unused comes first", "")
+		t.changed(at, "converted to allocation: spread"+of+": a free address is found quickly in any order, "+
+			"and among used addresses the longest unused is assigned first", "")
 	default:
-		t.left(at, "no allocator "+word+" here: it was passed over",
+		t.left(at, "unknown allocator "+word+", which was ignored",
 			"set allocation: spread or lowest in the subnets")
 	}
 }
 
-// limits returns the limits that the hook library for them finds in the user context of n; nil if there are
-// none, or no such library.
+// limits returns the limits in the user context of n, or nil if there are none or the limits hook is not
+// loaded.
 func (t *translator) limits(n *node) *node {
 	limits := n.get("user-context").get("limits")
 	if !t.limited || limits == nil || limits.form != isObject {
 		return nil
 	}
-	limits.told = true // Member by member.
+	limits.told = true // Each member is reported separately.
 	for _, m := range limits.members {
 		switch m.key {
 		case "rate-limit":
-			t.left(m.value, "rates are limited by client, circuit, relay agent and interface, not by class or "+
-				"subnet", "see limits in the reference of the configuration")
+			t.left(m.value, "rates are limited per client, circuit, relay agent and interface, not per class "+
+				"or subnet", "see limits in the configuration reference")
 		case "prefix-limit":
 			if t.ipv6 {
-				t.left(m.value, "prefixes have a limit for each pool", "set limit in the pools with length")
+				t.left(m.value, "prefixes are limited per pool", "set limit in the pools that have length")
 			} else {
-				t.left(m.value, "is for DHCPv6", "")
+				t.left(m.value, "this applies only to DHCPv6", "")
 			}
 		case "address-limit":
 		default:
@@ -224,10 +226,11 @@ func (t *translator) limits(n *node) *node {
 	return limits
 }
 
-// subnetLimits tells of the limits of a subnet.
+// subnetLimits reports the limits of a subnet.
 func (t *translator) subnetLimits(n *node) {
 	if v, at := t.uint(t.limits(n), "address-limit"); at != nil {
-		t.left(at, "a subnet has no limit but its pools", fmt.Sprintf("give it pools of %d addresses", *v))
+		t.left(at, "a subnet is limited only by the size of its pools",
+			fmt.Sprintf("give the subnet pools with %d addresses in total", *v))
 	}
 }
 
@@ -237,30 +240,31 @@ func (t *translator) classLimits(n *node, k *class) {
 	switch {
 	case at == nil:
 	case k.onDemand:
-		t.left(at, "a class that counts only where it is asked for has no limit, as in Kea", "")
+		t.left(at, "limits do not apply to a class that is evaluated only where it is required, as in Kea", "")
 	case *v == 0:
-		t.left(at, "0 addresses", "set ignore: on for the class, or not-"+k.name+" among the classes of the pools")
+		t.left(at, "a limit of 0 addresses is not supported",
+			"set ignore: on in the class, or add not-"+k.name+" to the classes of the pools")
 	case *v > limitMax:
-		t.left(at, fmt.Sprintf("%d addresses: a limit is at most %d", *v, limitMax), "")
+		t.left(at, fmt.Sprintf("the limit of %d addresses exceeds the maximum of %d", *v, limitMax), "")
 	case k.template != "":
 		k.limit = *v
-		t.changed(at, "became limit, of each value of the template", "")
+		t.changed(at, "converted to limit, which applies to each value of the template", "")
 	default:
 		k.limit = *v
-		t.changed(at, "became limit; a lease counts until the log promises its address no longer", "")
+		t.changed(at, "converted to limit; a lease counts toward the limit until its booking ends", "")
 	}
 }
 
-// limitMax is the greatest limit of a class.
+// limitMax is the highest limit of a class.
 const limitMax = 1_000_000
 
-// pool translates a pool. One whose guard cannot be kept is not imported, so that it is not open to
-// everybody.
+// pool translates a pool. If its guard cannot be kept, the pool is omitted, so that it does not become open
+// to all clients.
 func (t *translator) pool(n *node, s *subnet, above level, around []*settings) {
 	text, at := t.text(n, "pool")
 	span, err := t.parseRange(text)
 	if at == nil || err != nil {
-		t.left(n, fmt.Sprintf("pool %q is no range of %s addresses", text, t.version()), "correct it")
+		t.left(n, fmt.Sprintf("pool %q is not a range of %s addresses", text, t.version()), "correct the value")
 		return
 	}
 	p := &pool{at: n, span: span}
@@ -268,14 +272,14 @@ func (t *translator) pool(n *node, s *subnet, above level, around []*settings) {
 		t.onLink(p, at)
 	} else if trimmed := usable(span, s.prefix); trimmed != span {
 		p.span = trimmed
-		t.changed(at, "became "+trimmed.String()+", without the network and broadcast address", "")
+		t.changed(at, "reduced to "+trimmed.String()+", without the network and broadcast addresses", "")
 	} else {
 		t.taken(at)
 	}
 	t.open(p, s, above, around)
 }
 
-// open adds a pool to a subnet, with what is said at it.
+// open adds a pool and its settings to a subnet.
 func (t *translator) open(p *pool, s *subnet, above level, around []*settings) {
 	l := t.settingsOf(p.at, &p.settings, above)
 	var kept bool
@@ -289,7 +293,7 @@ func (t *translator) open(p *pool, s *subnet, above level, around []*settings) {
 	s.pools = append(s.pools, p)
 }
 
-// usable returns r without the network and the broadcast address of p, which belong to nobody.
+// usable returns r without the network and broadcast addresses of p, which cannot be assigned.
 func usable(r config.AddrRange, p netip.Prefix) config.AddrRange {
 	if p.Bits() > 30 {
 		return r
@@ -303,8 +307,8 @@ func usable(r config.AddrRange, p netip.Prefix) config.AddrRange {
 	return r
 }
 
-// mergeHalves joins the pools that a pair of Kea servers had between them, where nothing else keeps them
-// apart.
+// mergeHalves merges adjacent pools that an HA pair had split between its servers, if they are otherwise
+// equal.
 func (t *translator) mergeHalves(s *subnet) {
 	var halves []*pool
 	for _, p := range s.pools {
@@ -326,7 +330,8 @@ func (t *translator) mergeHalves(s *subnet) {
 				reflect.DeepEqual(last.settings.config(), p.settings.config())
 			if last.ha && p.ha && same && last.length == 0 && p.length == 0 && last.span.Last.Next() == p.span.First {
 				last.span.Last = p.span.Last
-				t.changed(p.at.get("pool"), "joined with the other half of the pair: "+last.span.String(), "")
+				t.changed(p.at.get("pool"),
+					"merged with the pool of the other high-availability server: "+last.span.String(), "")
 				continue
 			}
 		}
@@ -335,10 +340,11 @@ func (t *translator) mergeHalves(s *subnet) {
 	s.pools = out
 }
 
-// excludedMax is how many ranges are excluded from one subnet for the last octet of their addresses.
+// excludedMax is the maximum number of addresses in one subnet that are excluded because of their last octet.
 const excludedMax = 1024
 
-// excludeLastOctets excludes the addresses that end in .0 or .255 from the pools of subnets of a /24 or more.
+// excludeLastOctets excludes addresses that end in .0 or .255 from the pools of subnets of size /24 or
+// larger.
 func (t *translator) excludeLastOctets() {
 	at := t.noLastOctets
 	if at == nil {
@@ -369,14 +375,14 @@ func (t *translator) excludeLastOctets() {
 			}
 			s.exclude = s.exclude[:before]
 			t.leftIn(at, at.element+", "+s.prefix.String(),
-				"its pools have too many such addresses: they are given away")
+				"the pools contain too many addresses that end in .0 or .255, so these addresses are not excluded")
 		}
 	}
 	t.changed(at, "addresses that end in .0 or .255 were excluded from the pools", "")
 }
 
-// keepNeighbours excludes the routers that clients are told of from the pools: Kea may give away their
-// addresses, and we refuse to.
+// keepNeighbours excludes the addresses in the routers option from the pools. Kea allows them in a pool, but
+// our configuration does not.
 func (t *translator) keepNeighbours() {
 	for _, s := range t.draft.subnets {
 		levels := []*settings{&s.settings, &t.draft.settings}
@@ -409,14 +415,14 @@ func (t *translator) keepRouters(s *subnet, level *settings) {
 func (t *translator) keepRouter(s *subnet, at *node, a netip.Addr) {
 	if s.keep(a) {
 		t.remarkOn(at, s.at.element+".pools",
-			a.String()+" is a router that clients are told of, and lay in a pool: it was excluded")
+			a.String()+" was excluded from the pool because it is listed in the routers option")
 	}
 }
 
-// keepPromised excludes an address from the pools that was promised by a reservation which was not imported.
+// keepPromised excludes the address of an omitted reservation from the pools.
 func (t *translator) keepPromised(s *subnet, a netip.Addr) {
 	if s.prefix.Contains(a) && s.keep(a) {
 		t.remarkOn(s.at, s.at.element,
-			a.String()+" was promised by a reservation that was not imported: it was excluded from the pools")
+			a.String()+" was excluded from the pools because its reservation was not imported")
 	}
 }

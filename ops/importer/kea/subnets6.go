@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// onLink cuts a pool of addresses to the first /64 in it: hosts on one link have addresses of one /64 each.
+// onLink reduces an address pool to its first /64, because hosts on a link use addresses from one /64.
 func (t *translator) onLink(p *pool, at *node) {
 	first := netip.PrefixFrom(p.span.First, linkBits).Masked()
 	if first.Contains(p.span.Last) {
@@ -19,19 +19,19 @@ func (t *translator) onLink(p *pool, at *node) {
 		return
 	}
 	p.span.Last = config.LastAddr(first)
-	t.changed(at, "became "+p.span.String()+": hosts on one link use addresses of one /64 each", "")
+	t.changed(at, "reduced to "+p.span.String()+": hosts on a link use addresses from one /64", "")
 }
 
-// linkBits is the length of the prefix of a link (RFC 4291 §2.5.1).
+// linkBits is the prefix length of a link (RFC 4291 §2.5.1).
 const linkBits = 64
 
-// delegating translates a pool of prefixes.
+// delegating translates a prefix delegation pool.
 func (t *translator) delegating(n *node, s *subnet, above level, around []*settings) {
 	first, at := t.address(n, "prefix")
 	bits, atBits := t.uint(n, "prefix-len")
 	length, atLength := t.uint(n, "delegated-len")
 	if at == nil || atBits == nil || atLength == nil || *bits == 0 || *bits > *length || *length > 128 {
-		t.left(n, "no prefix, prefix-len and delegated-len that fit together", "correct them")
+		t.left(n, "prefix, prefix-len and delegated-len are missing or inconsistent", "correct the values")
 		return
 	}
 	whole := netip.PrefixFrom(first, int(*bits)).Masked()
@@ -45,30 +45,31 @@ func rangeOf(p netip.Prefix) config.AddrRange {
 	return config.AddrRange{First: p.Addr(), Last: config.LastAddr(p)}
 }
 
-// uplink translates the part of each prefix that is for the link to its router (RFC 6603).
+// uplink translates the part of each delegated prefix that is used for the link to the router (RFC 6603).
 func (t *translator) uplink(n *node, p *pool) {
 	excluded, at := t.address(n, "excluded-prefix")
 	bits, atBits := t.uint(n, "excluded-prefix-len")
 	switch {
-	case at == nil || atBits == nil || excluded.IsUnspecified() && *bits == 0: // Not set, as Kea writes it.
+	case at == nil || atBits == nil || excluded.IsUnspecified() && *bits == 0: // Kea writes ::/0 for "not set".
 		t.taken(at, atBits)
 		return
 	case *bits <= uint32(p.length) || *bits > 128:
-		t.left(at, fmt.Sprintf("a /%d is no part of a delegated /%d", *bits, p.length),
+		t.left(at, fmt.Sprintf("a /%d cannot be part of a delegated /%d", *bits, p.length),
 			"correct excluded-prefix-len")
 		return
 	}
 	number, ok := partOfPrefix(excluded, int(p.length), int(*bits))
 	if !ok {
-		t.left(at, "its number among the parts of a delegated prefix has more than 32 bits", "set uplink by hand")
+		t.left(at, "the index of the excluded prefix within a delegated prefix has more than 32 bits",
+			"set uplink by hand")
 		return
 	}
 	p.uplink = config.Uplink{Number: number, Length: uint8(*bits)}
-	t.changed(at, "became uplink: "+p.uplink.String()+" of each delegated prefix", "")
+	t.changed(at, "converted to uplink: "+p.uplink.String()+" of each delegated prefix", "")
 	t.taken(atBits)
 }
 
-// partOfPrefix returns the number that the bits of a from one length to another make.
+// partOfPrefix returns the bits of a between two prefix lengths as a number.
 func partOfPrefix(a netip.Addr, from, to int) (number uint32, ok bool) {
 	b := a.As16()
 	var n uint64
@@ -81,26 +82,26 @@ func partOfPrefix(a netip.Addr, from, to int) (number uint32, ok bool) {
 	return uint32(n), n>>32 == 0
 }
 
-// interfaceID tells that subnets are not chosen by what a relay agent calls its interface.
+// interfaceID reports that subnets cannot be selected by a relay agent's interface-id.
 func (t *translator) interfaceID(n *node) {
 	if text, at := t.text(n, "interface-id"); at != nil && t.ipv6 && text != "" {
-		t.left(at, "subnets are not chosen by the interface-id of a relay agent, but by its link address",
-			"have the relay agent send a link address of the subnet, or name that in relays")
+		t.left(at, "subnets are selected by the relay agent's link address, not by its interface-id",
+			"configure the relay agent to send a link address in the subnet, or list its address in relays")
 	}
 }
 
-// preferred translates for how long new connections use an address: here that is a share of the lease time.
+// preferred translates the preferred lifetime, which is a fraction of the lease time here.
 func (t *translator) preferred(obj *node, s *settings, l level) level {
 	said, at := t.uint(obj, "preferred-lifetime")
 	for _, key := range []string{"min-preferred-lifetime", "max-preferred-lifetime"} {
 		if _, bound := t.uint(obj, key); bound != nil {
-			t.changed(bound, "the preferred lifetime is the same share of every lease time", "")
+			t.changed(bound, "the preferred lifetime is a fixed percentage of the lease time", "")
 		}
 	}
 	if said != nil {
 		l.preferred = said
 	} else if obj == t.draft.root {
-		t.remarkOn(obj, "preferred-lifetime", "not there: Kea's default of 3600 s was written down")
+		t.remarkOn(obj, "preferred-lifetime", "not set: Kea's default of 3600 s was set explicitly")
 	}
 	share := config.Permille(usualPreferred)
 	exact := true
@@ -110,8 +111,9 @@ func (t *translator) preferred(obj *node, s *settings, l level) level {
 	} else if l.alone {
 		return l
 	}
-	if share == 0 { // As of leases without end.
-		t.left(at, "it is less than a thousandth of the lease time", "set lease.preferred by hand")
+	if share == 0 { // For example with infinite leases.
+		t.left(at, "the preferred lifetime is less than a thousandth of the lease time",
+			"set lease.preferred by hand")
 		return l
 	}
 	if share != l.sentPreferred {
@@ -123,12 +125,12 @@ func (t *translator) preferred(obj *node, s *settings, l level) level {
 	if exact {
 		t.taken(at)
 	} else {
-		t.changed(at, "became lease.preferred: "+share.String()+" of the lease time", "")
+		t.changed(at, "converted to lease.preferred: "+share.String()+" of the lease time", "")
 	}
 	return l
 }
 
-// settings6 translates what only DHCPv6 has, and may stand at most levels.
+// settings6 translates the DHCPv6 settings that most levels can have.
 func (t *translator) settings6(obj *node, s *settings, l level) level {
 	if on, at := t.bool(obj, "rapid-commit"); at != nil {
 		if *on != l.rapid {
@@ -138,7 +140,7 @@ func (t *translator) settings6(obj *node, s *settings, l level) level {
 	}
 	if on, at := t.bool(obj, "allow-address-registration"); at != nil {
 		if *on {
-			t.left(at, "addresses that hosts have made themselves are not registered", "")
+			t.left(at, "registration of self-generated addresses is not supported", "")
 		} else {
 			t.taken(at)
 		}
@@ -146,21 +148,21 @@ func (t *translator) settings6(obj *node, s *settings, l level) level {
 	return l
 }
 
-// The types of a DUID by Kea's names (RFC 9915 §11).
+// typesOfDUID maps Kea's names to DUID types (RFC 9915 §11).
 var typesOfDUID = map[string]uint16{"LLT": 1, "EN": 2, "LL": 3}
 
-// serverID translates the DUID of the server, if the file says all of it. Kea makes up what is not said, and
-// keeps it in a file of its own.
+// serverID translates the server DUID if the file specifies it completely. Kea generates missing parts and
+// stores the DUID in a separate file.
 func (t *translator) serverID(obj *node) {
 	n := obj.get("server-id")
 	t.draft.serverDUIDs = t.duids
 	if !t.ipv6 || n == nil && (len(t.duids) > 0 || t.classesFirst) {
-		return // Of another server than Kea that is told where its file is read.
+		return // The importers for other servers report a missing DUID themselves.
 	}
-	const todo = "import that, too: --server-duid /var/lib/kea/" + ServerDUIDFile
+	const todo = "also import that file: --server-duid /var/lib/kea/" + ServerDUIDFile
 	if n == nil {
-		t.leftIn(obj, obj.element+".server-id", "not there: Kea made up its DUID, by which clients know it when "+
-			"they renew, and keeps it in "+ServerDUIDFile+": "+todo)
+		t.leftIn(obj, obj.element+".server-id",
+			"not set: Kea generated the DUID that renewing clients use, and stores it in "+ServerDUIDFile+": "+todo)
 		return
 	}
 	word, _ := t.text(n, "type")
@@ -190,23 +192,23 @@ func (t *translator) serverID(obj *node) {
 	case len(t.duids) > 0:
 		t.taken(n)
 	case !whole:
-		t.left(n, "Kea made up a part of its DUID, and keeps it in "+ServerDUIDFile, todo)
+		t.left(n, "Kea generated part of its DUID, and stores the DUID in "+ServerDUIDFile, todo)
 	default:
 		t.draft.serverDUIDs = [][]byte{append(duid, identifier...)}
-		t.changed(n, "became server-duids", "")
+		t.changed(n, "converted to server-duids", "")
 	}
 }
 
-// promised6 translates the addresses and the prefixes of a reservation, which has one of each here.
+// promised6 translates the addresses and prefixes of a reservation. Only one of each can be imported.
 func (t *translator) promised6(n *node, r *reservation) {
 	for i, item := range t.list(n, "ip-addresses") {
 		a, err := netip.ParseAddr(item.text)
 		switch {
 		case err != nil || !t.fits(a):
-			t.left(item, fmt.Sprintf("%q is no IPv6 address", item.text), "correct it")
+			t.left(item, fmt.Sprintf("%q is not an IPv6 address", item.text), "correct the value")
 		case r.address.IsValid():
-			t.left(item, "a reservation has one address here",
-				"nobody gets the address; reserve it for another client")
+			t.left(item, "a reservation can have only one address here",
+				"no client gets this address; reserve it for another client")
 			t.others = append(t.others, promise{item, config.AddrRange{First: a, Last: a}})
 		default:
 			r.address = a
@@ -217,9 +219,10 @@ func (t *translator) promised6(n *node, r *reservation) {
 		p, err := netip.ParsePrefix(item.text)
 		switch {
 		case err != nil || !t.fits(p.Addr()):
-			t.left(item, fmt.Sprintf("%q is no IPv6 prefix", item.text), "correct it")
+			t.left(item, fmt.Sprintf("%q is not an IPv6 prefix", item.text), "correct the value")
 		case r.prefix.IsValid():
-			t.left(item, "a reservation has one prefix here", "nobody gets the prefix; reserve a shorter one for both")
+			t.left(item, "a reservation can have only one prefix here",
+				"no client gets this prefix; reserve one shorter prefix instead of both")
 			t.others = append(t.others, promise{item, rangeOf(p.Masked())})
 		default:
 			r.prefix = p.Masked()
@@ -228,18 +231,19 @@ func (t *translator) promised6(n *node, r *reservation) {
 	}
 	for _, item := range t.list(n, "excluded-prefixes") {
 		if item.text != "" {
-			t.left(item, "a reserved prefix has the uplink of its pool", "set uplink in the pool")
+			t.left(item, "a reserved prefix uses the uplink of its pool", "set uplink in the pool")
 		}
 	}
 }
 
-// promise is what a reservation promised that was not imported. Nobody gets it.
+// promise is a reserved address or prefix that was not imported. No client gets it.
 type promise struct {
 	at *node
 	config.AddrRange
 }
 
-// lostHost keeps what a reservation promised that was not imported. around returns the subnets of an address.
+// lostHost keeps the addresses and prefixes of an omitted reservation out of the pools. around returns the
+// subnets that contain an address.
 func (t *translator) lostHost(n *node, around func(netip.Addr) []*subnet) {
 	if !t.ipv6 {
 		if a, err := netip.ParseAddr(textOf(n, "ip-address")); err == nil {
@@ -258,7 +262,7 @@ func (t *translator) lostHost(n *node, around func(netip.Addr) []*subnet) {
 	}
 }
 
-// What DHCPv4 and DHCPv6 call differently in Kea's file.
+// subnets returns Kea's key for the subnet list of the current protocol.
 
 func (t *translator) subnets() string {
 	if t.ipv6 {
@@ -274,12 +278,12 @@ func (t *translator) version() string {
 	return "IPv4"
 }
 
-// fits says whether a is an address of the protocol.
+// fits reports whether a is an address of the current protocol.
 func (t *translator) fits(a netip.Addr) bool {
 	return a.Is4() && !t.ipv6 || a.Is6() && !a.Is4In6() && a.Zone() == "" && t.ipv6
 }
 
-// ofDHCPv6 returns a translator of DHCPv6 for a configuration whose DHCPv4 was translated by t.
+// ofDHCPv6 returns the DHCPv6 translator for a configuration whose DHCPv4 part t has translated.
 func (t *translator) ofDHCPv6() *translator {
 	return &translator{
 		ipv6: true, draft: &draft{zones: t.draft.zones}, out: t.out, ledger: t.ledger, named: t.classes.taken,
@@ -287,8 +291,9 @@ func (t *translator) ofDHCPv6() *translator {
 	}
 }
 
-// joinFamilies adds the configuration of DHCPv6 to that of DHCPv4. A shared network that both have is one
-// link. What one key says for both here, and the two files say differently, goes to the subnets of IPv6.
+// joinFamilies merges the DHCPv6 configuration into the DHCPv4 configuration. Shared networks with the same
+// name become one link. If a key applies to both protocols here and the two files differ, the DHCPv6 value
+// moves to the IPv6 subnets.
 func (t *translator) joinFamilies(six *translator) {
 	d, o := t.draft, six.draft
 	sinks := make([]*settings, 0, len(o.subnets))
@@ -315,16 +320,16 @@ func (t *translator) joinFamilies(six *translator) {
 		d.lookedFor = appendOnce(d.lookedFor, word)
 	}
 	if q := o.decline.Quarantine; q != 0 && d.decline.Quarantine != 0 && q != d.decline.Quarantine {
-		six.left(o.root.get("decline-probation-period"), "one time holds for both protocols, and that of DHCPv4 "+
-			"was imported", "set decline.quarantine")
+		six.left(o.root.get("decline-probation-period"),
+			"one period applies to both protocols, and the DHCPv4 value was imported", "set decline.quarantine")
 	} else if q != 0 {
 		d.decline.Quarantine = q
 	}
 	six.draft = d
 }
 
-// differs returns whether global reservations count at a level of IPv6 under the top of DHCPv4, whose word
-// for that is another one than that of DHCPv6.
+// differs returns the reservations-global setting that an IPv6 level needs under a DHCPv4 parent, whose
+// setting may differ from that of the DHCPv6 parent.
 func differs(four, six, own *bool, in *network) *bool {
 	on := func(b *bool) bool { return b == nil || *b }
 	if own != nil || in != nil || on(four) == on(six) {
@@ -334,7 +339,8 @@ func differs(four, six, own *bool, in *network) *bool {
 	return &value
 }
 
-// joinNetworks adds the shared networks of DHCPv6 to d. One that is there by its name gets the subnets.
+// joinNetworks adds the DHCPv6 shared networks to d. If d has a network of the same name, that network gets
+// the subnets.
 func (t *translator) joinNetworks(d *draft) {
 	for _, n := range t.draft.networks {
 		i := slices.IndexFunc(d.networks, func(k *network) bool { return k.name == n.name })
@@ -347,7 +353,8 @@ func (t *translator) joinNetworks(d *draft) {
 			n.name = cleanName(n.name + "-ipv6")
 			d.networks = append(d.networks, n)
 			t.remarkOn(n.at, n.at.element,
-				"is for other classes than the one of that name for DHCPv4, and became "+n.name)
+				"the DHCPv4 shared network with this name is restricted to different classes, so this network was "+
+					"renamed to "+n.name)
 			continue
 		}
 		var sinks []*settings
@@ -360,12 +367,12 @@ func (t *translator) joinNetworks(d *draft) {
 		}
 		n.settings.yieldTo(&same.settings, sinks)
 		same.merge(&n.settings)
-		t.remarkOn(n.at, n.at.element, "is one link with that of the same name for DHCPv4")
+		t.remarkOn(n.at, n.at.element, "merged with the DHCPv4 shared network of the same name")
 	}
 }
 
-// yieldTo moves those settings of s, a level of DHCPv6, to the levels below it that mean IPv4, too, and are
-// not the same in four, the level of DHCPv4 that s becomes a part of.
+// yieldTo prepares the DHCPv6 level s for merging into the DHCPv4 level four. Settings that apply to both
+// protocols and differ between s and four move to the levels below s.
 func (s *settings) yieldTo(four *settings, below []*settings) {
 	spans := func(a, b *lease.Seconds) bool { return a == b || a != nil && b != nil && *a == *b }
 	shares := func(a, b *config.Permille) bool { return a == b || a != nil && b != nil && *a == *b }
@@ -401,13 +408,13 @@ func (s *settings) yieldTo(four *settings, below []*settings) {
 	}
 }
 
-// merge takes over what is for IPv6 only.
+// merge copies the IPv6-only settings of six to s.
 func (s *settings) merge(six *settings) {
 	s.Lease.Preferred = six.Lease.Preferred
 	s.Options6, s.AlwaysSend6, s.NeverSend6 = six.Options6, six.AlwaysSend6, six.NeverSend6
 	s.Preference, s.Unicast = six.Preference, six.Unicast
 	s.guarded = append(s.guarded, six.guarded...)
-	for key, at := range six.at { //tidy:sorted each by itself
+	for key, at := range six.at { //tidy:sorted the iterations are independent
 		if s.at[key] == nil {
 			s.note(key, at)
 		}

@@ -10,14 +10,15 @@ import (
 	"port67/storage/lease"
 )
 
-// root translates the whole file. What depends on classes and definitions comes after them.
+// root translates the whole file. Classes and definitions are translated before the parts that depend on
+// them.
 func (t *translator) root(file, obj *node) {
 	d := t.draft
 	d.root = obj
 	t.written = obj.get("server-tag") != nil && obj.get("statistic-default-sample-age") != nil &&
 		obj.get("parked-packet-limit") != nil
 	t.optionDefs(obj)
-	if file != obj { // Or it is said in Kea's words, with one object for all.
+	if file != obj { // A configuration converted from another server has no outer object.
 		t.oldLogging(file)
 	}
 	t.noUpdates = !(&source4or6{file, obj}).updates()
@@ -32,7 +33,7 @@ func (t *translator) root(file, obj *node) {
 	t.daemon(obj)
 	t.hooks(obj)
 	t.hooked = len(itemsOf(obj, "hooks-libraries")) > 0
-	t.allocator(obj, &l, "of every subnet that says nothing else")
+	t.allocator(obj, &l, "in every subnet that does not override it")
 	t.clientClasses(obj, l)
 	t.flexIdentifier(obj)
 	t.options(obj, &d.settings)
@@ -51,8 +52,8 @@ func (t *translator) root(file, obj *node) {
 		t.delegate()
 	}
 	if t.ipv6 && len(itemsOf(obj, "subnet6"))+len(itemsOf(obj, "shared-networks")) == 0 {
-		t.leftIn(obj, "Dhcp6.subnet6", "none: options go to clients on links whose prefix is known here: add "+
-			"subnets: [{prefix: …}] for each link")
+		t.leftIn(obj, "Dhcp6.subnet6", "the file has no subnets, but clients get options only on links with a "+
+			"known prefix: add subnets: [{prefix: …}] for each link")
 	}
 	if !t.classesFirst {
 		t.yield()
@@ -60,7 +61,7 @@ func (t *translator) root(file, obj *node) {
 	}
 }
 
-// defaults says what Kea means where its file says nothing and we would do otherwise.
+// defaults sets Kea's defaults explicitly where they differ from ours.
 func (t *translator) defaults(obj *node, l *level) {
 	s := &t.draft.settings
 	if s.Lease.Default == nil {
@@ -68,21 +69,22 @@ func (t *translator) defaults(obj *node, l *level) {
 		l.lifetime = config.LeaseTimes{Default: v, Min: v, Max: v}
 		s.Lease.Default, s.Lease.Min, s.Lease.Max = v, v, v
 		s.note("lease", obj)
-		t.remarkOn(obj, "valid-lifetime", "not there: Kea's default of 7200 s was written down")
+		t.remarkOn(obj, "valid-lifetime", "not set: Kea's default of 7200 s was set explicitly")
 	}
 	if t.ipv6 {
 		return
 	}
 	if s.Authoritative == nil {
 		s.Authoritative = new(bool)
-		t.remarkOn(obj, "authoritative", "not there: Kea's default of false was written down; here true is usual")
+		t.remarkOn(obj, "authoritative",
+			"not set: Kea's default of false was set explicitly; the default here is true")
 	}
 	if obj.get("match-client-id") == nil {
-		t.remarkOn(obj, "match-client-id", "not there: "+keaMatch+"; "+keaMatchTodo)
+		t.remarkOn(obj, "match-client-id", "not set: "+keaMatch+"; "+keaMatchTodo)
 	}
 }
 
-// daemon translates what is said of the server as a whole.
+// daemon translates the settings of the server as a whole.
 func (t *translator) daemon(obj *node) {
 	if v, n := t.uint(obj, "decline-probation-period"); n != nil {
 		t.draft.decline.Quarantine = lease.Seconds(*v)
@@ -92,7 +94,8 @@ func (t *translator) daemon(obj *node) {
 			t.taken(n)
 		case *v == 0 || *v > 366*86400:
 			t.draft.decline.Quarantine = 0
-			t.left(n, fmt.Sprintf("%d s: between 1 s and 366 days; 24 h hold", *v), "set decline.quarantine")
+			t.left(n, fmt.Sprintf("%d s is not between 1 s and 366 days, so the default of 24 h applies", *v),
+				"set decline.quarantine")
 		default:
 			t.taken(n)
 		}
@@ -110,7 +113,7 @@ func (t *translator) daemon(obj *node) {
 	}
 }
 
-// interfaces tells which interfaces to name in the node file.
+// interfaces reports which interfaces to list in the node file.
 func (t *translator) interfaces(n *node) {
 	if n == nil {
 		return
@@ -122,30 +125,32 @@ func (t *translator) interfaces(n *node) {
 			if found && t.ipv6 {
 				t.draft.Unicast = config.UnicastAnswer
 				t.draft.note("unicast", list)
-				t.remarkOn(list, list.element, name+"/"+addr+" became unicast: answer: clients may send to a node itself")
+				t.remarkOn(list, list.element,
+					name+"/"+addr+" was converted to unicast: answer, so clients can send to a node's own address")
 			} else if found {
-				t.remarkOn(list, list.element, "of "+name+" not the address "+addr+" alone, but all are heard")
+				t.remarkOn(list, list.element, "nodes listen on all addresses of "+name+", not only on "+addr)
 			}
 			names = append(names, name)
 		}
-		todo := "in node.yaml of each node: interfaces: [" + strings.Join(names, ", ") + "]"
+		todo := "in node.yaml of each node, set interfaces: [" + strings.Join(names, ", ") + "]"
 		for _, name := range names {
 			if name == "*" {
-				todo = "leave interfaces out of node.yaml: all that are up and have an address"
+				todo = "omit interfaces from node.yaml to use all interfaces that are up and have an address"
 			}
 		}
 		if len(names) == 0 {
-			todo = "in node.yaml of each node: interfaces: [NAME, …], or leave them out: all that have an address"
+			todo = "in node.yaml of each node, set interfaces: [NAME, …], or omit the key to use all interfaces " +
+				"that have an address"
 		}
-		t.left(list, "interfaces are a node's own", todo)
+		t.left(list, "interfaces are configured on each node", todo)
 	}
 	for _, m := range n.members {
 		switch m.key {
 		case "interfaces":
 		case "dhcp-socket-type":
 			if m.value.text == "udp" {
-				t.left(m.value, "clients without an address are answered by raw socket where that is allowed",
-					"give the daemon no CAP_NET_RAW to have UDP only")
+				t.left(m.value, "nodes use raw sockets, if permitted, to answer clients that have no address",
+					"to use only UDP, run the daemon without CAP_NET_RAW")
 				continue
 			}
 			t.taken(m.value)
@@ -156,9 +161,9 @@ func (t *translator) interfaces(n *node) {
 	}
 }
 
-var keywordNeedless = needless("sockets are opened, and opened again, without being told")
+var keywordNeedless = needless("sockets are opened and reopened automatically")
 
-// database tells where the leases are.
+// database reports how to import the leases.
 func (t *translator) database(n *node) {
 	if n == nil {
 		return
@@ -174,15 +179,16 @@ func (t *translator) database(n *node) {
 		if file == "" {
 			file = "/var/lib/kea/kea-leases" + version + ".csv"
 		}
-		t.changed(n, "leases are kept in the cluster's log", "import them: dhcpctl import kea --leases "+file)
+		t.changed(n, "leases are stored in the cluster's log",
+			"import the leases: dhcpctl import kea --leases "+file)
 		return
 	}
 	t.left(n, "leases in a database of type "+kind+" are not read",
-		"dump them: kea-admin lease-dump "+kind+" -"+version+" -o leases.csv, then dhcpctl import kea "+
+		"export the leases: kea-admin lease-dump "+kind+" -"+version+" -o leases.csv, then dhcpctl import kea "+
 			"--leases leases.csv")
 }
 
-// oldLogging leaves roots other than Dhcp4 to the table.
+// oldLogging reports the top-level objects other than Dhcp4 according to the keyword table.
 func (t *translator) oldLogging(file *node) {
 	for _, m := range file.members {
 		if w, ok := keywords[m.key]; ok {
@@ -191,7 +197,7 @@ func (t *translator) oldLogging(file *node) {
 	}
 }
 
-// loggers tells which level to write into the node file.
+// loggers reports which log level to set in the node file.
 func (t *translator) loggers(n *node) {
 	if n == nil || n.form != isList {
 		return
@@ -205,11 +211,11 @@ func (t *translator) loggers(n *node) {
 		if word == "" {
 			word = "info"
 		}
-		t.left(l, "logs are a node's own", "in node.yaml of each node: log: {level: "+word+"}")
+		t.left(l, "logging is configured on each node", "in node.yaml of each node, set log: {level: "+word+"}")
 	}
 }
 
-// identifiers notes by what clients with a reservation are known, and in which order.
+// identifiers records the identifiers by which reservations are matched, in order.
 func (t *translator) identifiers(n *node) {
 	all := []string{"hw-address", "duid", "circuit-id", "client-id"}
 	if t.ipv6 {
@@ -227,7 +233,7 @@ func (t *translator) identifiers(n *node) {
 				t.draft.lookedFor = append(t.draft.lookedFor, all...)
 				t.taken(i)
 			case byIdentifier(i.text) == "":
-				t.left(i, "no identifier of clients that Kea knows", "correct it")
+				t.left(i, "this is not a reservation identifier that Kea supports", "correct the value")
 			default:
 				t.draft.lookedFor = append(t.draft.lookedFor, i.text)
 				t.taken(i)
@@ -236,15 +242,15 @@ func (t *translator) identifiers(n *node) {
 	}
 }
 
-// hooks tells what becomes of what hook libraries do.
+// hooks reports what replaces each hook library.
 func (t *translator) hooks(obj *node) {
 	for _, n := range t.objects(obj, "hooks-libraries") {
 		file, _ := t.text(n, "library")
 		base := path.Base(file)
 		if strings.HasPrefix(base, flexIDHook) {
-			continue // When the classes are known.
+			continue // Translated later, when the classes are known.
 		}
-		w := left(noHook+"; "+base+" is not known here", "look up what it does")
+		w := left(noHook+", and the importer does not know "+base, "check whether you need its function")
 		for _, h := range hooks {
 			if strings.HasPrefix(base, h.name) {
 				w = h.word
@@ -267,10 +273,10 @@ func (t *translator) hooks(obj *node) {
 	}
 }
 
-// keaReplyTimeout is for how many milliseconds Kea's hook waits unless it is told otherwise.
+// keaReplyTimeout is the default timeout of Kea's ping check hook, in milliseconds.
 const keaReplyTimeout = 100
 
-// pingCheckIn translates what the ping check hook finds in the user context of a subnet or a shared network.
+// pingCheckIn translates the ping check settings in the user context of a subnet or shared network.
 func (t *translator) pingCheckIn(n *node, s *settings) {
 	p := n.get("user-context").get("ping-check")
 	if !t.pings || p == nil || p.form != isObject {
@@ -283,7 +289,7 @@ func (t *translator) pingCheckIn(n *node, s *settings) {
 	}
 }
 
-// pingCheck translates what the ping check hook is told at a level.
+// pingCheck translates the ping check settings of one level.
 func (t *translator) pingCheck(p *node, s *settings) {
 	if on, at := t.bool(p, "enable-ping-check"); at != nil {
 		s.Probe.ICMP = on
@@ -294,18 +300,20 @@ func (t *translator) pingCheck(p *node, s *settings) {
 		if s.Probe.TimeoutMillis == *v {
 			t.taken(at)
 		} else {
-			t.changed(at, fmt.Sprintf("between 10 and 500 ms: became %d ms", s.Probe.TimeoutMillis), "")
+			t.changed(at, fmt.Sprintf("changed to %d ms, because the timeout must be between 10 and 500 ms",
+				s.Probe.TimeoutMillis), "")
 		}
 	}
 	if v, at := t.uint(p, "min-ping-requests"); at != nil {
 		if *v == 1 {
 			t.taken(at)
 		} else {
-			t.changed(at, "one request is sent", "")
+			t.changed(at, "only one echo request is sent", "")
 		}
 	}
 	if _, at := t.uint(p, "ping-cltt-secs"); at != nil {
-		t.changed(at, "the last client's address is probed as soon as its lease and the grace have ended", "")
+		t.changed(at,
+			"the address of a previous client is probed as soon as the lease and the grace period have ended", "")
 	}
 	if _, at := t.uint(p, "ping-channel-threads"); at != nil {
 		w := needless(perThread)
@@ -313,7 +321,7 @@ func (t *translator) pingCheck(p *node, s *settings) {
 	}
 }
 
-// peers notes the scopes of a pair.
+// peers records the HA scopes.
 func (t *translator) peers(list *node) {
 	for _, ha := range list.items {
 		peers := ha.get("peers")

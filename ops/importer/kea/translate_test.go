@@ -13,7 +13,7 @@ import (
 	"port67/storage/config"
 )
 
-// valueOf returns JSON as an importer says it: what Dhcp4 holds, each value on a line of its own.
+// valueOf converts the JSON content of Dhcp4 to a Value, giving each value its own line number.
 func valueOf(t *testing.T, src string) *importer.Value {
 	t.Helper()
 	line := 0
@@ -47,14 +47,14 @@ func valueOf(t *testing.T, src string) *importer.Value {
 			key, _ := tokens.Token()
 			v.Set(key.(string), read(key.(string)))
 		}
-		_, _ = tokens.Token() // The closing one.
+		_, _ = tokens.Token() // The closing bracket.
 		return v
 	}
 	return read("")
 }
 
-// TestTranslate_ExcludedClasses: not-NAME in a guard shuts the clients of NAME out, and what excludes a class
-// that is not kept is not opened to them.
+// TestTranslate_ExcludedClasses checks that not-NAME in a guard excludes the clients of NAME, and that an
+// element is omitted if the class that it excludes is not imported.
 func TestTranslate_ExcludedClasses(t *testing.T) {
 	noPhones := func(c *config.Config) []config.Problem {
 		for i := range c.Classes {
@@ -95,15 +95,15 @@ func TestTranslate_ExcludedClasses(t *testing.T) {
 		t.Errorf("guards: got %v, want %v\n%s", got, want, out.Report.Text(importer.Changed, importer.Omitted))
 	}
 	if g := out.Config.Guarded; len(g) != 1 || !reflect.DeepEqual(g[0].Classes, []string{"not-phones"}) {
-		t.Errorf("options for some: %v", g)
+		t.Errorf("class-specific options: %v", g)
 	}
 	if n := len(out.Config.Classes); n != 3 {
-		t.Errorf("%d classes: none is made for a guard", n)
+		t.Errorf("%d classes, want 3: a guard must not create a class", n)
 	}
 }
 
-// TestTranslate_SubnetInSubnet: what stood in a subnet that is not imported goes with it, and the addresses of
-// its hosts are given to nobody else.
+// TestTranslate_SubnetInSubnet checks that the contents of an omitted subnet are omitted too, and that its
+// reserved addresses are excluded.
 func TestTranslate_SubnetInSubnet(t *testing.T) {
 	out := kea.Translate(valueOf(t, `{"subnet4": [
 		{"subnet": "10.67.0.0/16", "pools": [{"pool": "10.67.0.10-10.67.9.250"}]},
@@ -119,7 +119,8 @@ func TestTranslate_SubnetInSubnet(t *testing.T) {
 	}
 }
 
-// TestTranslate_SubnetsOnAnInterface: clients there are in the first that is open to them, as in Kea.
+// TestTranslate_SubnetsOnAnInterface checks that subnets keep their interface, so that a client is in the
+// first subnet that admits it, as in Kea.
 func TestTranslate_SubnetsOnAnInterface(t *testing.T) {
 	got := kea.Translate(valueOf(t, `{ "host-reservation-identifiers": [ "circuit-id", "duid", "hw-address" ],
 		"client-classes": [ { "name": "phones", "test": "option[60].hex == 'x'" } ],
@@ -151,7 +152,8 @@ func TestTranslate_SubnetsOnAnInterface(t *testing.T) {
 	}
 }
 
-// TestTranslate_HostWithTwoInterfaces: reservations that share an address are one, with a name for each card.
+// TestTranslate_HostWithTwoInterfaces checks that reservations with the same address are merged, with one
+// name per interface.
 func TestTranslate_HostWithTwoInterfaces(t *testing.T) {
 	out := kea.Translate(valueOf(t, `{"subnet4": [{"subnet": "10.67.0.0/24", "reservations": [
 		{"hw-address": "02:67:00:00:00:01", "ip-address": "10.67.0.7", "hostname": "laptop"},
@@ -162,7 +164,8 @@ func TestTranslate_HostWithTwoInterfaces(t *testing.T) {
 	}
 }
 
-// TestTranslate_ByClass: what a level says for some classes stays there, and goes with the class.
+// TestTranslate_ByClass checks that class-specific settings stay at their level, and are omitted if their
+// class is missing.
 func TestTranslate_ByClass(t *testing.T) {
 	out := kea.Translate(valueOf(t, `{
 		"client-classes": [{"name": "efi", "test": "option[93].hex == 0x0007"}],
@@ -182,6 +185,6 @@ func TestTranslate_ByClass(t *testing.T) {
 		t.Errorf("in the subnet: %+v", s)
 	}
 	if text := out.Report.Text(importer.Omitted); !strings.Contains(text, "class lost") {
-		t.Errorf("what is for a class that is not there is lost in silence:\n%s", text)
+		t.Errorf("the report does not mention the settings for the missing class:\n%s", text)
 	}
 }

@@ -1,7 +1,7 @@
-// Package expression translates the tests of Kea's client classes into those of ours.
+// Package expression translates the tests of Kea's client classes into our expression language.
 //
-// expression.go reads a test, say.go says it in our words, function.go its functions, packet6.go what stands
-// in messages of DHCPv6, literal.go texts and octets that are written out.
+// expression.go parses a test, and say.go translates it. function.go translates functions, packet6.go
+// translates the fields of DHCPv6 messages, and literal.go formats string and byte literals.
 //
 // This package is a codec.
 package expression
@@ -13,54 +13,54 @@ import (
 	"strings"
 )
 
-// Error is what of a class's test cannot be translated. Column counts from 1 within the test.
+// Error describes a part of a test that cannot be translated. Column is the position in the test, from 1.
 type Error struct {
 	Column int
 	Text   string
 }
 
-// Error returns place and text.
+// Error returns the position and the text.
 func (e *Error) Error() string { return fmt.Sprintf("column %d: %s", e.Column, e.Text) }
 
 // The limits of an expression.
 const (
-	expressionMax      = 8192 // octets
+	expressionMax      = 8192 // bytes
 	expressionDepthMax = 64
 )
 
-// token is a word of the expression. kind is one of: i for a word, s for text in quotes, x for hex, n for a
-// number, a for an address, or the sign itself.
+// token is a token of an expression. kind is i for an identifier, s for a quoted string, x for hex, n for a
+// number, a for an address, or the punctuation character itself.
 type token struct {
 	kind byte
-	text string // octets of s and x, else as it stands
+	text string // the decoded bytes for s and x; otherwise the source text
 	at   int
 }
 
-// term is a node of an expression. op is a word of Kea's language: option, relay4, pkt, pkt4, vendor,
-// vendor-class, member, text, number, address, and, or, not, ==, and the functions by their names.
+// term is a node of the syntax tree. op is one of option, relay4, pkt, pkt4, vendor, vendor-class, member,
+// text, number, address, and, or, not and ==, or the name of a function.
 type term struct {
 	op    string
-	words []string // what stands in brackets and behind dots, in order
-	text  string   // octets of a literal
+	words []string // the indexes in brackets and the fields after dots, in order
+	text  string   // the bytes of a literal
 	args  []*term
 	at    int
 }
 
-// parseExpression reads a test.
+// parseExpression parses a test.
 func parseExpression(s string) (*term, *Error) {
 	p := &expression{src: s}
 	if len(s) > expressionMax {
-		return nil, &Error{1, fmt.Sprintf("longer than %d octets", expressionMax)}
+		return nil, &Error{1, fmt.Sprintf("the expression is longer than %d bytes", expressionMax)}
 	}
 	p.next()
 	out := p.either(0)
 	if p.err == nil && p.token.kind != 0 {
-		p.fail("%q behind the end of the expression", p.token.text)
+		p.fail("unexpected %q after the end of the expression", p.token.text)
 	}
 	return out, p.err
 }
 
-// expression is the reader of one test.
+// expression is the parser for one test.
 type expression struct {
 	src   string
 	at    int
@@ -89,7 +89,7 @@ func (p *expression) next() {
 	case c == '\'':
 		end := strings.IndexByte(rest[1:], '\'')
 		if end < 0 {
-			p.fail("a text without its end: close the single quotes")
+			p.fail("unterminated string: close the single quotes")
 			return
 		}
 		p.take('s', end+2)
@@ -119,7 +119,7 @@ func (p *expression) word(rest string) {
 		n++
 	}
 	if n == 0 {
-		p.fail("%q: no such sign in an expression", rest[0])
+		p.fail("unexpected character %q", rest[0])
 		return
 	}
 	switch word := rest[:n]; {
@@ -131,7 +131,7 @@ func (p *expression) word(rest string) {
 		octets, err := hex.DecodeString(digits)
 		p.take('x', n)
 		if err != nil {
-			p.fail("%q is no hex", word)
+			p.fail("%q is not valid hex", word)
 			return
 		}
 		p.token.text = string(octets)
@@ -146,7 +146,7 @@ func letter(c byte) bool {
 	return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z'
 }
 
-// addressPrefix returns the length of an address at the front of s, 0 if there is none.
+// addressPrefix returns the length of the IP address at the start of s, or 0 if there is none.
 func addressPrefix(s string) int {
 	n := 0
 	for n < len(s) && (strings.IndexByte("0123456789abcdefABCDEF.:", s[n]) >= 0) {
@@ -158,11 +158,11 @@ func addressPrefix(s string) int {
 	return n
 }
 
-// expect passes a token of that kind.
+// expect consumes a token of the given kind and returns its text.
 func (p *expression) expect(kind byte, what string) string {
 	text := p.token.text
 	if p.token.kind != kind {
-		p.fail("%s where %s is wanted", p.found(), what)
+		p.fail("found %s, expected %s", p.found(), what)
 		return ""
 	}
 	p.next()
@@ -171,14 +171,14 @@ func (p *expression) expect(kind byte, what string) string {
 
 func (p *expression) found() string {
 	if p.token.kind == 0 {
-		return "the end"
+		return "the end of the expression"
 	}
 	return fmt.Sprintf("%q", p.token.text)
 }
 
 func (p *expression) isWord(word string) bool { return p.token.kind == 'i' && p.token.text == word }
 
-// either reads a chain of or, both of and: and binds closer.
+// either parses a chain of "or" operands, each of which is a chain of "and" operands.
 func (p *expression) either(depth int) *term {
 	both := func() *term { return p.chain("and", depth, func() *term { return p.negated(depth) }) }
 	return p.chain("or", depth, both)
@@ -186,7 +186,7 @@ func (p *expression) either(depth int) *term {
 
 func (p *expression) chain(word string, depth int, part func() *term) *term {
 	if depth > expressionDepthMax {
-		p.fail("nested more than %d levels deep", expressionDepthMax)
+		p.fail("the expression is nested more than %d levels deep", expressionDepthMax)
 	}
 	out := part()
 	for p.err == nil && p.isWord(word) {
@@ -202,7 +202,7 @@ func (p *expression) negated(depth int) *term {
 		at := p.token.at
 		p.next()
 		if depth++; depth > expressionDepthMax {
-			p.fail("nested more than %d levels deep", expressionDepthMax)
+			p.fail("the expression is nested more than %d levels deep", expressionDepthMax)
 			return &term{}
 		}
 		return &term{op: "not", args: []*term{p.negated(depth)}, at: at}
@@ -210,7 +210,7 @@ func (p *expression) negated(depth int) *term {
 	return p.compared(depth)
 }
 
-// compared reads a comparison, or what stands alone.
+// compared parses a comparison or a single operand.
 func (p *expression) compared(depth int) *term {
 	left := p.sum(depth)
 	if p.token.kind != '=' {
@@ -221,7 +221,7 @@ func (p *expression) compared(depth int) *term {
 	return &term{op: "==", args: []*term{left, p.sum(depth)}, at: at}
 }
 
-// sum reads texts with + between them, which stands for concat.
+// sum parses operands joined by +, which means concat.
 func (p *expression) sum(depth int) *term {
 	out := p.single(depth)
 	for p.err == nil && p.token.kind == '+' {
@@ -232,7 +232,7 @@ func (p *expression) sum(depth int) *term {
 	return out
 }
 
-// single reads a literal, what is in parentheses, a function or something of the packet.
+// single parses a literal, an expression in parentheses, a function call or a packet field.
 func (p *expression) single(depth int) *term {
 	t := &term{at: p.token.at, text: p.token.text}
 	switch p.token.kind {
@@ -251,20 +251,20 @@ func (p *expression) single(depth int) *term {
 		p.expect(')', "a closing parenthesis")
 	case 'i':
 		switch p.token.text {
-		case "and", "or", "not", "text", "number", "address": // What terms of other kinds are called.
-			p.fail("%s where an expression is wanted", p.found())
+		case "and", "or", "not", "text", "number", "address": // These names are the op of other kinds of term.
+			p.fail("found %s, expected an expression", p.found())
 			return t
 		}
 		t.op = p.token.text
 		p.next()
 		p.behind(t, depth)
 	default:
-		p.fail("%s where an expression is wanted", p.found())
+		p.fail("found %s, expected an expression", p.found())
 	}
 	return t
 }
 
-// behind reads what follows a word: arguments, or brackets and fields.
+// behind parses what follows an identifier: arguments, or indexes and fields.
 func (p *expression) behind(t *term, depth int) {
 	if p.token.kind == '(' {
 		p.next()
@@ -284,7 +284,7 @@ func (p *expression) behind(t *term, depth int) {
 			p.next()
 			word := p.token.text
 			if k := p.token.kind; k != 'i' && k != 'n' && k != '*' && k != 'x' {
-				p.fail("%s where a name or a number is wanted", p.found())
+				p.fail("found %s, expected a name or a number", p.found())
 				return
 			}
 			p.next()

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// function says a call.
+// function translates a function call.
 func (s *Speaker) function(t *term) Phrase {
 	switch t.op {
 	case "member":
@@ -31,25 +31,25 @@ func (s *Speaker) function(t *term) Phrase {
 		return s.numberText(t)
 	}
 	if len(t.args) == 0 {
-		return s.fail(t, "%s: no word of Kea's language", t.op)
+		return s.fail(t, "%s is not a keyword of Kea's expression language", t.op)
 	}
-	return s.fail(t, "%s: no function that is known here", t.op)
+	return s.fail(t, "the function %s is not supported", t.op)
 }
 
-// arguments says whether t has n of them.
+// arguments reports whether t has n arguments, and records an error otherwise.
 func (s *Speaker) arguments(t *term, n int) bool {
 	if len(t.args) != n {
-		s.fail(t, "%s wants %d arguments, and has %d", t.op, n, len(t.args))
+		s.fail(t, "%s requires %d arguments, but has %d", t.op, n, len(t.args))
 		return false
 	}
 	return true
 }
 
-// number returns a whole number that is written out.
+// number returns the value of an integer literal.
 func (s *Speaker) number(t *term) int {
 	v, err := strconv.ParseInt(t.text, 10, 32)
 	if t.op != "number" || err != nil {
-		s.fail(t, "a whole number is wanted")
+		s.fail(t, "expected an integer")
 		return 0
 	}
 	return int(v)
@@ -62,12 +62,12 @@ func (s *Speaker) substring(t *term) Phrase {
 	start, length := s.number(t.args[1]), -1
 	if t.args[2].op != "all" {
 		if length = s.number(t.args[2]); length < 0 {
-			return s.fail(t.args[2], "a length below 0, which counts towards the front, is not supported here")
+			return s.fail(t.args[2], "a negative length, which counts backward, is not supported")
 		}
 	}
 	p := s.say(t.args[0])
 	of := func(inner string) string { return fmt.Sprintf("substring(%s, %d, %d)", inner, start, length) }
-	if p.apply != "" { // The letters change one by one, before or after.
+	if p.apply != "" { // Case conversion works per character, so it can be applied after substring.
 		inner := of(p.inner)
 		return Phrase{sort: words, text: p.apply + "(text(" + inner + "))", inner: inner, apply: p.apply}
 	}
@@ -90,7 +90,7 @@ func (s *Speaker) concat(t *term) Phrase {
 	return Phrase{sort: octets, text: s.beside(t.args[0], p) + " + " + s.beside(t.args[1], q), ors: true}
 }
 
-// beside returns a phrase as octets that can stand beside an operator.
+// beside returns a phrase as bytes, in parentheses if it needs them next to an operator.
 func (s *Speaker) beside(t *term, p Phrase) string {
 	text := s.bytes(t, p)
 	if p.ors {
@@ -129,7 +129,7 @@ func (s *Speaker) hexString(t *term) Phrase {
 	}
 	inner, by := s.bytes(t.args[0], s.say(t.args[0])), t.args[1]
 	if by.op != "text" || !ASCII(by.text) {
-		return s.fail(by, "the separator must be a text in quotes")
+		return s.fail(by, "the separator must be a quoted string")
 	}
 	if by.text == "" {
 		return Phrase{sort: words, text: "hex(" + inner + ")"}
@@ -155,11 +155,11 @@ func (s *Speaker) split(t *term) Phrase {
 	}
 	by := t.args[1]
 	if by.op != "text" || len(by.text) != 1 || !ASCII(by.text) {
-		return s.fail(by, "one sign in quotes is wanted; several are not supported here")
+		return s.fail(by, "the delimiter must be one character in quotes; several delimiters are not supported")
 	}
 	field := s.number(t.args[2])
 	if field < 1 {
-		return s.fail(t.args[2], "fields count from 1")
+		return s.fail(t.args[2], "field numbers start at 1")
 	}
 	value := s.asWords(t.args[0], s.say(t.args[0]))
 	return Phrase{sort: words, text: fmt.Sprintf("split(%s, %s, %d)", value, TextLiteral(by.text), field)}
@@ -176,7 +176,7 @@ func (s *Speaker) addressText(t *term) Phrase {
 	return Phrase{sort: words, text: "address(" + s.bytes(t.args[0], p) + ")"}
 }
 
-// numberText says a number that Kea writes out: it can be compared with digits.
+// numberText translates the conversion of a number to text. The result can be compared with digits.
 func (s *Speaker) numberText(t *term) Phrase {
 	if !s.arguments(t, 1) {
 		return Phrase{}

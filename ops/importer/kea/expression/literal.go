@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// ASCII says whether a text has ASCII characters only.
+// ASCII reports whether s contains only ASCII characters.
 func ASCII(s string) bool {
 	for i := range len(s) {
 		if s[i] >= 0x80 {
@@ -15,7 +15,7 @@ func ASCII(s string) bool {
 	return true
 }
 
-// BytesLiteral writes octets: as text where that can be read, else each as \x….
+// BytesLiteral formats s as a bytes literal, with \x… escapes for unprintable characters.
 func BytesLiteral(s string) string {
 	var b strings.Builder
 	b.WriteString(`b"`)
@@ -25,7 +25,7 @@ func BytesLiteral(s string) string {
 	return b.String() + `"`
 }
 
-// TextLiteral writes a text of ASCII.
+// TextLiteral formats the ASCII text s as a string literal.
 func TextLiteral(s string) string {
 	return strings.TrimPrefix(BytesLiteral(s), "b")
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// packet6 says what stands in a message of DHCPv6, or what a relay agent says.
+// packet6 translates a field of a DHCPv6 message or of a relay message.
 func (s *Speaker) packet6(t *term) Phrase {
 	switch t.op {
 	case "option":
@@ -21,12 +21,12 @@ func (s *Speaker) packet6(t *term) Phrase {
 		if ok {
 			return p
 		}
-		return s.fail(t, "%s%s: there is no such field here", t.op, strings.Join(t.words, ""))
+		return s.fail(t, "%s%s: this field is not supported", t.op, strings.Join(t.words, ""))
 	}
-	return s.fail(t, "%s: no word of Kea's language for DHCPv6", t.op)
+	return s.fail(t, "%s is not a keyword of Kea's expression language for DHCPv6", t.op)
 }
 
-// headerFields6 are what pkt and pkt6 have.
+// headerFields6 holds the fields of pkt and pkt6.
 var headerFields6 = map[string]Phrase{
 	"pkt .iface":    {sort: words, text: "pkt.interface"},
 	"pkt .src":      {sort: dotted6, text: "pkt.src"},
@@ -35,14 +35,14 @@ var headerFields6 = map[string]Phrase{
 	"pkt6 .msgtype": {sort: kind6, text: "pkt.type"},
 }
 
-// messageTypes6 are the types of messages by their numbers.
+// messageTypes6 maps message type numbers to names.
 var messageTypes6 = map[string]string{
 	"\x00\x00\x00\x01": "SOLICIT", "\x00\x00\x00\x03": "REQUEST", "\x00\x00\x00\x04": "CONFIRM",
 	"\x00\x00\x00\x05": "RENEW", "\x00\x00\x00\x06": "REBIND", "\x00\x00\x00\x08": "RELEASE",
 	"\x00\x00\x00\x09": "DECLINE", "\x00\x00\x00\x0b": "INFORMATION-REQUEST",
 }
 
-// equalLiteral6 compares an address or the type of a message with known octets.
+// equalLiteral6 compares an address or a message type with a literal.
 func equalLiteral6(p Phrase, want string) string {
 	text := messageTypes6[want]
 	if p.sort == dotted6 && len(want) == 16 {
@@ -54,17 +54,17 @@ func equalLiteral6(p Phrase, want string) string {
 	return p.text + " == " + TextLiteral(text)
 }
 
-// fields6 are the options of a relay agent that have a word of their own, by their codes.
+// fields6 maps the codes of relay options to the fields that our language has for them.
 var fields6 = map[int]string{18: ".interface_id", 38: ".subscriber_id", 53: ".relay_id"}
 
-// relay6 says relay6[N]. Kea counts relay agents as we do.
+// relay6 translates relay6[N]. Kea numbers relay agents in the same way as we do.
 func (s *Speaker) relay6(t *term) Phrase {
 	if len(t.words) < 2 {
-		return s.fail(t, "relay6[N] has .option[…], .peeraddr and .linkaddr")
+		return s.fail(t, "relay6[N] must be followed by .option[…], .peeraddr or .linkaddr")
 	}
 	n, err := strconv.ParseInt(t.words[0], 10, 8)
 	if err != nil {
-		return s.fail(t, "relay6[%s]: give the number of the relay agent", t.words[0])
+		return s.fail(t, "relay6[%s]: specify the number of the relay agent", t.words[0])
 	}
 	of := fmt.Sprintf("pkt6.relay(%d)", n)
 	switch {
@@ -75,14 +75,14 @@ func (s *Speaker) relay6(t *term) Phrase {
 	case t.words[1] == ".option":
 		return s.option6(t, of, t.words[2:])
 	}
-	return s.fail(t, "relay6[N] has .option[…], .peeraddr and .linkaddr")
+	return s.fail(t, "relay6[N] must be followed by .option[…], .peeraddr or .linkaddr")
 }
 
-// option6 says an option of a message or of a relay agent, perhaps with an option inside. path is the words
-// behind it.
+// option6 translates an option or a sub-option of a message or relay message. path holds the words that
+// follow "option".
 func (s *Speaker) option6(t *term, of string, path []string) Phrase {
 	if len(path) < 2 {
-		return s.fail(t, "an option has .hex, .text, .exists and .option[…]")
+		return s.fail(t, "an option must be followed by .hex, .text, .exists or .option[…]")
 	}
 	code, name, err := s.Option(path[0])
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *Speaker) option6(t *term, of string, path []string) Phrase {
 	if path[1] == ".option" && len(path) == 4 {
 		n, err := strconv.ParseUint(path[2], 10, 16)
 		if err != nil {
-			return s.fail(t, "option[%s] inside of another: give its number", path[2])
+			return s.fail(t, "option[%s]: specify a sub-option by its number", path[2])
 		}
 		return s.inside6(t, fmt.Sprintf("%s.sub(%s, %d)", of, name, n), path[3])
 	}
@@ -105,28 +105,28 @@ func (s *Speaker) option6(t *term, of string, path []string) Phrase {
 		}
 		return Phrase{sort: octets, text: of + ".raw(" + name + ")"}
 	case path[1] == ".text" && !s.Textual(code):
-		return s.fail(t, "option[%s].text: Kea compares how it prints the option, which is not octets: use .hex",
+		return s.fail(t, "option[%s].text compares Kea's printed form of the option, not its octets: use .hex",
 			path[0])
 	case path[1] == ".text":
-		s.Note("text of an option is compared by its octets")
+		s.Note("the text of an option is compared octet by octet")
 		return Phrase{sort: octets, text: of + ".raw(" + name + ")"}
 	}
-	return s.fail(t, "an option has .hex, .text, .exists and .option[…]")
+	return s.fail(t, "an option must be followed by .hex, .text, .exists or .option[…]")
 }
 
-// inside6 says what is asked of a sub-option.
+// inside6 translates an access to a sub-option.
 func (s *Speaker) inside6(t *term, sub, asked string) Phrase {
 	switch asked {
 	case ".exists":
-		s.Note("an option inside of another that is empty counts as not there")
+		s.Note("an empty sub-option is treated as missing")
 		return Phrase{sort: truth, text: "size(" + sub + ") > 0", ors: true}
 	case ".hex":
 		return Phrase{sort: octets, text: sub}
 	}
-	return s.fail(t, "an option inside of another has .hex and .exists here")
+	return s.fail(t, "only .hex and .exists are supported for a sub-option")
 }
 
-// vendor6 says vendor[…] and vendor-class[…].
+// vendor6 translates vendor[…] and vendor-class[…].
 func (s *Speaker) vendor6(t *term) Phrase {
 	name, raw := `"vendor-opts"`, `pkt6.raw("vendor-opts")`
 	if t.op == "vendor-class" {
@@ -137,10 +137,11 @@ func (s *Speaker) vendor6(t *term) Phrase {
 		return Phrase{sort: octets, text: "substring(" + raw + ", 0, 4)"}
 	}
 	if t.op == "vendor-class" && (path == ".data" || path == "* .data" && t.words[0] == "*") {
-		return Phrase{sort: octets, text: `pkt.raw("vendor-class-identifier")`} // The first of any enterprise.
+		// The first value of any enterprise.
+		return Phrase{sort: octets, text: `pkt.raw("vendor-class-identifier")`}
 	}
 	if len(t.words) < 2 {
-		return s.fail(t, "%s wants an enterprise in brackets", t.op)
+		return s.fail(t, "%s requires an enterprise number in brackets", t.op)
 	}
 	if t.words[0] == "*" && path == "* .exists" {
 		return Phrase{sort: truth, text: "pkt6.has(" + name + ")"}
@@ -148,7 +149,7 @@ func (s *Speaker) vendor6(t *term) Phrase {
 	number, err := strconv.ParseUint(t.words[0], 10, 32)
 	switch {
 	case err != nil:
-		return s.fail(t, "%s[%s]: give the number of the enterprise", t.op, t.words[0])
+		return s.fail(t, "%s[%s]: specify the number of the enterprise", t.op, t.words[0])
 	case path == "* .exists":
 		return Phrase{sort: truth, text: fmt.Sprintf("pkt6.has(%s, %d)", name, number)}
 	case t.op == "vendor-class" && (path == "* .data" || path == "* .data *" && t.words[2] == "0"):
@@ -156,10 +157,10 @@ func (s *Speaker) vendor6(t *term) Phrase {
 	case t.op == "vendor" && strings.HasPrefix(path, "* .option * ") && len(t.words) == 4:
 		n, err := strconv.ParseUint(t.words[2], 10, 16)
 		if err != nil {
-			return s.fail(t, "vendor option %s: give its number", t.words[2])
+			return s.fail(t, "vendor option %s: specify the option by its number", t.words[2])
 		}
 		return s.inside6(t, fmt.Sprintf("pkt6.vendor(%d, %d)", number, n), t.words[3])
 	}
-	return s.fail(t, "of %s there are here .enterprise, .exists and, of one enterprise, .option[…] or .data",
+	return s.fail(t, "%s supports only .enterprise, .exists and, for a single enterprise, .option[…] or .data",
 		t.op)
 }

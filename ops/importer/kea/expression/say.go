@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// sort is what a term is in our expressions. Kea knows octets only; we keep the types apart and never
-// compare two of them, because that would be false for ever.
+// sort is the type of a term in our language. Kea has only octets. We keep the types apart and never compare
+// values of different types, because the result would always be false.
 type sort uint8
 
 const (
@@ -21,35 +21,36 @@ const (
 	dotted6                 // string of an IPv6 address; in Kea sixteen octets
 	digits                  // int; in Kea its digits as text
 	truth                   // bool
-	literal                 // octets that are known
+	literal                 // constant octets
 	kind                    // pkt.type of DHCPv4; in Kea four octets
-	kind6                   // the same of DHCPv6
+	kind6                   // pkt.type of DHCPv6; in Kea four octets
 )
 
-// Phrase is a term in our words.
+// Phrase is a term translated into our language.
 type Phrase struct {
 	sort  sort
-	text  string // of literal: the octets
-	inner string // of words that are lower(…) or upper(…) of octets: these octets
+	text  string // for a literal, the octets
+	inner string // for lower(…) or upper(…) of octets, the argument
 	apply string // lower or upper
-	width int    // of digits: how many octets the number has
-	sign  bool   // of digits: may be negative
-	ors   bool   // must be put in parentheses beside operators
+	width int    // for digits, the size of the number in octets
+	sign  bool   // for digits, the number can be negative
+	ors   bool   // needs parentheses next to an operator
 }
 
 // Speaker translates the tests of one file. Its zero value knows no options and no classes.
 type Speaker struct {
-	Option func(word string) (code int, name string, err error) // name as pkt.raw takes it, quoted or a number
-	// Textual says whether the value of an option is text, or octets that may be text.
+	// Option looks up an option. name is the argument for pkt.raw: a quoted name or a number.
+	Option func(word string) (code int, name string, err error)
+	// Textual reports whether an option's value is text, or octets that may be text.
 	Textual func(code int) bool
-	Member  func(class string) (string, error) // what stands for member('class')
-	IPv6    bool                               // the tests are about messages of DHCPv6
-	Scoped  bool                               // a scope of a pair of servers was named, and passed over
-	Notes   []string                           // what is a little different
+	Member  func(class string) (string, error) // translates member('class')
+	IPv6    bool                               // the tests are for DHCPv6 messages
+	Scoped  bool                               // a test referred to an HA scope, which was ignored
+	Notes   []string                           // small differences from Kea's behavior
 	err     *Error
 }
 
-// Note says what is different, each once.
+// Note records a difference from Kea's behavior, unless it is already recorded.
 func (s *Speaker) Note(text string) {
 	for _, n := range s.Notes {
 		if n == text {
@@ -66,7 +67,7 @@ func (s *Speaker) fail(t *term, format string, args ...any) Phrase {
 	return Phrase{sort: octets, text: `b""`}
 }
 
-// Test returns a class's test in our words.
+// Test translates the test of a class.
 func (s *Speaker) Test(src string) (string, *Error) {
 	t, err := parseExpression(src)
 	if err != nil {
@@ -76,7 +77,7 @@ func (s *Speaker) Test(src string) (string, *Error) {
 	return out.text, s.err
 }
 
-// Template returns the text or the octets that a template-test stands for.
+// Template translates a template-test into an expression that yields text or octets.
 func (s *Speaker) Template(src string) (Phrase, *Error) {
 	t, err := parseExpression(src)
 	if err != nil {
@@ -89,25 +90,25 @@ func (s *Speaker) Template(src string) (Phrase, *Error) {
 	return out, s.err
 }
 
-// truth says a term that must be true or false.
+// truth translates a term that must be boolean.
 func (s *Speaker) truth(t *term) Phrase {
 	p := s.say(t)
 	if p.sort != truth && s.err == nil {
-		return s.fail(t, "octets where true or false is wanted")
+		return s.fail(t, "found octets, expected true or false")
 	}
 	return p
 }
 
-// IsText says whether p is text, not octets.
+// IsText reports whether p yields text rather than octets.
 func (p Phrase) IsText() bool { return p.sort == words }
 
-// String returns p as it is written.
+// String returns the source text of p.
 func (p Phrase) String() string { return p.text }
 
-// Octets returns the phrase of octets that is written like that.
+// Octets returns a phrase that yields octets and has the given source text.
 func Octets(text string) Phrase { return Phrase{sort: octets, text: text} }
 
-// Close returns p fit to stand beside an operator.
+// Close returns the source text of p, in parentheses if it needs them next to an operator.
 func (p Phrase) Close() string {
 	if p.ors {
 		return "(" + p.text + ")"
@@ -115,7 +116,7 @@ func (p Phrase) Close() string {
 	return p.text
 }
 
-// say says a term.
+// say translates a term.
 func (s *Speaker) say(t *term) Phrase {
 	switch t.op {
 	case "text":
@@ -123,13 +124,13 @@ func (s *Speaker) say(t *term) Phrase {
 	case "number":
 		v, err := strconv.ParseUint(t.text, 10, 32)
 		if err != nil {
-			return s.fail(t, "%s: no number of 32 bits", t.text)
+			return s.fail(t, "%s is not a 32-bit number", t.text)
 		}
 		return Phrase{sort: literal, text: string(binary.BigEndian.AppendUint32(nil, uint32(v)))}
 	case "address":
 		a, err := netip.ParseAddr(t.text)
 		if err != nil {
-			return s.fail(t, "%q is no address", t.text)
+			return s.fail(t, "%q is not an IP address", t.text)
 		}
 		return Phrase{sort: literal, text: string(a.AsSlice())}
 	case "and", "or":
@@ -156,7 +157,7 @@ func (s *Speaker) say(t *term) Phrase {
 	return s.function(t)
 }
 
-// packet says what stands in a message of DHCPv4.
+// packet translates a field of a DHCPv4 message.
 func (s *Speaker) packet(t *term) Phrase {
 	switch t.op {
 	case "option":
@@ -166,12 +167,12 @@ func (s *Speaker) packet(t *term) Phrase {
 	case "vendor", "vendor-class":
 		return s.vendor(t)
 	case "relay6", "pkt6":
-		return s.fail(t, "%s: no word of Kea's language for DHCPv4", t.op)
+		return s.fail(t, "%s is not a keyword of Kea's expression language for DHCPv4", t.op)
 	}
 	return s.header(t)
 }
 
-// fold joins two truths one of which is known.
+// fold simplifies "and" or "or" if one operand is constant.
 func fold(and bool, a, b Phrase) (Phrase, bool) {
 	for _, p := range [][2]Phrase{{a, b}, {b, a}} {
 		known, other := p[0], p[1]
@@ -195,7 +196,7 @@ func (s *Speaker) equal(t, a, b *term) Phrase {
 	switch {
 	case s.err != nil:
 	case p.sort == truth || q.sort == truth:
-		return s.fail(t, "true or false cannot be compared")
+		return s.fail(t, "boolean values cannot be compared")
 	case p.sort == literal:
 		text = strconv.FormatBool(p.text == q.text)
 	case q.sort == literal:
@@ -203,21 +204,21 @@ func (s *Speaker) equal(t, a, b *term) Phrase {
 	case p.sort == q.sort && p.sort != words && p.sort != digits:
 		text = p.Close() + " == " + q.Close()
 	case p.sort == octets || q.sort == octets, p.sort == words && q.sort == words:
-		return s.fail(t, "octets and what a function made of octets: compare that with a text in quotes")
+		return s.fail(t, "the result of this function can only be compared with a quoted string")
 	default:
-		return s.fail(t, "two things of different kinds: compare each with a text in quotes, or 0x…")
+		return s.fail(t, "the two sides have different types: compare each with a quoted string or 0x…")
 	}
 	return Phrase{sort: truth, text: text, ors: text != "true" && text != "false"}
 }
 
-// equalLiteral compares a phrase with known octets.
+// equalLiteral compares a phrase with a literal.
 func (s *Speaker) equalLiteral(t *term, p Phrase, want string) string {
 	switch p.sort {
 	case octets:
 		return p.Close() + " == " + BytesLiteral(want)
 	case words:
 		if !ASCII(want) {
-			s.fail(t, "text with octets beyond ASCII can only be compared as it came")
+			s.fail(t, "text with non-ASCII octets can only be compared with an unmodified value")
 		}
 		return p.Close() + " == " + TextLiteral(want)
 	case whole:
@@ -254,7 +255,7 @@ func (s *Speaker) equalLiteral(t *term, p Phrase, want string) string {
 	return "false"
 }
 
-// bytes returns a phrase as octets, where that is possible.
+// bytes converts a phrase to octets, if possible.
 func (s *Speaker) bytes(t *term, p Phrase) string {
 	switch p.sort {
 	case octets:
@@ -264,19 +265,19 @@ func (s *Speaker) bytes(t *term, p Phrase) string {
 	case words:
 		return "bytes(" + p.text + ")"
 	}
-	s.fail(t, "octets are wanted, and this is none here")
+	s.fail(t, "this value cannot be converted to octets")
 	return `b""`
 }
 
-// asWords returns a phrase as text, where that is possible. Octets beyond ASCII do not matter: in the end it
-// is compared with ASCII.
+// asWords converts a phrase to text, if possible. Non-ASCII octets do not matter, because the result is
+// compared with ASCII.
 func (s *Speaker) asWords(t *term, p Phrase) string {
 	switch p.sort {
 	case octets:
 		return "text(" + p.text + ")"
 	case words, dotted, dotted6:
 		if p.sort != words {
-			return s.fail(t, "an address is no text: use addrtotext").text
+			return s.fail(t, "an address is not text: use addrtotext").text
 		}
 		return p.Close()
 	case literal:
@@ -284,29 +285,29 @@ func (s *Speaker) asWords(t *term, p Phrase) string {
 			return TextLiteral(p.text)
 		}
 	}
-	return s.fail(t, "text is wanted, and this is none here").text
+	return s.fail(t, "this value cannot be converted to text").text
 }
 
-// match says a regular expression over a whole value.
+// match translates a regular expression that must match a whole value.
 func (s *Speaker) match(t *term) Phrase {
 	if len(t.args) != 2 || t.args[0].op != "text" {
-		return s.fail(t, "match wants a regular expression in quotes and a value")
+		return s.fail(t, "match requires a quoted regular expression and a value")
 	}
 	pattern := "^(?:" + t.args[0].text + ")$"
 	if _, err := regexp.Compile(pattern); err != nil || !ASCII(pattern) {
-		return s.fail(t.args[0], "the regular expression has what RE2 does not know")
+		return s.fail(t.args[0], "the regular expression is not valid RE2 syntax, or contains non-ASCII characters")
 	}
-	s.Note("in the regular expression, a character is one of UTF-8, and in Kea an octet")
+	s.Note("the regular expression matches UTF-8 characters here, but single octets in Kea")
 	value := s.asWords(t.args[1], s.say(t.args[1]))
 	return Phrase{sort: truth, text: value + ".matches(" + TextLiteral(pattern) + ")"}
 }
 
-// subOptionNames are the parts of option 82 that have names of their own.
+// subOptionNames holds the sub-options of option 82 that have names in our language.
 var subOptionNames = map[uint64]string{
 	1: "relay.circuit_id", 2: "relay.remote_id", 6: "relay.subscriber_id", 12: "relay.relay_id",
 }
 
-// path returns the words of a term joined, numbers and names as *: option[60].hex is "* .hex".
+// path joins the words of a term, with * for each index: option[60].hex yields "* .hex".
 func (t *term) path() string {
 	out := make([]string, len(t.words))
 	for i, w := range t.words {
@@ -318,10 +319,10 @@ func (t *term) path() string {
 	return strings.Join(out, " ")
 }
 
-// optionOf says option[…], with or without an option inside.
+// optionOf translates option[…], with or without a sub-option.
 func (s *Speaker) optionOf(t *term) Phrase {
 	if len(t.words) == 0 {
-		return s.fail(t, "option wants a name or a number in brackets")
+		return s.fail(t, "option requires a name or a number in brackets")
 	}
 	code, name, err := s.Option(t.words[0])
 	if err != nil {
@@ -334,22 +335,22 @@ func (s *Speaker) optionOf(t *term) Phrase {
 		return Phrase{sort: octets, text: "pkt.raw(" + name + ")"}
 	case "* .text":
 		if !s.Textual(code) {
-			return s.fail(t, "option[%s].text: Kea compares how it prints the option, which is not octets: use .hex",
+			return s.fail(t, "option[%s].text compares Kea's printed form of the option, not its octets: use .hex",
 				t.words[0])
 		}
-		s.Note("text of an option is compared by its octets")
+		s.Note("the text of an option is compared octet by octet")
 		return Phrase{sort: octets, text: "pkt.raw(" + name + ")"}
 	case "* .option * .hex", "* .option * .text", "* .option * .exists":
 		return s.inside(t, code, name)
 	}
-	return s.fail(t, "an option has .hex, .text, .exists and .option[…]")
+	return s.fail(t, "an option must be followed by .hex, .text, .exists or .option[…]")
 }
 
-// inside says an option in an option.
+// inside translates a sub-option.
 func (s *Speaker) inside(t *term, code int, name string) Phrase {
 	n, err := strconv.ParseUint(t.words[2], 10, 8)
 	if err != nil {
-		return s.fail(t, "option[%s] inside of another: give its number", t.words[2])
+		return s.fail(t, "option[%s]: specify a sub-option by its number", t.words[2])
 	}
 	exists := t.words[3] == ".exists"
 	if code == 82 {
@@ -357,7 +358,7 @@ func (s *Speaker) inside(t *term, code int, name string) Phrase {
 	}
 	sub := fmt.Sprintf("pkt.sub(%s, %d)", name, n)
 	if exists {
-		s.Note("an option inside of another that is empty counts as not there")
+		s.Note("an empty sub-option is treated as missing")
 		return Phrase{sort: truth, text: "size(" + sub + ") > 0", ors: true}
 	}
 	return Phrase{sort: octets, text: sub}
@@ -373,26 +374,26 @@ func relaySub(n uint64, exists bool) Phrase {
 	return Phrase{sort: octets, text: fmt.Sprintf("relay.sub(%d)", n)}
 }
 
-// relay says relay4[N].
+// relay translates relay4[N].
 func (s *Speaker) relay(t *term) Phrase {
 	path := t.path()
 	if path != "* .hex" && path != "* .text" && path != "* .exists" {
-		return s.fail(t, "relay4[N] has .hex, .text and .exists")
+		return s.fail(t, "relay4[N] must be followed by .hex, .text or .exists")
 	}
 	n, err := strconv.ParseUint(t.words[0], 10, 8)
 	if err != nil {
-		return s.fail(t, "relay4[%s]: give the number of the sub-option", t.words[0])
+		return s.fail(t, "relay4[%s]: specify the number of the sub-option", t.words[0])
 	}
 	return relaySub(n, path == "* .exists")
 }
 
-// The vendor options (RFC 3925 §3, §4) as pkt.raw takes them.
+// The vendor options (RFC 3925 §3, §4), as arguments for pkt.raw.
 const (
 	vendorClassOption = `"vivco-suboptions"`
 	vendorOption      = `"vivso-suboptions"`
 )
 
-// vendor says vendor[…] and vendor-class[…]. Kea looks at the first enterprise of the option.
+// vendor translates vendor[…] and vendor-class[…]. Kea examines only the first enterprise in the option.
 func (s *Speaker) vendor(t *term) Phrase {
 	raw := vendorOption
 	if t.op == "vendor-class" {
@@ -403,12 +404,12 @@ func (s *Speaker) vendor(t *term) Phrase {
 		return Phrase{sort: octets, text: enterprise}
 	}
 	if len(t.words) == 0 {
-		return s.fail(t, "%s wants an enterprise in brackets", t.op)
+		return s.fail(t, "%s requires an enterprise number in brackets", t.op)
 	}
 	number, err := strconv.ParseUint(t.words[0], 10, 32)
 	any := t.words[0] == "*"
 	if err != nil && !any {
-		return s.fail(t, "%s[%s]: give the number of the enterprise", t.op, t.words[0])
+		return s.fail(t, "%s[%s]: specify the number of the enterprise", t.op, t.words[0])
 	}
 	switch path := t.path(); {
 	case path == "* .exists" && any:
@@ -419,19 +420,19 @@ func (s *Speaker) vendor(t *term) Phrase {
 	case t.op == "vendor" && !any && (path == "* .option * .hex" || path == "* .option * .exists"):
 		n, err := strconv.ParseUint(t.words[2], 10, 8)
 		if err != nil {
-			return s.fail(t, "vendor option %s: give its number", t.words[2])
+			return s.fail(t, "vendor option %s: specify the option by its number", t.words[2])
 		}
 		sub := fmt.Sprintf("pkt.vendor(%d, %d)", number, n)
 		if t.words[3] == ".exists" {
-			s.Note("an option inside of another that is empty counts as not there")
+			s.Note("an empty sub-option is treated as missing")
 			return Phrase{sort: truth, text: "size(" + sub + ") > 0", ors: true}
 		}
 		return Phrase{sort: octets, text: sub}
 	}
-	return s.fail(t, "of %s there are here .enterprise, .exists and, of one enterprise, .option[…]", t.op)
+	return s.fail(t, "%s supports only .enterprise, .exists and, for a single enterprise, .option[…]", t.op)
 }
 
-// headerFields are what pkt and pkt4 have.
+// headerFields holds the fields of pkt and pkt4.
 var headerFields = map[string]Phrase{
 	"pkt .iface":    {sort: words, text: "pkt.interface"},
 	"pkt .src":      {sort: dotted, text: "pkt.src"},
@@ -448,15 +449,15 @@ var headerFields = map[string]Phrase{
 func (s *Speaker) header(t *term) Phrase {
 	p, ok := headerFields[t.op+" "+t.path()]
 	if !ok {
-		return s.fail(t, "%s%s: there is no such field here", t.op, strings.Join(t.words, ""))
+		return s.fail(t, "%s%s: this field is not supported", t.op, strings.Join(t.words, ""))
 	}
 	return p
 }
 
-// classMember says member('NAME').
+// classMember translates member('NAME').
 func (s *Speaker) classMember(t *term) Phrase {
 	if len(t.args) != 1 || t.args[0].op != "text" {
-		return s.fail(t, "member wants the name of a class in quotes")
+		return s.fail(t, "member requires a quoted class name")
 	}
 	text, err := s.Member(t.args[0].text)
 	s.Scoped = s.Scoped || text == "true" && t.args[0].text != "ALL"
