@@ -8,26 +8,27 @@ import (
 	"port67/ops/importer"
 )
 
-// testMax is how long a test may be, in Kea's words, before it is parted: in ours it has up to twice as many
-// octets. testsMax is how many may be joined: an expression nests one level deeper with each.
+// testMax is the maximum length of a test in Kea's syntax; longer tests are split. The translated test is up
+// to twice as long. testsMax is the maximum number of joined tests, because each adds a nesting level.
 const (
 	testMax  = 1800
 	testsMax = 30
 )
 
-// nobody is the test of a class that nobody is in.
+// nobody is a test that matches no client.
 const nobody = "not member('ALL')"
 
-// rule is how dhcpd finds the clients of a class.
+// rule describes how dhcpd assigns clients to a class.
 type rule struct {
 	tests    []string
-	match    []word // what subclasses name the values of
+	match    []word // the expression whose values the subclasses list
 	template string
 	limit    *statement
-	rest     []*statement // what is set for them
+	rest     []*statement // the settings for the members
 }
 
-// makeClasses translates the classes, with what holds around them. They count wherever they stand.
+// makeClasses translates the classes, including the settings of their enclosing scopes. A class applies
+// everywhere, wherever it is declared.
 func (t *translator) makeClasses(root *scope) {
 	outside := t.timesIn(root.own, t.dhcpdTimes())
 	for _, c := range t.classes {
@@ -40,11 +41,11 @@ func (t *translator) makeClasses(root *scope) {
 	}
 }
 
-// className returns the name of a class in Kea's words, where some have a meaning.
+// className returns a class's name for Kea's format, avoiding names that have a special meaning there.
 func (t *translator) className(name string) string {
 	switch name {
 	case "ALL", "KNOWN", "UNKNOWN", "BOOTP":
-		return name // These come from permits: dhcpd has no such classes.
+		return name // These come from permits; dhcpd has no such classes.
 	}
 	for _, prefix := range []string{"VENDOR_CLASS_", "SPAWN_", "HA_", dropClass, "not-"} {
 		if strings.HasPrefix(name, prefix) {
@@ -54,7 +55,7 @@ func (t *translator) className(name string) string {
 	return name
 }
 
-// newName returns a name for a class that has none in the file.
+// newName returns a unique name for a generated class.
 func (t *translator) newName(name string) string {
 	out := name
 	for i := 2; t.names[out]; i++ {
@@ -64,7 +65,7 @@ func (t *translator) newName(name string) string {
 	return out
 }
 
-// rule reads how clients come into a class. It is false if that cannot be expressed here.
+// rule reads the membership rule of a class. It returns false if the rule cannot be translated.
 func (t *translator) rule(c *scope) (r rule, ok bool) {
 	for _, p := range c.own {
 		var err error
@@ -86,9 +87,8 @@ func (t *translator) rule(c *scope) (r rule, ok bool) {
 			continue
 		}
 		if err != nil {
-			t.Lose(importer.Class, c.at.Place, "its test cannot be expressed here: "+err.Error(),
-				"write the class by hand; until then nobody is "+
-					"in it, and what is for it alone is left out")
+			t.Lose(importer.Class, c.at.Place, "the test cannot be converted: "+err.Error(),
+				"write the class by hand; until then it has no members, and everything restricted to it is omitted")
 			return r, false
 		}
 		t.taken(p)
@@ -97,14 +97,15 @@ func (t *translator) rule(c *scope) (r rule, ok bool) {
 	return r, true
 }
 
-// class makes a class, and before it one of each of its subclasses that has more to say.
+// class creates a class, preceded by one class for each subclass that has its own settings.
 func (t *translator) class(c *scope, r rule, outside times) {
 	name := t.className(c.at.word(1).text)
 	for _, m := range t.members[c.at.word(1).text] {
 		test, err := t.expression(slices.Concat([]word{{text: "("}}, r.match, []word{{text: ")"}, {text: "="},
 			m.at.word(2)}))
 		if err != nil || r.match == nil {
-			t.left(m.at, "what it is compared with cannot be expressed here", "write a class by hand")
+			t.left(m.at, "the match expression of the class, or the value of the subclass, cannot be converted",
+				"write a class by hand")
 			continue
 		}
 		t.taken(m.at)
@@ -115,7 +116,7 @@ func (t *translator) class(c *scope, r rule, outside times) {
 		}
 	}
 	if r.match != nil && r.template == "" {
-		r.limit = nil // Each subclass has it for itself.
+		r.limit = nil // The limit applies to each subclass separately.
 	}
 	switch {
 	case r.template != "" && len(r.tests) > 0:
@@ -133,7 +134,7 @@ func (t *translator) class(c *scope, r rule, outside times) {
 	t.limit(v, r.limit)
 }
 
-// subclass returns what a subclass says for itself, and takes its limit from its class.
+// subclass returns the statements of a subclass, with the limit of its class unless it has its own.
 func (t *translator) subclass(m *scope, r *rule) []*statement {
 	var out []*statement
 	limit := r.limit
@@ -150,8 +151,8 @@ func (t *translator) subclass(m *scope, r *rule) []*statement {
 	return out
 }
 
-// parted returns a test for those who pass one of many. Where they are too many for one test, classes of some
-// of them stand before it.
+// parted returns a test that matches if any of the tests does. If they do not fit into one test, it creates
+// helper classes for groups of them.
 func (t *translator) parted(k *statement, name string, tests []string) string {
 	whole := strings.Join(tests, " or ")
 	if len(whole) <= testMax && len(tests) <= testsMax {
@@ -171,7 +172,7 @@ func (t *translator) parted(k *statement, name string, tests []string) string {
 	return t.parted(k, name+"-all", parts)
 }
 
-// settled makes a class with what is set for its clients.
+// settled creates a class with its settings.
 func (t *translator) settled(k *statement, name, test string, rest []*statement,
 	outside times) *importer.Value {
 	v := &importer.Value{Place: k.Place, Form: importer.Object}
@@ -188,8 +189,8 @@ func (t *translator) settled(k *statement, name, test string, rest []*statement,
 	return v
 }
 
-// classSettings translates what is set for the clients of a class. What counts for some of them only is set
-// by classes that stand before it, since the first that says something counts.
+// classSettings translates the settings of a class. Conditional settings go into separate classes that come
+// before it, because the first class that sets a value takes precedence.
 func (t *translator) classSettings(k *statement, v *importer.Value, name, test string, rest []*statement,
 	outside times) {
 	l := t.settings(rest, v, outside)
@@ -205,7 +206,8 @@ func (t *translator) classSettings(k *statement, v *importer.Value, name, test s
 			continue
 		}
 		if test == "" {
-			t.left(k, "what it sets for some of its clients has no place beside spawn with", "write a class by hand")
+			t.left(k, "conditional settings are not supported in a class that uses spawn with",
+				"write a class by hand")
 			continue
 		}
 		b.obj.Set("name", importer.NewText(b.obj.Place, t.newName(name+"-"+line(&statement{Place: b.obj.Place}))))
@@ -214,14 +216,14 @@ func (t *translator) classSettings(k *statement, v *importer.Value, name, test s
 	}
 }
 
-// limit bounds how many addresses the clients of a class hold together.
+// limit sets the maximum number of addresses that the clients of a class can hold together.
 func (t *translator) limit(v *importer.Value, k *statement) {
 	if k == nil {
 		return
 	}
 	octets, err := t.number(k.words[2:], 32)
 	if err != nil {
-		t.left(k, err.Error(), "correct it; dhcpd would refuse it, too")
+		t.left(k, err.Error(), "correct the statement; dhcpd would also reject it")
 		return
 	}
 	limits := &importer.Value{Place: k.Place, Form: importer.Object}
@@ -240,7 +242,7 @@ func (t *translator) newClass(k *statement, name, key, test string) *importer.Va
 	return v
 }
 
-// guard returns the names of classes for those who meet a condition.
+// guard returns the class names that select the clients that meet a condition.
 func (t *translator) guard(c condition, at importer.Place) []string {
 	var out []string
 	if c.test != "" {
@@ -252,8 +254,7 @@ func (t *translator) guard(c condition, at importer.Place) []string {
 	return out
 }
 
-// conditionClass returns the class of those who pass the test of a condition. The same test is one class,
-// wherever it stands.
+// conditionClass returns the class for the test of a condition. Identical tests share one class.
 func (t *translator) conditionClass(test string, at importer.Place) string {
 	if name, ok := strings.CutPrefix(test, "(member('"); ok && strings.Count(test, "'") == 2 &&
 		!strings.Contains(test, "not") {
@@ -274,7 +275,7 @@ func (t *translator) conditionClass(test string, at importer.Place) string {
 // dropClass is the class whose clients get no answer.
 const dropClass = "DROP"
 
-// drop has those who pass a test not answered.
+// drop records that clients that match a test get no answer.
 func (t *translator) drop(at importer.Place, test string) {
 	if t.ignoredAt.Line == 0 {
 		t.ignoredAt = at
@@ -284,7 +285,7 @@ func (t *translator) drop(at importer.Place, test string) {
 	}
 }
 
-// ignore makes the class of those who are not answered, if there are any.
+// ignore creates the class of clients that get no answer, if there are any.
 func (t *translator) ignore() {
 	if len(t.ignored) == 0 {
 		return

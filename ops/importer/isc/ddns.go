@@ -7,17 +7,16 @@ import (
 	"port67/ops/importer"
 )
 
-// updating is whether dhcpd writes names, and whether that can be said here.
+// updating tells whether dhcpd updates the DNS, and whether its settings can be translated.
 type updating uint8
 
 const (
-	updatesNone updating = iota // where the file says nothing, too
+	updatesNone updating = iota // also the default
 	updatesLost
 	updatesSaid
 )
 
-// updates says in Kea's words into which zones dhcpd writes names. file are the statements outside of
-// everything else.
+// updates converts the zones that dhcpd updates to Kea's format. file holds the top-level statements.
 func (t *translator) updates(file []*statement) {
 	var style *statement
 	for _, k := range file {
@@ -45,8 +44,8 @@ func (t *translator) updates(file []*statement) {
 	}
 	if len(trees) == 0 {
 		t.updating = updatesLost
-		t.left(style, "dhcpd asks the DNS for the servers of each zone", "add ddns: {domain: …}, and ddns-zones "+
-			"with the addresses of your DNS servers")
+		t.left(style, "the file declares no zones, so dhcpd looks up their servers in the DNS",
+			"add ddns: {domain: …}, and ddns-zones with the addresses of your DNS servers")
 		return
 	}
 	t.updating = updatesSaid
@@ -59,9 +58,9 @@ func (t *translator) updates(file []*statement) {
 	if style.word(1).is("standard") {
 		t.taken(style)
 	} else {
-		t.Say(style.Place, importer.Changed, "the names that dhcpd has written have a TXT record and no DHCID, "+
-			"and count as written by people",
-			"set conflict: overwrite in ddns-zones until the cluster has written them")
+		t.Say(style.Place, importer.Changed, "the names that dhcpd has written have a TXT record instead of a "+
+			"DHCID record, so the cluster treats them as manually created",
+			"set conflict: overwrite in ddns-zones until the cluster has rewritten them")
 		t.out.Set("ddns-conflict-resolution-mode", importer.NewText(style.Place, "check-exists-with-dhcid"))
 	}
 	on := &importer.Value{Place: style.Place, Form: importer.Object}
@@ -70,7 +69,7 @@ func (t *translator) updates(file []*statement) {
 	t.out.Set("DhcpDdns", all)
 }
 
-// zone returns a zone with its server and key, and whether it is one of addresses.
+// zone returns a zone with its servers and key, and whether it is a reverse zone.
 func (t *translator) zone(k *statement) (z *importer.Value, reverse bool) {
 	name := k.word(1).text
 	z = &importer.Value{Place: k.Place, Form: importer.Object}
@@ -93,7 +92,7 @@ func (t *translator) zone(k *statement) (z *importer.Value, reverse bool) {
 	return z, strings.HasSuffix(name, ".in-addr.arpa") || strings.HasSuffix(name, ".ip6.arpa")
 }
 
-// keyOf returns the name and the algorithm of a key. Its secret stays where it is.
+// keyOf returns the name and the algorithm of a key. The secret is not copied.
 func keyOf(k *statement) *importer.Value {
 	v := &importer.Value{Place: k.Place, Form: importer.Object}
 	v.Set("name", importer.NewText(k.Place, k.word(1).text))
@@ -106,7 +105,7 @@ func keyOf(k *statement) *importer.Value {
 	return v
 }
 
-// behind takes the domain of clients as that of their names, as dhcpd does where it is told no other.
+// behind uses the domain-name option as the domain for DNS updates, as dhcpd does without ddns-domainname.
 func (t *translator) behind(k *statement, obj *importer.Value) {
 	name, err := constant(k.value())
 	if t.updating == updatesSaid && !t.domainSaid && err == nil && k.word(1).is("domain-name") &&
@@ -115,13 +114,13 @@ func (t *translator) behind(k *statement, obj *importer.Value) {
 	}
 }
 
-// update translates a parameter about names in the DNS. It is false for one that has no translation.
+// update translates a parameter for DNS updates. It returns false if the parameter has no translation.
 func (t *translator) update(k *statement, obj *importer.Value) bool {
 	if t.updating != updatesSaid {
 		return false
 	}
 	switch k.key() {
-	case "ddns-update-style", "zone", "key": // Said by updates.
+	case "ddns-update-style", "zone", "key": // Translated by updates.
 	case "ddns-domainname":
 		name, err := constant(k.value())
 		if err != nil {

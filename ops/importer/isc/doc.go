@@ -1,12 +1,12 @@
-// Package isc reads what an ISC DHCP server (dhcpd) leaves behind: its configuration for DHCPv4 and its
-// leases.
+// Package isc reads the configuration and the leases of an ISC DHCP server (dhcpd), for DHCPv4 and DHCPv6.
 //
-// Read import.go first. parse.go makes statements that know their places. What they mean is said in Kea's
-// words, from which package kea makes our configuration: scope.go for networks, pools and hosts, parameter.go
-// and option.go for what is set there, class.go and expression.go for classes. lease.go reads leases.
+// Read import.go first. parse.go produces statements with their source positions. These are converted to
+// Kea's format, from which package kea builds our configuration: scope.go collects networks, pools and hosts,
+// parameter.go and option.go convert their settings, and class.go and expression.go convert classes. lease.go
+// reads leases.
 //
-// Nothing is opened here: files come through a function. What is not understood is not imported and said so,
-// and what it guards is not opened to everybody.
+// The package opens no files itself; the caller supplies a function for that. Statements that it does not
+// understand are reported as not imported, and anything that they restrict is not opened to all clients.
 //
 // This package is a codec.
 package isc

@@ -8,21 +8,21 @@ import (
 	"strings"
 )
 
-// expression returns a test, or a value, in Kea's words.
+// expression converts a test or a value to Kea's syntax.
 func (t *translator) expression(words []word) (string, error) {
 	e := &expression{t: t, words: words}
 	out := e.either()
 	if e.err == nil && len(e.words) > 0 {
-		e.fail("%q behind its end", e.words[0].text)
+		e.fail("unexpected %q after the end of the expression", e.words[0].text)
 	}
 	return out, e.err
 }
 
-// expression reads one. What it has read is no longer among words.
+// expression parses one expression. words holds the words that have not been read yet.
 type expression struct {
 	t     *translator
 	words []word
-	// joined asks for the options that are part of a value; it ends with and.
+	// joined tests that the options in a concatenation exist. It ends with "and".
 	joined string
 	depth  int
 	err    error
@@ -36,7 +36,7 @@ func (e *expression) fail(format string, args ...any) string {
 	return ""
 }
 
-// next passes one of these words, and returns it in small letters; an empty text if none of them is there.
+// next consumes the next word if it is one of words, and returns it in lower case. Otherwise it returns "".
 func (e *expression) next(words ...string) string {
 	if len(e.words) == 0 || e.words[0].quoted {
 		return ""
@@ -57,7 +57,7 @@ func (e *expression) want(sign string) {
 
 func (e *expression) either() string {
 	if e.depth++; e.depth > depthMax {
-		return e.fail("nested more than %d levels deep", depthMax)
+		return e.fail("the expression is nested more than %d levels deep", depthMax)
 	}
 	defer func() { e.depth-- }()
 	out := e.both()
@@ -91,7 +91,7 @@ func (e *expression) compared() string {
 	switch e.next("=", "!=", "~", "~~") {
 	case "=":
 		test := left + " == " + e.value()
-		if e.joined != "" { // What is missing makes all that it is joined with missing.
+		if e.joined != "" { // If one part is missing, the whole concatenation is missing.
 			test = "(" + e.joined + test + ")"
 		}
 		return test
@@ -106,25 +106,25 @@ func (e *expression) compared() string {
 	return left
 }
 
-// matched reads a regular expression, which dhcpd looks for anywhere in a value.
+// matched reads a regular expression, which dhcpd matches anywhere in a value.
 func (e *expression) matched(value, flags string) string {
 	if len(e.words) == 0 || !e.words[0].quoted || strings.ContainsAny(e.words[0].text, "'\n") {
-		return e.fail("a regular expression that is no plain text")
+		return e.fail("the regular expression must be a quoted string without apostrophes or line breaks")
 	}
 	pattern := e.words[0].text
 	e.words = e.words[1:]
 	return "match('" + flags + ".*(?:" + pattern + ").*', " + value + ")"
 }
 
-// written reads a value that is compared as it is written out, as in binary-to-ascii(16, 8, ":", hardware) =
-// "1:2:67:0:0:0:1". The octets are compared instead.
+// written reads a comparison of a formatted value, such as binary-to-ascii(16, 8, ":", hardware) =
+// "1:2:67:0:0:0:1". The result compares the octets instead.
 func (e *expression) written() string {
 	e.words = e.words[1:]
 	e.want("(")
 	var how [3]word
 	for i := range how {
 		if len(e.words) == 0 {
-			return e.fail("binary-to-ascii without its arguments")
+			return e.fail("the arguments of binary-to-ascii are missing")
 		}
 		how[i], e.words = e.words[0], e.words[1:]
 		e.want(",")
@@ -135,13 +135,13 @@ func (e *expression) written() string {
 	base, err := strconv.Atoi(how[0].text)
 	if equal == "" || err != nil || base < 2 || base > 16 || how[1].text != "8" || how[2].text == "" ||
 		len(e.words) == 0 || !e.words[0].quoted {
-		return e.fail("binary-to-ascii is known only where octets are compared with a text")
+		return e.fail("binary-to-ascii is supported only for comparing octets with a string")
 	}
 	test := value + " == 0x"
 	for group := range strings.SplitSeq(e.words[0].text, how[2].text) {
 		n, err := strconv.ParseUint(group, base, 8)
 		if err != nil || strconv.FormatUint(n, base) != group {
-			test = nobody // It is never written so.
+			test = nobody // binary-to-ascii never produces this text.
 			break
 		}
 		test += fmt.Sprintf("%02x", n)
@@ -156,7 +156,7 @@ func (e *expression) written() string {
 // value reads a value, or a test in parentheses.
 func (e *expression) value() string {
 	if len(e.words) == 0 {
-		return e.fail("nothing where a value is wanted")
+		return e.fail("a value is missing")
 	}
 	if len(e.words) > 1 && e.words[1].is("(") && !e.words[0].is("(") {
 		if octets, rest, err := constantIn(e.words, 0); err == nil {
@@ -192,13 +192,13 @@ func (e *expression) value() string {
 	if a, err := netip.ParseAddr(w.text); err == nil && a.Is4() {
 		return fmt.Sprintf("0x%x", a.As4())
 	}
-	return e.fail("%q is not known here", w.text)
+	return e.fail("%q is not supported", w.text)
 }
 
-// optionOf reads the name of an option; form is what is asked of it.
+// optionOf reads the name of an option. form is the accessor to append, such as ".hex".
 func (e *expression) optionOf(form string) string {
 	if len(e.words) == 0 {
-		return e.fail("an option without a name")
+		return e.fail("the option name is missing")
 	}
 	name := strings.ToLower(e.words[0].text)
 	e.words = e.words[1:]
@@ -215,16 +215,17 @@ func (e *expression) optionOf(form string) string {
 		return fmt.Sprintf("vendor[%d].option[%d]%s", enterprise, f.code, form)
 	}
 	if !ok || space != "" || f.code == 0 || f.code > 254 || e.t.ipv6 {
-		return e.fail("option %s is not known here", name)
+		return e.fail("option %s is unknown or not supported in a test", name)
 	}
 	return fmt.Sprintf("option[%d]%s", f.code, form)
 }
 
-// ofRelay reads what is asked of a relay agent: dhcpd counts them from the client on, Kea from the server on.
+// ofRelay reads the arguments of v6relay. dhcpd numbers relay agents from the client, and Kea from the
+// server.
 func (e *expression) ofRelay() string {
 	e.want("(")
 	if len(e.words) == 0 {
-		return e.fail("v6relay without the number of a relay agent")
+		return e.fail("v6relay requires the number of a relay agent")
 	}
 	n, err := strconv.ParseUint(e.words[0].text, 10, 8)
 	e.words = e.words[1:]
@@ -233,7 +234,7 @@ func (e *expression) ofRelay() string {
 	e.want(")")
 	switch {
 	case err != nil || !strings.HasPrefix(value, "option["):
-		return e.fail("v6relay is known only with a number and an option")
+		return e.fail("v6relay is supported only with a number and an option")
 	case n == 0: // The client itself.
 		return value
 	}

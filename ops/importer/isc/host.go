@@ -8,7 +8,7 @@ import (
 	"port67/ops/importer"
 )
 
-// fixedOf returns the statement that gives a host its addresses, nil if it has none.
+// fixedOf returns the statement that sets a host's addresses, or nil if there is none.
 func fixedOf(h *scope) *statement {
 	for _, k := range slices.Backward(h.own) {
 		if k.key() == "fixed-address" || k.key() == "fixed-address6" {
@@ -18,7 +18,7 @@ func fixedOf(h *scope) *statement {
 	return nil
 }
 
-// fixed returns the addresses of a host, without names that nobody looked up.
+// fixed returns the addresses of a host, skipping names that were not resolved.
 func (t *translator) fixed(h *scope) []netip.Addr {
 	var out []netip.Addr
 	if k := fixedOf(h); k != nil {
@@ -31,11 +31,11 @@ func (t *translator) fixed(h *scope) []netip.Addr {
 	return out
 }
 
-// reserve makes reservations of the hosts: one in each network that a host has an address in, or else a
+// reserve converts the hosts to reservations: one in each network in which the host has an address, or else a
 // global one. dhcpd knows a host on every network, wherever it is declared.
 func (t *translator) reserve(outside times) {
 	for _, h := range t.hosts {
-		t.Had(importer.Reservation, h.at.Place, false) // Unless it comes over.
+		t.Had(importer.Reservation, h.at.Place, false) // A successful import overrides this.
 		k := fixedOf(h)
 		if k != nil {
 			t.unlooked(k)
@@ -45,10 +45,10 @@ func (t *translator) reserve(outside times) {
 			n := t.subnetOf(a)
 			switch {
 			case n == nil:
-				t.left(k, a.String()+" lies in no subnet of the file", "declare the subnet, or correct the address")
+				t.left(k, a.String()+" is not in any subnet of the file", "declare the subnet, or correct the address")
 			case slices.Contains(links, n.link()):
-				t.Say(k.Place, importer.Changed, a.String()+" was left out: of several addresses on a network dhcpd "+
-					"gives the first", "")
+				t.Say(k.Place, importer.Changed, a.String()+
+					" was omitted: if a host has several addresses on one network, dhcpd assigns only the first", "")
 			default:
 				links = append(links, n.link())
 				v := t.reservation(h, h.said(n.scope), n.scope, n.times)
@@ -69,18 +69,18 @@ func (t *translator) reserve(outside times) {
 	}
 }
 
-// global adds a reservation that counts on every network.
+// global adds a reservation that applies on every network.
 func (t *translator) global(h *scope, v *importer.Value) {
 	t.out.Add("reservations", v)
 	t.out.Set("reservations-global", importer.NewTruth(h.at.Place, true))
 }
 
-// knownElsewhere says whether it matters that a client is known on a network other than these.
+// knownElsewhere reports whether any network other than links distinguishes known from unknown clients.
 func (t *translator) knownElsewhere(links []*scope) bool {
 	return slices.ContainsFunc(t.strangers, func(s *scope) bool { return !slices.Contains(links, s) })
 }
 
-// unlooked tells of names that stand where addresses should.
+// unlooked reports the values of k that could not be resolved to addresses.
 func (t *translator) unlooked(k *statement) {
 	for _, w := range k.value() {
 		if _, err := t.addresses(w.text); err != nil && !w.is(",") {
@@ -89,7 +89,7 @@ func (t *translator) unlooked(k *statement) {
 	}
 }
 
-// identity returns a reservation that says only who the client is.
+// identity returns a reservation that contains only the host's identifiers.
 func (t *translator) identity(h *scope) *importer.Value {
 	v := &importer.Value{Place: h.at.Place, Form: importer.Object}
 	for _, p := range h.own {
@@ -98,7 +98,7 @@ func (t *translator) identity(h *scope) *importer.Value {
 	return v
 }
 
-// identify takes a statement that says who a host is. It is false for any other.
+// identify translates a statement that identifies a host. It returns false for other statements.
 func identify(p *statement, v *importer.Value) bool {
 	last := p.word(len(p.words) - 1)
 	key := ""
@@ -121,7 +121,8 @@ func identify(p *statement, v *importer.Value) bool {
 	return true
 }
 
-// reservation translates a host without its address. list is what is said for it, outer what holds around it.
+// reservation translates a host without its address. list holds its statements, and outer is the enclosing
+// scope.
 func (t *translator) reservation(h *scope, list []*statement, outer *scope, outside times) *importer.Value {
 	v := &importer.Value{Place: h.at.Place, Form: importer.Object}
 	var rest []*statement
@@ -131,9 +132,9 @@ func (t *translator) reservation(h *scope, list []*statement, outer *scope, outs
 		case p.key() == "fixed-prefix6":
 			v.Add("prefixes", importer.NewText(p.Place, slashed(p.words[1:])))
 		case p.key() == "hardware":
-			t.left(p, "is no Ethernet address", "reserve by client-id")
+			t.left(p, "this is not an Ethernet address", "reserve by client-id")
 		case p.key() == "host-identifier":
-			t.left(p, "clients are not known by this option", "reserve by client-id, circuit-id or class")
+			t.left(p, "clients cannot be identified by this option", "reserve by client-id, circuit-id or class")
 		case (p.key() == "deny" || p.key() == "ignore") && p.word(1).is("booting"):
 			t.drop(p.Place, "")
 			v.Add("client-classes", importer.NewText(p.Place, dropClass))
@@ -150,12 +151,12 @@ func (t *translator) reservation(h *scope, list []*statement, outer *scope, outs
 	return v
 }
 
-// hostname returns the name that a statement gives a host, empty if it is no host name.
+// hostname returns the host name that a statement sets, or "" if the value is not a valid host name.
 func hostname(k *statement) string {
 	octets, err := constant(k.value())
 	name := string(octets)
 	if err != nil && len(k.value()) == 1 {
-		name = k.value()[0].text // dhcpd wants no quotes around a word.
+		name = k.value()[0].text // dhcpd needs no quotes around a single word.
 	}
 	if strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789-._") != "" {
 		return ""

@@ -8,28 +8,27 @@ import (
 	"port67/ops/importer/kea"
 )
 
-// Sources is what a configuration is made of.
+// Sources holds the inputs of an import.
 type Sources struct {
-	// Files are those that dhcpd is started with, once for DHCPv4 and once for DHCPv6 (-6), or one of them: one
-	// configuration has both.
+	// Files holds dhcpd's configuration for DHCPv4, for DHCPv6 (-6), or both, which are merged into one.
 	Files []kea.File
-	Open  kea.Open // files that they include
-	// Lookup returns the addresses of a name, which dhcpd looks up when it starts; nil: nothing is looked up.
+	Open  kea.Open // reads included files
+	// Lookup resolves a name that the file uses instead of an address. If it is nil, names are not resolved.
 	Lookup func(name string) ([]netip.Addr, error)
-	// Leases are files of leases by their names. dhcpd keeps hosts there that were made while it ran.
+	// Leases holds lease files by name. dhcpd stores the hosts that were created at run time in them.
 	Leases map[string][]byte
-	// ServerDUIDs are files of leases with the DUID that dhcpd has for DHCPv6. It is looked for in Leases, too.
+	// ServerDUIDs holds lease files that contain dhcpd's DHCPv6 DUID. Leases is also searched for the DUID.
 	ServerDUIDs []kea.File
 }
 
-// Import is ImportFrom of a configuration alone.
+// Import is ImportFrom for a single configuration file.
 func Import(name string, src []byte, open kea.Open, checks ...kea.Check) (*kea.Imported, error) {
 	return ImportFrom(Sources{Files: []kea.File{{Name: name, Text: src}}, Open: open}, checks...)
 }
 
-// ImportFrom reads a configuration of dhcpd and returns ours. It does not fail on what it does not know: the
-// report has a line for that. The error, a *kea.SyntaxError, is for input that is no such configuration at
-// all. checks are those of kea.Import.
+// ImportFrom reads a dhcpd configuration and returns ours. Unknown statements are not an error; the report
+// lists them. It returns a *kea.SyntaxError if the input is not a dhcpd configuration at all. checks are as
+// in kea.Import.
 func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
 	var said kea.Said
 	var report importer.Report
@@ -44,8 +43,9 @@ func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
 			to, version = &said.DHCPv6, "DHCPv6"
 		}
 		if *to != nil {
-			return nil, &kea.SyntaxError{File: f.Name, Line: 1, Column: 1, Text: "for " + version + ", as is " +
-				(*to).File + ": name one file for each protocol"}
+			return nil, &kea.SyntaxError{File: f.Name, Line: 1, Column: 1,
+				Text: "this file is for " + version + ", and so is " +
+					(*to).File + ": pass only one file per protocol"}
 		}
 		*to = t.out
 		said.ServerDUIDs = append(said.ServerDUIDs, t.duids...)
@@ -57,7 +57,7 @@ func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
 	return in, nil
 }
 
-// translate says one file in Kea's words, and returns its statements, too.
+// translate converts one file to Kea's format, and also returns its statements.
 func translate(f kea.File, from Sources) (*translator, []*statement, error) {
 	whole := importer.Place{File: f.Name, Line: 1, Column: 1, Element: "the file"}
 	t := &translator{
@@ -90,7 +90,7 @@ func translate(f kea.File, from Sources) (*translator, []*statement, error) {
 	t.ignore()
 	t.undeclared()
 	if !t.ipv6 {
-		t.duids = nil // What it has of them is no matter of DHCPv4.
+		t.duids = nil // DHCPv4 does not use the DUID.
 		return t, file, nil
 	}
 	for _, f := range from.ServerDUIDs {
@@ -99,20 +99,20 @@ func translate(f kea.File, from Sources) (*translator, []*statement, error) {
 		}
 	}
 	if len(t.duids) == 0 {
-		t.Say(whole, importer.Omitted, "dhcpd made up its DUID, by which clients know it when they renew, and "+
-			"keeps it among its leases",
-			"import that, too: --server-duid /var/lib/dhcp/dhcpd6.leases")
+		t.Say(whole, importer.Omitted,
+			"dhcpd generated the DUID that renewing clients use, and stores it in its lease file",
+			"also import that file: --server-duid /var/lib/dhcp/dhcpd6.leases")
 	}
 	return t, file, nil
 }
 
-// translator says a configuration of dhcpd in Kea's words.
+// translator converts a dhcpd configuration to Kea's format.
 type translator struct {
-	importer.Report // of what has no words there
+	importer.Report // entries for statements that have no equivalent in Kea's format
 
 	out     *importer.Value
-	ipv6    bool     // the file is that of dhcpd -6
-	duids   [][]byte // by which clients of DHCPv6 know the server
+	ipv6    bool     // the file is for dhcpd -6
+	duids   [][]byte // the DUIDs by which DHCPv6 clients know the server
 	lookup  func(string) ([]netip.Addr, error)
 	options options
 
@@ -122,16 +122,16 @@ type translator struct {
 	byPrefix                 map[netip.Prefix]*subnet
 	spans                    []span
 
-	tests      map[*importer.Value]string // of classes, in Kea's words
-	conditions map[string]string          // the classes that conditions became, by their tests
-	places     map[string]importer.Place  // where they stand
-	names      map[string]bool            // of classes
-	ignored    []string                   // tests of those who are not answered
+	tests      map[*importer.Value]string // the test of each class, in Kea's syntax
+	conditions map[string]string          // the class for each condition, by test
+	places     map[string]importer.Place  // the position of each condition, by test
+	names      map[string]bool            // class names in use
+	ignored    []string                   // tests for the clients that get no answer
 	ignoredAt  importer.Place
-	strangers  []*scope // where it matters whether a client is known
+	strangers  []*scope // links that distinguish known from unknown clients
 
 	updating   updating
-	domainSaid bool // a domain for names in the DNS is said for all
+	domainSaid bool // ddns-domainname is set globally
 }
 
 func (t *translator) left(s *statement, why, todo string) {
@@ -140,12 +140,12 @@ func (t *translator) left(s *statement, why, todo string) {
 
 func (t *translator) taken(s *statement) { t.Say(s.Place, importer.Imported, "", "") }
 
-// defaults says what dhcpd means where its file says nothing and Kea something else.
+// defaults sets dhcpd's defaults explicitly where they differ from Kea's.
 func (t *translator) defaults(now times) {
 	if t.out.Get("valid-lifetime") == nil {
 		now.into(t.out, nil)
 	}
-	lookedFor := []string{"client-id", "hw-address", "circuit-id"} // In this order it looks for hosts.
+	lookedFor := []string{"client-id", "hw-address", "circuit-id"} // dhcpd matches hosts in this order.
 	if t.ipv6 {
 		lookedFor = []string{"duid", "hw-address", "circuit-id", "remote-id"}
 	}
@@ -162,18 +162,19 @@ func (t *translator) defaults(now times) {
 	}
 }
 
-// undeclared tells of subclasses without their class.
+// undeclared reports subclasses whose class is not declared.
 func (t *translator) undeclared() {
-	for name, list := range t.members { //tidy:sorted the report is put into the order of the file
+	for name, list := range t.members { //tidy:sorted the report is sorted into file order
 		if !slices.ContainsFunc(t.classes, func(c *scope) bool { return c.at.word(1).text == name }) {
 			for _, m := range list {
-				t.left(m.at, "there is no class of that name", "correct it; dhcpd would refuse it, too")
+				t.left(m.at, "the class of this subclass is not declared",
+					"correct the statement; dhcpd would also reject it")
 			}
 		}
 	}
 }
 
-// number gives the files their order.
+// number records the order in which the files were read.
 func number(order map[string]int, list []*statement) {
 	for _, s := range list {
 		if _, known := order[s.File]; !known {

@@ -23,8 +23,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the expectations in the archives")
 
-// TestImport plays the archives of testdata: a configuration of dhcpd, or one for DHCPv4 and one for DHCPv6, with
-// the files that they include, what they become (dhcp.yaml), and what the report says (report).
+// TestImport runs the archives in testdata. Each has a dhcpd configuration for one or both protocols with its
+// included files, and the expected configuration (dhcp.yaml) and report (report).
 func TestImport(t *testing.T) {
 	for _, name := range archives(t) {
 		a, err := txtar.ParseFile(name)
@@ -96,14 +96,14 @@ func TestImport_NoConfiguration(t *testing.T) {
 	for src, want := range map[string]string{
 		"subnet 10.0.0.0 netmask 255.0.0.0 {\n range 10.0.0.1 10.0.0.2;": "dhcpd.conf:2:26: the file ends before " +
 			"the block of subnet 10.0.0.0 is closed: a } is missing",
-		"authoritative\nsubnet": `dhcpd.conf:1:1: "authoritative" has no end: a semicolon is missing`,
-		"pool { range 1 2 }":    `dhcpd.conf:1:8: "range" has no end: a semicolon is missing`,
-		"authoritative;\n}":     "dhcpd.conf:2:1: a } that closes nothing: remove it, or look for a { that is missing before it",
+		"authoritative\nsubnet": `dhcpd.conf:1:1: "authoritative" is not terminated: a semicolon is missing`,
+		"pool { range 1 2 }":    `dhcpd.conf:1:8: "range" is not terminated: a semicolon is missing`,
+		"authoritative;\n}":     "dhcpd.conf:2:1: unmatched }: remove it, or add the missing { before it",
 		"ab\x00;":               "dhcpd.conf:1:3: a NUL: this is no text",
 		"# B\xfcro\na;":         "dhcpd.conf:1:4: octet 0xfc is no UTF-8 (ü in Latin-1): save the file as UTF-8",
-		`filename "x;`:          "dhcpd.conf:1:10: a text without its end: close the quotes",
-		`include "x";`: `dhcpd.conf:1:1: include "x": no such file, neither there nor beside the ` +
-			"configuration: copy the file there",
+		`filename "x;`:          "dhcpd.conf:1:10: unterminated string: close the quotes",
+		`include "x";`: `dhcpd.conf:1:1: include "x": no such file; the file is not next to the ` +
+			"configuration either: copy it there",
 		`include "dhcpd.conf";`: `dhcpd.conf:1:1: include "dhcpd.conf": does the file include itself?`,
 	} {
 		open := func(name string) ([]byte, error) {
@@ -144,8 +144,8 @@ func FuzzImport(f *testing.F) {
 	})
 }
 
-// TestImportFrom_Lookup: dhcpd looks names up, and so does an import that is told to. Of a list all addresses of a
-// name count, else the first.
+// TestImportFrom_Lookup checks that names are resolved on request, as in dhcpd. A list gets all addresses of
+// a name, and a single value gets the first.
 func TestImportFrom_Lookup(t *testing.T) {
 	const src = `subnet 10.67.0.0 netmask 255.255.0.0 {
   range 10.67.1.0 10.67.1.99;
@@ -179,13 +179,13 @@ func TestImportFrom_Lookup(t *testing.T) {
 			t.Errorf("%v, without %s:\n%s", err, want, text)
 		}
 	}
-	if !strings.Contains(left, "gone.example.org was looked up: no such host") || out.Report.Count(importer.Omitted) != 1 {
+	if !strings.Contains(left, "cannot resolve gone.example.org: no such host") || out.Report.Count(importer.Omitted) != 1 {
 		t.Errorf("not imported:\n%s", left)
 	}
 }
 
-// TestImport_ManySubclasses: a class with more members than one test has room for keeps them all, and so the pool that
-// is closed to them.
+// TestImport_ManySubclasses checks that a class keeps all its members if they do not fit into one test, and
+// that the pool that excludes them is kept.
 func TestImport_ManySubclasses(t *testing.T) {
 	var src strings.Builder
 	src.WriteString(`class "barred" { match hardware; }` + "\n")

@@ -15,18 +15,18 @@ import (
 	"port67/storage/config"
 )
 
-// What only dhcpd -6 has. It reads a file of its own, in which the options of DHCPv6 are those of the space
-// dhcp6. What stands there for DHCPv4 counts for nobody, but for T1 and T2.
+// This file handles dhcpd -6. It has its own configuration file, in which DHCPv6 options belong to the space
+// dhcp6. DHCPv4 settings in that file have no effect, except for T1 and T2.
 
-// space6 is the space of the options of DHCPv6.
+// space6 is the space of DHCPv6 options.
 const space6 = "dhcp6"
 
-// declares6 are the keywords that dhcpd takes with -6 only.
+// declares6 lists the keywords that dhcpd accepts only with -6.
 var declares6 = []string{
 	"subnet6", "pool6", "range6", "prefix6", "fixed-address6", "fixed-prefix6", "preferred-lifetime",
 }
 
-// isDHCPv6 says whether a configuration is that of dhcpd -6.
+// isDHCPv6 reports whether a configuration is for dhcpd -6.
 func isDHCPv6(list []*statement) bool {
 	found, four := false, false
 	walk(list, func(k *statement) {
@@ -38,7 +38,7 @@ func isDHCPv6(list []*statement) bool {
 	if found || four {
 		return found
 	}
-	walk(list, func(k *statement) { // It may have options and classes only.
+	walk(list, func(k *statement) { // The file may contain only options and classes.
 		found = found || slices.ContainsFunc(k.words, func(w word) bool {
 			return !w.quoted && strings.HasPrefix(strings.ToLower(w.text), space6+".")
 		})
@@ -46,7 +46,7 @@ func isDHCPv6(list []*statement) bool {
 	return found
 }
 
-// walk calls f with all statements, also those in blocks.
+// walk calls f for every statement, including those in blocks.
 func walk(list []*statement, f func(*statement)) {
 	for _, k := range list {
 		f(k)
@@ -54,15 +54,15 @@ func walk(list []*statement, f func(*statement)) {
 	}
 }
 
-// slashed joins words as people write prefixes: dhcpd lets blanks stand around the slash.
+// slashed joins words into a prefix, because dhcpd allows spaces around the slash.
 func slashed(words []word) string {
 	return strings.NewReplacer(" / ", "/", " /", "/", "/ ", "/").Replace(phrase(words))
 }
 
-// errTemporary is of addresses for IA_TA.
-var errTemporary = errors.New("temporary addresses (IA_TA) are not served: hosts make their own")
+// errTemporary is the error for IA_TA addresses.
+var errTemporary = errors.New("temporary addresses (IA_TA) are not supported: hosts generate their own")
 
-// ends6 returns the first and the last address of range6, or of all prefixes of prefix6. Each end may be a
+// ends6 returns the first and last address of a range6, or of all prefixes of a prefix6. Each end may be a
 // prefix.
 func (r *span) ends6() (first, last netip.Addr, err error) {
 	fields := strings.Fields(slashed(r.words[1:]))
@@ -70,20 +70,20 @@ func (r *span) ends6() (first, last netip.Addr, err error) {
 		return first, last, errTemporary
 	}
 	if len(fields) < 1 || len(fields) > 2 {
-		return first, last, errors.New("no range of addresses")
+		return first, last, errors.New("this is not a range of addresses")
 	}
 	from, err := wholePrefix(fields[0])
 	to, wrong := wholePrefix(fields[len(fields)-1])
 	if err = errors.Join(err, wrong); err != nil {
 		return first, last, err
 	}
-	if to.Addr().Less(from.Addr()) { // dhcpd does not mind.
+	if to.Addr().Less(from.Addr()) { // dhcpd accepts either order.
 		from, to = to, from
 	}
 	return from.Addr(), config.LastAddr(to), nil
 }
 
-// wholePrefix reads a prefix, or an address as one of all its bits.
+// wholePrefix parses a prefix, or an address as a prefix of full length.
 func wholePrefix(text string) (netip.Prefix, error) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		return a.Prefix(a.BitLen())
@@ -92,8 +92,8 @@ func wholePrefix(text string) (netip.Prefix, error) {
 	return p.Masked(), err
 }
 
-// subnetFor returns the subnet that a range belongs to: the one that its first address lies in. Prefixes
-// belong to the subnet that they stand in, whose routers get them, or else to the first of that link.
+// subnetFor returns the subnet that contains the first address of a range. A prefix6 belongs to the subnet in
+// which it is declared, or else to the first subnet of its link.
 func (t *translator) subnetFor(r *span, first netip.Addr) *subnet {
 	if r.key() != "prefix6" {
 		return t.subnetOf(first)
@@ -110,14 +110,14 @@ func (t *translator) subnetFor(r *span, first netip.Addr) *subnet {
 	return t.subnets[i]
 }
 
-// delegate gives a subnet a pool of prefixes for each prefix that they make together. pool has what is set
-// for all of them.
+// delegate adds a delegation pool to a subnet for each aligned prefix that makes up the range. pool holds the
+// settings that these pools share.
 func (t *translator) delegate(r *span, n *subnet, pool *importer.Value, first, last netip.Addr) {
 	_, length, _ := strings.Cut(slashed(r.words[1:]), "/")
 	bits, err := strconv.ParseUint(length, 10, 8)
 	if p, wrong := first.Prefix(int(bits)); err != nil || wrong != nil || bits == 0 || p.Addr() != first {
-		t.Lose(importer.Range, r.Place, fmt.Sprintf("%s/%s is no prefix", first, length),
-			"correct it; dhcpd would refuse it, too")
+		t.Lose(importer.Range, r.Place, fmt.Sprintf("%s/%s is not a valid prefix", first, length),
+			"correct the statement; dhcpd would also reject it")
 		return
 	}
 	for first.IsValid() && !last.Less(first) {
@@ -140,7 +140,7 @@ func (t *translator) delegate(r *span, n *subnet, pool *importer.Value, first, l
 	}
 }
 
-// identify6 takes a statement that says who a host of DHCPv6 is. It is false for any other.
+// identify6 translates a statement that identifies a DHCPv6 host. It returns false for other statements.
 func identify6(p *statement, v *importer.Value) bool {
 	if p.key() != "host-identifier" {
 		return false
@@ -148,7 +148,7 @@ func identify6(p *statement, v *importer.Value) bool {
 	data := p.word(len(p.words) - 1)
 	name := strings.ToLower(p.word(2).text)
 	if p.word(1).is("v6relopt") {
-		if p.word(2).text != "1" { // The agent next to the client is the one that knows its port.
+		if p.word(2).text != "1" { // Only the relay agent closest to the client knows the client's port.
 			return false
 		}
 		name = "relay " + strings.ToLower(p.word(3).text)
@@ -171,14 +171,14 @@ func identify6(p *statement, v *importer.Value) bool {
 	return true
 }
 
-// option6 translates what is different of an option in the file of dhcpd -6. It is false for one that is
-// translated like those of DHCPv4.
+// option6 translates the options that need special treatment in a file for dhcpd -6. It returns false for
+// options that are translated as for DHCPv4.
 func (t *translator) option6(k *statement, space string, f optionForm, obj *importer.Value) bool {
 	switch {
 	case space == "" && (f.code == 58 || f.code == 59):
-		return false // T1 and T2 have no other name there.
+		return false // dhcpd -6 also uses these options for T1 and T2.
 	case space == "" || space == "agent" || space == "fqdn":
-		t.Say(k.Place, importer.Imported, "an option of DHCPv4, which dhcpd -6 sends to nobody", "")
+		t.Say(k.Place, importer.Imported, "this is a DHCPv4 option, which dhcpd -6 never sends", "")
 	case space == space6 && f.code == 14:
 		obj.Set("rapid-commit", importer.NewTruth(k.Place, true))
 	default:
@@ -187,26 +187,26 @@ func (t *translator) option6(k *statement, space string, f optionForm, obj *impo
 	return true
 }
 
-// parameter6 translates a parameter that dhcpd -6 does not follow, or that it alone has. It is false for any
-// other.
+// parameter6 translates a parameter that only dhcpd -6 has, or that it ignores. It returns false for other
+// parameters.
 func (t *translator) parameter6(k *statement) bool {
 	switch k.key() {
 	case "server-duid":
 		duid, err := t.duid(k.words[1:])
 		switch {
 		case errors.Is(err, errMadeUp):
-			t.taken(k) // It is among the leases, or the report tells that it is missing.
+			t.taken(k) // The DUID comes from the lease file, or is reported as missing.
 		case err != nil:
-			t.left(k, err.Error(), "correct it; dhcpd would refuse it, too")
+			t.left(k, err.Error(), "correct the statement; dhcpd would also reject it")
 		default:
 			t.knownBy(duid)
-			t.Say(k.Place, importer.Changed, "became server-duids", "")
+			t.Say(k.Place, importer.Changed, "converted to server-duids", "")
 		}
 	case "next-server", "filename", "server-name":
-		t.left(k, "dhcpd -6 sends it to nobody", "set option dhcp6.bootfile-url to have clients boot")
+		t.left(k, "dhcpd -6 never sends this value", "for network boot, set option dhcp6.bootfile-url")
 	case "authoritative", "not", "echo-client-id", "always-broadcast", "ping-check", "always-reply-rfc1048",
 		"one-lease-per-client", "ignore-client-uids", "min-secs", "vendor-option-space":
-		t.Say(k.Place, importer.Imported, "dhcpd follows it for DHCPv4 only", "")
+		t.Say(k.Place, importer.Imported, "dhcpd uses this setting only for DHCPv4", "")
 	default:
 		return false
 	}
@@ -220,10 +220,10 @@ func (t *translator) knownBy(duid []byte) {
 	}
 }
 
-// errMadeUp is of a DUID that the server chose when it first ran.
-var errMadeUp = errors.New("dhcpd made up the rest")
+// errMadeUp is the error for an incomplete DUID, which dhcpd completes when it first runs.
+var errMadeUp = errors.New("dhcpd generated the rest of the DUID")
 
-// duid reads the DUID of the server: octets, or its parts as in LLT ethernet 213982198 00:16:6f:49:7d:9b.
+// duid reads the server DUID, as octets or in parts such as LLT ethernet 213982198 00:16:6f:49:7d:9b.
 func (t *translator) duid(words []word) ([]byte, error) {
 	if len(words) == 1 && (words[0].quoted || strings.Contains(words[0].text, ":")) {
 		return octetsIn(words[0])
@@ -233,7 +233,7 @@ func (t *translator) duid(words []word) ([]byte, error) {
 		kind = uint16(n)
 	}
 	if kind == 0 {
-		return nil, fmt.Errorf("%q is no type of a DUID", words[0].text)
+		return nil, fmt.Errorf("%q is not a DUID type", words[0].text)
 	}
 	words = words[1:]
 	if len(words) == 0 {
@@ -243,7 +243,7 @@ func (t *translator) duid(words []word) ([]byte, error) {
 	if words[0].is("ethernet") {
 		out, words = append(out, 0, 1), words[1:]
 	}
-	if len(words) == 2 { // The time, or the number of an enterprise.
+	if len(words) == 2 { // The time or the enterprise number.
 		number, err := t.number(words, 32)
 		if err != nil {
 			return nil, err

@@ -7,24 +7,24 @@ import (
 	"port67/ops/importer"
 )
 
-// keyword tells of what has no translation by the table of keywords.
+// keyword reports a statement that has no translation, according to the keyword table.
 func (t *translator) keyword(k *statement, key, value string) {
 	w, known := keywords[key]
 	ddns := strings.HasPrefix(key, "ddns-") || strings.HasSuffix(key, " client-updates") || w == noDDNS("")
 	switch {
 	case ddns && t.updating == updatesNone:
-		w, known = needless("dhcpd makes no DNS updates by this file"), true
+		w, known = needless("this file does not enable DNS updates"), true
 	case ddns:
 		w, known = noDDNS(value), true
 	}
 	if !known {
-		w = fate{importer.Omitted, "not known to this importer",
-			"look it up in dhcpd.conf(5); nothing was made of it"}
+		w = fate{importer.Omitted, "the importer does not know this statement",
+			"look it up in dhcpd.conf(5), and check whether you need it"}
 	}
 	t.Say(k.Place, w.verdict, w.why, w.todo)
 }
 
-// fate is what becomes of a keyword that nothing translates.
+// fate is the report entry for a keyword that has no translation.
 type fate struct {
 	verdict   importer.Verdict
 	why, todo string
@@ -33,25 +33,27 @@ type fate struct {
 func lost(why, todo string) fate { return fate{importer.Omitted, why, todo} }
 func needless(why string) fate   { return fate{importer.Imported, why, ""} }
 
-// noDDNS is the fate of what is about updates of the DNS.
+// noDDNS returns the report entry for a setting about DNS updates.
 func noDDNS(value string) fate {
 	if slices.Contains([]string{"none", "off", "false", "deny", "ignore"}, strings.ToLower(value)) {
 		return needless("the cluster writes the names of all clients")
 	}
-	return lost("names in the DNS are those that clients tell, or that are reserved", "set ddns and ddns-zones")
+	return lost("this DNS update setting cannot be converted; the cluster uses the names that clients send "+
+		"or that are reserved", "set ddns and ddns-zones")
 }
 
-// What stands more than once in the table.
+// Entries that occur more than once in the table.
 var (
-	inNode  = lost("is a node's own", "say it in node.yaml")
-	compute = lost("statements are not carried out", "have a program follow dhcpctl events, or write classes")
+	inNode  = lost("this is configured on each node", "set it in node.yaml")
+	compute = lost("executable statements are not supported",
+		"use classes, or let a program read the output of dhcpctl events")
 	instead = fate{
-		importer.Changed, "the cluster takes the place of the pair", "make more nodes with port67d join",
+		importer.Changed, "the cluster replaces the failover pair", "add nodes with port67d join",
 	}
-	setHere = func(setting string) fate { return lost("is configured differently here", "set "+setting) }
+	setHere = func(setting string) fate { return lost("this is configured differently here", "set "+setting) }
 )
 
-// keywords says of every keyword that has no translation why.
+// keywords holds the report entry for every keyword that has no translation.
 var keywords = map[string]fate{
 	"failover": instead,
 
@@ -59,52 +61,56 @@ var keywords = map[string]fate{
 	"update-optimization": noDDNS("off"), "update-conflict-detection": noDDNS("off"),
 	"do-forward-updates": noDDNS("off"), "do-reverse-updates": noDDNS("off"),
 
-	"omapi-port": lost("the admin API takes its place", "see dhcpctl --help"),
-	"omapi-key":  lost("the admin API takes its place", "see dhcpctl --help"),
+	"omapi-port": lost("the admin API replaces OMAPI", "see dhcpctl --help"),
+	"omapi-key":  lost("the admin API replaces OMAPI", "see dhcpctl --help"),
 
 	"interface": inNode, "local-port": inNode, "local-address": inNode, "log-facility": inNode,
-	"lease-file-name":        needless("a node keeps its leases in its data folder"),
-	"pid-file-name":          needless("systemd knows the process"),
-	"server-duid":            needless("clients of DHCPv4 do not know it"),
-	"dhcpv6-lease-file-name": needless("a node keeps its leases in its data folder"),
-	"dhcpv6-pid-file-name":   needless("systemd knows the process"),
-	"dhcpv6-set-tee-times":   needless("clients are told when to renew"),
-	"limit-addrs-per-ia":     needless("a client has one address for each of its interfaces"),
-	"limit-prefs-per-ia":     needless("a router has one prefix for each of its requests"),
+	"lease-file-name":        needless("each node stores the leases in its data folder"),
+	"pid-file-name":          needless("systemd tracks the process"),
+	"server-duid":            needless("DHCPv4 does not use a server DUID"),
+	"dhcpv6-lease-file-name": needless("each node stores the leases in its data folder"),
+	"dhcpv6-pid-file-name":   needless("systemd tracks the process"),
+	"dhcpv6-set-tee-times":   needless("T1 and T2 are always sent"),
+	"limit-addrs-per-ia":     needless("a client gets one address per interface"),
+	"limit-prefs-per-ia":     needless("a router gets one prefix per request"),
 	"prefix-length-mode": fate{
-		importer.Changed, "a router that asks for another length gets the nearest that there is", "",
+		importer.Changed, "a router that requests another prefix length gets the closest available length", "",
 	},
-	"use-eui-64": lost("addresses are not made of the hardware address of a client", "let hosts make them: "+
-		"clear the M flag in router advertisements"),
-	"release-on-roam": needless("a client that moves gets an address of its new link"),
+	"use-eui-64": lost("addresses are not derived from the client's hardware address",
+		"let hosts generate their own addresses: clear the M flag in router advertisements"),
+	"release-on-roam": needless("a client that moves gets an address on its new link"),
 
-	"stash-agent-options":  needless("what a relay agent said is kept for renewals"),
-	"dhcp-cache-threshold": needless("renewals inside the booking are answered without the log"),
-	"delayed-ack":          needless("what comes together is committed together"),
-	"max-ack-delay":        needless("what comes together is committed together"),
-	"dont-use-fsync":       needless("a lease is on disk before its client is told"),
+	"stash-agent-options":  needless("relay agent information is kept for renewals"),
+	"dhcp-cache-threshold": needless("renewals within the booking are answered without writing to the log"),
+	"delayed-ack":          needless("requests that arrive together are committed together"),
+	"max-ack-delay":        needless("requests that arrive together are committed together"),
+	"dont-use-fsync":       needless("a lease is always on disk before the client gets a reply"),
 	"authoring-byte-order": needless(""),
 
-	"server-identifier":   setHere("service-address in the subnet, for one address of all nodes"),
-	"ping-timeout":        setHere("probe: {timeout: 1s}"),
-	"ping-timeout-ms":     setHere("probe: {timeout: 1s}"),
-	"get-lease-hostnames": lost("no names are looked up", "write host-name where a client needs it"),
+	"server-identifier": setHere("service-address in the subnet, so that all nodes share one address"),
+	"ping-timeout":      setHere("probe: {timeout: 1s}"),
+	"ping-timeout-ms":   setHere("probe: {timeout: 1s}"),
+	"get-lease-hostnames": lost("host names are not looked up in the DNS",
+		"set host-name for clients that need it"),
 
-	"adaptive-lease-time-threshold": setHere("lease: {pressure: …}, for shorter leases while a pool fills up"),
+	"adaptive-lease-time-threshold": setHere("lease: {pressure: …} to shorten leases when a pool fills up"),
 	"dynamic-bootp-lease-length":    setHere("bootp: {lease: …}"),
 	"dynamic-bootp-lease-cutoff":    setHere("bootp: {lease: …}"),
 
-	"allow booting": needless("clients are answered"), "allow declines": needless("clients are believed"),
-	"allow duplicates": needless("a client is known by what it shows"),
-	"allow bootp":      needless("clients that speak BOOTP get the address that is reserved for them"),
+	"allow booting":    needless("clients are answered by default"),
+	"allow declines":   needless("declines are accepted"),
+	"allow duplicates": needless("clients are identified by the identifier that they send"),
+	"allow bootp":      needless("BOOTP clients get their reserved address"),
 	"allow leasequery": setHere("leasequery: {requesters: […]}"),
-	"deny booting":     setHere("ignore: on in a class of these clients"),
+	"deny booting":     setHere("ignore: on in a class for these clients"),
 	"deny bootp":       setHere("ignore: on in a class with the test member(\"bootp\")"),
-	"deny leasequery":  needless("nobody may ask unless it is said"),
-	"deny declines":    lost("who finds an address in use is believed", ""),
-	"deny duplicates":  setHere("identity: {match: mac}, if a device is to be one client whatever it shows"),
+	"deny leasequery":  needless("leasequery is refused unless requesters are configured"),
+	"deny declines":    lost("declines cannot be ignored", ""),
+	"deny duplicates": setHere(
+		"identity: {match: mac} to treat a device as one client, whichever identifier it sends"),
 
 	"on": compute, "set": compute, "unset": compute, "log": compute, "execute": compute, "eval": compute,
 	"switch": compute, "supersede": compute, "append": compute, "prepend": compute, "default": compute,
-	"vendor-option-space": needless("its options are in option 43"), "site-option-space": compute,
+	"vendor-option-space": needless("the options of the space are sent in option 43"),
+	"site-option-space":   compute,
 }

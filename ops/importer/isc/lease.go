@@ -17,18 +17,18 @@ import (
 	"port67/storage/text"
 )
 
-// abandonTime is for how long dhcpd keeps an address out of service, in seconds, if nothing else is said.
+// abandonTime is dhcpd's default time, in seconds, for which an abandoned address is out of service.
 const abandonTime = 86400
 
-// records are what a file of leases holds: each begins at the front of a line.
+// records matches the start of a record in a lease file, which is always at the start of a line.
 var records = regexp.MustCompile(
 	`(?m)^(lease|ia-na|ia-ta|ia-pd|host|group|class|subclass|failover|server-duid|authoring-byte-order)\b`)
 
-// ReadLeases adds the leases of a file of dhcpd to those that were read before. The last that the file says
-// of an address counts. Between the files of a failover pair stands a call of Another.
+// ReadLeases adds the leases of a dhcpd lease file to those read earlier. The last record for an address
+// wins. Call Another between the two files of a failover pair.
 //
-// The error, a *kea.SyntaxError, is for input that is no such file. One that ends in the middle of a lease,
-// or has zeros in it, as after a power failure, is read as far as it goes.
+// It returns a *kea.SyntaxError if the input is not a lease file. A file that is truncated or contains zero
+// bytes, for example after a power failure, is read as far as possible.
 func ReadLeases(name string, src []byte, to *kea.Leases) error {
 	all, err := readRecords(name, src)
 	if err != nil {
@@ -53,11 +53,12 @@ func ReadLeases(name string, src []byte, to *kea.Leases) error {
 		case err != nil:
 			to.Leave(l, err)
 		case l.Key() == "" && !l.Declined:
-			delete(mine, l.Addr) // A free address that nobody ever had.
+			delete(mine, l.Addr) // A free address that was never assigned.
 		default:
 			if name, ok := importer.Hostname(l.Hostname); !ok {
 				at := importer.Place{File: name, Line: l.Line, Column: 1, Element: "lease " + l.Addr.String()}
-				to.Report.Say(at, importer.Changed, "imported without its host name, which is too long or no text", "")
+				to.Report.Say(at, importer.Changed,
+					"imported without its host name, which is too long or not valid text", "")
 				l.Hostname = ""
 			} else {
 				l.Hostname = name
@@ -65,29 +66,29 @@ func ReadLeases(name string, src []byte, to *kea.Leases) error {
 			mine[l.Addr] = l
 		}
 	}
-	for _, l := range mine { //tidy:sorted each has an address of its own
+	for _, l := range mine { //tidy:sorted every lease has a different address
 		to.Add(l)
 	}
 	return nil
 }
 
-// record is a part of a file of leases, or why it cannot be read.
+// record is one record of a lease file, or the error that prevented reading it.
 type record struct {
 	*statement
-	name string // the word behind its keyword
+	name string // the word after the keyword
 	line int
 	err  error
 }
 
-// readRecords reads a file of leases. Parts that cannot be read do not keep the others out.
+// readRecords reads a lease file. An unreadable record does not affect the other records.
 func readRecords(name string, src []byte) ([]record, error) {
 	content := strings.ReplaceAll(text.Lenient(src), "\x00", " ")
 	starts := records.FindAllStringIndex(content, -1)
 	if len(starts) == 0 {
 		p := parserOf(name, content)
 		if p.space() == 0 {
-			return nil, &kea.SyntaxError{File: name, Line: p.Line, Column: p.Column, Text: "no leases in it: dhcpd " +
-				"keeps them in /var/lib/dhcp/dhcpd.leases"}
+			return nil, &kea.SyntaxError{File: name, Line: p.Line, Column: p.Column,
+				Text: "the file contains no leases: dhcpd stores them in /var/lib/dhcp/dhcpd.leases"}
 		}
 		return nil, noLeases(p)
 	}
@@ -111,7 +112,7 @@ func readRecords(name string, src []byte) ([]record, error) {
 		}
 		if p.err != nil {
 			r.statement, r.err = nil,
-				errors.New("the file is cut off in it; what it said before of the address counts")
+				errors.New("the record is truncated, so any earlier record for the address was used")
 		}
 		out = append(out, r)
 		line += strings.Count(part, "\n")
@@ -119,21 +120,21 @@ func readRecords(name string, src []byte) ([]record, error) {
 	return out, nil
 }
 
-// noLeases says that what stands at p is none.
+// noLeases returns the error for input at p that is not a lease record.
 func noLeases(p *parser) error {
 	p.space()
 	at := p.Place
 	s := p.statement("")
 	return &kea.SyntaxError{File: at.File, Line: at.Line, Column: at.Column,
-		Text: fmt.Sprintf("%.40q: no leases of "+
-			"dhcpd; they are in /var/lib/dhcp/dhcpd.leases, for DHCPv6 in dhcpd6.leases", s.heading())}
+		Text: fmt.Sprintf("%.40q is not a dhcpd lease: the leases are in /var/lib/dhcp/dhcpd.leases, and for "+
+			"DHCPv6 in dhcpd6.leases", s.heading())}
 }
 
 // leaseOf reads one lease.
 func leaseOf(s *statement) (l kea.Lease, err error) {
 	l = kea.Lease{File: s.File, Line: s.Line}
 	if l.Addr, err = netip.ParseAddr(s.word(1).text); err != nil || !l.Addr.Is4() {
-		return l, fmt.Errorf("%.40q is no IPv4 address", s.word(1).text)
+		return l, fmt.Errorf("%.40q is not an IPv4 address", s.word(1).text)
 	}
 	var starts, ends, heard int64
 	ended, reserved := false, false
@@ -176,7 +177,7 @@ func leaseOf(s *statement) (l kea.Lease, err error) {
 	return l, nil
 }
 
-// tell reads what a statement of a lease says of its client.
+// tell reads the client information from a statement of a lease.
 func tell(l *kea.Lease, k *statement, value word) (err error) {
 	switch k.key() {
 	case "hardware":
@@ -197,11 +198,11 @@ func tell(l *kea.Lease, k *statement, value word) (err error) {
 	return err
 }
 
-// never is the instant at which leases without end do.
+// never is the end time of an infinite lease.
 const never = math.MaxInt64
 
-// instant reads a time in seconds since 1970: never, epoch SECONDS, or weekday, date and time in UTC, behind
-// which the seconds may stand by which another zone is behind it.
+// instant parses a time and returns it in seconds since 1970. The formats are "never", "epoch SECONDS", and
+// weekday, date and time in UTC, optionally followed by a time zone offset in seconds.
 func instant(k *statement) (int64, error) {
 	switch {
 	case k.word(1).is("never"):
@@ -214,12 +215,12 @@ func instant(k *statement) (int64, error) {
 	return t.Unix() + zone, err
 }
 
-// kept returns the hosts that dhcpd keeps in its files of leases, with their groups and subclasses: they were
-// made while it ran. The last that is said of one counts. Where both protocols are imported, each has its own
-// files. The DUID of the server is there, too.
+// kept returns the hosts, groups and subclasses that were created at run time, which dhcpd stores in its
+// lease files. The last record for a name wins. If both protocols are imported, each uses only its own files.
+// kept also reads the server DUID.
 func (t *translator) kept(files map[string][]byte, both bool) ([]*statement, error) {
 	var out []*statement
-	last := make(map[string]int) // into out
+	last := make(map[string]int) // indexes into out
 	groups := make(map[string][]*statement)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		all, err := readRecords(name, files[name])
@@ -265,8 +266,8 @@ func (t *translator) kept(files map[string][]byte, both bool) ([]*statement, err
 	return out, nil
 }
 
-// plain returns what a record says as it would stand in a configuration: supersede server.filename = "x" is
-// filename = "x", and supersede host-name = "x" an option.
+// plain returns the statements of a record in configuration syntax: supersede server.filename = "x" becomes
+// filename = "x", and supersede host-name = "x" becomes an option.
 func (s *statement) plain() []*statement {
 	var out []*statement
 	for _, k := range s.block {

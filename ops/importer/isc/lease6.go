@@ -11,8 +11,8 @@ import (
 	"port67/storage/lease"
 )
 
-// isLeases6 says whether records are those of dhcpd -6. One that has leased nothing yet has its DUID there,
-// and so has dhcpd for DHCPv4 beside its leases and hosts.
+// isLeases6 reports whether the records come from dhcpd -6. A DHCPv6 file without leases contains only the
+// DUID. A DHCPv4 file can also contain a DUID, next to its leases and hosts.
 func isLeases6(all []record) bool {
 	has := func(keys ...string) bool {
 		return slices.ContainsFunc(all, func(r record) bool {
@@ -22,12 +22,12 @@ func isLeases6(all []record) bool {
 	return has("ia-na", "ia-ta", "ia-pd") || has("server-duid") && !has("lease", "failover", "host")
 }
 
-// readLeases6 adds the leases of a file of dhcpd -6. It has a record for each identity association (IA), of
-// which the last one counts: what an earlier one had and the last has not is no longer the client's.
+// readLeases6 adds the leases of a dhcpd -6 lease file. The file has records for each identity association
+// (IA). The last record wins, so the client loses any address that only earlier records list.
 func readLeases6(name string, all []record, to *kea.Leases) {
 	var order binary.ByteOrder = binary.LittleEndian
-	mine := make(map[string]kea.Lease) // by their addresses or prefixes
-	of := make(map[string][]string)    // those of each IA
+	mine := make(map[string]kea.Lease) // by address or prefix
+	of := make(map[string][]string)    // the addresses or prefixes of each IA
 	for _, r := range all {
 		switch {
 		case r.err != nil:
@@ -58,16 +58,16 @@ func readLeases6(name string, all []record, to *kea.Leases) {
 			of[ia] = append(of[ia], l.Unit())
 		}
 	}
-	for _, l := range mine { //tidy:sorted each has an address of its own
+	for _, l := range mine { //tidy:sorted every lease has a different address
 		to.Add(l)
 	}
 }
 
-// duidMax is how many octets a DUID has at most, with its type (RFC 9915 §11.1).
+// duidMax is the maximum length of a DUID in octets, including its type (RFC 9915 §11.1).
 const duidMax = 130
 
-// clientOf returns a lease without its address: whose it is. dhcpd writes the number of the IA as its machine
-// has it in memory, and behind that the DUID.
+// clientOf returns a lease that has only the client's identity. dhcpd writes the IAID in the byte order of
+// its host, followed by the DUID.
 func clientOf(s *statement, order binary.ByteOrder) (kea.Lease, error) {
 	l := kea.Lease{File: s.File, Line: s.Line}
 	octets, err := octetsIn(s.word(1))
@@ -75,19 +75,19 @@ func clientOf(s *statement, order binary.ByteOrder) (kea.Lease, error) {
 		return l, err
 	}
 	if n := len(octets) - 4; n < 3 || n > duidMax {
-		return l, fmt.Errorf("%d octets are no number of an IA with a DUID", len(octets))
+		return l, fmt.Errorf("%d octets are not a valid length for an IAID followed by a DUID", len(octets))
 	}
 	l.IAID, l.DUID = order.Uint32(octets), octets[4:]
 	return l, nil
 }
 
-// leasesOf returns what an IA has.
+// leasesOf returns the leases of an IA.
 func leasesOf(s *statement, client kea.Lease, to *kea.Leases) []kea.Lease {
 	var out []kea.Lease
 	heard := int64(0)
 	for _, k := range s.block {
 		if k.key() == "cltt" {
-			heard, _ = instant(k) // Without it the lease began when it ended, less its time.
+			heard, _ = instant(k) // Without cltt, the start is the end minus the lifetime.
 		}
 	}
 	for _, k := range s.block {
@@ -105,18 +105,17 @@ func leasesOf(s *statement, client kea.Lease, to *kea.Leases) []kea.Lease {
 	return out
 }
 
-// lease6 reads an address or a prefix of an IA. heard is when its client was told, 0 if the file does not say
-// it.
+// lease6 reads an address or a prefix of an IA. heard is when the client was last served, or 0 if unknown.
 func lease6(k *statement, l *kea.Lease, heard int64) error {
 	p, err := wholePrefix(slashed(k.words[1:]))
 	if err != nil || !p.Addr().Is6() {
-		return fmt.Errorf("%.60q is no IPv6 address or prefix", slashed(k.words[1:]))
+		return fmt.Errorf("%.60q is not an IPv6 address or prefix", slashed(k.words[1:]))
 	}
 	l.Addr = p.Addr()
 	if k.key() == "iaprefix" {
 		l.Bits = uint8(p.Bits())
 		if !lease.ValidPrefix(l.Addr, l.Bits) {
-			return errors.New("no prefix that can be delegated")
+			return errors.New("this prefix cannot be delegated")
 		}
 	}
 	lifetime, ends := uint64(0), int64(0)
@@ -144,13 +143,13 @@ func lease6(k *statement, l *kea.Lease, heard int64) error {
 		return nil
 	case l.Declined:
 		ends = max(ends, heard+abandonTime)
-		l.DUID = nil // Nobody has it, whoever found it in use.
+		l.DUID = nil // A declined address belongs to no client.
 	}
 	l.Expire, l.Lifetime = ends, uint32(min(max(ends-heard, 1), infinite-1))
 	return nil
 }
 
-// duidIn notes the DUID of the server that a file of leases has. It says whether there is one.
+// duidIn records the server DUID from a lease file. It reports whether the file has one.
 func (t *translator) duidIn(all []record) bool {
 	found := false
 	for _, r := range all {
@@ -165,12 +164,12 @@ func (t *translator) duidIn(all []record) bool {
 	return found
 }
 
-// keptDUID reads a file of leases for the DUID alone.
+// keptDUID reads only the DUID from a lease file.
 func (t *translator) keptDUID(f kea.File) error {
 	all, err := readRecords(f.Name, f.Text)
 	if err == nil && !t.duidIn(all) {
-		err = &kea.SyntaxError{File: f.Name, Line: 1, Column: 1, Text: "no server-duid in it: dhcpd -6 keeps it " +
-			"in /var/lib/dhcp/dhcpd6.leases"}
+		err = &kea.SyntaxError{File: f.Name, Line: 1, Column: 1,
+			Text: "the file contains no server-duid: dhcpd -6 stores it in /var/lib/dhcp/dhcpd6.leases"}
 	}
 	return err
 }

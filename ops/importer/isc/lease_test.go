@@ -84,9 +84,9 @@ func TestReadLeases(t *testing.T) {
 
 func TestReadLeases_NoLeases(t *testing.T) {
 	for src, want := range map[string]string{
-		"": "f:1:1: no leases in it: dhcpd keeps them in /var/lib/dhcp/dhcpd.leases",
-		"authoritative;": `f:1:1: "authoritative": no leases of dhcpd; they are in /var/lib/dhcp/dhcpd.leases, ` +
-			"for DHCPv6 in dhcpd6.leases",
+		"": "f:1:1: the file contains no leases: dhcpd stores them in /var/lib/dhcp/dhcpd.leases",
+		"authoritative;": `f:1:1: "authoritative" is not a dhcpd lease: the leases are in /var/lib/dhcp/dhcpd.leases, ` +
+			"and for DHCPv6 in dhcpd6.leases",
 	} {
 		if err := isc.ReadLeases("f", []byte(src), new(kea.Leases)); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", src, err, want)
@@ -94,7 +94,7 @@ func TestReadLeases_NoLeases(t *testing.T) {
 	}
 }
 
-// of returns the leases of files that are read in that order.
+// of reads the files in order and returns their leases.
 func of(t *testing.T, files ...string) map[string]string {
 	t.Helper()
 	in := new(kea.Leases)
@@ -113,8 +113,8 @@ func of(t *testing.T, files ...string) map[string]string {
 	return out
 }
 
-// TestReadLeases_Pair: of the two files of a failover pair the lease counts that lives, and of two that do
-// the one whose client was heard last, in whatever order they are read.
+// TestReadLeases_Pair checks that the active lease of a failover pair wins, and of two active leases the one
+// whose client was served last, in either file order.
 func TestReadLeases_Pair(t *testing.T) {
 	const one = `
 lease 10.67.1.1 { starts 0 2026/11/01 02:00:00; ends 0 2026/11/01 02:10:00;
@@ -143,7 +143,8 @@ lease 10.67.1.3 { starts 1 2026/12/21 01:00:00; ends 1 2026/12/21 02:30:00;
 	}
 }
 
-// TestReadLeases_Forms: what clients sent and what a power failure left keep no lease out.
+// TestReadLeases_Forms checks that unusual client data and damage from a power failure do not prevent the
+// import of other leases.
 func TestReadLeases_Forms(t *testing.T) {
 	in := new(kea.Leases)
 	const src = "# written by dhcpd\r\n" +
@@ -174,12 +175,12 @@ func TestReadLeases_Forms(t *testing.T) {
 		t.Errorf("want (-), got (+):\n%s", diff)
 	}
 	if n := in.Report.Count(importer.Omitted); n != 2 {
-		t.Errorf("%d not imported, want those that are cut off:\n%s", n, in.Report.Text(importer.Omitted))
+		t.Errorf("%d not imported, want the two truncated leases:\n%s", n, in.Report.Text(importer.Omitted))
 	}
 }
 
-// TestImport_HostsOfLeases: hosts that were made while dhcpd ran stand in its file of leases. The last word
-// on one counts, and groups and subclasses belong to them.
+// TestImport_HostsOfLeases checks that hosts created at run time are read from the lease file, with their
+// groups and subclasses. The last record for a host wins.
 func TestImport_HostsOfLeases(t *testing.T) {
 	const conf = `class "lab" { match hardware; }
 subnet 10.67.1.0 netmask 255.255.255.0 { pool { allow members of "lab"; range 10.67.1.100 10.67.1.199; } }`
@@ -232,7 +233,7 @@ reservation-identifiers: [client-id, hardware, circuit-id]
 	}
 }
 
-// leases6 are as dhcpd -6 writes them: the number of an IA in the byte order of the machine, and then the DUID.
+// leases6 is in the format of dhcpd -6: the IAID in host byte order, followed by the DUID.
 const leases6 = `authoring-byte-order little-endian;
 server-duid "\000\001\000\001,_\020\"\002g\000\000\000\310";
 
@@ -290,8 +291,8 @@ func TestReadLeases6(t *testing.T) {
 	}
 }
 
-// TestImportFrom_HostsOfEachProtocol: a host that was made while dhcpd ran is one of the protocol whose file has it,
-// also before anything is leased.
+// TestImportFrom_HostsOfEachProtocol checks that a host created at run time belongs to the protocol of its
+// lease file, even if the file has no leases yet.
 func TestImportFrom_HostsOfEachProtocol(t *testing.T) {
 	out, err := isc.ImportFrom(isc.Sources{
 		Files: []kea.File{

@@ -7,18 +7,18 @@ import (
 	"port67/ops/importer"
 )
 
-// setting is a statement with the clients that it counts for.
+// setting is a statement with the condition under which it applies.
 type setting struct {
 	*statement
 	when condition
 }
 
-// condition says which clients a setting is for: those who pass a test, and none of others. The zero
-// condition is everybody.
+// condition selects the clients that match test and none of the tests in not. The zero condition selects all
+// clients.
 type condition struct {
 	test string
 	not  []string
-	at   importer.Place // the branch
+	at   importer.Place // the position of the branch
 }
 
 func (c condition) everybody() bool { return c.test == "" && len(c.not) == 0 }
@@ -41,16 +41,17 @@ func both(a, b string) string {
 	return a + " and " + b
 }
 
-// flatten returns what a list of statements sets, with that in its conditions.
+// flatten returns the settings in a list of statements, including those inside conditionals.
 func (t *translator) flatten(list []*statement, around condition) []setting {
 	var out []setting
-	var before []string // the branches above, none of which was taken
-	lost := false       // one of them cannot be said
+	var before []string // the tests of the earlier branches, which must all be false
+	lost := false       // one of these tests cannot be translated
 	for _, k := range list {
 		words := k.words[min(1, len(k.words)):]
 		switch key := k.key(); {
 		case declares(key):
-			t.left(k, "stands in a condition, where nothing is declared", "dhcpd would refuse it, too")
+			t.left(k, "declarations are not allowed inside a conditional",
+				"move the declaration; dhcpd would also reject it")
 			continue
 		case key == "if":
 			before, lost = nil, false
@@ -64,7 +65,7 @@ func (t *translator) flatten(list []*statement, around condition) []setting {
 		if len(words) > 0 {
 			own, err := t.expression(words)
 			if err != nil && !lost {
-				t.left(k, "its test cannot be expressed here: "+err.Error(), "write a class by hand")
+				t.left(k, "the test cannot be converted: "+err.Error(), "write a class by hand")
 				lost = true
 				continue
 			}
@@ -77,7 +78,7 @@ func (t *translator) flatten(list []*statement, around condition) []setting {
 			}
 		}
 		if lost {
-			t.left(k, "it depends on a test that cannot be expressed here", "write a class by hand")
+			t.left(k, "this branch depends on an earlier test that cannot be converted", "write a class by hand")
 			continue
 		}
 		if forced(k) {
@@ -89,7 +90,7 @@ func (t *translator) flatten(list []*statement, around condition) []setting {
 	return out
 }
 
-// overruled says whether what stands further down sets the same for all whom the i-th is for.
+// overruled reports whether a later statement overrides the i-th setting for all of its clients.
 func overruled(all []setting, i int) bool {
 	name := nameOf(all[i].statement)
 	return name != "" && slices.ContainsFunc(all[i+1:], func(s setting) bool {
@@ -97,7 +98,8 @@ func overruled(all []setting, i int) bool {
 	})
 }
 
-// nameOf returns what of two statements only the last one can set; empty where all of them count.
+// nameOf returns the name of the value that k sets. Of several statements with the same name, only the last
+// applies. It returns "" for statements that do not override each other.
 func nameOf(k *statement) string {
 	switch key := k.key(); key {
 	case "not":
@@ -118,26 +120,26 @@ func nameOf(k *statement) string {
 	}
 }
 
-// levelOf is a level being translated.
+// levelOf is a level that is being translated.
 type levelOf struct {
 	*translator
 	obj   *importer.Value
-	outer *scope // what holds around it
-	class bool   // it is a class, which counts on every network
-	times times  // what holds outside of it, and then in it
+	outer *scope // the enclosing scope
+	class bool   // the level is a class, which applies on every network
+	times times  // first the inherited lease times, then the effective ones
 	all   []setting
 	some  []branch
 }
 
-// branch is what a level sets for some clients only.
+// branch holds the settings of a level that apply only to some clients.
 type branch struct {
 	when    condition
-	classes []string // in the place of when: names of classes
+	classes []string // class names, used instead of when
 	obj     *importer.Value
 }
 
-// level puts what is set at a level into obj: what counts for everybody, and by classes what does for some.
-// outer is what holds around it, and outside are the lease times there. It returns those that hold in it.
+// level puts the settings of a level into obj, with conditional settings under by-class. outer is the
+// enclosing scope, and outside holds its lease times. level returns the effective lease times.
 func (t *translator) level(list []*statement, obj *importer.Value, outer *scope, outside times) times {
 	l := t.settings(list, obj, outside)
 	l.outer = outer
@@ -157,18 +159,18 @@ func (t *translator) level(list []*statement, obj *importer.Value, outer *scope,
 	return l.times
 }
 
-// settings translates a level but for the options of spaces, and leaves what is for some in branches.
+// settings translates a level, except for the options of spaces. Conditional settings are kept in branches.
 func (t *translator) settings(list []*statement, obj *importer.Value, outside times) *levelOf {
 	l := &levelOf{translator: t, obj: obj, times: outside}
 	for i, all := 0, t.flatten(list, condition{}); i < len(all); i++ {
 		if overruled(all, i) {
-			t.taken(all[i].statement) // What is said after it counts.
+			t.taken(all[i].statement) // A later statement overrides it.
 		} else {
 			l.all = append(l.all, all[i])
 		}
 	}
 	l.times = l.set(condition{}, obj)
-	// Of two conditions that a client meets, dhcpd follows the one that stands last; here the first counts.
+	// If a client meets two conditions, the last one wins in dhcpd, but the first one wins here.
 	for i, k := range slices.Backward(l.all) {
 		if k.when.everybody() || i+1 < len(l.all) && l.all[i+1].when.same(k.when) {
 			continue
@@ -182,10 +184,10 @@ func (t *translator) settings(list []*statement, obj *importer.Value, outside ti
 	return l
 }
 
-// set puts what is set under a condition into obj, and returns the lease times that hold then.
+// set puts the settings for one condition into obj, and returns the effective lease times.
 func (l *levelOf) set(when condition, obj *importer.Value) times {
 	now := l.times
-	said := make(map[string]importer.Place) // the lease times that the level says itself
+	said := make(map[string]importer.Place) // the lease times that the level sets itself
 	for _, k := range l.all {
 		switch {
 		case !k.when.same(when):

@@ -9,27 +9,28 @@ import (
 	"port67/ops/importer"
 )
 
-// options is what the file and dhcpd itself know of options.
+// options holds the option definitions of the file and dhcpd's built-in definitions.
 type options struct {
-	forms map[string]optionForm // by name, those of a space as SPACE.NAME
-	// holders are the options that hold a space, by its name; enterprises the numbers of those whose options
-	// stand in option 125.
+	forms map[string]optionForm // by name; SPACE.NAME for an option of a space
+	// holders maps a space to the options that encapsulate it. enterprises maps a space in option 125 to its
+	// enterprise number.
 	holders     map[string][]held
 	enterprises map[string]uint64
-	spaces      map[string]string // how the file writes the names of spaces
-	site        string            // the space that site-option-space names: its options are options of DHCP
-	// vendors are the spaces that option 43 may have somewhere, classes those that it has for clients of some.
+	spaces      map[string]string // the name of each space as spelled in the file
+	site        string            // the site-option-space, whose options are top-level DHCP options
+	// vendors holds the spaces that option 43 encapsulates anywhere, and classes holds those that it
+	// encapsulates for a class.
 	vendors map[string]bool
 	classes []vendorClass
 }
 
-// held is an option that holds others. in is its own space, empty for one of DHCP.
+// held is an option that encapsulates others. in is the option's own space, or "" for a top-level option.
 type held struct {
 	in   string
 	code uint64
 }
 
-// vendorClass is a class whose clients have a space of their own in option 43.
+// vendorClass is a class whose clients get their own space in option 43.
 type vendorClass struct{ class, space string }
 
 func newOptions() options {
@@ -39,7 +40,7 @@ func newOptions() options {
 	}
 }
 
-// define reads the definitions of options, wherever they stand.
+// define reads the option definitions in all scopes.
 func (t *translator) define(list []*statement) {
 	for _, k := range list {
 		switch {
@@ -57,17 +58,17 @@ func (t *translator) define(list []*statement) {
 	}
 }
 
-// defines says whether k is option NAME code NUMBER = TYPE.
+// defines reports whether k is option NAME code NUMBER = TYPE.
 func defines(k *statement) bool {
 	return k.key() == "option" && k.word(2).is("code") && k.word(4).is("=")
 }
 
-// definition reads one.
+// definition reads one option definition.
 func (t *translator) definition(k *statement) {
 	code, err := strconv.ParseUint(k.word(3).text, 10, 32)
 	f, ok := formOf(k.words[5:])
 	if err != nil || !ok {
-		t.left(k, "its type is not known to this importer", "define the option by hand")
+		t.left(k, "the importer does not know this option type", "define the option by hand")
 		return
 	}
 	f.code = code
@@ -100,7 +101,7 @@ func (t *translator) definition(k *statement) {
 	t.out.Add("option-def", v)
 }
 
-// spaceName returns what a space is called in Kea's words; nothing for the options of the protocol itself.
+// spaceName returns the name of a space in Kea's format, or "" for top-level options.
 func (t *translator) spaceName(space string) string {
 	if t.ipv6 && space == space6 {
 		return ""
@@ -114,7 +115,7 @@ func (t *translator) spaceName(space string) string {
 	return cmp.Or(t.options.spaces[space], space)
 }
 
-// findOption returns what is known of an option, and the space that it is in: none if it is one of DHCP.
+// findOption returns the definition of an option and its space, which is "" for a top-level DHCPv4 option.
 func (t *translator) findOption(name string) (space string, f optionForm, ok bool) {
 	name = strings.ToLower(strings.TrimPrefix(name, "dhcp."))
 	f, ok = t.options.forms[name]
@@ -122,7 +123,7 @@ func (t *translator) findOption(name string) (space string, f optionForm, ok boo
 	if t.ipv6 {
 		unnamed, bits = strings.TrimPrefix(name, space6+"."), 16
 	}
-	for _, prefix := range []string{"unknown-", "option-"} { // What dhcpd calls those that nobody has named.
+	for _, prefix := range []string{"unknown-", "option-"} { // dhcpd's names for undefined options.
 		if code, err := strconv.ParseUint(strings.TrimPrefix(unnamed, prefix), 10, bits); err == nil && !ok &&
 			strings.HasPrefix(unnamed, prefix) {
 			f, ok = optionForm{code: code, format: "X"}, true
@@ -137,7 +138,7 @@ func (t *translator) findOption(name string) (space string, f optionForm, ok boo
 // option translates the value of an option into obj.
 func (t *translator) option(k *statement, obj *importer.Value) {
 	if defines(k) || k.word(1).is("space") {
-		return // It was read before.
+		return // define has already read it.
 	}
 	name := strings.ToLower(k.word(1).text)
 	space, f, ok := t.findOption(name)
@@ -145,7 +146,7 @@ func (t *translator) option(k *statement, obj *importer.Value) {
 	case ok && t.ipv6 && t.option6(k, space, f, obj):
 		return
 	case space == space6 && !t.ipv6:
-		t.Say(k.Place, importer.Imported, "an option of DHCPv6, which dhcpd sends with -6 only", "")
+		t.Say(k.Place, importer.Imported, "this is a DHCPv6 option, which dhcpd sends only with -6", "")
 		return
 	case name == "dhcp-parameter-request-list":
 		t.always(k, obj)
@@ -154,11 +155,11 @@ func (t *translator) option(k *statement, obj *importer.Value) {
 		t.Say(k.Place, noDDNS("").verdict, noDDNS("").why, noDDNS("").todo)
 		return
 	case space == "agent" || f.code == 82 && space == "":
-		t.Lose(importer.Option, k.Place, "option 82 belongs to the relay agent and goes back as it came", "")
+		t.Lose(importer.Option, k.Place, "option 82 is set by the relay agent and is returned unchanged", "")
 		return
 	case !ok:
-		t.Lose(importer.Option, k.Place, "there is no option of that name",
-			"define it, or correct its name; dhcpd would refuse it, too")
+		t.Lose(importer.Option, k.Place, "the option is not defined",
+			"define the option or correct its name; dhcpd would also reject it")
 		return
 	}
 	octets, err := t.valueOf(k, f)
@@ -198,7 +199,7 @@ func (t *translator) valueOf(k *statement, f optionForm) ([]byte, error) {
 	return t.encode(f.format, k.value())
 }
 
-// numberOf returns the number that octets are.
+// numberOf decodes octets as a big-endian number.
 func numberOf(octets []byte) uint64 {
 	var n uint64
 	for _, o := range octets {
@@ -207,8 +208,8 @@ func numberOf(octets []byte) uint64 {
 	return n
 }
 
-// always translates what dhcpd is told that clients ask for: a list of options, mostly behind what they ask
-// for themselves, so that these go out to everybody.
+// always translates dhcp-parameter-request-list. Its options are usually appended to the client's own list,
+// so that all clients get them.
 func (t *translator) always(k *statement, obj *importer.Value) {
 	words := k.value()
 	if n := len(words); n > 5 && words[0].is("concat") && words[2].is("option") && words[n-1].is(")") {
@@ -220,7 +221,7 @@ func (t *translator) always(k *statement, obj *importer.Value) {
 	}
 	if err != nil {
 		t.Lose(importer.Option, k.Place, err.Error(),
-			"set always-send for the options that clients shall get unasked")
+			"set always-send for the options that clients should get without requesting them")
 		return
 	}
 	for _, code := range codes {
@@ -230,8 +231,8 @@ func (t *translator) always(k *statement, obj *importer.Value) {
 	}
 }
 
-// forced says whether a condition only guards a list of options to be sent always: exists
-// dhcp-parameter-request-list. Who sends no such list gets all options anyway.
+// forced reports whether a conditional only tests "exists dhcp-parameter-request-list" and extends that list.
+// The test can be dropped, because dhcpd sends all options to clients that send no list.
 func forced(k *statement) bool {
 	if !k.word(1).is("exists") || !k.word(2).is("dhcp-parameter-request-list") || len(k.words) != 3 {
 		return false

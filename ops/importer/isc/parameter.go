@@ -10,24 +10,24 @@ import (
 	"port67/ops/importer"
 )
 
-// times are lease times in seconds. dhcpd takes each from the nearest level that says it. With -6 it looks at
-// no bounds: clients get the usual one, and may begin to use an address for so long as preferred says.
+// times holds lease times in seconds. dhcpd takes each from the nearest level that sets it. With -6 it
+// ignores the bounds: clients get the default time, and preferred is the preferred lifetime.
 type times struct {
 	standard, least, most uint64
-	preferred             uint64 // 0 if nothing says it
+	preferred             uint64 // 0 if not set
 	ipv6                  bool
 }
 
-// dhcpdTimes are those of dhcpd where its file says nothing.
+// dhcpdTimes returns dhcpd's default lease times.
 func (t *translator) dhcpdTimes() times {
 	return times{standard: 43200, least: 300, most: 86400, ipv6: t.ipv6}
 }
 
-// infinite is a lease time without end; dhcpd also has -1 for it.
+// infinite is the infinite lease time, which dhcpd also accepts as -1.
 const infinite = 1<<32 - 1
 
-// into puts the lease times into obj as dhcpd follows them: the usual one within the others. said is where
-// the level says them itself.
+// into puts the lease times into obj, with the default clamped to the bounds, as in dhcpd. said holds the
+// positions at which the level sets them.
 func (s times) into(obj *importer.Value, said map[string]importer.Place) {
 	at := said["default-lease-time"]
 	if s.ipv6 {
@@ -61,19 +61,19 @@ func (t *translator) leaseTime(k *statement, to *times) bool {
 	}
 	octets, err := t.number(k.value(), 32)
 	if err != nil {
-		t.left(k, err.Error(), "write a number of seconds")
+		t.left(k, err.Error(), "use a number of seconds")
 		return true
 	}
 	*field = numberOf(octets)
 	if t.ipv6 && (field == &to.least || field == &to.most) {
-		t.Say(k.Place, importer.Imported, "dhcpd follows it for DHCPv4 only", "")
+		t.Say(k.Place, importer.Imported, "dhcpd uses this setting only for DHCPv4", "")
 		return true
 	}
 	t.taken(k)
 	return true
 }
 
-// value returns the words of a parameter behind its keyword, and behind the sign of an expression.
+// value returns the words of a parameter after its keyword and any equals sign.
 func (s *statement) value() []word {
 	n := 1
 	if s.key() == "option" || s.key() == "supersede" {
@@ -86,19 +86,19 @@ func (s *statement) value() []word {
 	return out
 }
 
-// on reads a truth; a keyword alone is one.
+// on returns the value of a boolean parameter. A keyword without a value means true.
 func (s *statement) on() bool {
 	v := s.value()
 	return len(v) == 0 || v[0].is("on") || v[0].is("true")
 }
 
-// truths are settings of dhcpd that are on or off, and Kea's words for them.
+// truths maps dhcpd's boolean settings to their keys in Kea's format.
 var truths = map[string]string{
 	"echo-client-id": "echo-client-id", "always-broadcast": "always-broadcast", "ping-check": "ping-check",
 	"always-reply-rfc1048": "always-reply-rfc1048", "one-lease-per-client": "one-lease-per-client",
 }
 
-// parameter translates one that is no option and no lease time.
+// parameter translates a parameter that is neither an option nor a lease time.
 func (t *translator) parameter(k *statement, obj *importer.Value) {
 	if t.ipv6 && t.parameter6(k) {
 		return
@@ -111,7 +111,7 @@ func (t *translator) parameter(k *statement, obj *importer.Value) {
 	case "filename", "server-name":
 		text, err := constant(k.value())
 		if err != nil {
-			t.left(k, err.Error(), "write it, in classes if it depends on the client")
+			t.left(k, err.Error(), "set a constant value, in classes if it depends on the client")
 			return
 		}
 		to := map[string]string{"filename": "boot-file-name", "server-name": "server-hostname"}[key]
@@ -125,7 +125,7 @@ func (t *translator) parameter(k *statement, obj *importer.Value) {
 	case "min-secs", "abandon-lease-time":
 		t.seconds(k, obj)
 	case "use-host-decl-names", "boot-unknown-clients", "site-option-space":
-		t.taken(k) // Looked up where it counts.
+		t.taken(k) // Evaluated where it applies.
 	case "allow", "deny", "ignore":
 		t.allow(k, obj)
 	default:
@@ -135,22 +135,22 @@ func (t *translator) parameter(k *statement, obj *importer.Value) {
 	}
 }
 
-// seconds translates a span of time that is no lease time.
+// seconds translates a duration other than a lease time.
 func (t *translator) seconds(k *statement, obj *importer.Value) {
 	v, err := strconv.ParseUint(phrase(k.value()), 10, 32)
 	switch {
 	case err != nil:
-		t.left(k, "no number of seconds", "correct it; dhcpd would refuse it, too")
+		t.left(k, "the value is not a number of seconds", "correct the statement; dhcpd would also reject it")
 	case k.key() == "min-secs":
 		obj.Set("min-secs", importer.NewNumber(k.Place, v))
 	case obj != t.out:
-		t.left(k, "the quarantine of declined addresses is one for all", "set decline.quarantine")
+		t.left(k, "the quarantine for declined addresses can only be set globally", "set decline.quarantine")
 	default:
 		obj.Set("decline-probation-period", importer.NewNumber(k.Place, v))
 	}
 }
 
-// allow translates what dhcpd is to do with clients of a kind, outside of pools.
+// allow translates an allow, deny or ignore statement outside a pool.
 func (t *translator) allow(k *statement, obj *importer.Value) {
 	key, what := k.key(), strings.ToLower(phrase(k.words[1:]))
 	if key == "ignore" {
@@ -158,7 +158,7 @@ func (t *translator) allow(k *statement, obj *importer.Value) {
 	}
 	switch {
 	case what == "unknown-clients" || what == "unknown clients":
-		t.taken(k) // Looked up where it counts.
+		t.taken(k) // Evaluated where it applies.
 	case key == "deny" && what == "bootp" && obj == t.out:
 		t.drop(k.Place, "member('BOOTP')")
 		t.taken(k)
@@ -185,10 +185,10 @@ func (t *translator) server(k *statement) (netip.Addr, bool) {
 	return all[0], true
 }
 
-// permits says whether a statement in a pool says who gets its addresses.
+// permits reports whether a statement in a pool controls which clients get its addresses.
 func permits(k *statement) bool { return slices.Contains([]string{"allow", "deny", "ignore"}, k.key()) }
 
-// phrase joins words as they stood, but for quotes.
+// phrase joins words with spaces, without their quotes.
 func phrase(words []word) string {
 	var out []string
 	for _, w := range words {

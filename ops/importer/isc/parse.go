@@ -11,30 +11,30 @@ import (
 	"port67/storage/text"
 )
 
-// What a configuration may be at most: nobody's typing mistake eats the memory of a host, or its stack.
+// Limits for a configuration, so that a typing mistake cannot exhaust the memory or the stack.
 const (
-	octetsMax = 64 << 20 // of all files
-	depthMax  = 64       // of blocks in blocks, and of files that include each other
+	octetsMax = 64 << 20 // total size of all files
+	depthMax  = 64       // nesting depth of blocks and includes
 )
 
-// word is a word of a statement, or a sign of an expression. text is the octets of what stood in quotes.
+// word is a token of a statement. For a quoted string, text holds the decoded bytes.
 type word struct {
 	text   string
 	quoted bool
 }
 
-// is says whether w is that keyword; dhcpd does not look at capitals.
+// is reports whether w is the given keyword. dhcpd ignores case.
 func (w word) is(keyword string) bool { return !w.quoted && strings.EqualFold(w.text, keyword) }
 
-// statement is what ends with a semicolon, or with a block.
+// statement is a statement that ends with a semicolon or a block.
 type statement struct {
 	importer.Place
 	words []word
 	block []*statement
-	whole bool // it has a block
+	whole bool // the statement has a block
 }
 
-// key returns the keyword that s begins with, in small letters.
+// key returns the first keyword of s in lower case.
 func (s *statement) key() string {
 	if len(s.words) == 0 || s.words[0].quoted {
 		return ""
@@ -42,7 +42,7 @@ func (s *statement) key() string {
 	return strings.ToLower(s.words[0].text)
 }
 
-// word returns a word of s by its number, or an empty one. s may be nil.
+// word returns the i-th word of s, or an empty word. s may be nil.
 func (s *statement) word(i int) word {
 	if s != nil && i >= 0 && i < len(s.words) {
 		return s.words[i]
@@ -56,14 +56,14 @@ type parser struct {
 	text   string
 	at     int
 	open   kea.Open
-	octets *int // of all files so far
+	octets *int // total size of all files read so far
 	depth  int
-	root   string // the name of the configuration
+	root   string // the name of the main configuration file
 	say    func(at importer.Place, v importer.Verdict, why, todo string)
 	err    error
 }
 
-// parse reads a configuration with all that it includes.
+// parse reads a configuration and the files that it includes.
 func (t *translator) parse(name string, src []byte, open kea.Open) ([]*statement, error) {
 	p := newParser(name, src, open)
 	p.root, p.say = name, t.Say
@@ -71,7 +71,7 @@ func (t *translator) parse(name string, src []byte, open kea.Open) ([]*statement
 	return out, p.err
 }
 
-// newParser reads a file as people save them.
+// newParser returns a parser for a file in any of the common text encodings.
 func newParser(name string, src []byte, open kea.Open) *parser {
 	content, err := text.Decode(src)
 	p := parserOf(name, content)
@@ -99,7 +99,7 @@ func (p *parser) fail(at importer.Place, format string, args ...any) {
 	p.at = len(p.text)
 }
 
-// skip passes n octets.
+// skip advances n bytes.
 func (p *parser) skip(n int) {
 	for _, c := range []byte(p.text[p.at : p.at+n]) {
 		if p.Column++; c == '\n' {
@@ -109,7 +109,7 @@ func (p *parser) skip(n int) {
 	p.at += n
 }
 
-// space passes blanks and comments. It returns the octet behind them, 0 at the end.
+// space skips white space and comments. It returns the next byte, or 0 at the end of the file.
 func (p *parser) space() byte {
 	for p.at < len(p.text) {
 		switch c := p.text[p.at]; {
@@ -128,7 +128,7 @@ func (p *parser) space() byte {
 	return 0
 }
 
-// statements reads until the closing brace, or the end of the file. in is the block that they stand in.
+// statements reads up to the closing brace or the end of the file. in is the name of the enclosing block.
 func (p *parser) statements(in string) []*statement {
 	var out []*statement
 	for {
@@ -139,7 +139,7 @@ func (p *parser) statements(in string) []*statement {
 		case c == 0, c == '}' && in != "":
 			return out
 		case c == '}':
-			p.fail(p.Place, "a } that closes nothing: remove it, or look for a { that is missing before it")
+			p.fail(p.Place, "unmatched }: remove it, or add the missing { before it")
 			return out
 		case c == ';':
 			p.skip(1)
@@ -154,23 +154,23 @@ func (p *parser) statements(in string) []*statement {
 	}
 }
 
-// statement reads one.
+// statement reads one statement.
 func (p *parser) statement(in string) *statement {
 	s := &statement{Place: p.Place}
 	for {
 		c := p.space()
 		switch {
 		case c == 0:
-			p.fail(s.Place, "%.40q has no end: a semicolon is missing", s.heading())
+			p.fail(s.Place, "%.40q is not terminated: a semicolon is missing", s.heading())
 		case c == ';':
 			p.skip(1)
-		case c == '{' && s.key() != "option": // Those define records with braces.
+		case c == '{' && s.key() != "option": // Option definitions use braces for records.
 			p.skip(1)
 			s.whole = true
 			s.name(in)
 			p.depth++
 			if p.depth > depthMax {
-				p.fail(s.Place, "more than %d blocks in each other", depthMax)
+				p.fail(s.Place, "blocks are nested more than %d levels deep", depthMax)
 				return s
 			}
 			s.block = p.statements(s.Element)
@@ -180,7 +180,7 @@ func (p *parser) statement(in string) *statement {
 			}
 			return s
 		case c == '}' && s.key() != "option":
-			p.fail(s.Place, "%.40q has no end: a semicolon is missing", s.heading())
+			p.fail(s.Place, "%.40q is not terminated: a semicolon is missing", s.heading())
 		default:
 			s.add(p.word(c))
 			continue
@@ -190,7 +190,7 @@ func (p *parser) statement(in string) *statement {
 	}
 }
 
-// add puts a word behind the others. Octets with colons between them may go on in the next line.
+// add appends a word. Colon-separated octets can continue on the next line.
 func (s *statement) add(w word) {
 	if n := len(s.words); n > 0 && !w.quoted && !s.words[n-1].quoted {
 		last := &s.words[n-1]
@@ -202,10 +202,10 @@ func (s *statement) add(w word) {
 	s.words = append(s.words, w)
 }
 
-// isHex says whether a text is octets in hex with colons between them, or a part of such.
+// isHex reports whether s is all or part of a list of colon-separated hex octets.
 func isHex(s string) bool { return strings.Trim(s, "0123456789abcdefABCDEF:") == "" && len(s) > 1 }
 
-// heading is what s is called: its keyword, and its name if it has one.
+// heading returns the keyword of s, followed by its name if it has one.
 func (s *statement) heading() string {
 	switch key := s.key(); {
 	case len(s.words) < 2 || key == "if" || key == "elsif" || key == "else":
@@ -219,7 +219,8 @@ func (s *statement) heading() string {
 	}
 }
 
-// name calls s by its heading and, if it is no block with a name of its own, by the block around it.
+// name sets the element name of s to its heading, prefixed with the enclosing block unless s is a named
+// block.
 func (s *statement) name(in string) {
 	s.Element = s.heading()
 	if in != "" && (!s.whole || len(s.words) == 1) {
@@ -227,10 +228,10 @@ func (s *statement) name(in string) {
 	}
 }
 
-// signs are octets that are a word each.
+// signs holds the characters that are tokens on their own.
 const signs = "(){}=,"
 
-// word reads one word, of which c is the first octet.
+// word reads one word, whose first byte is c.
 func (p *parser) word(c byte) word {
 	if c == '"' {
 		return p.string()
@@ -252,7 +253,7 @@ func (p *parser) word(c byte) word {
 	return w
 }
 
-// string reads what stands in quotes, with the escapes of C.
+// string reads a quoted string with C escapes.
 func (p *parser) string() word {
 	at, rest := p.Place, p.text[p.at:]
 	var b strings.Builder
@@ -279,17 +280,17 @@ func (p *parser) string() word {
 			b.WriteByte(c)
 		}
 	}
-	p.fail(at, "a text without its end: close the quotes")
+	p.fail(at, "unterminated string: close the quotes")
 	return word{}
 }
 
-// digits are a number at the front of a text: how many there are, and what they say.
+// digits is a number at the start of a string: its number of digits and its value.
 type digits struct {
 	n     int
 	value byte
 }
 
-// octet reads at most so many digits of that base.
+// octet parses up to most digits in the given base.
 func octet(s string, most, base int) (out digits) {
 	for out.n < min(most, len(s)) {
 		d := strings.IndexByte("0123456789abcdef", s[out.n]|0x20)
@@ -307,11 +308,11 @@ func (p *parser) include(s *statement, in string) []*statement {
 	name := s.words[1].text
 	full, src, err := p.find(s, name)
 	if err != nil && strings.HasSuffix(name, ".key") {
-		p.say(s.Place, importer.Imported, "", "") // Keys are for updates of the DNS.
+		p.say(s.Place, importer.Imported, "", "") // Key files are needed only for DNS updates.
 		return nil
 	}
 	if err != nil {
-		p.fail(s.Place, "include %q: %v, neither there nor beside the configuration: copy the file there", name,
+		p.fail(s.Place, "include %q: %v; the file is not next to the configuration either: copy it there", name,
 			err)
 		return nil
 	}
@@ -332,8 +333,8 @@ func (p *parser) include(s *statement, in string) []*statement {
 	return out
 }
 
-// find opens a file that is included. One that is not where its name says may have been copied beside the
-// configuration: alone, or with some of the folders that it was in.
+// find opens an included file. If the file is not at its path, it may have been copied next to the
+// configuration, either alone or with some of its parent folders.
 func (p *parser) find(s *statement, name string) (full string, src []byte, err error) {
 	full = name
 	if !filepath.IsAbs(name) {
@@ -346,7 +347,7 @@ func (p *parser) find(s *statement, name string) (full string, src []byte, err e
 	for ; rest != ""; _, rest, _ = strings.Cut(rest, "/") {
 		beside := filepath.Join(filepath.Dir(p.root), rest)
 		if src, wrong := p.open(beside); wrong == nil {
-			p.say(s.Place, importer.Changed, "there is no such file here: read from "+beside, "")
+			p.say(s.Place, importer.Changed, "the file does not exist at this path, so it was read from "+beside, "")
 			return beside, src, nil
 		}
 	}

@@ -23,17 +23,17 @@ func (r *span) ends() (first, last netip.Addr, err error) {
 		words = words[1:]
 	}
 	if len(words) < 1 || len(words) > 2 {
-		return first, last, errors.New("no range of addresses")
+		return first, last, errors.New("this is not a range of addresses")
 	}
 	first, err = netip.ParseAddr(words[0].text)
 	last, wrong := netip.ParseAddr(words[len(words)-1].text)
-	if last.Less(first) { // dhcpd does not mind.
+	if last.Less(first) { // dhcpd accepts either order.
 		first, last = last, first
 	}
 	return first, last, errors.Join(err, wrong)
 }
 
-// makePools makes a pool of every range, with what holds for it.
+// makePools creates a pool for every range, with its settings.
 func (t *translator) makePools() {
 	for _, r := range t.spans {
 		first, last, err := r.ends()
@@ -43,15 +43,15 @@ func (t *translator) makePools() {
 			t.Lose(importer.Range, r.Place, err.Error(), "")
 			continue
 		case !t.there(r.in):
-			t.Lose(importer.Range, r.Place, "stands in a subnet that was left out", "")
+			t.Lose(importer.Range, r.Place, "the range is in a subnet that was not imported", "")
 			continue
 		case err != nil || first.Is4() == t.ipv6 || n == nil || !prefixes && !n.prefix.Contains(last):
-			t.Lose(importer.Range, r.Place, "no range of addresses in a subnet",
-				"correct it; dhcpd would refuse it, too")
+			t.Lose(importer.Range, r.Place, "this is not a range of addresses within one subnet",
+				"correct the statement; dhcpd would also reject it")
 			continue
 		case n.link() != r.in.link():
-			t.Lose(importer.Range, r.Place, "does not lie in the subnet that it stands in",
-				"correct it; dhcpd would refuse it, too")
+			t.Lose(importer.Range, r.Place, "the range is outside the subnet in which it is declared",
+				"correct the statement; dhcpd would also reject it")
 			continue
 		}
 		pool := &importer.Value{Place: r.Place, Form: importer.Object}
@@ -73,13 +73,14 @@ func (t *translator) makePools() {
 	}
 }
 
-// permit says for whom a pool is; false if it is for nobody, or for those who cannot be told here.
+// permit sets the classes of a pool. It returns false if the pool admits no client, or if its restriction
+// cannot be translated.
 func (t *translator) permit(r *span, pool *importer.Value) bool {
 	var allowed, denied []string
 	all := false
 	if k := r.in.last("allow booting"); k != nil && k.key() != "allow" {
-		t.Lose(importer.Range, r.Place, "nobody is answered here: "+phrase(k.words),
-			"write it without that, if it shall be used")
+		t.Lose(importer.Range, r.Place, "no client is answered here: "+phrase(k.words),
+			"to use the range, add it by hand without this statement")
 		return false
 	}
 	if t.stranger(r.in) {
@@ -89,21 +90,22 @@ func (t *translator) permit(r *span, pool *importer.Value) bool {
 		name, ok := permitted(strings.ToLower(phrase(p.words[1:])), p)
 		if !ok {
 			t.Lose(importer.Range, r.Place,
-				"who it is for cannot be expressed here, and it would be open to others: "+phrase(p.words),
-				"write a class, and the pool by hand")
-			t.left(p, "cannot be expressed here", "write a class, and the pool by hand")
+				"the restriction cannot be converted, and without it the pool would be open to other clients: "+
+					phrase(p.words),
+				"write a class and the pool by hand")
+			t.left(p, "the restriction cannot be converted", "write a class and the pool by hand")
 			return false
 		}
 		t.taken(p)
 		switch {
 		case name == "BOOTP" && p.key() != "allow" && !r.word(1).is("dynamic-bootp"):
-			// Who speaks BOOTP gets none of these anyway.
+			// BOOTP clients get no address from this range anyway.
 		case p.key() == "allow" && name == "ALL":
 			all = true
 		case p.key() == "allow":
 			allowed = append(allowed, t.className(name))
 		case name == "ALL":
-			t.Lose(importer.Range, r.Place, "is for nobody: "+phrase(p.words), "")
+			t.Lose(importer.Range, r.Place, "the pool admits no clients: "+phrase(p.words), "")
 			return false
 		default:
 			denied = append(denied, t.className(name))
@@ -130,7 +132,7 @@ func (t *translator) permit(r *span, pool *importer.Value) bool {
 	return true
 }
 
-// permits returns what a pool says of who gets its addresses.
+// permits returns the statements that control which clients get a pool's addresses.
 func (s *scope) permits() []*statement {
 	if !s.is("pool") {
 		return nil
@@ -138,8 +140,8 @@ func (s *scope) permits() []*statement {
 	return slices.DeleteFunc(slices.Clone(s.own), func(k *statement) bool { return !permits(k) })
 }
 
-// permitted returns the class of those that a permit is about. It is false for what is no matter of the
-// client.
+// permitted returns the class that a permit refers to. It returns false for a permit that cannot be expressed
+// as a class of clients.
 func permitted(what string, p *statement) (string, bool) {
 	what = strings.TrimPrefix(what, "dynamic ")
 	switch {
@@ -157,7 +159,7 @@ func permitted(what string, p *statement) (string, bool) {
 	return "", false
 }
 
-// stranger says whether clients without a host declaration are turned away in s.
+// stranger reports whether s refuses clients that have no host declaration.
 func (t *translator) stranger(s *scope) bool {
 	for ; s != nil; s = s.parent {
 		for _, k := range slices.Backward(s.parameters()) {

@@ -7,20 +7,20 @@ import (
 	"port67/ops/importer"
 )
 
-// scope is a part of the configuration with what is said there: the file, a network, a subnet, a pool, a
-// group, a host, a class. What holds in it is what it says itself, and else what the scopes around it say.
+// scope is a part of the configuration with its statements: the file, a network, a subnet, a pool, a group, a
+// host or a class. It inherits the settings that it does not set from the enclosing scopes.
 type scope struct {
 	at     *statement // nil for the file
 	parent *scope
-	own    []*statement    // parameters and conditions in their order
-	value  *importer.Value // what the scope became; nil if it has none of its own
-	subnet *subnet         // nil if it is none
+	own    []*statement    // parameters and conditionals, in file order
+	value  *importer.Value // the converted scope; nil if it has no object of its own
+	subnet *subnet         // nil if the scope is not a subnet
 }
 
-// is says whether s begins with that keyword, or with the one that dhcpd -6 has for it.
+// is reports whether s begins with the keyword or its DHCPv6 variant.
 func (s *scope) is(key string) bool { return s.at != nil && strings.TrimSuffix(s.at.key(), "6") == key }
 
-// within says whether s is outer, or lies in it.
+// within reports whether s is outer or is nested in outer.
 func (s *scope) within(outer *scope) bool {
 	for ; s != nil; s = s.parent {
 		if s == outer {
@@ -30,7 +30,8 @@ func (s *scope) within(outer *scope) bool {
 	return false
 }
 
-// said returns what holds in s and is not said in outer or around it, the outermost first.
+// said returns the statements that apply in s, outermost first, except those of outer and its enclosing
+// scopes.
 func (s *scope) said(outer *scope) []*statement {
 	if s == nil || outer.within(s) {
 		return nil
@@ -38,7 +39,7 @@ func (s *scope) said(outer *scope) []*statement {
 	return slices.Concat(s.parent.said(outer), s.parameters())
 }
 
-// parameters returns what s says itself. The permits of a pool are no parameters.
+// parameters returns the statements of s itself, without the permits of a pool.
 func (s *scope) parameters() []*statement {
 	if !s.is("pool") {
 		return s.own
@@ -46,15 +47,14 @@ func (s *scope) parameters() []*statement {
 	return slices.DeleteFunc(slices.Clone(s.own), permits)
 }
 
-// around returns the nearest scope around s that is no group.
+// around returns the nearest enclosing scope that is not a group.
 func (s *scope) around() *scope {
 	for s = s.parent; s.is("group"); s = s.parent {
 	}
 	return s
 }
 
-// last returns the last statement of that name which counts for everybody in s: of s itself or, if it has
-// none, of the scopes around it.
+// last returns the last unconditional statement with the given name in s, or else in the enclosing scopes.
 func (s *scope) last(name string) *statement {
 	for ; s != nil; s = s.parent {
 		for _, k := range slices.Backward(s.parameters()) {
@@ -66,13 +66,14 @@ func (s *scope) last(name string) *statement {
 	return nil
 }
 
-// span is a range of addresses with the scope that it stands in.
+// span is a range of addresses with the scope in which it is declared.
 type span struct {
 	*statement
 	in *scope
 }
 
-// collect reads a block: its parameters into s, and the parts in it. They count wherever they stand.
+// collect reads a block: it adds the parameters to s and records the nested declarations. Their order in the
+// block does not matter.
 func (t *translator) collect(block []*statement, s *scope) {
 	for _, k := range block {
 		inner := &scope{at: k, parent: s}
@@ -99,20 +100,21 @@ func (t *translator) collect(block []*statement, s *scope) {
 	}
 }
 
-// declares says of a keyword that it begins a part of the configuration, which no condition may hold.
+// declares reports whether a keyword begins a declaration, which is not allowed inside a conditional.
 func declares(key string) bool {
 	return slices.Contains([]string{
 		"subnet", "shared-network", "group", "pool", "host", "range", "class", "subclass", "prefix",
 	}, strings.TrimSuffix(key, "6"))
 }
 
-// everywhere says whether all subnets lie in s, so that what it says need not be said again anywhere.
+// everywhere reports whether s contains all subnets, so that its settings need not be repeated anywhere.
 func (t *translator) everywhere(s *scope) bool {
 	return !slices.ContainsFunc(t.subnets, func(n *subnet) bool { return !n.scope.within(s) })
 }
 
-// elsewhere returns what a host or a class takes along from where it stands. dhcpd has what holds around them
-// count for their clients on every network, but for what holds on all of them anyway.
+// elsewhere returns the statements of a host or a class, including those inherited from enclosing scopes.
+// dhcpd applies them to its clients on every network. Statements that apply to all networks anyway are
+// omitted.
 func (t *translator) elsewhere(s *scope) []*statement {
 	outer := s.parent
 	for !t.everywhere(outer) {
@@ -121,8 +123,8 @@ func (t *translator) elsewhere(s *scope) []*statement {
 	out := s.said(outer)
 	if len(out) > len(s.parameters()) {
 		t.Say(s.at.Place, importer.Changed,
-			"what holds around it counts for its clients on every network, as by dhcpd",
-			"declare it outside if that is not meant")
+			"the settings of the enclosing scopes apply to these clients on every network, as in dhcpd",
+			"if that is not intended, move the declaration out of these scopes")
 	}
 	return out
 }

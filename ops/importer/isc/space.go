@@ -8,8 +8,8 @@ import (
 	"port67/ops/importer"
 )
 
-// spaces gives the options of spaces that the level sets what holds them: an option that is defined for that,
-// or option 43 where vendor-option-space says so.
+// spaces adds the encapsulating option for each space whose options the level sets: an option defined for
+// that space, or option 43 if vendor-option-space names the space.
 func (l *levelOf) spaces() {
 	l.hold(l.obj, condition{})
 	for _, b := range l.some {
@@ -18,7 +18,7 @@ func (l *levelOf) spaces() {
 	if l.class {
 		return
 	}
-	for _, v := range l.options.classes { // What only the clients of a class have in option 43.
+	for _, v := range l.options.classes { // Sub-options of option 43 that only the clients of a class get.
 		b := branch{classes: []string{v.class}, obj: &importer.Value{Place: l.obj.Place, Form: importer.Object}}
 		for _, k := range l.all {
 			if k.when.everybody() && l.in(k.statement, v.space) {
@@ -33,7 +33,7 @@ func (l *levelOf) spaces() {
 	}
 }
 
-// in says whether a statement sets an option of that space.
+// in reports whether a statement sets an option of the given space.
 func (t *translator) in(k *statement, space string) bool {
 	if k.key() != "option" || defines(k) || k.word(1).is("space") {
 		return false
@@ -42,15 +42,15 @@ func (t *translator) in(k *statement, space string) bool {
 	return ok && in == space && in != ""
 }
 
-// vendorOption returns option 43 with a space in it.
+// vendorOption returns an option 43 that encapsulates a space.
 func (t *translator) vendorOption(at importer.Place, space string) *importer.Value {
 	v := datum(at, "", 43)
 	v.Set("encapsulate", importer.NewText(at, t.spaceName(space)))
 	return v
 }
 
-// vendorSpace returns the space that option 43 has for those who meet a condition, and whether the level
-// itself says so for them.
+// vendorSpace returns the space of option 43 for the clients that meet a condition, and whether the level
+// itself sets the space for that condition.
 func (l *levelOf) vendorSpace(when condition) (space string, here bool) {
 	for _, wanted := range []condition{when, {}} {
 		for _, k := range slices.Backward(l.all) {
@@ -65,10 +65,10 @@ func (l *levelOf) vendorSpace(when condition) (space string, here bool) {
 	return "", false
 }
 
-// hold completes the options of obj, which is for those who meet a condition.
+// hold adds the encapsulating options to obj, which applies to the clients that meet a condition.
 func (l *levelOf) hold(obj *importer.Value, when condition) {
 	vendor, here := l.vendorSpace(when)
-	if here { // What was set further out counts from here on.
+	if here { // Options set in enclosing scopes take effect at this level.
 		l.inherit(obj, vendor, when)
 	}
 	data := obj.Get("option-data")
@@ -76,7 +76,8 @@ func (l *levelOf) hold(obj *importer.Value, when condition) {
 		return
 	}
 	var seen []string
-	for i := 0; i < len(data.Items); i++ { // It grows: a holder may stand in a space itself.
+	// The list grows, because an encapsulating option can be in a space too.
+	for i := 0; i < len(data.Items); i++ {
 		v := data.Items[i]
 		in := v.Get("space")
 		if in == nil || slices.Contains(seen, in.Text) {
@@ -88,7 +89,7 @@ func (l *levelOf) hold(obj *importer.Value, when condition) {
 			if l.spaceName(space) != in.Text {
 				continue
 			}
-			for _, h := range holders { //tidy:sorted there is one space of that name
+			for _, h := range holders { //tidy:sorted only one space has this name
 				data.Items, held = append(data.Items, datum(v.Place, l.spaceName(h.in), h.code)), true
 			}
 		}
@@ -102,7 +103,7 @@ func (l *levelOf) hold(obj *importer.Value, when condition) {
 	}
 }
 
-// inherit adds the options of a space that were set further out, but for those that obj has itself.
+// inherit adds the options of a space that enclosing scopes set, unless obj sets them itself.
 func (l *levelOf) inherit(obj *importer.Value, space string, when condition) {
 	list := l.outer.said(nil)
 	for _, k := range l.all {
@@ -126,10 +127,11 @@ func (l *levelOf) inherit(obj *importer.Value, space string, when condition) {
 	}
 }
 
-// unheld takes the options of a space out again that nothing holds here. Elsewhere something may.
+// unheld removes the options of a space that no option encapsulates at this level. Another level may still
+// encapsulate the space.
 func (l *levelOf) unheld(data *importer.Value, space string) {
 	if strings.HasPrefix(space, "vendor-") {
-		return // They stand in option 125 by themselves.
+		return // These options go into option 125 automatically.
 	}
 	data.Items = slices.DeleteFunc(data.Items, func(v *importer.Value) bool {
 		if in := v.Get("space"); in == nil || in.Text != space {
@@ -138,7 +140,8 @@ func (l *levelOf) unheld(data *importer.Value, space string) {
 		if l.options.vendors[strings.ToLower(space)] {
 			l.Say(v.Place, importer.Imported, "", "")
 		} else {
-			l.Say(v.Place, importer.Omitted, "no option holds the space "+space+", so that dhcpd sends it to nobody",
+			l.Say(v.Place, importer.Omitted,
+				"no option encapsulates the space "+space+", so dhcpd never sends this option",
 				"")
 		}
 		return true

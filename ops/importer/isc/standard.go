@@ -5,20 +5,19 @@ import (
 	"strings"
 )
 
-// optionForm is what dhcpd knows of an option: its code, and of what its value is made, in the letters that
-// dhcpd has for that:
+// optionForm is dhcpd's definition of an option: its code and its format, in dhcpd's format letters:
 //
-//	I 6 address, of IPv6            L l S s B b number of 4, 2, 1 octets     f truth
+//	I 6 IPv4, IPv6 address          L l S s B b number of 4, 2, 1 octets     f boolean
 //	t text                          X text or octets                         d D domain name, names
-//	A all of it repeats             a what stands before repeats             o the next may be missing
+//	A all fields repeat             a the previous field repeats             o the previous field is optional
 //	E options of a space            Z nothing
 type optionForm struct {
 	code   uint64
 	format string
-	inner  string // the space of the options inside
+	inner  string // the space of the encapsulated options
 }
 
-// standardOptions are the options that dhcpd has by itself: name, code, form.
+// standardOptions lists dhcpd's built-in options: name, code and format.
 const standardOptions = `
 subnet-mask 1 I, time-offset 2 l, routers 3 IA, time-servers 4 IA, ien116-name-servers 5 IA,
 domain-name-servers 6 IA, log-servers 7 IA, cookie-servers 8 IA, lpr-servers 9 IA,
@@ -51,7 +50,7 @@ sip-ua-cs-domains 141 Dc, ipv4-address-andsf 142 IA, rdnss-selection 146 BIID,
 tftp-server-address 150 Ia, v4-portparams 159 BBS, v4-captive-portal 160 t, loader-configfile 209 t,
 loader-pathprefix 210 t, loader-reboottime 211 L, option-6rd 212 BB6Ia, v4-access-domain 213 d`
 
-// standardOptions6 are those of DHCPv6, in the space dhcp6.
+// standardOptions6 lists the built-in DHCPv6 options, in the space dhcp6.
 const standardOptions6 = `
 client-id 1 X, server-id 2 X, ia-na 3 X, ia-ta 4 X, ia-addr 5 X, oro 6 SA, preference 7 B,
 elapsed-time 8 S, relay-msg 9 X, auth 11 X, unicast 12 6, status-code 13 X, rapid-commit 14 Z,
@@ -68,17 +67,17 @@ rdnss-selection 74 6BD, client-linklayer-addr 79 X, link-address 80 6, solmax-rt
 dhcpv4-msg 87 X, dhcp4-o-dhcp6-server 88 6A, v6-captive-portal 103 t, relay-source-port 135 S,
 ipv6-address-andsf 143 6A`
 
-// standardForms reads the tables.
+// standardForms parses the two tables.
 func standardForms() map[string]optionForm {
 	out := make(map[string]optionForm)
 	for prefix, table := range map[string]string{"": standardOptions, space6 + ".": standardOptions6} {
-		for row := range strings.SplitSeq(table, ",") { //tidy:sorted each has a name of its own
+		for row := range strings.SplitSeq(table, ",") { //tidy:sorted every option has a different name
 			f := strings.Fields(row)
 			code, _ := strconv.ParseUint(f[1], 10, 8)
 			out[prefix+f[0]] = optionForm{code: code, format: f[2]}
 		}
 	}
-	// Kinds that have a space of their own; the other names are those that dhcpd had before.
+	// Add the options that encapsulate a space, and the aliases from older dhcpd releases.
 	out["nwip-suboptions"] = optionForm{code: 63, format: "E", inner: "nwip"}
 	out["vendor-encapsulated-options"] = optionForm{code: 43, format: "E"}
 	for old, now := range map[string]string{

@@ -11,36 +11,36 @@ import (
 type subnet struct {
 	*scope
 	prefix netip.Prefix
-	times  times // what holds in it
-	used   bool  // it has ranges, or hosts with their addresses
+	times  times // the effective lease times
+	used   bool  // the subnet has ranges or fixed addresses
 }
 
 // subnet reads the declaration of a subnet.
 func (t *translator) subnet(k *statement, s *scope) {
 	var prefix netip.Prefix
-	wrong := "no address of a network with its netmask"
+	wrong := "this is not a network address with a netmask"
 	switch ipv6 := k.key() == "subnet6"; {
 	case ipv6:
-		wrong = "no prefix of a network"
+		wrong = "this is not an IPv6 network prefix"
 		if p, err := netip.ParsePrefix(slashed(k.words[1:])); err == nil && p.Addr().Is6() {
 			prefix = p.Masked()
 		}
 	case t.ipv6:
-		t.Lose(importer.Subnet, k.Place, "a subnet of IPv4 beside those of IPv6, which dhcpd refuses",
-			"write it into a file for DHCPv4, and name both files")
+		t.Lose(importer.Subnet, k.Place, "dhcpd does not accept IPv4 and IPv6 subnets in one file",
+			"move the subnet to a file for DHCPv4, and pass both files")
 		return
 	default:
 		prefix = netmasked(k.word(1).text, k.word(3).text)
 	}
 	if !prefix.IsValid() {
-		t.Lose(importer.Subnet, k.Place, wrong, "correct it; dhcpd would refuse it, too")
+		t.Lose(importer.Subnet, k.Place, wrong, "correct the statement; dhcpd would also reject it")
 		return
 	}
 	s.subnet = &subnet{scope: s, prefix: prefix}
 	t.subnets = append(t.subnets, s.subnet)
 }
 
-// netmasked returns the prefix of an address with its netmask; the zero Prefix if they are none.
+// netmasked returns the prefix for an address and a netmask, or the zero Prefix if they are invalid.
 func netmasked(address, netmask string) netip.Prefix {
 	a, err := netip.ParseAddr(address)
 	mask, wrong := netip.ParseAddr(netmask)
@@ -50,7 +50,7 @@ func netmasked(address, netmask string) netip.Prefix {
 	return netip.PrefixFrom(a, ones(mask.As4())).Masked()
 }
 
-// ones counts the bits of a netmask, 0 if it is none.
+// ones returns the prefix length of a netmask, or 0 if the netmask is invalid.
 func ones(mask [4]byte) int {
 	for bits := 1; bits <= 32; bits++ {
 		p := netip.PrefixFrom(netip.AddrFrom4([4]byte{255, 255, 255, 255}), bits).Masked()
@@ -61,7 +61,7 @@ func ones(mask [4]byte) int {
 	return 0
 }
 
-// link returns the shared network that s is in, or else the subnet; s itself if it is in neither.
+// link returns the shared network that contains s, otherwise its subnet, otherwise s itself.
 func (s *scope) link() *scope {
 	out := s
 	for p := s; p != nil; p = p.parent {
@@ -72,7 +72,7 @@ func (s *scope) link() *scope {
 	return out
 }
 
-// subnetOf returns the subnet that an address lies in, nil if there is none: the narrowest, as dhcpd has it.
+// subnetOf returns the narrowest subnet that contains an address, as dhcpd does, or nil if there is none.
 func (t *translator) subnetOf(a netip.Addr) *subnet {
 	for bits := a.BitLen(); bits >= 0; bits-- {
 		if p, err := a.Prefix(bits); err == nil && t.byPrefix[p] != nil {
@@ -82,7 +82,7 @@ func (t *translator) subnetOf(a netip.Addr) *subnet {
 	return nil
 }
 
-// serve makes list the subnets that there are.
+// serve replaces the list of subnets and indexes it by prefix.
 func (t *translator) serve(list []*subnet) {
 	t.subnets, t.byPrefix = list, make(map[netip.Prefix]*subnet, len(list))
 	for _, n := range list {
@@ -90,8 +90,8 @@ func (t *translator) serve(list []*subnet) {
 	}
 }
 
-// disjoint leaves out subnets that dhcpd declares for nobody: one that is declared again, of which the last
-// counts, and one around others that has no addresses of its own to give.
+// disjoint omits the subnets that dhcpd does not serve: a subnet that is declared again later, and a subnet
+// that encloses others and has no addresses to assign.
 func (t *translator) disjoint() {
 	last := make(map[netip.Prefix]*subnet)
 	for _, n := range t.subnets {
@@ -101,7 +101,8 @@ func (t *translator) disjoint() {
 		again := last[n.prefix]
 		if again != n {
 			t.Lose(importer.Subnet, n.at.Place,
-				"declared again in line "+line(again.at)+", and dhcpd serves that one only", "remove one of them")
+				"the subnet is declared again in line "+line(again.at)+", and dhcpd uses only that declaration",
+				"remove one of the declarations")
 		}
 		return again != n
 	})
@@ -128,13 +129,13 @@ func (t *translator) disjoint() {
 			return false
 		}
 		t.Lose(importer.Subnet, n.at.Place,
-			"lies around "+list[i].prefix.String()+" and has no addresses of its own to give",
-			"declare what is left of it if clients there ask for options")
+			"the subnet contains "+list[i].prefix.String()+" and has no addresses of its own to assign",
+			"if clients in the rest of the subnet request options, declare that part separately")
 		return true
 	}))
 }
 
-// there says whether s lies in no subnet that was left out.
+// there reports whether s is outside all omitted subnets.
 func (t *translator) there(s *scope) bool {
 	for ; s != nil; s = s.parent {
 		if s.is("subnet") && !slices.Contains(t.subnets, s.subnet) {
@@ -172,7 +173,7 @@ func (t *translator) makeSubnets(outside times) {
 	}
 }
 
-// subnetKey is what Kea calls a list of subnets.
+// subnetKey returns Kea's key for a list of subnets.
 func (t *translator) subnetKey() string {
 	if t.ipv6 {
 		return "subnet6"
@@ -180,7 +181,7 @@ func (t *translator) subnetKey() string {
 	return "subnet4"
 }
 
-// timesIn returns the lease times that hold where statements are said, for everybody.
+// timesIn returns the lease times that result from the unconditional statements in list.
 func (t *translator) timesIn(list []*statement, now times) times {
 	quiet := &translator{options: t.options, ipv6: t.ipv6}
 	for _, k := range list {

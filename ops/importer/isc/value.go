@@ -14,16 +14,16 @@ import (
 	"port67/ops/importer"
 )
 
-// What is said of values that are no constants.
+// Remedies for values that are not constants.
 const (
-	lookUp   = "have names looked up with --resolve, or write the address"
-	byClient = "write it, in classes if it depends on the client"
+	lookUp   = "add --resolve to look up names, or replace the name with an address"
+	byClient = "set a constant value, in classes if it depends on the client"
 )
 
-// errName is of a name where an address is wanted.
-var errName = errors.New("is a name, and no names were looked up")
+// errName is the error for a host name in place of an address.
+var errName = errors.New("is a host name, and names were not resolved")
 
-// todoOf returns what to do about a value that was not imported.
+// todoOf returns the remedy for a value that was not imported.
 func todoOf(err error) string {
 	if errors.Is(err, errName) {
 		return lookUp
@@ -31,7 +31,8 @@ func todoOf(err error) string {
 	return byClient
 }
 
-// formOf reads the type of a definition. It is false for one that dhcpd does not have, either.
+// formOf parses the type of an option definition. It returns false for a type that dhcpd does not have
+// either.
 func formOf(words []word) (optionForm, bool) {
 	text := strings.ToLower(phrase(words))
 	if space, ok := strings.CutPrefix(text, "encapsulate "); ok {
@@ -56,7 +57,7 @@ func formOf(words []word) (optionForm, bool) {
 	return optionForm{format: format}, true
 }
 
-// letters are dhcpd's own for its types.
+// letters maps dhcpd's type names to its format letters.
 var letters = map[string]string{
 	"ip-address": "I", "ip6-address": "6", "boolean": "f", "text": "t", "string": "X", "domain-name": "d",
 	"domain-list": "D", "zerolen": "Z",
@@ -65,14 +66,14 @@ var letters = map[string]string{
 	"unsigned integer 8": "B", "unsigned integer 16": "S", "unsigned integer 32": "L",
 }
 
-// keaTypes are Kea's words for them. Numbers are taken as such without a sign: so people mean them.
+// keaTypes maps format letters to Kea's types. Integers are treated as unsigned, because users mean them so.
 var keaTypes = map[rune]string{
 	'I': "ipv4-address", '6': "ipv6-address", 'f': "boolean", 't': "string", 'X': "binary", 'd': "fqdn",
 	'D': "fqdn", 'Z': "empty", 'E': "empty",
 	'b': "uint8", 's': "uint16", 'l': "uint32", 'B': "uint8", 'S': "uint16", 'L': "uint32",
 }
 
-// definition returns the type of a definition in Kea's words.
+// definition returns the type of an option definition in Kea's format.
 func (f *optionForm) definition(at importer.Place) *importer.Value {
 	v := &importer.Value{Place: at, Form: importer.Object}
 	var fields []string
@@ -91,7 +92,7 @@ func (f *optionForm) definition(at importer.Place) *importer.Value {
 	return v
 }
 
-// encode returns the octets of a value as dhcpd makes them by the form of the option.
+// encode encodes a value according to the option's format, as dhcpd does.
 func (t *translator) encode(format string, words []word) ([]byte, error) {
 	var out []byte
 	uniform := len(format) == 2 && strings.ContainsAny(format[1:], "Aa")
@@ -112,12 +113,12 @@ func (t *translator) encode(format string, words []word) ([]byte, error) {
 		again = strings.HasSuffix(format, "A") && comma(&words)
 	}
 	if len(words) > 0 {
-		return nil, fmt.Errorf("%q stands behind its value", words[0].text)
+		return nil, fmt.Errorf("unexpected %q after the value", words[0].text)
 	}
 	return out, nil
 }
 
-// comma passes one.
+// comma consumes a comma, and reports whether there was one.
 func comma(words *[]word) bool {
 	if len(*words) == 0 || !(*words)[0].is(",") {
 		return false
@@ -126,7 +127,7 @@ func comma(words *[]word) bool {
 	return true
 }
 
-// field reads one field of a value, and says how many words it had.
+// field reads one field of a value, and returns the number of words that it consumed.
 func (t *translator) field(letter rune, words []word, all bool) (octets []byte, n int, err error) {
 	if letter == 'Z' {
 		return nil, 0, nil
@@ -150,7 +151,7 @@ func (t *translator) field(letter rune, words []word, all bool) (octets []byte, 
 	case '6':
 		a, wrong := netip.ParseAddr(w.text)
 		if wrong != nil || !a.Is6() {
-			return nil, 0, fmt.Errorf("%q is no IPv6 address", w.text)
+			return nil, 0, fmt.Errorf("%q is not an IPv6 address", w.text)
 		}
 		octets = a.AsSlice()
 	case 'L', 'l':
@@ -177,13 +178,13 @@ func (t *translator) field(letter rune, words []word, all bool) (octets []byte, 
 			}
 			octets = append(octets, name...)
 		}
-	default: // Octets, or a text in quotes.
+	default: // Octets or a quoted string.
 		octets, err = octetsIn(w)
 	}
 	return octets, 1, err
 }
 
-// number reads one as dhcpd does: with 0x before it in hex, with 0 in octal.
+// number parses a number as dhcpd does: the prefix 0x means hex, and a leading 0 means octal.
 func (t *translator) number(words []word, bits int) ([]byte, error) {
 	if len(words) == 0 {
 		return nil, errors.New("a number is missing")
@@ -194,12 +195,12 @@ func (t *translator) number(words []word, bits int) ([]byte, error) {
 	}
 	v, err := strconv.ParseInt(text, 0, 64)
 	if err != nil || strings.Contains(text, "_") || v >= 1<<bits || v < -1<<(bits-1) {
-		return nil, fmt.Errorf("%q is no number of %d bits", text, bits)
+		return nil, fmt.Errorf("%q is not a valid %d-bit number", text, bits)
 	}
 	return binary.BigEndian.AppendUint64(nil, uint64(v))[8-bits/8:], nil
 }
 
-// addresses returns those of a word: itself, or what a name stands for.
+// addresses parses an address of the current protocol, or resolves a name.
 func (t *translator) addresses(text string) ([]netip.Addr, error) {
 	if t.ipv6 {
 		return t.addressesOf(text, "IPv6", netip.Addr.Is6)
@@ -207,14 +208,14 @@ func (t *translator) addresses(text string) ([]netip.Addr, error) {
 	return t.addressesOf(text, "IPv4", netip.Addr.Is4)
 }
 
-// addressesOf returns those of one version.
+// addressesOf parses an address of one IP version, or resolves a name.
 func (t *translator) addressesOf(text, version string, ours func(netip.Addr) bool) ([]netip.Addr, error) {
 	a, err := netip.ParseAddr(text)
 	if err == nil && ours(a) {
 		return []netip.Addr{a}, nil
 	}
 	if err == nil || strings.Trim(text, "0123456789./:") == "" || strings.Contains(text, ":") {
-		return nil, fmt.Errorf("%q is no %s address", text, version)
+		return nil, fmt.Errorf("%q is not an %s address", text, version)
 	}
 	if t.lookup == nil {
 		return nil, fmt.Errorf("%s %w", text, errName)
@@ -225,24 +226,25 @@ func (t *translator) addressesOf(text, version string, ours func(netip.Addr) boo
 		err = errors.New("no " + version + " address")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s was looked up: %w", text, err)
+		return nil, fmt.Errorf("cannot resolve %s: %w", text, err)
 	}
 	return all, nil
 }
 
-// domain returns a domain name as it stands on the wire (RFC 1035 §3.1).
+// domain returns a domain name in wire format (RFC 1035 §3.1).
 func domain(name string) ([]byte, error) {
 	var out []byte
 	for label := range strings.SplitSeq(strings.TrimSuffix(name, "."), ".") {
 		if label == "" || len(label) > 63 {
-			return nil, fmt.Errorf("%q is no domain name", name)
+			return nil, fmt.Errorf("%q is not a domain name", name)
 		}
 		out = append(append(out, byte(len(label))), label...)
 	}
 	return append(out, 0), nil
 }
 
-// octetsIn returns a text, or octets as in 1:02:67:00:00:00:01, which are hex even if there is one.
+// octetsIn returns the bytes of a quoted string, or of octets such as 1:02:67:00:00:00:01. A single octet is
+// also hex.
 func octetsIn(w word) ([]byte, error) {
 	if w.quoted {
 		return []byte(w.text), nil
@@ -256,12 +258,12 @@ func octetsIn(w word) ([]byte, error) {
 	}
 	octets, err := hex.DecodeString(b.String())
 	if err != nil {
-		return nil, fmt.Errorf("%q is neither octets as in 01:0a nor a text in quotes", w.text)
+		return nil, fmt.Errorf("%q is neither a list of octets such as 01:0a nor a quoted string", w.text)
 	}
 	return octets, nil
 }
 
-// octetsOf writes a text, or octets, as Kea reads them.
+// octetsOf formats a quoted string or a list of octets in Kea's hex notation.
 func octetsOf(w word) string {
 	octets, err := octetsIn(w)
 	if err != nil {
@@ -270,9 +272,9 @@ func octetsOf(w word) string {
 	return "0x" + hex.EncodeToString(octets)
 }
 
-var errComputed = errors.New("its value is computed")
+var errComputed = errors.New("the value is computed at run time")
 
-// constant returns what an expression always is. The error is for one that depends on the client.
+// constant evaluates a constant expression. It returns an error if the value depends on the client.
 func constant(words []word) ([]byte, error) {
 	out, rest, err := constantIn(words, 0)
 	if err == nil && len(rest) > 0 {
@@ -281,7 +283,7 @@ func constant(words []word) ([]byte, error) {
 	return out, err
 }
 
-// constantIn reads one value, and returns what stands behind it.
+// constantIn evaluates one value and returns the remaining words.
 func constantIn(words []word, depth int) (octets []byte, rest []word, err error) {
 	if len(words) == 0 || depth > depthMax {
 		return nil, nil, errComputed
@@ -304,7 +306,7 @@ func constantIn(words []word, depth int) (octets []byte, rest []word, err error)
 	return octets, rest, err
 }
 
-// function computes one whose arguments are constants.
+// function evaluates a function whose arguments are constants.
 func function(name string, words []word, depth int) (octets []byte, rest []word, err error) {
 	var args [][]byte
 	var numbers []int
