@@ -23,7 +23,7 @@ type host struct {
 	idIsText bool
 }
 
-// host reads one.
+// host reads a dhcp-host line or a line of /etc/ethers.
 func (t *translator) host(l *line) {
 	h := &host{Place: l.Place}
 	list := words(l.value)
@@ -32,7 +32,7 @@ func (t *translator) host(l *line) {
 	}
 	for _, w := range list {
 		if err := h.word(w); err != nil {
-			t.Lose(importer.Reservation, l.Place, err.Error(), "correct it; dnsmasq would refuse it, too")
+			t.Lose(importer.Reservation, l.Place, err.Error(), "correct the line; dnsmasq would also reject it")
 			return
 		}
 	}
@@ -42,7 +42,7 @@ func (t *translator) host(l *line) {
 	t.hosts = append(t.hosts, h)
 }
 
-// word reads one of the words of a host, which may stand in any order.
+// word reads one field of a host. The fields can be in any order.
 func (h *host) word(w string) error {
 	plain := bare(w)
 	switch lower := strings.ToLower(w); {
@@ -50,7 +50,7 @@ func (h *host) word(w string) error {
 	case strings.HasPrefix(lower, "id:"):
 		rest := w[3:]
 		if rest == "*" {
-			return nil // By its hardware address alone, as here.
+			return nil // The host is matched only by its hardware address, as it is here.
 		}
 		octets, isHex := colonHex(rest)
 		if !isHex {
@@ -62,7 +62,7 @@ func (h *host) word(w string) error {
 	case strings.HasPrefix(w, "tag:"):
 		h.only = append(h.only, plain[4:])
 	case strings.HasPrefix(w, "["):
-		return nil // For DHCPv6.
+		return nil // A DHCPv6 address.
 	case strings.Contains(w, ":"):
 		h.macs = append(h.macs, plain)
 	case plain == "ignore":
@@ -73,7 +73,7 @@ func (h *host) word(w string) error {
 		} else if seconds, ok := spanOf(plain); ok {
 			h.seconds = max(seconds, leastSeconds)
 		} else if h.name != "" {
-			return fmt.Errorf("%s and %s are two names", h.name, plain)
+			return fmt.Errorf("the host has two names, %s and %s", h.name, plain)
 		} else {
 			h.name = plain
 		}
@@ -81,7 +81,8 @@ func (h *host) word(w string) error {
 	return nil
 }
 
-// reservations translates the hosts: into the subnet of their address, else for whatever link they are on.
+// reservations translates the hosts. A host with an address goes into that address's subnet, and a host
+// without an address becomes a global reservation.
 func (t *translator) reservations() {
 	for _, h := range t.hosts {
 		var in *subnet
@@ -92,19 +93,19 @@ func (t *translator) reservations() {
 		}
 		switch {
 		case h.address.IsValid() && in == nil:
-			t.Lose(importer.Reservation, h.Place, h.address.String()+" lies in no network of a dhcp-range",
-				"add one, as in dhcp-range="+h.address.String()+",static")
+			t.Lose(importer.Reservation, h.Place, h.address.String()+" is not in the network of any dhcp-range",
+				"add a range, for example dhcp-range="+h.address.String()+",static")
 			continue
 		case len(h.only) > 0:
-			t.Lose(importer.Reservation, h.Place, "counts for clients with a tag only", "reserve by a class that has "+
-				"the tag in its test")
+			t.Lose(importer.Reservation, h.Place, "the host applies only to clients with a tag",
+				"reserve by a class whose test checks the tag")
 			t.keep(in, h)
 			continue
 		case t.pattern(h):
 			continue
 		case len(h.macs) == 0 && h.id == nil:
-			t.Lose(importer.Reservation, h.Place, "is known by the name that it gives itself", "reserve by hardware, "+
-				"or by a class whose test looks at host-name")
+			t.Lose(importer.Reservation, h.Place, "the host is identified only by the name that it sends",
+				"reserve by hardware address, or by a class whose test checks host-name")
 			t.keep(in, h)
 			continue
 		}
@@ -119,15 +120,15 @@ func (t *translator) reservations() {
 	}
 }
 
-// keep has the address of a host that is not imported stay nobody's.
+// keep makes sure that no client gets the address of an omitted host.
 func (t *translator) keep(in *subnet, h *host) {
 	if in != nil {
 		in.nobodys = append(in.nobodys, importer.Span{First: h.address, Last: h.address})
 	}
 }
 
-// pattern makes tags of a host whose hardware address has stars: those are many clients. It is false for one
-// that has none.
+// pattern converts a host whose hardware address has wildcards to tags, because it matches many clients. It
+// returns false if the host has no wildcards.
 func (t *translator) pattern(h *host) bool {
 	stars := false
 	for _, mac := range h.macs {
@@ -143,7 +144,8 @@ func (t *translator) pattern(h *host) bool {
 		}
 	}
 	if h.address.IsValid() || h.name != "" || h.seconds != 0 || len(tests) == 0 {
-		t.Lose(importer.Reservation, h.Place, "is for many clients at once", "write a class with their test")
+		t.Lose(importer.Reservation, h.Place, "the wildcard matches many clients, so it cannot be a reservation",
+			"write a class that matches these clients")
 		return true
 	}
 	for _, tag := range append(h.set, "known") {
@@ -154,11 +156,11 @@ func (t *translator) pattern(h *host) bool {
 		t.setters = append(t.setters, setter{Place: h.Place, tag: tag, test: strings.Join(tests, " or ")})
 		t.denied = append(t.denied, denial{h.Place, condition{tag}})
 	}
-	t.Say(h.Place, importer.Changed, "became a class: it is for many clients at once", "")
+	t.Say(h.Place, importer.Changed, "converted to a class, because the wildcard matches many clients", "")
 	return true
 }
 
-// reservation returns a host as reservations, one for each of its identifiers; package kea joins them.
+// reservation returns one reservation for each identifier of a host. Package kea merges them.
 func (t *translator) reservation(h *host) []*importer.Value {
 	var out []*importer.Value
 	add := func(key, value string) {
@@ -186,7 +188,7 @@ func (t *translator) reservation(h *host) []*importer.Value {
 	}
 	if h.id != nil {
 		add("client-id", fmt.Sprintf("0x%x", h.id))
-		if h.idIsText { // dnsmasq finds it behind a type of 0, too, as many clients send it.
+		if h.idIsText { // dnsmasq also matches the text after a type octet of 0, which many clients send.
 			add("client-id", fmt.Sprintf("0x00%x", h.id))
 		}
 	}

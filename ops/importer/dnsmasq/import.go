@@ -9,11 +9,11 @@ import (
 	"port67/ops/importer/kea"
 )
 
-// Import reads a dnsmasq.conf with the files that it names, and returns our configuration. It does not fail
-// on what it does not know: the report has a line for that. The error, a *kea.SyntaxError, is for input that
-// is no such file. checks are those of kea.Import.
+// Import reads a dnsmasq.conf and the files that it refers to, and returns our configuration. Unknown lines
+// are not an error; the report lists them. It returns a *kea.SyntaxError if the input is not a dnsmasq
+// configuration. checks are as in kea.Import.
 func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Imported, error) {
-	whole := importer.Place{} // Of what no line says.
+	whole := importer.Place{} // The position for defaults.
 	t := &translator{
 		from: from, out: &importer.Value{Form: importer.Object},
 		rangeTags: make(map[string]bool), hostTags: make(map[string]bool), classes: make(map[string]string),
@@ -30,7 +30,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 		t.line(&t.lines[i])
 	}
 	if len(t.subnets) == 0 && !slices.ContainsFunc(t.lines, func(l line) bool { return isOption(l.key) }) {
-		return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1, Text: "no line of a dnsmasq.conf in it"}
+		return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1, Text: "the file contains no dnsmasq settings"}
 	}
 	t.out.Set("authoritative", importer.NewTruth(whole, t.authoritative))
 	t.out.Set("match-client-id", importer.NewTruth(whole, !t.byMAC))
@@ -55,7 +55,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	return in, nil
 }
 
-// translator says a configuration in Kea's words.
+// translator converts a dnsmasq configuration to Kea's format.
 type translator struct {
 	importer.Report
 
@@ -70,17 +70,17 @@ type translator struct {
 	setters []setter
 	denied  []denial
 	listens []netip.Addr
-	folders bool // a line names a folder of more files
-	dns     bool // it serves names, too
+	folders bool // a line includes a folder of configuration files
+	dns     bool // dnsmasq also serves DNS
 	ping    bool
 	byMAC   bool
-	drops   bool           // a host is not answered
-	settled map[uint8]bool // the options of which every client has a value, wherever it is
+	drops   bool           // at least one host is ignored
+	settled map[uint8]bool // the options that have a global value for all clients
 
 	authoritative, sequential bool
 
 	rangeTags map[string]bool // the tags that ranges set
-	hostTags  map[string]bool // and hosts
+	hostTags  map[string]bool // the tags that hosts set
 	classes   map[string]string
 	named     map[string]bool
 }
@@ -102,7 +102,7 @@ func (t *translator) files() map[string]int {
 	return out
 }
 
-// lifetime gives a level its lease time: a client may ask for a shorter one, but not below two minutes.
+// lifetime sets the lease time of a level. A client may request a shorter time, down to two minutes.
 func (t *translator) lifetime(obj *importer.Value, at importer.Place, seconds uint32) {
 	obj.Set("valid-lifetime", importer.NewNumber(at, uint64(seconds)))
 	obj.Set("min-valid-lifetime", importer.NewNumber(at, uint64(min(seconds, leastSeconds))))
@@ -142,7 +142,7 @@ func (t *translator) line(l *line) {
 	}
 }
 
-// setting reads what is said of the server as a whole, or tells why it is not imported.
+// setting reads a global setting, or reports why it is not imported.
 func (t *translator) setting(l *line) {
 	taken := true
 	switch l.key {
@@ -164,8 +164,8 @@ func (t *translator) setting(l *line) {
 			}
 		}
 		taken = false
-		t.Say(l.Place, importer.Omitted, "interfaces are a node's own",
-			"name them in node.yaml: interfaces: [eth0]")
+		t.Say(l.Place, importer.Omitted, "interfaces are configured on each node",
+			"list them in node.yaml, for example interfaces: [eth0]")
 	case "port":
 		t.dns = l.value != "0"
 	default:
@@ -178,19 +178,21 @@ func (t *translator) setting(l *line) {
 	}
 }
 
-// domainName makes an option of the domain that clients are told. With an address behind it, it is for some.
+// domainName converts a domain line to the domain-name option. A domain followed by addresses applies only to
+// some clients, and is not imported.
 func (t *translator) domainName(l *line) {
 	list := words(l.value)
 	if len(list) > 1 || list[0] == "#" || list[0] == "" {
-		t.Lose(importer.Option, l.Place, "a domain for some addresses, or by resolv.conf",
-			"write the option domain-name into the subnets")
+		t.Lose(importer.Option, l.Place,
+			"a domain that applies only to some addresses, or that comes from resolv.conf, cannot be converted",
+			"set the option domain-name in the subnets")
 		return
 	}
 	o := &opt{line: *l, code: 15, octets: []byte(bare(list[0])), isText: true}
-	t.opts = append([]*opt{o}, t.opts...) // Any option 15 overrules it.
+	t.opts = append([]*opt{o}, t.opts...) // An explicit option 15 overrides it.
 }
 
-// dhcpIgnore reads which clients are not answered.
+// dhcpIgnore reads a condition for clients that get no answer.
 func (t *translator) dhcpIgnore(l *line) {
 	var when condition
 	for _, w := range words(l.value) {
@@ -206,13 +208,15 @@ func (t *translator) dhcpIgnore(l *line) {
 // dropClass is the class whose clients get no answer.
 const dropClass = "DROP"
 
-// ignored makes the class of clients that are not answered. It stands behind all that its test asks for.
+// ignored creates the class of clients that get no answer. It comes after all classes that its test refers
+// to.
 func (t *translator) ignored() {
 	var tests []string
 	var at importer.Place
 	for _, d := range t.denied {
 		if t.ofRanges(d.when) {
-			t.Lose(importer.Class, d.Place, "depends on the range", "guard the pool by classes")
+			t.Lose(importer.Class, d.Place, "the condition depends on the tag of a range",
+				"restrict the pool to classes")
 			continue
 		}
 		name, never := t.guard(d.Place, d.when, nil)

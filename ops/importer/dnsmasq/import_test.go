@@ -20,10 +20,11 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the expectations in the archives")
 
-// expected are the last files of an archive: what it becomes, and what the report says.
+// expected is the number of files at the end of an archive that hold the expected configuration and report.
 const expected = 2
 
-// TestImport plays the archives of testdata: dnsmasq.conf with the files that it names, and what they become.
+// TestImport runs the archives in testdata: a dnsmasq.conf, the files that it refers to, and the expected
+// results.
 func TestImport(t *testing.T) {
 	archives, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(archives) == 0 {
@@ -63,7 +64,7 @@ func play(t *testing.T, archive string) {
 	}
 }
 
-// sources are the files of an archive. The host has the address of a file called addresses.
+// sources returns the files of an archive. The file named addresses lists the addresses of the host.
 func sources(files []txtar.File) dnsmasq.Sources {
 	var addrs []string
 	for _, f := range files {

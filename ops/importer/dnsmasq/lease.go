@@ -14,13 +14,13 @@ import (
 	"port67/storage/text"
 )
 
-// oldest is the earliest end of a lease that is an instant, in seconds since 1970. What is less is a lease
-// time: dnsmasq for routers without a clock keeps no instants.
+// oldest is the smallest value that is read as an end time, in seconds since 1970. Smaller values are lease
+// times, which dnsmasq writes on routers without a clock.
 const oldest = 1e9
 
-// ReadLeases adds the leases of dnsmasq to those that were read before. now is in seconds since 1970: where
-// the file has lease times for ends, a client may have been told until then. The error, a *kea.SyntaxError,
-// is for input that is no such file.
+// ReadLeases adds the leases of dnsmasq to those read earlier. now is in seconds since 1970. If the file has
+// lease times instead of end times, the leases are assumed to start at now. It returns a *kea.SyntaxError if
+// the input is not a lease file.
 func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 	found, clockless := false, kea.Lease{}
 	for i, l := range strings.Split(text.Lenient(src), "\n") {
@@ -29,16 +29,16 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 			continue
 		}
 		if f[0] == "duid" {
-			break // What follows is for DHCPv6.
+			break // The rest of the file is for DHCPv6.
 		}
 		end, err := strconv.ParseInt(f[0], 10, 64)
 		if err != nil || end < 0 || len(f) < 4 {
 			if !found {
-				return &kea.SyntaxError{File: name, Line: i + 1, Column: 1, Text: "no lease of dnsmasq, as in " +
-					"1800000000 02:67:00:00:00:01 10.67.1.1 name *: name its dhcp-leasefile, usually " +
+				return &kea.SyntaxError{File: name, Line: i + 1, Column: 1, Text: "this is not a dnsmasq lease, " +
+					"such as 1800000000 02:67:00:00:00:01 10.67.1.1 name *: pass the dhcp-leasefile, usually " +
 					"/var/lib/misc/dnsmasq.leases"}
 			}
-			to.Leave(kea.Lease{File: name, Line: i + 1}, errors.New("cut off"))
+			to.Leave(kea.Lease{File: name, Line: i + 1}, errors.New("the line is truncated"))
 			continue
 		}
 		found = true
@@ -55,8 +55,8 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 	if clockless.Line > 0 {
 		element := "lease " + clockless.Addr.String()
 		at := importer.Place{File: name, Line: clockless.Line, Column: 1, Element: element}
-		to.Report.Say(at, importer.Changed, "the file has lease times in the place of ends, as on routers without "+
-			"a clock: leases were assumed to begin now", "")
+		to.Report.Say(at, importer.Changed, "the file has lease times instead of end times, as on routers "+
+			"without a clock, so the leases were assumed to start now", "")
 	}
 	return nil
 }
@@ -65,24 +65,24 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 func leaseOf(l *kea.Lease, end, now int64, f []string) error {
 	a, err := netip.ParseAddr(f[2])
 	if err != nil || !a.Is4() {
-		return fmt.Errorf("%.40q is no IPv4 address", f[2])
+		return fmt.Errorf("%.40q is not an IPv4 address", f[2])
 	}
 	l.Addr = a
 	mac := f[1]
 	if kind, rest, found := strings.Cut(mac, "-"); found && len(kind) == 2 {
-		mac = rest // Of another type than Ethernet.
+		mac = rest // A hardware type other than Ethernet.
 	}
 	if l.CHAddr, err = hex.DecodeString(strings.ReplaceAll(mac, ":", "")); err != nil || len(l.CHAddr) > 16 {
-		return fmt.Errorf("%.40q is no hardware address", f[1])
+		return fmt.Errorf("%.40q is not a hardware address", f[1])
 	}
 	if len(f) > 4 && f[4] != "*" {
 		l.ClientID, err = hex.DecodeString(strings.ReplaceAll(f[4], ":", ""))
 		if err != nil || len(l.ClientID) > 255 {
-			return fmt.Errorf("%.60q is no client identifier", f[4])
+			return fmt.Errorf("%.60q is not a client identifier", f[4])
 		}
 	}
 	if l.Key() == "" {
-		return errors.New("neither a hardware address nor an identifier: nobody's lease")
+		return errors.New("the lease has neither a hardware address nor a client identifier")
 	}
 	if f[3] != "*" {
 		l.Hostname, _ = importer.Hostname(f[3])
@@ -94,7 +94,7 @@ func leaseOf(l *kea.Lease, end, now int64, f []string) error {
 	case end < oldest:
 		end += now
 	}
-	// The file does not say how long the lease was: an hour, as is usual, or what is left.
+	// The file does not contain the lease time. Assume the default of one hour, or the remaining time if longer.
 	l.Expire, l.Lifetime = end, uint32(min(max(usualSeconds, end-now), math.MaxUint32-1))
 	return nil
 }

@@ -46,14 +46,14 @@ duid 00:01:00:01:2a:00:00:00:02:67:00:00:00:01
 	}
 	report := in.Report.Text(importer.Changed, importer.Omitted)
 	for _, want := range []string{
-		`f:6:1: lease: not imported: "192.0.2.256" is no IPv4 address`, "f:7:1: lease: not imported: cut off",
-		"f:5:1: lease 192.0.2.5: changed: the file has lease times in the place of ends",
+		`f:6:1: lease: not imported: "192.0.2.256" is not an IPv4 address`, "f:7:1: lease: not imported: the line is truncated",
+		"f:5:1: lease 192.0.2.5: changed: the file has lease times instead of end times",
 	} {
 		if !strings.Contains(report, want) {
 			t.Errorf("no %q in\n%s", want, report)
 		}
 	}
 	if err := dnsmasq.ReadLeases("f", []byte("lease 192.0.2.1 {\n"), ten, in); err == nil {
-		t.Error("took leases of dhcpd")
+		t.Error("a dhcpd lease file was accepted")
 	}
 }

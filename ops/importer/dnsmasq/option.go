@@ -16,10 +16,10 @@ func (t *translator) option(l *line) {
 	o, err := t.optionOf(l, false)
 	switch {
 	case err != nil && strings.Contains(err.Error(), "DHCPv6"):
-		t.Say(l.Place, importer.Omitted, forIPv6, "")
+		t.Say(l.Place, importer.Omitted, forIPv6, doIPv6)
 		return
 	case err != nil:
-		t.Lose(importer.Option, l.Place, err.Error(), "correct it, or write the option by hand")
+		t.Lose(importer.Option, l.Place, err.Error(), "correct the line, or set the option by hand")
 		return
 	}
 	if o.vendor != "" {
@@ -33,15 +33,16 @@ func (t *translator) option(l *line) {
 	t.opts = append(t.opts, &o)
 }
 
-// here says whether an option is said of each subnet, since it depends on it: on the tag of a range, or on
-// the address that dnsmasq has there. So are all others of its code, or they would count less than they do.
+// here reports whether an option must be set per subnet, because it depends on the tag of a range or on
+// dnsmasq's address in the subnet. All other values with the same code are then also set per subnet, so that
+// they keep their precedence.
 func (t *translator) here(o *opt) bool {
 	return slices.ContainsFunc(t.opts, func(k *opt) bool {
 		return k.holder() == o.holder() && (t.ofRanges(k.when) || len(k.own) > 0)
 	})
 }
 
-// holder returns the option that is sent.
+// holder returns the code of the top-level option that is sent.
 func (o *opt) holder() uint8 {
 	if o.inside != 0 {
 		return uint8(o.inside)
@@ -49,12 +50,12 @@ func (o *opt) holder() uint8 {
 	return o.code
 }
 
-// options adds the values of options to a level: those that depend on the subnet to that, where tags are
-// those of the range and own is the address of dnsmasq, all others to the whole. It returns of which options
-// all clients have a value there, or are meant to have none.
+// options adds option values to a level: values that depend on the subnet if inSubnet is set, and all others
+// if not. tags holds the tags of the range, and own is dnsmasq's address. It returns the options that have a
+// value for all clients at that level, or that are suppressed.
 //
-// The first that fits counts, as in dnsmasq: the last line of those whose tags a client has by itself, then
-// of those for the range, then of those without tags.
+// The first matching value wins, as in dnsmasq: first the lines with tags of the client, then those with tags
+// of the range, then those without tags. Within each group, the last line comes first.
 func (t *translator) options(level *importer.Value, tags []string, own netip.Addr, inSubnet bool,
 ) map[uint8]bool {
 	settled := make(map[uint8]bool)
@@ -85,8 +86,8 @@ func (t *translator) value(level *importer.Value, o *opt, guard string, own neti
 	octets := slices.Clone(o.octets)
 	for _, i := range o.own {
 		if !own.IsValid() {
-			t.Lose(importer.Option, o.Place, "0.0.0.0 means the address of dnsmasq, which no line names",
-				"write the address, or import there with --local")
+			t.Lose(importer.Option, o.Place, "0.0.0.0 means the address of dnsmasq, which is not in the configuration",
+				"enter the address, or run the import on the dnsmasq host with --local")
 			return
 		}
 		copy(octets[i:], own.AsSlice())
@@ -95,7 +96,7 @@ func (t *translator) value(level *importer.Value, o *opt, guard string, own neti
 	case o.inside != 0:
 		octets = t.together(o)
 	case len(octets) == 0:
-		t.Say(o.Place, importer.Imported, "is not sent", "") // Without a value it keeps others from being sent.
+		t.Say(o.Place, importer.Imported, "the option is not sent", "") // An empty value suppresses the option.
 		return
 	}
 	v := optionValue(o.Place, o.holder(), octets)
@@ -116,7 +117,7 @@ func optionValue(at importer.Place, code uint8, octets []byte) *importer.Value {
 	return v
 }
 
-// together returns what stands inside of an option for the same clients, the last line first.
+// together returns the encapsulated options that apply to the same clients, starting with the last line.
 func (t *translator) together(o *opt) []byte {
 	var out []byte
 	for i := len(t.opts) - 1; i >= 0; i-- {
@@ -133,19 +134,21 @@ func (t *translator) together(o *opt) []byte {
 	if o.inside == 125 && o.maker != 0 {
 		return append(append(binary.BigEndian.AppendUint32(nil, o.maker), byte(len(out))), out...)
 	}
-	return append(out, 255) // dnsmasq ends them so.
+	return append(out, 255) // dnsmasq appends the end option.
 }
 
-// unused tells of options that no client gets.
+// unused reports the options that no client gets.
 func (t *translator) unused() {
 	for _, o := range t.opts {
 		if !o.used {
-			t.Lose(importer.Option, o.Place, "no client gets it: others overrule it, or no line sets its tags", "")
+			t.Lose(importer.Option, o.Place,
+				"no client gets this value: other lines override it, or no line sets its tags", "")
 		}
 	}
 	for _, o := range t.boots {
 		if !o.used {
-			t.Say(o.Place, importer.Omitted, "no client gets it: others overrule it, or no line sets its tags", "")
+			t.Say(o.Place, importer.Omitted,
+				"no client gets this value: other lines override it, or no line sets its tags", "")
 		}
 	}
 }
@@ -157,15 +160,15 @@ func (t *translator) dhcpBoot(l *line) {
 	t.boots = append(t.boots, o)
 }
 
-// bootsInSubnets says whether a dhcp-boot depends on the tag of a range: then all are said of each subnet.
+// bootsInSubnets reports whether any dhcp-boot depends on the tag of a range. All are then set per subnet.
 func (t *translator) bootsInSubnets() bool {
 	return slices.ContainsFunc(t.boots, func(o *opt) bool { return t.ofRanges(o.when) })
 }
 
-// boot gives clients their boot files at a level. A client gets all that one line says, and nothing of
-// another: the last with tags that it has, or the last without tags.
+// boot sets the boot files of a level. A client gets all values from one line: the last line whose tags it
+// has, or else the last line without tags.
 func (t *translator) boot(level *importer.Value, tags []string, own netip.Addr) {
-	var others []string // the classes that have a line of their own
+	var others []string // the classes that have their own line
 	exact := true
 	for _, tagged := range []bool{true, false} {
 		for i := len(t.boots) - 1; i >= 0; i-- {
@@ -201,7 +204,8 @@ func (t *translator) boot(level *importer.Value, tags []string, own netip.Addr) 
 	}
 }
 
-// bootOf writes a dhcp-boot: file, name of the server, its address, which else is dnsmasq's own.
+// bootOf converts a dhcp-boot: the file, the server name, and the server address, which defaults to
+// dnsmasq's.
 func (t *translator) bootOf(level *importer.Value, o *opt, own netip.Addr) {
 	boot := append(slices.Clone(o.boot), "", "", "")
 	for i, key := range []string{"boot-file-name", "server-hostname"} {
@@ -222,9 +226,11 @@ func (t *translator) bootOf(level *importer.Value, o *opt, own netip.Addr) {
 	case server.IsValid():
 		level.Set("next-server", importer.NewText(o.Place, server.String()))
 	case boot[2] != "":
-		t.Say(o.Place, importer.Omitted, bare(boot[2])+" is a name, and nothing is looked up", "write next-server")
+		t.Say(o.Place, importer.Omitted, bare(boot[2])+" is a host name, and names are not resolved",
+			"set next-server")
 	default:
-		t.Say(o.Place, importer.Omitted, "the boot file is on dnsmasq itself, and no line names its address",
-			fmt.Sprintf("write next-server beside %s", bare(boot[0])))
+		t.Say(o.Place, importer.Omitted,
+			"the boot file is on the dnsmasq host, whose address is not in the configuration",
+			fmt.Sprintf("set next-server next to %s", bare(boot[0])))
 	}
 }

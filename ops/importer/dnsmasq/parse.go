@@ -11,29 +11,30 @@ import (
 	"port67/storage/text"
 )
 
-// Sources is where the files come from that the first one names, and what is known of its host.
+// Sources provides the files that the main file refers to, and information about the dnsmasq host.
 type Sources struct {
 	Open kea.Open
 	// List returns the names of the files in a folder.
 	List func(dir string) ([]string, error)
-	// Addrs are the addresses of the host that dnsmasq runs on, with their networks; none if this is another
-	// one.
+	// Addrs holds the addresses of the dnsmasq host, with their prefix lengths. It is empty if the import runs
+	// on another host.
 	Addrs []string
 }
 
-// line is one setting: a key, and what stands behind "=".
+// line is one setting: a key and the value after "=".
 type line struct {
 	importer.Place
 	key   string
-	value string // quoted characters are hidden, see hide
+	value string // quoted characters are hidden; see hide
 }
 
-// hidden is where characters go that stood in quotes, so that a quoted comma parts nothing.
+// hidden is the start of the private-use range to which quoted characters are mapped, so that a quoted comma
+// is not a separator.
 const hidden = 0xe000
 
 func hide(c byte) rune { return hidden + rune(c) }
 
-// bare returns a value with its quoted characters.
+// bare returns a value with its quoted characters restored.
 func bare(s string) string {
 	var b strings.Builder
 	for _, r := range s {
@@ -46,7 +47,7 @@ func bare(s string) string {
 	return b.String()
 }
 
-// words returns the parts of a value between commas.
+// words splits a value at its commas.
 func words(value string) []string {
 	parts := strings.Split(value, ",")
 	for i := range parts {
@@ -55,17 +56,18 @@ func words(value string) []string {
 	return parts
 }
 
-// depthMax bounds how deep files may include each other.
+// depthMax is the maximum nesting depth of included files.
 const depthMax = 16
 
-// read reads a file with those that it includes. key is that of all lines where a file has values only.
+// read reads a file and the files that it includes. If the file contains only values, key is their key.
 func (t *translator) read(name string, src []byte, key string, depth int) error {
 	decoded := text.Lenient(src)
 	for i, l := range strings.Split(decoded, "\n") {
 		at := importer.Place{File: name, Line: i + 1, Column: 1}
 		value, ok := scan(l)
 		if !ok {
-			return &kea.SyntaxError{File: name, Line: i + 1, Column: len(l) + 1, Text: `a quote has no end`}
+			return &kea.SyntaxError{File: name, Line: i + 1, Column: len(l) + 1,
+				Text: `unterminated string: close the quotes`}
 		}
 		if value == "" {
 			continue
@@ -83,7 +85,8 @@ func (t *translator) read(name string, src []byte, key string, depth int) error 
 	return nil
 }
 
-// scan returns a line without its comment, quoted characters hidden. It is false if a quote has no end.
+// scan returns a line without its comment and with quoted characters hidden. It returns false if a quote is
+// not closed.
 func scan(l string) (string, bool) {
 	var b strings.Builder
 	white := true
@@ -112,10 +115,11 @@ func scan(l string) (string, bool) {
 	return strings.TrimSpace(b.String()), true
 }
 
-// include keeps a line, or reads the files that it names.
+// include stores a line, or reads the files that the line refers to.
 func (t *translator) include(l *line, depth int) error {
 	if depth > depthMax {
-		return &kea.SyntaxError{File: l.File, Line: l.Line, Column: 1, Text: "files include each other without end"}
+		return &kea.SyntaxError{File: l.File, Line: l.Line, Column: 1,
+			Text: "includes are nested too deeply: does a file include itself?"}
 	}
 	value := bare(l.value)
 	switch l.key {
@@ -134,42 +138,43 @@ func (t *translator) include(l *line, depth int) error {
 	return nil
 }
 
-// file reads one file. One that is not there is looked for beside the file that names it: configurations are
-// copied without their folders.
+// file reads one file. If the file is missing, it looks next to the including file, because configurations
+// are often copied without their folders.
 func (t *translator) file(l *line, name, key string, depth int) error {
 	src, err := t.from.Open(name)
 	if beside := path.Join(path.Dir(l.File), path.Base(name)); err != nil && beside != l.File {
 		if src, err = t.from.Open(beside); err == nil {
-			t.Say(l.Place, importer.Changed, name+" was not there: "+beside+" was read", "")
+			t.Say(l.Place, importer.Changed, name+" does not exist, so "+beside+" was read instead", "")
 			name = beside
 		}
 	}
 	if err != nil {
 		t.Say(l.Place, importer.Omitted, fmt.Sprintf("%s cannot be read", name),
-			"copy it beside "+path.Base(l.File))
+			"copy the file next to "+path.Base(l.File))
 		return nil
 	}
 	t.Say(l.Place, importer.Imported, "", "")
 	return t.read(name, src, key, depth+1)
 }
 
-// debianFolder is what the service of Debian has dnsmasq read, too, without a line that says so.
+// debianFolder is the folder that Debian's dnsmasq service reads even if no line refers to it.
 const debianFolder = "dnsmasq.d"
 
-// besides reads that folder, if there is one and no line names a folder.
+// besides reads debianFolder, if it exists and no line includes a folder.
 func (t *translator) besides(name string) error {
 	dir := path.Join(path.Dir(name), debianFolder)
 	if t.folders || t.from.List == nil {
 		return nil
 	}
 	if names, err := t.from.List(dir); err != nil || len(names) == 0 {
-		return nil //nolint:nilerr // It need not be there.
+		return nil //nolint:nilerr // The folder is optional.
 	}
 	at := importer.Place{File: name, Line: 1, Column: 1, Element: debianFolder}
 	if err := t.folder(&line{Place: at}, dir+",.dpkg-dist,.dpkg-old,.dpkg-new", "", 0); err != nil {
 		return err
 	}
-	t.Say(at, importer.Changed, "stands beside the file, and was read as the service of Debian does", "")
+	t.Say(at, importer.Changed,
+		"this folder is next to the main file and was also read, as Debian's service does", "")
 	return nil
 }
 
@@ -182,19 +187,20 @@ func (t *translator) fileOrFolder(l *line, name, key string, depth int) error {
 	return t.file(l, name, key, depth)
 }
 
-// folder reads the files of a folder in the order of their names: those that end as one of the words with a
-// star in front, if there are any, and not those that end as one of the others.
+// folder reads the files of a folder in name order. If value lists suffixes that start with *, only files
+// with these suffixes are read. Files with one of the other listed suffixes are skipped.
 func (t *translator) folder(l *line, value, key string, depth int) error {
 	parts := strings.Split(value, ",")
 	dir := parts[0]
 	t.folders = t.folders || key == ""
 	var names []string
-	err := fmt.Errorf("no folders here")
+	err := fmt.Errorf("folders cannot be listed")
 	if t.from.List != nil {
 		names, err = t.from.List(dir)
 	}
 	if err != nil {
-		t.Say(l.Place, importer.Omitted, "the folder "+dir+" cannot be read", "copy it here, or import on its host")
+		t.Say(l.Place, importer.Omitted, "the folder "+dir+" cannot be read",
+			"copy the folder to this host, or run the import on the dnsmasq host")
 		return nil
 	}
 	t.Say(l.Place, importer.Imported, "", "")
@@ -215,7 +221,7 @@ func (t *translator) folder(l *line, value, key string, depth int) error {
 	return nil
 }
 
-// wanted says whether dnsmasq reads a file of that name.
+// wanted reports whether dnsmasq reads a file with this name.
 func wanted(name string, endings []string) bool {
 	if strings.HasSuffix(name, "~") || strings.HasPrefix(name, ".") ||
 		strings.HasPrefix(name, "#") && strings.HasSuffix(name, "#") {

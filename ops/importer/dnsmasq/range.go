@@ -13,20 +13,20 @@ import (
 // span is a dhcp-range.
 type span struct {
 	importer.Place
-	only        condition // whose clients get an address of it
-	set         string    // the tag of who does
+	only        condition // the tags that a client needs to get an address from the range
+	set         string    // the tag that the range sets for its clients
 	first, last netip.Addr
 	static      bool
 	seconds     uint32
 }
 
-// subnet is the ranges of one network.
+// subnet holds the ranges of one network.
 type subnet struct {
 	importer.Place
 	prefix netip.Prefix
 	ranges []*span
 	hosts  []*importer.Value
-	// nobodys are addresses that are promised to clients who cannot be known here.
+	// nobodys holds the addresses that are reserved for clients that cannot be identified here.
 	nobodys []importer.Span
 }
 
@@ -48,21 +48,23 @@ func (t *translator) dhcpRange(l *line) {
 	first, err := netip.ParseAddr(list[0])
 	switch {
 	case err == nil && first.Is6(), strings.HasPrefix(list[0], "::"):
-		t.Say(l.Place, importer.Omitted, forIPv6, "")
+		t.Say(l.Place, importer.Omitted, forIPv6, doIPv6)
 		return
 	case err != nil || len(list) < 2:
-		t.Lose(importer.Range, l.Place, "no range of addresses", "correct it; dnsmasq would refuse it, too")
+		t.Lose(importer.Range, l.Place, "this is not a range of addresses",
+			"correct the line; dnsmasq would also reject it")
 		return
 	case list[1] == "proxy":
-		t.Lose(importer.Range, l.Place, "only adds boot files to what another server answers (proxy DHCP)",
-			"keep dnsmasq for that, or give the boot options here")
+		t.Lose(importer.Range, l.Place,
+			"proxy DHCP, which only adds boot files to another server's replies, is not supported",
+			"keep dnsmasq for proxy DHCP, or set the boot options in the cluster")
 		return
 	}
 	s.first, s.last, s.static = first, first, list[1] == "static"
 	rest := list[2:]
 	if !s.static {
 		if s.last, err = netip.ParseAddr(list[1]); err != nil || !s.last.Is4() {
-			t.Lose(importer.Range, l.Place, list[1]+" is no address", "correct it")
+			t.Lose(importer.Range, l.Place, list[1]+" is not an IPv4 address", "correct the value")
 			return
 		}
 		if s.last.Less(s.first) {
@@ -76,7 +78,7 @@ func (t *translator) dhcpRange(l *line) {
 		} else if seconds, ok := spanOf(w); ok {
 			s.seconds = max(seconds, leastSeconds)
 		} else if err != nil {
-			t.Say(l.Place, importer.Omitted, w+" is neither a mask nor a lease time", "correct it")
+			t.Say(l.Place, importer.Omitted, w+" is neither a mask nor a lease time", "correct the value")
 		}
 	}
 	if s.set != "" {
@@ -85,8 +87,8 @@ func (t *translator) dhcpRange(l *line) {
 	t.place(s, mask)
 }
 
-// place puts a range into its subnet. Without a mask that is the one of the interface, which the file does
-// not name.
+// place adds a range to its subnet. Without a mask, dnsmasq uses the mask of the interface, which is not in
+// the file.
 func (t *translator) place(s *span, mask netip.Addr) {
 	var prefix netip.Prefix
 	if mask.IsValid() && mask.Is4() {
@@ -103,20 +105,22 @@ func (t *translator) place(s *span, mask netip.Addr) {
 		own, err := netip.ParsePrefix(text)
 		if err == nil && !prefix.IsValid() && own.Masked().Contains(s.first) && own.Masked().Contains(s.last) {
 			prefix = own.Masked()
-			t.Say(s.Place, importer.Changed, "names no mask: that of this host was used: "+prefix.String(), "")
+			t.Say(s.Place, importer.Changed,
+				"the range has no mask, so the mask of this host's interface was used: "+prefix.String(), "")
 		}
 	}
 	if !prefix.IsValid() {
 		for n := 24; n > 0 && !prefix.Contains(s.last); n-- {
 			prefix = netip.PrefixFrom(s.first, n).Masked()
 		}
-		t.Say(s.Place, importer.Changed, "names no mask, and dnsmasq takes that of its interface: "+prefix.String()+
-			" was taken", "correct the prefix if the network is another, or import there with --local")
+		t.Say(s.Place, importer.Changed,
+			"the range has no mask, and dnsmasq uses the mask of its interface, so "+prefix.String()+
+				" was assumed", "correct the prefix if it is wrong, or run the import on the dnsmasq host with --local")
 	}
 	t.subnets = append(t.subnets, &subnet{Place: s.Place, prefix: prefix, ranges: []*span{s}})
 }
 
-// own returns the address that dnsmasq has in a subnet, as far as it is known.
+// own returns dnsmasq's address in a subnet, if it is known.
 func (t *translator) own(s *subnet) netip.Addr {
 	for _, a := range t.listens {
 		if s.prefix.Contains(a) {
@@ -161,11 +165,11 @@ func (t *translator) subnet(s *subnet) {
 	t.out.Add("subnet4", v)
 }
 
-// pools translates a range, without the addresses that are nobody's.
+// pools translates a range, without the addresses of omitted hosts.
 func (t *translator) pools(v *importer.Value, s *subnet, r *span, own netip.Addr, alike bool) {
 	guard, never := t.guard(r.Place, r.only, nil)
 	if never {
-		t.Lose(importer.Range, r.Place, "is for clients with a tag that no line sets", "")
+		t.Lose(importer.Range, r.Place, "the range requires a tag that no line sets", "")
 		return
 	}
 	for _, part := range (importer.Span{First: r.first, Last: r.last}).Without(s.nobodys) {
@@ -185,7 +189,7 @@ func (t *translator) pools(v *importer.Value, s *subnet, r *span, own netip.Addr
 	}
 }
 
-// onlyOther takes out of a pool the options that the subnet has with the same values.
+// onlyOther removes the options from a pool that the subnet sets to the same values.
 func onlyOther(pool, subnet *importer.Value) {
 	list, around := pool.Get("option-data"), subnet.Get("option-data")
 	if list == nil || around == nil {
@@ -219,7 +223,7 @@ func tagsOf(r *span) []string {
 	return []string{r.set}
 }
 
-// itself tells clients what dnsmasq does unasked: that it is their router and their DNS server itself.
+// itself adds dnsmasq's default options, which name dnsmasq as the router and the DNS server.
 func (t *translator) itself(v *importer.Value, s *subnet, own netip.Addr, settled map[uint8]bool) {
 	for _, k := range []struct {
 		code uint8
@@ -232,12 +236,12 @@ func (t *translator) itself(v *importer.Value, s *subnet, own netip.Addr, settle
 		at := s.Place
 		at.Element = "subnet " + s.prefix.String()
 		if !own.IsValid() {
-			t.Say(at, importer.Omitted, "dnsmasq tells clients that it is their "+k.name+" itself, and no line names "+
-				"its address", "write the option, or import there with --local")
+			t.Say(at, importer.Omitted, "by default dnsmasq announces itself as the "+k.name+", but its address "+
+				"is not in the configuration", "set the option, or run the import on the dnsmasq host with --local")
 			continue
 		}
-		t.Say(at, importer.Changed, "dnsmasq tells clients that it is their "+k.name+" itself: "+own.String(),
-			"write another address if it will not be")
+		t.Say(at, importer.Changed, "by default dnsmasq announces itself as the "+k.name+": "+own.String(),
+			"change the address if another host takes over this role")
 		v.Add("option-data", optionValue(s.Place, k.code, own.AsSlice()))
 	}
 }

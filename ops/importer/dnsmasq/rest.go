@@ -6,17 +6,18 @@ import (
 	"port67/ops/importer"
 )
 
-// reason is what becomes of the lines that nothing is made of. The settings of a group have the same words,
-// so that a report has one reason for them.
+// reason is the report entry for a group of settings that have no translation. The settings share one text,
+// so that the report groups them.
 type reason struct {
-	settings  string // as dnsmasq(8) lists them, with a blank between
+	settings  string // the names from dnsmasq(8), separated by spaces
 	verdict   importer.Verdict
 	why, todo string
 }
 
 const (
-	forIPv6 = "is for DHCPv6 and router advertisements: this release serves DHCPv4 only"
-	unknown = "not known to this importer"
+	doIPv6  = "configure DHCPv6 by hand (docs/operations/ipv6.md); nodes send no router advertisements"
+	forIPv6 = "DHCPv6 and router advertisement settings of dnsmasq are not converted"
+	unknown = "the importer does not know this setting"
 )
 
 var reasons = []reason{
@@ -25,41 +26,48 @@ var reasons = []reason{
 			"no-daemon leasefile-ro dhcp-no-override dhcp-scriptuser script-arp script-on-renewal",
 		verdict: importer.Imported,
 	},
-	{"dhcp-leasefile dhcp-lease", importer.Imported, "--leases takes in what is there", ""},
+	{"dhcp-leasefile dhcp-lease", importer.Imported, "import the leases with --leases", ""},
 	{
 		"interface except-interface no-dhcp-interface no-dhcpv4-interface bridge-interface listen-address",
-		importer.Omitted, "interfaces are a node's own", "name them in node.yaml: interfaces: [eth0]",
+		importer.Omitted, "interfaces are configured on each node",
+		"list them in node.yaml, for example interfaces: [eth0]",
 	},
-	{"user group pid-file log-facility enable-dbus enable-ubus", importer.Omitted, "is a matter of each node",
+	{"user group pid-file log-facility enable-dbus enable-ubus", importer.Omitted,
+		"this is configured on each node",
 		""},
-	{"dhcp-lease-max", importer.Omitted, "the pools are the limit", "limit classes, if need be"},
-	{"dhcp-rapid-commit", importer.Omitted, "is configured differently here", "set rapid-commit: on"},
-	{"leasequery", importer.Omitted, "is configured differently here", "see docs/operations/leasequery.md"},
+	{"dhcp-lease-max", importer.Omitted, "only the size of the pools limits the number of leases",
+		"set limit in classes if necessary"},
+	{"dhcp-rapid-commit", importer.Omitted, "this is configured differently here", "set rapid-commit: on"},
+	{"leasequery", importer.Omitted, "this is configured differently here", "see docs/operations/leasequery.md"},
 	{
-		"dhcp-script dhcp-luascript", importer.Omitted, "no programs are run for leases",
-		"follow what happens: docs/operations/events.md",
+		"dhcp-script dhcp-luascript", importer.Omitted, "the nodes do not run scripts",
+		"let your script read the lease events: see docs/operations/events.md",
 	},
-	{"conf-script", importer.Omitted, "its output is not read", "write it to a file, and name that"},
-	{"dhcp-relay dhcp-split-relay", importer.Omitted, "this server does not relay",
-		"keep dnsmasq as relay agent"},
-	{"dhcp-proxy", importer.Omitted, "is configured differently here", "see docs/operations/relays.md"},
-	{"shared-network", importer.Omitted, "is configured differently here", "write shared-networks"},
-	{"dhcp-generate-names dhcp-ignore-names", importer.Omitted, "names of clients are only shown", ""},
-	{"dhcp-broadcast", importer.Omitted, "clients are answered as they ask to be", ""},
-	{"dhcp-reply-delay", importer.Omitted, "answers are not delayed", ""},
-	{"dhcp-alternate-port", importer.Omitted, "the ports are those of DHCP", ""},
-	{"bootp-dynamic", importer.Omitted, "BOOTP clients are not told apart by tags",
-		"see bootp in docs/operations"},
+	{"conf-script", importer.Omitted, "the script is not run, so its output is not read",
+		"save the output to a file, and include that file"},
+	{"dhcp-relay dhcp-split-relay", importer.Omitted, "the nodes do not relay DHCP messages",
+		"keep dnsmasq as the relay agent"},
+	{"dhcp-proxy", importer.Omitted, "this is configured differently here", "see docs/operations/relays.md"},
+	{"shared-network", importer.Omitted, "this is configured differently here", "set shared-networks"},
+	{"dhcp-generate-names dhcp-ignore-names", importer.Omitted,
+		"host names are never generated, and are not ignored by tag", ""},
+	{"dhcp-broadcast", importer.Omitted, "replies are broadcast only if the client requests it",
+		"set always-broadcast: on if necessary"},
+	{"dhcp-reply-delay", importer.Omitted, "replies are not delayed", ""},
+	{"dhcp-alternate-port", importer.Omitted, "only the standard DHCP ports are used", ""},
+	{"bootp-dynamic", importer.Omitted, "dynamic BOOTP cannot be enabled by tag",
+		"see bootp in the configuration reference"},
 	{
 		"pxe-service pxe-prompt dhcp-option-pxe dhcp-pxe-vendor", importer.Omitted,
-		"menus of PXE are not made here",
-		"let iPXE show one: docs/operations/netboot.md",
+		"PXE menus are not supported",
+		"use iPXE to show a menu: see docs/operations/netboot.md",
 	},
-	{"enable-ra ra-param quiet-ra dhcp-duid quiet-dhcp6 no-dhcpv6-interface", importer.Omitted, forIPv6, ""},
+	{"enable-ra ra-param quiet-ra dhcp-duid quiet-dhcp6 no-dhcpv6-interface", importer.Omitted, forIPv6, doIPv6},
 	{
 		"enable-tftp quiet-tftp tftp-lowercase tftp-max tftp-mtu tftp-no-blocksize tftp-no-fail tftp-port-range " +
 			"tftp-root tftp-secure tftp-single-port tftp-unique-root",
-		importer.Omitted, "is for TFTP, which dnsmasq can go on serving without its dhcp-range", "",
+		importer.Omitted,
+		"this is a TFTP setting; dnsmasq can keep serving TFTP after you remove its dhcp-range lines", "",
 	},
 	{
 		"dhcp-client-update dhcp-fqdn dhcp-ttl add-cpe-id add-mac add-subnet addn-hosts address alias " +
@@ -75,11 +83,12 @@ var reasons = []reason{
 			"no-round-robin port-limit proxy-dnssec ptr-record query-port rebind-domain-ok rebind-localhost-ok " +
 			"resolv-file rev-server selfmx server srv-host stop-dns-rebind strict-order strip-mac strip-subnet " +
 			"synth-domain trust-anchor txt-record umbrella use-stale-cache",
-		importer.Omitted, "is for the DNS, which dnsmasq can go on serving without its dhcp-range", "",
+		importer.Omitted,
+		"this is a DNS setting; dnsmasq can keep serving DNS after you remove its dhcp-range lines", "",
 	},
 }
 
-// reasonOf returns what becomes of a setting.
+// reasonOf returns the report entry for a setting.
 func reasonOf(key string) reason {
 	for _, r := range reasons {
 		if key != "" && strings.Contains(" "+r.settings+" ", " "+key+" ") {
@@ -87,11 +96,11 @@ func reasonOf(key string) reason {
 		}
 	}
 	return reason{
-		verdict: importer.Omitted, why: unknown, todo: "look it up in dnsmasq(8); nothing was made of it",
+		verdict: importer.Omitted, why: unknown, todo: "look it up in dnsmasq(8), and check whether you need it",
 	}
 }
 
-// isOption says whether dnsmasq has a setting of that name.
+// isOption reports whether dnsmasq has a setting with this name.
 func isOption(key string) bool {
 	return strings.HasPrefix(key, "dhcp-") || reasonOf(key).why != unknown
 }

@@ -10,10 +10,10 @@ import (
 	"port67/ops/importer"
 )
 
-// condition is a list of tags that a client must have, or with ! before them must not have.
+// condition is a list of tags that a client must have. A tag with the prefix ! must be absent.
 type condition []string
 
-// prefixed returns what stands behind tag:, set: or the old net:.
+// prefixed returns the tag after tag:, set: or the older net:.
 func prefixed(word string) (tag string, ok bool) {
 	for _, p := range []string{"tag:", "set:", "net:"} {
 		if rest, found := strings.CutPrefix(word, p); found {
@@ -23,7 +23,7 @@ func prefixed(word string) (tag string, ok bool) {
 	return "", false
 }
 
-// conditionOf takes the tags off the front of a list of words.
+// conditionOf splits the leading tags from a list of words.
 func conditionOf(list []string) (condition, []string) {
 	var out condition
 	for len(list) > 0 {
@@ -38,13 +38,14 @@ func conditionOf(list []string) (condition, []string) {
 	return out, list
 }
 
-// ofRanges says whether a condition depends on the range that a client gets an address of.
+// ofRanges reports whether a condition depends on the range from which a client gets its address.
 func (t *translator) ofRanges(c condition) bool {
 	return slices.ContainsFunc(c, func(tag string) bool { return t.rangeTags[strings.TrimPrefix(tag, "!")] })
 }
 
-// guard returns who meets a condition in the place of a range with those tags: all, if there is no name, the
-// clients of a class, or those that are in none if not- stands before it. never is true if nobody can.
+// guard returns the class of the clients that meet a condition in a range with the given tags. An empty name
+// means all clients, and the prefix not- means the clients outside the class. never is true if no client can
+// meet the condition.
 func (t *translator) guard(at importer.Place, c condition, tags []string) (name string, never bool) {
 	var tests, names []string
 	for _, tag := range c {
@@ -78,7 +79,7 @@ func (t *translator) guard(at importer.Place, c condition, tags []string) (name 
 	return t.addClass(at, name, strings.Join(tests, " and ")), false
 }
 
-// classOf returns the class of the clients with a tag, which it makes if need be; none if no line sets it.
+// classOf returns the class for a tag, and creates it if necessary. It returns "" if no line sets the tag.
 func (t *translator) classOf(at importer.Place, tag string) string {
 	if class, known := t.classes[tag]; known {
 		return class
@@ -89,7 +90,7 @@ func (t *translator) classOf(at importer.Place, tag string) string {
 	if tag == "bootp" {
 		return "BOOTP"
 	}
-	t.classes[tag] = "" // It may be asked for while its own test is made.
+	t.classes[tag] = "" // Stops the recursion if the tag's own test refers to the tag.
 	var tests []string
 	for _, s := range t.setters {
 		if s.tag != tag {
@@ -120,11 +121,11 @@ func (t *translator) classOf(at importer.Place, tag string) string {
 	return t.classes[tag]
 }
 
-// interfaceName is how interfaces are called: each is a tag, too.
+// interfaceName matches common interface names, because dnsmasq also sets the interface name as a tag.
 var interfaceName = regexp.MustCompile(`^(eth|en[opsx]|br|wl|lan|bond|team|vlan|vmbr|virbr|tap|veth)` +
 	`[a-z0-9.-]*\d[a-z0-9.-]*$`)
 
-// addClass adds a class. Without a test it has those clients that hosts name.
+// addClass adds a class. A class without a test contains only the clients that hosts assign to it.
 func (t *translator) addClass(at importer.Place, name, test string) string {
 	name = strings.NewReplacer("'", "", "!", "not-").Replace(name)
 	for base, i := name, 2; t.named[name]; i++ {
@@ -140,7 +141,7 @@ func (t *translator) addClass(at importer.Place, name, test string) string {
 	return name
 }
 
-// setter is a line that gives clients a tag: those who pass a test, or who have others.
+// setter is a line that sets a tag for clients that match a test or that have other tags.
 type setter struct {
 	importer.Place
 	tag  string
@@ -148,13 +149,13 @@ type setter struct {
 	when condition
 }
 
-// contains returns the test whether octets stand anywhere in what a client sends.
+// contains returns a test for whether a value that the client sends contains text.
 func contains(of, text string) string {
 	text = strings.ReplaceAll(regexp.QuoteMeta(text), "'", `\x27`)
 	return fmt.Sprintf(`match('(.|\n)*%s(.|\n)*', %s)`, text, of)
 }
 
-// byClient reads the lines that look at one option: dhcp-vendorclass and its like.
+// byClient reads dhcp-vendorclass and the similar lines that match one option.
 func (t *translator) byClient(l *line) {
 	list := words(l.value)
 	tag, _ := strings.CutPrefix(list[0], "set:")
@@ -167,10 +168,12 @@ func (t *translator) byClient(l *line) {
 	sub := map[string]int{"dhcp-circuitid": 1, "dhcp-remoteid": 2, "dhcp-subscrid": 6}[l.key]
 	switch {
 	case len(list) < 2 || value == "":
-		t.Say(l.Place, importer.Omitted, "neither a tag nor a value", "correct it; dnsmasq would refuse it, too")
+		t.Say(l.Place, importer.Omitted, "the line needs a tag and a value",
+			"correct the line; dnsmasq would also reject it")
 		return
 	case len(list) > 2:
-		t.Say(l.Place, importer.Omitted, "is for DHCPv6", "")
+		t.Say(l.Place, importer.Omitted, "this form applies only to DHCPv6, which is not converted from dnsmasq",
+			"")
 		return
 	case l.key == "dhcp-vendorclass":
 		s.test = contains("option[60].hex", value)
@@ -183,7 +186,7 @@ func (t *translator) byClient(l *line) {
 	t.Say(l.Place, importer.Imported, "", "")
 }
 
-// colonHex reads octets as in 01:02:a.
+// colonHex parses octets in the form 01:02:a.
 func colonHex(s string) ([]byte, bool) {
 	if !strings.Contains(s, ":") {
 		return nil, false
@@ -202,8 +205,8 @@ func colonHex(s string) ([]byte, bool) {
 	return out, true
 }
 
-// masked returns the test whether octets are those of a pattern in which * stands for any; none for a pattern
-// that is none.
+// masked returns a test that matches octets against a pattern in which * matches any octet. It returns "" if
+// the pattern is invalid.
 func masked(of, pattern string) string {
 	var tests []string
 	for i, part := range strings.Split(pattern, ":") {
@@ -227,7 +230,7 @@ func (t *translator) byMACLine(l *line) {
 		test = macTest(bare(list[1]))
 	}
 	if test == "" {
-		t.Say(l.Place, importer.Omitted, "no pattern of an Ethernet address", "correct it")
+		t.Say(l.Place, importer.Omitted, "this is not a pattern for an Ethernet address", "correct the value")
 		return
 	}
 	tag := bare(strings.TrimPrefix(list[0], "set:"))
@@ -235,7 +238,7 @@ func (t *translator) byMACLine(l *line) {
 	t.Say(l.Place, importer.Imported, "", "")
 }
 
-// macTest returns the test for a hardware address with stars; none for another kind of address.
+// macTest returns the test for a hardware address with wildcards, or "" if it is not an Ethernet address.
 func macTest(pattern string) string {
 	pattern = strings.TrimPrefix(pattern, "01-")
 	if strings.Count(pattern, ":") != 5 {
@@ -251,7 +254,7 @@ func macTest(pattern string) string {
 func (t *translator) byOption(l *line) {
 	o, err := t.optionOf(l, true)
 	if err != nil || len(o.when) != 1 || o.vendor != "" || o.inside != 0 {
-		why := "no test of one option that can be expressed here"
+		why := "only a test of one top-level option that sets one tag can be converted"
 		if err != nil {
 			why = err.Error()
 		}
@@ -267,7 +270,7 @@ func (t *translator) byOption(l *line) {
 		s.test = masked(of, o.pattern)
 	case o.isText:
 		s.test = contains(of, string(o.octets))
-	default: // One of several values of that length.
+	default: // Match any of the first four values of this length.
 		var tests []string
 		for i := range 4 {
 			n := len(o.octets)
@@ -279,11 +282,11 @@ func (t *translator) byOption(l *line) {
 	t.Say(l.Place, importer.Imported, "", "")
 }
 
-// byName reads dhcp-name-match: by the name that a client gives itself.
+// byName reads dhcp-name-match, which matches the host name that a client sends.
 func (t *translator) byName(l *line) {
 	list := words(l.value)
 	if len(list) != 2 {
-		t.Say(l.Place, importer.Omitted, "neither a tag nor a name", "correct it")
+		t.Say(l.Place, importer.Omitted, "the line needs a tag and a name", "correct the line")
 		return
 	}
 	name, more := strings.CutSuffix(strings.ToLower(bare(list[1])), "*")
@@ -296,7 +299,7 @@ func (t *translator) byName(l *line) {
 	t.Say(l.Place, importer.Imported, "", "")
 }
 
-// byTags reads tag-if: who has some tags gets others.
+// byTags reads tag-if, which sets tags for clients that have other tags.
 func (t *translator) byTags(l *line) {
 	var when condition
 	var set []string
@@ -309,7 +312,8 @@ func (t *translator) byTags(l *line) {
 	}
 	pattern := slices.ContainsFunc(when, func(s string) bool { return strings.HasSuffix(s, "*") })
 	if t.ofRanges(when) || len(set) == 0 || pattern {
-		t.Say(l.Place, importer.Omitted, "depends on tags of ranges or on a pattern of tags",
+		t.Say(l.Place, importer.Omitted,
+			"the line depends on the tag of a range or on a tag pattern, or sets no tag",
 			"write a class by hand")
 		return
 	}

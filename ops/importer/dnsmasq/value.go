@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// form is how dnsmasq reads the value of an option.
+// form is the format in which dnsmasq parses the value of an option.
 type form uint8
 
-// The forms. With anyForm it goes by how the value looks.
+// The forms. With anyForm, the format is inferred from the value.
 const (
 	anyForm form = iota
 	addressForm
@@ -21,14 +21,14 @@ const (
 	timeForm
 )
 
-// named is an option that dnsmasq knows: its code, its form, and how many octets a number has.
+// named is an option that dnsmasq knows: its code, its form, and the size of a numeric value in octets.
 type named struct {
 	code uint8
 	form form
 	size int
 }
 
-// optionNames are the words behind option:.
+// optionNames holds the names that can follow option:.
 var optionNames = map[string]named{
 	"netmask": {1, addressForm, 0}, "time-offset": {2, anyForm, 4}, "router": {3, addressForm, 0},
 	"dns-server": {6, addressForm, 0}, "log-server": {7, addressForm, 0}, "lpr-server": {9, addressForm, 0},
@@ -64,22 +64,22 @@ var optionNames = map[string]named{
 	"tftp-server-address": {150, addressForm, 0},
 }
 
-// opt is a dhcp-option, or the option that a dhcp-match looks at.
+// opt is a dhcp-option, or the option that a dhcp-match tests.
 type opt struct {
 	line
 	when    condition
-	vendor  string // for clients with these words in their vendor class, inside of option 43
-	inside  int    // the option that contains it; 125 with the number of an enterprise
+	vendor  string // the option goes into option 43, for clients whose vendor class contains this text
+	inside  int    // the encapsulating option; 125 if maker holds an enterprise number
 	maker   uint32
 	code    uint8
 	octets  []byte
-	pattern string // octets with stars, of a match
+	pattern string // octets with wildcards, for dhcp-match
 	isText  bool
-	own     []int // where in octets stands 0.0.0.0: the address of the server
+	own     []int // the offsets of 0.0.0.0 in octets, which means the server's address
 	force   bool
-	boot    []string // the words of a dhcp-boot
-	used    bool     // some client gets it
-	joined  bool     // it stands in the value of another line
+	boot    []string // the fields of a dhcp-boot
+	used    bool     // at least one client gets the option
+	joined  bool     // the option is included in the value of another line
 }
 
 // optionOf reads an option with its tags and its value.
@@ -99,26 +99,26 @@ func (t *translator) optionOf(l *line, match bool) (opt, error) {
 		case strings.HasPrefix(w, "option:"):
 			return o, fmt.Errorf("dnsmasq has no option %s", w)
 		case strings.HasPrefix(w, "option6:"):
-			return o, errors.New("is for DHCPv6")
+			return o, errors.New("this is a DHCPv6 option")
 		case strings.HasPrefix(w, "vendor:"):
 			o.vendor = bare(w[7:])
 			continue
 		case strings.HasPrefix(w, "encap:"):
 			o.inside, err = strconv.Atoi(w[6:])
 			if err != nil || o.inside < 1 || o.inside > 254 {
-				return o, fmt.Errorf("%s is no option", w)
+				return o, fmt.Errorf("%s is not a valid option code", w)
 			}
 			continue
 		case strings.HasPrefix(w, "vi-encap:"):
 			maker, err := strconv.ParseUint(w[9:], 10, 32)
 			if o.inside, o.maker = 125, uint32(maker); err != nil || match {
-				return o, fmt.Errorf("%s cannot be expressed here", w)
+				return o, fmt.Errorf("%s cannot be converted", w)
 			}
 			continue
 		default:
 			tag, ok := prefixed(w)
 			if !ok {
-				tag = bare(w) // As it was written long ago.
+				tag = bare(w) // The old syntax without tag:.
 			}
 			if tag != "" {
 				o.when = append(o.when, tag)
@@ -128,12 +128,12 @@ func (t *translator) optionOf(l *line, match bool) (opt, error) {
 		o.code = known.code
 		return o, o.read(strings.Join(list[i+1:], ","), known, match)
 	}
-	return o, errors.New("names no option")
+	return o, errors.New("the line names no option")
 }
 
-// byCode returns how dnsmasq reads an option that is named by its code.
+// byCode returns dnsmasq's definition of the option with the given code.
 func byCode(code uint8) named {
-	for _, n := range optionNames { //tidy:sorted a code is there once
+	for _, n := range optionNames { //tidy:sorted each code occurs once
 		if n.code == code {
 			return n
 		}
@@ -149,7 +149,7 @@ var (
 	isTime      = regexp.MustCompile(`^([0-9]+)([wdhmsWDHMS]?)$`)
 )
 
-// read reads a value as dnsmasq does: by the form of the option, else by how the value looks.
+// read parses a value as dnsmasq does: by the form of the option, or else by the look of the value.
 func (o *opt) read(value string, as named, match bool) error {
 	value = strings.TrimSpace(value)
 	switch {
@@ -172,7 +172,7 @@ func (o *opt) read(value string, as named, match bool) error {
 		for _, name := range words(value) {
 			for _, label := range strings.Split(strings.Trim(bare(name), "."), ".") {
 				if len(label) == 0 || len(label) > 63 {
-					return fmt.Errorf("%.60q is no domain", bare(name))
+					return fmt.Errorf("%.60q is not a domain name", bare(name))
 				}
 				o.octets = append(append(o.octets, byte(len(label))), label...)
 			}
@@ -182,12 +182,12 @@ func (o *opt) read(value string, as named, match bool) error {
 		o.octets, o.isText = []byte(bare(value)), true
 	}
 	if len(o.octets) > 255 {
-		return errors.New("is longer than an option can be")
+		return errors.New("the value is longer than 255 octets")
 	}
 	return nil
 }
 
-// number reads a number in as many octets as the option has, or as a letter behind it says, or as it needs.
+// number parses a number. Its size is set by a suffix letter, or else by the option, or else by the value.
 func (o *opt) number(value string, size int) {
 	parts := isNumber.FindStringSubmatch(value)
 	n, _ := strconv.ParseInt(parts[1], 10, 64)
@@ -207,8 +207,8 @@ func (o *opt) number(value string, size int) {
 	o.octets = binary.BigEndian.AppendUint64(nil, uint64(n))[8-size:]
 }
 
-// addresses reads addresses, or destinations as in 10.67.0.0/16, of which only the octets count that the mask
-// covers.
+// addresses parses addresses, or destinations such as 10.67.0.0/16. For a destination, only the octets that
+// the mask covers are encoded.
 func (o *opt) addresses(value string) error {
 	if o.code == 120 && o.inside == 0 && o.vendor == "" {
 		o.octets = []byte{1}
@@ -217,13 +217,13 @@ func (o *opt) addresses(value string) error {
 		text, bits, isNet := strings.Cut(bare(w), "/")
 		a, err := netip.ParseAddr(text)
 		if err != nil || !a.Is4() {
-			return fmt.Errorf("%.40q is no IPv4 address", w)
+			return fmt.Errorf("%.40q is not an IPv4 address", w)
 		}
 		octets := a.AsSlice()
 		if isNet {
 			n, err := strconv.Atoi(bits)
 			if err != nil || n < 0 || n > 32 {
-				return fmt.Errorf("%.40q is no network", w)
+				return fmt.Errorf("%.40q is not a network prefix", w)
 			}
 			o.octets, octets = append(o.octets, byte(n)), octets[:(n+7)/8]
 		} else if a.IsUnspecified() {
@@ -234,7 +234,7 @@ func (o *opt) addresses(value string) error {
 	return nil
 }
 
-// spanOf reads a lease time: a number with a unit, or infinite.
+// spanOf parses a lease time: a number with a unit, or infinite.
 func spanOf(s string) (uint32, bool) {
 	if s == "infinite" {
 		return 1<<32 - 1, true
