@@ -9,24 +9,24 @@ import (
 	"unicode"
 )
 
-// dateOrder is which of two numbers of a date is the day.
+// dateOrder is the order of day and month in a date.
 type dateOrder uint8
 
 // The orders.
 const (
-	anyOrder dateOrder = iota // the date does not tell
+	anyOrder dateOrder = iota // the date is ambiguous
 	dayFirst
 	monthFirst
 )
 
-// moment is a date and a time as a spreadsheet or PowerShell writes them for the people of a country.
+// moment is a date and time in the localized format of a spreadsheet or PowerShell.
 type moment struct {
 	text       string
 	year       int
-	day, month int       // in the order of order; as written if that is anyOrder
-	order      dateOrder // of the text: what it tells by itself
+	day, month int       // as written if order is anyOrder
+	order      dateOrder // the order that the text itself shows
 	clock      time.Duration
-	zone       *time.Location // nil if the text names none
+	zone       *time.Location // nil if the text has no time zone
 }
 
 var (
@@ -34,19 +34,19 @@ var (
 	numbers     = regexp.MustCompile(`\d+`)
 )
 
-// halves are the words for the two halves of a day, without blanks and dots. True is for the second.
+// halves holds the words for AM and PM, without spaces and dots. The value is true for PM.
 var halves = map[string]bool{
 	"am": false, "pm": true, "上午": false, "下午": true, "午前": false, "午後": true, "오전": false, "오후": true,
 	"πμ": false, "μμ": true,
 }
 
-// momentOf reads a date with its time.
+// momentOf parses a date and time.
 func momentOf(text string) (moment, error) {
 	m := moment{text: text}
-	wrong := fmt.Errorf("%.60q is no date with a time", text)
+	wrong := fmt.Errorf("%.60q is not a date and time", text)
 	rest := strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.Cf) {
-			return -1 // Marks for the direction of writing.
+			return -1 // Drop text direction marks.
 		}
 		return r
 	}, strings.TrimSpace(text))
@@ -106,7 +106,7 @@ func momentOf(text string) (moment, error) {
 	return m, nil
 }
 
-// orderOf tells by the numbers, or by the mark between them: where dots part them the day comes first.
+// orderOf infers the order from the numbers or from the separator: with dots, the day comes first.
 func orderOf(first, second int, mark string) dateOrder {
 	switch {
 	case first > 12, first == second, strings.TrimSpace(mark) == ".":
@@ -117,8 +117,8 @@ func orderOf(first, second int, mark string) dateOrder {
 	return anyOrder
 }
 
-// unix returns the moment in seconds since 1970, and whether that is certain: one without a time zone is
-// taken as late as it can be on Earth, so that no lease ends too early.
+// unix returns the moment in seconds since 1970, and whether the value is exact. Without a time zone, it
+// assumes the latest zone on Earth, so that no lease ends too early.
 func (m *moment) unix(order dateOrder) (at int64, certain bool, err error) {
 	day, month := m.day, m.month
 	if m.order == anyOrder && order == monthFirst {
@@ -130,7 +130,7 @@ func (m *moment) unix(order dateOrder) (at int64, certain bool, err error) {
 	}
 	t := time.Date(m.year, time.Month(month), day, 0, 0, 0, 0, zone)
 	if t.Day() != day || int(t.Month()) != month {
-		return 0, false, fmt.Errorf("%.60q is no date", m.text)
+		return 0, false, fmt.Errorf("%.60q is not a valid date", m.text)
 	}
 	return t.Add(m.clock).Unix(), m.zone != nil, nil
 }

@@ -1,9 +1,9 @@
-// Package microsoft reads what PowerShell writes of a DHCP server of Windows: scopes, exclusions,
-// reservations, options and filters for DHCPv4 from Export-DhcpServer, and leases.
+// Package microsoft reads the PowerShell exports of a Windows DHCP server: DHCPv4 scopes, exclusions,
+// reservations, options and filters from Export-DhcpServer, and leases.
 //
-// parse.go makes a tree whose elements know their places, import.go says in Kea's words what they mean, from
-// which package kea makes our configuration. lease.go reads the leases from a file of their own, for the
-// export does not say in which time zone they end.
+// parse.go builds a tree whose elements have source positions. import.go converts it to Kea's format, from
+// which package kea builds our configuration. lease.go reads the leases from a separate file, because the
+// export does not give the time zone of their end times.
 //
 // This package is a codec.
 package microsoft

@@ -14,9 +14,9 @@ import (
 	"port67/storage/option"
 )
 
-// Import reads what Export-DhcpServer wrote, and returns our configuration. It does not fail on what it does
-// not know: the report has a line for that. The error, a *kea.SyntaxError, is for input that is no such file.
-// checks are those of kea.Import.
+// Import reads the output of Export-DhcpServer and returns our configuration. Unknown elements are not an
+// error; the report lists them. It returns a *kea.SyntaxError if the input is not such an export. checks are
+// as in kea.Import.
 func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error) {
 	server, err := parse(name, src)
 	if err != nil {
@@ -57,19 +57,19 @@ func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error)
 	return in, nil
 }
 
-// translator says an export in Kea's words.
+// translator converts an export to Kea's format.
 type translator struct {
 	importer.Report
 
-	root     *element // IPv4
+	root     *element // the IPv4 element
 	out      *importer.Value
-	types    map[definitionKey]string // of options, in lower case
-	classes  map[string]string        // the data of a class, by its type and name
-	byTest   map[string]string        // the classes that were made, by their tests
-	named    map[string]bool          // and by their names
+	types    map[definitionKey]string // the type of each option, in lower case
+	classes  map[string]string        // the data of each class, by type and name
+	byTest   map[string]string        // the generated classes, by test
+	named    map[string]bool          // the names of the generated classes
 	networks map[string]*importer.Value
 	standard *option.Definitions
-	scopes   map[netip.Prefix]config.About // what people call them
+	scopes   map[netip.Prefix]config.About // the name and description of each scope
 	reserved map[netip.Addr]config.About
 }
 
@@ -79,7 +79,7 @@ func (t *translator) lifetime(obj *importer.Value, at importer.Place, seconds ui
 	}
 }
 
-// filters translates the lists of devices that are served, and not served.
+// filters translates the allow and deny lists.
 func (t *translator) filters(e *element) {
 	lists := map[string][]string{}
 	for _, f := range e.items {
@@ -89,7 +89,8 @@ func (t *translator) filters(e *element) {
 		mac, _, part := strings.Cut(f.get("MacAddress").text, "*")
 		octets, ok := octetsOf(mac)
 		if !ok {
-			t.Say(f.Place, importer.Omitted, "no hardware address with a star at its end at most", "correct it")
+			t.Say(f.Place, importer.Omitted, "this is not a hardware address, or the start of one followed by *",
+				"correct the value")
 			continue
 		}
 		test := fmt.Sprintf("pkt4.mac == 0x%x", octets)
@@ -121,11 +122,12 @@ func (t *translator) scope(e *element) {
 	a, err := netip.ParseAddr(id.text)
 	mask, wrong := netip.ParseAddr(e.get("SubnetMask").text)
 	if err != nil || wrong != nil || !a.Is4() || !mask.Is4() {
-		t.Lose(importer.Subnet, e.Place, "no ScopeId with a SubnetMask", "correct it")
+		t.Lose(importer.Subnet, e.Place, "ScopeId or SubnetMask is missing or invalid", "correct the value")
 		return
 	}
 	if strings.EqualFold(e.get("State").text, "InActive") {
-		t.Lose(importer.Subnet, e.Place, "is switched off", "activate it and export again, if it is to be served")
+		t.Lose(importer.Subnet, e.Place, "the scope is inactive",
+			"to serve it, activate the scope and export again")
 		t.Had(importer.Range, e.get("StartRange").Place, false)
 		for _, r := range e.all("Reservations", "Reservation") {
 			t.Had(importer.Reservation, r.Place, false)
@@ -146,7 +148,7 @@ func (t *translator) scope(e *element) {
 		d.Element = e.Element + ": LeaseDuration"
 		seconds, ok := duration(d.text)
 		if !ok {
-			t.Say(d.Place, importer.Omitted, d.text+" is no time as in 8.00:00:00", "correct it")
+			t.Say(d.Place, importer.Omitted, d.text+" is not a duration such as 8.00:00:00", "correct the value")
 		} else {
 			t.lifetime(v, d.Place, seconds)
 		}
@@ -162,7 +164,7 @@ func (t *translator) scope(e *element) {
 	if leases := e.all("Leases", "Lease"); len(leases) > 0 {
 		at := e.get("Leases").Place
 		at.Element = e.Element + ": leases"
-		t.Say(at, importer.Changed, "stand in the file, too", "--leases takes them in")
+		t.Say(at, importer.Changed, "the file also contains leases", "import them with --leases")
 	}
 	t.rest(e, scopeParts)
 	t.inNetwork(e.get("SuperScopeName")).Add("subnet4", v)
@@ -171,13 +173,13 @@ func (t *translator) scope(e *element) {
 // aboutOf returns the name and the description of a scope or a reservation.
 func aboutOf(e *element) config.About {
 	line := strings.Join(strings.Fields(e.get("Name").text), " ")
-	if len(line) > 255 { // Windows counts characters, the configuration octets.
+	if len(line) > 255 { // Windows limits characters, but our configuration limits bytes.
 		return config.About{Note: line + "\n" + e.get("Description").text}
 	}
 	return config.About{Name: line, Note: strings.TrimSpace(e.get("Description").text)}
 }
 
-// inNetwork returns where a scope belongs: into its superscope if it has one.
+// inNetwork returns the parent object of a scope: its superscope if it has one, otherwise the top level.
 func (t *translator) inNetwork(name *element) *importer.Value {
 	if name.text == "" {
 		return t.out
@@ -192,7 +194,7 @@ func (t *translator) inNetwork(name *element) *importer.Value {
 	return to
 }
 
-// duration reads DAYS.HH:MM:SS in seconds. Without end is a time that nobody lives to see.
+// duration parses DAYS.HH:MM:SS and returns seconds. More than 40,000 days means infinite.
 func duration(text string) (uint64, bool) {
 	days, clock, found := strings.Cut(text, ".")
 	if !found || strings.Contains(days, ":") {
@@ -208,8 +210,8 @@ func duration(text string) (uint64, bool) {
 	return out, err == nil && n == 3 && out > 0
 }
 
-// pools makes pools of the range of a scope, without what is nobody's, and of those that policies have for
-// themselves. Who has such a range gets no address outside of it.
+// pools creates pools for the range of a scope and for the ranges of its policies, without the excluded
+// addresses. Clients of a policy with a range get no address outside that range.
 func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.Span, own []reserved) {
 	first := e.get("StartRange")
 	if first.text == "" {
@@ -217,7 +219,7 @@ func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.S
 	}
 	whole, err := config.ParseAddrRange(first.text + "-" + e.get("EndRange").text)
 	if err != nil {
-		t.Lose(importer.Range, first.Place, "no range of addresses", "correct it")
+		t.Lose(importer.Range, first.Place, "this is not a range of addresses", "correct the value")
 		return
 	}
 	taken := slices.Clone(nobodys)
@@ -240,7 +242,7 @@ func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.S
 	}
 }
 
-// addPool adds a pool for the clients of some classes; for all if there are none.
+// addPool adds a pool for the clients of the given classes, or for all clients if the list is empty.
 func addPool(obj *importer.Value, at importer.Place, r importer.Span, classes []string) {
 	pool := &importer.Value{Place: at, Form: importer.Object}
 	pool.Set("pool", importer.NewText(at, r.First.String()+" - "+r.Last.String()))
@@ -250,14 +252,14 @@ func addPool(obj *importer.Value, at importer.Place, r importer.Span, classes []
 	obj.Add("pools", pool)
 }
 
-// exclusions returns the ranges that a scope does not give away.
+// exclusions returns the exclusion ranges of a scope.
 func (t *translator) exclusions(e *element) []importer.Span {
 	var out []importer.Span
 	for _, x := range e.all("ExclusionRanges", "IPRange") {
 		r, err := config.ParseAddrRange(x.get("StartRange").text + "-" + x.get("EndRange").text)
 		if err != nil {
 			x.Element = e.Element + ": exclusion"
-			t.Say(x.Place, importer.Omitted, "no range of addresses", "correct it")
+			t.Say(x.Place, importer.Omitted, "this is not a range of addresses", "correct the value")
 			continue
 		}
 		out = append(out, importer.Span(r))
@@ -265,8 +267,8 @@ func (t *translator) exclusions(e *element) []importer.Span {
 	return out
 }
 
-// reservation translates a reservation. Windows knows clients by identifiers, which mostly are Ethernet
-// addresses. The address of one whose client cannot be known is returned: it stays nobody's.
+// reservation translates a reservation. Windows identifies clients by identifiers, which are usually Ethernet
+// addresses. If the client cannot be identified, reservation returns the address so that no client gets it.
 func (t *translator) reservation(e *element, in *importer.Value) (nobodys []importer.Span) {
 	a := e.get("IPAddress").text
 	e.Element = "reservation " + a
@@ -275,9 +277,10 @@ func (t *translator) reservation(e *element, in *importer.Value) (nobodys []impo
 	shown, ok := octetsOf(e.get("ClientId").text)
 	id, known := importer.WindowsIdentifier(shown)
 	if !known {
-		why, todo := unknownType, "reserve the address by client-id or hardware; until then nobody gets it"
+		why, todo := unknownType, "reserve the address by client-id or hardware; until then no client gets it"
 		if !ok {
-			why, todo = "no ClientId as in 02-67-00-00-00-01", "correct it; until then nobody gets the address"
+			why, todo = "ClientId is missing or not in the form 02-67-00-00-00-01",
+				"correct the value; until then no client gets the address"
 		}
 		t.Lose(importer.Reservation, e.Place, why, todo)
 		if r, err := config.ParseAddrRange(a); err == nil {
@@ -293,11 +296,11 @@ func (t *translator) reservation(e *element, in *importer.Value) (nobodys []impo
 	name, about := e.get("Name").text, aboutOf(e)
 	if at, err := netip.ParseAddr(a); err == nil {
 		if config.WhyNoHostname(name) == "" {
-			about.Name = "" // It is the host name.
+			about.Name = "" // The name becomes the host name.
 		}
 		t.reserved[at] = about
 	}
-	if strings.ContainsAny(name, " \t") { // It is for people, and would be refused as a host name.
+	if strings.ContainsAny(name, " \t") { // The name is descriptive and not a valid host name.
 		t.Note("address: "+a, name, e.get("Description").text)
 		name = ""
 	}

@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "rewrite the expectations in the archive
 
 const archive = "testdata/export.txtar"
 
-// TestImport plays the archives of testdata: an export, what it becomes, and what the report says.
+// TestImport runs the archives in testdata: an export, and the expected configuration and report.
 func TestImport(t *testing.T) {
 	archives, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(archives) < 2 {
@@ -60,9 +60,9 @@ func play(t *testing.T, archive string) {
 
 func TestImport_NoExport(t *testing.T) {
 	for src, want := range map[string]string{
-		"": "f:1:1: no DHCPServer with IPv4 in it: export one with Export-DhcpServer -File dhcp.xml",
-		"<DHCPServer>\n</x>": "f:2:5: XML syntax error on line 2: element <DHCPServer> closed by </x>: is this what " +
-			"Export-DhcpServer wrote?",
+		"": "f:1:1: the file contains no DHCPServer with IPv4: create an export with Export-DhcpServer -File dhcp.xml",
+		"<DHCPServer>\n</x>": "f:2:5: XML syntax error on line 2: element <DHCPServer> closed by </x>: was the file written by " +
+			"Export-DhcpServer?",
 	} {
 		if _, err := microsoft.Import("f", []byte(src)); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", src, err, want)

@@ -16,35 +16,35 @@ import (
 	"port67/storage/text"
 )
 
-// The columns of a file of leases, in lower case. Most are properties of DhcpServerv4Lease, as
-// Get-DhcpServerv4Lease | Export-Csv writes them; the last two are those of the command in
-// docs/operations/migrate-windows.md, which knows more.
+// The columns of a lease file, in lower case. Most are properties of DhcpServerv4Lease, as written by
+// Get-DhcpServerv4Lease | Export-Csv. The last two come from the command in
+// docs/operations/migrate-windows.md, which exports more information.
 const (
 	columnAddress  = "ipaddress"
 	columnClient   = "clientid"
 	columnHostname = "hostname"
 	columnState    = "addressstate"
-	columnLocal    = "leaseexpirytime" // in the time of the server, as people write it there
-	columnEnd      = "ends"            // in UTC, empty if Windows names none
+	columnLocal    = "leaseexpirytime" // in the server's time zone and date format
+	columnEnd      = "ends"            // in UTC; empty if Windows has no end time
 	columnSeconds  = "leaseseconds"    // the lease time of the scope
 )
 
-// usualSeconds is the lease time of Windows where nothing else is said.
+// usualSeconds is the default lease time of Windows.
 const usualSeconds = 8 * 86400
 
-// byCommand is what to do about a file that does not say enough.
-const byCommand = "have the leases written by the command of docs/operations/migrate-windows.md"
+// byCommand is the remedy for a file that lacks information.
+const byCommand = "export the leases with the command in docs/operations/migrate-windows.md"
 
-// row is one lease as the file has it.
+// row is one lease as it appears in the file.
 type row struct {
 	line   int
 	fields map[string]string
 }
 
-// ReadLeases adds the leases of a DHCP server of Windows to those that were read before: from CSV, or from
-// what Export-DhcpServer -Leases wrote. now is in seconds since 1970: a lease whose end the file does not
-// name, as that of a reservation, may have been renewed until then. The error, a *kea.SyntaxError, is for
-// input that is no such file, or whose dates can be read in two ways.
+// ReadLeases adds the leases of a Windows DHCP server to those read earlier. The input is CSV or the output
+// of Export-DhcpServer -Leases. now is in seconds since 1970. A lease without an end time, such as that of a
+// reservation, is assumed to have been renewed at now. It returns a *kea.SyntaxError if the input is not a
+// lease file or if its dates are ambiguous.
 func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 	decoded := text.Lenient(src)
 	read := csvRows
@@ -81,22 +81,22 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 				guessed = l
 			}
 			if l.Hostname == "" && r.fields[columnHostname] != "" && !l.Declined {
-				remark(l, "imported without its host name, which is too long or no text in UTF-8", "")
+				remark(l, "imported without its host name, which is too long or not valid UTF-8", "")
 			}
 			if len(l.ClientID) > 0 && l.ClientID[0] == 0 {
-				remark(l, unknownType+"; 0 was used", "if its client gets another address: "+
-					"nobody else has this one until the lease ends")
+				remark(l, unknownType+"; type 0 was assumed",
+					"the client may get another address, but no other client gets this address until the lease expires")
 			}
 		}
 	}
-	remark(late, "the file names no time zone: ends were assumed as late as they can be, up to 26 h too late",
+	remark(late, "the file has no time zone, so the latest possible end times were assumed, up to 26 h too late",
 		byCommand)
-	remark(guessed, "the file names no lease time: 8 days were assumed, as is usual with Windows", byCommand)
+	remark(guessed, "the file has no lease times, so the Windows default of 8 days was assumed", byCommand)
 	return nil
 }
 
-// csvRows reads a table with commas, semicolons or tabs between its columns, whose names stand in the first
-// line that has them: PowerShell and spreadsheets may write others before it.
+// csvRows reads a table whose columns are separated by commas, semicolons or tabs. It searches for the header
+// line, because PowerShell and spreadsheets may write other lines before it.
 func csvRows(name, src string) ([]row, error) {
 	lines := strings.Split(src, "\n")
 	for i, line := range lines {
@@ -108,10 +108,11 @@ func csvRows(name, src string) ([]row, error) {
 			break
 		}
 	}
-	return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1, Text: "no column IPAddress: " + byCommand}
+	return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1,
+		Text: "the column IPAddress is missing: " + byCommand}
 }
 
-// separatorOf returns what parts the columns of a line most often.
+// separatorOf returns the separator that occurs most often in a line.
 func separatorOf(line string) rune {
 	best := ','
 	for _, c := range ";\t" {
@@ -155,7 +156,7 @@ func tableRows(name, src string, separator rune) ([]row, error) {
 	}
 }
 
-// complete says which column is missing without which leases cannot be read.
+// complete returns an error if a required column is missing.
 func complete(name string, line int, columns []string) error {
 	has := make(map[string]bool)
 	for _, c := range columns {
@@ -165,18 +166,19 @@ func complete(name string, line int, columns []string) error {
 		{columnAddress, "IPAddress"}, {columnClient, "ClientId"}, {columnState, "AddressState"},
 	} {
 		if !has[c[0]] {
-			return &kea.SyntaxError{File: name, Line: line, Column: 1, Text: "no column " + c[1] + ": " + byCommand}
+			return &kea.SyntaxError{File: name, Line: line, Column: 1,
+				Text: "the column " + c[1] + " is missing: " + byCommand}
 		}
 	}
 	if !has[columnEnd] && !has[columnLocal] {
 		return &kea.SyntaxError{
-			File: name, Line: line, Column: 1, Text: "neither a column Ends nor LeaseExpiryTime: " + byCommand,
+			File: name, Line: line, Column: 1, Text: "the file needs the column Ends or LeaseExpiryTime: " + byCommand,
 		}
 	}
 	return nil
 }
 
-// xmlRows reads the leases that stand in the scopes of an export.
+// xmlRows reads the leases in the scopes of an export.
 func xmlRows(name, src string) ([]row, error) {
 	server, err := parse(name, []byte(src))
 	if err != nil {
@@ -197,13 +199,13 @@ func xmlRows(name, src string) ([]row, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1, Text: "no leases in it: export them with " +
-			"Export-DhcpServer -Leases, or " + byCommand}
+		return nil, &kea.SyntaxError{File: name, Line: 1, Column: 1,
+			Text: "the file contains no leases: use Export-DhcpServer -Leases, or " + byCommand}
 	}
 	return out, nil
 }
 
-// endOf returns when a lease ends as the file writes it; empty if Windows names no end.
+// endOf returns the end time of a lease as written in the file, or "" if there is none.
 func (r *row) endOf() string {
 	if end := r.fields[columnEnd]; end != "" {
 		return end
@@ -211,8 +213,8 @@ func (r *row) endOf() string {
 	return r.fields[columnLocal]
 }
 
-// orderOfAll finds out whether the day or the month comes first in the dates of a file, by those that leave
-// no doubt. Nothing is guessed: a wrong guess would end leases months too early.
+// orderOfAll determines from the unambiguous dates of a file whether the day or the month comes first. It
+// never guesses, because a wrong guess would end leases months too early.
 func orderOfAll(name string, rows []row) (dateOrder, error) {
 	order, doubtful := anyOrder, row{}
 	fail := func(r row, format string) error {
@@ -228,55 +230,55 @@ func orderOfAll(name string, rows []row) (dateOrder, error) {
 			doubtful = r
 		case m.order == anyOrder || m.day == m.month || order == m.order:
 		case order != anyOrder:
-			return 0, fail(r, "in %.40q the day stands elsewhere than in dates above")
+			return 0, fail(r, "%.40q has day and month in a different order than the dates above")
 		default:
 			order = m.order
 		}
 	}
 	if doubtful.line > 0 && order == anyOrder {
-		return 0, fail(doubtful, "%.40q: whether the day or the month comes first, no date of the file tells")
+		return 0, fail(doubtful, "%.40q: no date in the file shows whether the day or the month comes first")
 	}
 	return order, nil
 }
 
-// endlessYear is the year of the end of a lease without end.
+// endlessYear is the first year that means an infinite lease.
 const endlessYear = 9000
 
-// leaseOf reads one lease from its columns. It is not held if nobody has the address yet. certain is false if
-// the time zone of its end is not known.
+// leaseOf reads one lease from its columns. held is false if no client has the address yet. certain is false
+// if the time zone of the end time is unknown.
 func leaseOf(l *kea.Lease, now int64, fields map[string]string, order dateOrder,
 ) (held, certain bool, err error) {
 	if l.Addr, err = netip.ParseAddr(fields[columnAddress]); err != nil || !l.Addr.Is4() {
-		return false, true, fmt.Errorf("%.40q is no IPv4 address", fields[columnAddress])
+		return false, true, fmt.Errorf("%.40q is not an IPv4 address", fields[columnAddress])
 	}
 	switch state := strings.ToLower(fields[columnState]); state {
 	case "active", "activereservation", "expired", "inactive", "doomed":
 		shown, ok := octetsOf(fields[columnClient])
 		if !ok {
-			return false, true, fmt.Errorf("ClientId %.60q: no octets as in 02-67-00-00-00-01", fields[columnClient])
+			return false, true, fmt.Errorf("ClientId %.60q is not in the form 02-67-00-00-00-01", fields[columnClient])
 		}
 		if l.ClientID, ok = importer.WindowsIdentifier(shown); !ok {
-			l.ClientID = append([]byte{0}, shown...) // ReadLeases says so.
+			l.ClientID = append([]byte{0}, shown...) // ReadLeases reports this.
 		}
 		if len(shown) == 6 {
 			l.CHAddr = shown
 		}
 		l.Hostname, _ = importer.Hostname(fields[columnHostname])
-	case "declined": // It has neither client nor host name, but words in their places.
+	case "declined": // The client and host name columns contain only placeholders.
 		l.Declined = true
 	case "offered", "inactivereservation":
 		return false, true, nil
 	default:
-		return false, true, fmt.Errorf("AddressState %.40q is not known", fields[columnState])
+		return false, true, fmt.Errorf("unknown AddressState %.40q", fields[columnState])
 	}
 	certain, err = timesOf(l, now, fields, order)
 	return err == nil, certain, err
 }
 
-// groups is a whole number as spreadsheets show it: parted into thousands, and with nothing behind the point.
+// groups matches an integer as spreadsheets format it: with thousands separators, and only zeros as decimals.
 var groups = regexp.MustCompile(`^(\d{1,3}(?:[.,\x{a0}\x{202f} ']\d{3})+|\d+)(?:[.,]0*)?$`)
 
-// secondsOf reads a whole number, also one that a spreadsheet has been at; 0 is for what is none.
+// secondsOf parses an integer, which a spreadsheet may have reformatted. It returns 0 for invalid input.
 func secondsOf(s string) int64 {
 	if parts := groups.FindStringSubmatch(s); parts != nil {
 		digits := strings.Map(func(r rune) rune {
@@ -307,7 +309,7 @@ func timesOf(l *kea.Lease, now int64, fields map[string]string, order dateOrder)
 	seconds := int64(usualSeconds)
 	if s := fields[columnSeconds]; s != "" {
 		if seconds = secondsOf(s); seconds <= 0 {
-			return true, fmt.Errorf("LeaseSeconds %.40q is no number of seconds", s)
+			return true, fmt.Errorf("LeaseSeconds %.40q is not a number of seconds", s)
 		}
 	}
 	l.Expire, certain = now+min(seconds, math.MaxUint32), true
@@ -320,9 +322,9 @@ func timesOf(l *kea.Lease, now int64, fields map[string]string, order dateOrder)
 			return true, err
 		}
 	}
-	// The scope's lease time may have been shortened since the client was told.
+	// The scope's lease time may have been shortened since the lease was granted.
 	if seconds = max(seconds, l.Expire-now); seconds >= math.MaxUint32 {
-		seconds, l.Expire = math.MaxUint32, now+math.MaxUint32 // It has no end.
+		seconds, l.Expire = math.MaxUint32, now+math.MaxUint32 // The lease is infinite.
 	}
 	l.Lifetime = uint32(seconds)
 	return certain, nil

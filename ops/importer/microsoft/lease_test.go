@@ -56,11 +56,11 @@ func TestReadLeases(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("want (-), got (+):\n%s", diff)
 	}
-	const todo = ": its client may be using the address: exclude it until that is known\n"
-	wantReport := `leases.csv:12:1: lease 192.0.2.10: not imported: ClientId "R2D2": no octets as in 02-67-00-00-00-01` + todo +
-		`leases.csv:13:1: lease 192.0.2.11: not imported: AddressState "Aktiv" is not known` + todo +
-		`leases.csv:14:1: lease 192.0.2.12: not imported: LeaseSeconds "1.5" is no number of seconds` + todo +
-		`leases.csv:15:1: lease 2001:db8::1: not imported: "2001:db8::1" is no IPv4 address` + todo +
+	const todo = ": a client may still be using the address: exclude the address until you know that it is free\n"
+	wantReport := `leases.csv:12:1: lease 192.0.2.10: not imported: ClientId "R2D2" is not in the form 02-67-00-00-00-01` + todo +
+		`leases.csv:13:1: lease 192.0.2.11: not imported: unknown AddressState "Aktiv"` + todo +
+		`leases.csv:14:1: lease 192.0.2.12: not imported: LeaseSeconds "1.5" is not a number of seconds` + todo +
+		`leases.csv:15:1: lease 2001:db8::1: not imported: "2001:db8::1" is not an IPv4 address` + todo +
 		"0 imported, 2 changed, 4 not imported"
 	if diff := cmp.Diff(wantReport, strings.TrimSpace(in.Report.Text(importer.Omitted))); diff != "" {
 		t.Errorf("report: want (-), got (+):\n%s", diff)
@@ -68,10 +68,10 @@ func TestReadLeases(t *testing.T) {
 }
 
 func TestReadLeases_NoLeases(t *testing.T) {
-	const wanted = "have the leases written by the command of docs/operations/migrate-windows.md"
+	const wanted = "export the leases with the command in docs/operations/migrate-windows.md"
 	for src, want := range map[string]string{
-		"":                           "f:1:1: no column IPAddress: " + wanted,
-		"IPAddress,ClientId\n":       "f:1:1: no column AddressState: " + wanted,
+		"":                           "f:1:1: the column IPAddress is missing: " + wanted,
+		"IPAddress,ClientId\n":       "f:1:1: the column AddressState is missing: " + wanted,
 		header + "1,2,3,4,5,\"6\n\n": `f:3:2: extraneous or missing " in quoted-field`,
 	} {
 		err := microsoft.ReadLeases("f", []byte(src), ten, new(kea.Leases))
@@ -81,9 +81,10 @@ func TestReadLeases_NoLeases(t *testing.T) {
 	}
 }
 
-// TestReadLeases_AsSaved reads the same lease as people, PowerShell and spreadsheets of several countries save it.
+// TestReadLeases_AsSaved reads the same lease in the formats of PowerShell and of spreadsheets in several
+// locales.
 func TestReadLeases_AsSaved(t *testing.T) {
-	const utc, local = "2026-03-28T12:00:00Z", "2026-03-29T00:00:00Z" // Without a time zone, as late as can be.
+	const utc, local = "2026-03-28T12:00:00Z", "2026-03-29T00:00:00Z" // Without a time zone, the latest possible time is used.
 	utf16 := func(s string) string {
 		out := []byte{0xff, 0xfe}
 		for _, c := range []byte(s) {
@@ -126,15 +127,15 @@ func TestReadLeases_AsSaved(t *testing.T) {
 	}
 }
 
-// TestReadLeases_DayOrMonth never guesses which of two numbers is the day.
+// TestReadLeases_DayOrMonth checks that the order of day and month is never guessed.
 func TestReadLeases_DayOrMonth(t *testing.T) {
 	const head = "IPAddress,ClientId,AddressState,LeaseExpiryTime\n192.0.2.1,02-67-00-00-00-01,Active,04/05/2026 12:00\n"
 	const second = "192.0.2.2,02-67-00-00-00-02,Active,"
 	for more, want := range map[string]string{
-		"":                            "f:2:1: \"04/05/2026 12:00\": whether the day or the month comes first, no date",
+		"":                            "f:2:1: \"04/05/2026 12:00\": no date in the file shows whether the day or the month comes first",
 		second + "05/13/2026 12:00\n": "2026-04-06T00:00:00Z",
 		second + "13/05/2026 12:00\n": "2026-05-05T00:00:00Z",
-		second + "13/05/2026 12:00\n192.0.2.3,02-67-00-00-00-03,Active,05/13/2026 12:00\n": "f:4:1: in \"05/13/2026",
+		second + "13/05/2026 12:00\n192.0.2.3,02-67-00-00-00-03,Active,05/13/2026 12:00\n": "f:4:1: \"05/13/2026 12:00\" has day and month",
 	} {
 		in := new(kea.Leases)
 		err := microsoft.ReadLeases("f", []byte(head+more), ten, in)

@@ -7,8 +7,8 @@ import (
 	"port67/ops/importer"
 )
 
-// The flags of option 81 in an export, by which Windows says what it writes into the DNS (MS-DHCPM §3.3.1).
-// Without the option it is updatesOn and endsWithLease.
+// The flags of option 81 in an export, which control the DNS updates of Windows (MS-DHCPM §3.3.1). The
+// default is updatesOn and endsWithLease.
 const (
 	updatesOn      = 0x01
 	endsWithLease  = 0x04
@@ -18,32 +18,33 @@ const (
 
 const conflictMode = "ddns-conflict-resolution-mode"
 
-const howTo = "docs/operations/active-directory.md shows how"
+const howTo = "see docs/operations/active-directory.md"
 
-// updates translates whether Windows writes the names of clients, at the server or in a scope. The file does
-// not say into which DNS servers: those that clients are told have the zone, as a rule.
+// updates translates the DNS update settings of the server or a scope. The file does not name the servers to
+// update, so the DNS servers from option 6 are used, which usually have the zone.
 func (t *translator) updates(e *element, obj *importer.Value) {
 	at := optionOf(e, "81")
 	switch {
 	case at == nil && e == t.root && optionOf(e, "15") != nil:
 		place := e.Place
-		place.Element += ": names in the DNS"
-		t.Say(place, importer.Changed, "Windows writes the names of clients that ask for it, and the cluster "+
-			"none; members of a domain write theirs themselves", "if others need names, set ddns and ddns-zones: "+
-			howTo)
+		place.Element += ": DNS updates"
+		t.Say(place, importer.Changed, "Windows writes the names of clients that request it, but the cluster "+
+			"writes no names; domain members register their own names",
+			"if other clients need names, set ddns and ddns-zones: "+
+				howTo)
 		return
 	case at == nil:
 		return
 	}
-	at.Element = e.Element + ": names in the DNS"
+	at.Element = e.Element + ": DNS updates"
 	flags, err := strconv.ParseUint(at.get("Value").text, 0, 32)
 	if err != nil {
-		t.Say(at.Place, importer.Omitted, "the value is no number", "set ddns: docs/operations/zones.md shows how")
+		t.Say(at.Place, importer.Omitted, "the value is not a number", "set ddns: see docs/operations/zones.md")
 		return
 	}
 	obj.Set("ddns-send-updates", importer.NewTruth(at.Place, flags&updatesOn != 0))
 	if flags&updatesOn == 0 {
-		t.Say(at.Place, importer.Imported, "none are written", "")
+		t.Say(at.Place, importer.Imported, "DNS updates are disabled", "")
 		return
 	}
 	domain, servers := optionOf(e, "15"), optionOf(e, "6")
@@ -54,7 +55,7 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 		servers = optionOf(t.root, "6")
 	}
 	if domain == nil || servers == nil {
-		t.Say(at.Place, importer.Omitted, "clients are told no domain (option 15) or no DNS servers (option 6)",
+		t.Say(at.Place, importer.Omitted, "no domain (option 15) or no DNS servers (option 6) are configured",
 			"set ddns and ddns-zones: "+howTo)
 		return
 	}
@@ -64,7 +65,7 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 	t.remarks(at, flags)
 }
 
-// zone adds a zone for names, unless it is there.
+// zone adds a forward zone, unless it already exists.
 func (t *translator) zone(at *element, name string, servers *element, flags uint64) {
 	all := t.out.Get("DhcpDdns")
 	if all == nil {
@@ -77,7 +78,7 @@ func (t *translator) zone(at *element, name string, servers *element, flags uint
 		// Windows overwrites all names that its account may change.
 		t.out.Set(conflictMode, importer.NewText(at.Place, "no-check-without-dhcid"))
 	}
-	if flags&nameProtection != 0 { // One mode holds for all zones: the more careful one.
+	if flags&nameProtection != 0 { // One mode applies to all zones, so the safer mode wins.
 		t.out.Set(conflictMode, importer.NewText(at.Place, "check-exists-with-dhcid"))
 	}
 	domains := all.Get("forward-ddns")
@@ -101,25 +102,26 @@ func (t *translator) zone(at *element, name string, servers *element, flags uint
 	domains.Add("ddns-domains", z)
 }
 
-// remarks says what is different here.
+// remarks reports how DNS updates differ from Windows.
 func (t *translator) remarks(at *element, flags uint64) {
-	t.Say(at.Place, importer.Changed, "names are written into the DNS servers that clients are told, with the "+
-		"key ad", "write the host name of each server before its address, add the key, and add the reverse "+
-		"zones: "+howTo)
+	t.Say(at.Place, importer.Changed, "names are written to the DNS servers from option 6, with the key "+
+		"named ad",
+		"add each server's host name before its address, then add the key and the reverse zones: "+howTo)
 	if flags&nameProtection != 0 {
-		t.Say(at.Place, importer.Changed, "name protection became conflict: newest: the newest client has a name, "+
-			"and in Windows the first", "set conflict: first in ddns-zones if other DHCP servers write there, too")
+		t.Say(at.Place, importer.Changed, "name protection was converted to conflict: newest; a name goes to "+
+			"the newest client, whereas Windows keeps it for the first",
+			"set conflict: first in ddns-zones if other DHCP servers also update the zone")
 	}
 	if flags&endsWithLease == 0 {
-		t.Say(at.Place, importer.Changed, "Windows leaves names there when their lease has ended, and the cluster "+
-			"removes them", "")
+		t.Say(at.Place, importer.Changed,
+			"Windows keeps a name after its lease has expired, but the cluster removes it", "")
 	}
 	if flags&withoutPTR != 0 {
-		t.Say(at.Place, importer.Imported, "no PTR records are written: that takes no reverse zone", "")
+		t.Say(at.Place, importer.Imported, "no PTR records are written, so no reverse zone is needed", "")
 	}
 }
 
-// optionOf returns the value of an option for all clients of a server or scope, nil if there is none.
+// optionOf returns an option that applies to all clients of a server or scope, or nil if it is not set.
 func optionOf(e *element, code string) *element {
 	for _, o := range e.all("OptionValues", "OptionValue") {
 		if o.get("OptionId").text == code && o.get("VendorClass").text == "" && o.get("UserClass").text == "" &&

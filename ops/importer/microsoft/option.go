@@ -12,17 +12,17 @@ import (
 	"port67/storage/option"
 )
 
-// definitionKey names a definition: codes count by vendor classes.
+// definitionKey identifies an option definition. Each vendor class has its own option codes.
 type definitionKey struct{ vendor, code string }
 
-// keaType is what Kea calls a type of options.
+// keaType maps Windows option types to Kea's.
 var keaType = map[string]string{
 	"byte": "uint8", "word": "uint16", "dword": "uint32", "ipv4address": "ipv4-address", "string": "string",
 	"binarydata": "binary", "encapsulateddata": "binary", "ipv6address": "ipv6-address", "dworddword": "binary",
 }
 
-// definition reads the definition of an option. What is a standard option here needs none; its values are
-// read by the type that the export names.
+// definition reads an option definition. A standard option needs no definition here, but its values are still
+// parsed by the type in the export.
 func (t *translator) definition(e *element) {
 	code, err := strconv.ParseUint(e.get("OptionId").text, 10, 8)
 	kind := strings.ToLower(e.get("Type").text)
@@ -43,7 +43,7 @@ func (t *translator) definition(e *element) {
 	t.out.Add("option-def", v)
 }
 
-// valueOf returns the octets of an option by its type in the export. ok is false if the type is not known.
+// valueOf encodes an option according to its type in the export. ok is false if the type is unknown.
 func valueOf(kind string, values []string) (octets []byte, ok bool, err error) {
 	size := map[string]int{"byte": 1, "word": 2, "dword": 4, "dworddword": 8}[kind]
 	for _, v := range values {
@@ -51,13 +51,13 @@ func valueOf(kind string, values []string) (octets []byte, ok bool, err error) {
 		case size > 0:
 			n, err := strconv.ParseUint(v, 0, 8*size)
 			if err != nil {
-				return nil, true, fmt.Errorf("%.40q is no %s", v, kind)
+				return nil, true, fmt.Errorf("%.40q is not a valid %s", v, kind)
 			}
 			octets = append(octets, binary.BigEndian.AppendUint64(nil, n)[8-size:]...)
 		case kind == "ipv4address", kind == "ipv6address":
 			a, err := netip.ParseAddr(v)
 			if err != nil || a.Is4() != (kind == "ipv4address") {
-				return nil, true, fmt.Errorf("%.60q is no address", v)
+				return nil, true, fmt.Errorf("%.60q is not a valid address", v)
 			}
 			octets = append(octets, a.AsSlice()...)
 		case kind == "string":
@@ -65,7 +65,7 @@ func valueOf(kind string, values []string) (octets []byte, ok bool, err error) {
 		case kind == "binarydata", kind == "encapsulateddata":
 			b, err := hex.DecodeString(strings.TrimPrefix(strings.ToLower(v), "0x"))
 			if err != nil {
-				return nil, true, fmt.Errorf("%.40q are no octets as in 0x01", v)
+				return nil, true, fmt.Errorf("%.40q is not a hex value such as 0x01", v)
 			}
 			octets = append(octets, b...)
 		default:
@@ -75,7 +75,7 @@ func valueOf(kind string, values []string) (octets []byte, ok bool, err error) {
 	return octets, true, nil
 }
 
-// options translates the values of options at one level, for the clients of a policy if one is named.
+// options translates the option values of one level. If policy is set, they apply only to its clients.
 func (t *translator) options(e *element, obj *importer.Value, policy string) {
 	var forAll []*importer.Value
 	for _, o := range e.all("OptionValues", "OptionValue") {
@@ -89,33 +89,33 @@ func (t *translator) options(e *element, obj *importer.Value, policy string) {
 			forAll = append(forAll, v)
 		}
 	}
-	for _, v := range forAll { // Behind those for some clients: the first that fits counts.
+	for _, v := range forAll { // These come after the class-specific values, because the first match wins.
 		obj.Add("option-data", v)
 	}
 }
 
-// option translates one value, nil if it is not imported or needs nothing.
+// option translates one value. It returns nil if the value is not imported or not needed.
 func (t *translator) option(o *element, policy string) (v *importer.Value, guarded bool) {
 	code, vendor, user := o.get("OptionId").text, o.get("VendorClass").text, o.get("UserClass").text
 	number, err := strconv.ParseUint(code, 10, 8)
 	if err != nil {
-		t.Lose(importer.Option, o.Place, "no code of an option", "correct it")
+		t.Lose(importer.Option, o.Place, "OptionId is not an option code", "correct the value")
 		return nil, false
 	}
 	if code == "51" && vendor == "" {
-		t.Say(o.Place, importer.Imported, "the lease time is the scope's", "")
+		t.Say(o.Place, importer.Imported, "the lease time of the scope is used", "")
 		return nil, false
 	}
-	if code == "81" && vendor == "" { // That of a server or scope: see updates.
+	if code == "81" && vendor == "" { // updates translates option 81 of a server or scope.
 		if policy != "" || !strings.HasPrefix(o.Element, "scope ") && !strings.HasPrefix(o.Element, "IPv4") {
-			t.Say(o.Place, importer.Omitted, "whether names are written into the DNS is a setting of subnets",
-				"set ddns there")
+			t.Say(o.Place, importer.Omitted, "DNS updates can only be set for a whole subnet",
+				"set ddns in the subnet")
 		}
 		return nil, false
 	}
 	guard, err := t.guardOf(o, vendor, user, policy)
 	if err != nil {
-		t.Lose(importer.Option, o.Place, err.Error(), "write a class, and the option there")
+		t.Lose(importer.Option, o.Place, err.Error(), "write a class, and set the option in it")
 		return nil, false
 	}
 	var values []string
@@ -129,10 +129,10 @@ func (t *translator) option(o *element, policy string) (v *importer.Value, guard
 		err = fmt.Errorf("the export does not define this option of %s, or it is too long", vendor)
 	}
 	if err != nil {
-		t.Lose(importer.Option, o.Place, err.Error(), "correct it, or write the option by hand")
+		t.Lose(importer.Option, o.Place, err.Error(), "correct the value, or set the option by hand")
 		return nil, false
 	}
-	if vendor != "" { // What belongs to a vendor class stands inside of option 43.
+	if vendor != "" { // Options of a vendor class are encapsulated in option 43.
 		octets = append([]byte{uint8(number), uint8(len(octets))}, octets...)
 		number = 43
 	}
@@ -147,7 +147,7 @@ func (t *translator) option(o *element, policy string) (v *importer.Value, guard
 	return v, guard != ""
 }
 
-// setData writes the value of an option: its octets, or as text where the export does not define it.
+// setData sets the value of an option: as octets, or as text if the export does not define the option.
 func (t *translator) setData(v *importer.Value, code string, octets []byte, known bool, values []string) {
 	var escaped []string
 	for _, s := range values {
@@ -163,7 +163,7 @@ func (t *translator) setData(v *importer.Value, code string, octets []byte, know
 	v.Set("data", importer.NewText(v.Place, data))
 }
 
-// vendorOption adds an option for some clients. Those in option 43 for the same clients are one option.
+// vendorOption adds a class-specific option. Sub-options of option 43 for the same clients are merged.
 func (t *translator) vendorOption(obj, v *importer.Value) {
 	if list := obj.Get("option-data"); list != nil && v.Get("code").Text == "43" {
 		for _, other := range list.Items {
@@ -181,7 +181,7 @@ func (t *translator) vendorOption(obj, v *importer.Value) {
 	obj.Add("option-data", v)
 }
 
-// binary says whether the values of an option are octets here.
+// binary reports whether the value of an option is raw octets here.
 func (t *translator) binary(code string) bool {
 	def, err := t.standard.Find(code)
 	return err == nil && len(def.Type.Fields) == 1 && def.Type.Fields[0].Kind == option.Hex

@@ -11,10 +11,10 @@ import (
 	"port67/storage/text"
 )
 
-// depthMax is how deep elements may lie in each other.
+// depthMax is the maximum nesting depth of elements.
 const depthMax = 32
 
-// element is one of the file. Its text is without blanks around it.
+// element is an XML element. Its text has no surrounding white space.
 type element struct {
 	importer.Place
 	name  string
@@ -22,7 +22,7 @@ type element struct {
 	items []*element
 }
 
-// get returns the first element of that name in e, an empty one if there is none.
+// get returns the first child of e with the given name, or an empty element if there is none.
 func (e *element) get(name string) *element {
 	for _, i := range e.items {
 		if i.name == name {
@@ -32,7 +32,7 @@ func (e *element) get(name string) *element {
 	return &element{Place: e.Place, name: name}
 }
 
-// all returns the elements of that name in an element of e.
+// all returns the elements with the given name inside e's child in.
 func (e *element) all(in, name string) []*element {
 	var out []*element
 	for _, i := range e.get(in).items {
@@ -43,14 +43,14 @@ func (e *element) all(in, name string) []*element {
 	return out
 }
 
-// parse reads the file, and returns what stands in its DHCPServer, of which IPv4 is a part.
+// parse reads the file and returns its DHCPServer element, which contains IPv4.
 func parse(name string, src []byte) (*element, error) {
 	decoded, err := text.Decode(src)
 	if wrong := new(text.Error); errors.As(err, &wrong) {
 		return nil, &kea.SyntaxError{File: name, Line: wrong.Line, Column: wrong.Column, Text: wrong.Text}
 	}
 	d := xml.NewDecoder(strings.NewReader(decoded))
-	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil } // It is UTF-8 by now.
+	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil } // Already UTF-8.
 	open := []*element{{Place: importer.Place{File: name, Line: 1, Column: 1}}}
 	fail := func(why string) error {
 		line, column := d.InputPos()
@@ -63,7 +63,7 @@ func parse(name string, src []byte) (*element, error) {
 			break
 		}
 		if err != nil {
-			return nil, fail(err.Error() + ": is this what Export-DhcpServer wrote?")
+			return nil, fail(err.Error() + ": was the file written by Export-DhcpServer?")
 		}
 		in := open[len(open)-1]
 		switch k := token.(type) {
@@ -72,7 +72,7 @@ func parse(name string, src []byte) (*element, error) {
 			e.Place = importer.Place{File: name, Line: line, Column: column, Element: k.Name.Local}
 			in.items = append(in.items, e)
 			if open = append(open, e); len(open) > depthMax {
-				return nil, fail("elements lie too deep in each other: this is no export")
+				return nil, fail("elements are nested too deeply: this is not an export of a DHCP server")
 			}
 		case xml.CharData:
 			in.text = strings.TrimSpace(in.text + string(k))
@@ -82,7 +82,8 @@ func parse(name string, src []byte) (*element, error) {
 	}
 	server := open[0].get("DHCPServer")
 	if len(server.get("IPv4").items) == 0 {
-		return nil, fail("no DHCPServer with IPv4 in it: export one with Export-DhcpServer -File dhcp.xml")
+		return nil,
+			fail("the file contains no DHCPServer with IPv4: create an export with Export-DhcpServer -File dhcp.xml")
 	}
 	return server, nil
 }

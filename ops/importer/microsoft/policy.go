@@ -12,10 +12,10 @@ import (
 	"port67/storage/config"
 )
 
-// bootpClass is the user class that Windows counts BOOTP clients to.
+// bootpClass is the user class to which Windows assigns BOOTP clients.
 const bootpClass = "Default BOOTP Class"
 
-// standardClasses are the classes that every server of Windows has, by type and name, with their data.
+// standardClasses holds the data of the classes that every Windows server has, by type and name.
 var standardClasses = map[string]string{
 	"Vendor Microsoft Windows 2000 Options":        "0x4d53465420352e30",
 	"Vendor Microsoft Windows 98 Options":          "0x4d534654203938",
@@ -23,11 +23,11 @@ var standardClasses = map[string]string{
 	"User Default Routing and Remote Access Class": "0x525241532e4d6963726f736f6674",
 }
 
-// anyWindows is the data of the vendor class for all clients of Windows, which send it with a version behind.
+// anyWindows is the vendor class data of all Windows clients, which append a version to it.
 const anyWindows = "MSFT"
 
-// classTest returns the test of a vendor class or a user class that the export defines. A star behind its
-// name means clients that send more than its data.
+// classTest returns the test for a vendor class or user class that the export defines. A * after the name
+// also matches clients whose value only starts with the class data.
 func (t *translator) classTest(kind, name string) (string, error) {
 	if kind == "User" && name == bootpClass {
 		return "member('BOOTP')", nil
@@ -44,8 +44,8 @@ func (t *translator) classTest(kind, name string) (string, error) {
 	return fmt.Sprintf("option[%d].hex == 0x%x", code, data), nil
 }
 
-// guardOf returns the class of the clients that a value is for: those of a policy, of a vendor class, of a
-// user class, or of several of them at once; none if it is for all.
+// guardOf returns the class of the clients that a value applies to: those of a policy, a vendor class, a user
+// class, or a combination. It returns "" if the value applies to all clients.
 func (t *translator) guardOf(at *element, vendor, user, policy string) (string, error) {
 	var names, tests []string
 	if policy != "" {
@@ -67,7 +67,7 @@ func (t *translator) guardOf(at *element, vendor, user, policy string) (string, 
 	return t.class(at.Place, strings.Join(names, " "), strings.Join(tests, " and ")), nil
 }
 
-// class returns the name of the class with that test, which it makes if there is none.
+// class returns the name of the class with the given test, and creates the class if necessary.
 func (t *translator) class(at importer.Place, name, test string) string {
 	if known := t.byTest[test]; known != "" {
 		return known
@@ -84,9 +84,8 @@ func (t *translator) class(at importer.Place, name, test string) string {
 	return name
 }
 
-// attributes are the conditions of a policy that can be expressed here, by what of a message they look at.
-// Windows shows identifiers without their first octet, and takes the hardware address of a client that sends
-// none.
+// attributes maps the policy conditions that can be translated to the message fields that they test. Windows
+// omits the first octet of an identifier, and uses the hardware address if the client sends no identifier.
 var attributes = map[string][]string{
 	"MacAddress":   {"pkt4.mac"},
 	"RelayAgent":   {"option[82].hex"},
@@ -96,7 +95,7 @@ var attributes = map[string][]string{
 	"ClientId":     {"substring(option[61].hex, 1, all)", "pkt4.mac"},
 }
 
-// condition returns the tests of the values of one attribute, which stand behind their comparators.
+// condition returns the tests for one attribute, whose values follow their comparators.
 func (t *translator) condition(e *element, name string) ([]string, error) {
 	var out, values []string
 	comparator := ""
@@ -131,7 +130,7 @@ func (t *translator) condition(e *element, name string) ([]string, error) {
 	return out, nil
 }
 
-// comparison returns the test whether an attribute has a value, which may end or begin with a star.
+// comparison returns the test for one value of an attribute. The value may begin or end with a *.
 func (t *translator) comparison(name, value string) (string, error) {
 	if kind, ok := strings.CutSuffix(name, "Class"); ok {
 		return t.classTest(kind, value)
@@ -140,7 +139,7 @@ func (t *translator) comparison(name, value string) (string, error) {
 	rest, before := strings.CutPrefix(rest, "*")
 	octets, ok := octetsOf(rest)
 	if !ok || more && before {
-		return "", fmt.Errorf("%s %.60q are no octets with a star on one side at most", name, value)
+		return "", fmt.Errorf("%s %.60q is not a list of octets with an optional * at one end", name, value)
 	}
 	var tests []string
 	for _, of := range attributes[name] {
@@ -158,10 +157,10 @@ func (t *translator) comparison(name, value string) (string, error) {
 	return tests[0], nil
 }
 
-// policyTest returns who a policy is for.
+// policyTest returns the test for the clients of a policy.
 func (t *translator) policyTest(e *element) (string, error) {
 	if e.get("Fqdn").text != "" {
-		return "", errors.New("conditions on the name of a client cannot be expressed here")
+		return "", errors.New("conditions on the client's name (Fqdn) cannot be converted")
 	}
 	var all []string
 	for _, name := range []string{
@@ -174,7 +173,7 @@ func (t *translator) policyTest(e *element) (string, error) {
 		all = append(all, tests...)
 	}
 	if len(all) == 0 {
-		return "", errors.New("it has no condition")
+		return "", errors.New("the policy has no condition")
 	}
 	by := " or "
 	if strings.EqualFold(e.get("Condition").text, "and") {
@@ -183,15 +182,15 @@ func (t *translator) policyTest(e *element) (string, error) {
 	return strings.Join(all, by), nil
 }
 
-// reserved is a range of addresses for the clients of a policy; for nobody if that has no class here.
+// reserved is an address range for the clients of a policy. If class is empty, no client gets the addresses.
 type reserved struct {
 	config.AddrRange
 	at    importer.Place
 	class string
 }
 
-// policies translates the policies of the server or of a scope, and returns the ranges that they have for
-// themselves. Their options are put into obj in the order in which Windows looks at the policies.
+// policies translates the policies of the server or a scope, and returns their ranges. Their options are
+// added to obj in the order in which Windows processes the policies.
 func (t *translator) policies(e *element, obj *importer.Value) []reserved {
 	list := e.all("Policies", "Policy")
 	order := func(p *element) int {
@@ -210,13 +209,13 @@ func (t *translator) policies(e *element, obj *importer.Value) []reserved {
 	return out
 }
 
-// policy translates one policy. The ranges of one that does not count stay nobody's.
+// policy translates one policy. If the policy is not imported, no client gets the addresses in its ranges.
 func (t *translator) policy(p *element, obj *importer.Value, counts bool) []reserved {
 	var ranges []reserved
 	for _, x := range p.all("IPRanges", "IPRange") {
 		r, err := config.ParseAddrRange(x.get("StartRange").text + "-" + x.get("EndRange").text)
 		if err != nil {
-			t.Lose(importer.Range, x.Place, "no range of addresses", "correct it")
+			t.Lose(importer.Range, x.Place, "this is not a range of addresses", "correct the value")
 			continue
 		}
 		x.Element = p.Element + ": range"
@@ -224,19 +223,19 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []rese
 	}
 	duration := p.get("LeaseDuration")
 	if len(ranges) == 0 && duration.text == "" && onlyLeaseTime(p) {
-		t.Say(p.Place, importer.Imported, "it gives its clients nothing of its own", "")
+		t.Say(p.Place, importer.Imported, "the policy has no settings of its own", "")
 		return nil
 	}
 	test, err := t.policyTest(p)
 	if !counts {
-		err = errors.New("is switched off")
+		err = errors.New("the policy is disabled")
 	}
 	if err != nil {
 		why := err.Error()
 		if len(ranges) > 0 {
-			why += "; its ranges are left out, not opened to all"
+			why += "; its ranges were omitted, so that they are not open to all clients"
 		}
-		t.Lose(importer.Class, p.Place, why, "write a class with its conditions, if it is to count")
+		t.Lose(importer.Class, p.Place, why, "if you need the policy, write a class with its conditions")
 		for _, r := range ranges {
 			t.Had(importer.Range, r.at, false)
 		}
@@ -249,7 +248,7 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []rese
 	t.options(p, obj, name)
 	if suffix := p.get("DnsSuffix"); suffix.text != "" {
 		suffix.Element = p.Element + ": DnsSuffix"
-		t.Say(suffix.Place, importer.Omitted, "the clients of a subnet have their names in one domain",
+		t.Say(suffix.Place, importer.Omitted, "all clients of a subnet have their names in the same domain",
 			"give these clients a subnet of their own, with ddns: {domain: "+suffix.text+"}")
 	}
 	if duration.text != "" {
@@ -258,11 +257,11 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []rese
 	return ranges
 }
 
-// leaseOfPolicy gives the clients of a policy a lease time of their own.
+// leaseOfPolicy sets the lease time for the clients of a policy.
 func (t *translator) leaseOfPolicy(d *element, obj *importer.Value, name string) {
 	seconds, ok := duration(d.text)
 	if !ok {
-		t.Say(d.Place, importer.Omitted, d.text+" is no time as in 8.00:00:00", "correct it")
+		t.Say(d.Place, importer.Omitted, d.text+" is not a duration such as 8.00:00:00", "correct the value")
 		return
 	}
 	v := &importer.Value{Place: d.Place, Form: importer.Object}
@@ -271,7 +270,8 @@ func (t *translator) leaseOfPolicy(d *element, obj *importer.Value, name string)
 	obj.Add("by-class", v)
 }
 
-// onlyLeaseTime says whether a policy has no option but the lease time of BOOTP clients, as in every scope.
+// onlyLeaseTime reports whether a policy sets no option except the lease time, like the BOOTP policy that
+// every scope has.
 func onlyLeaseTime(p *element) bool {
 	for _, o := range p.all("OptionValues", "OptionValue") {
 		if o.get("OptionId").text != "51" || o.get("VendorClass").text != "" {

@@ -6,41 +6,43 @@ import (
 	"port67/ops/importer"
 )
 
-// part is what becomes of an element that the importer does not read: why it is not imported, and what to do.
-// Without a reason it needs nothing.
+// part is the report entry for an element that the importer does not read: the reason and the remedy. An
+// element without a reason needs no entry.
 type part struct{ why, todo string }
 
-// What is said of names in the DNS. The file does not name the servers into which Windows writes them.
+// Texts for DNS settings. The file does not name the servers that Windows updates.
 const (
-	noDNS   = "the DNS servers are not in the file"
-	toNames = "to have names written, set ddns and ddns-zones: " + howTo
+	noDNS   = "the file does not name the DNS servers"
+	toNames = "to enable DNS updates, set ddns and ddns-zones: " + howTo
 )
 
-// serverParts, rootParts and scopeParts are the elements of the file, of its IPv4, and of a scope.
+// serverParts, rootParts and scopeParts list the children of DHCPServer, IPv4 and a scope.
 var (
 	serverParts = map[string]part{
 		"MajorVersion": {}, "MinorVersion": {}, "IPv4": {},
-		"IPv6": {"this release serves DHCPv4 only", ""},
+		"IPv6": {"the DHCPv6 settings of Windows are not converted",
+			"configure DHCPv6 by hand: see docs/operations/ipv6.md"},
 	}
 	rootParts = map[string]part{
 		"Classes": {}, "OptionDefinitions": {}, "OptionValues": {}, "Policies": {}, "Scopes": {}, "Filters": {},
 		"ActivatePolicies": {}, "NapEnabled": {}, "NpsUnreachableAction": {}, "SuperScopes": {},
-		"ConflictDetectionAttempts": {"is configured differently here", "set probe: {icmp: on}"},
+		"ConflictDetectionAttempts": {"this is configured differently here", "set probe: {icmp: on}"},
 		"DnsSettings":               {noDNS, toNames}, "DnsSetting": {noDNS, toNames},
-		"MulticastScopes": {"multicast addresses are not given away here (RFC 2730)", ""},
-		"Failover":        {"a pair is not needed: every node of the cluster serves the whole", ""},
+		"MulticastScopes": {"multicast scopes (RFC 2730) are not supported", ""},
+		"Failover":        {"failover is not needed: every node of the cluster serves all clients", ""},
 	}
 	scopeParts = map[string]part{
 		"ScopeId": {}, "Name": {}, "Description": {}, "SubnetMask": {}, "StartRange": {}, "EndRange": {},
 		"LeaseDuration": {}, "State": {}, "Type": {}, "MaxBootpClients": {}, "NapEnable": {}, "NapProfile": {},
 		"ActivatePolicies": {}, "SuperScopeName": {}, "ExclusionRanges": {}, "Policies": {}, "OptionValues": {},
 		"Reservations": {}, "Leases": {}, "IPRanges": {},
-		"Delay":       {"answers are not delayed", "leave it out, or let the node in front answer first"},
+		"Delay": {"replies are not delayed",
+			"no delay is needed, because the cluster decides which node answers"},
 		"DnsSettings": {noDNS, toNames}, "DnsSetting": {noDNS, toNames},
 	}
 )
 
-// rest tells of the elements in e that nothing was made of.
+// rest reports the children of e that were not translated.
 func (t *translator) rest(e *element, parts map[string]part) {
 	for _, i := range e.items {
 		p, known := parts[i.name]
@@ -52,7 +54,7 @@ func (t *translator) rest(e *element, parts map[string]part) {
 			i.Element = e.Element + ": " + i.name
 		}
 		if !known {
-			p = part{"not known to this importer", "see what it is for; nothing was made of it"}
+			p = part{"the importer does not know this element", "check whether you need it"}
 		}
 		t.Say(i.Place, importer.Omitted, p.why, p.todo)
 	}
