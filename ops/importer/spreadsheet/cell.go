@@ -15,7 +15,7 @@ import (
 	"port67/storage/option"
 )
 
-// take sets what the cell of a column says, or returns what is wrong with it.
+// take stores the value of a cell in the row, or returns an error if the value is invalid.
 func (r *Row) take(c *Column, cell string) (err error) {
 	to := r.Reservation
 	if c.kind != fieldWindowsName && c.kind != fieldClientID {
@@ -73,7 +73,7 @@ func (r *Row) take(c *Column, cell string) (err error) {
 	return err
 }
 
-// windowsName takes the name of a reservation of Windows.
+// windowsName stores the name of a Windows reservation, as the host name if it is valid as one.
 func (r *Row) windowsName(name string) {
 	if config.WhyNoHostname(name) == "" {
 		r.Reservation.Hostname = name
@@ -84,8 +84,8 @@ func (r *Row) windowsName(name string) {
 	r.says(fieldName)
 }
 
-// add adds the values of a cell to those of other columns: one, or several with blanks, commas or semicolons
-// between them.
+// add appends the values of a cell to those from other columns. A cell can hold several values, separated by
+// spaces, commas or semicolons.
 func add(to []string, cell string, read func(string) (string, error)) ([]string, error) {
 	whole, err := read(cell)
 	words := strings.FieldsFunc(cell, func(r rune) bool { return strings.ContainsRune(" ,;\n|", r) })
@@ -107,8 +107,8 @@ func add(to []string, cell string, read func(string) (string, error)) ([]string,
 	return to, err
 }
 
-// takeAddress reads an address, which may have the length of its subnet behind it, or a prefix of IPv6 that
-// is delegated.
+// takeAddress parses an address, optionally followed by its subnet's prefix length, or a delegated IPv6
+// prefix.
 func takeAddress(to *adminv1.Reservation, cell string) error {
 	if p, err := netip.ParsePrefix(cell); err == nil {
 		if p.Addr().Is6() && p.Bits() < 128 && p == p.Masked() {
@@ -124,22 +124,22 @@ func takeAddress(to *adminv1.Reservation, cell string) error {
 	}
 	if plain := leadingZeros.ReplaceAllString(cell, "$1"); plain != cell {
 		if _, err := netip.ParseAddr(plain); err == nil {
-			return fmt.Errorf("%q has zeros before its numbers, which some programs read as octal: write %s",
+			return fmt.Errorf("%q has leading zeros, which some programs read as octal: use %s",
 				cell, plain)
 		}
 	}
 	if damaged.MatchString(cell) {
 		return fmt.Errorf("%q: %s", cell, whyDamaged)
 	}
-	return fmt.Errorf("%.80q is no address, as in 10.67.0.5: write one in each row", cell)
+	return fmt.Errorf("%.80q is not an address: enter one address per row, such as 10.67.0.5", cell)
 }
 
-// leadingZeros are zeros before the numbers of an address.
+// leadingZeros matches leading zeros in the numbers of an address.
 var leadingZeros = regexp.MustCompile(`\b0+(\d)`)
 
 func isAddress(cell string) bool { return takeAddress(&adminv1.Reservation{}, cell) == nil }
 
-// subnetOf reads a prefix, the address by which Windows calls a scope, or a name.
+// subnetOf parses a prefix, a Windows scope ID, or a name.
 func subnetOf(cell string) string {
 	word, _, _ := strings.Cut(cell, " ") // 10.67.0.0/16 (offices)
 	if p, err := netip.ParsePrefix(word); err == nil {
@@ -151,13 +151,13 @@ func subnetOf(cell string) string {
 	return cell
 }
 
-// damaged is a number as a spreadsheet shows a long one.
+// damaged matches the scientific notation in which a spreadsheet shows long numbers.
 var damaged = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
-const whyDamaged = "the spreadsheet took it for a number and has lost digits: make the column one of text, " +
-	"and write it again, with colons"
+const whyDamaged = "the spreadsheet treated the value as a number and lost digits: format the column as " +
+	"text, and enter the value again, with colons"
 
-// hardwareOf reads an Ethernet address, whatever stands between its digits.
+// hardwareOf parses an Ethernet address with any of the common separators.
 func hardwareOf(word string) (string, error) {
 	const octets = 6
 	b, err := config.ParseHardware(word)
@@ -166,19 +166,20 @@ func hardwareOf(word string) (string, error) {
 	case damaged.MatchString(word):
 		return "", fmt.Errorf("%q: %s", word, whyDamaged)
 	case digits && len(word) < 2*octets:
-		return "", fmt.Errorf("%q has %d digits of 12: a spreadsheet has taken the zeros at its beginning; make "+
-			"the column one of text, and write it again, with colons", word, len(word))
+		return "", fmt.Errorf("%q has %d digits instead of 12, because a spreadsheet removed the leading "+
+			"zeros: format the column as text, and enter the value again, with colons", word, len(word))
 	case err != nil || len(b) != octets:
-		return "", fmt.Errorf("%.80q is no hardware address, as in 02:67:00:00:00:01", word)
+		return "", fmt.Errorf("%.80q is not a hardware address: use the form 02:67:00:00:00:01", word)
 	case strings.Trim(string(b), "\x00") == "":
-		return "", fmt.Errorf("%s is no device: leave the row out, and exclude its address from the pools", word)
+		return "", fmt.Errorf(
+			"%s is not the address of a device: remove the row, and exclude its IP address from the pools", word)
 	}
 	return config.FormatHardware(b), nil
 }
 
 func isHardware(cell string) bool { _, err := add(nil, cell, hardwareOf); return err == nil }
 
-// duidOf reads a DUID as the API has it among client identifiers.
+// duidOf parses a DUID and returns it in the form that the API uses for client identifiers.
 func duidOf(word string) (string, error) {
 	b, err := config.ParseDUID(strings.TrimPrefix(word, duidMark))
 	return duidMark + hex.EncodeToString(b), err
@@ -191,8 +192,8 @@ func relayValueOf(word string) (string, error) {
 	return hex.EncodeToString(b), err
 }
 
-// takeClient reads client identifiers. What they are is said before them, as we write them; else they are
-// read as Windows shows them, which calls a hardware address one, too.
+// takeClient parses client identifiers. A prefix such as hex: or text: gives the format. Without a prefix,
+// the value is read as Windows shows it, so it may also be a hardware address.
 func (r *Row) takeClient(cell string) (err error) {
 	to := r.Reservation
 	if b, err := option.ParseHex(strings.ReplaceAll(cell, ".", "")); err == nil && len(b) == 6 {
@@ -201,7 +202,7 @@ func (r *Row) takeClient(cell string) (err error) {
 		return err
 	}
 	r.says(fieldClientID)
-	if strings.HasPrefix(cell, "text:") { // It may have blanks.
+	if strings.HasPrefix(cell, "text:") { // The text may contain spaces.
 		b, err := config.ParseClientID(cell)
 		to.ClientId = append(to.ClientId, hex.EncodeToString(b))
 		return err
@@ -219,22 +220,23 @@ func (r *Row) takeClient(cell string) (err error) {
 		}
 		b, err := option.ParseHex(word)
 		if err != nil {
-			return "", fmt.Errorf("%.80q is no client identifier: write hex: and pairs of digits, or text: and a name",
+			return "", fmt.Errorf("%.80q is not a client identifier: use hex: followed by pairs of hex digits, "+
+				"or text: followed by a name",
 				word)
 		}
 		if _, ok := importer.WindowsIdentifier(b[min(len(b), 1):]); ok && (b[0] == 0xff || b[0] == 1) {
-			return hex.EncodeToString(b), nil // It has its type.
+			return hex.EncodeToString(b), nil // The type octet is already there.
 		}
 		if id, ok := importer.WindowsIdentifier(b); ok {
 			return hex.EncodeToString(id), nil
 		}
-		return "", fmt.Errorf("%.80q: it cannot be seen whether the octet for the type is there: write hex: and "+
-			"all octets, the type first", word)
+		return "", fmt.Errorf("%.80q may or may not include the type octet: use hex: followed by all octets, "+
+			"starting with the type", word)
 	})
 	return err
 }
 
-// truthOf reads yes or no.
+// truthOf parses yes or no.
 func truthOf(cell string) (bool, error) {
 	switch strings.ToLower(cell) {
 	case "true", "yes", "on", "1", "x":
@@ -242,5 +244,5 @@ func truthOf(cell string) (bool, error) {
 	case "false", "no", "off", "0":
 		return false, nil
 	}
-	return false, fmt.Errorf("%.80q: write yes or no", cell)
+	return false, fmt.Errorf("%.80q is not valid: use yes or no", cell)
 }

@@ -25,14 +25,14 @@ const (
 	fieldNote      = "note"
 	fieldLabels    = "labels"
 
-	// These are of tables only.
+	// These kinds exist only in tables.
 	fieldDUID   = "duid"   // a client_id
-	fieldListed = "listed" // [10.67.0.5] printer, as the console of Windows lists reservations
-	fieldNobody = ""       // left out
+	fieldListed = "listed" // [10.67.0.5] printer, as in the Windows console
+	fieldNobody = ""       // the column is ignored
 )
 
-// kindOf returns what a heading says of its column; empty if it is not known. It is in lower case, without
-// blanks and marks.
+// kindOf returns the kind of column that a heading names, or "" if it is unknown. The heading must be in
+// lower case, without spaces or punctuation.
 func kindOf(heading string) string {
 	switch heading {
 	case "address", "ip", "ipaddress", "ipaddr", "ipv4", "ipv4address", "ipv4addr", "ipv6", "ipv6address",
@@ -81,7 +81,7 @@ func kindOf(heading string) string {
 	return ""
 }
 
-// isBookkeeping says whether programs write into a column what is of no use beside a reservation.
+// isBookkeeping reports whether a column holds a program's own metadata, which a reservation does not need.
 func isBookkeeping(heading string) bool {
 	switch heading {
 	case "id", "created", "lastupdated", "editdate", "lastseen", "url", "pscomputername", "psshowcomputername",
@@ -97,17 +97,16 @@ func isBookkeeping(heading string) bool {
 
 // Column is a column of a table.
 type Column struct {
-	// Name is the heading, or the letter that a spreadsheet has for the column if there are no headings.
+	// Name is the heading, or the spreadsheet's column letter if there are no headings.
 	Name string
-	// Field is the field of a reservation that its cells are, by its name in the API; empty if they are left
-	// out.
+	// Field is the API name of the reservation field that the column sets. It is empty if the column is ignored.
 	Field string
 	Label string // the key if Field is labels
 
-	kind string // Field, or a kind of cell that becomes one
+	kind string // Field, or a kind of cell that is converted to Field
 }
 
-// plainHeading returns a heading as kindOf knows it.
+// plainHeading normalizes a heading for kindOf.
 func plainHeading(cell string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {
@@ -117,7 +116,7 @@ func plainHeading(cell string) string {
 	}, cell)
 }
 
-// isClient says whether cells of that kind tell for which client a reservation is.
+// isClient reports whether cells of this kind identify the client of a reservation.
 func isClient(kind string) bool {
 	switch kind {
 	case fieldHardware, fieldClientID, fieldDUID, fieldCircuitID, fieldRemoteID, fieldRelayID, fieldClass:
@@ -126,16 +125,17 @@ func isClient(kind string) bool {
 	return false
 }
 
-// several says whether several columns may be of that kind, as one for each interface.
+// several reports whether a table can have several columns of this kind, for example one per interface.
 func several(kind string) bool { return isClient(kind) && kind != fieldClass }
 
-// labelMark begins the headings of labels in tables that we write: whatever the key is, it is no field then.
+// labelMark is the prefix of label headings in the tables that we write, so that no key is mistaken for a
+// field.
 const labelMark = "label:"
 
-// infobloxMark begins the headings of what operators of Infoblox have added themselves.
+// infobloxMark is the prefix of the headings of user-defined (extensible) attributes in Infoblox.
 const infobloxMark = "EA-"
 
-// columnsOf says what the columns below these headings are.
+// columnsOf returns the columns for a row of headings.
 func columnsOf(cells []string) []Column {
 	var out []Column
 	windows, infoblox := false, false
@@ -163,7 +163,7 @@ func columnsOf(cells []string) []Column {
 			c.Name = table.Letter(i)
 		case isBookkeeping(plain), windows && plain == "type", infoblox && c.kind == "":
 			c.kind = fieldNobody
-		case c.kind == "", has[c.kind] && !several(c.kind): // A second note is a word of the operator's own.
+		case c.kind == "", has[c.kind] && !several(c.kind): // A second note column becomes a label.
 			c.kind, c.Label = fieldLabels, cell
 		}
 		if c.kind == fieldName && windows {
@@ -175,7 +175,7 @@ func columnsOf(cells []string) []Column {
 	for _, likely := range []struct{ kind, ends string }{
 		{fieldAddress, "ip"}, {fieldAddress, "ipaddress"}, {fieldHardware, "mac"}, {fieldHardware, "macaddress"},
 		{fieldName, "name"},
-	} { // Printer IP, AP name: they count where no heading says it better.
+	} { // Use headings such as Printer IP or AP name if there is no better match.
 		for i := range out {
 			c := &out[i]
 			if !has[likely.kind] && c.Field == fieldLabels && c.Name == c.Label &&
@@ -191,10 +191,10 @@ func columnsOf(cells []string) []Column {
 	return out
 }
 
-// fieldWindowsName is the name of a reservation of Windows: it is the host name, unless it can be none.
+// fieldWindowsName is the name of a Windows reservation. It becomes the host name if it is valid as one.
 const fieldWindowsName = "windows name"
 
-// settled sets the field that the cells of a column become.
+// settled sets Field from the kind of the column.
 func (c Column) settled() Column {
 	switch c.Field = c.kind; c.kind {
 	case fieldDUID:

@@ -10,9 +10,9 @@ import (
 	"port67/storage/config"
 )
 
-// Take takes the reservations of devices out of a configuration that was imported, so that Write can write
-// them: as records they have names and notes. Those with settings of their own stay. about is what people
-// call them, by address.
+// Take removes the device reservations from an imported configuration and returns them for Write, because
+// reservations outside the configuration can have names and notes. Reservations with their own settings stay.
+// about holds the names and notes, by address.
 func Take(c *config.Config, about map[netip.Addr]config.About) (out []*adminv1.Reservation) {
 	for i := range c.Subnets {
 		s := &c.Subnets[i]

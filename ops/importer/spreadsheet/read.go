@@ -1,11 +1,11 @@
-// Package spreadsheet reads tables of devices: from spreadsheets, from DHCP servers of Windows, from NetBox,
-// phpIPAM, Infoblox and the like. It says for each row which reservation it describes, or what is wrong with
-// it, and nothing of whether the cluster can have that reservation.
+// Package spreadsheet reads tables of devices from spreadsheets, Windows DHCP servers, NetBox, phpIPAM,
+// Infoblox and similar programs. For each row it returns the reservation or the row's problems. It does not
+// check whether the cluster would accept the reservation.
 //
 //	read.go    a file → its columns and rows
-//	column.go  what a heading says of its column
-//	cell.go    what a cell says
-//	write.go   reservations → a table that Read reads again
+//	column.go  a heading → the kind of its column
+//	cell.go    a cell → its value
+//	write.go   reservations → a table that Read accepts
 //	config.go  the configuration of another server → reservations
 //
 // This package is a codec.
@@ -20,43 +20,43 @@ import (
 	"port67/storage/table"
 )
 
-// RowsMax is how many rows a table may have.
+// RowsMax is the maximum number of rows in a table.
 const RowsMax = 100_000
 
-// Table is what a file says of devices.
+// Table is the parsed content of a file.
 type Table struct {
 	Columns []Column
 	Rows    []Row
-	// Remarks are for people: what was guessed.
+	// Remarks tells the user what was guessed.
 	Remarks []string
 }
 
-// Row is a reservation as a row describes it.
+// Row is the reservation that a row describes.
 type Row struct {
-	Number int // as a spreadsheet shows it
-	// Reservation has values as the API writes them. Its subnet may also be an address in the subnet, as Windows
-	// has it, or what people call it.
+	Number int // the row number in a spreadsheet
+	// Reservation holds the values in API format. Its subnet can also be an address in the subnet, as in
+	// Windows, or the subnet's name.
 	Reservation *adminv1.Reservation
-	// Fields are those of which the row says something, be it that they are empty.
+	// Fields lists the fields that the row sets, including those that it sets to empty.
 	Fields   []string
 	Problems []Problem
 }
 
-// Problem is what is wrong with a row, with the remedy.
+// Problem describes an error in a row, with the remedy.
 type Problem struct {
-	Column string // its name; empty if it is about the whole row
+	Column string // the column name; empty if the problem concerns the whole row
 	Text   string
 }
 
-// head is where a table begins, and how its cells are parted.
+// head describes where a table begins and how its cells are separated.
 type head struct {
 	separator rune
-	number    int // of the row with the headings; 0 if there are none
+	number    int // the row number of the headings; 0 if there are none
 	columns   []Column
-	known     int // how many columns were recognized
+	known     int // the number of recognized columns
 }
 
-// Read reads a table of devices. The error is for a file that is none.
+// Read reads a table of devices. It returns an error if the file is not such a table.
 func Read(file []byte) (*Table, error) {
 	words, guessed, err := table.Decode(file)
 	if err != nil {
@@ -64,8 +64,8 @@ func Read(file []byte) (*Table, error) {
 	}
 	t := &Table{}
 	if guessed != "" {
-		t.Remarks = append(t.Remarks, fmt.Sprintf("the file is not in UTF-8 and was read as Windows-1252: if %q "+
-			"is misspelled, save it as CSV UTF-8", guessed))
+		t.Remarks = append(t.Remarks, fmt.Sprintf("the file is not UTF-8 and was read as Windows-1252: if %q "+
+			"looks wrong, save the file as CSV UTF-8", guessed))
 	}
 	named, words := table.Named(words)
 	h, err := headOf(words, named)
@@ -75,7 +75,7 @@ func Read(file []byte) (*Table, error) {
 	t.Columns = h.columns
 	rows := table.Split(words, h.separator, RowsMax+1)
 	if len(rows) > RowsMax {
-		return nil, fmt.Errorf("more than %d rows: split the table", RowsMax)
+		return nil, fmt.Errorf("the table has more than %d rows: split it", RowsMax)
 	}
 	for i := range rows {
 		if rows[i].Number > h.number && !h.isOther(&rows[i]) {
@@ -86,14 +86,14 @@ func Read(file []byte) (*Table, error) {
 }
 
 const (
-	// headRows is among how many rows the headings are: titles may stand above them.
+	// headRows is the number of rows that are searched for the headings, because titles may come first.
 	headRows = 30
-	// headLen is among how many octets.
+	// headLen is the number of bytes that are searched for the headings.
 	headLen = 64 << 10
 )
 
-// headOf finds the headings, and the separator by which most of them are known. A separator that the file
-// names is the only one.
+// headOf finds the headings, and the separator with which the most headings are recognized. If the file
+// declares a separator, only that separator is tried.
 func headOf(words string, named rune) (best head, err error) {
 	separators := table.Separators[:]
 	if named != 0 {
@@ -130,13 +130,13 @@ func headOf(words string, named rune) (best head, err error) {
 	}
 	if best.known == 0 {
 		first, _, _ := strings.Cut(strings.TrimSpace(words), "\n")
-		return best, fmt.Errorf("no column for hardware addresses, client identifiers or DUIDs: name the columns "+
-			"in the first row, as in address,hardware,name,note; it is %.80q", first)
+		return best, fmt.Errorf("no column for hardware addresses, client identifiers or DUIDs: name the "+
+			"columns in the first row, for example address,hardware,name,note; the first row is %.80q", first)
 	}
 	return best, nil
 }
 
-// isValue says whether a cell can be no heading, whatever separates cells.
+// isValue reports whether a cell contains an address with any separator, and so cannot be a heading.
 func isValue(cell string) bool {
 	separates := func(r rune) bool { return slices.Contains(table.Separators[:], r) }
 	for word := range strings.FieldsFuncSeq(cell, separates) {
@@ -147,7 +147,7 @@ func isValue(cell string) bool {
 	return false
 }
 
-// plainHead returns the columns of a table without headings, if it is plain to see what they are.
+// plainHead returns the columns of a table without headings, if they are obvious from the values.
 func plainHead(rows []table.Row) (h head) {
 	width := 0
 	for i := range rows {
@@ -176,7 +176,7 @@ func plainHead(rows []table.Row) (h head) {
 	return h
 }
 
-// every says whether f is true for all cells of a column but the empty ones, and whether there is any.
+// every reports whether a column has non-empty cells and f is true for all of them.
 func every(rows []table.Row, column int, f func(string) bool) bool {
 	any := false
 	for i := range rows {
@@ -190,8 +190,8 @@ func every(rows []table.Row, column int, f func(string) bool) bool {
 	return any
 }
 
-// isOther says whether a row is of another kind than those below the headings: exports of Infoblox name the
-// kind in the first cell, and have several tables one below the other.
+// isOther reports whether a row belongs to another table than the headings. Infoblox exports contain several
+// tables, and name the kind of each row in its first cell.
 func (h *head) isOther(r *table.Row) bool {
 	if len(h.columns) == 0 {
 		return false
@@ -200,7 +200,7 @@ func (h *head) isOther(r *table.Row) bool {
 	return ok && !strings.EqualFold(r.Cells[0], kind)
 }
 
-// read returns what a row says.
+// read parses a row.
 func (h *head) read(r *table.Row) Row {
 	out := Row{Number: r.Number, Reservation: &adminv1.Reservation{}}
 	for i, c := range h.columns {
@@ -217,7 +217,7 @@ func (h *head) read(r *table.Row) Row {
 	return out
 }
 
-// says notes that the row says something of a field.
+// says records that the row sets a field.
 func (r *Row) says(field string) {
 	if !slices.Contains(r.Fields, field) {
 		r.Fields = append(r.Fields, field)

@@ -12,7 +12,7 @@ import (
 	"port67/storage/table"
 )
 
-// words returns what the rows of a table say, a row on a line.
+// words formats the rows of a table, one per line.
 func words(t *Table) string {
 	var b strings.Builder
 	for _, r := range t.Rows {
@@ -57,7 +57,7 @@ func TestRead(t *testing.T) {
 				"fixedaddress,10.67.0.6,00:00:00:00:00:00,,Gateway,RESERVED,\n" +
 				"header-hostrecord,fqdn*\nhostrecord,www.example.org\n",
 			"4 10.67.0.5 02:67:00:00:00:01 name=prn-1 note=Floor 3 labels=map[Site:Berlin]\n" +
-				"5 10.67.0.6 note=Gateway ! mac_address: 00:00:00:00:00:00 is no device: leave the row out, and exclude its " +
+				"5 10.67.0.6 note=Gateway ! mac_address: 00:00:00:00:00:00 is not the address of a device: remove the row, and exclude its IP " +
 				"address from the pools\n",
 		},
 		"NetBox, with lengths": {
@@ -90,15 +90,15 @@ func TestRead(t *testing.T) {
 		},
 		"what a spreadsheet has damaged": {
 			"ip;mac\n10.67.0.5;2,67E+10\n10.67.0.6;26700000001\n010.067.000.007;02:67:00:00:00:01\n",
-			"2 10.67.0.5 ! mac: \"2,67E+10\": " + whyDamaged + "\n3 10.67.0.6 ! mac: \"26700000001\" has 11 digits of 12: a " +
-				"spreadsheet has taken the zeros at its beginning; make the column one of text, and write it again, with colons\n" +
-				"4 02:67:00:00:00:01 ! ip: \"010.067.000.007\" has zeros before its numbers, which some programs read as octal: " +
-				"write 10.67.0.7\n",
+			"2 10.67.0.5 ! mac: \"2,67E+10\": " + whyDamaged + "\n3 10.67.0.6 ! mac: \"26700000001\" has 11 digits instead of 12, because a " +
+				"spreadsheet removed the leading zeros: format the column as text, and enter the value again, with colons\n" +
+				"4 02:67:00:00:00:01 ! ip: \"010.067.000.007\" has leading zeros, which some programs read as octal: " +
+				"use 10.67.0.7\n",
 		},
 		"client identifiers": {
 			"ip,client-id\n10.67.0.5,text:printer 1\n10.67.0.6,01:02:67:00:00:00:01\n10.67.0.7,0a0b0c\n",
-			"2 10.67.0.5 id=007072696e7465722031\n3 10.67.0.6 id=01026700000001\n4 10.67.0.7 ! client-id: \"0a0b0c\": it cannot " +
-				"be seen whether the octet for the type is there: write hex: and all octets, the type first\n",
+			"2 10.67.0.5 id=007072696e7465722031\n3 10.67.0.6 id=01026700000001\n4 10.67.0.7 ! client-id: \"0a0b0c\" may or " +
+				"may not include the type octet: use hex: followed by all octets, starting with the type\n",
 		},
 	} {
 		got, err := Read([]byte(c.file))
@@ -113,7 +113,7 @@ func TestRead(t *testing.T) {
 func TestRead_NoTable(t *testing.T) {
 	for file, want := range map[string]string{
 		"":                         "no column for hardware addresses",
-		"Dear all,\nhere is it.\n": "it is \"Dear all,\"",
+		"Dear all,\nhere is it.\n": "the first row is \"Dear all,\"",
 		"ip,mac\n\x00":             "this is no text",
 	} {
 		if _, err := Read([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
@@ -122,7 +122,7 @@ func TestRead_NoTable(t *testing.T) {
 	}
 }
 
-// sample is reservations with all that a table can hold.
+// sample returns reservations that use every field that a table can hold.
 func sample() []*adminv1.Reservation {
 	return []*adminv1.Reservation{
 		{Subnet: "10.67.0.0/16", Address: "10.67.0.5", Hardware: []string{"02:67:00:00:00:01", "02:67:00:00:00:02"}, Name: "=1+1", Note: "two\nlines; Büro, \"A\""},
@@ -150,7 +150,7 @@ func TestWrite_ReadReturnsIt(t *testing.T) {
 	}
 }
 
-// FuzzRead looks for files that no table may come of, and for rows that lose something on the way out and in.
+// FuzzRead checks that Read does not panic, and that valid rows survive a round trip through Write and Read.
 func FuzzRead(f *testing.F) {
 	f.Add([]byte("sep=;\nip;mac;name;site\n10.67.0.5;02-67-00-00-00-01;\"a\nb\";x\n"))
 	f.Add([]byte("10.67.0.5\t026700000001\n"))

@@ -13,16 +13,16 @@ import (
 // written is a column of the tables that we write.
 type written struct {
 	name   string
-	always bool // also if all cells are empty
+	always bool // the column is written even if all its cells are empty
 	cell   func(*adminv1.Reservation) string
 }
 
-// Write writes reservations as a table. Read finds in it what they are, but for their options.
+// Write writes reservations as a table from which Read restores them, except for their options.
 func Write(w io.Writer, all []*adminv1.Reservation) error {
 	columns := writtenColumns()
 	labels := make(map[string]bool)
 	for _, r := range all {
-		for key := range r.GetLabels() { //tidy:sorted into a set
+		for key := range r.GetLabels() { //tidy:sorted the result is a set
 			labels[key] = true
 		}
 	}
@@ -44,8 +44,8 @@ func Write(w io.Writer, all []*adminv1.Reservation) error {
 	return table.Write(w, rows)
 }
 
-// writtenColumns returns the columns of all tables. Octets have hex: before them: what are digits only would
-// be a number for a spreadsheet, and lose some.
+// writtenColumns returns the standard columns. Octets get the prefix hex:, because a spreadsheet would treat
+// a value with only digits as a number and lose some of them.
 func writtenColumns() []written {
 	type reservation = *adminv1.Reservation
 	octets := func(values []string) string {
