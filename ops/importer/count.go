@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// Kind is what an element of a foreign file is, as far as a report counts how many there are.
+// Kind is a category of elements that a report counts, such as subnets or leases.
 type Kind uint8
 
-// The kinds, in the order of a report.
+// The kinds, in the order in which a report lists them.
 const (
 	Subnet Kind = iota + 1
 	Range
@@ -20,7 +20,7 @@ const (
 	Lease
 )
 
-// String returns the word for one of the kind.
+// String returns the name of the kind in the singular.
 func (k Kind) String() string {
 	switch k {
 	case Subnet:
@@ -39,7 +39,7 @@ func (k Kind) String() string {
 	return "element"
 }
 
-// Plural returns the word for several of the kind.
+// Plural returns the name of the kind in the plural.
 func (k Kind) Plural() string {
 	if k == Class {
 		return "classes"
@@ -47,7 +47,7 @@ func (k Kind) Plural() string {
 	return k.String() + "s"
 }
 
-// spot is where an element stands, whatever it is called.
+// spot is the position of an element in a source file, without the element's name.
 type spot struct {
 	file         string
 	line, column int
@@ -55,11 +55,11 @@ type spot struct {
 
 func spotOf(at Place) spot { return spot{at.File, at.Line, at.Column} }
 
-// Had notes that the foreign file has an element of that kind at a place, and whether it imported. What was
-// made of one element has one place, and is one; it imported if any part of it did.
+// Had records that the source file has an element of kind k at a position, and whether it was imported. Calls
+// with the same position refer to one element, which counts as imported if any part of it was imported.
 func (r *Report) Had(k Kind, at Place, came bool) {
 	if at.Line == 0 || k == 0 || k > Lease {
-		return // The file does not say it.
+		return // The element is not in the source file.
 	}
 	if r.had[k] == nil {
 		r.had[k] = make(map[spot]bool)
@@ -67,30 +67,30 @@ func (r *Report) Had(k Kind, at Place, came bool) {
 	r.had[k][spotOf(at)] = r.had[k][spotOf(at)] || came
 }
 
-// Lose says that an element of that kind was not imported.
+// Lose records that an element of kind k was not imported.
 func (r *Report) Lose(k Kind, at Place, why, todo string) {
 	r.Say(at, Omitted, why, todo)
 	r.Had(k, at, false)
 }
 
-// Add puts what another report says behind what this one does.
+// Add appends the entries and counts of another report to r.
 func (r *Report) Add(by *Report) {
 	r.Entries = append(r.Entries, by.Entries...)
 	r.addCounts(by)
 }
 
-// addCounts adds what another report counted.
+// addCounts adds the counts of another report to r.
 func (r *Report) addCounts(by *Report) {
 	for k := Subnet; k <= Lease; k++ {
-		for at, came := range by.had[k] { //tidy:sorted what is noted is a set
+		for at, came := range by.had[k] { //tidy:sorted the result is a set
 			r.Had(k, Place{File: at.file, Line: at.line, Column: at.column}, came)
 		}
 	}
 }
 
-// Came returns how many elements of that kind imported, and how many there were.
+// Came returns the number of imported elements of kind k, and the total number of elements of that kind.
 func (r *Report) Came(k Kind) (came, of int) {
-	for _, yes := range r.had[k] { //tidy:sorted a sum has no order
+	for _, yes := range r.had[k] { //tidy:sorted the order does not affect a sum
 		if yes {
 			came++
 		}
@@ -98,8 +98,8 @@ func (r *Report) Came(k Kind) (came, of int) {
 	return came, len(r.had[k])
 }
 
-// Heading says how many elements of each kind imported of how many: 12 of 12 subnets, 15 of 16 ranges. It is
-// empty if nothing was counted.
+// Heading returns the imported and total counts of each kind, for example "12 of 12 subnets, 15 of 16
+// ranges". It is empty if nothing was counted.
 func (r *Report) Heading() string {
 	var parts []string
 	for k := Subnet; k <= Lease; k++ {
@@ -119,7 +119,7 @@ func (r *Report) Heading() string {
 	return "imported: " + strings.Join(parts, ", ")
 }
 
-// thousands writes a number with commas: 3,998.
+// thousands formats a number with thousands separators: 3,998.
 func thousands(n int) string {
 	s := strconv.Itoa(n)
 	for i := len(s) - 3; i > 0; i -= 3 {
@@ -128,13 +128,13 @@ func thousands(n int) string {
 	return s
 }
 
-// Group is the entries of one verdict that have one reason, in the order of the report.
+// Group holds the entries that have the same verdict and reason, in report order.
 type Group struct {
-	Reason  string // with … for what is different among them
+	Reason  string // the parts that differ between the entries are replaced with …
 	Entries []*Entry
 }
 
-// Groups returns the entries of a verdict by their reasons, the most frequent first.
+// Groups returns the entries with verdict v, grouped by reason, with the largest group first.
 func (r *Report) Groups(v Verdict) []Group {
 	var out []Group
 	known := make(map[string]int)
@@ -158,8 +158,8 @@ func (r *Report) Groups(v Verdict) []Group {
 	return out
 }
 
-// reasonOf returns why, and what to do, without what only this element has: addresses, numbers, names in
-// quotes and with dots.
+// reasonOf returns the reason and the remedy without the words that are specific to one element: addresses,
+// numbers, quoted names and names with dots.
 func reasonOf(e *Entry) string {
 	words := strings.Fields(e.Reason())
 	for i, w := range words {
@@ -171,8 +171,8 @@ func reasonOf(e *Entry) string {
 	return strings.Join(words, " ")
 }
 
-// WhyLost returns the most frequent reason why elements of those kinds were not imported; empty if there is
-// none.
+// WhyLost returns the most frequent reason why elements of the given kinds were not imported, or "" if there
+// is no such reason.
 func (r *Report) WhyLost(kinds ...Kind) string {
 	only := Report{}
 	for _, e := range r.Entries {

@@ -2,9 +2,8 @@ package importer
 
 import "encoding/binary"
 
-// WindowsIdentifier returns option 61 as the client sends it, of which Windows shows all but the first octet:
-// the type. That is 1 before an Ethernet address and ff before IAID and DUID, as Linux sends them (RFC 4361
-// §6.1).
+// WindowsIdentifier restores option 61 as the client sends it. Windows omits the first octet, the type, which
+// is 1 before an Ethernet address and ff before the IAID and DUID that Linux clients send (RFC 4361 §6.1).
 func WindowsIdentifier(shown []byte) ([]byte, bool) {
 	switch {
 	case len(shown) == 6:
@@ -15,8 +14,7 @@ func WindowsIdentifier(shown []byte) ([]byte, bool) {
 	return nil, false
 }
 
-// isDUID says whether octets are a DUID: by time and address, by enterprise, by address, or a UUID
-// (RFC 8415 §11, RFC 6355).
+// isDUID reports whether b is a DUID-LLT, DUID-EN, DUID-LL or DUID-UUID (RFC 8415 §11, RFC 6355).
 func isDUID(b []byte) bool {
 	if len(b) < 4 {
 		return false

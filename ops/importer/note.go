@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Note keeps what the foreign file calls something, as a comment of the configuration: line is that of the
-// configuration without its indentation, as in "prefix: 10.67.0.0/16". Empty words are not there.
+// Note saves a name or description from the source file as a comment for the generated configuration. line is
+// the configuration line without its indentation, such as "prefix: 10.67.0.0/16". Empty words are skipped.
 func (r *Report) Note(line string, words ...string) {
 	words = slices.DeleteFunc(append([]string{r.notes[line]}, words...), func(w string) bool { return w == "" })
 	note := strings.Join(words, ": ")
@@ -20,7 +20,7 @@ func (r *Report) Note(line string, words ...string) {
 	r.notes[line] = note
 }
 
-// Renote moves a note to another line, if there is one.
+// Renote moves the note of one line, if it has a note, to another line.
 func (r *Report) Renote(from, to string) {
 	if note := r.notes[from]; note != "" {
 		delete(r.notes, from)
@@ -28,7 +28,7 @@ func (r *Report) Renote(from, to string) {
 	}
 }
 
-// Annotate returns the text of a configuration with the notes behind their lines.
+// Annotate returns the configuration text with each note appended to its line as a comment.
 func (r *Report) Annotate(yaml string) string {
 	if len(r.notes) == 0 {
 		return yaml

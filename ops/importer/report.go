@@ -1,6 +1,6 @@
-// Package importer is what the importers of foreign configurations have in common: the report, which says of
-// every element of the foreign file what became of it. An importer is never silently wrong: what it does not
-// understand, or what our configuration cannot hold, stands in the report with its line.
+// Package importer contains the code that all importers share, mainly the report, which lists the result for
+// every element of the source file. An importer never drops anything silently: if it does not understand an
+// element, or our configuration cannot express it, the report lists the element with its line number.
 //
 // This package is a codec.
 package importer
@@ -12,17 +12,17 @@ import (
 	"strings"
 )
 
-// Verdict is what became of an element of a foreign configuration.
+// Verdict is the result of importing one element of another server's configuration.
 type Verdict uint8
 
 // The verdicts.
 const (
-	Imported Verdict = iota + 1 // it means the same here, or needs nothing
-	Changed                     // imported, but not as it stood
-	Omitted                     // the entry says why
+	Imported Verdict = iota + 1 // the element has the same meaning here, or is not needed
+	Changed                     // the element was imported in a different form
+	Omitted                     // the element was not imported; the entry gives the reason
 )
 
-// String returns the word for people.
+// String returns the verdict as it appears in a text report.
 func (v Verdict) String() string {
 	switch v {
 	case Imported:
@@ -35,7 +35,7 @@ func (v Verdict) String() string {
 	return "none"
 }
 
-// Key returns the word for programs. It is that of the first release.
+// Key returns the verdict for machine-readable output. The words are fixed since the first release.
 func (v Verdict) Key() string {
 	switch v {
 	case Imported:
@@ -46,18 +46,18 @@ func (v Verdict) Key() string {
 	return v.String()
 }
 
-// Entry is one element of a foreign file and what became of it. Line and Column count from 1.
+// Entry is the result for one element of a source file. Line and Column start at 1.
 type Entry struct {
 	File    string
 	Line    int
 	Column  int
-	Element string // as in subnet4[0].pools[1].pool
+	Element string // for example subnet4[0].pools[1].pool
 	Verdict Verdict
-	Why     string // what is different, or why it was not imported; may be empty for Imported
-	Todo    string // what the operator does about it; empty if nothing
+	Why     string // the difference, or the reason for the omission; may be empty for Imported
+	Todo    string // the action that the operator should take; empty if there is none
 }
 
-// Place returns where the element stands, as in kea-dhcp4.conf:14:7.
+// Place returns the position of the element, for example kea-dhcp4.conf:14:7.
 func (e Entry) Place() string { return fmt.Sprintf("%s:%d:%d", e.File, e.Line, e.Column) }
 
 // String returns the entry as one line.
@@ -72,7 +72,7 @@ func (e Entry) String() string {
 	return s
 }
 
-// Reason returns why, and what to do about it.
+// Reason returns the reason, followed by the remedy.
 func (e Entry) Reason() string {
 	if e.Todo == "" {
 		return e.Why
@@ -80,14 +80,14 @@ func (e Entry) Reason() string {
 	return e.Why + ": " + e.Todo
 }
 
-// Report is what became of every element, in the order of the file.
+// Report lists the result for every element, in file order.
 type Report struct {
 	Entries []Entry
-	had     [Lease + 1]map[spot]bool // the elements of each kind, and whether they imported
-	notes   map[string]string        // what stands behind lines of the configuration, by Note
+	had     [Lease + 1]map[spot]bool // the elements of each kind, and whether they were imported
+	notes   map[string]string        // comments for lines of the configuration, set by Note
 }
 
-// Count returns how many elements have that verdict.
+// Count returns the number of entries with verdict v.
 func (r *Report) Count(v Verdict) int {
 	n := 0
 	for i := range r.Entries {
@@ -98,13 +98,13 @@ func (r *Report) Count(v Verdict) int {
 	return n
 }
 
-// Summary returns the counts in words: 12 imported, 3 changed, 1 not imported.
+// Summary returns the counts as text: 12 imported, 3 changed, 1 not imported.
 func (r *Report) Summary() string {
 	return fmt.Sprintf("%d imported, %d changed, %d not imported", r.Count(Imported), r.Count(Changed),
 		r.Count(Omitted))
 }
 
-// Text returns the entries of those verdicts, one on a line, and the summary.
+// Text returns the entries with the given verdicts, one per line, followed by the summary.
 func (r *Report) Text(verdicts ...Verdict) string {
 	var b strings.Builder
 	for i := range r.Entries {
@@ -118,15 +118,15 @@ func (r *Report) Text(verdicts ...Verdict) string {
 	return b.String()
 }
 
-// Join returns what was said here and by package kea of a configuration of another server that was said in
-// Kea's words: in the order of the files, each once. Of an element of which something was changed or left
-// behind it is not said that it was imported.
+// Join merges r with the report that package kea made for another server's configuration after its conversion
+// to Kea's format. The entries are in file order, without duplicates. If part of an element was changed or
+// omitted, the element is not also listed as imported.
 func (r *Report) Join(by *Report, server string, order map[string]int) Report {
 	all := slices.Clone(r.Entries)
 	theirs := strings.NewReplacer("Kea's file", "the file", "Kea", server)
 	for _, e := range by.Entries {
 		if e.Line == 0 && e.Verdict != Omitted {
-			continue // Of what the file does not say.
+			continue // The entry is about a default that is not in the file.
 		}
 		e.Why, e.Todo = theirs.Replace(e.Why), theirs.Replace(e.Todo)
 		all = append(all, e)
@@ -153,8 +153,8 @@ func (r *Report) Join(by *Report, server string, order map[string]int) Report {
 	return out
 }
 
-// Hostname returns the name that a client gave itself, without the dot at its end. It is false for one that
-// is too long, or would harm those who show it.
+// Hostname returns a client's host name without the trailing dot. It returns false if the name is too long or
+// contains characters that are unsafe to display.
 func Hostname(s string) (string, bool) {
 	name := strings.TrimSuffix(s, ".")
 	bad := func(r rune) bool { return r < ' ' || r == 0x7f || r == 0xfffd }

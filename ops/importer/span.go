@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// Span is a range of addresses, both ends included.
+// Span is an inclusive range of addresses.
 type Span struct{ First, Last netip.Addr }
 
-// Without returns what is left of s without others.
+// Without returns the parts of s that none of the other spans covers.
 func (s Span) Without(others []Span) []Span {
 	others = slices.Clone(others)
 	slices.SortFunc(others, func(a, b Span) int { return a.First.Compare(b.First) })

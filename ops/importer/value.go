@@ -5,15 +5,15 @@ import (
 	"strconv"
 )
 
-// Place is where something stands in a foreign file, and what it is called in the report. The zero Place is
-// that of what the file does not say.
+// Place is the position of an element in a source file, and the element's name in the report. The zero Place
+// is for values that are not in the file.
 type Place struct {
 	File         string
 	Line, Column int
 	Element      string
 }
 
-// Form is what a Value is.
+// Form is the type of a Value.
 type Form uint8
 
 // The forms.
@@ -25,31 +25,31 @@ const (
 	Truth
 )
 
-// Value is a part of a configuration in Kea's words that stands for something in the file of another server.
-// What is known of the way from Kea to us counts for that server, too, and the report names the places of its
-// own file.
+// Value is a part of a configuration in Kea's format that represents an element in another server's file.
+// This lets other importers reuse the Kea translator, while the report still refers to positions in the
+// original file.
 type Value struct {
 	Place
 	Form  Form
-	Text  string // octets of a text, digits of a number, true or false
+	Text  string // the bytes of a string, the digits of a number, or true or false
 	Keys  []string
-	Items []*Value // of a list, or of an object by its keys
+	Items []*Value // the items of a list, or the values of an object in the order of Keys
 }
 
-// NewText returns a text.
+// NewText returns a string value.
 func NewText(at Place, text string) *Value { return &Value{Place: at, Form: Text, Text: text} }
 
-// NewNumber returns a number.
+// NewNumber returns a numeric value.
 func NewNumber(at Place, n uint64) *Value {
 	return &Value{Place: at, Form: Number, Text: strconv.FormatUint(n, 10)}
 }
 
-// NewTruth returns true or false.
+// NewTruth returns a boolean value.
 func NewTruth(at Place, yes bool) *Value {
 	return &Value{Place: at, Form: Truth, Text: strconv.FormatBool(yes)}
 }
 
-// Get returns a member of an object, nil if it is not there.
+// Get returns a member of an object, or nil if the object has no such key.
 func (v *Value) Get(key string) *Value {
 	if i := slices.Index(v.Keys, key); i >= 0 {
 		return v.Items[i]
@@ -57,7 +57,7 @@ func (v *Value) Get(key string) *Value {
 	return nil
 }
 
-// Set gives an object a member, in the place of one of that key.
+// Set sets a member of an object, replacing any member with the same key.
 func (v *Value) Set(key string, item *Value) {
 	if i := slices.Index(v.Keys, key); i >= 0 {
 		v.Items[i] = item
@@ -66,7 +66,7 @@ func (v *Value) Set(key string, item *Value) {
 	v.Keys, v.Items = append(v.Keys, key), append(v.Items, item)
 }
 
-// Add puts an item behind the others of a list that is a member of v, which it makes if need be.
+// Add appends an item to the list v[key], and creates the list if necessary.
 func (v *Value) Add(key string, item *Value) {
 	list := v.Get(key)
 	if list == nil {
@@ -76,7 +76,7 @@ func (v *Value) Add(key string, item *Value) {
 	list.Items = append(list.Items, item)
 }
 
-// Say adds to the report what became of what stands at a place.
+// Say adds an entry for the element at a position to the report.
 func (r *Report) Say(at Place, v Verdict, why, todo string) {
 	r.Entries = append(r.Entries, Entry{
 		File: at.File, Line: at.Line, Column: at.Column, Element: at.Element, Verdict: v, Why: why, Todo: todo,
