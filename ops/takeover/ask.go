@@ -6,7 +6,7 @@ import (
 	"port67/ops/conformance"
 )
 
-// compare has the n-th client ask theirs and then ours, and notes what differs.
+// compare sends the n-th client's messages to their server and then to ours, and records the differences.
 func (p *play) compare(w *conformance.Wire, n int) error {
 	c := &p.c.Clients[n]
 	kind := map[Kind]byte{DHCP: typeDiscover, Inform: typeInform, BOOTP: 0}[c.Kind]
@@ -31,8 +31,8 @@ func (p *play) compare(w *conformance.Wire, n int) error {
 	return err
 }
 
-// both has theirs answer a message, and ours, which is asked for the address that theirs gave unless the
-// message names one already.
+// both sends a message to their server and then to ours. Unless the message already names an address, the
+// copy for our server requests the address that theirs offered.
 func (p *play) both(w *conformance.Wire, draft func() *conformance.Draft, named netip.Addr,
 ) (theirs, ours *conformance.Reply, err error) {
 	if theirs, err = w.Hear(draft(), nil, true); err != nil {
@@ -45,13 +45,14 @@ func (p *play) both(w *conformance.Wire, draft func() *conformance.Draft, named 
 	if ours, err = p.own(d); err != nil {
 		return nil, nil, err
 	}
-	if theirs == nil && ours != nil { // Was it only slow?
+	if theirs == nil && ours != nil { // Retry, in case their server was only slow.
 		theirs, err = w.Hear(draft(), nil, false)
 	}
 	return theirs, ours, err
 }
 
-// reverse has ours choose the address for the n-th client, and notes if theirs does not take it.
+// reverse lets our server choose the address for the n-th client, and records a difference if theirs does not
+// offer the same address on request.
 func (p *play) reverse(w *conformance.Wire, n int) error {
 	c := &p.c.Clients[n]
 	if c.Kind != DHCP {
@@ -72,7 +73,7 @@ func (p *play) reverse(w *conformance.Wire, n int) error {
 	return err
 }
 
-// own has the node in this process answer.
+// own returns the reply of the node in this process.
 func (p *play) own(d *conformance.Draft) (*conformance.Reply, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

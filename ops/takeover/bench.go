@@ -21,22 +21,21 @@ import (
 	"port67/storage/configfile"
 )
 
-// Case is a configuration of another server, and who asks.
+// Case is a configuration of another server, with the clients to test it with.
 type Case struct {
 	Config string
-	Files  map[string]string // that it includes
+	Files  map[string]string // the files that Config includes
 	// Server is the address of the server's interface; 10.67.0.2/16 if it is empty.
 	Server  string
-	Clients []Client // those of Guess if there are none
-	// Known are the differences that remain, each with its reason. One that is not seen any more is an error,
-	// too.
+	Clients []Client // if empty, Guess generates the clients
+	// Known lists the expected differences, each with its reason. It is also an error if one does not occur.
 	Known []Known
 }
 
-// Known is a difference that is known, by its title or the front of it.
+// Known is an expected difference. What is its title or a prefix of the title.
 type Known struct{ What, Why string }
 
-// Bench is a link with room for one server of others, and for all clients.
+// Bench is a link with one host for the other server and one host for all clients.
 type Bench struct {
 	t      *testing.T
 	lab    *lab.Lab
@@ -44,7 +43,7 @@ type Bench struct {
 	end    *lab.Host
 }
 
-// New makes a bench that is there until the test ends.
+// New creates a bench that exists until the test ends.
 func New(t *testing.T) *Bench {
 	t.Helper()
 	l, err := lab.New(t.Context(), lab.Options{Nodes: 1, Members: -1, OwnSignals: true})
@@ -60,14 +59,15 @@ func New(t *testing.T) *Bench {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The lab's router would answer for the relay agents, all of which are at the clients' end.
+	// The lab's router would answer for the relay agents' addresses, which all belong to the client host.
 	if _, err := l.Relay().Exec(t.Context(), "ip", "link", "set", "eth0", "down"); err != nil {
 		t.Fatal(err)
 	}
 	return &Bench{t: t, lab: l, server: l.Node(1).Host, end: end}
 }
 
-// Compare fails the test if a client is served otherwise than before, beside what is known.
+// Compare fails the test if a client gets a different reply than from the other server, unless the difference
+// is known.
 func (b *Bench) Compare(s *Server, c Case) {
 	b.t.Helper()
 	all, in, err := b.Play(s, c)
@@ -86,7 +86,7 @@ func (b *Bench) Compare(s *Server, c Case) {
 	}
 	for i, k := range c.Known {
 		if !seen[i] {
-			b.t.Errorf("%s: no longer different: take it out of what is known", k.What)
+			b.t.Errorf("%s: the difference did not occur: remove it from Known", k.What)
 		}
 	}
 	if b.t.Failed() {
@@ -95,7 +95,7 @@ func (b *Bench) Compare(s *Server, c Case) {
 	}
 }
 
-// Play returns all differences but the usual ones, and what was imported.
+// Play returns all differences except the usual ones, and the result of the import.
 func (b *Bench) Play(s *Server, c Case) ([]Difference, *kea.Imported, error) {
 	at, err := netip.ParsePrefix(c.Server)
 	if c.Server == "" {
@@ -125,20 +125,20 @@ func (b *Bench) Play(s *Server, c Case) ([]Difference, *kea.Imported, error) {
 	}), in, nil
 }
 
-// play is one case being played.
+// play is the state of one running case.
 type play struct {
 	s      *Server
 	c      Case
 	at     netip.Prefix
 	config *config.Config
-	mu     sync.Mutex // of the node in this process, and of found
+	mu     sync.Mutex // guards node and found
 	node   conformance.Subject
 	found  []Difference
 }
 
-// round starts both servers anew and has all clients ask them. In the first round theirs chooses the
-// address and ours is asked for that one, in the second it is the other way round: so each must take what
-// the other gives.
+// round restarts both servers and sends them the messages of all clients. In the first round their server
+// chooses the address and the client requests it from ours. In the second round the roles are reversed, so
+// each server must accept the other's choice.
 func (b *Bench) round(p *play, first bool) error {
 	var err error
 	if p.node, err = conformance.NewNode(p.config, p.at); err != nil {
@@ -172,7 +172,7 @@ func (b *Bench) round(p *play, first bool) error {
 	return errors.Join(errs...)
 }
 
-// start runs their server with the case's files, and returns when it serves.
+// start runs their server with the case's files, and returns when the server is ready.
 func (b *Bench) start(p *play) (*lab.Background, error) {
 	ctx := b.t.Context()
 	network := fmt.Sprintf("ip addr flush dev eth0 && ip addr add %s dev eth0 && "+

@@ -9,37 +9,37 @@ import (
 	"port67/ops/conformance"
 )
 
-// Kind is how a client asks.
+// Kind is the type of exchange that a client performs.
 type Kind string
 
 // The kinds.
 const (
-	DHCP   Kind = ""       // DISCOVER, and REQUEST if it is offered anything
+	DHCP   Kind = ""       // DISCOVER, then REQUEST if there is an offer
 	Inform Kind = "inform" // from the address in Client.Has
 	BOOTP  Kind = "bootp"
 )
 
-// Client is who asks both servers. Whatever is empty is not said.
+// Client is a simulated client of both servers. Empty fields are not sent.
 type Client struct {
-	Name     string // in what is told of it
+	Name     string // used in test output
 	Kind     Kind
-	Hardware string // 02:67:00:00:00:01; one of its own if empty
+	Hardware string // 02:67:00:00:00:01; generated if empty
 	ClientID string // octets of option 61
-	Relay    string // giaddr; empty: it is on the server's link
+	Relay    string // giaddr; empty if the client is on the server's link
 	Info     string // octets of option 82
 	Vendor   string // option 60
 	User     string // option 77
 	Firmware string // octets of option 93, as in "\x00\x07"
 	Has      string // ciaddr
-	Lease    uint32 // seconds that it asks for
-	// Asks is the list of options that it asks for (option 55); all there are if it is nil, and no list at
-	// all if it is empty.
+	Lease    uint32 // requested lease time in seconds
+	// Asks is the parameter request list (option 55). If it is nil, the client requests all options. If it is
+	// empty, the client sends no list.
 	Asks []byte
-	// Options are more, in the order of the message.
+	// Options holds additional options, in message order.
 	Options []conformance.Option
 }
 
-// The options and message types that this package speaks of.
+// The options and message types that this package uses.
 const (
 	optRequested, optLease, optOverload, optServer            = 50, 51, 52, 54
 	optAsks, optMaxSize, optT1, optT2, optVendor, optClientID = 55, 57, 58, 59, 60, 61
@@ -48,7 +48,7 @@ const (
 	typeDiscover, typeOffer, typeRequest, typeACK, typeNAK, typeInform = 1, 2, 3, 5, 6, 8
 )
 
-// everything is a list of all options that a client could ask for.
+// everything returns all options that a client can request.
 func everything() []byte {
 	var out []byte
 	for code := 1; code < 255; code++ {
@@ -59,7 +59,7 @@ func everything() []byte {
 	return out
 }
 
-// draft makes a message of the n-th client to the server at that address.
+// draft builds a message from the n-th client to the given server.
 func (c *Client) draft(n int, kind byte, server netip.Addr) *conformance.Draft {
 	hardware := [6]byte{2, 0x67, 0xfc, 0, byte(n >> 8), byte(n)}
 	if mac, err := net.ParseMAC(c.Hardware); err == nil && len(mac) == 6 {
@@ -83,7 +83,7 @@ func (c *Client) draft(n int, kind byte, server netip.Addr) *conformance.Draft {
 	return d
 }
 
-// options returns those of a message of that kind.
+// options returns the options for a message of the given type.
 func (c *Client) options(kind byte) []conformance.Option {
 	var out []conformance.Option
 	add := func(code byte, data string) {

@@ -10,16 +10,16 @@ import (
 	"port67/ops/conformance"
 )
 
-// Difference is what is not the same in the answers of two servers to one client.
+// Difference is a difference between the replies of two servers to one client.
 type Difference struct {
 	Client *Client
 	What   string // answer, address, next-server, server-name, boot-file, option 3
-	Theirs string // empty: it is not there
+	Theirs string // empty if the reply does not have the value
 	Ours   string
-	Kind   byte // of the reply
+	Kind   byte // the message type of the reply
 }
 
-// Title is what Known names.
+// Title returns the text that Known matches.
 func (d *Difference) Title() string { return d.Client.Name + ": " + d.What }
 
 // String returns the difference in one line.
@@ -60,7 +60,7 @@ func (c *Client) differences(theirs, ours *conformance.Reply) []Difference {
 	return out
 }
 
-// answer says what kind of answer it is.
+// answer returns the type of a reply as text.
 func answer(r *conformance.Reply) string {
 	switch {
 	case r == nil:
@@ -75,7 +75,7 @@ func answer(r *conformance.Reply) string {
 	return "a reply"
 }
 
-// field returns the text in a field of the header, unless there are options in it.
+// field returns the text in a header field, or "" if the field is overloaded with options.
 func field(r *conformance.Reply, at, length int, overload byte) string {
 	if r.Overload&overload != 0 {
 		return ""
@@ -84,7 +84,7 @@ func field(r *conformance.Reply, at, length int, overload byte) string {
 	return string(text)
 }
 
-// octets writes the value of an option, as text where it can be read.
+// octets formats the value of an option, as text if it is printable.
 func octets(b []byte) string {
 	if b == nil {
 		return ""
@@ -95,39 +95,40 @@ func octets(b []byte) string {
 	return fmt.Sprintf("[% x]", b)
 }
 
-// usualISC are the differences between dhcpd and us that are meant.
+// usualISC returns the intended differences between dhcpd and us.
 func usualISC() []Usual {
 	return []Usual{
-		{"dhcpd leaves the usual half and seven eighths to the client, we say them", more(58, 59)},
-		{"next-server and filename are also told as options, to who asks for these", more(66, 67)},
-		{"the broadcast address is told to who asks, also where nobody wrote it", more(28)},
-		{"what option 121 says is also told as option 249, which old Windows asks for", more(249)},
-		{"a default route goes along with option 121, beside which clients ignore option 3", defaultRoute},
-		{"option 67 also stands in the field of the boot file", func(d *Difference) bool {
+		{"we send the default T1 and T2, whereas dhcpd leaves them to the client", more(58, 59)},
+		{"next-server and filename are also sent as options on request", more(66, 67)},
+		{"the broadcast address is sent on request, even if it is not configured", more(28)},
+		{"the routes of option 121 are also sent as option 249, which old Windows versions request", more(249)},
+		{"we add a default route to option 121, because clients that get it ignore option 3", defaultRoute},
+		{"option 67 is also copied to the file field", func(d *Difference) bool {
 			return d.What == "boot-file" && d.Theirs == ""
 		}},
-		{"who sends no list of options gets the mask, routers, name servers and the domain name; dhcpd sends all",
+		{"a client without a request list gets the mask, routers, name servers and domain name; dhcpd sends " +
+			"all options",
 			func(d *Difference) bool {
 				silent := d.Client.Asks != nil && len(d.Client.Asks) == 0
 				return silent && strings.HasPrefix(d.What, "option ") && d.Ours == ""
 			}},
-		{"option 81 is about updates of the DNS", func(d *Difference) bool { return d.What == "option 81" }},
-		{"dhcpd counts from when the second began", func(d *Difference) bool {
+		{"option 81 concerns DNS updates", func(d *Difference) bool { return d.What == "option 81" }},
+		{"dhcpd measures the lease time from the start of the current second", func(d *Difference) bool {
 			return d.What == "option 51" && d.seconds(d.Ours)-d.seconds(d.Theirs) == 1
 		}},
-		{"dhcpd has no lease that lasts beyond 2038", func(d *Difference) bool {
+		{"dhcpd leases cannot last beyond 2038", func(d *Difference) bool {
 			return d.What == "option 51" && d.Ours == "[ff ff ff ff]" && d.seconds(d.Theirs) > 1<<28
 		}},
 	}
 }
 
-// defaultRoute fits classless routes to which we have added the last one, to everywhere.
+// defaultRoute matches classless routes to which we have appended the default route.
 func defaultRoute(d *Difference) bool {
 	theirs := strings.TrimSuffix(d.Theirs, "]")
 	return d.What == "option 121" && theirs != "" && strings.HasPrefix(d.Ours, theirs+" 00 ")
 }
 
-// more fits options that only we send.
+// more matches options that only we send.
 func more(codes ...int) func(*Difference) bool {
 	return func(d *Difference) bool {
 		return d.Theirs == "" && slices.ContainsFunc(codes, func(code int) bool {
@@ -136,7 +137,7 @@ func more(codes ...int) func(*Difference) bool {
 	}
 }
 
-// seconds reads a lease time as it stands in a difference.
+// seconds parses a lease time in the format of a Difference.
 func (d *Difference) seconds(s string) int64 {
 	n, _ := strconv.ParseInt(strings.Join(strings.Fields(strings.Trim(s, "[]")), ""), 16, 64)
 	return n

@@ -12,7 +12,7 @@ import (
 	"port67/server/classify"
 )
 
-// Dnsmasq is what many routers have.
+// Dnsmasq returns the Server for dnsmasq.
 func Dnsmasq() *Server {
 	return &Server{
 		Name: "dnsmasq", File: "dnsmasq.conf", Ready: "DHCP, ", Package: "dnsmasq-base",
@@ -25,27 +25,27 @@ func Dnsmasq() *Server {
 			return dnsmasq.Import(name, src, from, classify.Accept)
 		},
 		Usual: []Usual{
-			{"dnsmasq ends names of files with a NUL in options, against RFC 2132 §9", func(d *Difference) bool {
+			{"dnsmasq terminates file names in options with a NUL, contrary to RFC 2132 §9", func(d *Difference) bool {
 				text, err := strconv.Unquote(d.Ours)
 				return err == nil && d.Theirs == fmt.Sprintf("[% x]", text+"\x00")
 			}},
-			{"dnsmasq leaves the fields of the header empty for who asks for the options", func(d *Difference) bool {
+			{"dnsmasq leaves the header fields empty if the client requests the options", func(d *Difference) bool {
 				return (d.What == "server-name" || d.What == "boot-file") && d.Theirs == ""
 			}},
-			{"routes are told under the code of Microsoft, too", func(d *Difference) bool {
+			{"routes are also sent in Microsoft's option 249", func(d *Difference) bool {
 				return d.What == "option 249" && d.Theirs == ""
 			}},
-			{"a default route goes along with option 121, beside which clients ignore option 3", defaultRoute},
-			{"who asks for no option gets what it needs, not all there is", func(d *Difference) bool {
+			{"we add a default route to option 121, because clients that get it ignore option 3", defaultRoute},
+			{"a client without a request list gets only the essential options", func(d *Difference) bool {
 				return d.Client.Asks != nil && len(d.Client.Asks) == 0 && d.Ours == ""
 			}},
-			{"dnsmasq repeats the vendor class", func(d *Difference) bool {
+			{"dnsmasq echoes the vendor class", func(d *Difference) bool {
 				return d.What == "option 60" && d.Ours == ""
 			}},
-			{"who asks for the name of the server and has none is told its address", func(d *Difference) bool {
+			{"option 66 is sent on request, with the server's address if it has no name", func(d *Difference) bool {
 				return d.What == "option 66" && d.Theirs == ""
 			}},
-			{"identifiers are repeated (RFC 6842)", func(d *Difference) bool {
+			{"client identifiers are echoed (RFC 6842)", func(d *Difference) bool {
 				return d.What == "option 61" && d.Theirs == ""
 			}},
 		},

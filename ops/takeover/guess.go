@@ -15,9 +15,9 @@ var (
 	quoted   = regexp.MustCompile(`(?:vendor-class-identifier|user-class)[^;"\n]*"([^"\n]+)"`)
 )
 
-// Guess makes clients of what stands in a configuration, without understanding it: on every network
-// somebody, what boots from the network, each device that is named, and whoever says what stands in quotes.
-// at is the server's address; who is not on its link comes through a relay agent.
+// Guess generates clients from the text of a configuration, without parsing it. Every network gets an
+// ordinary client, network boot clients, each device that the file names, and a client for each quoted vendor
+// or user class. at is the server's address. Clients on other links use a relay agent.
 func Guess(text string, at netip.Prefix) []Client {
 	var out []Client
 	for _, p := range networks(text) {
@@ -71,7 +71,7 @@ func networks(text string) []netip.Prefix {
 	return out
 }
 
-// unique returns the last groups of matches, each once.
+// unique returns the last group of each match, without duplicates.
 func unique(matches [][]string) []string {
 	var out []string
 	for _, m := range matches {
@@ -82,7 +82,7 @@ func unique(matches [][]string) []string {
 	return out
 }
 
-// padded writes 2:67:0:0:0:1 with two digits for each octet.
+// padded formats an address such as 2:67:0:0:0:1 with two digits per octet.
 func padded(mac string) string {
 	var octets [6]byte
 	if _, err := fmt.Sscanf(mac, "%x:%x:%x:%x:%x:%x", &octets[0], &octets[1], &octets[2], &octets[3], &octets[4],

@@ -12,8 +12,8 @@ import (
 
 var fileISC = flag.String("isc", "", "a configuration of dhcpd, for TestISC_File")
 
-// Every file of testdata/isc is played with guessed clients, and with some more that its matter needs. What
-// stays different is in docs/operations/migrate-isc.md.
+// Every file in testdata/isc is tested with guessed clients, plus any clients that its subject needs.
+// docs/operations/migrate-isc.md lists the remaining differences.
 func TestISC(t *testing.T) {
 	more := map[string][]Client{
 		"options.conf": {{Name: "informs", Kind: Inform, Has: "10.67.9.9"}},
@@ -31,14 +31,14 @@ func TestISC(t *testing.T) {
 			{Name: "reserved, by BOOTP", Kind: BOOTP, Hardware: "02:67:00:00:04:02"}, {Name: "by BOOTP", Kind: BOOTP},
 		},
 	}
-	router := "the host takes its subnet's router along to another network, which is of no use there"
+	router := "dhcpd sends the router of the host's subnet on other networks too, where it is useless"
 	known := map[string][]Known{
 		"hosts.conf": {
 			{"10.68.0.0/24 02:67:00:00:01:03: option 3", router}, {"10.69.0.0/24 02:67:00:00:01:03: option 3", router},
 		},
 		"times.conf": {
-			{"by BOOTP: address", "who speaks BOOTP cannot ask for one, and each server chooses its own"},
-			{"by BOOTP: next-server", "where nobody says another, we name ourselves, as RFC 951 has it"},
+			{"by BOOTP: address", "a BOOTP client cannot request an address, and each server chooses its own"},
+			{"by BOOTP: next-server", "by default we send our own address, as RFC 951 specifies"},
 		},
 	}
 	files, err := filepath.Glob("testdata/isc/*.conf")
@@ -58,7 +58,7 @@ func TestISC(t *testing.T) {
 	}
 }
 
-// Any file can be played, whose clients are guessed.
+// TestISC_File tests the file given with -isc, with guessed clients.
 func TestISC_File(t *testing.T) {
 	if *fileISC == "" {
 		return

@@ -11,36 +11,36 @@ import (
 
 var fileKea = flag.String("kea", "", "a configuration of Kea, for TestKea_Files")
 
-// keaServer is Kea with the differences that are meant, whatever is configured.
+// keaServer returns Kea with the intended differences that occur with any configuration.
 func keaServer() *Server {
 	s := Kea()
 	s.Usual = []Usual{
-		{"Kea leaves the usual half and seven eighths to the client, we say them", func(d *Difference) bool {
+		{"we send the default T1 and T2, whereas Kea leaves them to the client", func(d *Difference) bool {
 			return (d.What == "option 58" || d.What == "option 59") && d.Theirs == ""
 		}},
-		{"the broadcast address is told to who asks, also where nobody wrote it", func(d *Difference) bool {
+		{"the broadcast address is sent on request, even if it is not configured", func(d *Difference) bool {
 			return d.What == "option 28" && d.Theirs == ""
 		}},
-		{"what stands in the fields of the header is told as an option to who asks", func(d *Difference) bool {
+		{"the header fields are also sent as options on request", func(d *Difference) bool {
 			return (d.What == "option 66" || d.What == "option 67") && d.Theirs == ""
 		}},
-		{"the address of the network itself is given to nobody", func(d *Difference) bool {
+		{"the network address is never assigned", func(d *Difference) bool {
 			return (d.What == "address" || d.What == "choice") && strings.HasSuffix(d.Theirs, ".0")
 		}},
 	}
 	return s
 }
 
-// keaHead begins the configurations of the tests.
+// keaHead is the common start of the test configurations.
 const keaHead = `{"Dhcp4": {"interfaces-config": {"interfaces": ["eth0"]}, ` +
 	`"lease-database": {"type": "memfile", "persist": false}, `
 
-// TestKea plays one configuration for each part of Kea's grammar to kea-dhcp4 and to a node with what was
-// imported of it.
+// TestKea compares kea-dhcp4 with a node that runs the imported configuration, for each part of Kea's
+// grammar.
 func TestKea(t *testing.T) {
 	b := New(t)
 	for _, c := range []Case{{
-		// Levels, lease times and timers; what an empty value says at which level; reservations.
+		// Levels, lease times, timers, the meaning of empty values at each level, and reservations.
 		Config: keaHead + `"valid-lifetime": 4000, "min-valid-lifetime": 1000, "max-valid-lifetime": 9000,
 			"renew-timer": 999, "next-server": "10.67.0.9", "boot-file-name": "all.0", "authoritative": true,
 			"ddns-qualifying-suffix": "example.org",
@@ -64,9 +64,9 @@ func TestKea(t *testing.T) {
 			{Name: "relayed", Relay: "10.68.0.1"}, {Name: "nowhere", Relay: "10.99.0.1"},
 			{Name: "at a port", Relay: "10.68.0.1", Info: "\x01\x06port-7"},
 		},
-		Known: []Known{{"wants short: option 58", "a T1 that comes behind our T2 gives way to half of the lease time"}},
+		Known: []Known{{"wants short: option 58", "a T1 later than our T2 is replaced with half of the lease time"}},
 	}, {
-		// Classes: their order, on demand, by reservation; options of subnets before those of classes.
+		// Classes: their order, additional classes, classes from reservations, and precedence of subnet options.
 		Config: keaHead + `"valid-lifetime": 3600,
 			"client-classes": [
 				{"name": "known", "test": "member('KNOWN')", "boot-file-name": "known"},
@@ -91,7 +91,7 @@ func TestKea(t *testing.T) {
 			{Name: "made", Hardware: "02:67:99:00:00:01"}, {Name: "relayed phone", Vendor: "acme-7", Relay: "10.68.0.1"},
 		},
 	}, {
-		// Links: shared networks, relay agents whose addresses lie elsewhere, subnets by class.
+		// Links: shared networks, relay agents with addresses outside the subnet, and subnet selection by class.
 		Config: keaHead + `"valid-lifetime": 3600,
 			"client-classes": [{"name": "phones", "test": "option[60].hex == 'acme'"}],
 			"shared-networks": [{"name": "floor", "relay": {"ip-addresses": ["10.99.0.1"]}, "subnet4": [
@@ -111,7 +111,7 @@ func TestKea(t *testing.T) {
 	}
 }
 
-// Any file is played that the flag names, with clients that are guessed.
+// TestKea_Files tests the file given with -kea, with guessed clients.
 func TestKea_Files(t *testing.T) {
 	if *fileKea == "" {
 		return

@@ -10,35 +10,35 @@ import (
 	"port67/server/classify"
 )
 
-// Server is one of others, from which we import.
+// Server is another DHCP server whose configuration we import.
 type Server struct {
 	Name    string
-	File    string // what its configuration is called
-	Ready   string // what it writes when it serves
-	Package string // of Debian
-	// Command starts it in the foreground, in a folder with its configuration.
+	File    string // the name of its configuration file
+	Ready   string // the text that it prints when it is ready
+	Package string // its Debian package
+	// Command starts the server in the foreground, in the folder with its configuration.
 	Command []string
-	// Prepare changes the text for a quick test; nil if nothing is to be changed.
+	// Prepare adapts the configuration for a fast test. It is nil if no change is needed.
 	Prepare func(text string) string
 	Import  func(name string, src []byte, open kea.Open) (*kea.Imported, error)
-	// Usual are differences that are meant, whatever is configured.
+	// Usual lists the intended differences that occur with any configuration.
 	Usual []Usual
 }
 
-// Usual is a difference that is meant, and why.
+// Usual is an intended difference, with its reason.
 type Usual struct {
 	Why  string
 	Fits func(d *Difference) bool
 }
 
-// ISC is dhcpd.
+// ISC returns the Server for dhcpd.
 func ISC() *Server {
 	return &Server{
 		Name: "dhcpd", File: "dhcpd.conf", Ready: "Server starting service.", Package: "isc-dhcp-server",
 		Command: []string{
 			"env", "RES_OPTIONS=timeout:1 attempts:1", "dhcpd", "-4", "-f", "-d", "--no-pid", "-cf", "dhcpd.conf",
 			"-lf", "leases", "eth0"},
-		// On the first line, so that all others keep their numbers.
+		// Insert on the first line, so that the line numbers do not change.
 		Prepare: func(text string) string {
 			return "ping-check off; " + pings.ReplaceAllString(places.ReplaceAllString(text, ""), "ping-check off")
 		},
@@ -49,13 +49,14 @@ func ISC() *Server {
 	}
 }
 
-// pings have dhcpd wait a second before each OFFER; places are those of the host that a file comes from.
+// pings matches the setting that delays each OFFER of dhcpd by a second. places matches the settings that are
+// specific to the file's original host.
 var (
 	pings  = regexp.MustCompile(`ping-check\s+(on|true)`)
 	places = regexp.MustCompile(`(?m)^\s*(lease-file-name|pid-file-name|interface)\s[^;\n]*;`)
 )
 
-// Kea is kea-dhcp4.
+// Kea returns the Server for kea-dhcp4.
 func Kea() *Server {
 	return &Server{
 		Name: "Kea", File: "kea-dhcp4.conf", Ready: "DHCP4_STARTED", Package: "kea-dhcp4-server",
@@ -66,7 +67,7 @@ func Kea() *Server {
 	}
 }
 
-// write puts files into a folder, with an empty one for leases, which dhcpd wants to be there.
+// write writes files to a folder, and adds the empty lease file that dhcpd requires.
 func write(dir string, files map[string]string) error {
 	for name, text := range files {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
