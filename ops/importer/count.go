@@ -47,13 +47,13 @@ func (k Kind) Plural() string {
 	return k.String() + "s"
 }
 
-// spot is the position of an element in a source file, without the element's name.
-type spot struct {
+// sourcePosition is the position of an element in a source file, without the element's name.
+type sourcePosition struct {
 	file         string
 	line, column int
 }
 
-func spotOf(at Place) spot { return spot{at.File, at.Line, at.Column} }
+func positionOf(at Place) sourcePosition { return sourcePosition{at.File, at.Line, at.Column} }
 
 // Had records that the source file has an element of kind k at a position, and whether it was imported. Calls
 // with the same position refer to one element, which counts as imported if any part of it was imported.
@@ -62,9 +62,9 @@ func (r *Report) Had(k Kind, at Place, came bool) {
 		return // The element is not in the source file.
 	}
 	if r.had[k] == nil {
-		r.had[k] = make(map[spot]bool)
+		r.had[k] = make(map[sourcePosition]bool)
 	}
-	r.had[k][spotOf(at)] = r.had[k][spotOf(at)] || came
+	r.had[k][positionOf(at)] = r.had[k][positionOf(at)] || came
 }
 
 // Lose records that an element of kind k was not imported.
@@ -177,7 +177,7 @@ func (r *Report) WhyLost(kinds ...Kind) string {
 	only := Report{}
 	for _, e := range r.Entries {
 		for _, k := range kinds {
-			if came, there := r.had[k][spot{e.File, e.Line, e.Column}]; there && !came {
+			if came, there := r.had[k][sourcePosition{e.File, e.Line, e.Column}]; there && !came {
 				only.Entries = append(only.Entries, e)
 				break
 			}

@@ -83,8 +83,8 @@ func (e Entry) Reason() string {
 // Report lists the result for every element, in file order.
 type Report struct {
 	Entries []Entry
-	had     [Lease + 1]map[spot]bool // the elements of each kind, and whether they were imported
-	notes   map[string]string        // comments for lines of the configuration, set by Note
+	had     [Lease + 1]map[sourcePosition]bool // the elements of each kind, and whether they were imported
+	notes   map[string]string                  // comments for lines of the configuration, set by Note
 }
 
 // Count returns the number of entries with verdict v.

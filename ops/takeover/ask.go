@@ -7,7 +7,7 @@ import (
 )
 
 // compare sends the n-th client's messages to their server and then to ours, and records the differences.
-func (p *play) compare(w *conformance.Wire, n int) error {
+func (p *caseRun) compare(w *conformance.Wire, n int) error {
 	c := &p.c.Clients[n]
 	kind := map[Kind]byte{DHCP: typeDiscover, Inform: typeInform, BOOTP: 0}[c.Kind]
 	message := func() *conformance.Draft { return c.draft(n, kind, p.at.Addr()) }
@@ -33,7 +33,7 @@ func (p *play) compare(w *conformance.Wire, n int) error {
 
 // both sends a message to their server and then to ours. Unless the message already names an address, the
 // copy for our server requests the address that theirs offered.
-func (p *play) both(w *conformance.Wire, draft func() *conformance.Draft, named netip.Addr,
+func (p *caseRun) both(w *conformance.Wire, draft func() *conformance.Draft, named netip.Addr,
 ) (theirs, ours *conformance.Reply, err error) {
 	if theirs, err = w.Hear(draft(), nil, true); err != nil {
 		return nil, nil, err
@@ -53,7 +53,7 @@ func (p *play) both(w *conformance.Wire, draft func() *conformance.Draft, named 
 
 // reverse lets our server choose the address for the n-th client, and records a difference if theirs does not
 // offer the same address on request.
-func (p *play) reverse(w *conformance.Wire, n int) error {
+func (p *caseRun) reverse(w *conformance.Wire, n int) error {
 	c := &p.c.Clients[n]
 	if c.Kind != DHCP {
 		return nil
@@ -74,13 +74,13 @@ func (p *play) reverse(w *conformance.Wire, n int) error {
 }
 
 // own returns the reply of the node in this process.
-func (p *play) own(d *conformance.Draft) (*conformance.Reply, error) {
+func (p *caseRun) own(d *conformance.Draft) (*conformance.Reply, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.node.Hear(d, nil, false)
 }
 
-func (p *play) note(found []Difference) {
+func (p *caseRun) note(found []Difference) {
 	p.mu.Lock()
 	p.found = append(p.found, found...)
 	p.mu.Unlock()

@@ -116,7 +116,7 @@ func (b *Bench) Play(s *Server, c Case) ([]Difference, *kea.Imported, error) {
 	if len(c.Clients) == 0 {
 		c.Clients = Guess(c.Config, at)
 	}
-	p := &play{s: s, c: c, at: at, config: in.Config}
+	p := &caseRun{s: s, c: c, at: at, config: in.Config}
 	if err := errors.Join(b.round(p, true), b.round(p, false)); err != nil {
 		return nil, in, err
 	}
@@ -125,8 +125,8 @@ func (b *Bench) Play(s *Server, c Case) ([]Difference, *kea.Imported, error) {
 	}), in, nil
 }
 
-// play is the state of one running case.
-type play struct {
+// caseRun is the state of one running case.
+type caseRun struct {
 	s      *Server
 	c      Case
 	at     netip.Prefix
@@ -139,7 +139,7 @@ type play struct {
 // round restarts both servers and sends them the messages of all clients. In the first round their server
 // chooses the address and the client requests it from ours. In the second round the roles are reversed, so
 // each server must accept the other's choice.
-func (b *Bench) round(p *play, first bool) error {
+func (b *Bench) round(p *caseRun, first bool) error {
 	var err error
 	if p.node, err = conformance.NewNode(p.config, p.at); err != nil {
 		return err
@@ -173,7 +173,7 @@ func (b *Bench) round(p *play, first bool) error {
 }
 
 // start runs their server with the case's files, and returns when the server is ready.
-func (b *Bench) start(p *play) (*lab.Background, error) {
+func (b *Bench) start(p *caseRun) (*lab.Background, error) {
 	ctx := b.t.Context()
 	network := fmt.Sprintf("ip addr flush dev eth0 && ip addr add %s dev eth0 && "+
 		"ip route replace default dev eth0", p.at)

@@ -149,12 +149,12 @@ func (t *translator) pattern(h *host) bool {
 		return true
 	}
 	for _, tag := range append(h.set, "known") {
-		t.setters = append(t.setters, setter{Place: h.Place, tag: tag, test: strings.Join(tests, " or ")})
+		t.setters = append(t.setters, tagRule{Place: h.Place, tag: tag, test: strings.Join(tests, " or ")})
 	}
 	if h.ignored {
 		tag := "ignored " + h.macs[0]
-		t.setters = append(t.setters, setter{Place: h.Place, tag: tag, test: strings.Join(tests, " or ")})
-		t.denied = append(t.denied, denial{h.Place, condition{tag}})
+		t.setters = append(t.setters, tagRule{Place: h.Place, tag: tag, test: strings.Join(tests, " or ")})
+		t.denied = append(t.denied, ignoreRule{h.Place, condition{tag}})
 	}
 	t.Say(h.Place, importer.Changed, "converted to a class, because the wildcard matches many clients", "")
 	return true

@@ -23,7 +23,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	if err := t.read(name, src, "", 0); err != nil {
 		return nil, err
 	}
-	if err := t.besides(name); err != nil {
+	if err := t.readDebianFolder(name); err != nil {
 		return nil, err
 	}
 	for i := range t.lines {
@@ -67,8 +67,8 @@ type translator struct {
 	hosts   []*host
 	opts    []*opt
 	boots   []*opt
-	setters []setter
-	denied  []denial
+	setters []tagRule
+	denied  []ignoreRule
 	listens []netip.Addr
 	folders bool // a line includes a folder of configuration files
 	dns     bool // dnsmasq also serves DNS
@@ -85,8 +85,8 @@ type translator struct {
 	named     map[string]bool
 }
 
-// denial is a dhcp-ignore.
-type denial struct {
+// ignoreRule is a dhcp-ignore.
+type ignoreRule struct {
 	importer.Place
 	when condition
 }
@@ -202,7 +202,7 @@ func (t *translator) dhcpIgnore(l *line) {
 		}
 		when = append(when, tag)
 	}
-	t.denied = append(t.denied, denial{l.Place, when})
+	t.denied = append(t.denied, ignoreRule{l.Place, when})
 }
 
 // dropClass is the class whose clients get no answer.

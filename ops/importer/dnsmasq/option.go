@@ -24,8 +24,9 @@ func (t *translator) option(l *line) {
 	}
 	if o.vendor != "" {
 		tag := "vendor " + o.vendor
-		if !slices.ContainsFunc(t.setters, func(s setter) bool { return s.tag == tag }) {
-			t.setters = append(t.setters, setter{Place: l.Place, tag: tag, test: contains("option[60].hex", o.vendor)})
+		if !slices.ContainsFunc(t.setters, func(s tagRule) bool { return s.tag == tag }) {
+			t.setters = append(t.setters,
+				tagRule{Place: l.Place, tag: tag, test: contains("option[60].hex", o.vendor)})
 		}
 		o.when = append(o.when, tag)
 		o.inside = 43
@@ -33,10 +34,10 @@ func (t *translator) option(l *line) {
 	t.opts = append(t.opts, &o)
 }
 
-// here reports whether an option must be set per subnet, because it depends on the tag of a range or on
+// perSubnet reports whether an option must be set per subnet, because it depends on the tag of a range or on
 // dnsmasq's address in the subnet. All other values with the same code are then also set per subnet, so that
 // they keep their precedence.
-func (t *translator) here(o *opt) bool {
+func (t *translator) perSubnet(o *opt) bool {
 	return slices.ContainsFunc(t.opts, func(k *opt) bool {
 		return k.holder() == o.holder() && (t.ofRanges(k.when) || len(k.own) > 0)
 	})
@@ -66,7 +67,7 @@ func (t *translator) options(level *importer.Value, tags []string, own netip.Add
 	} {
 		for i := len(t.opts) - 1; i >= 0; i-- {
 			o := t.opts[i]
-			if !rank(o) || t.here(o) != inSubnet || settled[o.holder()] || o.joined {
+			if !rank(o) || t.perSubnet(o) != inSubnet || settled[o.holder()] || o.joined {
 				continue
 			}
 			guard, never := t.guard(o.Place, o.when, tags)
@@ -94,7 +95,7 @@ func (t *translator) value(level *importer.Value, o *opt, guard string, own neti
 	}
 	switch {
 	case o.inside != 0:
-		octets = t.together(o)
+		octets = t.joinSuboptions(o)
 	case len(octets) == 0:
 		t.Say(o.Place, importer.Imported, "the option is not sent", "") // An empty value suppresses the option.
 		return
@@ -117,8 +118,9 @@ func optionValue(at importer.Place, code uint8, octets []byte) *importer.Value {
 	return v
 }
 
-// together returns the encapsulated options that apply to the same clients, starting with the last line.
-func (t *translator) together(o *opt) []byte {
+// joinSuboptions returns the encapsulated options that apply to the same clients, starting with the last
+// line.
+func (t *translator) joinSuboptions(o *opt) []byte {
 	var out []byte
 	for i := len(t.opts) - 1; i >= 0; i-- {
 		k := t.opts[i]

@@ -160,8 +160,8 @@ func (t *translator) file(l *line, name, key string, depth int) error {
 // debianFolder is the folder that Debian's dnsmasq service reads even if no line refers to it.
 const debianFolder = "dnsmasq.d"
 
-// besides reads debianFolder, if it exists and no line includes a folder.
-func (t *translator) besides(name string) error {
+// readDebianFolder reads debianFolder, if it exists and no line includes a folder.
+func (t *translator) readDebianFolder(name string) error {
 	dir := path.Join(path.Dir(name), debianFolder)
 	if t.folders || t.from.List == nil {
 		return nil

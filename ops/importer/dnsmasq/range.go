@@ -150,7 +150,7 @@ func (t *translator) subnet(s *subnet) {
 		tags = nil
 	}
 	settled := t.options(v, tags, own, true)
-	t.itself(v, s, own, settled)
+	t.addDefaultOptions(v, s, own, settled)
 	if t.bootsInSubnets() {
 		t.boot(v, tagsOf(s.ranges[0]), own)
 	}
@@ -180,7 +180,7 @@ func (t *translator) pools(v *importer.Value, s *subnet, r *span, own netip.Addr
 		}
 		if !alike {
 			t.options(pool, tagsOf(r), own, true)
-			onlyOther(pool, v)
+			dropInherited(pool, v)
 		}
 		if guard != "" {
 			pool.Add("client-classes", importer.NewText(r.Place, guard))
@@ -189,8 +189,8 @@ func (t *translator) pools(v *importer.Value, s *subnet, r *span, own netip.Addr
 	}
 }
 
-// onlyOther removes the options from a pool that the subnet sets to the same values.
-func onlyOther(pool, subnet *importer.Value) {
+// dropInherited removes the options from a pool that the subnet sets to the same values.
+func dropInherited(pool, subnet *importer.Value) {
 	list, around := pool.Get("option-data"), subnet.Get("option-data")
 	if list == nil || around == nil {
 		return
@@ -223,8 +223,8 @@ func tagsOf(r *span) []string {
 	return []string{r.set}
 }
 
-// itself adds dnsmasq's default options, which name dnsmasq as the router and the DNS server.
-func (t *translator) itself(v *importer.Value, s *subnet, own netip.Addr, settled map[uint8]bool) {
+// addDefaultOptions adds dnsmasq's default options, which name dnsmasq as the router and the DNS server.
+func (t *translator) addDefaultOptions(v *importer.Value, s *subnet, own netip.Addr, settled map[uint8]bool) {
 	for _, k := range []struct {
 		code uint8
 		name string

@@ -141,8 +141,8 @@ func (t *translator) addClass(at importer.Place, name, test string) string {
 	return name
 }
 
-// setter is a line that sets a tag for clients that match a test or that have other tags.
-type setter struct {
+// tagRule is a line that sets a tag for clients that match a test or that have other tags.
+type tagRule struct {
 	importer.Place
 	tag  string
 	test string
@@ -160,7 +160,7 @@ func (t *translator) byClient(l *line) {
 	list := words(l.value)
 	tag, _ := strings.CutPrefix(list[0], "set:")
 	value := bare(list[len(list)-1])
-	s := setter{Place: l.Place, tag: bare(tag)}
+	s := tagRule{Place: l.Place, tag: bare(tag)}
 	octets, isHex := colonHex(list[len(list)-1])
 	if !isHex {
 		octets = []byte(value)
@@ -234,7 +234,7 @@ func (t *translator) byMACLine(l *line) {
 		return
 	}
 	tag := bare(strings.TrimPrefix(list[0], "set:"))
-	t.setters = append(t.setters, setter{Place: l.Place, tag: tag, test: test})
+	t.setters = append(t.setters, tagRule{Place: l.Place, tag: tag, test: test})
 	t.Say(l.Place, importer.Imported, "", "")
 }
 
@@ -262,7 +262,7 @@ func (t *translator) byOption(l *line) {
 		return
 	}
 	of := fmt.Sprintf("option[%d].hex", o.code)
-	s := setter{Place: l.Place, tag: o.when[0]}
+	s := tagRule{Place: l.Place, tag: o.when[0]}
 	switch {
 	case len(o.octets) == 0 && o.pattern == "":
 		s.test = fmt.Sprintf("option[%d].exists", o.code)
@@ -295,7 +295,7 @@ func (t *translator) byName(l *line) {
 		test = fmt.Sprintf("substring(lcase(option[12].text), 0, %d) == '%s'", len(name), name)
 	}
 	tag := bare(strings.TrimPrefix(list[0], "set:"))
-	t.setters = append(t.setters, setter{Place: l.Place, tag: tag, test: test})
+	t.setters = append(t.setters, tagRule{Place: l.Place, tag: tag, test: test})
 	t.Say(l.Place, importer.Imported, "", "")
 }
 
@@ -318,7 +318,7 @@ func (t *translator) byTags(l *line) {
 		return
 	}
 	for _, tag := range set {
-		t.setters = append(t.setters, setter{Place: l.Place, tag: tag, when: when})
+		t.setters = append(t.setters, tagRule{Place: l.Place, tag: tag, when: when})
 	}
 	t.Say(l.Place, importer.Imported, "", "")
 }

@@ -21,15 +21,15 @@ const (
 	timeForm
 )
 
-// named is an option that dnsmasq knows: its code, its form, and the size of a numeric value in octets.
-type named struct {
+// optionDef is an option that dnsmasq knows: its code, its form, and the size of a numeric value in octets.
+type optionDef struct {
 	code uint8
 	form form
 	size int
 }
 
 // optionNames holds the names that can follow option:.
-var optionNames = map[string]named{
+var optionNames = map[string]optionDef{
 	"netmask": {1, addressForm, 0}, "time-offset": {2, anyForm, 4}, "router": {3, addressForm, 0},
 	"dns-server": {6, addressForm, 0}, "log-server": {7, addressForm, 0}, "lpr-server": {9, addressForm, 0},
 	"hostname": {12, textForm, 0}, "boot-file-size": {13, anyForm, 2}, "domain-name": {15, textForm, 0},
@@ -92,7 +92,7 @@ func (t *translator) optionOf(l *line, match bool) (opt, error) {
 		known, isName := optionNames[strings.TrimPrefix(w, "option:")]
 		switch {
 		case err == nil:
-			if known = (named{code: uint8(number)}); o.vendor == "" && o.inside == 0 {
+			if known = (optionDef{code: uint8(number)}); o.vendor == "" && o.inside == 0 {
 				known = byCode(known.code)
 			}
 		case strings.HasPrefix(w, "option:") && isName:
@@ -132,13 +132,13 @@ func (t *translator) optionOf(l *line, match bool) (opt, error) {
 }
 
 // byCode returns dnsmasq's definition of the option with the given code.
-func byCode(code uint8) named {
+func byCode(code uint8) optionDef {
 	for _, n := range optionNames { //tidy:sorted each code occurs once
 		if n.code == code {
 			return n
 		}
 	}
-	return named{code: code}
+	return optionDef{code: code}
 }
 
 var (
@@ -150,7 +150,7 @@ var (
 )
 
 // read parses a value as dnsmasq does: by the form of the option, or else by the look of the value.
-func (o *opt) read(value string, as named, match bool) error {
+func (o *opt) read(value string, as optionDef, match bool) error {
 	value = strings.TrimSpace(value)
 	switch {
 	case value == "":

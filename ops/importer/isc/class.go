@@ -104,7 +104,7 @@ func (t *translator) class(c *scope, r rule, outside times) {
 		test, err := t.expression(slices.Concat([]word{{text: "("}}, r.match, []word{{text: ")"}, {text: "="},
 			m.at.word(2)}))
 		if err != nil || r.match == nil {
-			t.left(m.at, "the match expression of the class, or the value of the subclass, cannot be converted",
+			t.omit(m.at, "the match expression of the class, or the value of the subclass, cannot be converted",
 				"write a class by hand")
 			continue
 		}
@@ -112,7 +112,7 @@ func (t *translator) class(c *scope, r rule, outside times) {
 		test = "(" + test + ")"
 		r.tests = append(r.tests, test)
 		if len(m.own) > 0 || r.limit != nil && r.template == "" {
-			t.settled(m.at, t.newName(name+"-"+line(m.at)), test, t.subclass(m, &r), outside)
+			t.addClass(m.at, t.newName(name+"-"+line(m.at)), test, t.subclass(m, &r), outside)
 		}
 	}
 	if r.match != nil && r.template == "" {
@@ -130,7 +130,7 @@ func (t *translator) class(c *scope, r rule, outside times) {
 		t.limit(v, r.limit)
 		return
 	}
-	v := t.settled(c.at, name, t.parted(c.at, name, r.tests), r.rest, outside)
+	v := t.addClass(c.at, name, t.splitTests(c.at, name, r.tests), r.rest, outside)
 	t.limit(v, r.limit)
 }
 
@@ -151,9 +151,9 @@ func (t *translator) subclass(m *scope, r *rule) []*statement {
 	return out
 }
 
-// parted returns a test that matches if any of the tests does. If they do not fit into one test, it creates
-// helper classes for groups of them.
-func (t *translator) parted(k *statement, name string, tests []string) string {
+// splitTests returns a test that matches if any of the tests does. If they do not fit into one test, it
+// creates helper classes for groups of them.
+func (t *translator) splitTests(k *statement, name string, tests []string) string {
 	whole := strings.Join(tests, " or ")
 	if len(whole) <= testMax && len(tests) <= testsMax {
 		return whole
@@ -169,11 +169,11 @@ func (t *translator) parted(k *statement, name string, tests []string) string {
 		t.newClass(k, part, "test", strings.Join(tests[:n], " or "))
 		parts, tests = append(parts, "member('"+part+"')"), tests[n:]
 	}
-	return t.parted(k, name+"-all", parts)
+	return t.splitTests(k, name+"-all", parts)
 }
 
-// settled creates a class with its settings.
-func (t *translator) settled(k *statement, name, test string, rest []*statement,
+// addClass creates a class with its settings.
+func (t *translator) addClass(k *statement, name, test string, rest []*statement,
 	outside times) *importer.Value {
 	v := &importer.Value{Place: k.Place, Form: importer.Object}
 	t.tests[v] = test
@@ -206,7 +206,7 @@ func (t *translator) classSettings(k *statement, v *importer.Value, name, test s
 			continue
 		}
 		if test == "" {
-			t.left(k, "conditional settings are not supported in a class that uses spawn with",
+			t.omit(k, "conditional settings are not supported in a class that uses spawn with",
 				"write a class by hand")
 			continue
 		}
@@ -223,7 +223,7 @@ func (t *translator) limit(v *importer.Value, k *statement) {
 	}
 	octets, err := t.number(k.words[2:], 32)
 	if err != nil {
-		t.left(k, err.Error(), "correct the statement; dhcpd would also reject it")
+		t.omit(k, err.Error(), "correct the statement; dhcpd would also reject it")
 		return
 	}
 	limits := &importer.Value{Place: k.Place, Form: importer.Object}

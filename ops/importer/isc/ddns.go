@@ -7,11 +7,11 @@ import (
 	"port67/ops/importer"
 )
 
-// updating tells whether dhcpd updates the DNS, and whether its settings can be translated.
-type updating uint8
+// ddnsMode tells whether dhcpd updates the DNS, and whether its settings can be translated.
+type ddnsMode uint8
 
 const (
-	updatesNone updating = iota // also the default
+	updatesNone ddnsMode = iota // also the default
 	updatesLost
 	updatesSaid
 )
@@ -44,7 +44,7 @@ func (t *translator) updates(file []*statement) {
 	}
 	if len(trees) == 0 {
 		t.updating = updatesLost
-		t.left(style, "the file declares no zones, so dhcpd looks up their servers in the DNS",
+		t.omit(style, "the file declares no zones, so dhcpd looks up their servers in the DNS",
 			"add ddns: {domain: …}, and ddns-zones with the addresses of your DNS servers")
 		return
 	}
@@ -105,8 +105,9 @@ func keyOf(k *statement) *importer.Value {
 	return v
 }
 
-// behind uses the domain-name option as the domain for DNS updates, as dhcpd does without ddns-domainname.
-func (t *translator) behind(k *statement, obj *importer.Value) {
+// defaultDomain uses the domain-name option as the domain for DNS updates, as dhcpd does without
+// ddns-domainname.
+func (t *translator) defaultDomain(k *statement, obj *importer.Value) {
 	name, err := constant(k.value())
 	if t.updating == updatesSaid && !t.domainSaid && err == nil && k.word(1).is("domain-name") &&
 		obj.Get("dns-domain") == nil {

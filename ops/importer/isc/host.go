@@ -38,14 +38,14 @@ func (t *translator) reserve(outside times) {
 		t.Had(importer.Reservation, h.at.Place, false) // A successful import overrides this.
 		k := fixedOf(h)
 		if k != nil {
-			t.unlooked(k)
+			t.reportUnresolved(k)
 		}
 		var links []*scope
 		for _, a := range t.fixed(h) {
 			n := t.subnetOf(a)
 			switch {
 			case n == nil:
-				t.left(k, a.String()+" is not in any subnet of the file", "declare the subnet, or correct the address")
+				t.omit(k, a.String()+" is not in any subnet of the file", "declare the subnet, or correct the address")
 			case slices.Contains(links, n.link()):
 				t.Say(k.Place, importer.Changed, a.String()+
 					" was omitted: if a host has several addresses on one network, dhcpd assigns only the first", "")
@@ -80,11 +80,11 @@ func (t *translator) knownElsewhere(links []*scope) bool {
 	return slices.ContainsFunc(t.strangers, func(s *scope) bool { return !slices.Contains(links, s) })
 }
 
-// unlooked reports the values of k that could not be resolved to addresses.
-func (t *translator) unlooked(k *statement) {
+// reportUnresolved reports the values of k that could not be resolved to addresses.
+func (t *translator) reportUnresolved(k *statement) {
 	for _, w := range k.value() {
 		if _, err := t.addresses(w.text); err != nil && !w.is(",") {
-			t.left(k, err.Error(), lookUp)
+			t.omit(k, err.Error(), lookUp)
 		}
 	}
 }
@@ -132,9 +132,9 @@ func (t *translator) reservation(h *scope, list []*statement, outer *scope, outs
 		case p.key() == "fixed-prefix6":
 			v.Add("prefixes", importer.NewText(p.Place, slashed(p.words[1:])))
 		case p.key() == "hardware":
-			t.left(p, "this is not an Ethernet address", "reserve by client-id")
+			t.omit(p, "this is not an Ethernet address", "reserve by client-id")
 		case p.key() == "host-identifier":
-			t.left(p, "clients cannot be identified by this option", "reserve by client-id, circuit-id or class")
+			t.omit(p, "clients cannot be identified by this option", "reserve by client-id, circuit-id or class")
 		case (p.key() == "deny" || p.key() == "ignore") && p.word(1).is("booting"):
 			t.drop(p.Place, "")
 			v.Add("client-classes", importer.NewText(p.Place, dropClass))

@@ -70,7 +70,7 @@ func translate(f kea.File, from Sources) (*translator, []*statement, error) {
 		return nil, nil, err
 	}
 	t.ipv6 = isDHCPv6(file)
-	kept, err := t.kept(from.Leases, len(from.Files) > 1)
+	kept, err := t.dynamicRecords(from.Leases, len(from.Files) > 1)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -130,11 +130,11 @@ type translator struct {
 	ignoredAt  importer.Place
 	strangers  []*scope // links that distinguish known from unknown clients
 
-	updating   updating
+	updating   ddnsMode
 	domainSaid bool // ddns-domainname is set globally
 }
 
-func (t *translator) left(s *statement, why, todo string) {
+func (t *translator) omit(s *statement, why, todo string) {
 	t.Say(s.Place, importer.Omitted, why, todo)
 }
 
@@ -167,7 +167,7 @@ func (t *translator) undeclared() {
 	for name, list := range t.members { //tidy:sorted the report is sorted into file order
 		if !slices.ContainsFunc(t.classes, func(c *scope) bool { return c.at.word(1).text == name }) {
 			for _, m := range list {
-				t.left(m.at, "the class of this subclass is not declared",
+				t.omit(m.at, "the class of this subclass is not declared",
 					"correct the statement; dhcpd would also reject it")
 			}
 		}

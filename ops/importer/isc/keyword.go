@@ -18,23 +18,23 @@ func (t *translator) keyword(k *statement, key, value string) {
 		w, known = noDDNS(value), true
 	}
 	if !known {
-		w = fate{importer.Omitted, "the importer does not know this statement",
+		w = keywordResult{importer.Omitted, "the importer does not know this statement",
 			"look it up in dhcpd.conf(5), and check whether you need it"}
 	}
 	t.Say(k.Place, w.verdict, w.why, w.todo)
 }
 
-// fate is the report entry for a keyword that has no translation.
-type fate struct {
+// keywordResult is the report entry for a keyword that has no translation.
+type keywordResult struct {
 	verdict   importer.Verdict
 	why, todo string
 }
 
-func lost(why, todo string) fate { return fate{importer.Omitted, why, todo} }
-func needless(why string) fate   { return fate{importer.Imported, why, ""} }
+func lost(why, todo string) keywordResult { return keywordResult{importer.Omitted, why, todo} }
+func needless(why string) keywordResult   { return keywordResult{importer.Imported, why, ""} }
 
 // noDDNS returns the report entry for a setting about DNS updates.
-func noDDNS(value string) fate {
+func noDDNS(value string) keywordResult {
 	if slices.Contains([]string{"none", "off", "false", "deny", "ignore"}, strings.ToLower(value)) {
 		return needless("the cluster writes the names of all clients")
 	}
@@ -47,14 +47,16 @@ var (
 	inNode  = lost("this is configured on each node", "set it in node.yaml")
 	compute = lost("executable statements are not supported",
 		"use classes, or let a program read the output of dhcpctl events")
-	instead = fate{
+	instead = keywordResult{
 		importer.Changed, "the cluster replaces the failover pair", "add nodes with port67d join",
 	}
-	setHere = func(setting string) fate { return lost("this is configured differently here", "set "+setting) }
+	setHere = func(setting string) keywordResult {
+		return lost("this is configured differently here", "set "+setting)
+	}
 )
 
 // keywords holds the report entry for every keyword that has no translation.
-var keywords = map[string]fate{
+var keywords = map[string]keywordResult{
 	"failover": instead,
 
 	"zone": noDDNS(""), "key": noDDNS(""), "update-static-leases": noDDNS("off"),
@@ -73,7 +75,7 @@ var keywords = map[string]fate{
 	"dhcpv6-set-tee-times":   needless("T1 and T2 are always sent"),
 	"limit-addrs-per-ia":     needless("a client gets one address per interface"),
 	"limit-prefs-per-ia":     needless("a router gets one prefix per request"),
-	"prefix-length-mode": fate{
+	"prefix-length-mode": keywordResult{
 		importer.Changed, "a router that requests another prefix length gets the closest available length", "",
 	},
 	"use-eui-64": lost("addresses are not derived from the client's hardware address",

@@ -155,7 +155,7 @@ func leaseOf(s *statement) (l kea.Lease, err error) {
 		case "reserved":
 			reserved = true
 		default:
-			err = tell(&l, k, value)
+			err = readClientField(&l, k, value)
 		}
 		if err != nil {
 			return l, fmt.Errorf("%s: %w", k.key(), err)
@@ -177,8 +177,8 @@ func leaseOf(s *statement) (l kea.Lease, err error) {
 	return l, nil
 }
 
-// tell reads the client information from a statement of a lease.
-func tell(l *kea.Lease, k *statement, value word) (err error) {
+// readClientField reads the client information from a statement of a lease.
+func readClientField(l *kea.Lease, k *statement, value word) (err error) {
 	switch k.key() {
 	case "hardware":
 		if k.word(1).is("ethernet") {
@@ -215,10 +215,10 @@ func instant(k *statement) (int64, error) {
 	return t.Unix() + zone, err
 }
 
-// kept returns the hosts, groups and subclasses that were created at run time, which dhcpd stores in its
-// lease files. The last record for a name wins. If both protocols are imported, each uses only its own files.
-// kept also reads the server DUID.
-func (t *translator) kept(files map[string][]byte, both bool) ([]*statement, error) {
+// dynamicRecords returns the hosts, groups and subclasses that were created at run time, which dhcpd stores
+// in its lease files. The last record for a name wins. If both protocols are imported, each uses only its own
+// files. dynamicRecords also reads the server DUID.
+func (t *translator) dynamicRecords(files map[string][]byte, both bool) ([]*statement, error) {
 	var out []*statement
 	last := make(map[string]int) // indexes into out
 	groups := make(map[string][]*statement)

@@ -50,7 +50,7 @@ func (t *translator) flatten(list []*statement, around condition) []setting {
 		words := k.words[min(1, len(k.words)):]
 		switch key := k.key(); {
 		case declares(key):
-			t.left(k, "declarations are not allowed inside a conditional",
+			t.omit(k, "declarations are not allowed inside a conditional",
 				"move the declaration; dhcpd would also reject it")
 			continue
 		case key == "if":
@@ -65,7 +65,7 @@ func (t *translator) flatten(list []*statement, around condition) []setting {
 		if len(words) > 0 {
 			own, err := t.expression(words)
 			if err != nil && !lost {
-				t.left(k, "the test cannot be converted: "+err.Error(), "write a class by hand")
+				t.omit(k, "the test cannot be converted: "+err.Error(), "write a class by hand")
 				lost = true
 				continue
 			}
@@ -78,7 +78,7 @@ func (t *translator) flatten(list []*statement, around condition) []setting {
 			}
 		}
 		if lost {
-			t.left(k, "this branch depends on an earlier test that cannot be converted", "write a class by hand")
+			t.omit(k, "this branch depends on an earlier test that cannot be converted", "write a class by hand")
 			continue
 		}
 		if forced(k) {
@@ -120,8 +120,8 @@ func nameOf(k *statement) string {
 	}
 }
 
-// levelOf is a level that is being translated.
-type levelOf struct {
+// levelBuilder is a level that is being translated.
+type levelBuilder struct {
 	*translator
 	obj   *importer.Value
 	outer *scope // the enclosing scope
@@ -160,8 +160,8 @@ func (t *translator) level(list []*statement, obj *importer.Value, outer *scope,
 }
 
 // settings translates a level, except for the options of spaces. Conditional settings are kept in branches.
-func (t *translator) settings(list []*statement, obj *importer.Value, outside times) *levelOf {
-	l := &levelOf{translator: t, obj: obj, times: outside}
+func (t *translator) settings(list []*statement, obj *importer.Value, outside times) *levelBuilder {
+	l := &levelBuilder{translator: t, obj: obj, times: outside}
 	for i, all := 0, t.flatten(list, condition{}); i < len(all); i++ {
 		if overruled(all, i) {
 			t.taken(all[i].statement) // A later statement overrides it.
@@ -185,7 +185,7 @@ func (t *translator) settings(list []*statement, obj *importer.Value, outside ti
 }
 
 // set puts the settings for one condition into obj, and returns the effective lease times.
-func (l *levelOf) set(when condition, obj *importer.Value) times {
+func (l *levelBuilder) set(when condition, obj *importer.Value) times {
 	now := l.times
 	said := make(map[string]importer.Place) // the lease times that the level sets itself
 	for _, k := range l.all {
@@ -195,7 +195,7 @@ func (l *levelOf) set(when condition, obj *importer.Value) times {
 			said[k.key()] = k.Place
 		case k.key() == "option":
 			l.option(k.statement, obj)
-			l.behind(k.statement, obj)
+			l.defaultDomain(k.statement, obj)
 		default:
 			l.parameter(k.statement, obj)
 		}

@@ -14,7 +14,7 @@ type options struct {
 	forms map[string]optionForm // by name; SPACE.NAME for an option of a space
 	// holders maps a space to the options that encapsulate it. enterprises maps a space in option 125 to its
 	// enterprise number.
-	holders     map[string][]held
+	holders     map[string][]container
 	enterprises map[string]uint64
 	spaces      map[string]string // the name of each space as spelled in the file
 	site        string            // the site-option-space, whose options are top-level DHCP options
@@ -24,8 +24,9 @@ type options struct {
 	classes []vendorClass
 }
 
-// held is an option that encapsulates others. in is the option's own space, or "" for a top-level option.
-type held struct {
+// container is an option that encapsulates others. in is the option's own space, or "" for a top-level
+// option.
+type container struct {
 	in   string
 	code uint64
 }
@@ -35,7 +36,7 @@ type vendorClass struct{ class, space string }
 
 func newOptions() options {
 	return options{
-		forms: standardForms(), holders: make(map[string][]held), enterprises: make(map[string]uint64),
+		forms: standardForms(), holders: make(map[string][]container), enterprises: make(map[string]uint64),
 		vendors: make(map[string]bool), spaces: make(map[string]string),
 	}
 }
@@ -68,7 +69,7 @@ func (t *translator) definition(k *statement) {
 	code, err := strconv.ParseUint(k.word(3).text, 10, 32)
 	f, ok := formOf(k.words[5:])
 	if err != nil || !ok {
-		t.left(k, "the importer does not know this option type", "define the option by hand")
+		t.omit(k, "the importer does not know this option type", "define the option by hand")
 		return
 	}
 	f.code = code
@@ -87,7 +88,7 @@ func (t *translator) definition(k *statement) {
 		t.taken(k)
 		return
 	case f.inner != "":
-		t.options.holders[f.inner] = append(t.options.holders[f.inner], held{space, code})
+		t.options.holders[f.inner] = append(t.options.holders[f.inner], container{space, code})
 	}
 	v := f.definition(k.Place)
 	v.Set("name", importer.NewText(k.Place, name))

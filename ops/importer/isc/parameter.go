@@ -61,7 +61,7 @@ func (t *translator) leaseTime(k *statement, to *times) bool {
 	}
 	octets, err := t.number(k.value(), 32)
 	if err != nil {
-		t.left(k, err.Error(), "use a number of seconds")
+		t.omit(k, err.Error(), "use a number of seconds")
 		return true
 	}
 	*field = numberOf(octets)
@@ -111,7 +111,7 @@ func (t *translator) parameter(k *statement, obj *importer.Value) {
 	case "filename", "server-name":
 		text, err := constant(k.value())
 		if err != nil {
-			t.left(k, err.Error(), "set a constant value, in classes if it depends on the client")
+			t.omit(k, err.Error(), "set a constant value, in classes if it depends on the client")
 			return
 		}
 		to := map[string]string{"filename": "boot-file-name", "server-name": "server-hostname"}[key]
@@ -140,11 +140,11 @@ func (t *translator) seconds(k *statement, obj *importer.Value) {
 	v, err := strconv.ParseUint(phrase(k.value()), 10, 32)
 	switch {
 	case err != nil:
-		t.left(k, "the value is not a number of seconds", "correct the statement; dhcpd would also reject it")
+		t.omit(k, "the value is not a number of seconds", "correct the statement; dhcpd would also reject it")
 	case k.key() == "min-secs":
 		obj.Set("min-secs", importer.NewNumber(k.Place, v))
 	case obj != t.out:
-		t.left(k, "the quarantine for declined addresses can only be set globally", "set decline.quarantine")
+		t.omit(k, "the quarantine for declined addresses can only be set globally", "set decline.quarantine")
 	default:
 		obj.Set("decline-probation-period", importer.NewNumber(k.Place, v))
 	}
@@ -179,7 +179,7 @@ func (t *translator) server(k *statement) (netip.Addr, bool) {
 	}
 	all, err := t.addresses(phrase(v))
 	if err != nil {
-		t.left(k, err.Error(), lookUp)
+		t.omit(k, err.Error(), lookUp)
 		return netip.Addr{}, false
 	}
 	return all[0], true

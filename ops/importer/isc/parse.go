@@ -284,14 +284,14 @@ func (p *parser) string() word {
 	return word{}
 }
 
-// digits is a number at the start of a string: its number of digits and its value.
-type digits struct {
+// parsedOctet is a number at the start of a string: its number of digits and its value.
+type parsedOctet struct {
 	n     int
 	value byte
 }
 
 // octet parses up to most digits in the given base.
-func octet(s string, most, base int) (out digits) {
+func octet(s string, most, base int) (out parsedOctet) {
 	for out.n < min(most, len(s)) {
 		d := strings.IndexByte("0123456789abcdef", s[out.n]|0x20)
 		if s[out.n] < '0' || d < 0 || d >= base {

@@ -42,7 +42,7 @@ func (t *translator) makePools() {
 		case errors.Is(err, errTemporary):
 			t.Lose(importer.Range, r.Place, err.Error(), "")
 			continue
-		case !t.there(r.in):
+		case !t.isServed(r.in):
 			t.Lose(importer.Range, r.Place, "the range is in a subnet that was not imported", "")
 			continue
 		case err != nil || first.Is4() == t.ipv6 || n == nil || !prefixes && !n.prefix.Contains(last):
@@ -83,7 +83,7 @@ func (t *translator) permit(r *span, pool *importer.Value) bool {
 			"to use the range, add it by hand without this statement")
 		return false
 	}
-	if t.stranger(r.in) {
+	if t.deniesUnknown(r.in) {
 		denied = append(denied, "UNKNOWN")
 	}
 	for _, p := range r.in.permits() {
@@ -93,7 +93,7 @@ func (t *translator) permit(r *span, pool *importer.Value) bool {
 				"the restriction cannot be converted, and without it the pool would be open to other clients: "+
 					phrase(p.words),
 				"write a class and the pool by hand")
-			t.left(p, "the restriction cannot be converted", "write a class and the pool by hand")
+			t.omit(p, "the restriction cannot be converted", "write a class and the pool by hand")
 			return false
 		}
 		t.taken(p)
@@ -159,8 +159,8 @@ func permitted(what string, p *statement) (string, bool) {
 	return "", false
 }
 
-// stranger reports whether s refuses clients that have no host declaration.
-func (t *translator) stranger(s *scope) bool {
+// deniesUnknown reports whether s refuses clients that have no host declaration.
+func (t *translator) deniesUnknown(s *scope) bool {
 	for ; s != nil; s = s.parent {
 		for _, k := range slices.Backward(s.parameters()) {
 			switch nameOf(k) {

@@ -10,7 +10,7 @@ import (
 
 // spaces adds the encapsulating option for each space whose options the level sets: an option defined for
 // that space, or option 43 if vendor-option-space names the space.
-func (l *levelOf) spaces() {
+func (l *levelBuilder) spaces() {
 	l.hold(l.obj, condition{})
 	for _, b := range l.some {
 		l.hold(b.obj, b.when)
@@ -51,7 +51,7 @@ func (t *translator) vendorOption(at importer.Place, space string) *importer.Val
 
 // vendorSpace returns the space of option 43 for the clients that meet a condition, and whether the level
 // itself sets the space for that condition.
-func (l *levelOf) vendorSpace(when condition) (space string, here bool) {
+func (l *levelBuilder) vendorSpace(when condition) (space string, here bool) {
 	for _, wanted := range []condition{when, {}} {
 		for _, k := range slices.Backward(l.all) {
 			if k.key() == "vendor-option-space" && k.when.same(wanted) {
@@ -66,7 +66,7 @@ func (l *levelOf) vendorSpace(when condition) (space string, here bool) {
 }
 
 // hold adds the encapsulating options to obj, which applies to the clients that meet a condition.
-func (l *levelOf) hold(obj *importer.Value, when condition) {
+func (l *levelBuilder) hold(obj *importer.Value, when condition) {
 	vendor, here := l.vendorSpace(when)
 	if here { // Options set in enclosing scopes take effect at this level.
 		l.inherit(obj, vendor, when)
@@ -97,14 +97,14 @@ func (l *levelOf) hold(obj *importer.Value, when condition) {
 			data.Items, held = append(data.Items, l.vendorOption(v.Place, vendor)), true
 		}
 		if !held {
-			l.unheld(data, in.Text)
+			l.dropOrphans(data, in.Text)
 			i = -1
 		}
 	}
 }
 
 // inherit adds the options of a space that enclosing scopes set, unless obj sets them itself.
-func (l *levelOf) inherit(obj *importer.Value, space string, when condition) {
+func (l *levelBuilder) inherit(obj *importer.Value, space string, when condition) {
 	list := l.outer.said(nil)
 	for _, k := range l.all {
 		if k.when.everybody() && !when.everybody() {
@@ -127,9 +127,9 @@ func (l *levelOf) inherit(obj *importer.Value, space string, when condition) {
 	}
 }
 
-// unheld removes the options of a space that no option encapsulates at this level. Another level may still
-// encapsulate the space.
-func (l *levelOf) unheld(data *importer.Value, space string) {
+// dropOrphans removes the options of a space that no option encapsulates at this level. Another level may
+// still encapsulate the space.
+func (l *levelBuilder) dropOrphans(data *importer.Value, space string) {
 	if strings.HasPrefix(space, "vendor-") {
 		return // These options go into option 125 automatically.
 	}

@@ -82,8 +82,8 @@ func (t *translator) subnetOf(a netip.Addr) *subnet {
 	return nil
 }
 
-// serve replaces the list of subnets and indexes it by prefix.
-func (t *translator) serve(list []*subnet) {
+// setSubnets replaces the list of subnets and indexes it by prefix.
+func (t *translator) setSubnets(list []*subnet) {
 	t.subnets, t.byPrefix = list, make(map[netip.Prefix]*subnet, len(list))
 	for _, n := range list {
 		t.byPrefix[n.prefix] = n
@@ -106,7 +106,7 @@ func (t *translator) disjoint() {
 		}
 		return again != n
 	})
-	t.serve(list)
+	t.setSubnets(list)
 	for _, r := range t.spans {
 		if first, _, err := r.ends(); err == nil {
 			if n := t.subnetFor(&r, first); n != nil {
@@ -121,7 +121,7 @@ func (t *translator) disjoint() {
 			}
 		}
 	}
-	t.serve(slices.DeleteFunc(slices.Clone(list), func(n *subnet) bool {
+	t.setSubnets(slices.DeleteFunc(slices.Clone(list), func(n *subnet) bool {
 		i := slices.IndexFunc(list, func(o *subnet) bool {
 			return o != n && o.prefix.Bits() > n.prefix.Bits() && n.prefix.Contains(o.prefix.Addr())
 		})
@@ -135,8 +135,8 @@ func (t *translator) disjoint() {
 	}))
 }
 
-// there reports whether s is outside all omitted subnets.
-func (t *translator) there(s *scope) bool {
+// isServed reports whether s is outside all omitted subnets.
+func (t *translator) isServed(s *scope) bool {
 	for ; s != nil; s = s.parent {
 		if s.is("subnet") && !slices.Contains(t.subnets, s.subnet) {
 			return false

@@ -21,7 +21,7 @@ type classNames struct {
 	kept      map[string]bool              // template classes that remain templates, by Kea name
 	demanded  map[string]bool              // classes that apply only where they are required, by Kea name
 	lost      map[string]string            // the reason why a class was not imported, by Kea name
-	assigned  map[string]roll              // the clients that reservations assign to a class, by Kea name
+	assigned  map[string]memberList        // the clients that reservations assign to a class, by Kea name
 	scoped    map[string]bool              // Kea names of classes whose test refers to an HA scope
 }
 
@@ -31,7 +31,7 @@ func (t *translator) clientClasses(obj *node, above level) {
 		ours: make(map[string]string), taken: make(map[string]bool),
 		templates: make(map[string]expression.Phrase), kept: make(map[string]bool), demanded: make(map[string]bool),
 		lost:   make(map[string]string),
-		scoped: make(map[string]bool), assigned: make(map[string]roll),
+		scoped: make(map[string]bool), assigned: make(map[string]memberList),
 	}
 	for name := range t.named { //tidy:sorted the iterations are independent
 		t.classes.taken[name] = true // DHCPv4 classes share the configuration.
@@ -39,7 +39,7 @@ func (t *translator) clientClasses(obj *node, above level) {
 	for _, name := range config.ReadyMade() {
 		t.classes.taken[name] = true // A Kea class with this name is a different class.
 	}
-	t.callRoll(obj)
+	t.collectMembers(obj)
 	for _, n := range t.objects(obj, "client-classes") {
 		t.clientClass(n, above)
 	}
@@ -82,17 +82,17 @@ func (t *translator) orderClasses() {
 // lose omits a class. Anything restricted to the class does not become available to other clients.
 func (t *translator) lose(n *node, name, why, todo string) {
 	t.classes.lost[name] = why
-	t.left(n, why, todo)
+	t.omit(n, why, todo)
 }
 
 func (t *translator) clientClass(n *node, above level) {
 	name, at := t.text(n, "name")
 	if at == nil || name == "" {
-		t.left(n, "the class has no name", "add a name; Kea also requires one")
+		t.omit(n, "the class has no name", "add a name; Kea also requires one")
 		return
 	}
 	if t.isScope(name) && n.get("test") == nil {
-		t.left(n, "the scopes of a high-availability pair do not apply to a cluster", "")
+		t.omit(n, "the scopes of a high-availability pair do not apply to a cluster", "")
 		return
 	}
 	k := &class{at: n, kea: name, ignore: name == dropClass, onDemand: onDemand(n)}
@@ -105,7 +105,7 @@ func (t *translator) clientClass(n *node, above level) {
 				"restricted to it is omitted")
 		return
 	}
-	if t.half(n, s, name, k.test) {
+	if t.mergeHAClass(n, s, name, k.test) {
 		return
 	}
 	if isValue {
@@ -203,7 +203,8 @@ func (t *translator) testOf(s *expression.Speaker, n *node, k *class) error {
 // templateOf translates a template. The class remains a template if the expression yields a string and no
 // reservation assigns clients to it. Otherwise the class gets a test, and so does each value that the file
 // names.
-func (t *translator) templateOf(s *expression.Speaker, src string, k *class, roll roll) *expression.Error {
+func (t *translator) templateOf(s *expression.Speaker, src string, k *class, roll memberList,
+) *expression.Error {
 	p, wrong := s.Template(src)
 	if wrong != nil {
 		return wrong
@@ -222,10 +223,10 @@ func (t *translator) templateOf(s *expression.Speaker, src string, k *class, rol
 	return nil
 }
 
-// half reports whether a class is the counterpart of an earlier class in an HA pair: it has no settings, and
-// the same test once the HA scopes are removed. Both then become one class, so that their pools can be
-// merged.
-func (t *translator) half(n *node, s *expression.Speaker, name, test string) bool {
+// mergeHAClass reports whether a class is the counterpart of an earlier class in an HA pair: it has no
+// settings, and the same test once the HA scopes are removed. Both then become one class, so that their pools
+// can be merged.
+func (t *translator) mergeHAClass(n *node, s *expression.Speaker, name, test string) bool {
 	if !s.Scoped {
 		return false
 	}
@@ -305,7 +306,7 @@ func (t *translator) optionName6(word string) (int, string, error) {
 // ownCode returns the code of the option that the file defines under the name word, or else word unchanged.
 func (t *translator) ownCode(in, word string) string {
 	for _, f := range t.forms {
-		if f.space.name == in && f.optionForm.name == word {
+		if f.optionRef.name == in && f.optionForm.name == word {
 			word = strconv.Itoa(int(f.code))
 		}
 	}

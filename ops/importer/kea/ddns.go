@@ -42,7 +42,7 @@ func (t *translator) updatesOf(n *node) {
 			}
 		case "hooks-libraries":
 			for _, h := range t.objects(n, m.key) {
-				t.left(h, noHook, "for Active Directory zones, see docs/operations/active-directory.md")
+				t.omit(h, noHook, "for Active Directory zones, see docs/operations/active-directory.md")
 			}
 		case "user-context", "comment":
 			t.unknown(m.key, m.value)
@@ -57,7 +57,7 @@ func (t *translator) zone(n *node) {
 	name, at := t.text(n, "name")
 	z := &dnsZone{at: n, DNSZone: config.DNSZone{Zone: domainName(name)}}
 	if z.Zone == "" || z.Zone == "*" {
-		t.left(n, "the domain has no zone name", "add the zone of your DNS server to ddns-zones")
+		t.omit(n, "the domain has no zone name", "add the zone of your DNS server to ddns-zones")
 		return
 	}
 	if p, whole, reverse := config.ParseReverseName(z.Zone); reverse && !whole {
@@ -75,7 +75,7 @@ func (t *translator) zone(n *node) {
 		text, at := t.text(s, "ip-address")
 		a, err := netip.ParseAddr(text)
 		if err != nil {
-			t.left(s, "the DNS server has no IP address", "add the server to ddns-zones")
+			t.omit(s, "the DNS server has no IP address", "add the server to ddns-zones")
 			continue
 		}
 		port, portAt := t.uint(s, "port")
@@ -89,14 +89,14 @@ func (t *translator) zone(n *node) {
 		}
 		own, ownAt := t.text(s, "key-name")
 		if own != "" && key != "" && own != key {
-			t.left(ownAt, "a zone can have only one key", "")
+			t.omit(ownAt, "a zone can have only one key", "")
 			ownAt = nil
 		}
 		key = cmp.Or(key, own)
 		t.taken(at, portAt, ownAt)
 	}
 	if len(z.Servers) == 0 {
-		t.left(n, "none of the zone's servers has an IP address",
+		t.omit(n, "none of the zone's servers has an IP address",
 			"add the zone to ddns-zones, with the address of its server")
 		return
 	}
@@ -120,12 +120,12 @@ func (t *translator) tsigKey(n *node) {
 	add, file := "dhcpctl zone key add "+name+" < ", strings.TrimSuffix(name, ".key")+".key"
 	switch {
 	case strings.EqualFold(algorithm, "hmac-md5"):
-		t.left(n, "HMAC-MD5 is not supported", "create a new key for the DNS server and the cluster: tsig-keygen "+
+		t.omit(n, "HMAC-MD5 is not supported", "create a new key for the DNS server and the cluster: tsig-keygen "+
 			name+" > "+file+", then "+add+file)
 	case t.classesFirst: // The file contains keys in BIND format.
-		t.left(n, "secrets are not part of the configuration", add+n.file)
+		t.omit(n, "secrets are not part of the configuration", add+n.file)
 	default:
-		t.left(n, "secrets are not part of the configuration",
+		t.omit(n, "secrets are not part of the configuration",
 			add+"FILE, where FILE is the BIND or Knot file that contains the key")
 	}
 }
@@ -158,7 +158,7 @@ func (t *translator) domain(obj *node, s *settings, l *level) {
 		t.leftIn(suffixAt, suffixAt.element+", DNS updates", noZone)
 		domain = ""
 	default:
-		t.left(suffixAt, noZone, "")
+		t.omit(suffixAt, noZone, "")
 		domain = ""
 	}
 	if domain != l.domain {
@@ -185,7 +185,7 @@ func (t *translator) unusedZones() {
 		_, err := netip.ParsePrefix(z.Zone)
 		unused := err != nil && !z.used
 		if unused {
-			t.left(z.at, "no subnet writes client names to this zone", "")
+			t.omit(z.at, "no subnet writes client names to this zone", "")
 		}
 		return unused
 	})
@@ -243,7 +243,7 @@ func (t *translator) policies(obj *node) {
 }
 
 // updateWords holds the results for DNS keywords when DNS updates are enabled.
-var updateWords = map[string]word{
+var updateWords = map[string]keywordResult{
 	"dhcp-ddns": {
 		importer.Changed, "the leader writes the names of all clients, including clients that ask to update " +
 			"the DNS themselves or ask for no update", "",

@@ -15,19 +15,19 @@ import (
 type settings struct {
 	config.Settings
 	at      map[string]*node
-	guarded []guarded
-	byClass []*forClasses
+	guarded []guardedOption
+	byClass []*classSettings
 }
 
-// forClasses holds the settings of a level that apply only to some classes.
-type forClasses struct {
+// classSettings holds the settings of a level that apply only to some classes.
+type classSettings struct {
 	settings
 	at      *node
 	classes []string
 }
 
-// guarded is an option restricted to some classes, with its source position.
-type guarded struct {
+// guardedOption is an option restricted to some classes, with its source position.
+type guardedOption struct {
 	at     *node
 	demand bool // the option comes from a class that the level requires
 	gone   bool // the option is marked for removal
@@ -51,7 +51,7 @@ func (id optionID) key() string {
 	return "options." + strconv.Itoa(int(id))
 }
 
-func (g *guarded) id() optionID {
+func (g *guardedOption) id() optionID {
 	if g.six != nil {
 		return id6(g.six.Code)
 	}
@@ -59,13 +59,15 @@ func (g *guarded) id() optionID {
 }
 
 // plain returns the unrestricted options of s for both protocols, each with its source position.
-func (s *settings) plain() []guarded {
-	var out []guarded
+func (s *settings) plain() []guardedOption {
+	var out []guardedOption
 	for _, o := range s.Options {
-		out = append(out, guarded{at: s.at[id4(o.Code).key()], GuardedOption: config.GuardedOption{Option: o}})
+		out = append(out, guardedOption{
+			at: s.at[id4(o.Code).key()], GuardedOption: config.GuardedOption{Option: o},
+		})
 	}
 	for _, o := range s.Options6 {
-		out = append(out, guarded{at: s.at[id6(o.Code).key()], six: &o})
+		out = append(out, guardedOption{at: s.at[id6(o.Code).key()], six: &o})
 	}
 	return out
 }
@@ -150,7 +152,7 @@ type class struct {
 	// onDemand is set if the class applies only where it is required by name. options then holds the options
 	// that the class adds there, and always lists the options that are sent without being requested.
 	onDemand bool
-	options  []guarded
+	options  []guardedOption
 	boot     config.Settings // the boot settings that the class adds there
 	always   []optionID
 }
@@ -404,7 +406,7 @@ func (s *settings) config() config.Settings {
 func (s *settings) has(id optionID) bool {
 	return slices.ContainsFunc(s.Options, func(o config.Option) bool { return id4(o.Code) == id }) ||
 		slices.ContainsFunc(s.Options6, func(o config.Option6) bool { return id6(o.Code) == id }) ||
-		slices.ContainsFunc(s.guarded, func(g guarded) bool { return g.id() == id && !g.demand })
+		slices.ContainsFunc(s.guarded, func(g guardedOption) bool { return g.id() == id && !g.demand })
 }
 
 // reserved reports whether a is reserved in s.

@@ -41,7 +41,7 @@ func TestExpression6(t *testing.T) {
 		`member('VENDOR_CLASS_eRouter1.0')`:                    `pkt.raw("vendor-class-identifier") == b"eRouter1.0"`,
 		`hexstring(option[1].hex, ':') == '00:01'`:             `hex(pkt6.raw("clientid"), ":") == "00:01"`,
 	} {
-		tr := tongue(t)
+		tr := testTranslator(t)
 		tr.ipv6 = true
 		got, err := tr.speaker().Test(src)
 		if err != nil || got != want {
@@ -61,7 +61,7 @@ func TestExpression6(t *testing.T) {
 		`vendor-class[4491].data[1] == 'x'`: `vendor-class supports only`,
 		`pkt.len == 300`:                    `pkt.len: this field is not supported`,
 	} {
-		tr := tongue(t)
+		tr := testTranslator(t)
 		tr.ipv6 = true
 		if got, err := tr.speaker().Test(src); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\n got %s (%v)\nwant %s", src, got, err, want)

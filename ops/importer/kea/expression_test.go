@@ -7,9 +7,9 @@ import (
 	"port67/ops/importer/kea/expression"
 )
 
-// tongue returns a translator for a file that has only the classes "phones" and "boot x" and the template
-// class "by-mac".
-func tongue(t *testing.T) *translator {
+// testTranslator returns a translator for a file that has only the classes "phones" and "boot x" and the
+// template class "by-mac".
+func testTranslator(t *testing.T) *translator {
 	t.Helper()
 	tr := &translator{draft: &draft{}, pair: true}
 	tr.definitions = tr.draft.config().Definitions()
@@ -100,7 +100,7 @@ func TestExpression(t *testing.T) {
 		`vendor[4491].option[1].exists`:     `size(pkt.vendor(4491, 1)) > 0`,
 		`vendor-class[4491].exists`:         `substring(pkt.raw("vivco-suboptions"), 0, 4) == b"\x00\x00\x11\x8b"`,
 	} {
-		got, err := tongue(t).speaker().Test(src)
+		got, err := testTranslator(t).speaker().Test(src)
 		if err != nil || got != want {
 			t.Errorf("%s\n got %s (%v)\nwant %s", src, got, err, want)
 		}
@@ -147,7 +147,7 @@ func TestExpression_Refused(t *testing.T) {
 		`'a' == not`:                                     `found "not", expected an expression`,
 		`text == 'text'`:                                 `found "text", expected an expression`,
 	} {
-		got, err := tongue(t).speaker().Test(src)
+		got, err := testTranslator(t).speaker().Test(src)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60s\n got %s (%v)\nwant %s", src, got, err, want)
 		}
@@ -159,7 +159,7 @@ func FuzzExpression(f *testing.F) {
 	f.Add(`ifelse(vendor[4491].exists, lcase(option[12].hex), concat('a', 'b')) == 'x' or pkt4.msgtype == 1`)
 	f.Add(`match('^a', hexstring(pkt4.mac, ':')) or int8totext(relay4[1].hex) == '-1'`)
 	f.Fuzz(func(t *testing.T, src string) {
-		got, err := tongue(t).speaker().Test(src)
+		got, err := testTranslator(t).speaker().Test(src)
 		if err == nil && got == "" {
 			t.Errorf("%q: the translation is empty", src)
 		}

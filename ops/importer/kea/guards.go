@@ -113,14 +113,14 @@ const (
 	doGuard = "define the class by hand, then add this element again"
 )
 
-// shut omits an element because none of the classes that it is restricted to was imported.
-func (t *translator) shut(n *node) {
+// omitGuarded omits an element because none of the classes that it is restricted to was imported.
+func (t *translator) omitGuarded(n *node) {
 	g := guardOf(n)
 	names := g.text
 	if g.form == isList {
 		names = strings.Join(t.words(g), ", ")
 	}
-	t.left(n, noGuard+"class "+names, doGuard)
+	t.omit(n, noGuard+"class "+names, doGuard)
 }
 
 // beforeHosts returns the guard for a standalone subnet or a shared network. Kea selects these before it
@@ -190,7 +190,7 @@ func (t *translator) demanded(n *node, k *class) {
 	t.classes.demanded[k.kea] = true
 	for _, key := range []string{"valid-lifetime", "min-valid-lifetime", "max-valid-lifetime"} {
 		if m := n.get(key); m != nil {
-			t.left(m, "has no effect: Kea assigns the lease before it evaluates additional classes", "")
+			t.omit(m, "has no effect: Kea assigns the lease before it evaluates additional classes", "")
 		}
 	}
 	s := k.settings
@@ -204,7 +204,7 @@ func (t *translator) demanded(n *node, k *class) {
 		k.always = append(k.always, id6(code))
 	}
 	for _, g := range s.guarded {
-		t.left(g.at, "the option is restricted to classes, inside a class that applies only in some subnets",
+		t.omit(g.at, "the option is restricted to classes, inside a class that applies only in some subnets",
 			"set the option in these subnets")
 	}
 	if only := firstOf(n, onDemandKeys...); only != nil {
@@ -220,7 +220,7 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 		i := slices.IndexFunc(t.draft.classes, func(k *class) bool { return k.kea == name.text })
 		switch {
 		case i < 0:
-			t.left(name, "class "+name.text+" is missing or was not imported", "")
+			t.omit(name, "class "+name.text+" is missing or was not imported", "")
 			continue
 		case !t.draft.classes[i].onDemand:
 			t.taken(name) // The class is evaluated for every client anyway.
@@ -241,7 +241,7 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 			}
 		}
 		if !reflect.DeepEqual(k.boot, config.Settings{}) {
-			c := &forClasses{at: name, classes: []string{k.name}}
+			c := &classSettings{at: name, classes: []string{k.name}}
 			c.Settings = k.boot
 			s.byClass = append(s.byClass, c)
 		}
@@ -249,9 +249,9 @@ func (t *translator) demand(n *node, s *settings, around ...*settings) {
 	}
 }
 
-// yield moves an option of a class to the global level if a network, subnet or pool also sets it. In Kea
-// these levels take precedence over classes, whereas here classes take precedence.
-func (t *translator) yield() {
+// demoteClassOptions moves an option of a class to the global level if a network, subnet or pool also sets
+// it. In Kea these levels take precedence over classes, whereas here classes take precedence.
+func (t *translator) demoteClassOptions() {
 	d := t.draft
 	var inner []*settings
 	for _, n := range d.networks {
@@ -263,7 +263,7 @@ func (t *translator) yield() {
 			inner = append(inner, &p.settings)
 		}
 	}
-	var moved []guarded
+	var moved []guardedOption
 	for _, k := range d.classes {
 		moves := func(id optionID) bool {
 			return slices.ContainsFunc(inner, func(s *settings) bool { return s.has(id) })

@@ -87,7 +87,7 @@ func translate(from Sources) (*translator, error) {
 		}
 		t.duids = append(t.duids, duid)
 	}
-	var four, six *source4or6
+	var four, six *protocolRoot
 	for _, f := range from.Files {
 		read, err := parse(f.Name, f.Text, from.Open)
 		if err != nil {
@@ -96,12 +96,12 @@ func translate(from Sources) (*translator, error) {
 		file, around := configOf(read.root)
 		t.roots, t.around = append(t.roots, read.root), append(t.around, around)
 		t.number(read.root)
-		t.oddities(read)
+		t.reportParsing(read)
 		found := len(from.Files) > 1 && file.get("DhcpDdns") != nil
 		t.ddns = cmp.Or(t.ddns, file.get("DhcpDdns"))
 		for _, one := range []struct {
 			key string
-			to  **source4or6
+			to  **protocolRoot
 		}{{"Dhcp4", &four}, {"Dhcp6", &six}} {
 			dhcp := file.get(one.key)
 			if dhcp == nil || dhcp.form != isObject {
@@ -111,7 +111,7 @@ func translate(from Sources) (*translator, error) {
 				return nil, &SyntaxError{f.Name, dhcp.line, dhcp.column, one.key + " is also in " + (*one.to).dhcp.file +
 					": pass only one file per protocol"}
 			}
-			*one.to = &source4or6{file, dhcp}
+			*one.to = &protocolRoot{file, dhcp}
 		}
 		if !found {
 			return nil, noDHCP(f.Name, file)
@@ -130,17 +130,17 @@ func translate(from Sources) (*translator, error) {
 	return t, nil
 }
 
-// source4or6 holds the Dhcp4 or Dhcp6 object and the object that contains it.
-type source4or6 struct{ file, dhcp *node }
+// protocolRoot holds the Dhcp4 or Dhcp6 object and the object that contains it.
+type protocolRoot struct{ file, dhcp *node }
 
 // updates reports whether Kea writes client names to the DNS.
-func (s *source4or6) updates() bool {
+func (s *protocolRoot) updates() bool {
 	on := s != nil && s.dhcp.get("dhcp-ddns").get("enable-updates") != nil
 	return on && s.dhcp.get("dhcp-ddns").get("enable-updates").yes
 }
 
 // families translates the configurations of one or both protocols into one draft.
-func (t *translator) families(four, six *source4or6) {
+func (t *translator) families(four, six *protocolRoot) {
 	switch {
 	case six == nil:
 		t.root(four.file, four.dhcp)
@@ -174,7 +174,7 @@ type Said struct {
 func TranslateBoth(said Said, checks ...Check) *Imported {
 	t := newTranslator()
 	t.classesFirst, t.limited, t.duids = true, true, said.ServerDUIDs
-	var of [2]*source4or6
+	var of [2]*protocolRoot
 	for i, v := range []*importer.Value{said.DHCPv4, said.DHCPv6} {
 		if v == nil {
 			continue
@@ -183,7 +183,7 @@ func TranslateBoth(said Said, checks ...Check) *Imported {
 		t.number(root)
 		t.roots = append(t.roots, root)
 		t.updatesOf(root.get("DhcpDdns"))
-		of[i] = &source4or6{root, root}
+		of[i] = &protocolRoot{root, root}
 	}
 	t.families(of[0], of[1])
 	return t.end(checks)
@@ -210,12 +210,12 @@ func (t *translator) end(checks []Check) *Imported {
 	t.checks = checks
 	t.unusedZones()
 	t.out.Config = t.prune()
-	t.tellRoll()
+	t.reportMembers()
 	if t.six != nil {
-		t.six.tellRoll()
+		t.six.reportMembers()
 	}
 	for _, root := range t.roots {
-		t.untold(root)
+		t.reportRest(root)
 	}
 	t.finish()
 	return t.out
@@ -224,11 +224,11 @@ func (t *translator) end(checks []Check) *Imported {
 // Check returns the problems of a configuration.
 type Check func(*config.Config) []config.Problem
 
-// oddities reports duplicate keys, which Kea would reject, and included files found at another path.
-func (t *translator) oddities(read *parsed) {
+// reportParsing reports duplicate keys, which Kea would reject, and included files found at another path.
+func (t *translator) reportParsing(read *parseResult) {
 	for _, n := range read.twice {
 		t.number(n)
-		t.left(n, "duplicate key, which Kea would reject; the first value was used", "remove one of the keys")
+		t.omit(n, "duplicate key, which Kea would reject; the first value was used", "remove one of the keys")
 	}
 	for _, n := range read.elsewhere {
 		t.number(n)
@@ -285,7 +285,7 @@ func noDHCP(name string, root *node) *SyntaxError {
 
 // translator builds a draft of our configuration from Kea's tree, and records a result for every node.
 type translator struct {
-	*ledger
+	*remarkLog
 	out    *Imported
 	draft  *draft
 	checks []Check
@@ -293,12 +293,12 @@ type translator struct {
 	ipv6        bool            // the translator handles Dhcp6
 	six         *translator     // the translator for Dhcp6 if there is also Dhcp4; otherwise nil
 	named       map[string]bool // class names used by Dhcp4
-	others      []promise       // addresses and prefixes of omitted reservations
+	others      []omittedRange  // addresses and prefixes of omitted reservations
 	roots       []*node         // the root of each file
 	written     bool            // Kea wrote the file itself, with all defaults filled in
 	definitions *option.Definitions
-	forms       []defined // the options that the file defines
-	local       []defined // the options that the current class defines for itself
+	forms       []definedOption // the options that the file defines
+	local       []definedOption // the options that the current class defines for itself
 	classes     classNames
 	globals     []*node // global reservations
 	ddns        *node   // the configuration of kea-dhcp-ddns; nil if there is none
@@ -317,8 +317,8 @@ type translator struct {
 	classesFirst bool
 }
 
-// ledger collects the remarks about the nodes of all files.
-type ledger struct {
+// remarkLog collects the remarks about the nodes of all files.
+type remarkLog struct {
 	remarks []remark
 	order   map[*node]int // the position of each node in reading order
 	duids   [][]byte      // DHCPv6 server DUIDs, read from separate files
@@ -327,7 +327,7 @@ type ledger struct {
 
 func newTranslator() *translator {
 	return &translator{
-		ledger: &ledger{order: make(map[*node]int)}, draft: &draft{},
+		remarkLog: &remarkLog{order: make(map[*node]int)}, draft: &draft{},
 		out: &Imported{SubnetIDs: make(map[netip.Prefix]uint32)},
 	}
 }
@@ -424,7 +424,7 @@ func (t *translator) words(n *node) []string {
 }
 
 func (t *translator) wrongForm(n *node, want string) {
-	t.left(n, fmt.Sprintf("the value is %s, but must be %s", n.form, want),
+	t.omit(n, fmt.Sprintf("the value is %s, but must be %s", n.form, want),
 		"correct the value; Kea would also reject it")
 }
 

@@ -60,13 +60,13 @@ func (l *Lease) Key() lease.Key {
 	return ""
 }
 
-// unit is an address, or a delegated prefix.
-type unit struct {
+// addrOrPrefix is an address, or a delegated prefix.
+type addrOrPrefix struct {
 	addr netip.Addr
 	bits uint8
 }
 
-func (l *Lease) unit() unit { return unit{l.Addr, l.Bits} }
+func (l *Lease) unit() addrOrPrefix { return addrOrPrefix{l.Addr, l.Bits} }
 
 // Unit returns the address, or the prefix in the form 2001:db8:1000:ab00::/56.
 func (l *Lease) Unit() string {
@@ -118,9 +118,9 @@ func LeaseFiles(name string, exists func(string) bool) []string {
 // Leases holds the content of a memfile's files. Only the last row of each address is kept.
 type Leases struct {
 	Report importer.Report
-	byAddr map[unit]Lease
-	first  map[unit]Lease // the leases of the other server of a pair, which were read earlier
-	now    int64          // the time at which leases are checked for expiry
+	byAddr map[addrOrPrefix]Lease
+	first  map[addrOrPrefix]Lease // the leases of the other server of a pair, which were read earlier
+	now    int64                  // the time at which leases are checked for expiry
 	rows   int
 	dns    int
 }
@@ -131,7 +131,7 @@ type Leases struct {
 func (s *Leases) Another(now int64) { s.first, s.byAddr, s.now = s.merged(), nil, now }
 
 // merged returns the leases of all servers.
-func (s *Leases) merged() map[unit]Lease {
+func (s *Leases) merged() map[addrOrPrefix]Lease {
 	if len(s.first) == 0 {
 		return s.byAddr
 	}
@@ -149,7 +149,7 @@ func (s *Leases) merged() map[unit]Lease {
 // Add adds a lease from a server other than Kea. It replaces any earlier lease for the same address.
 func (s *Leases) Add(l Lease) {
 	if s.byAddr == nil {
-		s.byAddr = make(map[unit]Lease)
+		s.byAddr = make(map[addrOrPrefix]Lease)
 	}
 	s.byAddr[l.unit()] = l
 }

@@ -34,7 +34,7 @@ func (t *translator) agentsOf(n *node) []agent {
 		}
 		a, err := netip.ParseAddr(i.text)
 		if err != nil || !t.fits(a) {
-			t.left(i, fmt.Sprintf("%q is not an %s address", i.text, t.version()), "correct the value")
+			t.omit(i, fmt.Sprintf("%q is not an %s address", i.text, t.version()), "correct the value")
 			continue
 		}
 		out = append(out, agent{i, a})
@@ -172,7 +172,7 @@ func (t *translator) toNetwork(s *subnet, k *network) {
 	case k.Identity == (config.Identity{}) || k.Identity == s.Identity:
 		k.Identity = s.Identity
 	default:
-		t.left(s.at.get("match-client-id"), "client matching can only be set for the whole shared network",
+		t.omit(s.at.get("match-client-id"), "client matching can only be set for the whole shared network",
 			"set identity.match in the shared network")
 	}
 	s.Identity = config.Identity{}
@@ -190,12 +190,12 @@ func (t *translator) agent(l *link, a agent, around []*subnet, foreign map[netip
 		t.changed(a.at, "the address is inside the prefix, so it selects the subnet anyway",
 			"to reject other relay agents, set relays: ["+a.addr.String()+"]")
 	case len(around) > 0:
-		t.left(a.at, fmt.Sprintf(
+		t.omit(a.at, fmt.Sprintf(
 			"the address is in %s, and clients are served from the link that contains their relay agent's address",
 			around[0].prefix),
 			"configure the relay agent to send link selection (RFC 3527), or give it an address in this subnet")
 	case foreign[a.addr] != nil && foreign[a.addr] != l.network:
-		t.left(a.at, "Kea serves the clients of this relay agent from "+foreign[a.addr].name+
+		t.omit(a.at, "Kea serves the clients of this relay agent from "+foreign[a.addr].name+
 			", which lists the agent first", "")
 	case foreign[a.addr] != nil:
 		t.taken(a.at)
@@ -229,7 +229,7 @@ func (t *translator) delegate() {
 	for _, s := range slices.Clone(t.draft.subnets) {
 		i, _ := slices.BinarySearchFunc(delegated, s.prefix, comparePrefixes)
 		if i < len(delegated) && s.prefix.Contains(delegated[i].Addr()) && s.prefix.Bits() < linkBits {
-			t.apart(s, delegated[i:])
+			t.splitSubnet(s, delegated[i:])
 		}
 	}
 	t.excludeLinks()
@@ -298,7 +298,7 @@ func (s *subnet) poolFor(t *translator, r *reservation) {
 	hosts := func(p *pool) bool { return p.length == 0 && r.prefix.Contains(p.span.First) }
 	around := r.prefix.Contains(s.prefix.Addr()) && r.prefix.Bits() <= s.prefix.Bits()
 	if around || slices.ContainsFunc(s.pools, hosts) {
-		t.left(r.at.get("prefixes"), r.prefix.String()+" contains the addresses of the subnet",
+		t.omit(r.at.get("prefixes"), r.prefix.String()+" contains the addresses of the subnet",
 			"reserve another prefix")
 		r.prefix = netip.Prefix{}
 		return
@@ -307,8 +307,9 @@ func (s *subnet) poolFor(t *translator, r *reservation) {
 	t.remarkOn(r.at, r.at.element, r.prefix.String()+" is outside all pools, so a pool was created for it")
 }
 
-// apart splits a subnet that is larger than a /64 into one subnet for each /64 in which it has addresses.
-func (t *translator) apart(s *subnet, delegated []netip.Prefix) {
+// splitSubnet splits a subnet that is larger than a /64 into one subnet for each /64 in which it has
+// addresses.
+func (t *translator) splitSubnet(s *subnet, delegated []netip.Prefix) {
 	whole := s.prefix
 	var parts []*subnet
 	part := func(a netip.Addr) *subnet {
@@ -320,7 +321,7 @@ func (t *translator) apart(s *subnet, delegated []netip.Prefix) {
 		}
 		next := s
 		if len(parts) > 0 {
-			next = s.like()
+			next = s.emptyCopy()
 		}
 		next.prefix = link
 		parts = append(parts, next)
@@ -363,7 +364,7 @@ func (t *translator) apart(s *subnet, delegated []netip.Prefix) {
 			s.reservations = append(s.reservations, r)
 		}
 	}
-	t.tellParts(s, whole, parts)
+	t.reportSplit(s, whole, parts)
 }
 
 // firstFree returns the first address of whole that is outside the delegated prefixes, which must be sorted.
@@ -381,8 +382,8 @@ func firstFree(whole netip.Prefix, delegated []netip.Prefix) netip.Addr {
 	return a
 }
 
-// like returns an empty subnet with the settings of s.
-func (s *subnet) like() *subnet {
+// emptyCopy returns an empty subnet with the settings of s.
+func (s *subnet) emptyCopy() *subnet {
 	out := &subnet{
 		settings: s.settings, global: s.global, countsGlobal: s.countsGlobal, at: s.at, network: s.network,
 		iface: s.iface, classes: s.classes, allocation: s.allocation,
@@ -391,8 +392,8 @@ func (s *subnet) like() *subnet {
 	return out
 }
 
-// tellParts puts the parts of a split subnet on one link, and reports the split.
-func (t *translator) tellParts(s *subnet, whole netip.Prefix, parts []*subnet) {
+// reportSplit puts the parts of a split subnet on one link, and reports the split.
+func (t *translator) reportSplit(s *subnet, whole netip.Prefix, parts []*subnet) {
 	if len(parts) > 1 && s.network == nil {
 		t.toNetwork(s, t.newNetwork(s))
 	}
@@ -435,15 +436,15 @@ func (t *translator) excludeLinks() {
 					t.remarkOn(p.at, p.at.element, "the subnet "+links[i].String()+" is inside the pool and was excluded")
 				}
 			}
-			pools = append(pools, t.beside(s, p)...)
+			pools = append(pools, t.splitAround(s, p)...)
 		}
 		s.pools = pools
 	}
 }
 
-// beside returns the delegation pool p, split into several pools around the prefix of s if p contains that
-// prefix. An exclusion would not work, because it would also remove the addresses of s.
-func (t *translator) beside(s *subnet, p *pool) []*pool {
+// splitAround returns the delegation pool p, split into several pools around the prefix of s if p contains
+// that prefix. An exclusion would not work, because it would also remove the addresses of s.
+func (t *translator) splitAround(s *subnet, p *pool) []*pool {
 	whole := prefixOf(p)
 	if !whole.Contains(s.prefix.Addr()) || whole.Bits() > s.prefix.Bits() {
 		return []*pool{p}
@@ -457,7 +458,7 @@ func (t *translator) beside(s *subnet, p *pool) []*pool {
 		out = append(out, &part)
 	}
 	if len(out) == 0 {
-		t.left(p.at, "the subnet "+s.prefix.String()+" is inside the only prefix of the pool",
+		t.omit(p.at, "the subnet "+s.prefix.String()+" is inside the only prefix of the pool",
 			"delegate from another prefix")
 		return nil
 	}
@@ -468,7 +469,7 @@ func (t *translator) beside(s *subnet, p *pool) []*pool {
 }
 
 // excludePromise excludes the address or prefix of an omitted reservation from the pools of s.
-func (t *translator) excludePromise(s *subnet, o promise) {
+func (t *translator) excludePromise(s *subnet, o omittedRange) {
 	given := slices.ContainsFunc(s.pools, func(p *pool) bool {
 		return p.span.Contains(o.First) && p.span.Contains(o.Last)
 	})

@@ -59,7 +59,7 @@ const lineMax = 1 << 20
 // input is not a memfile or cannot be read to its end.
 func (s *Leases) Read(file string, r io.Reader) error {
 	if s.byAddr == nil {
-		s.byAddr = make(map[unit]Lease)
+		s.byAddr = make(map[addrOrPrefix]Lease)
 	}
 	r, err := asUTF8(r)
 	if err != nil {

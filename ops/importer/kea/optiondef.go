@@ -23,7 +23,7 @@ func (t *translator) optionDef(n *node, own bool) {
 	code, codeAt := t.uint(n, "code")
 	kind, kindAt := t.text(n, "type")
 	if nameAt == nil || codeAt == nil || kindAt == nil {
-		t.left(n, "the name, code or type is missing", "complete the definition; Kea would also reject it")
+		t.omit(n, "the name, code or type is missing", "complete the definition; Kea would also reject it")
 		return
 	}
 	in, _ := t.text(n, "space")
@@ -48,7 +48,7 @@ func (t *translator) optionDef(n *node, own bool) {
 	}
 	switch {
 	case own:
-		t.local = append(t.local, defined{space{in, *code}, f})
+		t.local = append(t.local, definedOption{optionRef{in, *code}, f})
 		t.changed(n, "the definition was used to encode values, but was not kept because a class cannot "+
 			"contain definitions", "")
 		return
@@ -58,7 +58,7 @@ func (t *translator) optionDef(n *node, own bool) {
 	case in == agentSpace:
 		t.changed(n, "sub-options of option 82 are identified by their code here", "")
 	case *code == 0 || *code > 254:
-		t.left(n, fmt.Sprintf("code %d is not in the range 1 to 254", *code), "")
+		t.omit(n, fmt.Sprintf("code %d is not in the range 1 to 254", *code), "")
 	case in == dhcp4Space && option.Reserved(uint8(*code)):
 		def := new(config.Config).Definitions().ByCode(uint8(*code))
 		t.changed(n,
@@ -67,7 +67,7 @@ func (t *translator) optionDef(n *node, own bool) {
 	default:
 		t.define(n, in, uint8(*code), f)
 	}
-	t.forms = append(t.forms, defined{space{in, *code}, f})
+	t.forms = append(t.forms, definedOption{optionRef{in, *code}, f})
 }
 
 // define adds a definition to the draft.
@@ -87,7 +87,7 @@ func (t *translator) define(n *node, in string, code uint8, f optionForm) {
 		for i, k := range f.fields {
 			w := ourTypes[k]
 			if w == "" {
-				t.left(n, "type "+k+" cannot be defined here; the option's values were imported as octets", "")
+				t.omit(n, "type "+k+" cannot be defined here; the option's values were imported as octets", "")
 				return
 			}
 			if f.array && i == len(f.fields)-1 {
@@ -145,9 +145,9 @@ func (t *translator) ourSpace(kea string) string {
 	return ""
 }
 
-// standAlone converts an option to raw octets if its sub-options would be merged with those of other levels.
-// Kea merges only the sub-options of enterprises (option 125).
-func (t *translator) standAlone() {
+// flattenSuboptions converts an option to raw octets if its sub-options would be merged with those of other
+// levels. Kea merges only the sub-options of enterprises (option 125).
+func (t *translator) flattenSuboptions() {
 	sets := make(map[string]map[string]bool) // sets of codes, by option and space
 	t.eachComposed(func(o *config.Option, _ *node) {
 		key := fmt.Sprintf("%d %s", o.Code, o.Space)

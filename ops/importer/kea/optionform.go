@@ -13,8 +13,8 @@ import (
 	"port67/storage/option"
 )
 
-// space identifies an option by its option space and code.
-type space struct {
+// optionRef identifies an option by its option space and code.
+type optionRef struct {
 	name string
 	code uint32
 }
@@ -38,9 +38,9 @@ type optionForm struct {
 	encapsulates string
 }
 
-// defined is an option that the file defines.
-type defined struct {
-	space
+// definedOption is an option that the file defines.
+type definedOption struct {
+	optionRef
 	optionForm
 }
 

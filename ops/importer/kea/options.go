@@ -13,8 +13,8 @@ import (
 	"port67/storage/option6"
 )
 
-// datum is one entry of option-data that has a value.
-type datum struct {
+// optionEntry is one entry of option-data that has a value.
+type optionEntry struct {
 	at      *node
 	in      string
 	code    uint32
@@ -26,7 +26,7 @@ type datum struct {
 
 // options translates the options of one level.
 func (t *translator) options(obj *node, s *settings) {
-	var data []datum
+	var data []optionEntry
 	for _, n := range t.objects(obj, "option-data") {
 		if d, ok := t.optionData(n, s); ok {
 			data = append(data, d)
@@ -71,20 +71,20 @@ func (t *translator) idOf(code uint32) (id optionID, refused string) {
 
 // lastOfEach drops unrestricted options that are set again later at the same level, because Kea sends the
 // last value.
-func (t *translator) lastOfEach(data []datum) []datum {
-	last := make(map[space]*node)
+func (t *translator) lastOfEach(data []optionEntry) []optionEntry {
+	last := make(map[optionRef]*node)
 	for _, d := range data {
 		if len(d.classes) == 0 {
-			last[space{d.in, d.code}] = d.at
+			last[optionRef{d.in, d.code}] = d.at
 		}
 	}
-	return slices.DeleteFunc(data, func(d datum) bool {
+	return slices.DeleteFunc(data, func(d optionEntry) bool {
 		if t.ipv6 && d.in == dhcp6Space && d.code == optionVendor6 {
 			return false // The option occurs once per enterprise.
 		}
-		again := len(d.classes) == 0 && last[space{d.in, d.code}] != d.at
+		again := len(d.classes) == 0 && last[optionRef{d.in, d.code}] != d.at
 		if again {
-			t.left(d.at, "the option is set again further down, and Kea sends the last value",
+			t.omit(d.at, "the option is set again further down, and Kea sends the last value",
 				"remove one of the entries")
 		}
 		return again
@@ -92,21 +92,21 @@ func (t *translator) lastOfEach(data []datum) []datum {
 }
 
 // setOption adds a DHCPv4 option to s, including its encapsulated options.
-func (t *translator) setOption(s *settings, d *datum, data []datum) {
+func (t *translator) setOption(s *settings, d *optionEntry, data []optionEntry) {
 	code := uint8(d.code)
 	if why := config.RefusedOption(code); why != "" {
-		t.left(d.at, "option "+strconv.Itoa(int(code))+" "+why, "")
+		t.omit(d.at, "option "+strconv.Itoa(int(code))+" "+why, "")
 		return
 	}
 	same := func(o config.Option) bool { return o.Code == code }
 	if slices.ContainsFunc(s.Options, same) {
-		t.left(d.at, "the option is already set for all clients further up, and that value was used",
+		t.omit(d.at, "the option is already set for all clients further up, and that value was used",
 			"remove one of the entries")
 		return
 	}
 	o := t.composed(d, data)
 	if len(d.classes) > 0 {
-		s.guarded = append(s.guarded, guarded{
+		s.guarded = append(s.guarded, guardedOption{
 			at: d.at, GuardedOption: config.GuardedOption{Option: o, Classes: d.classes},
 		})
 	} else {
@@ -119,7 +119,7 @@ func (t *translator) setOption(s *settings, d *datum, data []datum) {
 
 // composed returns an option with its encapsulated options: as sub-options of a space if possible, otherwise
 // as octets.
-func (t *translator) composed(d *datum, data []datum) config.Option {
+func (t *translator) composed(d *optionEntry, data []optionEntry) config.Option {
 	code := uint8(d.code)
 	def := t.definitions.ByCode(code)
 	var v option.Mapping
@@ -199,7 +199,7 @@ func (list suboptions) mapping() option.Mapping {
 const suboptionDepthMax = 3
 
 // suboptions returns the options of a space at this level, including their encapsulated options.
-func (t *translator) suboptions(in string, data []datum, depth int) suboptions {
+func (t *translator) suboptions(in string, data []optionEntry, depth int) suboptions {
 	var out suboptions
 	if in == "" || depth == suboptionDepthMax {
 		return nil
@@ -216,7 +216,7 @@ func (t *translator) suboptions(in string, data []datum, depth int) suboptions {
 			continue // The option was omitted.
 		}
 		if most := t.suboptionMax(); d.code > most || len(octets) > int(most) {
-			t.left(d.at, fmt.Sprintf("the code and the length of a sub-option must not exceed %d", most), "")
+			t.omit(d.at, fmt.Sprintf("the code and the length of a sub-option must not exceed %d", most), "")
 			continue
 		}
 		if out = append(out, suboption{uint16(d.code), octets, t.ipv6}); !d.inside {
@@ -237,20 +237,20 @@ func (t *translator) suboptionMax() uint32 {
 
 // suboptionAlone puts options of vendor spaces into option 43 or 125 if the level does not set that option,
 // because Kea sends them anyway.
-func (t *translator) suboptionAlone(s *settings, d *datum, data []datum) {
+func (t *translator) suboptionAlone(s *settings, d *optionEntry, data []optionEntry) {
 	enterprise, vendor := strings.CutPrefix(d.in, enterprisePrefix)
 	number, isNumber := parseUint(enterprise, 32)
-	holder := datum{at: d.at, in: dhcp4Space}
+	holder := optionEntry{at: d.at, in: dhcp4Space}
 	switch {
 	case d.in == vendorSpace:
 		holder.code, holder.form.encapsulates = 43, vendorSpace
 	case vendor && isNumber:
 		holder.code, holder.octets = 125, binary.BigEndian.AppendUint32(nil, uint32(number))
 	case d.in == agentSpace:
-		t.left(d.at, "option 82 is set by the relay agent and is returned unchanged", "")
+		t.omit(d.at, "option 82 is set by the relay agent and is returned unchanged", "")
 		return
 	default:
-		t.left(d.at, "no option at this level encapsulates the space "+d.in, "set the encapsulating option")
+		t.omit(d.at, "no option at this level encapsulates the space "+d.in, "set the encapsulating option")
 		return
 	}
 	code := uint8(holder.code)
@@ -263,13 +263,13 @@ func (t *translator) suboptionAlone(s *settings, d *datum, data []datum) {
 	case code == 125 && o.Space == option.Enterprises && s.Options[i].Space == o.Space:
 		s.Options[i].Data, _ = option.Merge(o.Space, s.Options[i].Data, o.Data)
 	default:
-		t.left(d.at, fmt.Sprintf("option %d already has a different value at this level", code),
+		t.omit(d.at, fmt.Sprintf("option %d already has a different value at this level", code),
 			"set the option by hand, using hex:…")
 	}
 }
 
 // optionData reads one entry of option-data, and records always-send and never-send.
-func (t *translator) optionData(n *node, s *settings) (datum, bool) {
+func (t *translator) optionData(n *node, s *settings) (optionEntry, bool) {
 	d, ok := t.whichOption(n)
 	if !ok {
 		return d, false
@@ -278,32 +278,32 @@ func (t *translator) optionData(n *node, s *settings) (datum, bool) {
 		d.form.encapsulates = inner
 	}
 	if most := t.codeMax(); d.in == t.space() && (d.code == 0 || d.code > most) {
-		t.left(n, fmt.Sprintf("code %d is not in the range 1 to %d", d.code, most), "")
+		t.omit(n, fmt.Sprintf("code %d is not in the range 1 to %d", d.code, most), "")
 		return d, false
 	}
 	if d.in == t.space() && t.ipv6 && d.code != optionPreference6 && d.code != optionUnicast6 {
 		if why := option6.Refused(uint16(d.code)); why != "" {
-			t.left(n, fmt.Sprintf("option %d %s", d.code, why), "")
+			t.omit(n, fmt.Sprintf("option %d %s", d.code, why), "")
 			return d, false
 		}
 	}
 	if !t.optionGuard(n, &d) {
 		return d, false
 	}
-	if t.alwaysAsked(n, &d, s) {
+	if t.alwaysSent(n, &d, s) {
 		return d, false
 	}
 	always, _ := t.bool(n, "always-send")
 	never, _ := t.bool(n, "never-send")
 	if len(d.classes) > 0 && never != nil && *never {
-		t.left(n, "never-send cannot be restricted to classes here",
+		t.omit(n, "never-send cannot be restricted to classes here",
 			"set never-send in the class")
 		return d, false
 	}
 	if d.in == t.space() && (always != nil && *always || never != nil && *never) {
 		id, why := t.idOf(d.code)
 		if why != "" {
-			t.left(n, fmt.Sprintf("option %d %s", d.code, why), "")
+			t.omit(n, fmt.Sprintf("option %d %s", d.code, why), "")
 			return d, false
 		}
 		s.note(id.key(), n)
@@ -318,14 +318,14 @@ func (t *translator) optionData(n *node, s *settings) (datum, bool) {
 }
 
 // optionValue reads the value of an entry.
-func (t *translator) optionValue(n *node, d datum, s *settings) (datum, bool) {
+func (t *translator) optionValue(n *node, d optionEntry, s *settings) (optionEntry, bool) {
 	text, at := t.text(n, "data")
 	csv, _ := t.bool(n, "csv-format")
 	var ignored int
 	var err error
 	switch {
 	case at == nil && n.get("data") != nil:
-		t.left(n, "data is not a string", "correct the value")
+		t.omit(n, "data is not a string", "correct the value")
 		return d, false
 	case csv != nil && !*csv, d.form.fields == nil:
 		d.octets, err = parseOctets(text)
@@ -333,12 +333,12 @@ func (t *translator) optionValue(n *node, d datum, s *settings) (datum, bool) {
 		d.octets, ignored, err = d.form.encode(t.definitions, text)
 	}
 	if err != nil {
-		t.left(n, "data: "+err.Error(), "set the option by hand, using hex:… if necessary")
+		t.omit(n, "data: "+err.Error(), "set the option by hand, using hex:… if necessary")
 		return d, false
 	}
 	holds := d.form.encapsulates != "" || d.code == 125 && !t.ipv6
 	if len(d.octets) == 0 && d.in == t.space() && !holds && !slices.Equal(d.form.fields, []string{"empty"}) {
-		t.left(n, "the option has no data and encapsulates no other options",
+		t.omit(n, "the option has no data and encapsulates no other options",
 			"remove the option, or give it a value")
 		return d, false
 	}
@@ -355,13 +355,13 @@ func (t *translator) optionValue(n *node, d datum, s *settings) (datum, bool) {
 }
 
 // optionGuard records the classes that an entry is restricted to. It reports whether the entry can be kept.
-func (t *translator) optionGuard(n *node, d *datum) bool {
+func (t *translator) optionGuard(n *node, d *optionEntry) bool {
 	var kept bool
 	switch d.classes, kept = t.guard(n, nil); {
 	case !kept:
-		t.shut(n)
+		t.omitGuarded(n)
 	case len(d.classes) > 0 && d.in != t.space():
-		t.left(n, "a sub-option cannot be restricted to classes here, only a whole option can",
+		t.omit(n, "a sub-option cannot be restricted to classes here, only a whole option can",
 			"set the encapsulating option for these classes")
 		return false
 	}
@@ -377,8 +377,8 @@ func (t *translator) codeMax() uint32 {
 }
 
 // whichOption identifies the option that an entry sets.
-func (t *translator) whichOption(n *node) (datum, bool) {
-	d := datum{at: n, in: t.space()}
+func (t *translator) whichOption(n *node) (optionEntry, bool) {
+	d := optionEntry{at: n, in: t.space()}
 	if in, at := t.text(n, "space"); at != nil {
 		d.in = in
 	}
@@ -389,7 +389,7 @@ func (t *translator) whichOption(n *node) (datum, bool) {
 	}
 	for _, f := range slices.Concat(t.local, t.forms) {
 		same := codeAt == nil && f.optionForm.name == name
-		if f.space.name == d.in && (same || codeAt != nil && f.code == *code) {
+		if f.optionRef.name == d.in && (same || codeAt != nil && f.code == *code) {
 			d.code, d.form = f.code, f.optionForm
 			return d, true
 		}
@@ -405,12 +405,12 @@ func (t *translator) whichOption(n *node) (datum, bool) {
 	}
 	switch {
 	case d.in != t.space() && codeAt == nil:
-		t.left(n, "option "+name+" in the space "+d.in+" is not defined", "define the option, or specify its code")
+		t.omit(n, "option "+name+" in the space "+d.in+" is not defined", "define the option, or specify its code")
 		return d, false
 	case d.in != t.space(), codeAt != nil && *code > t.codeMax():
 		return d, true
 	case codeAt == nil && nameAt == nil:
-		t.left(n, "the option has neither a name nor a code", "add one; Kea would also reject the entry")
+		t.omit(n, "the option has neither a name nor a code", "add one; Kea would also reject the entry")
 		return d, false
 	}
 	word := name
@@ -420,7 +420,7 @@ func (t *translator) whichOption(n *node) (datum, bool) {
 	if t.ipv6 {
 		def, err := option6.Find(word)
 		if err != nil {
-			t.left(n, err.Error(), "")
+			t.omit(n, err.Error(), "")
 			return d, false
 		}
 		d.code = uint32(def.Code)
@@ -431,7 +431,7 @@ func (t *translator) whichOption(n *node) (datum, bool) {
 	}
 	def, err := t.definitions.Find(word)
 	if err != nil {
-		t.left(n, err.Error(), "")
+		t.omit(n, err.Error(), "")
 		return d, false
 	}
 	d.code = uint32(def.Code)

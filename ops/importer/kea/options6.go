@@ -48,22 +48,22 @@ const (
 const ntp6 = "v6-ntp-server-suboptions"
 
 // inside6 holds the options of Kea's built-in spaces.
-var inside6 = []defined{
-	{space{ntp6, 1}, optionForm{name: "ntp-server-address", fields: []string{"ipv6-address"}}},
-	{space{ntp6, 2}, optionForm{name: "ntp-server-multicast", fields: []string{"ipv6-address"}}},
-	{space{ntp6, 3}, optionForm{name: "ntp-server-fqdn", fields: []string{"fqdn"}}},
-	{space{"s46-cont-mape-options", 89}, ruleOf46},
-	{space{"s46-cont-mape-options", 90}, routerOf46},
-	{space{"s46-cont-mapt-options", 89}, ruleOf46},
-	{space{"s46-cont-mapt-options", 91}, optionForm{name: "s46-dmr", fields: []string{"ipv6-prefix"}}},
-	{space{"s46-cont-lw-options", 90}, routerOf46},
-	{space{"s46-cont-lw-options", 92}, optionForm{
+var inside6 = []definedOption{
+	{optionRef{ntp6, 1}, optionForm{name: "ntp-server-address", fields: []string{"ipv6-address"}}},
+	{optionRef{ntp6, 2}, optionForm{name: "ntp-server-multicast", fields: []string{"ipv6-address"}}},
+	{optionRef{ntp6, 3}, optionForm{name: "ntp-server-fqdn", fields: []string{"fqdn"}}},
+	{optionRef{"s46-cont-mape-options", 89}, ruleOf46},
+	{optionRef{"s46-cont-mape-options", 90}, routerOf46},
+	{optionRef{"s46-cont-mapt-options", 89}, ruleOf46},
+	{optionRef{"s46-cont-mapt-options", 91}, optionForm{name: "s46-dmr", fields: []string{"ipv6-prefix"}}},
+	{optionRef{"s46-cont-lw-options", 90}, routerOf46},
+	{optionRef{"s46-cont-lw-options", 92}, optionForm{
 		name: "s46-v4v6bind", fields: []string{"ipv4-address", "ipv6-prefix"}, encapsulates: "s46-v4v6bind-options",
 	}},
-	{space{"s46-rule-options", 93}, portsOf46},
-	{space{"s46-v4v6bind-options", 93}, portsOf46},
-	{space{docsisSent, 2}, optionForm{name: "device-type", fields: []string{"string"}}},
-	{space{docsisSent, 10}, optionForm{name: "vendor-type", fields: []string{"string"}}},
+	{optionRef{"s46-rule-options", 93}, portsOf46},
+	{optionRef{"s46-v4v6bind-options", 93}, portsOf46},
+	{optionRef{docsisSent, 2}, optionForm{name: "device-type", fields: []string{"string"}}},
+	{optionRef{docsisSent, 10}, optionForm{name: "vendor-type", fields: []string{"string"}}},
 }
 
 // vendorNames6 maps Kea's names of enterprise sub-options to ours, where they differ.
@@ -88,15 +88,15 @@ func standardForm6(def option6.Def) optionForm {
 }
 
 // standardSub6 looks up an option in one of Kea's built-in spaces, by name or code.
-func standardSub6(in, name string, code *uint32) (defined, bool) {
+func standardSub6(in, name string, code *uint32) (definedOption, bool) {
 	is := func(c uint32, n string) bool { return code == nil && n == name || code != nil && c == *code }
 	known := in
 	if in == docsis6 {
 		known = docsisSent
 	}
 	for _, o := range inside6 {
-		if o.space.name == known && is(o.code, o.optionForm.name) {
-			return defined{space{in, o.code}, o.optionForm}, true
+		if o.optionRef.name == known && is(o.code, o.optionForm.name) {
+			return definedOption{optionRef{in, o.code}, o.optionForm}, true
 		}
 	}
 	if ours := vendorNames6[name]; ours != "" {
@@ -105,11 +105,11 @@ func standardSub6(in, name string, code *uint32) (defined, bool) {
 	if enterprise, ok := enterpriseOf(known); ok {
 		for _, o := range option6.SubOptions(enterprise) {
 			if is(uint32(o.Code), o.Name) {
-				return defined{space{in, uint32(o.Code)}, formOf(o.Name, o.Type)}, true
+				return definedOption{optionRef{in, uint32(o.Code)}, formOf(o.Name, o.Type)}, true
 			}
 		}
 	}
-	return defined{}, false
+	return definedOption{}, false
 }
 
 // enterpriseOf returns the enterprise number of a space that belongs to option 125 or to DHCPv6 option 17.
@@ -120,7 +120,7 @@ func enterpriseOf(in string) (uint32, bool) {
 }
 
 // setOption6 adds a DHCPv6 option to s, including its encapsulated options.
-func (t *translator) setOption6(s *settings, d *datum, data []datum) {
+func (t *translator) setOption6(s *settings, d *optionEntry, data []optionEntry) {
 	code := uint16(d.code)
 	if t.instead6(s, d) {
 		return
@@ -132,7 +132,7 @@ func (t *translator) setOption6(s *settings, d *datum, data []datum) {
 	value := append(slices.Clone(d.octets), t.suboptions(in, data, 0).octets()...)
 	if len(d.classes) > 0 {
 		o := &config.Option6{Code: code, Data: [][]byte{value}}
-		s.guarded = append(s.guarded, guarded{
+		s.guarded = append(s.guarded, guardedOption{
 			at: d.at, six: o, GuardedOption: config.GuardedOption{Classes: d.classes},
 		})
 	} else {
@@ -157,7 +157,7 @@ func (s *settings) add6(code uint16, value []byte) {
 }
 
 // instead6 translates options that are settings here. It reports whether d is such an option.
-func (t *translator) instead6(s *settings, d *datum) bool {
+func (t *translator) instead6(s *settings, d *optionEntry) bool {
 	switch {
 	case len(d.classes) > 0:
 		return false
@@ -178,15 +178,15 @@ func (t *translator) instead6(s *settings, d *datum) bool {
 
 // suboptionAlone6 puts enterprise sub-options into option 17 if the level does not set that option, because
 // Kea sends them anyway.
-func (t *translator) suboptionAlone6(s *settings, d *datum, data []datum) {
+func (t *translator) suboptionAlone6(s *settings, d *optionEntry, data []optionEntry) {
 	enterprise, ok := enterpriseOf(d.in)
 	if d.in == docsis6 {
-		t.left(d.at, "Kea accepts the options of this space but never sends them",
+		t.omit(d.at, "Kea accepts the options of this space but never sends them",
 			"change the space to "+docsisSent)
 		return
 	}
 	if !ok {
-		t.left(d.at, "no option at this level encapsulates the space "+d.in, "set the encapsulating option")
+		t.omit(d.at, "no option at this level encapsulates the space "+d.in, "set the encapsulating option")
 		return
 	}
 	value := binary.BigEndian.AppendUint32(nil, enterprise)
@@ -228,7 +228,7 @@ func (r *remover) option6(s *settings, path string, p config.Problem) {
 				continue
 			}
 			if nth--; nth < 0 {
-				r.t.left(g.at, p.Text, "")
+				r.t.omit(g.at, p.Text, "")
 				g.gone, r.inside[s] = true, true
 				return
 			}
@@ -243,7 +243,7 @@ func (r *remover) option6(s *settings, path string, p config.Problem) {
 	}
 	for i := range s.guarded {
 		if g := &s.guarded[i]; path == "" && g.six != nil {
-			r.t.left(g.at, p.Text, "")
+			r.t.omit(g.at, p.Text, "")
 			g.gone, r.inside[s] = true, true
 		}
 	}

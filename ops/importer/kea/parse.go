@@ -84,8 +84,8 @@ func (n *node) empty() bool {
 	return len(n.members)+len(n.items) == 0
 }
 
-// place is a position in a file. Columns count bytes, starting at 1.
-type place struct {
+// position is a line and column in a file. Columns count bytes, starting at 1.
+type position struct {
 	file         string
 	line, column int
 }
@@ -109,7 +109,7 @@ func (e *SyntaxError) Error() string {
 type source struct {
 	text string
 	at   int
-	place
+	position
 }
 
 // Open returns the content of an included file, like os.ReadFile.
@@ -120,19 +120,19 @@ type parser struct {
 	open   Open
 	stack  []source // the innermost file last
 	octets int
-	parsed
+	parseResult
 	err *SyntaxError
 }
 
-// parsed is a parsed configuration, with the irregularities to report.
-type parsed struct {
+// parseResult is a parsed configuration, with the irregularities to report.
+type parseResult struct {
 	root      *node
 	twice     []*node // duplicate members of an object, except the first
 	elsewhere []*node // includes found next to the file instead of at their path; text is the path used
 }
 
 // parse parses a file, which must contain exactly one value.
-func parse(name string, src []byte, open Open) (*parsed, error) {
+func parse(name string, src []byte, open Open) (*parseResult, error) {
 	p := &parser{open: open}
 	p.push(name, src)
 	p.root = p.value(nil, "", 0)
@@ -145,11 +145,11 @@ func parse(name string, src []byte, open Open) (*parsed, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	return &p.parsed, nil
+	return &p.parseResult, nil
 }
 
 func (p *parser) push(name string, src []byte) {
-	p.stack = append(p.stack, source{place: place{name, 1, 1}})
+	p.stack = append(p.stack, source{position: position{name, 1, 1}})
 	if p.octets += len(src); p.octets > octetsMax {
 		p.fail("the files have more than %d bytes in total, which is too large for a Kea configuration", octetsMax)
 		return
@@ -157,17 +157,17 @@ func (p *parser) push(name string, src []byte) {
 	s, err := text.Decode(src)
 	var wrong *text.Error
 	if errors.As(err, &wrong) {
-		p.failAt(place{name, wrong.Line, wrong.Column}, "%s", wrong.Text)
+		p.failAt(position{name, wrong.Line, wrong.Column}, "%s", wrong.Text)
 		return
 	}
 	p.stack[len(p.stack)-1].text = s
 }
 
-func (p *parser) here() place { return p.stack[len(p.stack)-1].place }
+func (p *parser) here() position { return p.stack[len(p.stack)-1].position }
 
 func (p *parser) fail(format string, args ...any) { p.failAt(p.here(), format, args...) }
 
-func (p *parser) failAt(at place, format string, args ...any) {
+func (p *parser) failAt(at position, format string, args ...any) {
 	if p.err == nil {
 		p.err = &SyntaxError{at.file, at.line, at.column, fmt.Sprintf(format, args...)}
 	}

@@ -20,7 +20,7 @@ const roundsMax = 64
 func (t *translator) prune() *config.Config {
 	var before []config.Problem
 	for round := 0; ; round++ {
-		t.keepNeighbours()
+		t.excludeRouters()
 		c := t.draft.config()
 		problems := c.Validate()
 		for _, check := range t.checks {
@@ -46,7 +46,7 @@ func (t *translator) prune() *config.Config {
 		r.sweep()
 		before = problems
 	}
-	t.left(t.draft.root, "the result is not a valid configuration", "this is a bug: please report it")
+	t.omit(t.draft.root, "the result is not a valid configuration", "this is a bug: please report it")
 	return &config.Config{}
 }
 
@@ -61,23 +61,23 @@ type remover struct {
 	whole       bool                 // remove whole elements instead of single settings
 }
 
-// step is one component of a path: a key and its index, or -1 if it has no index.
-type step struct {
+// pathStep is one component of a path: a key and its index, or -1 if it has no index.
+type pathStep struct {
 	key   string
 	index int
 }
 
-func cutStep(path string) (step, string) {
+func cutStep(path string) (pathStep, string) {
 	head, rest, _ := strings.Cut(path, ".")
 	key, tail, found := strings.Cut(head, "[")
 	if !found {
-		return step{head, -1}, rest
+		return pathStep{head, -1}, rest
 	}
 	i, err := strconv.Atoi(strings.TrimSuffix(tail, "]"))
 	if err != nil {
-		return step{key, -1}, rest
+		return pathStep{key, -1}, rest
 	}
-	return step{key, i}, rest
+	return pathStep{key, i}, rest
 }
 
 // problem removes the innermost part of the draft that p refers to.
@@ -150,7 +150,7 @@ func within[T any](list []T, i int) bool { return i >= 0 && i < len(list) }
 func (r *remover) out(part any, at *node, why string) {
 	if !r.drop[part] {
 		r.drop[part] = true
-		r.t.left(at, "not supported here: "+why, "")
+		r.t.omit(at, "not supported here: "+why, "")
 	}
 }
 
@@ -184,10 +184,10 @@ func (r *remover) class(k *class, why string) {
 	}
 	r.reservedFor(r.draft.reservations, k)
 	for _, s := range r.draft.levels() {
-		s.guarded = slices.DeleteFunc(s.guarded, func(g guarded) bool {
+		s.guarded = slices.DeleteFunc(s.guarded, func(g guardedOption) bool {
 			_, kept := without(g.Classes, k.name)
 			if !kept {
-				r.t.left(g.at, why, "")
+				r.t.omit(g.at, why, "")
 			}
 			return !kept
 		})
@@ -284,12 +284,12 @@ func (r *remover) subnet(s *subnet, rest string, p config.Problem) {
 func (r *remover) reservation(k *reservation, inner string, p config.Problem) {
 	if strings.HasPrefix(inner, "hostname") {
 		k.hostname = ""
-		r.t.left(k.at.get("hostname"), p.Text, "give the client a valid host name")
+		r.t.omit(k.at.get("hostname"), p.Text, "give the client a valid host name")
 		return
 	}
 	if inner == "prefix" {
 		k.prefix = netip.Prefix{}
-		r.t.left(k.at.get("prefixes"), p.Text, "")
+		r.t.omit(k.at.get("prefixes"), p.Text, "")
 		return
 	}
 	if !r.setting(&k.settings, inner, p) {
@@ -360,7 +360,7 @@ func (r *remover) leave(s *settings, key string, p config.Problem) {
 	case at.form == isObject && at.get("subnet") != nil, at == r.draft.root:
 		r.t.leftIn(at, at.element+", "+key, p.Text)
 	default:
-		r.t.left(at, p.Text, "")
+		r.t.omit(at, p.Text, "")
 	}
 }
 
@@ -405,7 +405,7 @@ func (r *remover) option(s *settings, path string, p config.Problem) bool {
 	}
 	if path == "" {
 		for _, g := range s.guarded {
-			r.t.left(g.at, p.Text, "")
+			r.t.omit(g.at, p.Text, "")
 		}
 		s.guarded = nil
 	}
@@ -433,7 +433,7 @@ func (r *remover) guardedOption(s *settings, path string, about func(uint8) bool
 			r.t.remarkOn(g.at, p.Path, "converted to octets: "+p.Text)
 			return true
 		}
-		r.t.left(s.guarded[i].at, p.Text, "")
+		r.t.omit(s.guarded[i].at, p.Text, "")
 		s.guarded[i].gone = true
 		r.inside[s] = true
 		return true
@@ -446,16 +446,16 @@ func (r *remover) guardedOption(s *settings, path string, about func(uint8) bool
 func (r *remover) sweep() {
 	d := r.draft
 	for s := range r.inside { //tidy:sorted the iterations are independent
-		s.guarded = slices.DeleteFunc(s.guarded, func(g guarded) bool { return g.gone })
-		s.byClass = keepers(s.byClass, r.drop)
+		s.guarded = slices.DeleteFunc(s.guarded, func(g guardedOption) bool { return g.gone })
+		s.byClass = remaining(s.byClass, r.drop)
 	}
-	d.zones = keepers(d.zones, r.drop)
-	d.definitions = keepers(d.definitions, r.drop)
-	d.spaces = keepers(d.spaces, r.drop)
+	d.zones = remaining(d.zones, r.drop)
+	d.definitions = remaining(d.definitions, r.drop)
+	d.spaces = remaining(d.spaces, r.drop)
 	for _, s := range d.spaces {
-		s.options = keepers(s.options, r.drop)
+		s.options = remaining(s.options, r.drop)
 	}
-	d.classes = keepers(d.classes, r.drop)
+	d.classes = remaining(d.classes, r.drop)
 	var gone []*reservation
 	for _, s := range d.subnets {
 		for _, k := range s.reservations {
@@ -463,18 +463,18 @@ func (r *remover) sweep() {
 				gone = append(gone, k)
 			}
 		}
-		s.pools = slices.DeleteFunc(keepers(s.pools, r.drop), func(p *pool) bool {
+		s.pools = slices.DeleteFunc(remaining(s.pools, r.drop), func(p *pool) bool {
 			return p.host != nil && (r.drop[p.host] || !p.host.prefix.IsValid())
 		})
-		s.reservations = keepers(s.reservations, r.drop)
+		s.reservations = remaining(s.reservations, r.drop)
 	}
 	for _, k := range d.reservations {
 		if r.drop[k] {
 			gone = append(gone, k)
 		}
 	}
-	d.reservations = keepers(d.reservations, r.drop)
-	d.subnets = keepers(d.subnets, r.drop)
+	d.reservations = remaining(d.reservations, r.drop)
+	d.subnets = remaining(d.subnets, r.drop)
 	around := d.subnetsAround()
 	for _, k := range gone {
 		for _, s := range around(k.address) {
@@ -482,15 +482,15 @@ func (r *remover) sweep() {
 		}
 	}
 	prefixes := d.prefixes()
-	d.networks = slices.DeleteFunc(keepers(d.networks, r.drop), func(n *network) bool {
+	d.networks = slices.DeleteFunc(remaining(d.networks, r.drop), func(n *network) bool {
 		empty := len(prefixes[n]) == 0
 		if empty && !r.drop[n] {
-			r.t.left(n.at, "none of its subnets was imported", "")
+			r.t.omit(n.at, "none of its subnets was imported", "")
 		}
 		return empty
 	})
 }
 
-func keepers[T comparable](parts []T, drop map[any]bool) []T {
+func remaining[T comparable](parts []T, drop map[any]bool) []T {
 	return slices.DeleteFunc(parts, func(p T) bool { return drop[p] })
 }

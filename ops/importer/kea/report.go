@@ -42,8 +42,8 @@ func (t *translator) instead(n *node, why string) {
 	t.changed(n, why, "")
 }
 
-// left reports a node as not imported, and withdraws earlier remarks about the node and its descendants.
-func (t *translator) left(n *node, why, todo string) {
+// omit reports a node as not imported, and withdraws earlier remarks about the node and its descendants.
+func (t *translator) omit(n *node, why, todo string) {
 	if n != nil {
 		n.revoked = len(t.remarks)
 	}
@@ -92,8 +92,8 @@ func (t *translator) keepComment(n *node, line string) {
 	}
 }
 
-// untold reports every node that has no remark yet as not imported, so that nothing is dropped silently.
-func (t *translator) untold(n *node) {
+// reportRest reports every node that has no remark yet as not imported, so that nothing is dropped silently.
+func (t *translator) reportRest(n *node) {
 	switch {
 	case n.told:
 	case n.form == isObject && len(n.members) > 0:
@@ -104,12 +104,12 @@ func (t *translator) untold(n *node) {
 		}
 	case n.form == isList && len(n.items) > 0:
 		for _, i := range n.items {
-			t.untold(i)
+			t.reportRest(i)
 		}
 	case n.form == isObject || n.form == isList:
 		t.taken(n) // The object or list is empty.
 	default:
-		t.left(n, "the importer does not know this setting",
+		t.omit(n, "the importer does not know this setting",
 			"look it up in Kea's manual, and check whether you need it")
 	}
 }
@@ -128,7 +128,7 @@ func (t *translator) unknown(key string, n *node) {
 	}
 	switch {
 	case !known:
-		t.untold(n)
+		t.reportRest(n)
 	case n.empty():
 		t.taken(n)
 	case key == "user-context" && slices.ContainsFunc(n.members, func(m member) bool { return m.value.told }):
@@ -221,15 +221,15 @@ func orWhole(element string) string {
 	return element
 }
 
-// word is the report entry for a keyword that has no translation.
-type word struct {
+// keywordResult is the report entry for a keyword that has no translation.
+type keywordResult struct {
 	verdict importer.Verdict
 	why     string
 	todo    string
 }
 
-func left(why, todo string) word { return word{importer.Omitted, why, todo} }
-func needless(why string) word   { return word{importer.Imported, why, ""} }
+func left(why, todo string) keywordResult { return keywordResult{importer.Omitted, why, todo} }
+func needless(why string) keywordResult   { return keywordResult{importer.Imported, why, ""} }
 
 // Texts that occur more than once in the table.
 const (
@@ -245,7 +245,7 @@ const (
 
 // keywords holds the report entry for every keyword that has no translation, at any level. To extend the
 // importer, add a translation for a keyword and remove the keyword here.
-var keywords = map[string]word{
+var keywords = map[string]keywordResult{
 	// Globals.
 	"dhcp-queue-control":             needless("a full queue drops the oldest packets"),
 	"packet-queue-size":              needless("a full queue drops the oldest packets"),
@@ -343,9 +343,9 @@ var keywords = map[string]word{
 // hooks holds the report entry for each of Kea's standard hook libraries. name is part of the file name.
 var hooks = []struct {
 	name string
-	word word
+	word keywordResult
 }{
-	{"libdhcp_ha", word{
+	{"libdhcp_ha", keywordResult{
 		importer.Changed, "the cluster replaces the high-availability pair", "add nodes with port67d join",
 	}},
 	{"libdhcp_lease_cmds", needless("replaced by dhcpctl lease")},
@@ -360,11 +360,11 @@ var hooks = []struct {
 	{"libdhcp_host_cache", needless("reservations are always kept in memory")},
 	{"libdhcp_mysql", left("the cluster does not use a database", "export the leases: kea-admin lease-dump")},
 	{"libdhcp_pgsql", left("the cluster does not use a database", "export the leases: kea-admin lease-dump")},
-	{pingCheckHook, word{importer.Changed,
+	{pingCheckHook, keywordResult{importer.Changed,
 		"converted to probe; addresses are also probed before they are needed", ""}},
 	{"libdhcp_flex_option", left("option values cannot be computed",
 		"set the options per class, pool or reservation")},
-	{"libdhcp_limits", word{
+	{"libdhcp_limits", keywordResult{
 		importer.Changed, "address-limit of each class was converted to limit; see the entries for the classes",
 		"for rate limits, see limits in the configuration reference",
 	}},
@@ -383,7 +383,7 @@ var hooks = []struct {
 	{"libdhcp_run_script", left("the nodes do not run scripts",
 		"let your script read the output of dhcpctl events")},
 	{"libdhcp_perfmon", needless("replaced by metrics")},
-	{"libdhcp_bootp", word{
+	{"libdhcp_bootp", keywordResult{
 		importer.Changed, "BOOTP clients get an address only if they have a reservation",
 		"set bootp: {dynamic: on} where other BOOTP clients should also get an address, which they keep " +
 			"permanently",

@@ -57,11 +57,11 @@ func (t *translator) reservation(n *node, suffix string) *reservation {
 		if wrong == "" {
 			wrong = "the reservation has no client identifier"
 		}
-		t.left(n, wrong, todo)
+		t.omit(n, wrong, todo)
 		return nil
 	}
 	if wrong != "" {
-		t.left(firstOf(n, "duid", "circuit-id", "flex-id", "hw-address", "client-id"), wrong, todo)
+		t.omit(firstOf(n, "duid", "circuit-id", "flex-id", "hw-address", "client-id"), wrong, todo)
 	}
 	if t.ipv6 {
 		t.promised6(n, r)
@@ -83,7 +83,7 @@ func (t *translator) reservation(n *node, suffix string) *reservation {
 	}
 	for _, name := range itemsOf(n, "client-classes") {
 		if byFlexID {
-			t.left(name, "a reservation by flex-id cannot assign classes, because classes are evaluated first", "")
+			t.omit(name, "a reservation by flex-id cannot assign classes, because classes are evaluated first", "")
 		}
 	}
 	return r
@@ -164,13 +164,13 @@ func (t *translator) flexIdentifier(obj *node) {
 		params := n.get("parameters")
 		src, at := t.text(params, "identifier-expression")
 		if at == nil {
-			t.left(n, "identifier-expression is missing", "add it; Kea also requires it")
+			t.omit(n, "identifier-expression is missing", "add it; Kea also requires it")
 			continue
 		}
 		s := t.speaker()
 		p, wrong := s.Template(src)
 		if wrong != nil {
-			t.left(n, "identifier-expression cannot be converted: "+wrong.Error(),
+			t.omit(n, "identifier-expression cannot be converted: "+wrong.Error(),
 				"write a class with a template by hand, and reserve by class")
 			continue
 		}
@@ -187,7 +187,7 @@ func (t *translator) flexIdentifier(obj *node) {
 		t.draft.classes = append(t.draft.classes, k)
 		t.changed(n, "converted to the class "+flex.name+", whose template is "+k.template, "")
 		if replaces := params.get("replace-client-id"); replaces != nil && replaces.yes {
-			t.left(replaces, "leases are still identified by option 61 or the hardware address, so a replacement "+
+			t.omit(replaces, "leases are still identified by option 61 or the hardware address, so a replacement "+
 				"device gets the address only when the old device can no longer use it",
 				"set one-device: on in the reservations for locations that never have more than one device")
 		}
@@ -240,7 +240,7 @@ func (t *translator) joinNames(k, r *reservation) {
 	case k.hostname == "":
 		k.hostname = r.hostname
 	case len(k.clientID)+len(k.duid) > 0 || len(k.hardware) == 0:
-		t.left(r.at.get("hostname"), "the host can have only one name here: "+k.hostname, "")
+		t.omit(r.at.get("hostname"), "the host can have only one name here: "+k.hostname, "")
 	default:
 		for len(k.names) < all-len(r.hardware) {
 			k.names = append(k.names, k.hostname)
@@ -292,7 +292,7 @@ func (t *translator) globalReservations() {
 	anywhere := slices.ContainsFunc(d.subnets, counts)
 	for _, n := range t.globals {
 		if !anywhere {
-			t.left(n, "Kea ignores global reservations unless reservations-global is true", "")
+			t.omit(n, "Kea ignores global reservations unless reservations-global is true", "")
 			continue
 		}
 		r := t.reservation(n, t.suffix)
@@ -301,7 +301,7 @@ func (t *translator) globalReservations() {
 			continue
 		}
 		if r.address.IsValid() && !slices.ContainsFunc(around(r.address), counts) {
-			t.left(cmp.Or(n.get("ip-address"), n.get("ip-addresses")),
+			t.omit(cmp.Or(n.get("ip-address"), n.get("ip-addresses")),
 				r.address.String()+" is not in any subnet where global reservations apply", "")
 			r.address = netip.Addr{}
 		}
@@ -314,16 +314,18 @@ func (t *translator) globalReservations() {
 // DUID (RFC 4361 §6.1). Kea compares only the DUID.
 const duidExpression = `substring(pkt.raw("dhcp-client-identifier"), 5, -1)`
 
-// roll holds the clients that reservations assign to a class.
-type roll struct {
+// memberList holds the clients that reservations assign to a class.
+type memberList struct {
 	hardware, clientIDs, circuits, duids []string
 	ipv6                                 bool // the clients are DHCPv6 clients
 }
 
-func (r roll) empty() bool { return len(r.hardware)+len(r.clientIDs)+len(r.circuits)+len(r.duids) == 0 }
+func (r memberList) empty() bool {
+	return len(r.hardware)+len(r.clientIDs)+len(r.circuits)+len(r.duids) == 0
+}
 
 // test returns a test that matches these clients.
-func (r roll) test() string {
+func (r memberList) test() string {
 	var parts []string
 	if len(r.hardware) > 0 {
 		parts = append(parts, "pkt.hardware in ["+strings.Join(r.hardware, ", ")+"]")
@@ -344,19 +346,19 @@ func (r roll) test() string {
 	return strings.Join(parts, " || ")
 }
 
-// callRoll collects the clients that reservations assign to each class. A client that cannot be identified
-// here is in no class, and its reservation is not imported.
-func (t *translator) callRoll(obj *node) {
+// collectMembers collects the clients that reservations assign to each class. A client that cannot be
+// identified here is in no class, and its reservation is not imported.
+func (t *translator) collectMembers(obj *node) {
 	global := obj.get("reservations-global")
-	t.rollOf(obj, global != nil && global.yes || textOf(obj, "reservation-mode") == "global")
+	t.collectMembersAt(obj, global != nil && global.yes || textOf(obj, "reservation-mode") == "global")
 	above := countsInSubnet(obj, true)
 	for _, s := range itemsOf(obj, t.subnets()) {
-		t.rollOf(s, countsInSubnet(s, above))
+		t.collectMembersAt(s, countsInSubnet(s, above))
 	}
 	for _, n := range itemsOf(obj, "shared-networks") {
 		shared := countsInSubnet(n, above)
 		for _, s := range itemsOf(n, t.subnets()) {
-			t.rollOf(s, countsInSubnet(s, shared))
+			t.collectMembersAt(s, countsInSubnet(s, shared))
 		}
 	}
 }
@@ -372,8 +374,9 @@ func countsInSubnet(n *node, above bool) bool {
 	return above
 }
 
-// rollOf collects the class assignments from the reservations of one level, if these reservations apply.
-func (t *translator) rollOf(obj *node, counts bool) {
+// collectMembersAt collects the class assignments from the reservations of one level, if these reservations
+// apply.
+func (t *translator) collectMembersAt(obj *node, counts bool) {
 	if !counts {
 		return
 	}
@@ -413,9 +416,9 @@ func textOf(obj *node, key string) string {
 	return ""
 }
 
-// tellRoll reports the result for the classes that reservations assign. It runs after pruning, when it is
-// known which classes are kept.
-func (t *translator) tellRoll() {
+// reportMembers reports the result for the classes that reservations assign. It runs after pruning, when it
+// is known which classes are kept.
+func (t *translator) reportMembers() {
 	kept := make(map[string]bool)
 	for _, k := range t.draft.classes {
 		kept[k.name] = true
@@ -424,7 +427,7 @@ func (t *translator) tellRoll() {
 		if ours := t.classes.ours[name.text]; kept[ours] {
 			t.changed(name, "the client was added to the test of the class "+ours+", which applies on every link", "")
 		} else {
-			t.left(name, "the class is missing or was not imported", "")
+			t.omit(name, "the class is missing or was not imported", "")
 		}
 	}
 }

@@ -123,7 +123,7 @@ func (t *translator) settingsOf(obj *node, s *settings, above level) level {
 		t.taken(n)
 	}
 	if t.classesFirst {
-		t.beyondKea(obj, s)
+		t.extraSettings(obj, s)
 	}
 	if obj != t.draft.root { // Global options refer to classes, which have not been read yet.
 		t.options(obj, s)
@@ -170,7 +170,7 @@ func (t *translator) address(obj *node, key string) (netip.Addr, *node) {
 	}
 	a, err := netip.ParseAddr(text)
 	if err != nil || !t.fits(a) {
-		t.left(n, fmt.Sprintf("%q is not an %s address", text, t.version()), "correct the value")
+		t.omit(n, fmt.Sprintf("%q is not an %s address", text, t.version()), "correct the value")
 		return netip.Addr{}, nil
 	}
 	return a, n
@@ -190,7 +190,7 @@ func (t *translator) lifetimes(obj *node, s *settings, above level) level {
 	times, wrong := l.said.times()
 	if wrong != "" {
 		for _, n := range []*node{nv, nl, nm} {
-			t.left(n, wrong+"; Kea would also reject this", "set lease by hand")
+			t.omit(n, wrong+"; Kea would also reject this", "set lease by hand")
 		}
 		return above
 	}
@@ -239,7 +239,7 @@ func (t *translator) pressure(obj *node, s *settings, l level) level {
 	case n == nil && s.Lease == (config.LeaseTimes{}):
 		return l // The inherited value applies.
 	case n != nil && !shorter:
-		t.left(n, "has no effect, because min-valid-lifetime is not shorter than valid-lifetime at this level",
+		t.omit(n, "has no effect, because min-valid-lifetime is not shorter than valid-lifetime at this level",
 			"set lease.pressure to shorten leases when a pool fills up")
 		l.threshold = nil
 		return l
@@ -269,7 +269,7 @@ func (t *translator) timers(obj *node, s *settings, l level) level {
 	late := (n1 != nil || n2 != nil) && l.renew != nil && l.rebind != nil && *l.rebind > 0 &&
 		*l.renew >= *l.rebind
 	if late {
-		t.left(cmp.Or(n1, n2), fmt.Sprintf("T1 (%d s) is not less than T2 (%d s), so Kea does not send it",
+		t.omit(cmp.Or(n1, n2), fmt.Sprintf("T1 (%d s) is not less than T2 (%d s), so Kea does not send it",
 			*l.renew,
 			*l.rebind), "")
 		n1, l.renew = nil, new(uint32)
@@ -314,7 +314,7 @@ func (t *translator) percent(obj *node, key string, above config.Permille) confi
 	digits := (fraction + "000")[:3]
 	v, err := strconv.ParseUint(digits, 10, 32)
 	if n.form != isNumber || strings.Trim(whole, "0") != "" || err != nil || v == 0 {
-		t.left(n, "the value is not a fraction between 0 and 1, such as 0.5", "set the corresponding key by hand")
+		t.omit(n, "the value is not a fraction between 0 and 1, such as 0.5", "set the corresponding key by hand")
 		return above
 	}
 	if len(fraction) > 3 && strings.Trim(fraction[3:], "0") != "" {
@@ -340,7 +340,7 @@ func (t *translator) matchClientID(obj *node, s *settings, l *level, within bool
 	switch {
 	case n == nil:
 	case within && *b == l.byMAC:
-		t.left(n, "client matching can only be set for the whole shared network",
+		t.omit(n, "client matching can only be set for the whole shared network",
 			"set identity.match in the shared network")
 	case *b:
 		if l.byMAC {
@@ -376,7 +376,7 @@ func (t *translator) compatibility(n *node) {
 		case m.key == "exclude-first-last-24":
 			t.noLastOctets = at // Applied later, when the pools are known.
 		case m.key == "ignore-dhcp-server-identifier":
-			t.left(at, "clients that selected another server are not answered",
+			t.omit(at, "clients that selected another server are not answered",
 				"set service-address to the server identifier that these clients send")
 		}
 	}
@@ -414,10 +414,10 @@ func (t *translator) byClass(obj *node, s *settings, l level) {
 		return
 	}
 	for _, n := range t.objects(obj, "by-class") {
-		c := &forClasses{at: n}
+		c := &classSettings{at: n}
 		var kept bool
 		if c.classes, kept = t.guard(n, nil); !kept || len(c.classes) == 0 {
-			t.shut(n)
+			t.omitGuarded(n)
 			continue
 		}
 		t.settingsOf(n, &c.settings, l.apart())
@@ -434,8 +434,8 @@ var truths = map[string]func(*settings) **bool{
 	"one-lease-per-client": func(s *settings) **bool { return &s.Identity.OneLease },
 }
 
-// beyondKea translates settings that other servers have but Kea does not. It is used only by Translate.
-func (t *translator) beyondKea(obj *node, s *settings) {
+// extraSettings translates settings that other servers have but Kea does not. It is used only by Translate.
+func (t *translator) extraSettings(obj *node, s *settings) {
 	for _, m := range obj.members {
 		field, ok := truths[m.key]
 		if !ok {
@@ -461,8 +461,8 @@ var truthPaths = map[string]string{
 	"ping-check": "probe", "one-lease-per-client": "identity",
 }
 
-// alwaysAsked records an option that another server always sends at a level, whichever level sets its value.
-func (t *translator) alwaysAsked(n *node, d *datum, s *settings) bool {
+// alwaysSent records an option that another server always sends at a level, whichever level sets its value.
+func (t *translator) alwaysSent(n *node, d *optionEntry, s *settings) bool {
 	always := n.get("always-send")
 	if !t.classesFirst || n.get("data") != nil || always == nil || !always.yes || d.in != t.space() ||
 		strings.TrimSpace(textOf(n, "encapsulate")) != "" || d.form.encapsulates != "" {

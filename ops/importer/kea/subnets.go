@@ -37,7 +37,7 @@ func (t *translator) network(n *node, above level) {
 	t.matchClientID(n, &k.settings, &l, false)
 	var kept bool
 	if k.classes, kept = t.guard(n, &l); !kept {
-		t.shut(n)
+		t.omitGuarded(n)
 		return
 	}
 	k.classes = t.beforeHosts(k.classes)
@@ -74,7 +74,7 @@ func (t *translator) subnet(n *node, in *network, above level) {
 	text, at := t.text(n, "subnet")
 	p, err := netip.ParsePrefix(text)
 	if at == nil || err != nil || !t.fits(p.Addr()) {
-		t.left(n, fmt.Sprintf("subnet %q is not an %s prefix", text, t.version()), "correct the value")
+		t.omit(n, fmt.Sprintf("subnet %q is not an %s prefix", text, t.version()), "correct the value")
 		return
 	}
 	s := &subnet{at: n, network: in, prefix: p.Masked()}
@@ -92,7 +92,7 @@ func (t *translator) subnet(n *node, in *network, above level) {
 	t.matchClientID(n, &s.settings, &l, in != nil)
 	var kept bool
 	if s.classes, kept = t.guard(n, &l); !kept {
-		t.shut(n)
+		t.omitGuarded(n)
 		return
 	}
 	var around []*settings
@@ -129,7 +129,7 @@ func (t *translator) hosts(n *node, s *subnet, l level) {
 	var lost []*node
 	for _, k := range t.objects(n, "reservations") {
 		if !l.inSubnet {
-			t.left(k, "Kea ignores the reservations of this subnet (reservations-in-subnet)", "")
+			t.omit(k, "Kea ignores the reservations of this subnet (reservations-in-subnet)", "")
 			continue
 		}
 		if r := t.reservation(k, l.suffix); r != nil {
@@ -166,7 +166,7 @@ func (t *translator) subnetID(n *node, s *subnet) {
 		return
 	}
 	if *id != 0 && slices.ContainsFunc(t.draft.subnets, func(o *subnet) bool { return o.id == *id }) {
-		t.left(at, fmt.Sprintf("another subnet also has the ID %d", *id), "give this subnet a different kea-id")
+		t.omit(at, fmt.Sprintf("another subnet also has the ID %d", *id), "give this subnet a different kea-id")
 		return
 	}
 	t.out.SubnetIDs[s.prefix], s.id = *id, *id
@@ -194,7 +194,7 @@ func (t *translator) allocator(n *node, l *level, of string) {
 		t.changed(at, "converted to allocation: spread"+of+": a free address is found quickly in any order, "+
 			"and among used addresses the longest unused is assigned first", "")
 	default:
-		t.left(at, "unknown allocator "+word+", which was ignored",
+		t.omit(at, "unknown allocator "+word+", which was ignored",
 			"set allocation: spread or lowest in the subnets")
 	}
 }
@@ -210,17 +210,17 @@ func (t *translator) limits(n *node) *node {
 	for _, m := range limits.members {
 		switch m.key {
 		case "rate-limit":
-			t.left(m.value, "rates are limited per client, circuit, relay agent and interface, not per class "+
+			t.omit(m.value, "rates are limited per client, circuit, relay agent and interface, not per class "+
 				"or subnet", "see limits in the configuration reference")
 		case "prefix-limit":
 			if t.ipv6 {
-				t.left(m.value, "prefixes are limited per pool", "set limit in the pools that have length")
+				t.omit(m.value, "prefixes are limited per pool", "set limit in the pools that have length")
 			} else {
-				t.left(m.value, "this applies only to DHCPv6", "")
+				t.omit(m.value, "this applies only to DHCPv6", "")
 			}
 		case "address-limit":
 		default:
-			t.untold(m.value)
+			t.reportRest(m.value)
 		}
 	}
 	return limits
@@ -229,7 +229,7 @@ func (t *translator) limits(n *node) *node {
 // subnetLimits reports the limits of a subnet.
 func (t *translator) subnetLimits(n *node) {
 	if v, at := t.uint(t.limits(n), "address-limit"); at != nil {
-		t.left(at, "a subnet is limited only by the size of its pools",
+		t.omit(at, "a subnet is limited only by the size of its pools",
 			fmt.Sprintf("give the subnet pools with %d addresses in total", *v))
 	}
 }
@@ -240,12 +240,12 @@ func (t *translator) classLimits(n *node, k *class) {
 	switch {
 	case at == nil:
 	case k.onDemand:
-		t.left(at, "limits do not apply to a class that is evaluated only where it is required, as in Kea", "")
+		t.omit(at, "limits do not apply to a class that is evaluated only where it is required, as in Kea", "")
 	case *v == 0:
-		t.left(at, "a limit of 0 addresses is not supported",
+		t.omit(at, "a limit of 0 addresses is not supported",
 			"set ignore: on in the class, or add not-"+k.name+" to the classes of the pools")
 	case *v > limitMax:
-		t.left(at, fmt.Sprintf("the limit of %d addresses exceeds the maximum of %d", *v, limitMax), "")
+		t.omit(at, fmt.Sprintf("the limit of %d addresses exceeds the maximum of %d", *v, limitMax), "")
 	case k.template != "":
 		k.limit = *v
 		t.changed(at, "converted to limit, which applies to each value of the template", "")
@@ -264,7 +264,7 @@ func (t *translator) pool(n *node, s *subnet, above level, around []*settings) {
 	text, at := t.text(n, "pool")
 	span, err := t.parseRange(text)
 	if at == nil || err != nil {
-		t.left(n, fmt.Sprintf("pool %q is not a range of %s addresses", text, t.version()), "correct the value")
+		t.omit(n, fmt.Sprintf("pool %q is not a range of %s addresses", text, t.version()), "correct the value")
 		return
 	}
 	p := &pool{at: n, span: span}
@@ -284,7 +284,7 @@ func (t *translator) open(p *pool, s *subnet, above level, around []*settings) {
 	l := t.settingsOf(p.at, &p.settings, above)
 	var kept bool
 	if p.classes, kept = t.guard(p.at, &l); !kept {
-		t.shut(p.at)
+		t.omitGuarded(p.at)
 		return
 	}
 	t.demand(p.at, &p.settings, around...)
@@ -381,9 +381,9 @@ func (t *translator) excludeLastOctets() {
 	t.changed(at, "addresses that end in .0 or .255 were excluded from the pools", "")
 }
 
-// keepNeighbours excludes the addresses in the routers option from the pools. Kea allows them in a pool, but
+// excludeRouters excludes the addresses in the routers option from the pools. Kea allows them in a pool, but
 // our configuration does not.
-func (t *translator) keepNeighbours() {
+func (t *translator) excludeRouters() {
 	for _, s := range t.draft.subnets {
 		levels := []*settings{&s.settings, &t.draft.settings}
 		if s.network != nil {

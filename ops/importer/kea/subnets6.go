@@ -31,7 +31,7 @@ func (t *translator) delegating(n *node, s *subnet, above level, around []*setti
 	bits, atBits := t.uint(n, "prefix-len")
 	length, atLength := t.uint(n, "delegated-len")
 	if at == nil || atBits == nil || atLength == nil || *bits == 0 || *bits > *length || *length > 128 {
-		t.left(n, "prefix, prefix-len and delegated-len are missing or inconsistent", "correct the values")
+		t.omit(n, "prefix, prefix-len and delegated-len are missing or inconsistent", "correct the values")
 		return
 	}
 	whole := netip.PrefixFrom(first, int(*bits)).Masked()
@@ -54,13 +54,13 @@ func (t *translator) uplink(n *node, p *pool) {
 		t.taken(at, atBits)
 		return
 	case *bits <= uint32(p.length) || *bits > 128:
-		t.left(at, fmt.Sprintf("a /%d cannot be part of a delegated /%d", *bits, p.length),
+		t.omit(at, fmt.Sprintf("a /%d cannot be part of a delegated /%d", *bits, p.length),
 			"correct excluded-prefix-len")
 		return
 	}
 	number, ok := partOfPrefix(excluded, int(p.length), int(*bits))
 	if !ok {
-		t.left(at, "the index of the excluded prefix within a delegated prefix has more than 32 bits",
+		t.omit(at, "the index of the excluded prefix within a delegated prefix has more than 32 bits",
 			"set uplink by hand")
 		return
 	}
@@ -85,7 +85,7 @@ func partOfPrefix(a netip.Addr, from, to int) (number uint32, ok bool) {
 // interfaceID reports that subnets cannot be selected by a relay agent's interface-id.
 func (t *translator) interfaceID(n *node) {
 	if text, at := t.text(n, "interface-id"); at != nil && t.ipv6 && text != "" {
-		t.left(at, "subnets are selected by the relay agent's link address, not by its interface-id",
+		t.omit(at, "subnets are selected by the relay agent's link address, not by its interface-id",
 			"configure the relay agent to send a link address in the subnet, or list its address in relays")
 	}
 }
@@ -112,7 +112,7 @@ func (t *translator) preferred(obj *node, s *settings, l level) level {
 		return l
 	}
 	if share == 0 { // For example with infinite leases.
-		t.left(at, "the preferred lifetime is less than a thousandth of the lease time",
+		t.omit(at, "the preferred lifetime is less than a thousandth of the lease time",
 			"set lease.preferred by hand")
 		return l
 	}
@@ -140,7 +140,7 @@ func (t *translator) settings6(obj *node, s *settings, l level) level {
 	}
 	if on, at := t.bool(obj, "allow-address-registration"); at != nil {
 		if *on {
-			t.left(at, "registration of self-generated addresses is not supported", "")
+			t.omit(at, "registration of self-generated addresses is not supported", "")
 		} else {
 			t.taken(at)
 		}
@@ -192,7 +192,7 @@ func (t *translator) serverID(obj *node) {
 	case len(t.duids) > 0:
 		t.taken(n)
 	case !whole:
-		t.left(n, "Kea generated part of its DUID, and stores the DUID in "+ServerDUIDFile, todo)
+		t.omit(n, "Kea generated part of its DUID, and stores the DUID in "+ServerDUIDFile, todo)
 	default:
 		t.draft.serverDUIDs = [][]byte{append(duid, identifier...)}
 		t.changed(n, "converted to server-duids", "")
@@ -205,11 +205,11 @@ func (t *translator) promised6(n *node, r *reservation) {
 		a, err := netip.ParseAddr(item.text)
 		switch {
 		case err != nil || !t.fits(a):
-			t.left(item, fmt.Sprintf("%q is not an IPv6 address", item.text), "correct the value")
+			t.omit(item, fmt.Sprintf("%q is not an IPv6 address", item.text), "correct the value")
 		case r.address.IsValid():
-			t.left(item, "a reservation can have only one address here",
+			t.omit(item, "a reservation can have only one address here",
 				"no client gets this address; reserve it for another client")
-			t.others = append(t.others, promise{item, config.AddrRange{First: a, Last: a}})
+			t.others = append(t.others, omittedRange{item, config.AddrRange{First: a, Last: a}})
 		default:
 			r.address = a
 			t.taken(n.get("ip-addresses").items[i])
@@ -219,11 +219,11 @@ func (t *translator) promised6(n *node, r *reservation) {
 		p, err := netip.ParsePrefix(item.text)
 		switch {
 		case err != nil || !t.fits(p.Addr()):
-			t.left(item, fmt.Sprintf("%q is not an IPv6 prefix", item.text), "correct the value")
+			t.omit(item, fmt.Sprintf("%q is not an IPv6 prefix", item.text), "correct the value")
 		case r.prefix.IsValid():
-			t.left(item, "a reservation can have only one prefix here",
+			t.omit(item, "a reservation can have only one prefix here",
 				"no client gets this prefix; reserve one shorter prefix instead of both")
-			t.others = append(t.others, promise{item, rangeOf(p.Masked())})
+			t.others = append(t.others, omittedRange{item, rangeOf(p.Masked())})
 		default:
 			r.prefix = p.Masked()
 			t.taken(item)
@@ -231,13 +231,13 @@ func (t *translator) promised6(n *node, r *reservation) {
 	}
 	for _, item := range t.list(n, "excluded-prefixes") {
 		if item.text != "" {
-			t.left(item, "a reserved prefix uses the uplink of its pool", "set uplink in the pool")
+			t.omit(item, "a reserved prefix uses the uplink of its pool", "set uplink in the pool")
 		}
 	}
 }
 
-// promise is a reserved address or prefix that was not imported. No client gets it.
-type promise struct {
+// omittedRange is a reserved address or prefix that was not imported. No client gets it.
+type omittedRange struct {
 	at *node
 	config.AddrRange
 }
@@ -255,9 +255,9 @@ func (t *translator) lostHost(n *node, around func(netip.Addr) []*subnet) {
 	}
 	for _, item := range slices.Concat(itemsOf(n, "ip-addresses"), itemsOf(n, "prefixes")) {
 		if a, err := netip.ParseAddr(item.text); err == nil {
-			t.others = append(t.others, promise{n, config.AddrRange{First: a, Last: a}})
+			t.others = append(t.others, omittedRange{n, config.AddrRange{First: a, Last: a}})
 		} else if p, err := netip.ParsePrefix(item.text); err == nil && t.fits(p.Addr()) {
-			t.others = append(t.others, promise{n, rangeOf(p.Masked())})
+			t.others = append(t.others, omittedRange{n, rangeOf(p.Masked())})
 		}
 	}
 }
@@ -286,7 +286,7 @@ func (t *translator) fits(a netip.Addr) bool {
 // ofDHCPv6 returns the DHCPv6 translator for a configuration whose DHCPv4 part t has translated.
 func (t *translator) ofDHCPv6() *translator {
 	return &translator{
-		ipv6: true, draft: &draft{zones: t.draft.zones}, out: t.out, ledger: t.ledger, named: t.classes.taken,
+		ipv6: true, draft: &draft{zones: t.draft.zones}, out: t.out, remarkLog: t.remarkLog, named: t.classes.taken,
 		classesFirst: t.classesFirst, limited: t.classesFirst,
 	}
 }
@@ -320,7 +320,7 @@ func (t *translator) joinFamilies(six *translator) {
 		d.lookedFor = appendOnce(d.lookedFor, word)
 	}
 	if q := o.decline.Quarantine; q != 0 && d.decline.Quarantine != 0 && q != d.decline.Quarantine {
-		six.left(o.root.get("decline-probation-period"),
+		six.omit(o.root.get("decline-probation-period"),
 			"one period applies to both protocols, and the DHCPv4 value was imported", "set decline.quarantine")
 	} else if q != 0 {
 		d.decline.Quarantine = q

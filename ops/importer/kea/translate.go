@@ -21,7 +21,7 @@ func (t *translator) root(file, obj *node) {
 	if file != obj { // A configuration converted from another server has no outer object.
 		t.oldLogging(file)
 	}
-	t.noUpdates = !(&source4or6{file, obj}).updates()
+	t.noUpdates = !(&protocolRoot{file, obj}).updates()
 	l := t.settingsOf(obj, &d.settings, t.firstLevel())
 	t.policies(obj)
 	t.suffix = l.suffix
@@ -56,8 +56,8 @@ func (t *translator) root(file, obj *node) {
 			"known prefix: add subnets: [{prefix: …}] for each link")
 	}
 	if !t.classesFirst {
-		t.yield()
-		t.standAlone()
+		t.demoteClassOptions()
+		t.flattenSuboptions()
 	}
 }
 
@@ -94,7 +94,7 @@ func (t *translator) daemon(obj *node) {
 			t.taken(n)
 		case *v == 0 || *v > 366*86400:
 			t.draft.decline.Quarantine = 0
-			t.left(n, fmt.Sprintf("%d s is not between 1 s and 366 days, so the default of 24 h applies", *v),
+			t.omit(n, fmt.Sprintf("%d s is not between 1 s and 366 days, so the default of 24 h applies", *v),
 				"set decline.quarantine")
 		default:
 			t.taken(n)
@@ -108,7 +108,7 @@ func (t *translator) daemon(obj *node) {
 	t.compatibility(obj.get("compatibility"))
 	for _, key := range []string{"4o6-subnet", "dhcp4o6-port"} {
 		if n := obj.get(key); n != nil && n.text != "0" {
-			t.left(n, by4o6, "")
+			t.omit(n, by4o6, "")
 		}
 	}
 }
@@ -142,14 +142,14 @@ func (t *translator) interfaces(n *node) {
 			todo = "in node.yaml of each node, set interfaces: [NAME, …], or omit the key to use all interfaces " +
 				"that have an address"
 		}
-		t.left(list, "interfaces are configured on each node", todo)
+		t.omit(list, "interfaces are configured on each node", todo)
 	}
 	for _, m := range n.members {
 		switch m.key {
 		case "interfaces":
 		case "dhcp-socket-type":
 			if m.value.text == "udp" {
-				t.left(m.value, "nodes use raw sockets, if permitted, to answer clients that have no address",
+				t.omit(m.value, "nodes use raw sockets, if permitted, to answer clients that have no address",
 					"to use only UDP, run the daemon without CAP_NET_RAW")
 				continue
 			}
@@ -183,7 +183,7 @@ func (t *translator) database(n *node) {
 			"import the leases: dhcpctl import kea --leases "+file)
 		return
 	}
-	t.left(n, "leases in a database of type "+kind+" are not read",
+	t.omit(n, "leases in a database of type "+kind+" are not read",
 		"export the leases: kea-admin lease-dump "+kind+" -"+version+" -o leases.csv, then dhcpctl import kea "+
 			"--leases leases.csv")
 }
@@ -211,7 +211,7 @@ func (t *translator) loggers(n *node) {
 		if word == "" {
 			word = "info"
 		}
-		t.left(l, "logging is configured on each node", "in node.yaml of each node, set log: {level: "+word+"}")
+		t.omit(l, "logging is configured on each node", "in node.yaml of each node, set log: {level: "+word+"}")
 	}
 }
 
@@ -233,7 +233,7 @@ func (t *translator) identifiers(n *node) {
 				t.draft.lookedFor = append(t.draft.lookedFor, all...)
 				t.taken(i)
 			case byIdentifier(i.text) == "":
-				t.left(i, "this is not a reservation identifier that Kea supports", "correct the value")
+				t.omit(i, "this is not a reservation identifier that Kea supports", "correct the value")
 			default:
 				t.draft.lookedFor = append(t.draft.lookedFor, i.text)
 				t.taken(i)
@@ -285,7 +285,7 @@ func (t *translator) pingCheckIn(n *node, s *settings) {
 	t.pingCheck(p, s)
 	p.told = true
 	for _, m := range p.members {
-		t.untold(m.value)
+		t.reportRest(m.value)
 	}
 }
 

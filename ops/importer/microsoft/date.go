@@ -19,8 +19,8 @@ const (
 	monthFirst
 )
 
-// moment is a date and time in the localized format of a spreadsheet or PowerShell.
-type moment struct {
+// dateTime is a date and time in the localized format of a spreadsheet or PowerShell.
+type dateTime struct {
 	text       string
 	year       int
 	day, month int       // as written if order is anyOrder
@@ -40,9 +40,9 @@ var halves = map[string]bool{
 	"πμ": false, "μμ": true,
 }
 
-// momentOf parses a date and time.
-func momentOf(text string) (moment, error) {
-	m := moment{text: text}
+// parseDateTime parses a date and time.
+func parseDateTime(text string) (dateTime, error) {
+	m := dateTime{text: text}
 	wrong := fmt.Errorf("%.60q is not a date and time", text)
 	rest := strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.Cf) {
@@ -119,7 +119,7 @@ func orderOf(first, second int, mark string) dateOrder {
 
 // unix returns the moment in seconds since 1970, and whether the value is exact. Without a time zone, it
 // assumes the latest zone on Earth, so that no lease ends too early.
-func (m *moment) unix(order dateOrder) (at int64, certain bool, err error) {
+func (m *dateTime) unix(order dateOrder) (at int64, certain bool, err error) {
 	day, month := m.day, m.month
 	if m.order == anyOrder && order == monthFirst {
 		day, month = month, day

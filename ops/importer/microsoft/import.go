@@ -212,7 +212,7 @@ func duration(text string) (uint64, bool) {
 
 // pools creates pools for the range of a scope and for the ranges of its policies, without the excluded
 // addresses. Clients of a policy with a range get no address outside that range.
-func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.Span, own []reserved) {
+func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.Span, own []policyRange) {
 	first := e.get("StartRange")
 	if first.text == "" {
 		return

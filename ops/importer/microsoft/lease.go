@@ -223,7 +223,7 @@ func orderOfAll(name string, rows []row) (dateOrder, error) {
 		}
 	}
 	for _, r := range rows {
-		m, err := momentOf(r.endOf())
+		m, err := parseDateTime(r.endOf())
 		switch {
 		case err != nil || m.year >= endlessYear:
 		case m.order == anyOrder && doubtful.line == 0:
@@ -314,7 +314,7 @@ func timesOf(l *kea.Lease, now int64, fields map[string]string, order dateOrder)
 	}
 	l.Expire, certain = now+min(seconds, math.MaxUint32), true
 	if end := (&row{fields: fields}).endOf(); end != "" {
-		m, err := momentOf(end)
+		m, err := parseDateTime(end)
 		if err != nil {
 			return true, err
 		}

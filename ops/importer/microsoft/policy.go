@@ -182,8 +182,9 @@ func (t *translator) policyTest(e *element) (string, error) {
 	return strings.Join(all, by), nil
 }
 
-// reserved is an address range for the clients of a policy. If class is empty, no client gets the addresses.
-type reserved struct {
+// policyRange is an address range for the clients of a policy. If class is empty, no client gets the
+// addresses.
+type policyRange struct {
 	config.AddrRange
 	at    importer.Place
 	class string
@@ -191,7 +192,7 @@ type reserved struct {
 
 // policies translates the policies of the server or a scope, and returns their ranges. Their options are
 // added to obj in the order in which Windows processes the policies.
-func (t *translator) policies(e *element, obj *importer.Value) []reserved {
+func (t *translator) policies(e *element, obj *importer.Value) []policyRange {
 	list := e.all("Policies", "Policy")
 	order := func(p *element) int {
 		n, err := strconv.Atoi(p.get("ProcessingOrder").text)
@@ -201,7 +202,7 @@ func (t *translator) policies(e *element, obj *importer.Value) []reserved {
 		return n
 	}
 	slices.SortStableFunc(list, func(a, b *element) int { return cmp.Compare(order(a), order(b)) })
-	var out []reserved
+	var out []policyRange
 	for _, p := range list {
 		p.Element = e.Element + ": policy " + p.get("Name").text
 		out = append(out, t.policy(p, obj, !isFalse(e.get("ActivatePolicies")) && !isFalse(p.get("Enabled")))...)
@@ -210,8 +211,8 @@ func (t *translator) policies(e *element, obj *importer.Value) []reserved {
 }
 
 // policy translates one policy. If the policy is not imported, no client gets the addresses in its ranges.
-func (t *translator) policy(p *element, obj *importer.Value, counts bool) []reserved {
-	var ranges []reserved
+func (t *translator) policy(p *element, obj *importer.Value, counts bool) []policyRange {
+	var ranges []policyRange
 	for _, x := range p.all("IPRanges", "IPRange") {
 		r, err := config.ParseAddrRange(x.get("StartRange").text + "-" + x.get("EndRange").text)
 		if err != nil {
@@ -219,7 +220,7 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []rese
 			continue
 		}
 		x.Element = p.Element + ": range"
-		ranges = append(ranges, reserved{AddrRange: r, at: x.Place})
+		ranges = append(ranges, policyRange{AddrRange: r, at: x.Place})
 	}
 	duration := p.get("LeaseDuration")
 	if len(ranges) == 0 && duration.text == "" && onlyLeaseTime(p) {

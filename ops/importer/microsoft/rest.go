@@ -6,9 +6,9 @@ import (
 	"port67/ops/importer"
 )
 
-// part is the report entry for an element that the importer does not read: the reason and the remedy. An
-// element without a reason needs no entry.
-type part struct{ why, todo string }
+// elementResult is the report entry for an element that the importer does not read: the reason and the
+// remedy. An element without a reason needs no entry.
+type elementResult struct{ why, todo string }
 
 // Texts for DNS settings. The file does not name the servers that Windows updates.
 const (
@@ -18,12 +18,12 @@ const (
 
 // serverParts, rootParts and scopeParts list the children of DHCPServer, IPv4 and a scope.
 var (
-	serverParts = map[string]part{
+	serverParts = map[string]elementResult{
 		"MajorVersion": {}, "MinorVersion": {}, "IPv4": {},
 		"IPv6": {"the DHCPv6 settings of Windows are not converted",
 			"configure DHCPv6 by hand: see docs/operations/ipv6.md"},
 	}
-	rootParts = map[string]part{
+	rootParts = map[string]elementResult{
 		"Classes": {}, "OptionDefinitions": {}, "OptionValues": {}, "Policies": {}, "Scopes": {}, "Filters": {},
 		"ActivatePolicies": {}, "NapEnabled": {}, "NpsUnreachableAction": {}, "SuperScopes": {},
 		"ConflictDetectionAttempts": {"this is configured differently here", "set probe: {icmp: on}"},
@@ -31,7 +31,7 @@ var (
 		"MulticastScopes": {"multicast scopes (RFC 2730) are not supported", ""},
 		"Failover":        {"failover is not needed: every node of the cluster serves all clients", ""},
 	}
-	scopeParts = map[string]part{
+	scopeParts = map[string]elementResult{
 		"ScopeId": {}, "Name": {}, "Description": {}, "SubnetMask": {}, "StartRange": {}, "EndRange": {},
 		"LeaseDuration": {}, "State": {}, "Type": {}, "MaxBootpClients": {}, "NapEnable": {}, "NapProfile": {},
 		"ActivatePolicies": {}, "SuperScopeName": {}, "ExclusionRanges": {}, "Policies": {}, "OptionValues": {},
@@ -43,7 +43,7 @@ var (
 )
 
 // rest reports the children of e that were not translated.
-func (t *translator) rest(e *element, parts map[string]part) {
+func (t *translator) rest(e *element, parts map[string]elementResult) {
 	for _, i := range e.items {
 		p, known := parts[i.name]
 		if number, err := strconv.Atoi(i.text); !known && len(i.items) == 0 && i.text == "" ||
@@ -54,7 +54,7 @@ func (t *translator) rest(e *element, parts map[string]part) {
 			i.Element = e.Element + ": " + i.name
 		}
 		if !known {
-			p = part{"the importer does not know this element", "check whether you need it"}
+			p = elementResult{"the importer does not know this element", "check whether you need it"}
 		}
 		t.Say(i.Place, importer.Omitted, p.why, p.todo)
 	}

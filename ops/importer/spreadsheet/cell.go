@@ -19,13 +19,13 @@ import (
 func (r *Row) take(c *Column, cell string) (err error) {
 	to := r.Reservation
 	if c.kind != fieldWindowsName && c.kind != fieldClientID {
-		r.says(c.Field)
+		r.markSet(c.Field)
 	}
 	switch c.kind {
 	case fieldAddress, fieldPrefix:
 		err = takeAddress(to, cell)
 		if to.GetPrefix() != "" {
-			r.says(fieldPrefix)
+			r.markSet(fieldPrefix)
 		}
 	case fieldListed:
 		addr, name, _ := strings.Cut(strings.TrimPrefix(cell, "["), "]")
@@ -77,11 +77,11 @@ func (r *Row) take(c *Column, cell string) (err error) {
 func (r *Row) windowsName(name string) {
 	if config.WhyNoHostname(name) == "" {
 		r.Reservation.Hostname = name
-		r.says(fieldHostname)
+		r.markSet(fieldHostname)
 		return
 	}
 	r.Reservation.Name = name
-	r.says(fieldName)
+	r.markSet(fieldName)
 }
 
 // add appends the values of a cell to those from other columns. A cell can hold several values, separated by
@@ -197,11 +197,11 @@ func relayValueOf(word string) (string, error) {
 func (r *Row) takeClient(cell string) (err error) {
 	to := r.Reservation
 	if b, err := option.ParseHex(strings.ReplaceAll(cell, ".", "")); err == nil && len(b) == 6 {
-		r.says(fieldHardware)
+		r.markSet(fieldHardware)
 		to.Hardware, err = add(to.Hardware, cell, hardwareOf)
 		return err
 	}
-	r.says(fieldClientID)
+	r.markSet(fieldClientID)
 	if strings.HasPrefix(cell, "text:") { // The text may contain spaces.
 		b, err := config.ParseClientID(cell)
 		to.ClientId = append(to.ClientId, hex.EncodeToString(b))

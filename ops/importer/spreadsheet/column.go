@@ -170,7 +170,7 @@ func columnsOf(cells []string) []Column {
 			c.kind = fieldWindowsName
 		}
 		has[c.kind] = true
-		out = append(out, c.settled())
+		out = append(out, c.withField())
 	}
 	for _, likely := range []struct{ kind, ends string }{
 		{fieldAddress, "ip"}, {fieldAddress, "ipaddress"}, {fieldHardware, "mac"}, {fieldHardware, "macaddress"},
@@ -184,7 +184,7 @@ func columnsOf(cells []string) []Column {
 				if windows && c.kind == fieldName {
 					c.kind = fieldWindowsName
 				}
-				*c = c.settled()
+				*c = c.withField()
 			}
 		}
 	}
@@ -194,8 +194,8 @@ func columnsOf(cells []string) []Column {
 // fieldWindowsName is the name of a Windows reservation. It becomes the host name if it is valid as one.
 const fieldWindowsName = "windows name"
 
-// settled sets Field from the kind of the column.
-func (c Column) settled() Column {
+// withField sets Field from the kind of the column.
+func (c Column) withField() Column {
 	switch c.Field = c.kind; c.kind {
 	case fieldDUID:
 		c.Field = fieldClientID

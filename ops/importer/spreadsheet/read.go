@@ -48,8 +48,8 @@ type Problem struct {
 	Text   string
 }
 
-// head describes where a table begins and how its cells are separated.
-type head struct {
+// header describes where a table begins and how its cells are separated.
+type header struct {
 	separator rune
 	number    int // the row number of the headings; 0 if there are none
 	columns   []Column
@@ -94,7 +94,7 @@ const (
 
 // headOf finds the headings, and the separator with which the most headings are recognized. If the file
 // declares a separator, only that separator is tried.
-func headOf(words string, named rune) (best head, err error) {
+func headOf(words string, named rune) (best header, err error) {
 	separators := table.Separators[:]
 	if named != 0 {
 		separators = []rune{named}
@@ -105,7 +105,7 @@ func headOf(words string, named rune) (best head, err error) {
 			if slices.ContainsFunc(row.Cells, isValue) {
 				continue
 			}
-			h := head{separator: separator, number: row.Number, columns: columnsOf(row.Cells)}
+			h := header{separator: separator, number: row.Number, columns: columnsOf(row.Cells)}
 			client, address := false, false
 			for _, c := range h.columns {
 				if c.Field != fieldLabels && c.Field != "" {
@@ -148,7 +148,7 @@ func isValue(cell string) bool {
 }
 
 // plainHead returns the columns of a table without headings, if they are obvious from the values.
-func plainHead(rows []table.Row) (h head) {
+func plainHead(rows []table.Row) (h header) {
 	width := 0
 	for i := range rows {
 		width = max(width, len(rows[i].Cells))
@@ -168,10 +168,10 @@ func plainHead(rows []table.Row) (h head) {
 		if c.kind == fieldAddress || c.kind == fieldHardware {
 			h.known++
 		}
-		h.columns = append(h.columns, c.settled())
+		h.columns = append(h.columns, c.withField())
 	}
 	if !client {
-		return head{}
+		return header{}
 	}
 	return h
 }
@@ -192,7 +192,7 @@ func every(rows []table.Row, column int, f func(string) bool) bool {
 
 // isOther reports whether a row belongs to another table than the headings. Infoblox exports contain several
 // tables, and name the kind of each row in its first cell.
-func (h *head) isOther(r *table.Row) bool {
+func (h *header) isOther(r *table.Row) bool {
 	if len(h.columns) == 0 {
 		return false
 	}
@@ -201,13 +201,13 @@ func (h *head) isOther(r *table.Row) bool {
 }
 
 // read parses a row.
-func (h *head) read(r *table.Row) Row {
+func (h *header) read(r *table.Row) Row {
 	out := Row{Number: r.Number, Reservation: &adminv1.Reservation{}}
 	for i, c := range h.columns {
 		switch {
 		case c.Field == "":
 		case i >= len(r.Cells) || r.Cells[i] == "":
-			out.says(c.Field)
+			out.markSet(c.Field)
 		default:
 			if err := out.take(&c, table.Unguard(r.Cells[i])); err != nil {
 				out.Problems = append(out.Problems, Problem{c.Name, err.Error()})
@@ -217,8 +217,8 @@ func (h *head) read(r *table.Row) Row {
 	return out
 }
 
-// says records that the row sets a field.
-func (r *Row) says(field string) {
+// markSet records that the row sets a field.
+func (r *Row) markSet(field string) {
 	if !slices.Contains(r.Fields, field) {
 		r.Fields = append(r.Fields, field)
 	}

@@ -10,8 +10,8 @@ import (
 	"port67/storage/table"
 )
 
-// written is a column of the tables that we write.
-type written struct {
+// outputColumn is a column of the tables that we write.
+type outputColumn struct {
 	name   string
 	always bool // the column is written even if all its cells are empty
 	cell   func(*adminv1.Reservation) string
@@ -27,11 +27,11 @@ func Write(w io.Writer, all []*adminv1.Reservation) error {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		columns = append(columns, written{
+		columns = append(columns, outputColumn{
 			name: labelMark + key, cell: func(r *adminv1.Reservation) string { return r.GetLabels()[key] },
 		})
 	}
-	columns = slices.DeleteFunc(columns, func(c written) bool {
+	columns = slices.DeleteFunc(columns, func(c outputColumn) bool {
 		return !c.always && !slices.ContainsFunc(all, func(r *adminv1.Reservation) bool { return c.cell(r) != "" })
 	})
 	rows := make([][]string, 1+len(all))
@@ -46,7 +46,7 @@ func Write(w io.Writer, all []*adminv1.Reservation) error {
 
 // writtenColumns returns the standard columns. Octets get the prefix hex:, because a spreadsheet would treat
 // a value with only digits as a number and lose some of them.
-func writtenColumns() []written {
+func writtenColumns() []outputColumn {
 	type reservation = *adminv1.Reservation
 	octets := func(values []string) string {
 		var out []string
@@ -64,7 +64,7 @@ func writtenColumns() []written {
 		}
 		return ""
 	}
-	return []written{
+	return []outputColumn{
 		{fieldAddress, true, reservation.GetAddress},
 		{"delegated_prefix", false, reservation.GetPrefix},
 		{fieldHostname, true, reservation.GetHostname},

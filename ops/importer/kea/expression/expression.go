@@ -48,7 +48,7 @@ type term struct {
 
 // parseExpression parses a test.
 func parseExpression(s string) (*term, *Error) {
-	p := &expression{src: s}
+	p := &parser{src: s}
 	if len(s) > expressionMax {
 		return nil, &Error{1, fmt.Sprintf("the expression is longer than %d bytes", expressionMax)}
 	}
@@ -60,15 +60,15 @@ func parseExpression(s string) (*term, *Error) {
 	return out, p.err
 }
 
-// expression is the parser for one test.
-type expression struct {
+// parser parses one test.
+type parser struct {
 	src   string
 	at    int
 	token token
 	err   *Error
 }
 
-func (p *expression) fail(format string, args ...any) {
+func (p *parser) fail(format string, args ...any) {
 	if p.err == nil {
 		p.err = &Error{p.token.at + 1, fmt.Sprintf(format, args...)}
 	}
@@ -76,7 +76,7 @@ func (p *expression) fail(format string, args ...any) {
 }
 
 // next reads the next token; its kind is 0 at the end.
-func (p *expression) next() {
+func (p *parser) next() {
 	for p.at < len(p.src) && strings.IndexByte(" \t\r\n", p.src[p.at]) >= 0 {
 		p.at++
 	}
@@ -103,13 +103,13 @@ func (p *expression) next() {
 	}
 }
 
-func (p *expression) take(kind byte, n int) {
+func (p *parser) take(kind byte, n int) {
 	p.token.kind, p.token.text = kind, p.src[p.at:p.at+n]
 	p.at += n
 }
 
 // word reads a keyword, a name, a number, hex or an address.
-func (p *expression) word(rest string) {
+func (p *parser) word(rest string) {
 	if n := addressPrefix(rest); n > 0 {
 		p.take('a', n)
 		return
@@ -159,7 +159,7 @@ func addressPrefix(s string) int {
 }
 
 // expect consumes a token of the given kind and returns its text.
-func (p *expression) expect(kind byte, what string) string {
+func (p *parser) expect(kind byte, what string) string {
 	text := p.token.text
 	if p.token.kind != kind {
 		p.fail("found %s, expected %s", p.found(), what)
@@ -169,22 +169,22 @@ func (p *expression) expect(kind byte, what string) string {
 	return text
 }
 
-func (p *expression) found() string {
+func (p *parser) found() string {
 	if p.token.kind == 0 {
 		return "the end of the expression"
 	}
 	return fmt.Sprintf("%q", p.token.text)
 }
 
-func (p *expression) isWord(word string) bool { return p.token.kind == 'i' && p.token.text == word }
+func (p *parser) isWord(word string) bool { return p.token.kind == 'i' && p.token.text == word }
 
 // either parses a chain of "or" operands, each of which is a chain of "and" operands.
-func (p *expression) either(depth int) *term {
+func (p *parser) either(depth int) *term {
 	both := func() *term { return p.chain("and", depth, func() *term { return p.negated(depth) }) }
 	return p.chain("or", depth, both)
 }
 
-func (p *expression) chain(word string, depth int, part func() *term) *term {
+func (p *parser) chain(word string, depth int, part func() *term) *term {
 	if depth > expressionDepthMax {
 		p.fail("the expression is nested more than %d levels deep", expressionDepthMax)
 	}
@@ -197,7 +197,7 @@ func (p *expression) chain(word string, depth int, part func() *term) *term {
 	return out
 }
 
-func (p *expression) negated(depth int) *term {
+func (p *parser) negated(depth int) *term {
 	if p.isWord("not") {
 		at := p.token.at
 		p.next()
@@ -211,7 +211,7 @@ func (p *expression) negated(depth int) *term {
 }
 
 // compared parses a comparison or a single operand.
-func (p *expression) compared(depth int) *term {
+func (p *parser) compared(depth int) *term {
 	left := p.sum(depth)
 	if p.token.kind != '=' {
 		return left
@@ -222,7 +222,7 @@ func (p *expression) compared(depth int) *term {
 }
 
 // sum parses operands joined by +, which means concat.
-func (p *expression) sum(depth int) *term {
+func (p *parser) sum(depth int) *term {
 	out := p.single(depth)
 	for p.err == nil && p.token.kind == '+' {
 		at := p.token.at
@@ -233,7 +233,7 @@ func (p *expression) sum(depth int) *term {
 }
 
 // single parses a literal, an expression in parentheses, a function call or a packet field.
-func (p *expression) single(depth int) *term {
+func (p *parser) single(depth int) *term {
 	t := &term{at: p.token.at, text: p.token.text}
 	switch p.token.kind {
 	case 's', 'x':
@@ -265,7 +265,7 @@ func (p *expression) single(depth int) *term {
 }
 
 // behind parses what follows an identifier: arguments, or indexes and fields.
-func (p *expression) behind(t *term, depth int) {
+func (p *parser) behind(t *term, depth int) {
 	if p.token.kind == '(' {
 		p.next()
 		for p.err == nil && p.token.kind != ')' {

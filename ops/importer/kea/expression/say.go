@@ -9,26 +9,26 @@ import (
 	"strings"
 )
 
-// sort is the type of a term in our language. Kea has only octets. We keep the types apart and never compare
-// values of different types, because the result would always be false.
-type sort uint8
+// valueType is the type of a term in our language. Kea has only octets. We keep the types apart and never
+// compare values of different types, because the result would always be false.
+type valueType uint8
 
 const (
-	octets  sort = iota + 1 // bytes
-	words                   // string
-	whole                   // int; in Kea four octets
-	dotted                  // string of an IPv4 address; in Kea four octets
-	dotted6                 // string of an IPv6 address; in Kea sixteen octets
-	digits                  // int; in Kea its digits as text
-	truth                   // bool
-	literal                 // constant octets
-	kind                    // pkt.type of DHCPv4; in Kea four octets
-	kind6                   // pkt.type of DHCPv6; in Kea four octets
+	octets  valueType = iota + 1 // bytes
+	words                        // string
+	whole                        // int; in Kea four octets
+	dotted                       // string of an IPv4 address; in Kea four octets
+	dotted6                      // string of an IPv6 address; in Kea sixteen octets
+	digits                       // int; in Kea its digits as text
+	truth                        // bool
+	literal                      // constant octets
+	kind                         // pkt.type of DHCPv4; in Kea four octets
+	kind6                        // pkt.type of DHCPv6; in Kea four octets
 )
 
 // Phrase is a term translated into our language.
 type Phrase struct {
-	sort  sort
+	sort  valueType
 	text  string // for a literal, the octets
 	inner string // for lower(…) or upper(…) of octets, the argument
 	apply string // lower or upper
