@@ -55,13 +55,13 @@ func ReadLeases(name string, src []byte, to *kea.Leases) error {
 		case l.Key() == "" && !l.Declined:
 			delete(mine, l.Addr) // A free address that was never assigned.
 		default:
-			if name, ok := importer.Hostname(l.Hostname); !ok {
+			if hostname, ok := importer.Hostname(l.Hostname); !ok {
 				at := importer.Place{File: name, Line: l.Line, Column: 1, Element: "lease " + l.Addr.String()}
 				to.Report.Say(at, importer.Changed,
 					"imported without its host name, which is too long or not valid text", "")
 				l.Hostname = ""
 			} else {
-				l.Hostname = name
+				l.Hostname = hostname
 			}
 			mine[l.Addr] = l
 		}

@@ -177,6 +177,10 @@ func TestReadLeases_Forms(t *testing.T) {
 	if n := in.Report.Count(importer.Omitted); n != 2 {
 		t.Errorf("%d not imported, want the two truncated leases:\n%s", n, in.Report.Text(importer.Omitted))
 	}
+	const changed = "dhcpd.leases:2:1: lease 10.67.1.1: changed"
+	if text := in.Report.Text(importer.Changed); !strings.Contains(text, changed) {
+		t.Errorf("no %q for the invalid host name in:\n%s", changed, text)
+	}
 }
 
 // TestImport_HostsOfLeases checks that hosts created at run time are read from the lease file, with their
