@@ -28,7 +28,10 @@ var birdConfig = regexp.MustCompile("(?ms)^```\n(router id.*?)^```$")
 // another, and none loses its lease.
 func TestAnycast(t *testing.T) {
 	ctx := t.Context()
-	r := newBareRig(t, Options{Racks: 3, Config: racksConfig(briefLeases), NodeFile: "ready-file: %s/ready\n"})
+	// The script of the page withdraws a route after up to four seconds. Clients renew after one second, so they
+	// must rebind later than after five: a lease of ten seconds leaves no time for a further attempt.
+	leases := strings.Replace(briefLeases, "t2: 50%", "t2: 70%", 1)
+	r := newBareRig(t, Options{Racks: 3, Config: racksConfig(leases), NodeFile: "ready-file: %s/ready\n"})
 	r.announce()
 	l := r.addRackLoad(1, load.Options{Relays: []load.Relay{{
 		GIAddr: netip.MustParseAddr("10.71.0.9"), Servers: []netip.Addr{netip.MustParseAddr(anycast)},
