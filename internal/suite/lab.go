@@ -35,7 +35,10 @@ func first() []string {
 
 // alone reports whether a test needs the processors for itself. A flood that shares them with other labs
 // starves the nodes under test, and then the test says nothing about their limits.
-func (t labTest) alone() bool { return strings.HasPrefix(t.name, "TestFlood_") }
+// The same holds for a test that judges delays at a high rate of clients.
+func (t labTest) alone() bool {
+	return strings.HasPrefix(t.name, "TestFlood_") || t.name == "TestRestart_UnderLoad"
+}
 
 // rank orders the tests: the long ones first, and at the end the ones that run alone.
 func (t labTest) rank() int {
