@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -40,6 +41,10 @@ type rig struct {
 	t    *testing.T
 	host *Host
 	load *load.Load
+
+	// forgetsOffers has the addresses of the nodes that run release 0.1.0. That release ends the hold of an
+	// address before its own state shows the lease, so a node that lags can offer the address again.
+	forgetsOffers sync.Map
 }
 
 // via is a relay agent of a rig that sends to the given nodes.
@@ -135,6 +140,9 @@ func (r *rig) plugLoad(ctx context.Context, lo load.Options) error {
 			if n.Addr == server.String() {
 				at = n.Began()
 			}
+		}
+		if _, ok := r.forgetsOffers.Load(server); ok {
+			return time.Now()
 		}
 		return at
 	}

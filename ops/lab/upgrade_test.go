@@ -25,6 +25,7 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 		NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},
 	})
 	for _, n := range r.Nodes() {
+		r.forgetsOffers.Store(addrOf(n.Index), true)
 		// It reads a level of its own, whether anything needs that yet or not, and takes snapshots early.
 		r.must(n.Break(`{"Level": 99, "SnapshotEntries": 100}`))
 	}
@@ -124,6 +125,10 @@ func (r *rig) exchange(i int, daemon string) {
 	r.steady(i)
 	r.must(r.Node(i).Terminate(r.t.Context()))
 	r.Node(i).Daemon = daemon
+	r.forgetsOffers.Delete(addrOf(i))
+	if daemon == r.opts.Daemon { // The lab was created with the last release.
+		r.forgetsOffers.Store(addrOf(i), true)
+	}
 	r.restart(i)
 }
 
