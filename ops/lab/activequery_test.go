@@ -19,8 +19,8 @@ import (
 	"time"
 )
 
-// update is one message of an active leasequery: its type, status (151), what it is about, the state of that (156),
-// and base-time (152).
+// update is one message of an active leasequery: its type, status-code (option 151), address, dhcp-state
+// (option 156) and base-time (option 152).
 type update struct {
 	kind, status byte
 	about        netip.Addr
@@ -29,18 +29,18 @@ type update struct {
 	octets       []byte
 }
 
-// follower is a connection with an active leasequery, and all that came over it.
+// follower is a connection with an active leasequery, together with the messages received on it.
 type follower struct {
 	node   *Node
 	conn   net.Conn
 	came   chan update
 	ended  chan error
 	base   uint32   // the last base-time
-	octets [][]byte // the messages that were waited for
-	first  []update // what was read before anybody waited for it
+	octets [][]byte // the messages that await has consumed
+	first  []update // updates that were received before await was called
 }
 
-// follow begins an active leasequery at a node, with query-start-time unless it is 0.
+// follow starts an active leasequery on a node. since is sent as query-start-time unless it is 0.
 func follow(h *Host, n *Node, since uint32) (*follower, error) {
 	f := &follower{node: n, came: make(chan update, 1000), ended: make(chan error, 1)}
 	if err := f.dial(h); err != nil {
@@ -56,7 +56,8 @@ func (f *follower) dial(h *Host) error {
 	})
 }
 
-// followByTLS does the same without past ones, by TLS, and demands that the node shows its certificate.
+// followByTLS is like follow, but uses TLS and requests no past updates. It checks that the node presents its
+// certificate.
 func followByTLS(h *Host, n *Node) (*follower, error) {
 	f := &follower{node: n, came: make(chan update, 1000), ended: make(chan error, 1)}
 	if err := f.dial(h); err != nil {
@@ -71,7 +72,7 @@ func followByTLS(h *Host, n *Node) (*follower, error) {
 	if _, err := io.ReadAtLeast(f.conn, answer, 2+243); err != nil || answer[2+242] != 18 {
 		return nil, fmt.Errorf("answer to DHCPTLS: type %d, %w", answer[2+242], err)
 	}
-	secure := tls.Client(f.conn, &tls.Config{InsecureSkipVerify: true}) // By its URI, below.
+	secure := tls.Client(f.conn, &tls.Config{InsecureSkipVerify: true}) // The URI is checked below.
 	if err := secure.Handshake(); err != nil {
 		return nil, err
 	}
@@ -82,7 +83,7 @@ func followByTLS(h *Host, n *Node) (*follower, error) {
 	return f, f.ask(0)
 }
 
-// ask asks, and begins to read.
+// ask sends the query and starts reading the updates.
 func (f *follower) ask(since uint32) error {
 	q := leaseQuery(9, netip.Addr{})
 	q[242] = 16
@@ -96,7 +97,7 @@ func (f *follower) ask(since uint32) error {
 	return err
 }
 
-// read passes on what comes until the connection ends.
+// read delivers the received updates until the connection is closed.
 func (f *follower) read() {
 	for {
 		var length [2]byte
@@ -124,14 +125,14 @@ func (f *follower) read() {
 	}
 }
 
-// await waits for an update that is wanted, and passes over those that are not.
+// await waits for an update that matches wanted, and skips all other updates.
 func (f *follower) await(t *testing.T, what string, wanted func(update) bool) {
 	t.Helper()
 	var seen []update
 	late := time.After(60 * time.Second)
 	for {
 		came := f.came
-		if len(f.first) > 0 { // It came before all that is in the channel.
+		if len(f.first) > 0 { // These updates arrived before those in the channel.
 			came = make(chan update, 1)
 			came <- f.first[0]
 			f.first = f.first[1:]
@@ -155,13 +156,14 @@ func isStatus(s byte) func(update) bool {
 	return func(u update) bool { return u.kind == 17 && u.status == s }
 }
 
-// isAbout is an update about an address: active (13), or unassigned (11) and in a state.
+// isAbout matches an update for an address by message type, active (13) or unassigned (11), and by state.
 func isAbout(a string, kind, state byte) func(update) bool {
 	return func(u update) bool { return u.about.String() == a && u.kind == kind && u.state == state }
 }
 
-// Whoever follows any node hears of every lease that is got, renewed, given back or runs out through whatever node;
-// after a restart of the node it follows, what it missed comes first (LQ-012).
+// A requester that is connected to any node is notified of every lease that is bound, renewed, released or
+// expired on any node. After its node restarts, the requester first receives the updates that it missed
+// (LQ-012).
 func TestActiveLeaseQuery(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Config: "renewals: committed\nleasequery: {requesters: [10.67.0.201], tls: allow}\n" + DefaultConfig, Log: t.Output()})
@@ -267,7 +269,8 @@ func (l *Lab) bindUdhcpc(t *testing.T, seconds int) (*Client, Event) {
 	return c, bound
 }
 
-// followAgain follows a node that was restarted from the last base-time on, once it is in touch again.
+// followAgain reconnects to a restarted node and resumes from the last base-time. It retries until the node
+// accepts the query.
 func (l *Lab) followAgain(t *testing.T, h *Host, f *follower) (again *follower) {
 	t.Helper()
 	err := Poll(t.Context(), f.node.Name+" is followed again", 30*time.Second, func(context.Context) error {
@@ -297,7 +300,8 @@ func (l *Lab) followAgain(t *testing.T, h *Host, f *follower) (again *follower) 
 	return again
 }
 
-// wellFormed has tshark read the messages. It knows no DHCPv4 over TCP, so that it is shown them as datagrams.
+// wellFormed checks the messages with tshark. They are wrapped in UDP datagrams, because tshark cannot decode
+// DHCPv4 over TCP.
 func wellFormed(t *testing.T, l *Lab, messages [][]byte) {
 	t.Helper()
 	var dump strings.Builder

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// systemctl does for one unit what the role wants of systemd, which needs a machine of its own. The lock is
-// held for as long as the node runs.
+// systemctl is a stub that implements, for one unit, the commands that the Ansible role uses. A real systemd
+// would need its own machine. The lock is held while the node runs.
 const systemctl = `#!/bin/sh
 unit=/run/port67-unit
 case $1 in
@@ -35,15 +35,16 @@ start | restart)
 esac
 `
 
-// furnish gives the host the files of this machine, to change them for itself, and the stand-in for systemd. It
-// returns a Python whose programs run there, for Ansible.
+// furnish gives the host a private, writable overlay of this machine's files, and the systemctl stub. It
+// returns the path of a Python wrapper with which Ansible runs its modules on the host.
 func furnish(t *testing.T, n *Node) (python string) {
 	t.Helper()
 	stub := filepath.Join(n.Dir, "systemctl")
 	if err := os.WriteFile(stub, []byte(strings.Replace(systemctl, "LOG", n.LogFile(), 1)), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	// The mounts are seen by this process and by those that enter where it is, and go with the last of them.
+	// The mounts are visible only to this process and to processes that enter its namespace. They disappear
+	// when the last of these processes exits.
 	b, err := n.StartBackground("sh", "-ec", fmt.Sprintf(`cd %s
 mkdir own
 mount -t tmpfs port67 own
@@ -77,8 +78,8 @@ exec chroot own/root sleep infinity`, n.Dir, n.lab.Dir()))
 	return python
 }
 
-// TestAnsible plays the role to three hosts as containers.md says: it founds a cluster, changes nothing the
-// second time, and upgrades node after node.
+// TestAnsible applies the role to three hosts, as containers.md describes. The first run creates a cluster,
+// the second run changes nothing, and the third run upgrades the nodes one by one.
 func TestAnsible(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Members: -1, Log: t.Output()})

@@ -18,14 +18,14 @@ import (
 	"port67/ops/load"
 )
 
-// anycast is the address that all nodes of docs/operations/service-address.md have.
+// anycast is the address that all nodes share in docs/operations/service-address.md.
 const anycast = "10.66.0.67"
 
 var birdConfig = regexp.MustCompile("(?ms)^```\n(router id.*?)^```$")
 
-// TestAnycast has nodes announce one address to the routers of their racks, as
-// docs/operations/service-address.md says. Clients of a rack whose node is lost in whatever way renew with
-// another, and none loses its lease.
+// TestAnycast makes the nodes announce one address to the routers of their racks, as
+// docs/operations/service-address.md describes. However the node of a rack fails, the rack's clients renew
+// with another node, and no client loses its lease.
 func TestAnycast(t *testing.T) {
 	ctx := t.Context()
 	r := newBareRig(t, Options{Racks: 3, Config: racksConfig(briefLeases), NodeFile: "ready-file: %s/ready\n"})
@@ -58,7 +58,7 @@ func TestAnycast(t *testing.T) {
 			}
 			return nil
 		}))
-		r.pass(begin + 11*time.Second - l.Now()) // Longer than a lease.
+		r.pass(begin + 11*time.Second - l.Now()) // Longer than the lease time.
 		rep := old.Report()
 		t.Logf("FIGURE nearest node %s: no renewal for %v at most", blow.name,
 			pauseIn(rep.RenewalsAt, begin, l.Now()).Round(10*time.Millisecond))
@@ -69,7 +69,7 @@ func TestAnycast(t *testing.T) {
 	}
 }
 
-// nearest wants the first rack's router to send to a node what is for all of them.
+// nearest returns a check that the first rack's router routes the anycast address to the given node.
 func (r *rig) nearest(node string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		out, err := r.routers[0].Exec(ctx, "ip", "route", "get", anycast)
@@ -80,7 +80,7 @@ func (r *rig) nearest(node string) func(context.Context) error {
 	}
 }
 
-// announce runs BIRD on nodes and routers, and on the nodes what the page says besides.
+// announce runs BIRD on the nodes and routers. On the nodes it also runs the script from service-address.md.
 func (r *rig) announce() {
 	r.t.Helper()
 	page, err := os.ReadFile("../../docs/operations/service-address.md")
@@ -128,7 +128,8 @@ func (r *rig) startBIRD(h *Host, dir, config string) {
 	})
 }
 
-// routerConfig is BIRD's on the router of a rack: it hears the nodes of the rack and the other routers.
+// routerConfig returns the BIRD configuration of a rack's router, which peers with the rack's nodes and with
+// the other routers.
 func (r *rig) routerConfig(rack int) string {
 	_, net := netOf(rack)
 	config := fmt.Sprintf("router id %s;\nprotocol device {}\nprotocol kernel { ipv4 { export all; }; }\n", routerAddr(rack))

@@ -18,7 +18,8 @@ import (
 	"port67/ops/load"
 )
 
-// shortLeases makes a recovery end within a test that waits for it, and leases outlast the loss of all nodes.
+// shortLeases has a lease time that is short enough for a test to wait for the end of a recovery, and long
+// enough for leases to outlast the loss of all nodes.
 const shortLeases = `lease: {default: 90s, min: 10s, max: 90s}
 subnets:
   - prefix: 10.67.0.0/16
@@ -29,9 +30,10 @@ subnets:
       - range: 10.70.1.0-10.70.4.250
 `
 
-// TestBackup_P1_EverythingIsLost takes a backup while clients come, lets more of them come, has that written beside
-// it, kills all nodes and removes their data. The cluster that is made from both knows all leases, and that they still
-// run; all clients keep their addresses, and new ones get none of these.
+// TestBackup_P1_EverythingIsLost takes a full backup while clients arrive, and a backup of the changes after
+// more clients have arrived. It then kills all nodes and deletes their data. The cluster that is restored
+// from both backups knows all leases, and knows that they are still valid. All clients keep their addresses,
+// and no new client gets one of these addresses.
 func TestBackup_P1_EverythingIsLost(t *testing.T) {
 	r := newRig(t, Options{Config: shortLeases}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	old := r.load.Add(load.Group{Clients: 400, Rate: 100})
@@ -113,8 +115,9 @@ func TestBackup_P1_EverythingIsLost(t *testing.T) {
 	r.steady(1)
 }
 
-// TestBackup_FromTheSurvivor kills two nodes of three for good, and types what doctor says on the third: it goes on as a
-// new cluster that knows all leases, another node joins it, and new clients get addresses for which nobody answers.
+// TestBackup_FromTheSurvivor permanently kills two of three nodes, and runs the commands that doctor
+// recommends on the survivor. The survivor continues as a new cluster that knows all leases, another node
+// joins it, and new clients get addresses that do not answer a probe.
 func TestBackup_FromTheSurvivor(t *testing.T) {
 	r := newRig(t, Options{Config: shortLeases}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	old := r.load.Add(load.Group{Clients: 100, Rate: 100})
@@ -156,8 +159,8 @@ func TestBackup_FromTheSurvivor(t *testing.T) {
 	r.must(r.WaitServing(t.Context(), 1))
 	r.must(r.Grow(t.Context(), 2))
 	r.renewed(old, 100)
-	// The host of the clients has all addresses of the pool. If it answered the probes, one node would take an address
-	// out of service while the other offers it.
+	// All addresses of the pool are local on the clients' host. If the host answered the probes, one node
+	// would take an address out of service while the other node offers it.
 	_, err := r.host.Exec(t.Context(), "sh", "-c", "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
 	r.must(err)
 	_, err = r.Ctl(t.Context(), 1, "cluster", "recovery", "end", "--probe", "--yes")
@@ -165,8 +168,8 @@ func TestBackup_FromTheSurvivor(t *testing.T) {
 	r.bound(r.load.Add(load.Group{Clients: 20, Rate: 20}), 20)
 }
 
-// TestBackup_ToAMoment has somebody delete a reservation that was made after the backup, and goes back to when it was
-// there. Only what changed in between has both.
+// TestBackup_ToAMoment creates a reservation after the full backup, deletes it, and restores to a time at
+// which it existed. Only the backup of the changes contains the creation and the deletion.
 func TestBackup_ToAMoment(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 1, Log: t.Output()})
@@ -188,7 +191,8 @@ func TestBackup_ToAMoment(t *testing.T) {
 	must(l.Ctl(ctx, 1, save...))
 	must(l.Ctl(ctx, 1, "reservation", "add", "--address", "10.67.0.100", "--hardware", "02:67:00:00:00:01"))
 	moment := time.Now().Truncate(time.Second).Add(time.Second)
-	// Entries have the time in seconds of the cluster, which are not those of the calendar.
+	// Log entries are stamped in whole seconds of cluster time, which are not aligned with wall-clock
+	// seconds.
 	must("", Poll(ctx, "a later moment", time.Minute, func(context.Context) error {
 		if time.Now().Before(moment.Add(3 * time.Second)) {
 			return errors.New("not yet")

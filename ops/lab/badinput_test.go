@@ -20,7 +20,8 @@ import (
 	"port67/cluster/trust"
 )
 
-// Bad tokens, certificates, configurations, folders, ports and packets change nothing and say what is wrong.
+// Bad tokens, certificates, configurations, folders, ports and packets change nothing, and the errors say
+// what is wrong.
 func TestBadInput(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 2, Members: 1, Log: t.Output()})
@@ -60,7 +61,7 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// shown is the part of the status that bad input must not change.
+// shown returns the part of the cluster status that bad input must not change.
 func (l *Lab) shown(ctx context.Context, t *testing.T) string {
 	t.Helper()
 	out, err := l.Ctl(ctx, 1, "cluster", "status", "-o", "json")
@@ -122,7 +123,7 @@ func testBadTokens(t *testing.T, l *Lab) {
 	}
 }
 
-// An administrator's certificate does not open the peer port, a node's not the admin port.
+// The peer port refuses an administrator's certificate, and the admin port refuses a node's certificate.
 func testBadCertificates(t *testing.T, l *Lab) {
 	ctx := t.Context()
 	data := l.Node(1).Data()
@@ -150,8 +151,8 @@ func testBadCertificates(t *testing.T, l *Lab) {
 	}
 }
 
-// knock shakes hands with a node's peer port and waits until the node hangs up. It returns nil if the node
-// does not: then the certificate was believed.
+// knock performs a TLS handshake with a node's peer port and waits for the node to close the connection. It
+// returns nil if the connection stays open, which means that the node accepted the certificate.
 func knock(n *Node, protocol string, cert tls.Certificate) error {
 	var conn net.Conn
 	err := n.In(func() (err error) {
@@ -165,7 +166,7 @@ func knock(n *Node, protocol string, cert tls.Certificate) error {
 	if err := conn.SetDeadline(time.Now().Add(3 * time.Second)); err != nil {
 		return err
 	}
-	// Whom we talk to does not matter here: the question is whom the node lets in.
+	// The node's certificate is not verified, because the test is about which clients the node accepts.
 	c := tls.Client(conn, &tls.Config{
 		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, NextProtos: []string{protocol},
 		Certificates: []tls.Certificate{cert},
@@ -180,7 +181,7 @@ func knock(n *Node, protocol string, cert tls.Certificate) error {
 	return err
 }
 
-// Malformed packets are counted and answered with silence, and the node goes on.
+// Malformed packets are counted and dropped without a reply, and the node keeps serving.
 func testBadPackets(t *testing.T, l *Lab) {
 	ctx := t.Context()
 	host, err := l.AddHost(ctx, "", LAN, "10.67.0.8/16")

@@ -17,8 +17,8 @@ import (
 	"port67/internal/book"
 )
 
-// machine is a host of the lab with folders of its own where the pages have them: /etc, /var/lib, /run and
-// /home.
+// machine is a lab host with private copies of the folders that the documentation uses: /etc, /var/lib,
+// /var/backups, /run and /home.
 type machine struct {
 	*Node
 	root string
@@ -35,9 +35,9 @@ func (l *Lab) machine(ctx context.Context, n *Node) (machine, error) {
 		}
 	}
 	for name, text := range map[string]string{
-		// There is no systemd: what would be stopped was never there, and what is to be started is port67.
+		// There is no systemd. This stub starts port67 and ignores all other commands.
 		"systemctl": `[ "$*" != "enable --now port67" ] || port67d run >>/home/log 2>&1 &`,
-		// An answer that is an error is one here, too.
+		// Make curl fail on an HTTP error status.
 		"curl": `exec /usr/bin/curl --silent --show-error --fail-with-body "$@"`,
 	} {
 		if err := os.WriteFile(filepath.Join(m.root, "bin", name), []byte("#!/bin/sh\n"+text+"\n"), 0o755); err != nil {
@@ -48,7 +48,7 @@ func (l *Lab) machine(ctx context.Context, n *Node) (machine, error) {
 	return m, err
 }
 
-// script returns a shell's command line that carries out text on the machine, in its folder /home/DIR.
+// script returns the command line of a shell that runs text on the machine, in the folder /home/DIR.
 func (m machine) script(dir, text string) []string {
 	return []string{"sh", "-ec", fmt.Sprintf(`%sfor d in etc:/etc lib:/var/lib backups:/var/backups run:/run home:/home; do
 	mount --bind %s/${d%%%%:*} ${d#*:}
@@ -62,7 +62,8 @@ func (m machine) do(ctx context.Context, dir, text string) (string, error) {
 	return m.Exec(ctx, s[0], s[1:]...)
 }
 
-// twoLeases has the addresses that the pages speak of leased to devices behind a relay agent.
+// twoLeases imports leases of two devices behind a relay agent, with the addresses that the documentation
+// uses.
 const twoLeases = `cat > leases.csv <<.
 address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fqdn_fwd,fqdn_rev,hostname,state,user_context,pool_id
 10.67.1.5,02:67:00:00:00:05,,4000000000,5700000000,1,0,0,laptop,0,{ "ISC": { "relay-agent-info": "0x010467652D30" } },0
@@ -72,8 +73,9 @@ dhcpctl import kea --leases leases.csv`
 
 var yamlBlocks = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 
-// TestBook types what the pages tell to type: first README.md on three machines with nothing on them, then
-// every block of docs/operations on the first of them, and in the end what helps when one is lost, and when all are.
+// TestBook runs the commands in the documentation. It follows README.md on three empty machines, then runs
+// every block of docs/operations on the first machine. Finally it follows the recovery procedures for the
+// loss of one machine and of all machines.
 func TestBook(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Members: -1, Log: t.Output()})
@@ -124,7 +126,7 @@ func TestBook(t *testing.T) {
 	}
 }
 
-// follow carries out a block, in a folder of its own.
+// follow runs a block of commands in its own folder.
 func (m machine) follow(t *testing.T, b book.Block) {
 	t.Helper()
 	dir := strings.NewReplacer("/", "-", ":", "-").Replace(b.Place)
@@ -134,7 +136,7 @@ func (m machine) follow(t *testing.T, b book.Block) {
 	}
 }
 
-// followReadme makes a cluster of three as README.md says.
+// followReadme creates a cluster of three nodes, as README.md describes.
 func (l *Lab) followReadme(t *testing.T, all []book.Block) (machines []machine) {
 	t.Helper()
 	ctx := t.Context()
@@ -181,7 +183,7 @@ func (l *Lab) followReadme(t *testing.T, all []book.Block) (machines []machine) 
 
 const threeServe = "dhcpctl cluster status | grep 'can lose 1 more node'"
 
-// followReplacement has a machine die, and replaces it as install.md says.
+// followReplacement destroys a machine and replaces it, as install.md describes.
 func (l *Lab) followReplacement(t *testing.T, first, lost machine, all []book.Block) {
 	t.Helper()
 	if err := errors.Join(endAll(t.Context(), lost.Space), os.RemoveAll(filepath.Join(lost.root, "lib/port67"))); err != nil {
@@ -194,7 +196,7 @@ func (l *Lab) followReplacement(t *testing.T, first, lost machine, all []book.Bl
 		if !strings.HasPrefix(line, "dhcpctl") {
 			m = lost
 		}
-		// What has a problem ends with 1, and what asks wants to hear yes.
+		// doctor exits with status 1 when it finds a problem, and cluster remove asks for confirmation.
 		last := l.typed(t, m, strings.NewReplacer("doctor", "doctor | grep 'node n3 has not been heard from'",
 			"remove n3", "remove n3 --yes", "TOKEN", token).Replace(line))
 		if strings.Contains(line, "cluster token") {
@@ -204,8 +206,8 @@ func (l *Lab) followReplacement(t *testing.T, first, lost machine, all []book.Bl
 	l.typed(t, first, threeServe)
 }
 
-// typed carries out one line as somebody does who waits for what the line before has started. It returns
-// the last word that was printed.
+// typed runs one command line and retries it until it succeeds, like a user who waits for the previous
+// command to take effect. It returns the longest word of the output.
 func (l *Lab) typed(t *testing.T, m machine, line string) (last string) {
 	t.Helper()
 	line, _, _ = strings.Cut(strings.TrimSpace(line), " #")

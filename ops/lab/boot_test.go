@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// bootConfig serves BOOTP clients from pools of their own, and firmware with a file by what it is.
+// bootConfig serves BOOTP clients from separate pools, and selects the boot file by the type of firmware.
 const bootConfig = `next-server: 10.67.0.9
 server-name: boot.example.org
 subnets:
@@ -35,8 +35,8 @@ subnets:
       - {range: 10.68.0.10-10.68.0.19, bootp: {dynamic: on}}
 `
 
-// Devices that start from the network: a real BOOTP client, directly and through a real relay agent, and the
-// firmware of a PC in a machine that is all software, up to the file that it is to run.
+// TestBoot tests network booting with a real BOOTP client, both directly and through a real relay agent. It
+// also runs the firmware of an emulated PC until the firmware has fetched its boot file.
 func TestBoot(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 2, Relay: true, Config: bootConfig, Log: t.Output()})
@@ -75,7 +75,7 @@ func TestBoot(t *testing.T) {
 	if err != nil || len(all) < 4 {
 		t.Errorf("%d BOOTREPLYs captured, %v; want one for each time that a client booted", len(all), err)
 	}
-	// BP-005, BP-015: nothing of DHCP in them, and 300 octets beside the UDP header.
+	// BP-005, BP-015: a BOOTREPLY has no DHCP options, and at least 300 octets after the UDP header.
 	odd, err := lan.Filter(ctx, bootreply+" && (udp.length < 308 || dhcp.option.type in {51,54,58,59})",
 		"frame.number", "_ws.col.Info")
 	if err != nil || len(odd) > 0 {
@@ -83,8 +83,8 @@ func TestBoot(t *testing.T) {
 	}
 }
 
-// testBootpc boots twice by bootpc (Debian package bootpc) with hardware address hw, and wants the same address
-// within prefix, booked without end, and the boot file wantFile for the file unix.
+// testBootpc boots twice with bootpc (Debian package bootpc) and the hardware address hw. It expects the same
+// address in prefix both times, a permanent lease, and the boot file wantFile in response to the name unix.
 func testBootpc(t *testing.T, l *Lab, link Link, hw, prefix, wantFile string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
@@ -125,9 +125,9 @@ func testBootpc(t *testing.T, l *Lab, link Link, hw, prefix, wantFile string) {
 	}
 }
 
-// testPXE starts a PC whose network card has iPXE as its firmware (Debian packages qemu-system-x86, ipxe-qemu)
-// beside a TFTP server (dnsmasq-base), and waits until it has fetched the file that its class is told of, and
-// the one that this names.
+// testPXE starts a PC with iPXE firmware (Debian packages qemu-system-x86, ipxe-qemu) and a TFTP server
+// (dnsmasq-base). It waits until the PC has fetched the boot file for its class, and the second file that the
+// boot file refers to.
 func testPXE(t *testing.T, l *Lab) {
 	ctx, cancel := context.WithTimeout(t.Context(), 120*time.Second)
 	defer cancel()

@@ -12,20 +12,21 @@ import (
 	"time"
 )
 
-// Capture is a running dumpcap that writes what an interface sees to a file. tshark would start the same program,
-// after it has spent more than a second of processor time on its dissectors.
+// Capture is a running dumpcap that writes the packets of an interface to a file. tshark would start the same
+// program, but only after spending more than a second of CPU time on its dissectors.
 type Capture struct {
 	File string // pcapng
 	cmd  *exec.Cmd
 }
 
-// StartCapture records the DHCP and RARP packets that pass ifname of h until Stop.
+// StartCapture captures the DHCP and RARP packets on interface ifname of h until Stop is called.
 func (l *Lab) StartCapture(ctx context.Context, h *Host, ifname string) (*Capture, error) {
 	file := filepath.Join(l.dir, fmt.Sprintf("%s-%s.pcapng", h.Name, ifname))
 	return l.startCapture(ctx, h.Space, ifname, file)
 }
 
-// CaptureLink records the DHCP and RARP packets of a whole link, whoever sends them to whomever, until Stop.
+// CaptureLink captures all DHCP and RARP packets on a link, regardless of sender and destination, until Stop
+// is called.
 func (l *Lab) CaptureLink(ctx context.Context, link Link) (*Capture, error) {
 	file := filepath.Join(l.dir, string(link)+".pcapng")
 	return l.startCapture(ctx, l.switchSpace(), string(link), file)
@@ -33,7 +34,8 @@ func (l *Lab) CaptureLink(ctx context.Context, link Link) (*Capture, error) {
 
 func (l *Lab) startCapture(ctx context.Context, space, ifname, file string) (*Capture, error) {
 	h := &Host{Name: space, Space: space, lab: l}
-	// A bridge whose interface listens to everything is shown what it forwards between its ports.
+	// In promiscuous mode, a bridge interface also receives the frames that the bridge forwards between its
+	// ports.
 	cmd := h.Command(context.WithoutCancel(ctx), "dumpcap", "-q", "-i", ifname, "-w", file,
 		"-f", "udp port 67 or udp port 68 or udp port 546 or udp port 547 or rarp")
 	var said syncBuffer
@@ -55,11 +57,11 @@ func (l *Lab) startCapture(ctx context.Context, space, ifname, file string) (*Ca
 	return &Capture{File: file, cmd: cmd}, nil
 }
 
-// quietLooks is for how many looks in a row a file must not have grown until Stop believes that everything
-// that was heard is in it: the kernel hands packets on in blocks, up to a quarter of a second late.
+// quietLooks is the number of consecutive checks in which the file must not grow before Stop considers it
+// complete. The kernel delivers captured packets in blocks, up to a quarter of a second late.
 const quietLooks = 6
 
-// Stop ends the recording when all that was heard is written, and waits until the file is whole.
+// Stop ends the capture once all received packets are written, and waits until the file is complete.
 func (c *Capture) Stop() error {
 	size, quiet := int64(-1), 0
 	err := Poll(context.Background(), "the end of "+c.File, 20*time.Second, func(context.Context) error {
@@ -83,8 +85,8 @@ func (c *Capture) Stop() error {
 	return errors.Join(err, c.cmd.Wait())
 }
 
-// Filter returns the packets of the recording that a display filter of tshark selects, one line each; fields
-// names what to print of them, or nothing for tshark's own summary.
+// Filter returns one line for each captured packet that matches a tshark display filter. The line has the
+// given fields, or tshark's summary if no fields are given.
 func (c *Capture) Filter(ctx context.Context, filter string, fields ...string) ([]string, error) {
 	args := []string{"-n", "-r", c.File, "-Y", filter}
 	if len(fields) > 0 {

@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// Dhcpctl captures what a cluster of one says to a real client; tshark reads it as what it was, checksums included,
-// and finds in the comments how each exchange ended.
+// dhcpctl captures the exchanges between a single-node cluster and a real client. tshark decodes the packets
+// correctly, including the checksums, and finds the outcome of each exchange in the packet comments.
 func TestCaptureCommand(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 1, Log: t.Output()})
@@ -63,7 +63,7 @@ func TestCaptureCommand(t *testing.T) {
 	if acks, err := c.Filter(ctx, "dhcp.option.dhcp == 5 && dhcp.ip.your == "+bound.Address); err != nil || len(acks) != 1 {
 		t.Errorf("the ACK of %s: %v, %v", bound.Address, acks, err)
 	}
-	// What the client sent can be explained, as docs/operations/explain.md says.
+	// A captured client message can be passed to dhcpctl explain, as docs/operations/explain.md describes.
 	heard, err := c.Filter(ctx, "dhcp.option.dhcp == 1", "udp.payload")
 	packet := filepath.Join(l.Dir(), "heard.hex")
 	if err = errors.Join(err, os.WriteFile(packet, []byte(strings.Join(heard, "\n")), 0o600)); err != nil {
@@ -75,8 +75,8 @@ func TestCaptureCommand(t *testing.T) {
 	}
 }
 
-// Of a cluster of three, one of them frozen, dhcpctl writes one file with what each of the others heard and said, in
-// order of time: both heard the client, and one answered.
+// In a cluster of three nodes with one node paused, dhcpctl writes the packets of the other two nodes to one
+// file, in chronological order. Both nodes received the client's messages, and one node answered.
 func TestCaptureCommand_AllNodes(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 3, Log: t.Output()})
@@ -121,7 +121,7 @@ func TestCaptureCommand_AllNodes(t *testing.T) {
 	if _, err := client.Await(ctx, "bound", 40*time.Second); err != nil {
 		t.Fatal(err)
 	}
-	awaitOutput(t, one, "REQUEST") // The other capture has what this one has, once it is ended.
+	awaitOutput(t, one, "REQUEST") // Once stopped, the capture of all nodes also has this message.
 	if err := errors.Join(all.Signal(syscall.SIGINT), all.Wait(ctx)); err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func TestCaptureCommand_AllNodes(t *testing.T) {
 	}
 }
 
-// awaitOutput waits until a program has written text.
+// awaitOutput waits until the output of a program contains text.
 func awaitOutput(t *testing.T, b *Background, text string) {
 	t.Helper()
 	err := Poll(t.Context(), "a program that writes "+text, 40*time.Second, func(context.Context) error {
@@ -157,7 +157,8 @@ func awaitOutput(t *testing.T, b *Background, text string) {
 	}
 }
 
-// Dhcpctl plays a client on the nodes' link, which gives its address back, and one behind a relay agent.
+// dhcpctl probe simulates a client on the nodes' link, which releases its address again, and a client behind
+// a relay agent.
 func TestProbeCommand(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 1, Log: t.Output()})

@@ -9,12 +9,13 @@ import (
 	"port67/ops/load"
 )
 
-// TestChaos_P1_DeathsUnderLoad is the promise of the whole: 500 new clients a second, and any node may die.
+// TestChaos_P1_DeathsUnderLoad tests the central guarantee: the cluster serves 500 new clients per second
+// while any one node fails.
 func TestChaos_P1_DeathsUnderLoad(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	const total = 20_000
 	crowd := r.load.Add(load.Group{Clients: total, Rate: 500, Plan: load.Plan{RenewAfter: 20 * time.Second}})
-	// Beside them clients that give their address back at once, and clients that start anew.
+	// In addition, some clients release their address after a short time, and some clients reboot.
 	leaving := r.load.Add(load.Group{Clients: 1500, Rate: 40, Plan: load.Plan{ReleaseAfter: 5 * time.Second}})
 	reboot := r.load.Add(load.Group{Clients: 1500, Rate: 40, Plan: load.Plan{RebootAfter: 5 * time.Second}})
 
@@ -56,9 +57,9 @@ func TestChaos_P1_DeathsUnderLoad(t *testing.T) {
 	r.allThere(r.leader(), r.load.Checker().Held(r.load.Now()))
 }
 
-// TestChaos_ClientsOnBadDays breaks nothing but the clients: all of them at once, some with their power gone in the
-// midst of an exchange, some that show who they are only at first. Each has its address, and nobody hears a no
-// but where two nodes have offered one address.
+// TestChaos_ClientsOnBadDays uses healthy nodes and misbehaving clients: all start at once, some lose power
+// in the middle of an exchange, and some send their identifier only at first. Every client gets an address,
+// and a client is refused only if two nodes have offered the same address.
 func TestChaos_ClientsOnBadDays(t *testing.T) {
 	const config = `lease: {default: 1m, min: 10s, max: 1m}
 decline: {quarantine: 10m}
@@ -82,14 +83,14 @@ subnets:
 	r.holding(crowd, 120)
 	declining := r.load.Add(load.Group{Clients: 1, Plan: load.Plan{Habits: load.Habits{Declines: 2}}})
 	r.holding(declining, 1)
-	// A busy node may say it once more after another has: so refusals count, not messages.
+	// Count refusals instead of NAKs, because a busy node may repeat another node's NAK.
 	if n, raced := r.load.Report().Refused, r.load.Checker().Raced(); n > raced {
 		t.Errorf("%d clients were refused, want none but the %d that two nodes' offers explain", n, raced)
 	}
 }
 
-// TestChaos_P6_ReuseUnderDeaths has fewer addresses than clients: each address is held by several, one after
-// the other, while nodes die. Lease and grace are as short as they may be.
+// TestChaos_P6_ReuseUnderDeaths has fewer addresses than clients, so each address is leased to several
+// clients in succession while nodes fail. The lease time and the grace period are set to their minimums.
 func TestChaos_P6_ReuseUnderDeaths(t *testing.T) {
 	const config = `lease: {default: 10s, min: 10s, max: 10s}
 booking: {factor: 1, grace: 10s + 1%, pause: 1s}
@@ -99,7 +100,7 @@ subnets:
       - range: 10.70.1.1-10.70.1.200
 `
 	r := newRig(t, Options{Config: config}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
-	// A client holds its address for 10 s and is off then; some give it back before.
+	// A client holds its address for 10 s and then powers off. Some clients release the address earlier.
 	silent := r.load.Add(load.Group{Clients: 400, Rate: 7, Plan: load.Plan{Silent: true}})
 	leaving := r.load.Add(load.Group{Clients: 100, Rate: 2, Plan: load.Plan{ReleaseAfter: 3 * time.Second}})
 	for range 2 {
@@ -116,12 +117,13 @@ subnets:
 	}
 }
 
-// TestChaos_P10_CutOff cuts one node off, in each of the ways in which a node can be.
+// TestChaos_P10_CutOff partitions a follower and the leader, first from their peers and then from their
+// clients.
 func TestChaos_P10_CutOff(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{
 		via("10.70.0.1", 1, 2, 3), via("10.70.0.2", 1), via("10.70.0.3", 2), via("10.70.0.4", 3),
 	}})
-	// Each node has a hundred clients of its own.
+	// Each node has a hundred clients that reach only this node.
 	old := r.load.Add(load.Group{
 		Clients: 300, Rate: 300, Plan: load.Plan{RenewAfter: time.Second}, Via: []int{1, 2, 3},
 	})
@@ -133,7 +135,7 @@ func TestChaos_P10_CutOff(t *testing.T) {
 	}{{"follower from its peers", r.follower}, {"leader from its peers", r.leader}} {
 		i := c.node()
 		r.must(r.Partition(t.Context(), i, Peers))
-		// Clients that are new from now on: the node that is cut off gives none of them an address.
+		// The partitioned node must not give an address to any new client.
 		fresh := r.load.Add(load.Group{Clients: 1000, Rate: 200, Via: []int{0}})
 		before := old.Report()
 		r.holding(fresh, 1000)
@@ -141,11 +143,11 @@ func TestChaos_P10_CutOff(t *testing.T) {
 		if n := fresh.Report().BoundBy[addrOf(i)]; n != 0 {
 			t.Errorf("%s: it bound %d new clients", c.name, n)
 		}
-		// HA-012: its own clients go on renewing with it, inside their bookings.
+		// HA-012: the node's own clients keep renewing with it, within their bookings.
 		if n := after.Sources[addrOf(i)] - before.Sources[addrOf(i)]; n < 50 {
 			t.Errorf("%s: it answered %d renewals", c.name, n)
 		}
-		// A new client may lose an address to another whose node offered it too; a renewal is never refused.
+		// A new client may be refused if two nodes offered the same address, but a renewal is never refused.
 		if after.NAKs != 0 {
 			t.Errorf("%s: %d NAKs to renewals", c.name, after.NAKs)
 		}
@@ -169,17 +171,18 @@ func TestChaos_P10_CutOff(t *testing.T) {
 	r.steady(1)
 }
 
-// TestChaos_HA012_NoQuorum kills two nodes of three. Clients renew, and a device that boots keeps its address.
+// TestChaos_HA012_NoQuorum kills two of three nodes. Clients still renew, and a device that reboots keeps its
+// address.
 func TestChaos_HA012_NoQuorum(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{
-		// Renewals go to all nodes: those of the dead ones are answered by the one that lives.
+		// Renewals go to all nodes, so the surviving node also answers the clients of the dead nodes.
 		NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},
 	})
 	old := r.load.Add(load.Group{Clients: 100, Rate: 100, Plan: load.Plan{RenewAfter: 2 * time.Second}})
 	r.holding(old, 100)
 	host, err := r.AddHost(t.Context(), "", LAN, "")
 	r.must(err)
-	boot := func() Event { // udhcpc remembers nothing, and begins with a DISCOVER.
+	boot := func() Event { // udhcpc stores no lease, so it starts with a DISCOVER.
 		udhcpc, err := r.StartClient(host, Udhcpc, 0)
 		r.must(err)
 		defer udhcpc.End()
@@ -241,7 +244,8 @@ func TestChaos_P2_AllKilled(t *testing.T) {
 	r.allThere(1, r.load.Checker().Held(r.load.Now()))
 }
 
-// TestChaos_GrowAndShrink makes three nodes of one and one of three while clients come.
+// TestChaos_GrowAndShrink grows a cluster from one node to three and shrinks it back to one while clients
+// arrive.
 func TestChaos_GrowAndShrink(t *testing.T) {
 	r := newRig(t, Options{Nodes: 3, Members: 1}, load.Options{
 		Relays: []load.Relay{via("10.70.0.1", 1, 2, 3), via("10.70.0.2", 2), via("10.70.0.3", 3)},
@@ -254,7 +258,8 @@ func TestChaos_GrowAndShrink(t *testing.T) {
 		r.must(r.Grow(t.Context(), i))
 		r.must(r.WaitVoters(t.Context(), i, i))
 	}
-	// The leader answers most clients that all nodes hear. Those that only a new node hears show that it serves.
+	// The leader answers most clients that reach all nodes. Clients that reach only a new node prove that the
+	// new node serves.
 	for i := 2; i <= 3; i++ {
 		r.holding(r.load.Add(load.Group{Clients: 20, Rate: 20, Via: []int{i - 1}}), 20)
 	}
@@ -280,12 +285,12 @@ func TestChaos_FullDisk(t *testing.T) {
 	old := r.load.Add(load.Group{Clients: 100, Rate: 100, Plan: load.Plan{RenewAfter: 2 * time.Second}})
 	r.holding(old, 100)
 	for _, n := range r.Nodes() {
-		// All but 2 MiB of what is free.
+		// Leave only 2 MiB free.
 		_, err := n.Exec(t.Context(), "sh", "-c",
 			`cd "$0" && free=$(df --output=avail -k . | tail -1) && fallocate -l $((free - 2048))k filler`, n.Data())
 		r.must(err)
 	}
-	// The nodes look at their disks from time to time; what is bound until they have seen it is bound.
+	// The nodes check their free space periodically, and keep binding new clients until the next check.
 	r.pass(5 * time.Second)
 	fresh := r.load.Add(load.Group{Clients: 100, Rate: 100})
 	r.renewed(old, 400)
@@ -306,14 +311,15 @@ func TestChaos_FullDisk(t *testing.T) {
 	r.allThere(r.leader(), r.load.Checker().Held(r.load.Now()))
 }
 
-// TestChaos_RelayToOneNode has a relay agent that knows one node only, a follower. What the others would have
-// answered is answered by it, and it does not wait for them once it has understood.
+// TestChaos_RelayToOneNode uses a relay agent that forwards to only one node, a follower. The follower also
+// answers the clients that other nodes would normally answer. Once it has detected the situation, it stops
+// waiting for the other nodes.
 func TestChaos_RelayToOneNode(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{
 		via("10.70.0.1", 1), via("10.70.0.2", 2), via("10.70.0.3", 3), via("10.70.0.4", 1, 2, 3),
 	}})
 	only := r.follower() - 1
-	// Other relay agents are heard by all nodes, as usual.
+	// Another relay agent forwards to all nodes, as usual.
 	usual := r.load.Add(load.Group{Clients: 300, Rate: 50, Via: []int{3}})
 	first := r.load.Add(load.Group{Clients: 20, Rate: 20, Via: []int{only}})
 	r.holding(first, 20)
@@ -323,7 +329,7 @@ func TestChaos_RelayToOneNode(t *testing.T) {
 	rep := later.Report()
 	t.Logf("FIGURE relay agent of one node: bound within %v (median), %v (99 %%); the first 20 %v",
 		rep.Quantile(500), rep.Quantile(990), first.Report().Quantile(500))
-	// A node that waits for the others waits 250 ms or 500 ms, for two clients of three.
+	// A node that waits for the other nodes delays two out of three clients by 250 ms or 500 ms.
 	if rep.Quantile(500) >= 250*time.Millisecond {
 		t.Errorf("half of the clients waited %v", rep.Quantile(500))
 	}
@@ -332,8 +338,8 @@ func TestChaos_RelayToOneNode(t *testing.T) {
 	}
 }
 
-// TestChaos_G3_StoppedWhileItWrites stops all nodes for longer than a disk may take for a write, in the middle of
-// writes: none may take that for the fault of its disk and end.
+// TestChaos_G3_StoppedWhileItWrites pauses all nodes in the middle of disk writes, for longer than a write is
+// allowed to take. No node may mistake the pause for a disk failure and exit.
 func TestChaos_G3_StoppedWhileItWrites(t *testing.T) {
 	r := newRig(t, Options{Build: []string{"-tags", "faults,grpcnotrace"}}, load.Options{
 		Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},

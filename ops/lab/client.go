@@ -17,10 +17,10 @@ import (
 //go:embed client.sh
 var clientScript string
 
-// ClientKind is a DHCP client program of Debian.
+// ClientKind is a DHCP client program from a Debian package.
 type ClientKind string
 
-// The client programs.
+// The DHCPv4 client programs.
 const (
 	Udhcpc   ClientKind = "udhcpc"   // busybox, Debian package udhcpc
 	Dhclient ClientKind = "dhclient" // ISC, Debian package isc-dhcp-client
@@ -33,10 +33,10 @@ type Client struct {
 	Kind   ClientKind
 	dir    string
 	proc   *Background
-	passed int // events that were waited for
+	passed int // number of events that Await has consumed
 }
 
-// Event is something a client program told its script.
+// Event is a lease event that a client program reported to its script.
 type Event struct {
 	Name    string // bound, renewed, informed or gone
 	Address string
@@ -44,10 +44,11 @@ type Event struct {
 	Server  string // server identifier
 }
 
-// StartClient runs a client program on eth0 of h, in the foreground and with state of its own. leaseSeconds is
-// the lease time it asks for; 0: it leaves that to the server. dhclient renews by its timer only, so a test
-// that wants to see it renew asks for a short time. words are more of the program's own: options that udhcpc
-// sends, as in hostname:laptop, or lines for the configuration of dhcpcd.
+// StartClient runs a client program on eth0 of h, in the foreground and with its own state files.
+//
+// leaseSeconds is the requested lease time; 0 leaves the choice to the server. dhclient renews only when its
+// timer expires, so a test that waits for a renewal must request a short lease. words are additional
+// settings: options for udhcpc to send, such as hostname:laptop, or configuration lines for dhcpcd.
 func (l *Lab) StartClient(h *Host, kind ClientKind, leaseSeconds int, words ...string) (*Client, error) {
 	c, err := l.newClient(h, kind)
 	if err != nil {
@@ -61,14 +62,14 @@ func (l *Lab) StartClient(h *Host, kind ClientKind, leaseSeconds int, words ...s
 	return c, err
 }
 
-// StartRoamer runs a dhclient on eth0 of h that remembers a lease of another network, as a notebook does that
-// was carried over: it asks for that address first (INIT-REBOOT, RFC 2131 §3.2).
+// StartRoamer runs a dhclient on eth0 of h that remembers a lease from another network, like a laptop that
+// was moved. The client first requests the remembered address (INIT-REBOOT, RFC 2131 §3.2).
 func (l *Lab) StartRoamer(h *Host, remembered netip.Addr) (*Client, error) {
 	c, err := l.newClient(h, Dhclient)
 	if err != nil {
 		return nil, err
 	}
-	const farAhead = "epoch 2082758400" // 2036-01-01; dhclient reckons in 32 bits
+	const farAhead = "epoch 2082758400" // 2036-01-01, because dhclient uses 32-bit times
 	memory := fmt.Sprintf("lease {\n  interface \"eth0\";\n  fixed-address %s;\n"+
 		"  option subnet-mask 255.255.255.0;\n  option dhcp-lease-time 3600;\n  option dhcp-message-type 5;\n"+
 		"  option dhcp-server-identifier %s;\n  renew %s;\n  rebind %s;\n  expire %s;\n}\n",
@@ -84,14 +85,14 @@ func (l *Lab) StartRoamer(h *Host, remembered netip.Addr) (*Client, error) {
 	return c, err
 }
 
-// StartInformer runs a dhcpcd on eth0 of h, which has been given an address by hand, and has it ask for the rest
-// (DHCPINFORM, RFC 2131 §3.4).
+// StartInformer runs a dhcpcd on eth0 of h, which must have a static address. The client requests only the
+// other parameters (DHCPINFORM, RFC 2131 §3.4).
 func (l *Lab) StartInformer(h *Host) (*Client, error) { return l.startDhcpcd(h, "inform") }
 
 // StartRapid runs a dhcpcd that asks for rapid commit (RFC 4039).
 func (l *Lab) StartRapid(h *Host) (*Client, error) { return l.startDhcpcd(h, "option rapid_commit") }
 
-// startDhcpcd runs a dhcpcd on eth0 of h with more of its own words.
+// startDhcpcd runs a dhcpcd on eth0 of h with additional configuration lines.
 func (l *Lab) startDhcpcd(h *Host, words ...string) (*Client, error) {
 	c, err := l.newClient(h, Dhcpcd)
 	if err != nil {
@@ -105,7 +106,7 @@ func (l *Lab) startDhcpcd(h *Host, words ...string) (*Client, error) {
 	return c, err
 }
 
-// newClient makes the folder of a client with its script.
+// newClient creates the client's folder and writes its script.
 func (l *Lab) newClient(h *Host, kind ClientKind) (*Client, error) {
 	c := &Client{Host: h, Kind: kind, dir: filepath.Join(l.dir, h.Name)}
 	if err := os.MkdirAll(c.dir, 0o755); err != nil {
@@ -122,7 +123,7 @@ func (l *Lab) newClient(h *Host, kind ClientKind) (*Client, error) {
 func (c *Client) file(name string) string { return filepath.Join(c.dir, name) }
 func (c *Client) eventsFile() string      { return c.file("events") }
 
-// command writes the client's configuration, with more of its own words if need be, and returns its command line.
+// command writes the client's configuration and returns its command line. words is described at StartClient.
 func (c *Client) command(leaseSeconds int, words ...string) ([]string, error) {
 	seconds := strconv.Itoa(leaseSeconds)
 	switch c.Kind {
@@ -156,9 +157,9 @@ func (c *Client) command(leaseSeconds int, words ...string) ([]string, error) {
 	return nil, fmt.Errorf("client %q: use udhcpc, dhclient or dhcpcd", c.Kind)
 }
 
-// Events returns everything the client told its script so far.
+// Events returns all events that the client has reported to its script so far.
 func (c *Client) Events() []Event {
-	b, _ := os.ReadFile(c.eventsFile()) // Before the first event there is no file.
+	b, _ := os.ReadFile(c.eventsFile()) // The first event creates the file.
 	var list []Event
 	for line := range strings.Lines(string(b)) {
 		var e Event
@@ -184,7 +185,7 @@ func (c *Client) Events() []Event {
 	return list
 }
 
-// Await waits for the client's next event of that name after the one that was waited for last.
+// Await waits for the next event with the given name, starting after the event that Await last returned.
 func (c *Client) Await(ctx context.Context, name string, within time.Duration) (Event, error) {
 	var found Event
 	what := fmt.Sprintf("%s on %s is %s", c.Kind, c.Name, name)
@@ -201,7 +202,7 @@ func (c *Client) Await(ctx context.Context, name string, within time.Duration) (
 	return found, err
 }
 
-// Renew makes the client renew now; dhclient does it by itself at T1.
+// Renew makes the client renew at once. It does nothing for dhclient, which renews by itself at T1.
 func (c *Client) Renew() error {
 	if c.Kind == Dhclient {
 		return nil
@@ -209,13 +210,13 @@ func (c *Client) Renew() error {
 	return c.proc.Signal(syscall.SIGUSR1)
 }
 
-// Release makes the client give its lease back.
+// Release makes the client release its lease.
 func (c *Client) Release(ctx context.Context) error {
 	switch c.Kind {
 	case Udhcpc:
 		return c.proc.Signal(syscall.SIGUSR2)
 	case Dhcpcd:
-		// It loses a signal that comes while it waits for its hooks.
+		// Repeat the signal, because dhcpcd loses signals that arrive while it waits for its hooks.
 		return Poll(ctx, "dhcpcd told to release", 10*time.Second, func(context.Context) error {
 			if strings.Contains(c.Output(), "received SIGALRM") {
 				return nil
@@ -228,8 +229,8 @@ func (c *Client) Release(ctx context.Context) error {
 	return err
 }
 
-// Output returns what the client wrote.
+// Output returns the client's output so far.
 func (c *Client) Output() string { return c.proc.Output() }
 
-// End kills the client without giving its lease back.
+// End kills the client without releasing its lease.
 func (c *Client) End() { c.proc.Kill() }

@@ -1,6 +1,7 @@
 #!/bin/sh
-# What a DHCP client calls when its lease changes: udhcpc with the event in $1, dhclient and dhcpcd with it in
-# $reason. It configures the interface (dhcpcd does so itself) and writes one line for each event:
+# A DHCP client runs this script when its lease changes. udhcpc passes the event in $1; dhclient and dhcpcd
+# pass it in $reason. The script configures the interface, except for dhcpcd, which does that itself, and
+# writes one line per event:
 #   EVENT ADDRESS LEASE_SECONDS SERVER
 events='@EVENTS@'
 configure='@CONFIGURE@'

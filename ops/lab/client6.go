@@ -15,23 +15,23 @@ import (
 //go:embed client6.sh
 var clientScript6 string
 
-// Client programs that Client6 runs beside Dhclient and Dhcpcd.
+// The DHCPv6 client programs, in addition to Dhclient and Dhcpcd.
 const (
 	Dhcp6c   ClientKind = "dhcp6c"           // Debian package wide-dhcpv6-client
 	Networkd ClientKind = "systemd-networkd" // Debian package systemd
 )
 
-// Needs is what a DHCPv6 client asks for; joined by |.
+// Needs is the set of lease types that a DHCPv6 client requests. Combine values with |.
 type Needs uint8
 
-// An address for itself, a prefix for the link behind it.
+// A client can request an address for itself and a prefix for its downstream link.
 const (
 	Address Needs = 1
 	Prefix  Needs = 2
 )
 
-// Client6 is a real DHCPv6 client that runs on eth0 of a host. It gives the host's lan0 an address of the prefix
-// that it was delegated, as home routers do.
+// Client6 is a real DHCPv6 client that runs on eth0 of a host. Like a home router, it configures the host's
+// lan0 with an address from the delegated prefix.
 type Client6 struct {
 	*Host
 	Kind  ClientKind
@@ -40,7 +40,8 @@ type Client6 struct {
 	proc  *Background
 }
 
-// AddRouter makes a host on a link that has a link of its own behind it, named as itself.
+// AddRouter creates a host on link, with its own downstream link on lan0. The downstream link has the same
+// name as the host.
 func (l *Lab) AddRouter(ctx context.Context, name string, link Link) (*Host, error) {
 	h, err := l.AddHost(ctx, name, link, "")
 	if err != nil {
@@ -53,8 +54,8 @@ func (l *Lab) AddRouter(ctx context.Context, name string, link Link) (*Host, err
 	return h, err
 }
 
-// StartClient6 runs a client program on eth0 of h, which AddRouter has made, in the foreground and with state of
-// its own. It needs no router advertisement.
+// StartClient6 runs a client program on eth0 of h, in the foreground and with its own state files. h must
+// come from AddRouter. The client needs no router advertisement.
 func (l *Lab) StartClient6(h *Host, kind ClientKind, needs Needs) (*Client6, error) {
 	c := &Client6{Host: h, Kind: kind, needs: needs, dir: filepath.Join(l.dir, h.Name)}
 	if err := os.MkdirAll(c.dir, 0o755); err != nil {
@@ -116,7 +117,7 @@ func (c *Client6) command() ([]string, error) {
 		if err := os.WriteFile(c.file("lan0.network"), []byte(behind), 0o644); err != nil {
 			return nil, err
 		}
-		// It waits for udev unless /sys is read-only. Its DUID comes from the number of the machine.
+		// systemd-networkd waits for udev unless /sys is read-only. It derives its DUID from the machine ID.
 		run = "mkdir -p /run/systemd/network /run/systemd/netif; chown systemd-network /run/systemd/netif; " +
 			"cp " + c.file("conf") + " /run/systemd/network/eth0.network; " +
 			"cp " + c.file("lan0.network") + " /run/systemd/network; " +
@@ -129,7 +130,7 @@ func (c *Client6) command() ([]string, error) {
 	return []string{"sh", "-c", run}, os.WriteFile(c.file("conf"), []byte(conf), 0o644)
 }
 
-// dhclient returns the arguments by which dhclient knows its lease again.
+// dhclient returns the arguments that all dhclient commands share, so that they find the same lease.
 func (c *Client6) dhclient() []string {
 	argv := []string{"-6", "-sf", c.file("script"), "-cf", c.file("conf"), "-lf", c.file("leases"), "-pf", c.file("pid")}
 	if c.needs&Address != 0 {
@@ -141,8 +142,8 @@ func (c *Client6) dhclient() []string {
 	return append(argv, "eth0")
 }
 
-// Leased returns the global address of an interface: eth0 has the one that the client got, lan0 one of the
-// delegated prefix. It is an error if there is none.
+// Leased returns the global address of an interface, or an error if there is none. eth0 has the leased
+// address, and lan0 has an address from the delegated prefix.
 func (c *Client6) Leased(ctx context.Context, ifname string) (netip.Addr, error) {
 	out, err := run(ctx, "ip", "-n", c.Space, "-6", "-o", "addr", "show", "dev", ifname, "scope", "global")
 	if err != nil {
@@ -156,11 +157,11 @@ func (c *Client6) Leased(ctx context.Context, ifname string) (netip.Addr, error)
 	return netip.ParseAddr(text)
 }
 
-// KnowsDNS says whether the client was told of a DNS server.
+// KnowsDNS reports whether the client has received addr as a DNS server.
 func (c *Client6) KnowsDNS(addr string) bool {
 	files, _ := filepath.Glob(c.file("run/systemd/netif/links/*"))
 	for _, file := range append(files, c.file("dns")) {
-		b, _ := os.ReadFile(file) // It is there when there is something to say.
+		b, _ := os.ReadFile(file) // A missing file lists no server.
 		for line := range strings.Lines(string(b)) {
 			if strings.HasPrefix(line, "DNS=") && strings.Contains(line, addr) {
 				return true
@@ -170,7 +171,7 @@ func (c *Client6) KnowsDNS(addr string) bool {
 	return false
 }
 
-// Release makes the client give back what it has.
+// Release makes the client release its leases.
 func (c *Client6) Release(ctx context.Context) error {
 	switch c.Kind {
 	case Dhclient:
@@ -182,8 +183,8 @@ func (c *Client6) Release(ctx context.Context) error {
 	return c.proc.Signal(syscall.SIGTERM)
 }
 
-// Output returns what the client wrote.
+// Output returns the client's output so far.
 func (c *Client6) Output() string { return c.proc.Output() }
 
-// End kills the client without giving its lease back.
+// End kills the client without releasing its lease.
 func (c *Client6) End() { c.proc.Kill() }

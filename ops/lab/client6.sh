@@ -1,12 +1,12 @@
 #!/bin/sh
-# What a DHCPv6 client calls when its leases change. For dhclient, which configures nothing itself, it does what
-# Debian's script does, and gives the link behind the router an address of the delegated prefix. It writes the DNS
-# servers that the client was told.
+# A DHCPv6 client runs this script when its leases change. dhclient configures nothing itself, so for dhclient
+# the script sets the address as Debian's script does, and gives the downstream link an address from the
+# delegated prefix. For all clients, it records the DNS servers that the client received.
 dns='@DNS@'
 case ${reason:-} in
 BOUND6 | RENEW6 | REBIND6)
 	lifetimes="valid_lft ${new_max_life:-} preferred_lft ${new_preferred_life:-}"
-	# shellcheck disable=SC2086 # The lifetimes are words on purpose.
+	# shellcheck disable=SC2086 # $lifetimes must be split into words.
 	if [ '@CONFIGURE@' = yes ]; then
 		[ -z "${new_ip6_address:-}" ] || ip -6 addr replace "$new_ip6_address/128" dev eth0 $lifetimes
 		[ -z "${new_ip6_prefix:-}" ] || ip -6 addr replace "${new_ip6_prefix%/*}1/64" dev lan0 $lifetimes

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// clients6Config has leases so short that clients renew by their timers while a test waits.
+// clients6Config has a lease time that is short enough for a test to wait for the clients' renewal timers.
 const clients6Config = `lease: {default: 20s, min: 10s}
 options6: {dns-servers: "2001:db8:67::53"}
 subnets:
@@ -29,7 +29,7 @@ subnets:
 `
 
 // A real client obtains, renews and releases an address, a delegated prefix or both, on the servers' link and
-// behind a real relay agent; and tshark finds nothing wrong with any packet that a server sent.
+// behind a real relay agent. tshark finds no errors in any packet from the servers.
 func TestClients6(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{IPv6: true, Config: clients6Config, Log: t.Output()})
@@ -72,7 +72,7 @@ func TestClients6(t *testing.T) {
 	}
 }
 
-// tested6 is a client of a test, with what it asked for.
+// tested6 is a client under test, with the leases that it requests.
 type tested6 struct {
 	*Client6
 	lab    *Lab
@@ -80,7 +80,7 @@ type tested6 struct {
 	leases []*lease6
 }
 
-// lease6 is what a client has got, and where it shows.
+// lease6 is a client's address or prefix, with the interface on which it is configured.
 type lease6 struct {
 	ifname string
 	pool   netip.Prefix
@@ -89,7 +89,7 @@ type lease6 struct {
 	since  time.Time
 }
 
-// first is the address by which dhcpctl knows the lease.
+// first returns the first address of the lease, by which dhcpctl identifies the lease.
 func (l *lease6) first() string { return netip.PrefixFrom(l.addr, l.bits).Masked().Addr().String() }
 
 // startClients6 starts every kind of client on both links, all at once.
@@ -126,7 +126,7 @@ func startClients6(t *testing.T, l *Lab) (clients []*tested6) {
 	return clients
 }
 
-// bound waits until the client has what it asked for, and knows the DNS server.
+// bound waits until the client has all requested leases and knows the DNS server.
 func (c *tested6) bound(t *testing.T) {
 	t.Helper()
 	for _, got := range c.leases {
@@ -142,7 +142,7 @@ func (c *tested6) bound(t *testing.T) {
 		wantStatus(t.Context(), t, c.lab, got.first(), "LEASE_STATUS_BOUND")
 	}
 	if c.Kind == Networkd && c.needs&Address == 0 {
-		return // It writes DNS servers down when it has configured an address.
+		return // systemd-networkd records DNS servers only after it has configured an address.
 	}
 	c.poll(t, "knows the DNS server", func(context.Context) error {
 		if !c.KnowsDNS("2001:db8:67::53") {
@@ -152,7 +152,7 @@ func (c *tested6) bound(t *testing.T) {
 	})
 }
 
-// listenFar has a machine on the other link answer on TCP.
+// listenFar creates a host on the link Far that listens on a TCP port.
 func listenFar(t *testing.T, l *Lab) net.Listener {
 	t.Helper()
 	host, err := l.AddHost(t.Context(), "other", Far, "10.68.0.9/24")
@@ -173,8 +173,9 @@ func listenFar(t *testing.T, l *Lab) net.Listener {
 	return far
 }
 
-// routed has a host behind the router speak to the other link from an address of the delegated prefix. An operator
-// makes the route to it: to the prefix that dhcpctl lists, by the address of the same client.
+// routed checks that a host behind the router can reach the other link from an address in the delegated
+// prefix. The test adds the route as an operator would: to the prefix that dhcpctl lists, via the address of
+// the same client.
 func (c *tested6) routed(t *testing.T, far net.Listener) {
 	t.Helper()
 	ctx := t.Context()
@@ -184,7 +185,7 @@ func (c *tested6) routed(t *testing.T, far net.Listener) {
 	}
 	via, inside := c.leases[0].addr, c.leases[1]
 	prefix := netip.PrefixFrom(inside.addr, inside.bits).Masked()
-	// The third column is the client: its hardware address, or its DUID with the number of the lease.
+	// The third column identifies the client: its hardware address, or its DUID and IAID.
 	client := func(a netip.Addr) string {
 		line := regexp.MustCompile(`(?m)^` + a.String() + `(?:/56)? +bound +([^ /]+)`).FindStringSubmatch(list)
 		if line == nil {
@@ -208,7 +209,7 @@ func (c *tested6) routed(t *testing.T, far net.Listener) {
 		what string
 	}{
 		{c.lab.Relay(), fmt.Sprintf("route replace %v via %v", prefix, via)},
-		// What routers and hosts learn from router advertisements.
+		// Routers and hosts would normally learn these settings from router advertisements.
 		{c.Host, "route replace 2001:db8:67::/64 dev eth0"}, {c.Host, "route replace default via 2001:db8:67::1"},
 		{behind, fmt.Sprintf("addr add %v/64 dev eth0 nodad", own)}, {behind, fmt.Sprintf("route add default via %v", inside.addr)},
 	} {
@@ -242,7 +243,7 @@ func (c *tested6) routed(t *testing.T, far net.Listener) {
 	}
 }
 
-// renewed waits until a lease would be over, and wants the client to have it still.
+// renewed waits for longer than the lease time and checks that the client still has its leases.
 func (c *tested6) renewed(t *testing.T) {
 	t.Helper()
 	for _, had := range c.leases {
@@ -260,7 +261,8 @@ func (c *tested6) renewed(t *testing.T) {
 	}
 }
 
-// released has the client give back what it has. The systemd-networkd of Debian 12 leaves that to time.
+// released makes the client release its leases. It skips systemd-networkd, which lets its leases expire in
+// Debian 12.
 func (c *tested6) released(t *testing.T) {
 	t.Helper()
 	if c.Kind == Networkd {
@@ -282,8 +284,8 @@ func (c *tested6) released(t *testing.T) {
 	}
 }
 
-// dhcpcdFails is what dhcpcd 9.4.1 sometimes writes when it is to give back its lease. Its processes have lost each
-// other then, and it sends nothing.
+// dhcpcdFails is an error that dhcpcd 9.4.1 sometimes prints when it should release its lease. Its processes
+// have then lost contact with each other, and no RELEASE is sent.
 const dhcpcdFails = "ps_ctl_listen: read"
 
 func (c *tested6) poll(t *testing.T, what string, look func(context.Context) error) bool {
@@ -295,7 +297,7 @@ func (c *tested6) poll(t *testing.T, what string, look func(context.Context) err
 	return err == nil
 }
 
-// checkReplies6 lets tshark look at every message of the servers, those for relay agents included.
+// checkReplies6 checks every message from the servers with tshark, including messages to relay agents.
 func checkReplies6(t *testing.T, c *Capture) {
 	t.Helper()
 	const replies = "(dhcpv6.msgtype == 2 || dhcpv6.msgtype == 7 || dhcpv6.msgtype == 13)"

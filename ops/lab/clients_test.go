@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// A real client obtains, renews and releases a lease, on the servers' link and behind a real relay agent; and
-// tshark finds nothing wrong with any packet that a server sent.
+// A real client obtains, renews and releases a lease, on the servers' link and behind a real relay agent.
+// tshark finds no errors in any packet from the servers.
 func TestClients(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Relay: true, Log: t.Output()})
@@ -106,8 +106,8 @@ func testClient(t *testing.T, l *Lab, kind ClientKind, link Link, prefix netip.P
 	wantStatus(ctx, t, l, bound.Address, "LEASE_STATUS_RELEASED")
 }
 
-// A client that comes from another network is told so (V4-142, behind a relay V4-027), and gets an address of
-// this one.
+// A client that comes from another network gets a NAK (V4-142; V4-027 behind a relay agent), and then an
+// address on the new network.
 func testRoamer(t *testing.T, l *Lab, link Link, prefix netip.Prefix) {
 	host, err := l.AddHost(t.Context(), "", link, "")
 	if err != nil {
@@ -130,7 +130,7 @@ func testRoamer(t *testing.T, l *Lab, link Link, prefix netip.Prefix) {
 	}
 }
 
-// A client with an address of its own is told the options, and gets no lease (V4-190, behind a relay V4-191).
+// A client with a static address gets the options but no lease (V4-190; V4-191 behind a relay agent).
 func testInformer(t *testing.T, l *Lab, link Link, static netip.Prefix) {
 	host, err := l.AddHost(t.Context(), "", link, static.String())
 	if err != nil {
@@ -149,7 +149,7 @@ func testInformer(t *testing.T, l *Lab, link Link, static netip.Prefix) {
 	}
 }
 
-// wantStatus waits until the cluster says that the lease of an address has a status.
+// wantStatus waits until the cluster reports the status want for the lease of an address.
 func wantStatus(ctx context.Context, t *testing.T, l *Lab, addr, want string) {
 	t.Helper()
 	err := Poll(ctx, addr+" is "+want, 15*time.Second, func(ctx context.Context) error {
@@ -173,7 +173,8 @@ func wantStatus(ctx context.Context, t *testing.T, l *Lab, addr, want string) {
 	}
 }
 
-// checkReplies lets tshark look at every packet of the servers.
+// checkReplies checks that the capture contains the expected replies from the servers, and that they are well
+// formed.
 func checkReplies(t *testing.T, c *Capture) {
 	t.Helper()
 	ctx := t.Context()
@@ -200,7 +201,7 @@ func checkReplies(t *testing.T, c *Capture) {
 	checkForm(t, c)
 }
 
-// checkForm lets tshark look for what is wrong with any reply of the servers.
+// checkForm fails the test if tshark warns about any reply from the servers.
 func checkForm(t *testing.T, c *Capture) {
 	t.Helper()
 	const replies = "udp.srcport == 67 && dhcp.type == 2"

@@ -23,9 +23,9 @@ subnets:
     pools: [10.68.0.100-10.68.0.109]
 `
 
-// V4-108: devices that took addresses of the pool by themselves are found before anybody is offered these: the
-// client gets another one, and the addresses are out of service. An operator puts one back when its device is
-// gone.
+// V4-108: probing detects devices that use pool addresses without a lease, before these addresses are
+// offered. The client gets another address, and the addresses in use are taken out of service. An operator
+// returns an address to service when its device is gone.
 func TestConflict_V4_108_Squatters(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{
@@ -81,7 +81,7 @@ func TestConflict_V4_108_Squatters(t *testing.T) {
 		t.Errorf("%d lines, want a head and two addresses", n)
 	}
 	followWarning(t, l)
-	// What the nodes and the relay agent send to clients is nobody else's.
+	// Replies from the nodes and the relay agent must not be attributed to a foreign server.
 	far, err := l.AddHost(ctx, "", Far, "")
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func TestConflict_V4_108_Squatters(t *testing.T) {
 	}
 }
 
-// A second DHCP server on the link is noticed by what it sends to clients, listed, and counted.
+// A second DHCP server on the link is detected from its replies to clients, and is listed and counted.
 func TestConflict_ForeignServer(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Config: conflictConfig, LogLevel: "debug", Log: t.Output()})
@@ -155,7 +155,7 @@ func TestConflict_ForeignServer(t *testing.T) {
 	}
 }
 
-// followWarning runs the command with which a node's log says to put an address back into service.
+// followWarning runs the command that a node's log recommends for returning an address to service.
 func followWarning(t *testing.T, l *Lab) {
 	t.Helper()
 	var logs string

@@ -18,18 +18,18 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// pageTime is how long the console may take for anything, a commit and an election included.
+// pageTime is the timeout for any action in the console, including a commit and an election.
 const pageTime = 40 * time.Second
 
-// browser is a tab of Chromium that looks at the console of a node. Its pictures are kept in build/console;
-// with -short, as in make verify, only the picture of a failure.
+// browser is a Chromium tab that shows the console of a node. Screenshots are saved in build/console. With
+// -short, as in make verify, only the screenshot of a failure is saved.
 type browser struct {
 	t   *testing.T
 	ctx context.Context
 	dir string
 }
 
-// newBrowser starts a browser; listen is told all that happens in its tab.
+// newBrowser starts a browser. listen receives all events of the browser's tab.
 func newBrowser(t *testing.T, listen func(event any)) *browser {
 	t.Helper()
 	b := &browser{t: t, dir: filepath.Join("..", "..", "build", "console")}
@@ -38,19 +38,20 @@ func newBrowser(t *testing.T, listen func(event any)) *browser {
 	}
 	ctx, cancel := chromedp.NewContext(t.Context(), chromedp.WithListener(listen),
 		chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU, chromedp.IgnoreCertErrors,
-			chromedp.Env("TMPDIR="+os.Getenv(programsVariable)))) // Chromium leaves files behind when it is killed.
+			// Chromium leaves files behind when it is killed.
+			chromedp.Env("TMPDIR="+os.Getenv(programsVariable))))
 	t.Cleanup(cancel)
-	if err := chromedp.Do(ctx); err != nil { // Chromium lives as long as the context that it is started with.
+	if err := chromedp.Do(ctx); err != nil { // Chromium runs until the context that starts it is cancelled.
 		t.Fatal(err)
 	}
 	b.ctx = ctx
 	return b
 }
 
-// replaced is what the browser says of a button that was shown anew between being found and being clicked.
+// replaced is the browser's error when a button is rendered again between the lookup and the click.
 const replaced = "Could not find node with given id"
 
-// do carries out steps, or ends the test with what the page says and a picture of it.
+// do runs the steps. If a step fails, do takes a screenshot and ends the test with the text of the page.
 func (b *browser) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, pageTime)
@@ -66,19 +67,21 @@ func (b *browser) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// see waits until the page shows a text.
+// see waits until the page shows the given text.
 func (b *browser) see(text string) {
 	b.t.Helper()
 	b.do("see "+text, chromedp.WaitVisible(`//main//*[contains(text(), "`+text+`")]`))
 }
 
-// press clicks what bears exactly this text, the last one if there are several: a dialog stands last.
+// press clicks the button with exactly this label. If several buttons match, it clicks the last, because a
+// dialog comes last in the page.
 func (b *browser) press(text string) {
 	b.t.Helper()
 	b.do("press "+text, chromedp.Click(`(//button[text()="`+text+`"])[last()]`))
 }
 
-// complaints says what hinders people who see little, use no mouse or have a small screen.
+// complaints is a script that lists accessibility problems for users with low vision, without a mouse or with
+// a small screen.
 const complaints = `(() => {
   const found = [];
   const page = document.documentElement;
@@ -118,14 +121,14 @@ const complaints = `(() => {
   }
 })()`
 
-// look is a screen of so many points, in light or dark colours.
+// look is a screen size in CSS pixels, with a light or dark colour scheme.
 type look struct {
 	name, scheme  string
 	width, height int64
 }
 
-// picture keeps what the page looks like on a desk, in light colours, and on a phone, in dark ones, and wants it
-// to be usable on both.
+// picture takes screenshots of the page on a phone in dark mode and on a desktop in light mode, and checks
+// that the page is usable on both.
 func (b *browser) picture(name string) {
 	b.t.Helper()
 	for _, l := range []look{{"phone", "dark", 390, 844}, {"desk", "light", 1280, 800}} {
@@ -134,7 +137,7 @@ func (b *browser) picture(name string) {
 	}
 }
 
-// wear gives the tab a size and colours.
+// wear sets the tab's screen size and colour scheme.
 func (b *browser) wear(l look) {
 	b.t.Helper()
 	_, err := chromedp.Run(b.ctx, func(ctx context.Context, target *chromedp.Target) (none chromedp.Void, err error) {
@@ -150,7 +153,7 @@ func (b *browser) wear(l look) {
 	}
 }
 
-// judge keeps a picture of the page, and tells what hinders people.
+// judge reports the accessibility problems of the page and saves a screenshot.
 func (b *browser) judge(name string, l look) {
 	b.t.Helper()
 	found, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](complaints))
@@ -158,7 +161,7 @@ func (b *browser) judge(name string, l look) {
 		b.t.Errorf("%s on a %s: %s", name, l.name, c)
 	}
 	if err == nil && testing.Short() && name != "failed" {
-		return // Pictures are for people, and drawing them takes much of the browser's time.
+		return // Screenshots are only for human review, and take much of the browser's time.
 	}
 	png, failed := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 	if err = errors.Join(err, failed); err == nil {
@@ -169,7 +172,7 @@ func (b *browser) judge(name string, l look) {
 	}
 }
 
-// addAdministrator makes an account for a lab's console.
+// addAdministrator creates an administrator account for the console.
 func addAdministrator(t *testing.T, l *Lab, name, password string) {
 	t.Helper()
 	secret := filepath.Join(l.Dir(), "password")
@@ -181,7 +184,7 @@ func addAdministrator(t *testing.T, l *Lab, name, password string) {
 	}
 }
 
-// logIn opens the console of a node.
+// logIn logs in to the console of a node with a password.
 func (b *browser) logIn(n *Node, name, password string) {
 	b.t.Helper()
 	b.do("log in", chromedp.Navigate("https://"+forward(b.t, n, n.Addr+":6702")+"/"), chromedp.WaitVisible(".login"),
@@ -189,7 +192,7 @@ func (b *browser) logIn(n *Node, name, password string) {
 	b.press("Log in")
 }
 
-// openLink opens the console of a node by what dhcpctl console has printed.
+// openLink opens the console of a node with a login link printed by dhcpctl console.
 func (b *browser) openLink(n *Node, link string) {
 	b.t.Helper()
 	_, secret, _ := strings.Cut(strings.TrimSpace(link), "#")
@@ -197,14 +200,15 @@ func (b *browser) openLink(n *Node, link string) {
 		chromedp.WaitVisible("nav a"))
 }
 
-// open follows a link of the navigation by keyboard.
+// open follows a navigation link using the keyboard.
 func (b *browser) open(page string) {
 	b.t.Helper()
 	link := `//nav/a[text()="` + page + `"]`
 	b.do("open "+page, chromedp.Focus(link), chromedp.KeyEvent("\r"), chromedp.WaitVisible(link+`[@aria-current="page"]`))
 }
 
-// forward lets programs outside of the lab reach an address that a node listens on, and returns where.
+// forward proxies a local TCP port to an address in a node's namespace, so that programs outside the lab can
+// connect. It returns the local address.
 func forward(t *testing.T, n *Node, to string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -239,8 +243,9 @@ func forward(t *testing.T, n *Node, to string) string {
 	return l.Addr().String()
 }
 
-// TestConsole does in a browser what administrators do: log in, find a client, reserve its address, apply a
-// configuration and take it back, see who did it, see a node die, and follow what happens from one node to another.
+// TestConsole performs an administrator's tasks in a browser: log in, find a client, reserve its address,
+// apply a configuration and roll it back, read the audit log, watch a node fail, and continue following the
+// events on another node.
 func TestConsole(t *testing.T) {
 	l, err := New(t.Context(), Options{Log: t.Output()})
 	if err != nil {
@@ -341,7 +346,7 @@ func TestConsole(t *testing.T) {
 
 	text := chromedp.CSS(".editor textarea")
 	b.open("Configuration")
-	b.see("Revision 1, in force") // Reservations make none.
+	b.see("Revision 1, in force") // Reservations do not create revisions.
 	b.see("changed: hostname plotter instead of")
 	source, err := chromedp.Run(b.ctx, chromedp.Value(text))
 	must(err)
@@ -388,7 +393,7 @@ func TestConsole(t *testing.T) {
 	b.see("over: node")
 	must(l.Node(asked).Kill())
 	b.see("does not answer")
-	_, err = l.Leader(t.Context()) // It may have been this one.
+	_, err = l.Leader(t.Context()) // The killed node may have been the leader.
 	must(err)
 	other := 6 - victim - asked
 	link, err := chromedp.Run(b.ctx, chromedp.AttributeValue(`//main//a[text()="`+l.Node(other).Name+`"]`, "href"))

@@ -17,21 +17,21 @@ import (
 	"time"
 )
 
-// box is a container without an engine: the files of the image and its user, who has no rights of root but those
-// that the program brings.
+// box is a container that runs without a container engine, with the image's files and user. The user has no
+// privileges except the file capabilities of the program.
 type box struct {
 	*Node
 	root string
 }
 
-// exec says how a shell runs a command of the image in the box.
+// exec returns a shell command line that runs a command of the image in the box.
 func (b box) exec(command string) string {
 	return fmt.Sprintf("ip netns exec %s env -i PATH=/usr/sbin:/usr/bin PORT67_NAME=%s PORT67_PEER_LISTEN=%s:6701 "+
 		"PORT67_ALLOW_SLOW_DISK=on chroot --userspec=6767:6767 %s %s", b.Space, b.Name, b.Addr, b.root, command)
 }
 
-// TestContainer runs the image that make image writes: it waits until it is told whether to found or to join, the
-// token goes from container to container by a pipe, and clients are served.
+// TestContainer runs the image that make image builds. Each container waits for an init or join command, the
+// token is piped from one container to the other, and clients are served.
 func TestContainer(t *testing.T) {
 	ctx := t.Context()
 	archive := filepath.Join(packaged(t, newerRelease), "port67_"+newerRelease+"_"+runtime.GOARCH+".image.tar")
@@ -98,8 +98,9 @@ func TestContainer(t *testing.T) {
 	}
 }
 
-// testClosed looks at a node with nothing set but its peer address: it listens for clients and for the other nodes,
-// who show a certificate; its data is its own, and its socket that of its group.
+// testClosed checks the defaults of a node on which only the peer address is configured. The node listens
+// only for clients and for other nodes, which must present a certificate. Only its user can access its data,
+// and only its user and group can access its socket.
 func testClosed(t *testing.T, b box) {
 	t.Helper()
 	out, err := b.Exec(t.Context(), "ss", "-H", "-lntu")
@@ -138,7 +139,7 @@ func testClosed(t *testing.T, b box) {
 	}
 }
 
-// unpack makes a container's file system of the only layer of a docker archive.
+// unpack extracts the single layer of a Docker archive as the container's file system.
 func unpack(t *testing.T, n *Node, archive string) box {
 	t.Helper()
 	b := box{n, filepath.Join(n.Dir, "root")}

@@ -19,25 +19,25 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 )
 
-// crowd6 is routers that want an address and a prefix each, behind a relay agent of its own on the servers' link.
-// It speaks through another codec than the servers, and judges what they say.
+// crowd6 simulates routers that each request an address and a prefix, through a simulated relay agent on the
+// servers' link. It uses a different codec than the servers, and checks their replies.
 type crowd6 struct {
 	conn  *net.UDPConn
-	all   net.UDPAddr // all servers of the link
+	all   net.UDPAddr // multicast address of all servers on the link
 	start time.Time
 
 	mu       sync.Mutex
 	waiting  map[exchange6]chan *dhcpv6.Message
 	asked    map[int]uint16 // number of exchanges, by router
 	claims   map[netip.Prefix]claim6
-	bindings []time.Duration // when routers got what they need for the first time
-	renewals []int           // by router
+	bindings []time.Duration // times at which routers first got both leases
+	renewals []int           // number of renewals, by router
 	since    map[int]time.Duration
 	faults   []string
 }
 
-// exchange6 identifies an exchange. A client accepts an answer only with its own DUID (RFC 9915 §16.3, §16.10),
-// because different clients can use the same transaction ID.
+// exchange6 identifies an exchange. A client accepts an answer only with its own DUID (RFC 9915 §16.3,
+// §16.10), because different clients can use the same transaction ID.
 type exchange6 struct {
 	duid string
 	xid  dhcpv6.TransactionID
@@ -47,16 +47,16 @@ func exchangeOf(m *dhcpv6.Message) exchange6 {
 	return exchange6{fmt.Sprint(m.Options.ClientID()), m.TransactionID}
 }
 
-// claim6 is what a router believes: that it has something until then.
+// claim6 records that a router considers a lease valid until the given time.
 type claim6 struct {
 	router int
 	until  time.Time
 }
 
-// renewEvery is how often a router of a crowd6 renews.
+// renewEvery is the interval at which the routers of a crowd6 renew.
 const renewEvery = 2 * time.Second
 
-// newCrowd6 plugs the relay agent in.
+// newCrowd6 connects the relay agent of a new crowd6 to the servers' link.
 func newCrowd6(t *testing.T, l *Lab) *crowd6 {
 	t.Helper()
 	host, err := l.AddHost(t.Context(), "crowd", LAN, "10.67.0.20/16")
@@ -83,7 +83,7 @@ func newCrowd6(t *testing.T, l *Lab) *crowd6 {
 	return c
 }
 
-// run has rate new routers a second come until ctx ends, and returns when all have fallen silent.
+// run starts rate new routers per second until ctx is done, and returns when all routers have stopped.
 func (c *crowd6) run(ctx context.Context, rate int) {
 	var all sync.WaitGroup
 	all.Go(c.hear)
@@ -101,11 +101,11 @@ func (c *crowd6) run(ctx context.Context, rate int) {
 		}
 	}
 	routers.Wait()
-	_ = c.conn.Close() // Ends hear.
+	_ = c.conn.Close() // Makes hear return.
 	all.Wait()
 }
 
-// hear gives each answer to the router that waits for it.
+// hear delivers each reply to the router that waits for it.
 func (c *crowd6) hear() {
 	b := make([]byte, 1<<16)
 	for {
@@ -126,14 +126,14 @@ func (c *crowd6) hear() {
 		} else if to := c.waiting[exchangeOf(m)]; to != nil {
 			select {
 			case to <- m:
-			default: // It has one already.
+			default: // The router already has a reply.
 			}
 		}
 		c.mu.Unlock()
 	}
 }
 
-// live is the life of a router: it gets what it needs, and renews it until ctx ends.
+// live simulates one router, which obtains its leases and renews them until ctx is done.
 func (c *crowd6) live(ctx context.Context, n int) {
 	offer, _ := c.ask(ctx, n, dhcpv6.MessageTypeSolicit, &dhcpv6.OptIANA{IaId: [4]byte{3: 1}}, &dhcpv6.OptIAPD{IaId: [4]byte{3: 1}})
 	for ctx.Err() == nil {
@@ -161,7 +161,8 @@ func (c *crowd6) live(ctx context.Context, n int) {
 	}
 }
 
-// leased6 returns what stands in an answer for the next message: the server, the address and the prefix.
+// leased6 returns the options of a reply that the client repeats in its next message: the server identifier,
+// the address and the prefix.
 func leased6(m *dhcpv6.Message) (out []dhcpv6.Option) {
 	if m == nil {
 		return nil
@@ -172,8 +173,9 @@ func leased6(m *dhcpv6.Message) (out []dhcpv6.Option) {
 	return out
 }
 
-// ask sends a message of router n until it is answered: after a second again, then each time after twice as long
-// (RFC 9915 §15). It returns when the message was sent that was answered, or no answer if ctx has ended.
+// ask sends a message from router n and retransmits it until a reply arrives, first after one second and then
+// at doubling intervals (RFC 9915 §15). It returns the reply and the time of the last transmission. The reply
+// is nil if ctx is done.
 func (c *crowd6) ask(ctx context.Context, n int, kind dhcpv6.MessageType, options ...dhcpv6.Option,
 ) (*dhcpv6.Message, time.Time) {
 	mac := binary.BigEndian.AppendUint32([]byte{2, 0x67}, uint32(n))
@@ -226,15 +228,16 @@ func (c *crowd6) fault(format string, args ...any) {
 	c.faults = append(c.faults, fmt.Sprintf(format, args...))
 }
 
-// first returns the first faults.
+// first returns the first ten faults.
 func (c *crowd6) first() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.faults[:min(len(c.faults), 10)])
 }
 
-// told notes what a REPLY grants to router n, which has had so many leases before, and says whether that is all
-// that it needs. One that renews must be told of those that it had, and of no others.
+// told records the leases that a REPLY grants to router n, and reports whether the router got both an address
+// and a prefix. had is the number of leases that the router held before. A router that renews must get
+// exactly the leases that it held.
 func (c *crowd6) told(n int, m *dhcpv6.Message, sent time.Time, had int) bool {
 	granted := map[netip.Prefix]time.Duration{}
 	for _, ia := range m.Options.IANA() {
@@ -280,7 +283,7 @@ func (c *crowd6) told(n int, m *dhcpv6.Message, sent time.Time, had int) bool {
 	return true
 }
 
-// bound returns how many routers have what they need.
+// bound returns the number of routers that have both leases.
 func (c *crowd6) bound() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -306,7 +309,7 @@ func (c *crowd6) boundFrom(first int) (n int) {
 	return n
 }
 
-// awaitBound waits until so many more routers have what they need.
+// awaitBound waits until the given number of additional routers have both leases.
 func (c *crowd6) awaitBound(t *testing.T, more int) {
 	t.Helper()
 	want := c.bound() + more
@@ -320,12 +323,12 @@ func (c *crowd6) awaitBound(t *testing.T, more int) {
 	}
 }
 
-// tellsAll is how long it may take on a busy machine until every node knows what was committed.
+// tellsAll is the maximum time, on a busy machine, until every node has learned of a commit.
 const tellsAll = time.Second
 
-// awaitRenewed waits until each router that had its leases at that moment has renewed them so often. What others have
-// got right before it may be known to the nodes only that have failed then. It returns a router that has not renewed in
-// time; -1: there is none.
+// awaitRenewed waits until each router that had its leases at the time at has renewed them the given number
+// of times. It skips routers that were bound just before that time, because only the failed nodes may know
+// their leases. It returns a router that did not renew in time, or -1 if all routers renewed.
 func (c *crowd6) awaitRenewed(t *testing.T, at time.Duration, times int) (behind int) {
 	t.Helper()
 	c.mu.Lock()

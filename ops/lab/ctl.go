@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Ctl runs dhcpctl against the admin socket of node i, or where --server says, and returns what
-// it wrote to standard output.
+// Ctl runs dhcpctl on node i and returns its standard output. dhcpctl connects to the node's admin socket,
+// unless args contain --server.
 func (l *Lab) Ctl(ctx context.Context, i int, args ...string) (string, error) {
 	n := l.Node(i)
 	argv := args
@@ -25,7 +25,7 @@ func (l *Lab) Ctl(ctx context.Context, i int, args ...string) (string, error) {
 	return string(out), err
 }
 
-// CtlError is a dhcpctl that ended with an exit status other than 0.
+// CtlError reports that dhcpctl exited with a nonzero status.
 type CtlError struct {
 	Node string
 	Args []string
@@ -33,18 +33,18 @@ type CtlError struct {
 	Text string // standard error
 }
 
-// Error says what was run, how it ended and what it said.
+// Error returns the command, its exit status and its error output.
 func (e *CtlError) Error() string {
 	return fmt.Sprintf("dhcpctl %q on %s: exit status %d: %s", e.Args, e.Node, e.Code, e.Text)
 }
 
-// Status is what a node says of the cluster, as far as the lab looks at it.
+// Status is the part of a node's cluster status that the lab uses.
 type Status struct {
-	Leader  string // name of the node; empty: none known
+	Leader  string // name of the leader; empty if no leader is known
 	Members []Member
 }
 
-// Member is a member in a Status.
+// Member is a cluster member as listed in a Status.
 type Member struct {
 	Name    string
 	Voter   bool
@@ -53,7 +53,7 @@ type Member struct {
 	Trouble string
 }
 
-// Status asks node i for its view of the cluster. It works without a quorum too.
+// Status returns node i's view of the cluster. It also works without a quorum.
 func (l *Lab) Status(ctx context.Context, i int) (Status, error) {
 	out, err := l.Ctl(ctx, i, "cluster", "status", "-o", "json")
 	if err != nil {
@@ -86,7 +86,8 @@ func parseStatus(b []byte) (Status, error) {
 	return s, nil
 }
 
-// Leader returns the index of the node that leads, as told by the running nodes. It waits for an election.
+// Leader returns the index of the leader, as reported by the running nodes. If there is no leader, it waits
+// for an election.
 func (l *Lab) Leader(ctx context.Context) (int, error) {
 	leader := 0
 	err := Poll(ctx, "a leader", l.patience(20*time.Second), func(ctx context.Context) error {
@@ -113,7 +114,7 @@ func (l *Lab) Leader(ctx context.Context) (int, error) {
 	return leader, err
 }
 
-// Follower returns the index of a running node that does not lead.
+// Follower returns the index of a running node that is not the leader.
 func (l *Lab) Follower(ctx context.Context) (int, error) {
 	leader, err := l.Leader(ctx)
 	if err != nil {
@@ -127,10 +128,10 @@ func (l *Lab) Follower(ctx context.Context) (int, error) {
 	return 0, errors.New("no running follower")
 }
 
-// patience is how long to wait for what takes no longer than usual on a machine that does nothing else.
+// patience returns the timeout for a step that takes at most usual on an idle machine.
 func (l *Lab) patience(usual time.Duration) time.Duration { return max(usual, l.opts.Patience) }
 
-// WaitServing waits until node i says on /readyz that it serves.
+// WaitServing waits until node i reports on /readyz that it serves clients.
 func (l *Lab) WaitServing(ctx context.Context, i int) error {
 	n := l.Node(i)
 	return Poll(ctx, n.Name+" serves", l.patience(30*time.Second), func(ctx context.Context) error {
@@ -145,7 +146,7 @@ func (l *Lab) WaitServing(ctx context.Context, i int) error {
 	})
 }
 
-// WaitVoters waits until node i sees want members that vote, are alive and own buckets.
+// WaitVoters waits until node i sees exactly want members that are voters, are alive and own buckets.
 func (l *Lab) WaitVoters(ctx context.Context, i, want int) error {
 	what := fmt.Sprintf("n%d sees %d voters", i, want)
 	return Poll(ctx, what, l.patience(time.Minute), func(ctx context.Context) error {
@@ -166,7 +167,7 @@ func (l *Lab) WaitVoters(ctx context.Context, i, want int) error {
 	})
 }
 
-// WaitDead waits until node i sees node dead as not alive and without buckets.
+// WaitDead waits until node i reports that the node with the index dead is not alive and owns no buckets.
 func (l *Lab) WaitDead(ctx context.Context, i, dead int) error {
 	name := l.Node(dead).Name
 	return Poll(ctx, fmt.Sprintf("n%d sees that %s is dead", i, name), l.patience(30*time.Second),

@@ -16,7 +16,7 @@ import (
 	"port67/ops/load"
 )
 
-// damage flips one bit in the middle of what the log of a stopped node holds.
+// damage flips one bit in the middle of the last log segment of a stopped node.
 func (r *rig) damage(i int) {
 	r.t.Helper()
 	segments, err := filepath.Glob(filepath.Join(r.Node(i).Data(), "log", "*.wal"))
@@ -30,8 +30,8 @@ func (r *rig) damage(i int) {
 	r.must(os.WriteFile(name, b, 0o600))
 }
 
-// TestChaos_G19_AFlippedBitInTheLog: a node whose log is damaged goes on as a new member, in the same process,
-// while clients come, and has every lease.
+// TestChaos_G19_AFlippedBitInTheLog damages a node's log while clients arrive. The node rejoins as a new
+// member without restarting its process, and then has every lease.
 func TestChaos_G19_AFlippedBitInTheLog(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	crowd := r.load.Add(load.Group{Clients: 1000, Rate: 200})
@@ -54,7 +54,8 @@ func TestChaos_G19_AFlippedBitInTheLog(t *testing.T) {
 	r.steady(1)
 }
 
-// TestChaos_G19_AFlippedBitInTheOnlyLog: a node alone gives nothing away again that it does not know of.
+// TestChaos_G19_AFlippedBitInTheOnlyLog damages the log of a single-node cluster. The node exits, because it
+// might otherwise reassign addresses whose leases it has lost.
 func TestChaos_G19_AFlippedBitInTheOnlyLog(t *testing.T) {
 	r := newRig(t, Options{Nodes: 1}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})
 	r.bound(r.load.Add(load.Group{Clients: 100, Rate: 100}), 100)

@@ -19,11 +19,12 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// namedClients is how many clients TestDNSUpdates has. The zones of two real servers are compared with all of them.
+// namedClients is the number of clients in TestDNSUpdates. The test checks the records of every client in the
+// zones of two real DNS servers.
 var namedClients = flag.Int("named-clients", 2000, "clients of TestDNSUpdates")
 
-// updateFiles are a primary BIND for example.org at 10.67.0.53, and a primary Knot for the addresses at 10.67.0.54.
-// DIR is their folder, SECRET the secret of the key port67.
+// updateFiles configure a BIND primary for example.org at 10.67.0.53, and a Knot primary for the reverse zone
+// at 10.67.0.54. DIR is replaced with their folder, and SECRET with the secret of the key port67.
 var updateFiles = map[string]string{
 	"port67.key": `key "port67" { algorithm hmac-sha256; secret "SECRET"; };` + "\n",
 	"named.conf": `include "DIR/port67.key";
@@ -81,7 +82,7 @@ ddns-zones:
   - {zone: 10.67.0.0/16, servers: [10.67.0.54], key: port67}
 `
 
-// zoneServers are the two DNS servers of updateFiles.
+// zoneServers are the two DNS servers that updateFiles configure.
 type zoneServers struct {
 	l        *Lab
 	t        *testing.T
@@ -147,7 +148,7 @@ func (s *zoneServers) start(h *Host, addr, name string, args ...string) (stop fu
 	return b.Kill
 }
 
-// transfer returns what is in a zone, a line for each record that is neither SOA, NS nor DHCID.
+// transfer returns the A and PTR records of a zone, one per line.
 func (s *zoneServers) transfer(ctx context.Context, addr, zone string) ([]string, error) {
 	text, err := s.forward.Exec(ctx, "dig", "+noall", "+answer", "+onesoa", "@"+addr, zone, "AXFR")
 	var out []string
@@ -161,8 +162,8 @@ func (s *zoneServers) transfer(ctx context.Context, addr, zone string) ([]string
 	return out, err
 }
 
-// crowd4 is clients that have names, behind a relay agent of its own on the servers' link. It speaks through another
-// codec than the servers.
+// crowd4 simulates clients with host names, behind a simulated relay agent on the servers' link. It uses a
+// different codec than the servers.
 type crowd4 struct {
 	host  *Host
 	conn  *net.UDPConn
@@ -200,7 +201,7 @@ func newCrowd4(t *testing.T, l *Lab) *crowd4 {
 	return c
 }
 
-// hear gives replies to those who wait for them, until the socket is closed.
+// hear delivers each reply to the client that waits for it, until the socket is closed.
 func (c *crowd4) hear() {
 	b := make([]byte, 4096)
 	for {
@@ -217,14 +218,14 @@ func (c *crowd4) hear() {
 		c.mu.Unlock()
 		select {
 		case to <- m:
-		default: // Nobody waits, or another node was first.
+		default: // No client is waiting, or another node replied first.
 		}
 	}
 }
 
 func hardware(n int) net.HardwareAddr { return net.HardwareAddr{2, 0x67, 0, 0, byte(n >> 8), byte(n)} }
 
-// ask sends a message to all nodes until one replies.
+// ask sends a message to all nodes and retransmits it until a node replies.
 func (c *crowd4) ask(ctx context.Context, n int, options ...dhcpv4.Modifier) (*dhcpv4.DHCPv4, error) {
 	m, err := dhcpv4.New(append([]dhcpv4.Modifier{
 		dhcpv4.WithHwAddr(hardware(n)), dhcpv4.WithGatewayIP(c.self),
@@ -257,7 +258,7 @@ func (c *crowd4) ask(ctx context.Context, n int, options ...dhcpv4.Modifier) (*d
 	}
 }
 
-// bind has client n get an address, or keep the one that it has, under a name.
+// bind obtains an address for client n with the given host name. A client that has an address keeps it.
 func (c *crowd4) bind(ctx context.Context, n int, name string) error {
 	host := dhcpv4.WithOption(dhcpv4.OptHostName(name))
 	offer, err := c.ask(ctx, n, dhcpv4.WithMessageType(dhcpv4.MessageTypeDiscover), host)
@@ -280,7 +281,7 @@ func (c *crowd4) bind(ctx context.Context, n int, name string) error {
 	return nil
 }
 
-// release has client n leave. Nothing says that a node has heard it: all are told, twice.
+// release releases the lease of client n. A RELEASE is not acknowledged, so it is sent twice to every node.
 func (c *crowd4) release(n int) error {
 	c.mu.Lock()
 	ack := c.server[n]
@@ -294,7 +295,7 @@ func (c *crowd4) release(n int) error {
 	return err
 }
 
-// every calls f for some clients, 64 at a time.
+// every calls f for each of the clients, with up to 64 calls in parallel.
 func (c *crowd4) every(t *testing.T, clients []int, f func(n int) error) {
 	t.Helper()
 	next := make(chan int)
@@ -315,7 +316,7 @@ func (c *crowd4) every(t *testing.T, clients []int, f func(n int) error) {
 	all.Wait()
 }
 
-// zones returns what has to be in the two zones, beside what people wrote.
+// zones returns the expected records of the two zones, including the static records.
 func (c *crowd4) zones() (forward, reverse []string) {
 	forward = []string{"ns.example.org. 10.67.0.53", "printer.example.org. 10.67.0.77"}
 	reverse = []string{"77.0.67.10.in-addr.arpa. printer.example.org."}
@@ -329,9 +330,10 @@ func (c *crowd4) zones() (forward, reverse []string) {
 	return forward, reverse
 }
 
-// New clients resolve within a second: while the nodes answer for the domain, and when DNS servers do. Then thousands of
-// them come, change their names and leave, while the leader is killed and a DNS server is away. In the end the zones of
-// BIND and Knot have exactly the names of those that are there, and what people wrote.
+// The names of new clients resolve within a second, both when the nodes serve the domain and when other DNS
+// servers do. Then thousands of clients arrive, change their names and leave, while the leader is killed and
+// a DNS server is down. At the end, the zones in BIND and Knot contain exactly the names of the remaining
+// clients and the static records.
 func TestDNSUpdates(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
@@ -340,7 +342,7 @@ func TestDNSUpdates(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer closeLab(t, l)
-	const others = 65_000 // clients that are none of the many
+	const others = 65_000 // first number of the clients outside the main group
 	c := newCrowd4(t, l)
 	c.resolveSoon(ctx, t, "dhcp.example.org", others, 5, l.Node(1).Addr, l.Node(2).Addr, l.Node(3).Addr)
 	s := startZoneServers(t, l)
@@ -381,7 +383,8 @@ func TestDNSUpdates(t *testing.T) {
 	s.startBIND()
 	c.every(t, some(most/2, most*3/4), func(n int) error { return c.bind(ctx, n, fmt.Sprint("client-", n)) })
 
-	// A RELEASE has no answer, and the killed leader has taken some with it. Those clients keep their leases and names.
+	// A RELEASE is not acknowledged, and some were lost when the leader was killed. The affected clients keep
+	// their leases and names.
 	leases, lost := (&rig{Lab: l, t: t}).leases(leader%3+1), 0
 	for _, n := range some(1, most/4) {
 		if addr := c.server[n].YourIPAddr.String(); leases[addr].Status == "LEASE_STATUS_BOUND" {

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// sickConfig has all that dhcpctl doctor looks at: a relay agent that is named, and a link with one address.
+// sickConfig gives every check of dhcpctl doctor something to examine, including a listed relay agent and a
+// link with only one address.
 const sickConfig = `subnets:
   - prefix: 10.67.0.0/16
     pools: [10.67.1.0-10.67.1.255]
@@ -26,18 +27,18 @@ const sickConfig = `subnets:
     pools: [2001:db8:67::1:0-2001:db8:67::1:ffff]
 `
 
-// patient is a cluster that is broken on purpose.
+// patient is a cluster that the test breaks on purpose.
 type patient struct {
 	*Lab
 	t *testing.T
-	// checks are those that doctor has, and whether something was broken for each.
+	// checks records, for each of doctor's checks, whether the test has triggered it.
 	checks map[string]bool
 }
 
 type finding struct{ Check, Verdict, Finding, Remedy string }
 
-// TestDoctorCommand breaks what dhcpctl doctor looks at, one thing after the other. It wants each to be found, with its
-// cause and what to do, and not to be found any more when that was done.
+// TestDoctorCommand causes a fault for each check of dhcpctl doctor in turn. doctor must report each fault
+// with its cause and remedy, and must stop reporting it after the remedy is applied.
 func TestDoctorCommand(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{
@@ -56,7 +57,8 @@ func TestDoctorCommand(t *testing.T) {
 	}
 	n1, n2, n3 := l.Node(1), l.Node(2), l.Node(3)
 
-	// The clock of the leader is a year behind but for ten days, and so are the certificates that it signs.
+	// Set the leader's clock back by a year minus ten days, so that the certificates it signs expire in ten
+	// days.
 	p.must(n1.Break(`{"Wall": -30672000000000000}`))
 	p.finds(1, "clocks", "the clock of node n1 differs", "run a time service on every node")
 	p.must(l.Grow(ctx, 3))
@@ -64,7 +66,7 @@ func TestDoctorCommand(t *testing.T) {
 	p.must(n1.Break("{}"))
 	p.cured("clocks", "the clock of node n1 differs")
 
-	// Another release is started, and takes a new certificate.
+	// Restart n3 with another release. The node also renews its certificate.
 	p.must(n3.Terminate(ctx))
 	n3.Daemon = filepath.Join(l.Dir(), "port67d-99")
 	buildDaemon(t, "../..", n3.Daemon, "-ldflags", "-w -X main.release=99.0.0")
@@ -93,7 +95,7 @@ func TestDoctorCommand(t *testing.T) {
 	}
 }
 
-// breakMachines breaks what is to be seen on one machine, and does what doctor says.
+// breakMachines causes faults that are local to one machine, and applies doctor's remedies.
 func (p *patient) breakMachines(n1, n2 *Host, n3 *Node) {
 	for _, harm := range []struct {
 		host           *Host
@@ -132,7 +134,7 @@ func (p *patient) breakMachines(n1, n2 *Host, n3 *Node) {
 	}
 }
 
-// breakNetwork takes the last address of a link, and starts a server that is none of the cluster's.
+// breakNetwork takes the only address of a link out of service, and starts a foreign DHCP server.
 func (p *patient) breakNetwork() {
 	ctx := p.t.Context()
 	ctl := func(args ...string) {
@@ -160,7 +162,7 @@ func (p *patient) breakNetwork() {
 	p.cured("other servers", "10.67.0.250")
 }
 
-// otherServer starts one that gives away 100 addresses.
+// otherServer starts a foreign DHCP server with a pool of 100 addresses.
 func (p *patient) otherServer(h *Host, first string) *Background {
 	p.t.Helper()
 	b, err := h.StartBackground("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--user=root",
@@ -170,7 +172,8 @@ func (p *patient) otherServer(h *Host, first string) *Background {
 	return b
 }
 
-// examine asks doctor on the machine of node i: of all nodes if that one runs, else of the machine alone.
+// examine runs doctor on the machine of node i. On a running n1, doctor examines all nodes. Otherwise it
+// connects only to the local admin socket.
 func (p *patient) examine(i int) (found []finding) {
 	p.t.Helper()
 	args, n1 := []string{"doctor", "-o", "json"}, p.Node(1)
@@ -189,7 +192,7 @@ func (p *patient) examine(i int) (found []finding) {
 	return report.Findings
 }
 
-// finds waits until doctor finds something and says what to do. It returns the whole remedy.
+// finds waits until doctor reports the given finding and remedy. It returns the full text of the remedy.
 func (p *patient) finds(i int, check, text, remedy string) (whole string) {
 	p.t.Helper()
 	p.checks[check] = true
@@ -206,7 +209,7 @@ func (p *patient) finds(i int, check, text, remedy string) (whole string) {
 	return whole
 }
 
-// cured waits until doctor finds something no more.
+// cured waits until doctor stops reporting the given finding.
 func (p *patient) cured(check, text string) {
 	p.t.Helper()
 	p.must(Poll(p.t.Context(), "the end of "+text, time.Minute, func(context.Context) error {

@@ -18,7 +18,7 @@ type explained struct {
 	Steps                         []struct{ Topic, Text string }
 }
 
-// step returns what an explanation says of a topic.
+// step returns the text of the explanation's step with the given topic.
 func (e *explained) step(topic string) string {
 	for _, s := range e.Steps {
 		if s.Topic == topic {
@@ -28,9 +28,9 @@ func (e *explained) step(topic string) string {
 	return ""
 }
 
-// What a running node explains is what a real client then gets, on the servers' link and behind a relay agent:
-// the node whose turn it is names the address before the client has sent anything, and the renewal is explained
-// as what it is.
+// A real client gets the address that a running node's explanation predicts, on the servers' link and behind
+// a relay agent. The node whose turn it is names the address before the client has sent anything. A renewal
+// is also explained correctly.
 func TestExplain(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Relay: true, Log: t.Output()})

@@ -6,28 +6,29 @@ import (
 	"strings"
 )
 
-// Traffic is a kind of packets that a partition cuts.
+// Traffic is a class of packets that a partition drops.
 type Traffic uint8
 
-// The kinds; they may be joined by |.
+// The classes of traffic. Combine values with |.
 const (
 	Peers   Traffic = 1 // Raft and node-to-node calls: TCP port 6701, both directions
 	Clients Traffic = 2 // DHCP: UDP ports 67, 68, 546 and 547, both directions, raw frames included
 )
 
-// Cut is packets that a node loses at the edge of its interface, where frames of raw sockets pass too.
+// Cut describes packets that a node drops. They are dropped in the ingress and egress hooks of the interface,
+// so raw sockets are also affected.
 type Cut struct {
 	What Traffic
-	// With is the node at the other end; 0: whoever it is.
+	// With is the index of the node at the other end, or 0 for any host.
 	With int
-	// In and Out are the directions, as the node sees them; both if neither is set.
+	// In and Out select the directions, as seen from the node. If neither is set, both are selected.
 	In, Out bool
-	// Percent is how many of the packets are lost, by chance; all if 0.
+	// Percent is the percentage of packets that are dropped at random. 0 drops all packets.
 	Percent int
 }
 
-// rules are c in the words of nft, for one direction: end is saddr or daddr, where the other node's address
-// stands.
+// rules returns the nft rules of c for one direction. end is the field that holds the other node's address:
+// saddr or daddr.
 func (c Cut) rules(l *Lab, end string) string {
 	match, verdict := "", "drop\n"
 	if c.With != 0 {
@@ -46,7 +47,7 @@ func (c Cut) rules(l *Lab, end string) string {
 	return b.String()
 }
 
-// Cut has node i lose packets until Heal. A second call replaces the first.
+// Cut makes node i drop packets until Heal is called. Each call replaces the previous cuts.
 func (l *Lab) Cut(ctx context.Context, i int, cuts ...Cut) error {
 	var in, out strings.Builder
 	for _, c := range cuts {
@@ -71,10 +72,10 @@ table netdev lab {
 	return err
 }
 
-// Partition cuts node i off from the given traffic until Heal.
+// Partition makes node i drop all of the given traffic until Heal is called.
 func (l *Lab) Partition(ctx context.Context, i int, what Traffic) error {
 	return l.Cut(ctx, i, Cut{What: what})
 }
 
-// Heal ends all that node i loses.
+// Heal removes all cuts of node i.
 func (l *Lab) Heal(ctx context.Context, i int) error { return l.Cut(ctx, i) }

@@ -16,7 +16,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 )
 
-// flood6Config has a link for each of two relay agents.
+// flood6Config has a subnet for each of two relay agents.
 const flood6Config = `lease: {default: 1h, min: 10s}
 subnets:
   - prefix: 2001:db8:67::/64
@@ -30,13 +30,14 @@ subnets:
 `
 
 const (
-	// flood6Rate is how many messages a second the flood sends, each to all nodes.
+	// flood6Rate is the number of messages per second in the flood. Each message is sent to all nodes.
 	flood6Rate = 4000
-	// flood6Messages is how many there are in each half of the flood.
+	// flood6Messages is the number of messages in each half of the flood.
 	flood6Messages = 40_000
 
-	// What each half may add to a node's text log and data folder, and the second half to its memory, in octets. The
-	// default of limits.strangers lets a hundred of the made-up machines a second have a lease from each node.
+	// The maximum growth, in bytes, of a node's text log and data folder in each half of the flood, and of
+	// its heap in the second half. By default, limits.strangers lets each node grant leases to a hundred
+	// forged clients per second.
 	flood6Text   = 64 << 10
 	flood6Data   = 16 << 20
 	flood6Memory = 64 << 20
@@ -44,9 +45,9 @@ const (
 	flood6Resident = 512 << 20
 )
 
-// TestFlood6 has a host behind one relay agent send SOLICITs, REQUESTs, RENEWs and REBINDs of machines that it makes
-// up, each with another DUID. Routers behind another relay agent are served all the same, new ones and those that renew,
-// and neither the memory of the nodes nor what they write grows with the length of the flood.
+// TestFlood6 floods the nodes through one relay agent with SOLICITs, REQUESTs, RENEWs and REBINDs from forged
+// clients, each with a different DUID. New and renewing routers behind another relay agent are still served.
+// Neither the nodes' memory use nor their disk writes grow with the duration of the flood.
 func TestFlood6(t *testing.T) {
 	r := newBareRig(t, Options{IPv6: true, Config: flood6Config})
 	crowd := newCrowd6(t, r.Lab)
@@ -69,7 +70,7 @@ func TestFlood6(t *testing.T) {
 		now := r.costs()
 		t.Logf("FIGURE flood of DHCPv6, part %d: %d messages to each node in %v; meanwhile %d other routers were bound",
 			part+1, flood6Messages, (time.Since(crowd.start) - began).Round(time.Millisecond), crowd.bound()-before)
-		// The flood alone keeps a processor busy: how long others wait is a matter of the machine.
+		// The flood alone saturates a processor, so the delay for other routers depends on the machine.
 		crowd.pause(t, fmt.Sprint("a flood, part ", part+1), began, time.Minute)
 		for i := range now {
 			t.Logf("FIGURE n%d: memory %d MiB, log entries +%d, data +%d KiB, text +%d KiB", i+1, now[i].resident>>20,
@@ -88,15 +89,16 @@ func TestFlood6(t *testing.T) {
 	}
 }
 
-// cost is what a node takes up. memory is its live heap. resident also depends on how many exchanges waited at the
-// same time, and so on pauses of the machine.
+// cost is a node's resource usage. memory is the live heap. resident also depends on how many exchanges
+// waited at the same time, and therefore on stalls of the machine.
 type cost struct{ resident, memory, entries, data, text int }
 
-// costs returns the memory of each node, the entries of its log, and the octets of its data folder and its text log.
+// costs returns each node's memory use, its number of Raft log entries, and the sizes of its data folder and
+// text log in bytes.
 func (r *rig) costs() (out []cost) {
 	r.t.Helper()
 	for _, n := range r.Nodes() {
-		_, err := n.Profile(r.t.Context(), "heap?gc=1") // It collects the garbage.
+		_, err := n.Profile(r.t.Context(), "heap?gc=1") // Forces a garbage collection.
 		r.must(err)
 		text, err := n.Metrics(r.t.Context())
 		r.must(err)
@@ -109,20 +111,21 @@ func (r *rig) costs() (out []cost) {
 			if err == nil && !info.IsDir() {
 				c.data += int(info.Size())
 			}
-			return nil // A file may be gone.
+			return nil // The node may have deleted the file meanwhile.
 		}))
 		out = append(out, c)
 	}
 	return out
 }
 
-// hostileMessage is a message in a Relay-forward, and where in it the machine and the transaction stand.
+// hostileMessage is a message in a Relay-forward, with the offsets of the DUID's identifier and of the
+// transaction ID.
 type hostileMessage struct {
 	octets    []byte
 	duid, xid int
 }
 
-// hostile6 returns a message of each type that a server with that DUID may have to look into.
+// hostile6 returns one message of each type that the server with the given DUID may have to process.
 func hostile6(server dhcpv6.DUID) (out []hostileMessage, err error) {
 	mark, xid := []byte("duid"), dhcpv6.TransactionID{'x', 'i', 'd'}
 	for _, kind := range []dhcpv6.MessageType{
@@ -146,7 +149,8 @@ func hostile6(server dhcpv6.DUID) (out []hostileMessage, err error) {
 	return out, nil
 }
 
-// flood6 sends messages of made-up machines from a relay agent of their link, with numbers from first on.
+// flood6 sends messages from forged clients through a relay agent on their link. The clients' numbers start
+// at first.
 func flood6(ctx context.Context, from *Host, server dhcpv6.DUID, first int) error {
 	var conn *net.UDPConn
 	if err := from.In(func() (err error) {
@@ -173,7 +177,7 @@ func flood6(ctx context.Context, from *Host, server dhcpv6.DUID, first int) erro
 			binary.BigEndian.PutUint32(m.octets[m.duid:], uint32(first+n))
 			binary.BigEndian.PutUint16(m.octets[m.xid:], uint16(n))
 			for i := 1; i <= 3; i++ {
-				_, _ = conn.WriteToUDP(m.octets, &net.UDPAddr{ // What the kernel does not take is lost.
+				_, _ = conn.WriteToUDP(m.octets, &net.UDPAddr{ // Send errors count as packet loss.
 					IP: net.ParseIP(fmt.Sprintf("2001:db8:67::%d", i+1)), Port: dhcpv6.DefaultServerPort,
 				})
 			}

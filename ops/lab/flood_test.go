@@ -15,22 +15,23 @@ import (
 	"port67/ops/load"
 )
 
-// floodConfig has a network for each of two relay agents.
+// floodConfig has a subnet for each of two relay agents.
 const floodConfig = rigConfig + `  - prefix: 10.71.0.0/16
     pools:
       - range: 10.71.1.0-10.71.255.250
 `
 
-// floodRate is 20,000 messages a second, and a little more for the time in which a flood begins and ends.
-// floodAtLeast is how many it sends to each server before it may end: a machine that is too slow takes longer.
+// floodRate is 20,000 messages per second, plus a margin for the start and the end of a flood. floodAtLeast
+// is the minimum number of messages that a flood sends to each server, so a flood lasts longer on a slow
+// machine.
 const (
 	floodRate    = 21_000
 	floodAtLeast = 5 * floodRate
 )
 
-// TestFlood_W_053 has a host behind one relay agent send 20,000 DISCOVERs a second from clients that it makes up, to
-// three helper addresses, to two and to one. The clients of another relay agent are served all the same, new ones
-// and those that renew, and every message of the flood is counted with what became of it.
+// TestFlood_W_053 sends 20,000 DISCOVERs per second from forged clients through one relay agent, first to
+// three helper addresses, then to two, then to one. New and renewing clients behind another relay agent are
+// still served, and every message of the flood is counted with its outcome.
 func TestFlood_W_053(t *testing.T) {
 	r := newRig(t, Options{Config: floodConfig}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	_, err := r.host.Exec(t.Context(), "ip", "route", "add", "local", "10.71.0.0/16", "dev", "lo")
@@ -57,16 +58,16 @@ func TestFlood_W_053(t *testing.T) {
 	}
 }
 
-// underFlood has clients bind and renew while the other relay agent floods the nodes that it has as helper
-// addresses, and returns how many messages each of these was sent.
+// underFlood lets clients bind and renew while the other relay agent floods the nodes listed in helpers. It
+// returns the number of messages that were sent to each of these nodes.
 func (r *rig) underFlood(helpers []int) int {
 	r.t.Helper()
-	// Each flood has its own clients that renew: a client whose renewal was lost in an earlier flood tries again only
-	// after half of the time until T2 (RFC 2131 §4.4.5).
+	// Each flood has its own clients that renew: a client whose renewal was lost in an earlier flood tries
+	// again only after half of the time until T2 (RFC 2131 §4.4.5).
 	old := r.load.Add(load.Group{Clients: 300, Rate: 300, Plan: load.Plan{RenewAfter: 2 * time.Second}})
 	r.holding(old, 300)
 	sent, stop := r.flood(load.Flood{Relay: via("10.71.0.1", helpers...), Rate: floodRate})
-	r.pass(4 * time.Second) // What the relay agent may send at once is used up by now.
+	r.pass(4 * time.Second) // After this time, the relay agent has used up its burst allowance.
 	before := old.Report()
 	fresh := r.load.Add(load.Group{Clients: 300, Rate: 50})
 	r.holding(fresh, 300)
@@ -91,8 +92,8 @@ func (r *rig) underFlood(helpers []int) int {
 	return sent()
 }
 
-// accounted holds a node to what it was sent: it has seen that, or its socket has lost it, which is counted, too;
-// and it has dropped what was beyond the limit of a relay agent.
+// accounted checks that a node's metrics account for the messages sent to it, either as received or as socket
+// overflows. It also checks that the node dropped the messages above the relay agent's rate limit.
 func (r *rig) accounted(n *Node, sent int) {
 	r.t.Helper()
 	text, err := n.Metrics(r.t.Context())
@@ -104,7 +105,7 @@ func (r *rig) accounted(n *Node, sent int) {
 		"the socket; %.0f changes of leader; %.1f s of processor", n.Name, sent, seen, limited,
 		sum(text, "port67_packets_total{", `outcome="overloaded"`), lost,
 		sum(text, "port67_raft_leader_changes_total"), sum(text, "process_cpu_seconds_total"))
-	if seen+lost < 0.9*float64(sent) { // The kernel may lose some before they reach a socket.
+	if seen+lost < 0.9*float64(sent) { // The kernel may drop some messages before they reach a socket.
 		r.t.Errorf("%s was sent %d messages by the flood, and accounts for %.0f", n.Name, sent, seen+lost)
 	}
 	if limited == 0 {
@@ -115,8 +116,8 @@ func (r *rig) accounted(n *Node, sent int) {
 	}
 }
 
-// flood starts a flood, which stop ends: it returns how long it lasted. sent is how many messages have gone to each
-// server so far.
+// flood starts a flood. stop ends the flood and returns its duration. sent returns the number of messages
+// sent to each server so far.
 func (r *rig) flood(f load.Flood) (sent func() int, stop func() (lasted time.Duration)) {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	began, ended := r.load.Now(), make(chan error, 1)
@@ -132,7 +133,7 @@ func (r *rig) flood(f load.Flood) (sent func() int, stop func() (lasted time.Dur
 	}
 }
 
-// sum adds up the samples of a metric whose names and labels hold all of parts.
+// sum adds up the metric samples whose name and labels contain all of parts.
 func sum(text string, parts ...string) (total float64) {
 lines:
 	for line := range strings.Lines(text) {

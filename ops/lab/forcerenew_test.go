@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// dhcpcd on the servers' link and behind a relay agent is told to renew (RFC 3203) and does, whichever node says
-// so, also after the one that bound it has died and come back. What was not made with its nonce it does not
-// believe (RFC 6704 §3.1.4, W-055).
+// dhcpcd renews when it gets a DHCPFORCERENEW (RFC 3203), on the servers' link and behind a relay agent. Any
+// node can send the message, even after the node that bound the client was killed and restarted. The client
+// rejects a message that is not authenticated with its nonce (RFC 6704 §3.1.4, W-055).
 func TestForceRenew(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Relay: true, Log: t.Output()})
@@ -73,8 +73,8 @@ func TestForceRenew(t *testing.T) {
 	forge(t, l, clients[0], bound[0].Address, strings.Fields(told[1])[1], acks[len(acks)-1])
 }
 
-// forge repeats a DHCPFORCERENEW to c from another host, with the XID of the exchange that followed it and a later
-// counter: all is right but the digest.
+// forge replays a DHCPFORCERENEW to c from another host, with the XID of the following exchange and a higher
+// replay counter. Only the digest is invalid.
 func forge(t *testing.T, l *Lab, c *Client, address, told, ack string) {
 	t.Helper()
 	message, err := hex.DecodeString(strings.ReplaceAll(told, ":", ""))
@@ -86,7 +86,7 @@ func forge(t *testing.T, l *Lab, c *Client, address, told, ack string) {
 		t.Fatal(err)
 	}
 	copy(message[4:8], last[4:8])
-	const counter = 240 + 3 + 6 + 2 + 3 // behind cookie, options 53 and 54, and the head of option 90
+	const counter = 240 + 3 + 6 + 2 + 3 // after the cookie, options 53 and 54, and the header of option 90
 	message[counter+4]++
 	host, err := l.AddHost(t.Context(), "", LAN, "10.67.0.77/16")
 	if err != nil {

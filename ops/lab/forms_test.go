@@ -10,18 +10,19 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// wrongInput is what somebody types into a form by mistake, and the reason that stands beside that field then.
+// wrongInput is an invalid value for a form field, with the error message that is expected next to the field.
 type wrongInput struct{ field, value, why string }
 
-// complaint is what the open dialog says beside a field, after it has said anything about what was sent.
+// complaint is a script that returns the error message next to a field of the open dialog. Run it after the
+// dialog has shown the result of a submission.
 const complaint = `(name) => {
   const input = document.querySelector("dialog [name=" + name + "]");
   return input.ariaInvalid === "true" ? input.nextElementSibling.textContent
     : "nothing here, but: " + [...document.querySelectorAll("dialog .wrong, dialog .problem")].map((e) => e.textContent).join(" | ");
 }`
 
-// refuses types each of these into the form that is open, sends it, and wants the reason beside the field and what was
-// typed still there. Then the field has again what it had before.
+// refuses enters each input into the open form and submits it. It checks that the error message appears next
+// to the field and that the input is preserved, and then restores the field's previous value.
 func (b *browser) refuses(send string, inputs ...wrongInput) {
 	b.t.Helper()
 	for _, in := range inputs {
@@ -40,7 +41,7 @@ func (b *browser) refuses(send string, inputs ...wrongInput) {
 	}
 }
 
-// typed returns what stands in a field of the open dialog.
+// typed returns the value of a field in the open dialog.
 func (b *browser) typed(field string) string {
 	b.t.Helper()
 	value, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](`document.querySelector("dialog [name=`+field+`]").value`))
@@ -50,7 +51,7 @@ func (b *browser) typed(field string) string {
 	return value
 }
 
-// fill writes a value into a field of the open dialog, which may be empty, and forgets what was said before.
+// fill sets a field of the open dialog to value, which may be empty, and clears earlier error messages.
 func (b *browser) fill(field, value string) {
 	b.t.Helper()
 	_, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](fmt.Sprintf(
@@ -61,8 +62,8 @@ func (b *browser) fill(field, value string) {
 	}
 }
 
-// TestForms makes the mistakes of users in each form of the console: the reason stands beside the field. Then the forms
-// write what they are for.
+// TestForms enters typical user mistakes into each form of the console, and checks that the error message
+// appears next to the field. It then checks that the forms save valid input.
 func TestForms(t *testing.T) {
 	l, err := New(t.Context(), Options{Log: t.Output(), Nodes: 1})
 	if err != nil {

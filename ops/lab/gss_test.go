@@ -21,8 +21,8 @@ import (
 	"port67/storage/zone"
 )
 
-// kerberosFiles make a realm whose KDC is at 10.67.0.10, and a DNS server there that takes updates of port67 only.
-// %[1]s is their folder.
+// kerberosFiles configure a realm with its KDC at 10.67.0.10, and a DNS server on the same host that accepts
+// updates only from port67. %[1]s is replaced with their folder.
 var kerberosFiles = map[string]string{
 	"krb5.conf": `[libdefaults]
 default_realm = AD.EXAMPLE.ORG
@@ -65,7 +65,7 @@ type domain struct {
 	dir string
 }
 
-// startDomain starts MIT's KDC and BIND.
+// startDomain starts the MIT KDC and BIND.
 func startDomain(t *testing.T, l *Lab) *domain {
 	t.Helper()
 	host, err := l.AddHost(t.Context(), "dc1", LAN, "10.67.0.10/16")
@@ -105,7 +105,7 @@ func startDomain(t *testing.T, l *Lab) *domain {
 	return d
 }
 
-// awaitPorts waits until something listens at these ports of the host 10.67.0.10.
+// awaitPorts waits until the host 10.67.0.10 accepts connections on the given ports.
 func awaitPorts(t *testing.T, host *Host, ports ...string) {
 	t.Helper()
 	for _, port := range ports {
@@ -141,7 +141,7 @@ func (d *domain) kadmin(query string) {
 	d.run("kadmin.local", "-q", query)
 }
 
-// keytab sets a new key for port67 and returns its keytab. Those from before are old from then on.
+// keytab generates a new key for port67 and returns its keytab. This invalidates all earlier keytabs.
 func (d *domain) keytab() []byte {
 	d.t.Helper()
 	file := filepath.Join(d.t.TempDir(), "port67.keytab")
@@ -153,8 +153,9 @@ func (d *domain) keytab() []byte {
 	return octets
 }
 
-// Updates signed by a ticket are carried out, and the answers are verified; by the same agreement while it lasts.
-// What can be wrong with an account is said in words that name the remedy.
+// Updates that are signed with a Kerberos ticket are applied, and the responses are verified. One security
+// context is reused for as long as it is valid. Each problem with the account gives an error that names the
+// remedy.
 func TestGSS_RFC3645_SignedUpdates(t *testing.T) {
 	ctx := t.Context()
 	r := newBareRig(t, Options{Nodes: 1, Config: strings.ReplaceAll(activeDirectoryConfig, "DHCID", "on") + DefaultConfig})
@@ -218,7 +219,8 @@ func TestGSS_RFC3645_SignedUpdates(t *testing.T) {
 	}
 }
 
-// replacesKeytab gives the cluster a keytab that is out of date, and follows the advice of dhcpctl zone check.
+// replacesKeytab gives the cluster a keytab that is out of date, and follows the advice of dhcpctl zone
+// check.
 func (o operator) replacesKeytab(d *domain, old []byte) {
 	const (
 		arguments = " ad --principal port67@AD.EXAMPLE.ORG --kdc 10.67.0.10 --keytab keytab"
@@ -233,7 +235,7 @@ func (o operator) replacesKeytab(d *domain, old []byte) {
 	o.types(add + arguments + "\n" + check)
 }
 
-// updateBy adds a record and returns the name of the agreement that signed it.
+// updateBy adds a record and returns the name of the security context that signed the update.
 func updateBy(ctx context.Context, s *gss.Signer, server config.ZoneServer, key zone.Key, record string) (string, error) {
 	name, signs, err := s.Agree(ctx, server, key)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"net/http"
 )
 
-// get fetches a page from inside of the host's namespace. Any status but 200 is an error; the text comes
-// with it.
+// get fetches a URL from inside the host's namespace. Any status other than 200 is an error, but the body is
+// still returned.
 func (h *Host) get(ctx context.Context, url string) (string, error) {
 	var dialer net.Dialer
 	client := http.Client{Transport: &http.Transport{
@@ -38,12 +38,13 @@ func (h *Host) get(ctx context.Context, url string) (string, error) {
 	return string(b), err
 }
 
-// Metrics returns the node's metrics in the text form of Prometheus.
+// Metrics returns the node's metrics in the Prometheus text format.
 func (n *Node) Metrics(ctx context.Context) (string, error) {
 	return n.get(ctx, n.MetricsURL()+"/metrics")
 }
 
-// Profile returns one of the node's profiles for go tool pprof, as in "profile?seconds=5" or "heap".
+// Profile returns a profile of the node for go tool pprof. Examples of name are "profile?seconds=5" and
+// "heap".
 func (n *Node) Profile(ctx context.Context, name string) (string, error) {
 	return n.get(ctx, n.MetricsURL()+"/debug/pprof/"+name)
 }

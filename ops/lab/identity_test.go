@@ -12,15 +12,16 @@ import (
 	"time"
 )
 
-// identityConfig is applied to see what comes of it with real clients.
+// identityConfig is the configuration for testing client identity with real clients. %s is the match mode.
 const identityConfig = `subnets:
   - prefix: 10.67.0.0/16
     pools: [10.67.1.0-10.67.1.99]
     identity: {match: %s}
 `
 
-// One machine that boots under three names has one address; a container that shares its hardware address has one of
-// its own; copies of a machine are noticed, and told apart where that is wanted. The clients are udhcpc.
+// A machine that boots with three different identifiers gets one address, and a container that shares its
+// hardware address gets a separate address. Cloned machines are detected, and are treated as separate clients
+// if the configuration says so. The clients are udhcpc.
 func TestIdentity_V4_082_V4_085_W_024_W_040(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
@@ -39,7 +40,8 @@ func TestIdentity_V4_082_V4_085_W_024_W_040(t *testing.T) {
 	if err := os.WriteFile(script, []byte("#!/bin/sh\n[ \"$1\" != bound ] || echo \"got $ip\"\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	// obtain returns the address that machine i gets under an identifier and a vendor class, which it then keeps.
+	// obtain returns the address that machine i gets with an identifier and a vendor class. The lease is not
+	// released.
 	obtain := func(i int, id, vendor string) string {
 		t.Helper()
 		out, err := machines[i].execConfined(ctx, "udhcpc", "-f", "-q", "-n", "-i", "eth0", "-s", script, "-t", "8", "-T", "1",
@@ -49,7 +51,8 @@ func TestIdentity_V4_082_V4_085_W_024_W_040(t *testing.T) {
 			t.Fatalf("udhcpc -x 0x3d:%s: %v\n%s", id, err, out)
 		}
 		a, _, _ := strings.Cut(after, "\n")
-		for _, n := range l.Nodes() { // No machine boots so fast that a node has not heard of its last lease.
+		// Wait until all nodes know the lease. A real machine boots slowly enough for that.
+		for _, n := range l.Nodes() {
 			if _, err := l.Ctl(ctx, n.Index, "lease", "show", a); err != nil {
 				t.Fatal(err)
 			}

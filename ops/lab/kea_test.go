@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// keaShell sends a command with the program that Kea has for its Control Agent, which reads the arguments from its
-// standard input, and returns the answer.
+// keaShell sends a command with kea-shell, Kea's client for its Control Agent, and returns the response.
+// kea-shell reads the arguments from standard input.
 func (n *Node) keaShell(t *testing.T, command, arguments string, flags ...string) string {
 	t.Helper()
 	cmd := n.Command(t.Context(), "kea-shell", append(flags, "--host", n.Addr, "--ca", filepath.Join(n.Data(), "ca.crt"),
@@ -23,7 +23,7 @@ func (n *Node) keaShell(t *testing.T, command, arguments string, flags ...string
 	return string(out)
 }
 
-// keaLab returns two nodes that answer Kea's commands, with the account for keaShell.
+// keaLab returns a lab with two nodes that answer Kea's commands, and with an account for keaShell.
 func keaLab(t *testing.T) *Lab {
 	t.Helper()
 	l, err := New(t.Context(), Options{Nodes: 2, Log: t.Output(), NodeFile: "kea: {listen: \":8000\"}\n"})
@@ -41,8 +41,8 @@ func keaLab(t *testing.T) *Lab {
 	return l
 }
 
-// TestKeaShell has what it adds by one node, at the port for programs that know no paths, answered by another at
-// that of the console.
+// TestKeaShell adds a reservation through one node, on the port for programs that cannot use a URL path. It
+// reads the reservation back from another node, on the console's port.
 func TestKeaShell(t *testing.T) {
 	l := keaLab(t)
 	const place = `"subnet-id": 172195840, "ip-address": "10.67.0.100"`
@@ -66,7 +66,7 @@ func TestKeaShell(t *testing.T) {
 	}
 }
 
-// TestKeaShell_AfterAMigration asks by the numbers that the subnets had in Kea, whose configuration was imported.
+// TestKeaShell_AfterAMigration imports a Kea configuration and sends commands with the subnet IDs from Kea.
 func TestKeaShell_AfterAMigration(t *testing.T) {
 	l := keaLab(t)
 	before, after := filepath.Join(l.Dir(), "kea-dhcp4.conf"), filepath.Join(l.Dir(), "imported.yaml")

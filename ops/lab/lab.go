@@ -19,44 +19,45 @@ import (
 	"time"
 )
 
-// Options says what kind of lab New makes. The zero Options is three nodes that serve DefaultConfig.
+// Options configures the lab that New creates. The zero value gives three nodes that serve DefaultConfig.
 type Options struct {
-	// Nodes is how many server namespaces there are; 3 if 0, at most 7.
+	// Nodes is the number of server namespaces. The default is 3, and the maximum is 7.
 	Nodes int
-	// Members is how many of them are in the cluster when New returns; all if 0. The others are there, not
-	// joined and not running; see Grow. -1: none, not even the first one is founded.
+	// Members is the number of nodes that are in the cluster when New returns. The default is all nodes. The
+	// other nodes exist, but are neither joined nor running; see Grow. With -1, no cluster is created.
 	Members int
-	// Racks is how many racks the nodes are in, in turn: each a link with a network of its own behind a
-	// router. 0: all nodes are on the servers' link.
+	// Racks is the number of racks, to which the nodes are assigned round-robin. Each rack is a link with its
+	// own network behind a router. With 0, all nodes are on the servers' link.
 	Racks int
-	// Config is the dhcp.yaml the cluster is founded with; DefaultConfig if empty.
+	// Config is the cluster's initial dhcp.yaml. The default is DefaultConfig.
 	Config string
-	// Daemon and Ctl are the programs; built from this module if empty, Daemon with the flags Build.
+	// Daemon and Ctl are the paths of port67d and dhcpctl. If a path is empty, the program is built from this
+	// module. Build holds additional build flags for Daemon.
 	Daemon, Ctl string
 	Build       []string
-	// Patience is how long the lab waits at least for what must happen at last; 0: as long as it takes on a
-	// machine that does nothing else.
+	// Patience is the minimum timeout when the lab waits for the cluster. With 0, the timeouts suit an idle
+	// machine.
 	Patience time.Duration
-	// IPv6 gives hosts IPv6: one at 10.67.0.2 is at 2001:db8:67::2, too.
+	// IPv6 enables IPv6 on the hosts. A host at 10.67.0.2 also gets 2001:db8:67::2.
 	IPv6 bool
-	// Relay starts dhcrelay (Debian package isc-dhcp-relay) between the links. It sends to all nodes.
+	// Relay starts dhcrelay (Debian package isc-dhcp-relay) between the links. It forwards to all nodes.
 	Relay bool
-	// DataSize puts every data folder on a file system of its own of that size, as in "64m"; empty: not.
+	// DataSize, if set, puts each data folder on its own file system of this size, such as "64m".
 	DataSize string
-	// NodeFile is more text for every node file; %s in it is the node's folder.
+	// NodeFile is text to append to every node file. %s is replaced with the node's folder.
 	NodeFile string
-	// LogLevel is that of the nodes; info if empty.
+	// LogLevel is the log level of the nodes. The default is info.
 	LogLevel string
-	// Log is told what the lab does; nothing if nil.
+	// Log receives the lab's progress messages. If it is nil, they are discarded.
 	Log io.Writer
-	// OwnSignals says that the caller closes the lab when the process is interrupted; otherwise the lab
-	// closes itself and ends the process.
+	// OwnSignals means that the caller closes the lab when the process is interrupted. Otherwise the lab
+	// closes itself and exits the process.
 	OwnSignals bool
-	// Keep leaves the folder with node files, data and logs behind when the lab is closed.
+	// Keep preserves the folder with node files, data and logs when the lab is closed.
 	Keep bool
 }
 
-// DefaultConfig serves both links from plenty of addresses.
+// DefaultConfig has a large pool for each of the two links.
 const DefaultConfig = `lease: {default: 1h, min: 10s, max: 24h}
 options:
   domain-name-servers: [10.67.0.53]
@@ -75,13 +76,13 @@ subnets:
 // Lab is a running lab. Its methods may be called from several goroutines.
 type Lab struct {
 	opts   Options
-	prefix string // of the names of all its namespaces
+	prefix string // common prefix of the namespace names
 	dir    string
 	nodes  []*Node
 	relay  *Host
 
-	routers  []*Host      // of the racks
-	distance atomic.Int64 // between them, in nanoseconds; see Distance
+	routers  []*Host      // one per rack
+	distance atomic.Int64 // one-way delay between racks, in nanoseconds; see Distance
 	detours  []*os.File
 
 	mu     sync.Mutex
@@ -94,9 +95,9 @@ type Lab struct {
 	over        chan struct{}
 }
 
-// New makes the namespaces and links, founds a cluster on n1, joins the other members and waits until all of
-// them vote and serve. What it made is removed again if it cannot finish, and when the process is
-// interrupted.
+// New creates the namespaces and links, initializes a cluster on n1, joins the other members, and waits until
+// all members are voters and serve clients. If New fails or the process is interrupted, everything that New
+// created is removed.
 func New(ctx context.Context, opts Options) (*Lab, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("lab: needs root, to make network namespaces")
@@ -153,7 +154,7 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// watchInterrupt closes the lab when the process is told to end, and then ends the process.
+// watchInterrupt closes the lab and exits the process on SIGINT or SIGTERM.
 func (l *Lab) watchInterrupt() {
 	signal.Notify(l.interrupted, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(l.interrupted)
@@ -225,7 +226,7 @@ func (l *Lab) makeCluster(ctx context.Context) error {
 	if err := l.WaitServing(ctx, 1); err != nil {
 		return err
 	}
-	// They join together: each is ready only when it votes, some ten seconds later.
+	// The nodes join in parallel, because each takes about ten seconds to become a voter and be ready.
 	for i := 2; i <= l.opts.Members; i++ {
 		if err := l.enter(ctx, i); err != nil {
 			return err
@@ -239,7 +240,7 @@ func (l *Lab) makeCluster(ctx context.Context) error {
 	return nil
 }
 
-// Grow makes node i a member of the cluster that n1 is in, starts it and waits until it serves.
+// Grow joins node i to the cluster, starts it and waits until it serves clients.
 func (l *Lab) Grow(ctx context.Context, i int) error {
 	if err := l.enter(ctx, i); err != nil {
 		return err
@@ -247,7 +248,7 @@ func (l *Lab) Grow(ctx context.Context, i int) error {
 	return l.WaitServing(ctx, i)
 }
 
-// enter makes node i a member and starts it.
+// enter joins node i to the cluster and starts it.
 func (l *Lab) enter(ctx context.Context, i int) error {
 	n := l.Node(i)
 	l.logf("join %s", n.Name)
@@ -267,13 +268,13 @@ func (l *Lab) enter(ctx context.Context, i int) error {
 // Node returns node i, counted from 1.
 func (l *Lab) Node(i int) *Node { return l.nodes[i-1] }
 
-// Nodes returns all nodes, members or not.
+// Nodes returns all nodes, including nodes that are not cluster members.
 func (l *Lab) Nodes() []*Node { return slices.Clone(l.nodes) }
 
-// Relay returns the router between the links, 10.67.0.1 and 10.68.0.1.
+// Relay returns the router between the links. Its addresses are 10.67.0.1 and 10.68.0.1.
 func (l *Lab) Relay() *Host { return l.relay }
 
-// Dir is the folder of node files, logs and captures; it goes away with the lab.
+// Dir returns the folder with the node files, logs and captures. Close removes it unless Options.Keep is set.
 func (l *Lab) Dir() string { return l.dir }
 
 func (l *Lab) addrs() []string {
@@ -284,8 +285,8 @@ func (l *Lab) addrs() []string {
 	return list
 }
 
-// AddHost makes another host on a link: a client without an address if addr is empty, or, for instance, a
-// load generator with "10.67.0.9/16". Hosts get names c1, c2 … in this order if name is empty.
+// AddHost creates another host on a link. addr is empty for a client without an address, or an address such
+// as "10.67.0.9/16", for example for a load generator. If name is empty, hosts are named c1, c2 and so on.
 func (l *Lab) AddHost(ctx context.Context, name string, link Link, addr string) (*Host, error) {
 	l.mu.Lock()
 	l.hosts++
@@ -296,7 +297,7 @@ func (l *Lab) AddHost(ctx context.Context, name string, link Link, addr string) 
 	return l.addHost(ctx, name, link, addr)
 }
 
-// Close ends every process and removes every namespace, mount and file of the lab. It may be called twice.
+// Close kills all processes and removes all namespaces, mounts and files of the lab. It may be called twice.
 func (l *Lab) Close() error {
 	l.mu.Lock()
 	if l.closed {
@@ -323,7 +324,7 @@ func (l *Lab) Close() error {
 	return errors.Join(errs...)
 }
 
-// unmountBelow removes the file systems of data folders; one that is not there is no error.
+// unmountBelow unmounts the file systems of the data folders. It ignores folders that are not mount points.
 func unmountBelow(dir string) {
 	folders, _ := filepath.Glob(filepath.Join(dir, "*", "data"))
 	for _, folder := range folders {
@@ -331,7 +332,7 @@ func unmountBelow(dir string) {
 	}
 }
 
-// logTails is an error that shows the end of every node's log.
+// logTails returns an error that contains the last lines of each node's log.
 func (l *Lab) logTails() error {
 	var b strings.Builder
 	for _, n := range l.nodes {
@@ -346,7 +347,7 @@ func (l *Lab) logf(format string, args ...any) {
 	fmt.Fprintf(l.opts.Log, "lab: "+format+"\n", args...)
 }
 
-// syncBuffer collects what a process writes, for readers beside it.
+// syncBuffer collects the output of a process and can be read while the process writes.
 type syncBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -364,7 +365,7 @@ func (s *syncBuffer) String() string {
 	return s.b.String()
 }
 
-// Background is a command that was started beside the test, with what it wrote so far.
+// Background is a command that runs in the background, together with its output so far.
 type Background struct {
 	cmd  *exec.Cmd
 	out  syncBuffer
@@ -376,7 +377,7 @@ type Background struct {
 func (h *Host) StartBackground(name string, args ...string) (*Background, error) {
 	b := &Background{cmd: h.Command(context.Background(), name, args...), gone: make(chan struct{})}
 	b.cmd.Stdout, b.cmd.Stderr = &b.out, &b.out
-	b.cmd.WaitDelay = time.Second // What it left running may hold on to its output.
+	b.cmd.WaitDelay = time.Second // Leftover child processes may keep the output pipe open.
 	if err := b.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("%s on %s: %w", name, h.Name, err)
 	}
@@ -387,13 +388,13 @@ func (h *Host) StartBackground(name string, args ...string) (*Background, error)
 	return b, nil
 }
 
-// Output returns what the command wrote so far.
+// Output returns the command's output so far.
 func (b *Background) Output() string { return b.out.String() }
 
 // Signal sends a signal to the command.
 func (b *Background) Signal(s syscall.Signal) error { return b.cmd.Process.Signal(s) }
 
-// Wait waits until the command has ended and returns its exit status.
+// Wait waits until the command has exited and returns its exit status.
 func (b *Background) Wait(ctx context.Context) error {
 	select {
 	case <-b.gone:
@@ -403,23 +404,23 @@ func (b *Background) Wait(ctx context.Context) error {
 	}
 }
 
-// Kill ends the command with SIGKILL and waits for it.
+// Kill sends SIGKILL to the command and waits until it has exited.
 func (b *Background) Kill() {
 	_ = b.cmd.Process.Kill()
 	<-b.gone
 }
 
-// StartRelay runs dhcrelay between the links, which sends what it hears on Far to the given servers.
+// StartRelay runs dhcrelay between the links. It forwards client messages from Far to the given servers.
 func (l *Lab) StartRelay(ctx context.Context, servers ...string) (*Background, error) {
 	return l.relay.StartRelay(ctx, append([]string{"-id", "eth1", "-iu", "eth0"}, servers...)...)
 }
 
-// StartRelay6 runs dhcrelay for DHCPv6 between the links. It sends to all servers of a site, ff05::1:3.
+// StartRelay6 runs dhcrelay for DHCPv6 between the links. It forwards to All_DHCP_Servers (ff05::1:3).
 func (l *Lab) StartRelay6(ctx context.Context) (*Background, error) {
 	return l.relay.startRelay(ctx, "-6", "-l", "eth1", "-u", "eth0")
 }
 
-// StartRelay runs dhcrelay on the host, with the interfaces and servers that args name.
+// StartRelay runs dhcrelay on the host, with the interfaces and servers given in args.
 func (h *Host) StartRelay(ctx context.Context, args ...string) (*Background, error) {
 	return h.startRelay(ctx, append([]string{"-4"}, args...)...)
 }

@@ -16,8 +16,9 @@ import (
 	"port67/ops/load"
 )
 
-// TestLeaseLog has the lease log on a disk that gets full, and kills the node: clients are served all the
-// while, an operator can see that lines are missing, and in the end each binding stands there once.
+// TestLeaseLog lets the disk of the lease log fill up, and then kills the node. Clients are served while the
+// disk is full, an operator can see that lines are missing, and at the end each binding is logged exactly
+// once.
 func TestLeaseLog(t *testing.T) {
 	r := newRig(t, Options{Nodes: 1}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})
 	n := r.Node(1)
@@ -69,7 +70,7 @@ func TestLeaseLog(t *testing.T) {
 	}
 }
 
-// boundIn counts how often each address was bound by what stands in a lease log.
+// boundIn counts the bindings of each address in a lease log.
 func boundIn(folder string) (map[string]int, error) {
 	text, err := os.ReadFile(filepath.Join(folder, "leases.log"))
 	bound := map[string]int{}

@@ -17,8 +17,8 @@ import (
 
 const leaseQueryConfig = "leasequery: {requesters: [10.67.0.201]}\n" + DefaultConfig
 
-// leaseQuery is a question about an address, or a bulk query about all leases if it is not valid; the requester is
-// 10.67.0.201.
+// leaseQuery returns a query for the address about, or a bulk query for all leases if about is not valid. The
+// requester is 10.67.0.201.
 func leaseQuery(xid byte, about netip.Addr) []byte {
 	b := make([]byte, 240, 300)
 	b[0], b[7] = 1, xid
@@ -31,8 +31,8 @@ func leaseQuery(xid byte, about netip.Addr) []byte {
 	return append(b, 53, 1, 14, 55, 4, 51, 152, 153, 156, 255)
 }
 
-// Every node answers the requester that may ask, by datagrams and over connections, and tshark finds nothing wrong
-// with the datagrams (LQ-003, LQ-005, LQ-006, LQ-008). Another host's connection is closed (LQ-002).
+// Every node answers an authorized requester over UDP and TCP, and tshark finds no errors in the datagrams
+// (LQ-003, LQ-005, LQ-006, LQ-008). A connection from any other host is closed (LQ-002).
 func TestLeaseQuery(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Config: leaseQueryConfig, Log: t.Output()})
@@ -91,7 +91,7 @@ func TestLeaseQuery(t *testing.T) {
 	}
 }
 
-// askByDatagram asks every node about an address that is held and one that is free, and demands their answers.
+// askByDatagram queries every node over UDP for a leased address and a free address, and checks the replies.
 func askByDatagram(t *testing.T, l *Lab, h *Host, about netip.Addr) {
 	t.Helper()
 	var conn net.PacketConn
@@ -130,7 +130,7 @@ func askByDatagram(t *testing.T, l *Lab, h *Host, about netip.Addr) {
 	}
 }
 
-// askByConnection asks a node for all leases and returns the types of what it answers, to the last.
+// askByConnection queries a node over TCP for all leases, and returns the message types of all replies.
 func askByConnection(h *Host, node string) (types []byte, err error) {
 	var conn net.Conn
 	if err := h.In(func() (err error) {

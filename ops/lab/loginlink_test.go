@@ -12,8 +12,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestLoginLink is a user behind a load balancer: the link comes out at another node than the one that made it, and
-// the login outlives that node, at any of the others. The history names what an import changed.
+// TestLoginLink simulates a user behind a load balancer. The login link is opened on a different node than
+// the one that created it, and the session stays valid on the other nodes after the creating node fails. The
+// test also checks that the history lists the changes of an import.
 func TestLoginLink(t *testing.T) {
 	l, err := New(t.Context(), Options{Log: t.Output()})
 	if err != nil {

@@ -16,10 +16,10 @@ import (
 	"testing"
 )
 
-// prometheus looks at the nodes of a lab, by the alert rules of ops/monitor.
+// prometheus is a Prometheus server that monitors the lab's nodes with the alert rules in ops/monitor.
 type prometheus struct{ url string }
 
-// startPrometheus starts it for the length of the test. A node's name is its instance.
+// startPrometheus runs Prometheus until the test ends. The instance label is the node's name.
 func startPrometheus(t *testing.T, l *Lab) *prometheus {
 	t.Helper()
 	rules, err := filepath.Abs("../monitor/alerts.yaml")
@@ -47,11 +47,11 @@ func startPrometheus(t *testing.T, l *Lab) *prometheus {
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { c.Wait() }) // The context of the test has ended it.
+	t.Cleanup(func() { c.Wait() }) // Cancelling the test's context has killed the process.
 	return &prometheus{"http://" + free.Addr().String() + "/api/v1/"}
 }
 
-// ask fills data with the answer to a call.
+// ask calls the Prometheus API and decodes the result into data.
 func (p *prometheus) ask(ctx context.Context, call string, data any) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, p.url+call, nil)
 	if err != nil {
@@ -97,8 +97,9 @@ func panels(t *testing.T) (queries []string) {
 	return queries
 }
 
-// TestMonitor has Prometheus look at a cluster: it takes the metrics without a complaint, every panel of the dashboard
-// has something to show, every alert rule can be reckoned, and the death of a node raises its alert and no false one.
+// TestMonitor monitors a cluster with Prometheus. The metrics pass promtool, every dashboard panel has data,
+// and every alert rule can be evaluated. There are no false alerts, and a node failure raises the expected
+// alerts.
 func TestMonitor(t *testing.T) {
 	l, err := New(t.Context(), Options{Log: t.Output()})
 	if err != nil {
@@ -162,8 +163,8 @@ func TestMonitor(t *testing.T) {
 	}
 }
 
-// raised waits until at least so many alerts are pending or firing, and returns their names. Rules that Prometheus
-// cannot reckon fail the test.
+// raised waits until at least the given number of alerts are pending or firing, and returns their names. The
+// test fails if Prometheus cannot evaluate a rule.
 func (p *prometheus) raised(t *testing.T, least int) (names []string) {
 	t.Helper()
 	err := Poll(t.Context(), "alerts", pageTime, func(ctx context.Context) error {

@@ -15,7 +15,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// renew has client n ask again for the address that it has.
+// renew renews the lease of client n.
 func (c *crowd4) renew(ctx context.Context, n int) error {
 	m, err := c.ask(ctx, n, dhcpv4.WithMessageType(dhcpv4.MessageTypeRequest),
 		dhcpv4.WithClientIP(c.addrs[n].AsSlice()), dhcpv4.WithOption(dhcpv4.OptHostName(c.names[n])))
@@ -25,9 +25,9 @@ func (c *crowd4) renew(ctx context.Context, n int) error {
 	return err
 }
 
-// After a restore from a backup all names stay, also those of clients that came after it. Names of clients that
-// do not renew are removed with their leases if the backup knows them, and otherwise by the commands
-// in docs/operations/backup.md.
+// A restore from a backup keeps all DNS names, including those of clients that arrived after the backup. If a
+// client does not renew, its name is removed together with its lease, provided that the lease is in the
+// backup. Otherwise the commands in docs/operations/backup.md remove the name.
 func TestDNSUpdates_AfterARestore(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 1, Config: updateConfig + DefaultConfig, Log: t.Output()})
@@ -83,7 +83,8 @@ func TestDNSUpdates_AfterARestore(t *testing.T) {
 	c.every(t, here, func(n int) error { return c.renew(ctx, n) })
 	s.await(ctx, "10.67.0.53", "example.org", forward)
 	sh("dhcpctl cluster recovery end --yes")
-	s.await(ctx, "10.67.0.53", "example.org", forward) // The leases in the backup still hold, and so do their names.
+	// The leases in the backup are still valid, so their names remain.
+	s.await(ctx, "10.67.0.53", "example.org", forward)
 	for _, n := range gone {
 		if n < 50 {
 			sh(fmt.Sprintf("dhcpctl lease delete %s --force --yes", c.addrs[n]))
@@ -94,7 +95,7 @@ func TestDNSUpdates_AfterARestore(t *testing.T) {
 	_, page, _ = strings.Cut(page, "### Names in the DNS")
 	page, _, _ = strings.Cut(page, "\n## ")
 	want, _ := c.zones()
-	var lost []string // of clients that the backup does not know
+	var lost []string // records of clients that are not in the backup
 	for _, n := range gone {
 		if n >= 50 {
 			lost = append(lost, fmt.Sprintf("client-%d.example.org. %s", n, c.addrs[n]))

@@ -13,14 +13,14 @@ import (
 	"time"
 )
 
-// nameServer is a DNS server of the lab, that answers from the zones of the nodes.
+// nameServer is a DNS server in the lab that answers queries from the nodes' zones.
 type nameServer struct {
 	name, addr string
-	command    []string // with DIR for its folder
-	config     string   // with DIR, and NODES(…) for what it says of each node
+	command    []string // DIR is replaced with the server's folder
+	config     string   // as in command; NODES(…) is repeated for each node
 }
 
-// Secondary servers, and resolvers, as docs/operations/names.md describes them.
+// nameServers returns secondary servers and resolvers, configured as docs/operations/names.md describes.
 func nameServers() []nameServer {
 	return []nameServer{
 		{"bind", "10.67.0.51", []string{"named", "-g", "-c", "DIR/conf"}, `options { directory "DIR"; pid-file none; listen-on { 10.67.0.51; }; listen-on-v6 { none; };
@@ -103,7 +103,7 @@ zone "67.10.in-addr.arpa" { type static-stub; server-addresses { NODES(%s;) }; }
 	}
 }
 
-// start starts the server on a host of its own.
+// start starts the server on its own host.
 func (s *nameServer) start(t *testing.T, l *Lab) *Background {
 	t.Helper()
 	dir := t.TempDir()
@@ -138,8 +138,8 @@ func (s *nameServer) start(t *testing.T, l *Lab) *Background {
 	return server
 }
 
-// Secondary servers and resolvers of others have the names of the living, in both directions, and go on when the first
-// node that they were told is dead.
+// Third-party secondary servers and resolvers answer forward and reverse queries for active clients, and keep
+// working when the first node in their configuration is dead.
 func TestNames_OtherServers(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{

@@ -15,12 +15,12 @@ import (
 	"github.com/miekg/dns"
 )
 
-// soon is within what time a new client has to resolve.
+// soon is the time within which the name of a new client must resolve.
 const soon = time.Second
 
-// resolveSoon has new clients come one after the other, from client n on, and measures how long after its ACK each is
-// found by its name at each of the servers. On a machine that does other things as well anything may take long now and
-// then, but not for all clients: the fastest one counts.
+// resolveSoon binds new clients one by one, starting with client n, and measures the time from each ACK until
+// the client's name resolves on each server. Only the fastest client must meet the limit, because a busy
+// machine can delay some clients, but not all.
 func (c *crowd4) resolveSoon(ctx context.Context, t *testing.T, domain string, n, clients int, servers ...string) {
 	t.Helper()
 	took := make(map[string][]time.Duration)
@@ -59,7 +59,7 @@ func (c *crowd4) resolveSoon(ctx context.Context, t *testing.T, domain string, n
 	}
 }
 
-// awaitName asks a DNS server for a name until it leads to addr.
+// awaitName queries a DNS server until name resolves to addr.
 func (c *crowd4) awaitName(ctx context.Context, server, name string, addr netip.Addr) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

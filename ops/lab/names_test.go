@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A client resolves within a second of its lease, through a resolver that knows all nodes, in both directions; also
-// while a node is dead.
+// A client's name resolves within a second of its lease, through a resolver that forwards to all nodes.
+// Reverse queries also work, and names still resolve while a node is dead.
 func TestNames_Resolve(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Config: "ddns: {domain: dhcp.example.org}\n" + DefaultConfig, Log: t.Output()})

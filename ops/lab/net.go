@@ -20,23 +20,25 @@ import (
 // Link is a broadcast domain of the lab.
 type Link string
 
-// The links.
+// The two links that every lab has.
 const (
-	LAN Link = "lan" // 10.67.0.0/16, where the servers are
-	Far Link = "far" // 10.68.0.0/24, behind the relay
+	LAN Link = "lan" // 10.67.0.0/16, the servers' link
+	Far Link = "far" // 10.68.0.0/24, behind the relay agent
 )
 
-// spacePrefix marks our namespaces; the process number of the lab that made them follows.
+// spacePrefix starts the name of every lab namespace. It is followed by the ID of the process that created
+// the lab.
 const spacePrefix = "p67-"
 
 // Host is one machine of the lab: a network namespace with an interface eth0.
 type Host struct {
 	Name  string // n1, relay, c1, …
-	Space string // name of the namespace, as ip netns knows it
+	Space string // name of the namespace, as listed by ip netns
 	lab   *Lab
 }
 
-// Command prepares a command that runs in the host's namespace. It dies with this process.
+// Command prepares a command that runs in the host's namespace. The command is killed when this process
+// exits.
 func (h *Host) Command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	argv := append([]string{"netns", "exec", h.Space, name}, args...)
 	cmd := exec.CommandContext(ctx, "ip", argv...)
@@ -44,12 +46,12 @@ func (h *Host) Command(ctx context.Context, name string, args ...string) *exec.C
 	return cmd
 }
 
-// execMax is how long a command may take that Exec runs to its end. One that wants longer hangs, and is told
-// to say where: SIGQUIT makes a Go program print what its goroutines do.
+// execMax is the timeout of Exec. A command that takes longer is considered hung and gets SIGQUIT, which
+// makes a Go program print its goroutine stacks.
 const execMax = 3 * time.Minute
 
-// Exec runs a command in the host's namespace to its end and returns what it wrote to standard output and
-// standard error.
+// Exec runs a command in the host's namespace, waits for it to exit, and returns its combined standard output
+// and standard error.
 func (h *Host) Exec(ctx context.Context, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, execMax, fmt.Errorf("still running after %v", execMax))
 	defer cancel()
@@ -63,8 +65,8 @@ func (h *Host) Exec(ctx context.Context, name string, args ...string) (string, e
 	return out, err
 }
 
-// In calls f on an operating-system thread that is inside the host's namespace. Sockets that f opens stay in
-// the namespace and may be used from anywhere afterwards; goroutines that f starts are not inside.
+// In calls f on an OS thread in the host's namespace. Sockets that f opens stay in the namespace and can be
+// used from any goroutine afterwards. Goroutines that f starts do not run in the namespace.
 func (h *Host) In(f func() error) error {
 	done := make(chan error, 1)
 	go func() {
@@ -87,7 +89,7 @@ func (h *Host) In(f func() error) error {
 		}
 		err = f()
 		if back := netns.Set(home); back != nil {
-			// The thread is lost to the namespace: it stays locked, and ends with this goroutine.
+			// The thread cannot leave the namespace, so it stays locked and exits with this goroutine.
 			done <- errors.Join(err, back)
 			return
 		}
@@ -97,14 +99,14 @@ func (h *Host) In(f func() error) error {
 	return <-done
 }
 
-// addHost makes a namespace and plugs its eth0 into link. addr is its address with the length of the prefix;
-// empty for a client that has none yet.
+// addHost creates a namespace and connects its eth0 to link. addr is the host's address with its prefix
+// length, or empty for a client that has no address yet.
 func (l *Lab) addHost(ctx context.Context, name string, link Link, addr string) (*Host, error) {
 	h := &Host{Name: name, Space: l.prefix + name, lab: l}
 	if err := l.addSpace(ctx, h.Space); err != nil {
 		return nil, err
 	}
-	if l.opts.IPv6 { // An address is not looked for elsewhere, so that it can be used at once.
+	if l.opts.IPv6 { // Disable duplicate address detection, so that addresses can be used at once.
 		if _, err := h.Exec(ctx, "sh", "-c", "cd /proc/sys/net/ipv6/conf; echo 0 | tee all/disable_ipv6 "+
 			"default/disable_ipv6 all/accept_dad default/accept_dad"); err != nil {
 			return nil, err
@@ -116,14 +118,14 @@ func (l *Lab) addHost(ctx context.Context, name string, link Link, addr string) 
 	return h, nil
 }
 
-// addr6 returns the IPv6 address, with the length of the prefix, that stands beside one of 10.0.0.0/8.
+// addr6 returns the IPv6 address, with prefix length, that corresponds to an address in 10.0.0.0/8.
 func addr6(addr string) string {
 	b := netip.MustParsePrefix(addr).Addr().As4()
 	return fmt.Sprintf("2001:db8:%d::%d/64", b[1], b[3])
 }
 
-// addSpace makes a namespace with a loopback interface and without IPv6, whose neighbour discovery would only
-// stand in the captures.
+// addSpace creates a namespace with a loopback interface. IPv6 is disabled, because neighbour discovery would
+// only clutter the captures.
 func (l *Lab) addSpace(ctx context.Context, space string) error {
 	if _, err := run(ctx, "ip", "netns", "add", space); err != nil {
 		return err
@@ -136,7 +138,7 @@ func (l *Lab) addSpace(ctx context.Context, space string) error {
 	return err
 }
 
-// plug connects an interface of h with the bridge of link.
+// plug connects an interface of h to the bridge of link.
 func (l *Lab) plug(ctx context.Context, h *Host, ifname string, link Link, addr string) error {
 	l.mu.Lock()
 	l.ports++
@@ -157,8 +159,8 @@ func (l *Lab) plug(ctx context.Context, h *Host, ifname string, link Link, addr 
 
 func (l *Lab) switchSpace() string { return l.prefix + "sw" }
 
-// addSwitch makes the namespace of the bridges. They ask no packet filter, as no switch does; a host with
-// containers would have them do so.
+// addSwitch creates the namespace of the bridges. Like a real switch, the bridges do not pass frames to the
+// packet filter. This has to be set, because the default differs on a machine that runs containers.
 func (l *Lab) addSwitch(ctx context.Context) error {
 	if err := l.addSpace(ctx, l.switchSpace()); err != nil {
 		return err
@@ -176,7 +178,7 @@ func (l *Lab) addSwitch(ctx context.Context) error {
 	return nil
 }
 
-// addLink makes a bridge. It has no spanning tree and forwards at once.
+// addLink creates a bridge. Spanning tree is off, so the bridge forwards at once.
 func (l *Lab) addLink(ctx context.Context, link Link) error {
 	_, err := run(ctx, "sh", "-c", fmt.Sprintf(
 		"ip -n %[1]s link add %[2]s type bridge stp_state 0 forward_delay 0 mcast_snooping 0 && "+
@@ -184,7 +186,7 @@ func (l *Lab) addLink(ctx context.Context, link Link) error {
 	return err
 }
 
-// addRelay makes the router between the links. The relay agent itself is started by Options.Relay.
+// addRelay creates the router between the links. The relay agent is started separately; see Options.Relay.
 func (l *Lab) addRelay(ctx context.Context) error {
 	h, err := l.addHost(ctx, "relay", LAN, "10.67.0.1/16")
 	if err != nil {
@@ -199,18 +201,18 @@ func (l *Lab) addRelay(ctx context.Context) error {
 	return err
 }
 
-// loadRoute is the way to what is behind the host of AddLoad.
+// loadRoute is the route to the network behind the host that AddLoad creates.
 const loadRoute = "10.70.0.0/16 via 10.67.0.9"
 
-// AddLoad makes the host of a load generator at 10.67.0.9 on the servers' link: a router with the network
-// 10.70.0.0/16 behind it. All of its addresses are its own, those of relay agents and those of clients, and
-// so is the pool of the link, for direct clients.
+// AddLoad creates the host of a load generator at 10.67.0.9 on the servers' link. The host acts as the router
+// for 10.70.0.0/16 and treats all addresses of that network as local, for both relay agents and clients. The
+// pool of the servers' link is also local, for directly attached clients.
 func (l *Lab) AddLoad(ctx context.Context) (*Host, error) {
 	host, err := l.AddHost(ctx, "load", LAN, "10.67.0.9/16")
 	if err != nil {
 		return nil, err
 	}
-	// The pool of the link in the fewest prefixes.
+	// 10.70.0.0/16, then the fewest prefixes that cover the pool of the servers' link.
 	local := []string{"10.70.0.0/16", "10.67.1.0/24", "10.67.2.0/23", "10.67.4.0/22", "10.67.8.0/21",
 		"10.67.16.0/20", "10.67.32.0/19", "10.67.64.0/18", "10.67.128.0/17"}
 	for _, prefix := range local {
@@ -218,7 +220,7 @@ func (l *Lab) AddLoad(ctx context.Context) (*Host, error) {
 			return nil, err
 		}
 	}
-	if l.opts.Racks > 0 { // Whose routers know the way back.
+	if l.opts.Racks > 0 { // The routers of the racks already have the return route.
 		return host, l.showRacks(ctx, host, 0)
 	}
 	for _, n := range l.nodes {
@@ -229,7 +231,7 @@ func (l *Lab) AddLoad(ctx context.Context) (*Host, error) {
 	return host, nil
 }
 
-// removeSpace ends all processes in a namespace and deletes it.
+// removeSpace kills all processes in a namespace and deletes the namespace.
 func removeSpace(ctx context.Context, space string) error {
 	if err := endAll(ctx, space); err != nil {
 		return err
@@ -238,8 +240,9 @@ func removeSpace(ctx context.Context, space string) error {
 	return err
 }
 
-// endAll kills all processes in a namespace and waits until they are gone. Until then they hold their ports and files,
-// and a process that was just starting another one may leave that one behind.
+// endAll kills all processes in a namespace and waits until they have exited, because until then they hold
+// their ports and files. It repeats the kill, because a process that was just forking may leave a child
+// behind.
 func endAll(ctx context.Context, space string) error {
 	return Poll(ctx, "the end of the processes in "+space, time.Minute, func(ctx context.Context) error {
 		pids, err := run(ctx, "ip", "netns", "pids", space)
@@ -248,7 +251,7 @@ func endAll(ctx context.Context, space string) error {
 		}
 		for _, word := range strings.Fields(pids) {
 			if pid, bad := strconv.Atoi(word); bad == nil && pid != os.Getpid() {
-				_ = syscall.Kill(pid, syscall.SIGKILL) // It may have ended meanwhile.
+				_ = syscall.Kill(pid, syscall.SIGKILL) // The process may have exited already.
 				err = fmt.Errorf("process %d is still there", pid)
 			}
 		}
@@ -256,8 +259,9 @@ func endAll(ctx context.Context, space string) error {
 	})
 }
 
-// sweep removes what labs left behind whose process is gone, because it was killed or ran into the time limit
-// of go test. The names contain the ID of that process. Labs that start at the same time take turns.
+// sweep removes the leftovers of labs whose process no longer exists, for example after a kill or a go test
+// timeout. The names of namespaces and folders contain the process ID. A lock serializes labs that start at
+// the same time.
 func sweep(ctx context.Context) error {
 	return locked("/run", func() error { return sweepAlone(ctx) })
 }

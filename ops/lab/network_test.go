@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// The lab's own network does what the other tests lean on: hosts reach each other, the links are joined by the
-// relay only, and nothing is left when it is closed.
+// TestNetwork checks the properties of the lab's network that the other tests rely on: hosts can reach each
+// other, only the relay host connects the links, and Close leaves nothing behind.
 func TestNetwork(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Members: -1, Relay: true, Log: t.Output()})
@@ -31,7 +31,7 @@ func TestNetwork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Port 67 answers with a port-unreachable: it arrived. Client traffic of n2 is cut.
+	// An ICMP port unreachable for port 67 proves that a datagram arrived. n2 drops client traffic.
 	if err := l.Partition(ctx, 2, Clients); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestNetwork(t *testing.T) {
 	}
 }
 
-// refused sends a datagram and says whether a port-unreachable came back for it.
+// refused sends a datagram and reports whether an ICMP port unreachable came back.
 func refused(t *testing.T, from *Host, to string) bool {
 	t.Helper()
 	var conn net.Conn

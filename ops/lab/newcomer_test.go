@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// What somebody has who comes from Windows: an export of the server, its leases, and a list of devices.
+// The files of a user who migrates from Windows: an export of the DHCP server, its leases, and a device list.
 const (
 	newcomerExport = `<DHCPServer><IPv4><Scopes><Scope><ScopeId>10.67.0.0</ScopeId><Name>Office</Name>
 <SubnetMask>255.255.0.0</SubnetMask><StartRange>10.67.1.0</StartRange><EndRange>10.67.1.99</EndRange>
@@ -24,8 +24,8 @@ const (
 `
 )
 
-// TestNewcomer types what the pages for operators say to somebody who comes from Windows, and finds the devices in
-// the console by all that was known of them before.
+// TestNewcomer follows the documentation for operators who migrate from Windows. It then finds the devices in
+// the console by each name and address in the imported files.
 func TestNewcomer(t *testing.T) {
 	l, err := New(t.Context(), Options{Log: t.Output()})
 	if err != nil {

@@ -24,41 +24,41 @@ import (
 // killed, paused and started again.
 type Node struct {
 	*Host
-	Index int    // from 1
+	Index int    // starts at 1
 	Addr  string // 10.67.0.2 for n1
-	Dir   string // node file, data folder, socket and log
-	// Daemon is the port67d that Start runs; that of the lab if empty.
+	Dir   string // holds the node file, data folder, socket and log
+	// Daemon is the port67d that Start runs. The default is Options.Daemon.
 	Daemon string
 
 	mu    sync.Mutex
 	proc  *process
-	began atomic.Int64 // when proc was started, in nanoseconds of Unix time
+	began atomic.Int64 // start time of proc, in Unix nanoseconds
 }
 
-// process is one run of port67d. gone is closed when it has ended and err is set.
+// process is one run of port67d. gone is closed after the process has exited and err is set.
 type process struct {
 	cmd  *exec.Cmd
 	gone chan struct{}
 	err  error
 }
 
-// ErrRunning means that a node is running already, ErrStopped that it is not running.
+// ErrRunning means that a node is already running. ErrStopped means that a node is not running.
 var (
 	ErrRunning = errors.New("node is running")
 	ErrStopped = errors.New("node is not running")
 )
 
-// NodeFile is the path of the node's node.yaml.
+// NodeFile returns the path of the node's node.yaml.
 func (n *Node) NodeFile() string { return filepath.Join(n.Dir, "node.yaml") }
 
-// Data is the path of the node's data folder.
+// Data returns the path of the node's data folder.
 func (n *Node) Data() string { return filepath.Join(n.Dir, "data") }
 
-// Socket is the path of the node's admin socket.
+// Socket returns the path of the node's admin socket.
 func (n *Node) Socket() string { return filepath.Join(n.Dir, "admin.sock") }
 
-// Break writes down what is wrong with a node that is built with the tag faults, in JSON and in one step,
-// since it reads that all the time.
+// Break injects faults, given as JSON, into a node that was built with the tag faults. It replaces the fault
+// file atomically, because the node keeps rereading the file.
 func (n *Node) Break(faults string) error {
 	file := filepath.Join(n.Dir, "faults")
 	if err := os.WriteFile(file+".new", []byte(faults), 0o600); err != nil {
@@ -67,13 +67,14 @@ func (n *Node) Break(faults string) error {
 	return os.Rename(file+".new", file)
 }
 
-// LogFile is the path of what the node wrote, over all of its runs.
+// LogFile returns the path of the file that collects the node's output from all runs.
 func (n *Node) LogFile() string { return filepath.Join(n.Dir, "log") }
 
-// MetricsURL is where the node's /metrics, /healthz and /readyz are, reachable inside of its namespace.
+// MetricsURL returns the base URL of /metrics, /healthz and /readyz. It is reachable only inside the node's
+// namespace.
 func (n *Node) MetricsURL() string { return "http://127.0.0.1:6703" }
 
-// Log returns what the node wrote, over all of its runs.
+// Log returns the node's output from all runs.
 func (n *Node) Log() string {
 	b, err := os.ReadFile(n.LogFile())
 	if err != nil {
@@ -101,7 +102,7 @@ log: {level: %s, format: text}
 	return os.WriteFile(n.NodeFile(), []byte(text), 0o600)
 }
 
-// Init makes the node the first of a new cluster, with the lab's configuration.
+// Init initializes a new cluster on the node, with the lab's configuration.
 func (n *Node) Init(ctx context.Context) error {
 	file := filepath.Join(n.Dir, "dhcp.yaml")
 	if err := os.WriteFile(file, []byte(n.lab.opts.Config), 0o600); err != nil {
@@ -111,7 +112,8 @@ func (n *Node) Init(ctx context.Context) error {
 	return err
 }
 
-// Join makes the node a member-to-be of the cluster that the node by is in. Start then makes it a member.
+// Join prepares the node to join the cluster, with a token from the node given as by. The node becomes a
+// member after Start.
 func (n *Node) Join(ctx context.Context, by *Node) error {
 	token, err := n.lab.Ctl(ctx, by.Index, "cluster", "token")
 	if err != nil {
@@ -126,7 +128,7 @@ func (n *Node) Join(ctx context.Context, by *Node) error {
 	return err
 }
 
-// longest picks the token out of the words around it, if there are any.
+// longest returns the longest word. It is used to find a token in the output of a command.
 func longest(words []string) string {
 	best := ""
 	for _, w := range words {
@@ -137,12 +139,13 @@ func longest(words []string) string {
 	return best
 }
 
-// Start runs port67d. It returns when the process runs, not when it serves; see Lab.WaitServing.
+// Start runs port67d. It returns as soon as the process runs, before the node serves clients; see
+// Lab.WaitServing.
 func (n *Node) Start() error {
 	return n.start(cmp.Or(n.Daemon, n.lab.opts.Daemon), "run", "--node", n.NodeFile())
 }
 
-// start is Start with a command whose process becomes port67d.
+// start is like Start, but runs the given command, which must be port67d or exec it.
 func (n *Node) start(name string, args ...string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -154,7 +157,7 @@ func (n *Node) start(name string, args ...string) error {
 		return err
 	}
 	defer log.Close()
-	// The process outlives every context: only Kill, Terminate and Close end it.
+	// No context cancels the process: only Kill, Terminate and Close stop it.
 	cmd := n.Command(context.Background(), name, args...)
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := startAsUnit(cmd); err != nil {
@@ -177,11 +180,11 @@ func (n *Node) PID() int {
 	return n.proc.cmd.Process.Pid
 }
 
-// Began returns when the node was started last.
+// Began returns the time at which the node was last started.
 func (n *Node) Began() time.Time { return time.Unix(0, n.began.Load()) }
 
-// startAsUnit starts a command with TimerSlackNSec and CPUSchedulingPolicy of port67.service, which a process
-// has from the thread that starts it.
+// startAsUnit starts a command with the TimerSlackNSec and CPUSchedulingPolicy of port67.service. A process
+// inherits both settings from the thread that starts it.
 func startAsUnit(cmd *exec.Cmd) error {
 	const slack = time.Millisecond
 	runtime.LockOSThread()
@@ -212,14 +215,14 @@ func (p *process) ended() bool {
 	}
 }
 
-// Running says whether the node's process is there, be it paused.
+// Running reports whether the node's process exists. A paused node counts as running.
 func (n *Node) Running() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.proc != nil && !n.proc.ended()
 }
 
-// CPUTime returns how long the node's process has computed, in itself and in the kernel.
+// CPUTime returns the user and system CPU time of the node's process.
 func (n *Node) CPUTime() (time.Duration, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -230,8 +233,8 @@ func (n *Node) CPUTime() (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The name of the program, in parentheses, may hold anything; the 12th and 13th field behind it are ticks
-	// of a hundredth of a second (proc(5)).
+	// The program name, in parentheses, may contain any character. The 12th and 13th fields after it are the
+	// user and system time, in hundredths of a second (proc(5)).
 	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
 	var ticks int
 	for _, field := range fields[11:13] {
@@ -244,7 +247,7 @@ func (n *Node) CPUTime() (time.Duration, error) {
 	return time.Duration(ticks) * 10 * time.Millisecond, nil
 }
 
-// Wait waits until the process has ended and returns how: nil for exit status 0.
+// Wait waits until the process has exited. It returns nil if the exit status is 0.
 func (n *Node) Wait(ctx context.Context) error {
 	n.mu.Lock()
 	p := n.proc
@@ -269,7 +272,7 @@ func (n *Node) signal(s syscall.Signal) error {
 	return n.proc.cmd.Process.Signal(s)
 }
 
-// Kill ends the node with SIGKILL and waits until it is gone.
+// Kill sends SIGKILL to the node and waits until it has exited.
 func (n *Node) Kill() error {
 	if err := n.signal(syscall.SIGKILL); err != nil {
 		return err
@@ -283,8 +286,8 @@ func (n *Node) Kill() error {
 	return nil
 }
 
-// Terminate asks the node to drain and end (SIGTERM) and waits until it is gone. The error is its exit
-// status.
+// Terminate sends SIGTERM, so that the node drains and exits, and waits for the exit. A nonzero exit status
+// is returned as an error.
 func (n *Node) Terminate(ctx context.Context) error {
 	if err := n.signal(syscall.SIGTERM); err != nil {
 		return err
@@ -292,8 +295,8 @@ func (n *Node) Terminate(ctx context.Context) error {
 	return n.Wait(ctx)
 }
 
-// Stop pauses the node (SIGSTOP): its sockets stay open and fill up. Stop returns when all threads have stopped,
-// because on a busy machine they continue for a while after the signal.
+// Stop pauses the node (SIGSTOP): its sockets stay open and fill up. Stop returns when all threads have
+// stopped, because on a busy machine they continue for a while after the signal.
 func (n *Node) Stop() error {
 	if err := n.signal(syscall.SIGSTOP); err != nil {
 		return err
@@ -314,5 +317,5 @@ func (n *Node) Stop() error {
 	})
 }
 
-// Cont lets a stopped node go on (SIGCONT).
+// Cont resumes a paused node (SIGCONT).
 func (n *Node) Cont() error { return n.signal(syscall.SIGCONT) }

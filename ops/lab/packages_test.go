@@ -14,7 +14,8 @@ import (
 	"testing"
 )
 
-// The tests share two releases of this source: an older package for Debian, and all kinds of a newer one.
+// The tests share two releases built from this source: an older release as a Debian package, and a newer
+// release in all package formats.
 const olderRelease, newerRelease = "0.0.1", "0.0.2"
 
 func kindsOf(release string) []string {
@@ -47,13 +48,13 @@ rm -r "$0.source"`, folder, release}, kindsOf(release)...)...)
 	return err
 }
 
-// debOf returns the path of the package for Debian.
+// debOf returns the path of a release's Debian package.
 func debOf(t *testing.T, release string) string {
 	t.Helper()
 	return filepath.Join(packaged(t, release), "port67_"+release+"_"+runtime.GOARCH+".deb")
 }
 
-// sums returns the SHA-256 of each file in a folder by its name.
+// sums returns the SHA-256 hashes of the files in a folder, by file name.
 func sums(t *testing.T, folder string) map[string]string {
 	t.Helper()
 	files, err := os.ReadDir(folder)
@@ -67,7 +68,7 @@ func sums(t *testing.T, folder string) map[string]string {
 	return all
 }
 
-// The same files make the same packages and the same image, byte for byte, wherever they are.
+// The same source gives byte-identical packages and an identical image, regardless of the build folder.
 func testReproducible(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "elsewhere")
 	if err := pack(t.Context(), folder, newerRelease); err != nil {
@@ -79,8 +80,8 @@ func testReproducible(t *testing.T) {
 	}
 }
 
-// TestPackages installs the package for Debian into a folder of its own, upgrades and removes it. The unit
-// has few rights, and data stays.
+// TestPackages installs the Debian package into a temporary root, upgrades it and removes it. The systemd
+// unit has few privileges, and the data is preserved.
 func TestPackages(t *testing.T) {
 	root := t.TempDir()
 	for name, content := range map[string]string{
@@ -120,7 +121,7 @@ func TestPackages(t *testing.T) {
 			if out := do(filepath.Join(root, "usr/bin", program), "version"); !strings.Contains(out, " v"+release) {
 				t.Errorf("%s of %s says it is %s", program, release, out)
 			}
-			// With anything that runs templates it would be a sixth larger (internal/synopsis).
+			// Linking a template engine would make the program a sixth larger (internal/synopsis).
 			if f, err := os.Stat(filepath.Join(root, "usr/bin", program)); err != nil || f.Size() > 40_000_000 {
 				t.Errorf("%s has %d octets, want 40 MB at most: %v", program, f.Size(), err)
 			}
@@ -137,7 +138,7 @@ func TestPackages(t *testing.T) {
 	if users, _ := os.ReadFile(filepath.Join(root, "etc/passwd")); !strings.Contains(string(users), "\nport67:") {
 		t.Errorf("no user port67 among\n%s", users)
 	}
-	analyze := func(args ...string) { // It leaves a file in /run.
+	analyze := func(args ...string) { // systemd-analyze leaves a file in /run, so it gets a private /run.
 		t.Helper()
 		do("unshare", append([]string{
 			"--mount", "sh", "-ec", `mount -t tmpfs port67 /run; exec systemd-analyze "$@"`, "sh", "--root=" + root,

@@ -29,12 +29,13 @@ const (
 
 	crowdedLeases       = 50_000
 	crowdedReservations = 4000
-	crowdedSubnets      = 300 // beside the big one
-	leasesOfSmall       = 20  // in each of them
+	crowdedSubnets      = 300 // including the large subnet
+	leasesOfSmall       = 20  // leases in each small subnet
 )
 
-// settle defines opened(act) in the page: how many milliseconds pass from act until no request is under way, nothing
-// says that it is loading, and that has been painted. Streams count until they begin.
+// settle is a script that defines opened(act) in the page. opened returns the milliseconds from act until no
+// request is pending, no loading indicator is shown, and the result is painted. A stream counts as pending
+// until its response starts.
 const settle = `(() => {
   let under = 0;
   const counted = (f) => async function (...given) {
@@ -56,8 +57,8 @@ const settle = `(() => {
   });
 })()`
 
-// crowdedPages are all pages: what opens each, and what stands there then. The overview is not the first: it is
-// open already.
+// crowdedPages lists all pages, each with the script that opens it and a text that it must show. The overview
+// is not first, because it is already open after the login.
 var crowdedPages = []struct{ name, act, text string }{
 	{"leases", `location.hash = "#/leases"`, "100 leases, and more"},
 	{"overview", `location.hash = "#/"`, "this one"},
@@ -81,8 +82,9 @@ var crowdedPages = []struct{ name, act, text string }{
 		"No device fits"},
 }
 
-// TestPages opens every page of the console on a phone, a tablet and a desktop, in light and in dark colours, with
-// 50,000 leases: all of it is there within a second, can be read and used, and nothing fails unseen.
+// TestPages opens every page of the console on a phone, a tablet and a desktop, in light and dark mode, with
+// 50,000 leases. Each page must load within a second, be readable and usable, and cause no script or request
+// errors.
 func TestPages(t *testing.T) {
 	l, err := New(t.Context(), Options{Nodes: 1, Config: crowdedConfig(), Log: t.Output()})
 	if err != nil {
@@ -103,7 +105,7 @@ func TestPages(t *testing.T) {
 	b := newBrowser(t, faults.hear)
 	b.openLink(l.Node(1), link)
 	b.see("Response time of")
-	faults.take() // Nobody was logged in at first.
+	faults.take() // Discard the errors of requests made before the login.
 	b.do("measure", chromedp.Evaluate[chromedp.Void](settle),
 		func(ctx context.Context, _ *chromedp.Target) (none chromedp.Void, err error) {
 			_, err = chromedp.Call(ctx, performance.Enable, performance.EnableParams{})
@@ -137,9 +139,9 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// timeToOpen opens a page and estimates how long that takes on an idle machine. The elapsed time alone depends on other
-// programs, so the estimate is the larger of two times: the processor time of the tab and the node, and the elapsed time
-// in which no program was waiting for a processor.
+// timeToOpen opens a page and estimates how long that takes on an idle machine. The elapsed time alone
+// depends on other programs, so the estimate is the larger of two times: the processor time of the tab and
+// the node, and the elapsed time in which no program was waiting for a processor.
 func (b *browser) timeToOpen(n *Node, act string) time.Duration {
 	b.t.Helper()
 	worked, stalled := b.processorTime(n), stallTime()
@@ -151,7 +153,7 @@ func (b *browser) timeToOpen(n *Node, act string) time.Duration {
 	return max(b.processorTime(n)-worked, elapsed).Round(time.Millisecond)
 }
 
-// processorTime returns how long the main thread of the tab and the node have computed so far.
+// processorTime returns the total CPU time used so far by the tab's main thread and by the node.
 func (b *browser) processorTime(n *Node) time.Duration {
 	b.t.Helper()
 	tab, err := chromedp.Run(b.ctx, func(ctx context.Context, _ *chromedp.Target) (performance.GetMetricsResult, error) {
@@ -165,8 +167,8 @@ func (b *browser) processorTime(n *Node) time.Duration {
 	return node + time.Duration(tab.Metrics[i].Value*float64(time.Second))
 }
 
-// stallTime returns for how long at least one program has waited for a processor since the start of the machine, or 0 if
-// the kernel does not count that.
+// stallTime returns the total time since boot during which at least one program was waiting for a processor.
+// It returns 0 if the kernel does not measure this time.
 func stallTime() time.Duration {
 	text, _ := os.ReadFile("/proc/pressure/cpu")
 	_, total, _ := strings.Cut(string(text), "total=")
@@ -175,13 +177,13 @@ func stallTime() time.Duration {
 	return microseconds * time.Microsecond
 }
 
-// faultList is what went wrong in a browser: errors of scripts and requests.
+// faultList collects the script errors and failed requests of a browser.
 type faultList struct {
 	mu    sync.Mutex
 	texts []string
 }
 
-// hear is told all that happens in a tab.
+// hear receives all events of a tab and records the errors.
 func (f *faultList) hear(event any) {
 	text := ""
 	switch e := event.(type) {
@@ -192,7 +194,7 @@ func (f *faultList) hear(event any) {
 			text = fmt.Sprintf("%s: status %d", e.Response.URL, e.Response.Status)
 		}
 	case *network.EventLoadingFailed:
-		if !e.Canceled { // By whoever left the page.
+		if !e.Canceled { // Leaving a page cancels its requests, which is not an error.
 			text = "request: " + e.ErrorText
 		}
 	}
@@ -211,7 +213,7 @@ func (f *faultList) take() []string {
 	return texts
 }
 
-// crowdedConfig has one big subnet, and many small ones.
+// crowdedConfig returns a configuration with one large subnet and many small subnets.
 func crowdedConfig() string {
 	var text strings.Builder
 	text.WriteString("subnets:\n  - prefix: 10.67.0.0/16\n  - prefix: 10.80.0.0/16\n    pools: [10.80.0.1-10.80.255.254]\n")
@@ -221,7 +223,7 @@ func crowdedConfig() string {
 	return text.String()
 }
 
-// fillCrowded gives a node its leases, as from another server, and its reservations.
+// fillCrowded imports leases into a node, as if from another server, and creates reservations.
 func fillCrowded(t *testing.T, n *Node) {
 	t.Helper()
 	conn, err := client.Dial(client.Options{Socket: n.Socket()})

@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// The pause between two looks of Poll is three times as long as the last look took, within these limits. A
-// look may start a process, and on a busy machine such looks would otherwise slow down the nodes that they
-// wait for.
+// Poll pauses between two checks for three times the duration of the last check, within these limits. A check
+// may start a process, and on a busy machine frequent checks would slow down the nodes that the test waits
+// for.
 const (
 	pollMin = 100 * time.Millisecond
 	pollMax = time.Second
 )
 
-// Poll calls look until it returns nil, and gives up when within has passed or ctx ends. The error it then
-// returns says what was waited for and what look said last.
+// Poll calls look until it returns nil. It gives up after the duration within, or when ctx is done. The
+// returned error then contains the description what and the last error from look.
 func Poll(ctx context.Context, what string, within time.Duration, look func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -26,7 +26,7 @@ func Poll(ctx context.Context, what string, within time.Duration, look func(cont
 		if err == nil {
 			return nil
 		}
-		if last == nil || ctx.Err() == nil { // Otherwise the error only says that the look was cut short.
+		if last == nil || ctx.Err() == nil { // Keep the previous error if the timeout interrupted this check.
 			last = err
 		}
 		select {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// quotaConfig lets two clients of every relay agent have an address.
+// quotaConfig limits each relay agent to two clients with an address.
 const quotaConfig = `lease: {default: 1h, min: 10s, max: 24h}
 classes:
   - name: behind
@@ -23,8 +23,9 @@ subnets:
     pools: [10.68.0.10-10.68.0.250]
 `
 
-// Five clients behind one relay agent, which asks all three nodes, want an address at the same time: two get
-// one, whoever answers, and another one when there is room again (W-030).
+// Five clients request an address at the same time, behind one relay agent that forwards to all three nodes.
+// Only two clients get an address, regardless of which node answers. A third client gets an address after a
+// lease is deleted (W-030).
 func TestQuota(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Config: quotaConfig, Relay: true, Log: t.Output()})
@@ -77,7 +78,7 @@ func TestQuota(t *testing.T) {
 	}
 }
 
-// addressesOf returns what clients are bound to.
+// addressesOf returns the first address of each client that has been bound.
 func addressesOf(clients []*Client) []string {
 	var out []string
 	for _, c := range clients {
@@ -91,7 +92,7 @@ func addressesOf(clients []*Client) []string {
 	return out
 }
 
-// saysOverLimit says whether metrics count a message that ended so.
+// saysOverLimit reports whether the metrics count at least one message with the outcome over_limit.
 func saysOverLimit(metrics string) bool {
 	for line := range strings.SplitSeq(metrics, "\n") {
 		if strings.Contains(line, `outcome="over_limit"`) && !strings.HasSuffix(line, " 0") {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// rackOf says in which rack node i is; 0: on the servers' link.
+// rackOf returns the rack of node i, or 0 if the node is on the servers' link.
 func (l *Lab) rackOf(i int) int {
 	if l.opts.Racks == 0 {
 		return 0
@@ -19,8 +19,8 @@ func (l *Lab) rackOf(i int) int {
 	return (i-1)%l.opts.Racks + 1
 }
 
-// netOf returns the link of a rack and the first three octets of its network, where hosts with an address of
-// their own are: 10.71.0 for the first rack. Rack 0 is the servers' link.
+// netOf returns the link of a rack and the first three octets of its static addresses, such as 10.71.0 for
+// the first rack. Rack 0 is the servers' link.
 func netOf(rack int) (link Link, net string) {
 	if rack == 0 {
 		return LAN, "10.67.0"
@@ -28,7 +28,7 @@ func netOf(rack int) (link Link, net string) {
 	return Link(fmt.Sprint("rack", rack)), fmt.Sprintf("10.7%d.0", rack)
 }
 
-// addRacks makes the links of the racks and their routers, which meet on the servers' link.
+// addRacks creates the link and the router of each rack. The routers are connected by the servers' link.
 func (l *Lab) addRacks(ctx context.Context) error {
 	for rack := 1; rack <= l.opts.Racks; rack++ {
 		link, net := netOf(rack)
@@ -43,13 +43,14 @@ func (l *Lab) addRacks(ctx context.Context) error {
 		if err := l.plug(ctx, router, "eth1", link, net+".1/16"); err != nil {
 			return err
 		}
-		// A host that was told of a shorter way to a node would keep to it when the node is gone.
+		// Disable ICMP redirects: a redirected host would keep using the route to a node after the node has
+		// failed.
 		_, err = router.Exec(ctx, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward && "+
 			"echo 0 | tee /proc/sys/net/ipv4/conf/*/send_redirects")
 		if err != nil {
 			return err
 		}
-		if l.opts.IPv6 { // Linux forgets the IPv6 addresses of an interface that is down.
+		if l.opts.IPv6 { // By default, Linux removes the IPv6 addresses of an interface that goes down.
 			if _, err := router.Exec(ctx, "sh", "-c", "cd /proc/sys/net/ipv6/conf && echo 1 >all/forwarding && "+
 				"echo 1 >eth0/keep_addr_on_down"); err != nil {
 				return err
@@ -62,7 +63,7 @@ func (l *Lab) addRacks(ctx context.Context) error {
 	return l.showRacks(ctx, l.relay, 0)
 }
 
-// showRacks tells a host on the servers' link the ways to all racks but one.
+// showRacks gives a host on the servers' link routes to all racks, except the rack with the number but.
 func (l *Lab) showRacks(ctx context.Context, h *Host, but int) error {
 	for rack := 1; rack <= l.opts.Racks; rack++ {
 		_, net := netOf(rack)
@@ -82,10 +83,10 @@ func (l *Lab) showRacks(ctx context.Context, h *Host, but int) error {
 	return nil
 }
 
-// routerAddr is where the other routers reach that of a rack.
+// routerAddr returns the address of a rack's router on the servers' link.
 func routerAddr(rack int) string { return fmt.Sprintf("10.67.0.%d", 10+rack) }
 
-// Uplink takes a rack's only way to the others away, or gives it back.
+// Uplink disconnects or reconnects the only uplink of a rack.
 func (l *Lab) Uplink(ctx context.Context, rack int, up bool) error {
 	router := l.routers[rack-1]
 	if !up {
@@ -96,8 +97,8 @@ func (l *Lab) Uplink(ctx context.Context, rack int, up bool) error {
 	return cmp.Or(err, l.showRacks(ctx, router, rack))
 }
 
-// AddToRack makes a host with an address of its own, 10.71.0.HOST in the first rack, that knows the rack's
-// router.
+// AddToRack creates a host with a static address, such as 10.71.0.HOST in the first rack, and a default route
+// through the rack's router.
 func (l *Lab) AddToRack(ctx context.Context, name string, rack, host int) (*Host, error) {
 	link, net := netOf(rack)
 	h, err := l.addHost(ctx, name, link, fmt.Sprintf("%s.%d/16", net, host))
@@ -111,11 +112,11 @@ func (l *Lab) AddToRack(ctx context.Context, name string, rack, host int) (*Host
 	return h, err
 }
 
-// gateway6 returns the IPv6 address that stands beside an IPv4 address.
+// gateway6 returns the IPv6 address that corresponds to an IPv4 address.
 func gateway6(addr string) string { return strings.TrimSuffix(addr6(addr+"/16"), "/64") }
 
-// Distance has every packet be under way for so long from one rack to another, and again on the way back. It
-// needs no netem: the packets pass through this process.
+// Distance delays every packet between two racks by oneWay, in each direction. It does not need netem,
+// because the packets pass through this process.
 func (l *Lab) Distance(ctx context.Context, oneWay time.Duration) error {
 	l.distance.Store(int64(oneWay))
 	if l.detours != nil {
@@ -132,7 +133,7 @@ func (l *Lab) Distance(ctx context.Context, oneWay time.Duration) error {
 		}
 		l.detours = append(l.detours, tun)
 		go l.delay(tun)
-		// What the rack sends takes the detour, and from there its usual way.
+		// Packets from the rack go through the TUN interface first, and are then routed as usual.
 		_, err = router.Exec(ctx, "sh", "-c", "ip link set detour up && ip route add default dev detour table 67 && "+
 			"ip rule add iif eth1 lookup 67 && echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter")
 		if err != nil {
@@ -142,7 +143,7 @@ func (l *Lab) Distance(ctx context.Context, oneWay time.Duration) error {
 	return nil
 }
 
-// openTUN makes an interface whose packets the file has.
+// openTUN creates a TUN interface and returns the file for reading and writing its packets.
 func openTUN(name string) (*os.File, error) {
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
@@ -160,7 +161,8 @@ func openTUN(name string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// delay gives back each packet of tun when the distance has passed, until tun is closed.
+// delay writes each packet from tun back to tun after the delay set by Distance. It returns when tun is
+// closed.
 func (l *Lab) delay(tun *os.File) {
 	type packet struct {
 		due  time.Time
@@ -170,7 +172,7 @@ func (l *Lab) delay(tun *os.File) {
 	go func() {
 		for p := range way {
 			<-time.After(time.Until(p.due))
-			_, _ = tun.Write(p.data) // What the kernel does not take is lost, as on a network.
+			_, _ = tun.Write(p.data) // A failed write counts as packet loss.
 		}
 	}()
 	defer close(way)

@@ -10,11 +10,11 @@ import (
 	"port67/ops/load"
 )
 
-// briefLeases have each client renew during each trouble: with its server after 2 s, with everybody after 5 s. They
-// are booked for so long that a node that is cut off renews them all that time.
+// briefLeases makes each client renew during every fault: it renews after 2 s and rebinds after 5 s. The
+// bookings are long enough for a partitioned node to answer renewals throughout the fault.
 const briefLeases = "lease: {default: 10s, min: 10s, max: 24h}\nt1: 25%\nt2: 50%\nbooking: {factor: 10}\n"
 
-// racksConfig has three racks served. The upper half of each one's network is for clients.
+// racksConfig returns a configuration for three racks. The pool is the upper half of each rack's network.
 func racksConfig(leases string) string {
 	leases += "subnets:\n"
 	for rack := 1; rack <= 3; rack++ {
@@ -30,7 +30,7 @@ type racks struct {
 	relays []*Background
 }
 
-// newRacks makes them. The relay agents of a rack send to the servers that are said for it.
+// newRacks creates the lab. Each relay agent forwards to the addresses that servers returns for it.
 func newRacks(t *testing.T, servers func(rack, agent int) []string) *racks {
 	t.Helper()
 	r := &racks{rig: newBareRig(t, Options{Racks: 3, Config: racksConfig(briefLeases)})}
@@ -49,7 +49,7 @@ func newRacks(t *testing.T, servers func(rack, agent int) []string) *racks {
 	return r
 }
 
-// addRackLoad has clients in a rack. Their addresses are taken for its own by their machine.
+// addRackLoad adds a load generator to a rack. Its host treats the clients' addresses as local.
 func (r *rig) addRackLoad(rack int, o load.Options) (l *load.Load) {
 	r.t.Helper()
 	ctx := r.t.Context()
@@ -66,7 +66,8 @@ func (r *rig) addRackLoad(rack int, o load.Options) (l *load.Load) {
 	return l
 }
 
-// arrive has new clients come to all racks but one, and waits until they have addresses.
+// arrive starts new clients in all racks, except the rack with the number but, and waits until they have
+// addresses.
 func (r *racks) arrive(what string, each, but int) (crowds []*load.Crowd) {
 	r.t.Helper()
 	for rack, l := range r.loads {
@@ -83,11 +84,11 @@ func (r *racks) arrive(what string, each, but int) (crowds []*load.Crowd) {
 	return crowds
 }
 
-// TestRacks_P1 has what goes wrong in a routed site go wrong: all clients get or keep an address, and none
-// has that of another.
+// TestRacks_P1 causes the typical faults of a routed site. All clients get or keep an address, and no two
+// clients have the same address.
 func TestRacks_P1(t *testing.T) {
 	ctx := t.Context()
-	// Agents that know all nodes, two of them, one of them.
+	// The relay agents forward to all nodes in rack 1, to two nodes in rack 2, and to one node in rack 3.
 	known := [][][]int{{{1, 2, 3}, {1, 2, 3}}, {{1, 2}, {2, 3}}, {{1}, {2}}}
 	r := newRacks(t, func(rack, agent int) (servers []string) {
 		for _, i := range known[rack-1][agent] {
@@ -103,7 +104,7 @@ func TestRacks_P1(t *testing.T) {
 		name string
 		hit  func() error
 		mend func() error
-		lone int // a rack in which only those are served meanwhile who have a lease
+		lone int // the rack in which only clients with a lease are served during the fault
 	}{
 		{name: "the leader killed",
 			hit:  func() error { struck = r.leader(); return r.Node(struck).Kill() },
@@ -124,7 +125,8 @@ func TestRacks_P1(t *testing.T) {
 		begin := r.load.Now()
 		r.must(blow.hit())
 		all = append(all, r.arrive(blow.name, each, blow.lone)...)
-		r.pass(begin + 11*time.Second - r.load.Now()) // Longer than a lease: who has one now has renewed it.
+		// Wait for longer than the lease time, so that every client with a lease must have renewed it.
+		r.pass(begin + 11*time.Second - r.load.Now())
 		r.must(blow.mend())
 		for _, c := range all {
 			if rep := c.Report(); rep.Expired > 0 || rep.Holding < each {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A dhcpcd that asks for it is bound by DISCOVER and ACK, on the servers' link and behind a relay agent (V4-111):
-// three nodes hear the one, and all of them commit one lease.
+// A dhcpcd that requests rapid commit is bound with only a DISCOVER and an ACK, on the servers' link and
+// behind a relay agent (V4-111). All three nodes receive the DISCOVER, but only one lease is committed.
 func TestRapidCommit(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Relay: true, Config: "rapid-commit: on\n" + DefaultConfig, Log: t.Output()})

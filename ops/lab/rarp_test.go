@@ -19,7 +19,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// rarpConfig promises addresses by RARP to six devices on the servers' link, so that each node owns some.
+// rarpConfig reserves addresses with rarp: on for six devices on the servers' link, so that each node owns
+// some devices. A seventh device has a reservation without RARP.
 func rarpConfig() string {
 	var b strings.Builder
 	b.WriteString(`lease: {default: 1h, min: 10s, max: 24h}
@@ -37,10 +38,10 @@ subnets:
 
 func rarpDevice(i int) net.HardwareAddr { return net.HardwareAddr{2, 0x67, 0, 0, 0, byte(i)} }
 
-// rarpClient is a diskless device, or any number of them: frames in and out of an interface.
+// rarpClient simulates any number of diskless devices by sending and receiving raw frames on an interface.
 type rarpClient struct {
 	t   *testing.T
-	mac net.HardwareAddr // of the interface
+	mac net.HardwareAddr // hardware address of the interface
 	raw *os.File
 }
 
@@ -82,7 +83,7 @@ func (c *rarpClient) send(device int) {
 	}
 }
 
-// rarpReply is what a node has answered.
+// rarpReply is a RARP reply from a node.
 type rarpReply struct {
 	server net.HardwareAddr
 	spa    netip.Addr
@@ -90,7 +91,7 @@ type rarpReply struct {
 	tpa    netip.Addr
 }
 
-// replies collects what comes until the deadline, at most that many.
+// replies collects replies until the time has elapsed or the maximum number has arrived.
 func (c *rarpClient) replies(within time.Duration, most int) (all []rarpReply) {
 	c.t.Helper()
 	if err := c.raw.SetReadDeadline(time.Now().Add(within)); err != nil {
@@ -120,7 +121,7 @@ func (c *rarpClient) replies(within time.Duration, most int) (all []rarpReply) {
 	return all
 }
 
-// ask sends a request until a reply comes, and returns the reply and how often it was asked.
+// ask repeats a request until a reply arrives. It returns the reply and the number of requests sent.
 func (c *rarpClient) ask(ctx context.Context, device int, most int) (rarpReply, int) {
 	c.t.Helper()
 	for n := 1; n <= most && ctx.Err() == nil; n++ {
@@ -133,9 +134,9 @@ func (c *rarpClient) ask(ctx context.Context, device int, most int) (rarpReply, 
 	panic("unreachable")
 }
 
-// Three nodes share the devices: one reply to a request, by the owner (RP-010), with the reserved address
-// (RP-001), and none to those without rarp: on (RP-002, RP-007). A device whose owner is killed has its answer
-// on the retry. Nothing of it becomes a lease (RP-012).
+// Three nodes share the devices. Each request gets one reply, from the device's owner (RP-010), with the
+// reserved address (RP-001). Devices without rarp: on get no reply (RP-002, RP-007). If the owner is killed,
+// another node answers the device's retransmission. RARP creates no leases (RP-012).
 func TestRARP(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Config: rarpConfig(), LogLevel: "debug", Log: t.Output()})
@@ -158,7 +159,7 @@ func TestRARP(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := newRARPClient(t, host)
-	c.ask(ctx, 1, 10) // The nodes have their buckets by now, but who knows of it when.
+	c.ask(ctx, 1, 10) // The nodes own their buckets by now, but may not all know that yet.
 	c.replies(time.Second, 100)
 
 	answers := map[int]rarpReply{}
@@ -179,7 +180,8 @@ func TestRARP(t *testing.T) {
 			t.Errorf("RP-001: device %d: told %v for %v, want %v", device, got[0].tpa, got[0].target, want)
 		}
 		answers[device] = got[0]
-		// The others know that the owner has answered, and leave the second request within 3 s to it, too.
+		// The other nodes know that the owner has answered, so they also leave a second request within 3 s to
+		// the owner.
 		c.send(device)
 		got = c.replies(time.Second, 100)
 		if len(got) != 1 || fmt.Sprint(got[0]) != fmt.Sprint(answers[device]) {
@@ -213,8 +215,9 @@ func TestRARP(t *testing.T) {
 	}
 }
 
-// A program that is not ours asks by RARP, nping (Debian package nmap), and another one that is not ours reads
-// the answer, tshark. nping must be told the EtherType, or it sends ARP's, and does not see the answer by itself.
+// TestRARP_Nping uses third-party programs: nping (Debian package nmap) sends a RARP request, and tshark
+// decodes the reply. nping uses the EtherType of ARP unless it is given another, and it does not detect the
+// reply itself.
 func TestRARP_Nping(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 1, Config: rarpConfig(), Log: t.Output()})

@@ -23,7 +23,8 @@ const receiversConfig = `event-receivers:
   - {name: siem, syslog: "tcp://10.67.0.60:10514", events: [lease]}
 `
 
-// logConfig is an rsyslogd that writes the ID, the kind and the address of each event. DIR is its folder.
+// logConfig configures rsyslogd to write the ID, kind and address of each event. DIR is replaced with its
+// folder.
 const logConfig = `global(workDirectory="DIR")
 module(load="imtcp")
 module(load="mmpstrucdata")
@@ -34,7 +35,7 @@ action(type="mmpstrucdata")
 action(type="omfile" file="DIR/events" template="fields")
 `
 
-// hook is an IPAM that loses its answers now and then. It keeps the IDs of events as they come.
+// hook simulates an IPAM whose responses are occasionally lost. It records the event IDs in order of arrival.
 type hook struct {
 	mu    sync.Mutex
 	asked int
@@ -65,8 +66,8 @@ func (h *hook) seen() []string {
 	return slices.Clone(h.ids)
 }
 
-// An IPAM and a real rsyslogd get all that happens to leases, in the order in which every node has it, while clients come and go and the
-// leader is killed.
+// An IPAM and a real rsyslogd receive all lease events in the order of the replicated log, while clients
+// arrive and leave and the leader is killed.
 func TestReceivers(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -88,7 +89,7 @@ func TestReceivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	web := &http.Server{Handler: ipam, ReadHeaderTimeout: time.Minute}
-	go func() { _ = web.Serve(port) }() // It ends with an error when it is closed.
+	go func() { _ = web.Serve(port) }() // Serve always returns an error after Close.
 	defer web.Close()
 	dir := filepath.Join(l.Dir(), "rsyslog")
 	if err := os.Mkdir(dir, 0o755); err != nil {
@@ -119,7 +120,8 @@ func TestReceivers(t *testing.T) {
 	}
 	come := func(from, to int) { c.every(t, bind(from, to)[:(to-from)/3], c.release) }
 	first := bind(1, 200)
-	// Syslog has no acknowledgements, so a killed rsyslogd loses the events that it has received and not yet written.
+	// Syslog has no acknowledgements, so a killed rsyslogd loses the events that it has received and not yet
+	// written.
 	if err := Poll(ctx, "the first events in the file", time.Minute, func(context.Context) error {
 		text, _ := os.ReadFile(dir + "/events") // There is no file before the first event.
 		if n := strings.Count(string(text), "\n"); n < len(first) {
@@ -174,12 +176,13 @@ func TestReceivers(t *testing.T) {
 	}
 }
 
-// leaseEvents returns the IDs of all events of leases that a node knows, but for renewals.
+// leaseEvents returns the IDs of all lease events that a node knows, except renewals and offers.
 func (l *Lab) leaseEvents(ctx context.Context, t *testing.T, node int) (ids []string) {
 	t.Helper()
 	few, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	out, _ := l.Ctl(few, node, "events", "--after", "0", "--kind", "lease", "-o", "json") // It goes on until it is ended.
+	// The command streams events until the timeout stops it.
+	out, _ := l.Ctl(few, node, "events", "--after", "0", "--kind", "lease", "-o", "json")
 	for line := range strings.Lines(out) {
 		var e struct {
 			ID    string

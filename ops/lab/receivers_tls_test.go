@@ -27,7 +27,8 @@ const securedConfig = `event-receivers:
   - {name: log, syslog: "udp://10.67.0.60", events: [lease]}
 `
 
-// securedLog is an rsyslogd that wants to know who sends over TLS. It trusts the certificates in DIR/TRUSTED.
+// securedLog configures rsyslogd to require a client certificate over TLS. It trusts the certificates in
+// DIR/TRUSTED.
 const securedLog = `global(workDirectory="DIR" defaultNetstreamDriverCAFile="DIR/TRUSTED"
   defaultNetstreamDriverCertFile="DIR/cert" defaultNetstreamDriverKeyFile="DIR/key")
 module(load="imudp")
@@ -41,21 +42,21 @@ action(type="mmpstrucdata")
 if $app-name == "port67" then action(type="omfile" file="DIR/events" template="fields")
 `
 
-// proxyConfig is a tinyproxy through which only one of the two ports can be reached.
+// proxyConfig configures tinyproxy to allow connections to only one of the two webhook ports.
 const proxyConfig = `Port 8888
 Listen 10.67.0.60
 Allow 10.67.0.0/16
 ConnectPort 8443
 `
 
-// request is a webhook as it came.
+// request is a received webhook request.
 type request struct {
 	from    string // the address of the caller
 	headers map[string]string
 	body    []byte
 }
 
-// secured is a machine with receivers of all kinds behind TLS.
+// secured is a host that runs event receivers of all kinds with TLS.
 type secured struct {
 	*Host
 	lab *Lab
@@ -93,7 +94,7 @@ func (s *secured) write(t *testing.T, name, text string) {
 	}
 }
 
-// listen takes webhooks for a receiver.
+// listen accepts the webhooks of a receiver.
 func (s *secured) listen(t *testing.T, name, addr string) {
 	t.Helper()
 	var port net.Listener
@@ -109,16 +110,17 @@ func (s *secured) listen(t *testing.T, name, addr string) {
 		for key := range r.Header {
 			in.headers[strings.ToLower(key)] = r.Header.Get(key)
 		}
-		in.body, _ = io.ReadAll(r.Body) // What is cut off has no valid signature.
+		in.body, _ = io.ReadAll(r.Body) // A truncated body fails the signature check.
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.got[name] = append(s.got[name], in)
 	})}
-	go func() { _ = web.ServeTLS(port, s.dir+"/cert", s.dir+"/key") }() // It ends with an error when it is closed.
+	// ServeTLS always returns an error after Close.
+	go func() { _ = web.ServeTLS(port, s.dir+"/cert", s.dir+"/key") }()
 	t.Cleanup(func() { _ = web.Close() })
 }
 
-// startLog starts the rsyslogd, and waits until the receiver siem says something of it.
+// startLog starts rsyslogd, and waits until the output of dhcpctl receiver test siem contains says.
 func (s *secured) startLog(ctx context.Context, t *testing.T, trusted, says string) *Background {
 	t.Helper()
 	s.write(t, "conf", strings.NewReplacer("DIR", s.dir, "TRUSTED", trusted).Replace(securedLog))
@@ -137,7 +139,7 @@ func (s *secured) startLog(ctx context.Context, t *testing.T, trusted, says stri
 	return log
 }
 
-// ids returns the IDs of events that a receiver has, each once.
+// ids returns the IDs of the events that a receiver has received, without duplicates.
 func (s *secured) ids(t *testing.T, name string) []string {
 	t.Helper()
 	known := map[string]bool{}
@@ -154,7 +156,7 @@ func (s *secured) ids(t *testing.T, name string) []string {
 			known[e.ID] = true
 		}
 	}
-	lines, _ := os.ReadFile(s.dir + "/events") // There is none before the first event.
+	lines, _ := os.ReadFile(s.dir + "/events") // The first event creates the file.
 	for line := range strings.Lines(string(lines)) {
 		if f := strings.Fields(line); len(f) > 1 && f[0] == name && !strings.HasPrefix(f[1], "test-") {
 			known[f[1]] = true
@@ -163,8 +165,9 @@ func (s *secured) ids(t *testing.T, name string) []string {
 	return slices.Sorted(maps.Keys(known))
 }
 
-// Receivers over TLS, with a certificate of their own, get all events: an IPAM behind a real proxy, another one that NO_PROXY names, and
-// an rsyslogd that admits only machines that it trusts. The page for users says in Python how to verify what an IPAM gets.
+// Receivers that use TLS with their own certificate get all events: an IPAM behind a real proxy, a second
+// IPAM that is listed in NO_PROXY, and an rsyslogd that accepts only trusted clients. The webhook signatures
+// are checked with the Python example in the documentation.
 func TestReceivers_TLSAndProxies(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -187,7 +190,7 @@ func TestReceivers_TLSAndProxies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.startLog(ctx, t, "cert", "ca.crt").Kill() // It trusts only itself.
+	s.startLog(ctx, t, "cert", "ca.crt").Kill() // rsyslogd trusts only its own certificate.
 	s.startLog(ctx, t, "ca", "takes events")
 
 	c := newCrowd4(t, l)
@@ -198,7 +201,8 @@ func TestReceivers_TLSAndProxies(t *testing.T) {
 	c.every(t, all, func(n int) error { return c.bind(ctx, n, fmt.Sprint("client-", n)) })
 	for _, name := range []string{"ipam", "nac", "siem", "log"} {
 		if err := Poll(ctx, name, time.Minute, func(context.Context) error {
-			if got := len(s.ids(t, name)); got != len(all) && (name != "log" || got == 0) { // UDP may lose some.
+			// UDP may lose events.
+			if got := len(s.ids(t, name)); got != len(all) && (name != "log" || got == 0) {
 				return fmt.Errorf("%s has %d events, want %d", name, got, len(all))
 			}
 			return nil
@@ -213,7 +217,7 @@ func TestReceivers_TLSAndProxies(t *testing.T) {
 	}
 }
 
-// verify runs the program of the page for users with the first webhook that came.
+// verify runs the Python example of docs/operations/events.md on the first webhook that a receiver got.
 func (s *secured) verify(ctx context.Context, t *testing.T, name, from, secret string) {
 	t.Helper()
 	_, program, _ := strings.Cut(readFile(t, "../../docs/operations/events.md"), "```python\n")

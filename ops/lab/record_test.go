@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// An operator reserves an address for a machine, which the cluster chooses, while no configuration changes. The
-// machine gets it from whatever node is left when the one that was asked is dead, and no other client does.
+// An operator creates a reservation and lets the cluster choose the address, which does not change the
+// configuration. After the node that handled the command is killed, the machine gets the address from a
+// remaining node, and no other client gets it.
 func TestReservationRecord(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 3, Log: t.Output()})

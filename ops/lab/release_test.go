@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// A client gives its only address back to a node that is paused, and is given it anew by the others. When the node goes
-// on, it passes the old RELEASE on. Others do not get the address, although released ones are given away at once.
+// A client sends a RELEASE for the pool's only address to a paused node, and then gets the address again from
+// another node. When the paused node resumes, it forwards the stale RELEASE. No other client gets the
+// address, although released addresses are reused at once.
 func TestChaos_P8_ReleaseAtAPausedNode(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Log: t.Output(), Config: `

@@ -21,9 +21,9 @@ subnets:
       - {circuit-id: text:eth1, address: 10.68.0.77}
 `
 
-// What is reserved for a circuit of a real relay agent is given to the client that shows up there, is kept at
-// renewals, which do not pass the agent, and is not given to a second device while the first may use it; unless
-// there is only one at a time (V4-087, V4-155).
+// An address that is reserved for a circuit of a real relay agent goes to the client on that circuit. The
+// client keeps it at renewals, which bypass the relay agent. A second device does not get the address while
+// the first may still use it, unless one-device is set (V4-087, V4-155).
 func TestReservedCircuit(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 2, Config: placeConfig, Log: t.Output()})
@@ -63,7 +63,8 @@ func TestReservedCircuit(t *testing.T) {
 	bindFar(t, l, "10.68.0.77", true).End()
 }
 
-// bindFar has a new client behind the relay agent bind an address, which is to be a or another one.
+// bindFar binds a new client behind the relay agent. The client must get address a if same is set, and a
+// different address otherwise.
 func bindFar(t *testing.T, l *Lab, a string, same bool) *Client {
 	t.Helper()
 	host, err := l.AddHost(t.Context(), "", Far, "")

@@ -15,8 +15,8 @@ import (
 	"port67/ops/load"
 )
 
-// TestRestart_UnderLoad does what is done in working hours, while 500 new clients come each second: it restarts each
-// node, the leader last, upon which they take new certificates, and changes the configuration.
+// TestRestart_UnderLoad performs routine maintenance while 500 new clients arrive per second. It restarts
+// each node, the leader last, so that the nodes renew their certificates, and then changes the configuration.
 func TestRestart_UnderLoad(t *testing.T) {
 	r := newRig(t, Options{Build: []string{"-tags", "faults,grpcnotrace"}}, load.Options{
 		Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},
@@ -33,7 +33,7 @@ func TestRestart_UnderLoad(t *testing.T) {
 		r.must(err)
 		r.during(what, func() {
 			r.must(n.Terminate(t.Context()))
-			// Three hundred days on: less than a third of its certificate's life is left.
+			// Advance the clock by 300 days, so that less than a third of the certificate's lifetime remains.
 			r.must(n.Break(`{"Wall": 25920000000000000}`))
 			r.restart(i)
 			r.must(Poll(t.Context(), "a new certificate", time.Minute, func(context.Context) error {
@@ -56,9 +56,9 @@ func TestRestart_UnderLoad(t *testing.T) {
 	})
 }
 
-// during does f while 500 new clients come each second, for three seconds at least. Nobody may have to send a message
-// more than twice. While clients change over from one node to another, both may offer one address; who asks for
-// it later is denied it, and begins anew.
+// during calls f while 500 new clients arrive per second, for at least three seconds. No client may need more
+// than one retransmission. While clients move from one node to another, both nodes may offer the same
+// address. The client that requests it second is refused and starts over.
 func (r *rig) during(what string, f func()) {
 	r.t.Helper()
 	crowd := r.load.Add(load.Group{Clients: 1500, Rate: 500})
@@ -75,7 +75,8 @@ func (r *rig) during(what string, f func()) {
 	r.allAnswered(what, rep)
 }
 
-// allAnswered wants that no exchange has taken more than one retransmission, and that nobody was denied what he had.
+// allAnswered checks that no exchange needed more than one retransmission, and that no client was refused an
+// address that it held.
 func (r *rig) allAnswered(what string, rep load.Report) {
 	r.t.Helper()
 	if rep.GaveUp > 0 || rep.Expired > 0 || len(rep.Answered) > 2 {

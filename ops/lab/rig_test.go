@@ -18,8 +18,8 @@ import (
 	"port67/ops/load"
 )
 
-// rigConfig serves the servers' link and a network that is there only for the load generator, with room for
-// every client of a test.
+// rigConfig serves the servers' link and a network that exists only for the load generator. The pools are
+// large enough for all clients of a test.
 const rigConfig = `lease: {default: 1h, min: 10s, max: 24h}
 subnets:
   - prefix: 10.67.0.0/16
@@ -30,8 +30,8 @@ subnets:
       - range: 10.70.1.0-10.70.255.250
 `
 
-// pauseMax is the longest pause between two new bindings that a test lets pass. What is promised, 1.5 s, is
-// printed beside what was measured; on a machine that does other things too it would not be a matter of us.
+// pauseMax is the longest pause between two new bindings that a test accepts. The guaranteed 1.5 s is only
+// printed next to the measurement, because other work on the machine can cause longer pauses.
 const pauseMax = 5 * time.Second
 
 // rig is a lab with a load generator on the servers' link; see AddLoad.
@@ -42,7 +42,7 @@ type rig struct {
 	load *load.Load
 }
 
-// via is a relay agent of a rig that sends to the given nodes.
+// via returns a simulated relay agent that forwards to the given nodes.
 func via(giaddr string, nodes ...int) load.Relay {
 	r := load.Relay{GIAddr: netip.MustParseAddr(giaddr)}
 	for _, i := range nodes {
@@ -66,7 +66,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// newRig makes a lab and a load that runs until the test ends.
+// newRig creates a lab and a load generator that runs until the test ends.
 func newRig(t *testing.T, o Options, lo load.Options) *rig {
 	t.Helper()
 	r := newBareRig(t, o)
@@ -75,7 +75,8 @@ func newRig(t *testing.T, o Options, lo load.Options) *rig {
 	return r
 }
 
-// newBareRig makes a lab without a load. If the test has failed, it shows the logs at its end.
+// newBareRig creates a lab without a load generator. If the test fails, the last lines of the nodes' logs are
+// printed.
 func newBareRig(t *testing.T, o Options) *rig {
 	t.Helper()
 	if o.Config == "" {
@@ -98,8 +99,8 @@ func newBareRig(t *testing.T, o Options) *rig {
 	return r
 }
 
-// run has a load speak until the test ends, and shows its report then. That no address was held by two
-// clients, and nobody was refused what it had just been offered, is judged in every test.
+// run runs a load generator until the test ends, and then prints its report. In every test, it checks that no
+// address was held by two clients, and that no client was refused an address that it had just been offered.
 func (r *rig) run(l *load.Load) {
 	t := r.t
 	ctx, cancel := context.WithCancel(context.Background())
@@ -151,7 +152,8 @@ func (r *rig) must(err error) {
 	}
 }
 
-// pass waits until the load is so much older. What a test wants to last a while is measured by it.
+// pass waits until the load generator's clock has advanced by d. Tests use it to let a situation last for a
+// while.
 func (r *rig) pass(d time.Duration) {
 	r.t.Helper()
 	end := r.load.Now() + d
@@ -163,7 +165,8 @@ func (r *rig) pass(d time.Duration) {
 	}))
 }
 
-// bound waits until n clients of a crowd have been bound, holding until n hold a lease.
+// bound waits until n clients of a crowd have been bound. holding waits until n clients hold a lease at the
+// same time.
 func (r *rig) bound(c *load.Crowd, n int) {
 	r.t.Helper()
 	r.within(2*time.Minute, func(ctx context.Context) error { return c.WaitBound(ctx, n) })
@@ -174,7 +177,7 @@ func (r *rig) holding(c *load.Crowd, n int) {
 	r.within(2*time.Minute, func(ctx context.Context) error { return c.WaitHolding(ctx, n) })
 }
 
-// renewed waits until a crowd has seen so many more renewals.
+// renewed waits until a crowd has completed the given number of additional renewals.
 func (r *rig) renewed(c *load.Crowd, more int) {
 	r.t.Helper()
 	begin := c.Report().Renewals
@@ -186,7 +189,7 @@ func (r *rig) renewed(c *load.Crowd, more int) {
 	}))
 }
 
-// released waits until so many clients of a crowd have given their addresses back.
+// released waits until n clients of a crowd have released their addresses.
 func (r *rig) released(c *load.Crowd, n int) {
 	r.t.Helper()
 	r.must(Poll(r.t.Context(), "releases", time.Minute, func(context.Context) error {
@@ -204,21 +207,22 @@ func (r *rig) within(d time.Duration, f func(ctx context.Context) error) {
 	r.must(f(ctx))
 }
 
-// restart starts a node again and waits until it serves.
+// restart starts a stopped node and waits until it serves clients.
 func (r *rig) restart(i int) {
 	r.t.Helper()
 	r.must(r.Node(i).Start())
 	r.must(r.WaitServing(r.t.Context(), i))
 }
 
-// steady waits until node i says that one more can be stopped: all take part, and have come to the same (P9, L2).
+// steady waits until node i reports that another node can safely be stopped: all nodes take part and have
+// reached the same state (P9, L2).
 func (r *rig) steady(i int) {
 	r.t.Helper()
 	_, err := r.Ctl(r.t.Context(), i, "cluster", "upgrade", "wait", "--steady", "1s", "--within", "1m")
 	r.must(err)
 }
 
-// removed waits until a node that is no member any more ends by itself, and wants it to say why.
+// removed waits until a removed node exits by itself, and checks that it logs the reason.
 func (r *rig) removed(i int) {
 	r.t.Helper()
 	n := r.Node(i)
@@ -233,7 +237,7 @@ func (r *rig) removed(i int) {
 	}
 }
 
-// leader and follower name running nodes.
+// leader returns the index of the leader. follower returns the index of a running follower.
 func (r *rig) leader() int {
 	r.t.Helper()
 	i, err := r.Leader(r.t.Context())
@@ -248,7 +252,8 @@ func (r *rig) follower() int {
 	return i
 }
 
-// pauseIn says how long, between two moments, nothing of a list happened, as of Report.Bindings.
+// pauseIn returns the longest gap between the times from and to in a list of event times, such as
+// Report.Bindings.
 func pauseIn(list []time.Duration, from, to time.Duration) time.Duration {
 	last, longest := from, time.Duration(0)
 	for _, b := range list {
@@ -260,7 +265,7 @@ func pauseIn(list []time.Duration, from, to time.Duration) time.Duration {
 	return max(longest, to-last)
 }
 
-// pause prints what was measured, and fails the test if it is far from what is promised.
+// pause prints the longest pause between two new bindings, and fails the test if it exceeds pauseMax.
 func (r *rig) pause(what string, from, to time.Duration, c *load.Crowd) {
 	r.t.Helper()
 	p := pauseIn(c.Report().Bindings, from, to)
@@ -278,7 +283,7 @@ type listed struct {
 	Status   string
 }
 
-// leases asks node i for all leases.
+// leases returns all leases that node i lists, by address.
 func (r *rig) leases(i int) map[string]listed {
 	r.t.Helper()
 	out, err := r.Ctl(r.t.Context(), i, "lease", "list", "-o", "json")
@@ -298,7 +303,7 @@ func (r *rig) leases(i int) map[string]listed {
 	return all
 }
 
-// allThere checks that every lease that a client believed to hold is known to node i.
+// allThere checks that node i knows every lease that a client believes it holds.
 func (r *rig) allThere(i int, held []load.Claim) {
 	r.t.Helper()
 	known := r.leases(i)

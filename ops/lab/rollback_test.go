@@ -15,9 +15,9 @@ import (
 	"port67/ops/load"
 )
 
-// TestChaos_P15_ADiskGoesBackInTime puts an old copy of a node's data folder back, as a virtual machine is set
-// back to a snapshot, while clients come: the node goes on as a new member, in the same process, and nobody
-// notices.
+// TestChaos_P15_ADiskGoesBackInTime restores an old copy of a node's data folder while clients arrive, as
+// when a virtual machine is reverted to a snapshot. The node rejoins as a new member without restarting its
+// process, and clients are not affected.
 func TestChaos_P15_ADiskGoesBackInTime(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	crowd := r.load.Add(load.Group{Clients: 2000, Rate: 200})

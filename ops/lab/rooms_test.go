@@ -13,8 +13,8 @@ import (
 	"port67/ops/load"
 )
 
-// TestRooms measures what docs/datacentre.md says of one cluster in three rooms: five nodes, of which the first
-// room has n1 and n4, the second n2 and n5, the third n3.
+// TestRooms measures the figures in docs/datacentre.md for a cluster of five nodes in three rooms. The first
+// room has n1 and n4, the second has n2 and n5, and the third has n3.
 func TestRooms(t *testing.T) {
 	ctx := t.Context()
 	r := newBareRig(t, Options{Racks: 3, Nodes: 5, Config: racksConfig("lease: {default: 1h}\n")})
@@ -25,7 +25,7 @@ func TestRooms(t *testing.T) {
 	r.load = r.addRackLoad(2, load.Options{Relays: []load.Relay{relay}})
 	for _, oneWay := range []time.Duration{0, 5 * time.Millisecond, 10 * time.Millisecond} {
 		r.must(r.Distance(ctx, oneWay))
-		if r.leader() != 1 { // In another room than the clients.
+		if r.leader() != 1 { // The leader must be in a different room than the clients.
 			_, err := r.Ctl(ctx, 1, "cluster", "transfer", "n1")
 			r.must(err)
 		}
@@ -41,7 +41,7 @@ func TestRooms(t *testing.T) {
 		begin := r.load.Now()
 		r.must(r.Node(1).Kill())
 		r.must(r.Node(4).Kill())
-		r.bound(crowd, 800) // While others still come.
+		r.bound(crowd, 800) // More clients are still arriving.
 		r.pause(fmt.Sprintf("rooms %v apart, the leader and another node lost at once", apart), begin, r.load.Now(), crowd)
 		r.holding(crowd, 1000)
 		r.restart(1)
@@ -51,7 +51,8 @@ func TestRooms(t *testing.T) {
 	r.steady(1)
 }
 
-// roundTrip measures how long it takes from one node to another and back: the median of some new connections.
+// roundTrip returns the round-trip time between two nodes, as the median setup time of several TCP
+// connections.
 func (r *rig) roundTrip(from, to *Node) time.Duration {
 	r.t.Helper()
 	var took []time.Duration

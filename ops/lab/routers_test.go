@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// TestRouters_P1_NodesFail has routers come all the time, each for an address and a prefix, while nodes fail. New
-// ones wait for an election at most; those that renew lose nothing, even if two nodes of three are dead.
+// In TestRouters_P1_NodesFail, routers keep arriving and each request an address and a prefix while nodes
+// fail. New routers wait at most for an election. Renewing routers keep their leases, even if two of three
+// nodes are dead.
 func TestRouters_P1_NodesFail(t *testing.T) {
 	r := newBareRig(t, Options{IPv6: true, LogLevel: "debug", Config: strings.Replace(clients6Config, "20s", "1h", 1)})
 	crowd := newCrowd6(t, r.Lab)
@@ -68,7 +69,7 @@ func TestRouters_P1_NodesFail(t *testing.T) {
 	if one := crowd.awaitRenewed(t, at, 2); one >= 0 {
 		r.saidOf(one)
 	}
-	if n := crowd.boundFrom(earlier); n > 0 { // The replies to earlier routers may have been on their way.
+	if n := crowd.boundFrom(earlier); n > 0 { // Replies to earlier routers may already have been in flight.
 		t.Errorf("P10: %d new routers were bound without a quorum", n)
 	}
 	cancel()
@@ -79,7 +80,7 @@ func TestRouters_P1_NodesFail(t *testing.T) {
 	t.Logf("%d routers, %d faults", crowd.bound(), len(crowd.faults))
 }
 
-// saidOf shows what the nodes have logged of a router of a crowd6.
+// saidOf prints the nodes' log lines about one router of a crowd6.
 func (r *rig) saidOf(router int) {
 	r.t.Helper()
 	duid := fmt.Sprintf("000300010267%08x", router)
@@ -92,10 +93,11 @@ func (r *rig) saidOf(router int) {
 	}
 }
 
-// promisedPause is the longest pause between two new bindings that is promised.
+// promisedPause is the guaranteed maximum pause between two new bindings.
 const promisedPause = 1500 * time.Millisecond
 
-// pause prints for how long no new router was bound since a moment, and fails the test if that is longer than most.
+// pause prints the longest pause between two new bindings since the time from, and fails the test if the
+// pause exceeds the limit most.
 func (c *crowd6) pause(t *testing.T, what string, from, most time.Duration) {
 	t.Helper()
 	c.mu.Lock()

@@ -13,16 +13,16 @@ import (
 	"time"
 )
 
-// samba is a domain controller of Active Directory at 10.67.0.10, with its KDC and its DNS server alone.
+// samba is an Active Directory domain controller at 10.67.0.10 that runs only its KDC, DNS and RPC services.
 type samba struct {
 	*Host
 	t   *testing.T
 	dir string
 }
 
-const sambaPassword = "Lab-67-lab" // of the administrator
+const sambaPassword = "Lab-67-lab" // the administrator's password
 
-// startSamba makes the domain ad.example.org. All of its files are in the folder of the lab.
+// startSamba provisions and starts the domain ad.example.org. All its files are in the lab's folder.
 func startSamba(t *testing.T, l *Lab) *samba {
 	t.Helper()
 	host, err := l.AddHost(t.Context(), "dc1", LAN, "10.67.0.10/16")
@@ -62,15 +62,17 @@ func (s *samba) tool(args ...string) {
 	}
 }
 
-// activeDirectoryConfig has zones of Active Directory. DHCID is whether the names there have DHCID records.
+// activeDirectoryConfig has Active Directory zones. Replace DHCID with on or off to enable or disable DHCID
+// records.
 const activeDirectoryConfig = `ddns: {domain: ad.example.org}
 ddns-zones:
   - {zone: ad.example.org, servers: [dc1.ad.example.org=10.67.0.10], key: ad, dhcid: DHCID}
   - {zone: 10.67.0.0/16, servers: [dc1.ad.example.org=10.67.0.10], key: ad, dhcid: DHCID}
 `
 
-// A client has its name in zones of Active Directory that take signed updates only, in both directions, and none any
-// more when it has left. Samba does not know DHCID records: the message says what to do.
+// A client gets forward and reverse records in Active Directory zones that accept only signed updates, and
+// the records are removed when its lease is released. Samba does not support DHCID records, and the error
+// message names the remedy.
 func TestActiveDirectory(t *testing.T) {
 	ctx := t.Context()
 	marked := strings.ReplaceAll(activeDirectoryConfig, "DHCID", "on")

@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// A service address is the clients' server. One node has it, and another one soon after that node has died, was
-// stopped, cut off or told to end; the clients renew with it as if nothing had happened (HA-001).
+// Clients see the service address as their server. One node holds the address, and another node takes it over
+// soon after the holder is killed, paused, partitioned or terminated. Clients keep renewing with the same
+// address (HA-001).
 func TestServiceAddress_HA_001(t *testing.T) {
 	ctx := t.Context()
 	const address = "10.67.0.253"
@@ -91,7 +92,7 @@ func TestServiceAddress_HA_001(t *testing.T) {
 	}
 }
 
-// awaitHolder waits until a node other than former has an address, and returns it.
+// awaitHolder waits until a node other than former holds the address, and returns the index of that node.
 func awaitHolder(t *testing.T, l *Lab, address string, former int) (holder int) {
 	t.Helper()
 	err := Poll(t.Context(), "another node has the service address", 30*time.Second, func(ctx context.Context) error {
@@ -109,7 +110,7 @@ func awaitHolder(t *testing.T, l *Lab, address string, former int) (holder int) 
 	return holder
 }
 
-// holders returns the nodes that have an address.
+// holders returns the indexes of the nodes that hold the address.
 func holders(ctx context.Context, l *Lab, address string) (has []int) {
 	for _, n := range l.Nodes() {
 		out, err := n.Exec(ctx, "ip", "-4", "-oneline", "address", "show", "dev", "eth0")

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// A node that is stopped by SIGTERM drains: its buckets and its leadership go to the others before its sockets
-// close, it ends with status 0, and it takes part again by itself when it is back (safety.md §4).
+// A node drains on SIGTERM: it hands its buckets and its leadership to the other nodes before it closes its
+// sockets, and exits with status 0. After a restart, it resumes service automatically (safety.md §4).
 func TestStop_Drains(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()

@@ -10,8 +10,8 @@ import (
 	"port67/ops/load"
 )
 
-// TestTransfer_G15_ToAStoppedNode has an operator hand leadership to a node that stands still, twice, while the
-// leader loses the other one, too. When the network is well again, clients are served again.
+// TestTransfer_G15_ToAStoppedNode tries twice to transfer leadership to a paused node, and then also cuts the
+// leader off from the third node. After the network has recovered, clients are served again.
 func TestTransfer_G15_ToAStoppedNode(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	r.holding(r.load.Add(load.Group{Clients: 50, Rate: 50}), 50)
@@ -25,7 +25,7 @@ func TestTransfer_G15_ToAStoppedNode(t *testing.T) {
 			t.Errorf("a node that stands still is to lead: %v; want to hear that it does not answer", err)
 		}
 		t.Logf("refused after %v", time.Since(begin).Round(time.Millisecond))
-		if i == 0 { // What is committed meanwhile is owed to the node that stands still.
+		if i == 0 { // Commit more entries, so that the paused node falls behind.
 			r.holding(r.load.Add(load.Group{Clients: 50, Rate: 50}), 50)
 		}
 	}
@@ -39,7 +39,7 @@ func TestTransfer_G15_ToAStoppedNode(t *testing.T) {
 	r.pause("a leader that was cut off after transfers to a stopped node", at, r.load.Now(), fresh)
 	r.steady(1)
 
-	// And back to where it was: all nodes answer, so whoever is named leads.
+	// Now that all nodes respond, the same transfer succeeds.
 	if out, err := r.Ctl(t.Context(), leader, "cluster", "transfer", r.Node(stopped).Name); err != nil {
 		t.Errorf("a node that is well: %s, %v", out, err)
 	}

@@ -19,9 +19,9 @@ import (
 // busyLeader is the line that a leader logs when it begins to hand clients over.
 const busyLeader = "the leader is busy"
 
-// TestTurn sends new clients to all three nodes. The leader answers them, also after a change of the leader. When the
-// leader gets only a part of its processor time, the followers take their share, and cluster status shows it (HA-002,
-// HA-003).
+// TestTurn sends new clients to all three nodes. The leader answers them, also after a leader change. When
+// the leader gets only part of its CPU time, the followers take over a share of the clients, and dhcpctl node
+// show reports it (HA-002, HA-003).
 func TestTurn(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Log: t.Output()})
@@ -59,12 +59,12 @@ func TestTurn(t *testing.T) {
 		}
 		r := crowd.Report()
 		t.Logf("\n%v", r)
-		// On a crowded machine the leader can be busy even at this rate.
+		// On an overloaded machine, the leader can be busy even at this rate.
 		calm := !strings.Contains(l.Node(leader).Log(), busyLeader)
 		if got := r.BoundBy[netip.MustParseAddr(l.Node(leader).Addr)]; calm && got < want*95/100 {
 			t.Errorf("%s leads, and bound %d of %d clients, want nearly all", l.Node(leader).Name, got, want)
 		}
-		// No division, which would round in our favour.
+		// Multiply instead of dividing, because integer division would round in favour of the test.
 		if calm && 100*r.Offers > 105*r.Discovers {
 			t.Errorf("%d OFFERs for %d DISCOVERs, want at most 1.05 for one", r.Offers, r.Discovers)
 		}
@@ -77,8 +77,8 @@ func TestTurn(t *testing.T) {
 	<-ran
 }
 
-// checkHandover stops n2, which leads, for three quarters of the time. The pauses are much shorter than the time after
-// which another node answers in its place, so only a handover gives clients to the followers.
+// checkHandover stops n2, which leads, for three quarters of the time. The pauses are much shorter than the
+// time after which another node answers in its place, so only a handover gives clients to the followers.
 func checkHandover(ctx context.Context, t *testing.T, l *Lab, clients *load.Load) {
 	const want = 1200
 	crowd := clients.Add(load.Group{Clients: want, Rate: 300, Direct: true})

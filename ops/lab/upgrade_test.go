@@ -15,17 +15,18 @@ import (
 	"port67/ops/load"
 )
 
-// TestUpgrade_P16_FromTheLastRelease brings a cluster of the last release to the one of this source, node by node and
-// under load, with a way back until the feature level is raised, and none after that.
+// TestUpgrade_P16_FromTheLastRelease upgrades a cluster from the last release to this source, node by node
+// and under load. A rollback is possible until the feature level is raised, but not afterwards.
 func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	before, now := lastRelease(t), filepath.Join(t.TempDir(), "port67d")
 	buildDaemon(t, "../..", now, "-tags", "faults,grpcnotrace", "-ldflags", "-w -X main.release=99.0.0")
 	r := newRig(t, Options{Daemon: before, IPv6: true}, load.Options{
-		// A message that only one node hears is lost while that is stopped; here all hear all.
+		// Send to all nodes, because a message to a single node is lost while that node is stopped.
 		NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},
 	})
 	for _, n := range r.Nodes() {
-		// It reads a level of its own, whether anything needs that yet or not, and takes snapshots early.
+		// The new release simulates a higher feature level, even if no feature needs one yet, and takes
+		// snapshots early.
 		r.must(n.Break(`{"Level": 99, "SnapshotEntries": 100}`))
 	}
 	ipv6 := filepath.Join(r.Dir(), "ipv6.yaml")
@@ -39,10 +40,10 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	r.must(r.Node(leader).Kill())
 	r.bound(crowd, crowd.Bound()+100)
 	r.restart(leader)
-	r.pass(2 * time.Minute) // Nobody has to hurry from one node to the next.
+	r.pass(2 * time.Minute) // An upgrade may pause for a long time between two nodes.
 	r.exchange(3, now)
 
-	// Back, on what the release of this source has written.
+	// Roll n1 back to the last release, on data that the new release has written.
 	r.must(r.snapshot(1))
 	r.exchange(1, before)
 	if log := r.Node(1).Log(); strings.Contains(log, "failed to restore snapshot") {
@@ -79,8 +80,8 @@ const upgradeIPv6 = `  - prefix: 2001:db8:67::/64
       - {range: 2001:db8:6700::/40, length: 56}
 `
 
-// withoutIPv6 wants a configuration with subnets of IPv6 to be refused, with the command that is missing, and the one in
-// force to stay.
+// withoutIPv6 checks that a configuration with IPv6 subnets is refused, that the error names the required
+// command, and that the current configuration stays in force.
 func (r *rig) withoutIPv6(file string) {
 	r.t.Helper()
 	history := func() string {
@@ -95,8 +96,8 @@ func (r *rig) withoutIPv6(file string) {
 	}
 }
 
-// withIPv6 applies the same configuration as soon as the level is raised. Hundreds of routers come at once and get an
-// address and a prefix each, while clients of DHCPv4 go on coming.
+// withIPv6 applies the same configuration right after the feature level is raised. Hundreds of routers arrive
+// at once and each get an address and a prefix, while DHCPv4 clients keep arriving.
 func (r *rig) withIPv6(file string, others *load.Crowd) {
 	r.t.Helper()
 	_, err := r.Ctl(r.t.Context(), 2, "config", "apply", file, "--yes")
@@ -118,7 +119,8 @@ func (r *rig) withIPv6(file string, others *load.Crowd) {
 		others.Bound()-before)
 }
 
-// exchange stops a node as soon as the cluster can do without it, and starts another program on its data.
+// exchange stops a node as soon as the cluster can do without it, and restarts it with another binary on the
+// same data.
 func (r *rig) exchange(i int, daemon string) {
 	r.t.Helper()
 	r.steady(i)
@@ -127,7 +129,7 @@ func (r *rig) exchange(i int, daemon string) {
 	r.restart(i)
 }
 
-// refused wants dhcpctl on n2 to be refused with these words.
+// refused checks that a dhcpctl command on n2 is refused with an error that contains why.
 func (r *rig) refused(why string, args ...string) {
 	r.t.Helper()
 	_, err := r.Ctl(r.t.Context(), 2, args...)
@@ -137,7 +139,7 @@ func (r *rig) refused(why string, args ...string) {
 	}
 }
 
-// snapshot waits until node i has taken one.
+// snapshot waits until node i has taken a snapshot.
 func (r *rig) snapshot(i int) error {
 	folder := filepath.Join(r.Node(i).Data(), "snapshots")
 	return Poll(r.t.Context(), "a snapshot", time.Minute, func(context.Context) error {
@@ -149,7 +151,8 @@ func (r *rig) snapshot(i int) error {
 	})
 }
 
-// tooOld stops node i and wants a release that cannot read its data to say so and to change nothing.
+// tooOld stops node i and starts a release that cannot read the node's data. The release must report the
+// problem and leave the data unchanged.
 func (r *rig) tooOld(i int, daemon string) {
 	r.t.Helper()
 	n := r.Node(i)
@@ -169,9 +172,9 @@ func (r *rig) tooOld(i int, daemon string) {
 	}
 }
 
-// lastRelease builds port67d of the last release, whose version and commit .ci/release names. The clone may be without
-// history and without a way to get it. Then this source takes the place of the release, and the test counts as
-// skipped unless it fails.
+// lastRelease builds port67d of the last release, whose version and commit are listed in .ci/release. If the
+// clone has no history and cannot fetch the commit, lastRelease builds this source instead, and the test
+// counts as skipped unless it fails.
 func lastRelease(t *testing.T) (daemon string) {
 	t.Helper()
 	const root = "../.."

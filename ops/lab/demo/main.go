@@ -1,6 +1,6 @@
-// Command demo shows a cluster at work: three servers and a client in network namespaces, a lease, the death
-// of the leader, a renewal. It needs root, and bin/port67d and bin/dhcpctl (make build). It waits for Ctrl-C at
-// the end, unless RUN_ONCE is 1, and leaves nothing behind.
+// Command demo shows a cluster at work. It runs three servers and a client in network namespaces, obtains a
+// lease, kills the leader and renews the lease. It needs root, and bin/port67d and bin/dhcpctl (make build).
+// At the end it waits for Ctrl-C, unless RUN_ONCE is 1, and then removes everything that it created.
 //
 // This package is test machinery.
 package main
@@ -27,7 +27,7 @@ func main() {
 	}
 }
 
-// show builds the lab, plays the scenes, and takes the lab down again, whatever happens.
+// show builds the lab, runs the demo, and removes the lab again, even after an error.
 func show(ctx context.Context) (err error) {
 	daemon, err := filepath.Abs("bin/port67d")
 	if err != nil {
@@ -72,7 +72,8 @@ func show(ctx context.Context) (err error) {
 	return nil
 }
 
-// play gets a lease, kills the leader and renews. It returns the client and the number of the dead node.
+// play obtains a lease, kills the leader and renews the lease. It returns the client and the index of the
+// killed node.
 func play(ctx context.Context, l *lab.Lab) (*lab.Client, int, error) {
 	leader, err := l.Leader(ctx)
 	if err != nil {
@@ -117,7 +118,7 @@ func scene(what, format string, args ...any) {
 	fmt.Printf("  %-30s %s\n", what, fmt.Sprintf(format, args...))
 }
 
-// server names the node that an event's server identifier belongs to.
+// server returns the name and address of the node that has the event's server identifier.
 func server(l *lab.Lab, e lab.Event) string {
 	for _, n := range l.Nodes() {
 		if n.Addr == e.Server {
@@ -127,7 +128,7 @@ func server(l *lab.Lab, e lab.Event) string {
 	return e.Server
 }
 
-// next says what to try, in commands that can be pasted into another terminal.
+// next prints commands to try next, ready to be pasted into another terminal.
 func next(l *lab.Lab, client *lab.Client, alive, dead int) {
 	ctl := fmt.Sprintf("bin/dhcpctl --socket %s", l.Node(alive).Socket())
 	fmt.Printf(`
