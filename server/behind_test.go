@@ -2,16 +2,19 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
+	"port67/internal/bubble"
 	"port67/server/dhcp4"
 	"port67/server/outcome"
 	"port67/server/wire4"
@@ -279,5 +282,83 @@ func TestServe6_V6_081_LeavesAtOnce(t *testing.T) {
 		if s.say(message(kind, 1, server, na(1, got...))); s.ended != want {
 			t.Errorf("%v of what was just bound: %v, want %v", kind, s.ended, want)
 		}
+	}
+}
+
+// slowLog is a Proposer that commits nothing before open is closed.
+type slowLog struct {
+	*site
+	open chan struct{}
+}
+
+func (l *slowLog) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
+	<-l.open
+	return l.site.Propose(ctx, c)
+}
+
+// sharedPool returns a site with 100 addresses, of which the server owns about a third.
+func sharedPool(t *testing.T) (*slowLog, *Server) {
+	t.Helper()
+	s, _ := newSiteOf(t, "10.67.0.0/16", "10.67.1.99")
+	if err := errors.Join(
+		s.alone.Must(storage.PutNode{Node: storagetest.Member("n2", "10.67.0.3")}),
+		s.alone.Own(func(bucket int) storage.NodeID { return []storage.NodeID{"n1", "n2", "n2"}[bucket%3] }),
+	); err != nil {
+		t.Fatal(err)
+	}
+	l := &slowLog{s, make(chan struct{})}
+	return l, New(Options{
+		Self: "n1", Cluster: "test", Reader: s, Proposer: l, Timekeeper: &behind{ahead: s.alone, site: s}, Notifier: s,
+		Sender: s, Observer: s, Clock: s, Logger: slog.New(slog.DiscardHandler),
+	})
+}
+
+// A leader whose own addresses are all on offer proposes further offers. No address is offered twice, because the
+// second client would get a NAK, and boot firmware then gives up.
+func TestServe4_V4_106_OffersThroughTheLogAtOnce(t *testing.T) {
+	bubble.Test(t, offersThroughTheLogAtOnce)
+}
+
+func offersThroughTheLogAtOnce(t *testing.T) {
+	const clients = 80
+	l, server := sharedPool(t)
+	before := l.alone.Index
+	for i := 1; i <= clients; i++ {
+		payload, in := parseScript(t, strings.Fields(fmt.Sprintf("DISCOVER xid=%d cid=%08x", i, i)))
+		go server.Serve4(t.Context(), Datagram{Payload: payload, Ingress: in, Heard: l.Now()})
+	}
+	synctest.Wait()
+	close(l.open)
+	synctest.Wait()
+	offered := map[netip.Addr]int{}
+	for i := 1; i <= clients; i++ {
+		kind, a := l.reply(uint32(i))
+		if kind != dhcp4.OfferMsg || offered[a] != 0 {
+			t.Errorf("client %d gets %v of %v, want an OFFER of its own; first offered to client %d", i, kind, a, offered[a])
+		}
+		offered[a] = i
+	}
+	if l.alone.Index == before {
+		t.Error("no offer went through the log")
+	}
+}
+
+// A DISCOVER that limits.strangers drops leaves no hold.
+func TestServe4_W_053_DroppedDiscoversHoldNothing(t *testing.T) {
+	l, server := sharedPool(t)
+	var c config.Config
+	l.Read(func(v storage.View) { c = *v.Config().Config })
+	c.Limits.Strangers = &config.Rate{PerSecond: 1, Burst: 3}
+	if err := l.alone.Must(storage.SetConfig{Expected: 1, Config: &c}); err != nil {
+		t.Fatal(err)
+	}
+	close(l.open)
+	outcomes := map[outcome.Outcome]int{}
+	for i := 1; i <= 80; i++ {
+		payload, in := parseScript(t, strings.Fields(fmt.Sprintf("DISCOVER xid=%d cid=%08x", i, i)))
+		outcomes[server.Serve4(t.Context(), Datagram{Payload: payload, Ingress: in, Heard: l.Now()})]++
+	}
+	if held, _ := server.offers.Len(); held != outcomes[outcome.Offered] || outcomes[outcome.RateLimited] == 0 {
+		t.Errorf("%d holds after %v, want one for each offer, and some dropped DISCOVERs", held, outcomes)
 	}
 }

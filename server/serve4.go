@@ -113,6 +113,9 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 		}
 	}
 	if o := s.limitStranger(decision, query, in); o != 0 {
+		if decision.Answer.Hold { // Otherwise a flood would hold the addresses that the limit protects.
+			s.offers.Drop(exchange.Client{Key: decision.Holder, Link: decision.Path.Link}, b.exchange)
+		}
 		return o, nil
 	}
 	if o := s.probe4(waiting, b); o != 0 {

@@ -86,8 +86,10 @@ func (c *chooser) discover() Decision {
 		return noAnswer(outcome.Exhausted) // V4-105
 	}
 	d := Decision{Reply: OfferMsg, Probe: probe, Answer: Answer{use: c.use(a)}}
+	// The log knows no holds. Without one, concurrent exchanges would propose the same address, and the log
+	// would give all but the first an address that may be on offer to another client.
+	d.Answer.Hold, d.Answer.Result.Lease.Addr = true, a
 	if ours {
-		d.Answer.Hold, d.Answer.Result.Lease.Addr = true, a
 		d.Answer.Firm, d.Answer.Result.Told = c.firm(a)
 	} else {
 		d.Proposal.Command = storage.Offer{Client: client, Link: c.Path.Link, Wish: a, Asked: asked}
