@@ -1,16 +1,16 @@
-# Lint and breaking-change rules for everything under proto/. Generated Go is committed beside its source;
-# gen.sh makes it.
+# Lint and breaking-change rules for everything under proto/. Generated Go is committed next to its source;
+# gen.sh generates it.
 version: v2
 modules:
   - path: .
 lint:
   use: [STANDARD]
   except:
-    # The package carries the product's name in front, so that service names are unique on a network; the
-    # folders do not repeat it.
+    # Package names begin with the product's name, so that service names are unique on a network. The
+    # folders do not repeat that name.
     - PACKAGE_DIRECTORY_MATCH
   ignore_only:
-    # Nodes speak these among themselves; one request serves two services, and replies are called that.
+    # Only nodes use these calls. Two services share one request, and responses are named Reply.
     SERVICE_SUFFIX: [peer]
     RPC_REQUEST_RESPONSE_UNIQUE: [peer]
     RPC_REQUEST_STANDARD_NAME: [peer]

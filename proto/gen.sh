@@ -1,8 +1,8 @@
 #!/bin/sh
-# Generates the Go files beside every .proto of this folder, and REST where a folder has rest/routes.yaml. Needs
-# Go, and protoc with its own .proto files (Debian: protobuf-compiler libprotobuf-dev); the plugins are those
-# pinned in .ci/tools.mod.
-# Use: proto/gen.sh [FOLDER...], e.g. proto/gen.sh admin/v1
+# Generates the Go files next to every .proto under this folder, and the REST gateway for folders that have
+# rest/routes.yaml. Needs Go, and protoc with its standard .proto files (Debian: protobuf-compiler
+# libprotobuf-dev). The plugin versions are pinned in .ci/tools.mod.
+# Usage: proto/gen.sh [FOLDER...], e.g. proto/gen.sh admin/v1
 set -eu
 cd "$(dirname "$0")"
 bin=$(mktemp -d)
@@ -17,7 +17,7 @@ for dir in "$@"; do
 	protoc -I . --go_out=. --go_opt=paths=source_relative \
 		--go-grpc_out=. --go-grpc_opt=paths=source_relative "$dir"/*.proto
 	[ -e "$dir/rest/routes.yaml" ] || continue
-	# In a package of its own (standalone), so that clients of gRPC are not linked with it.
+	# The gateway is a separate package (standalone), so that gRPC clients do not link it.
 	routes=grpc_api_configuration=$dir/rest/routes.yaml
 	protoc -I . --grpc-gateway_out="$bin" --grpc-gateway_opt="paths=source_relative,standalone=true,omit_package_doc=true,$routes" \
 		--openapiv2_out="$bin" --openapiv2_opt="allow_merge=true,merge_file_name=openapi,$routes" \

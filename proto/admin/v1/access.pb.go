@@ -24,16 +24,16 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Role determines what an account may do. Each role may also do what the lower ones may.
+// Role determines what an account may do. Each role includes the permissions of the lower roles.
 type Role int32
 
 const (
 	Role_ROLE_UNSPECIFIED Role = 0
-	// ROLE_VIEWER reads.
+	// ROLE_VIEWER has read-only access.
 	Role_ROLE_VIEWER Role = 1
-	// ROLE_OPERATOR acts on leases and nodes, too.
+	// ROLE_OPERATOR may also act on leases and nodes.
 	Role_ROLE_OPERATOR Role = 2
-	// ROLE_EDITOR changes configuration and reservations, too.
+	// ROLE_EDITOR may also change the configuration and reservations.
 	Role_ROLE_EDITOR Role = 3
 	// ROLE_ADMINISTRATOR may do everything.
 	Role_ROLE_ADMINISTRATOR Role = 4
@@ -84,29 +84,31 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_admin_v1_access_proto_rawDescGZIP(), []int{0}
 }
 
-// AuditRecord is one change. It holds the hash of the record before it. Its own is the SHA-256 of previous,
-// number, author, role, source, method, subject, outcome, revision, clock and time in seconds since 1970, each
-// with a newline after it; role is the word in lower case.
+// AuditRecord describes one change. previous is the hash of the preceding record. hash is the SHA-256 of the
+// fields previous, number, author, role, source, method, subject, outcome, revision, clock and time, each
+// followed by a newline. In the hash, time is in seconds since 1970, and role is the role's name in lower
+// case.
 type AuditRecord struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	// time is the wall time of the node that was called, clock the cluster time when it came into force.
+	// time is the system time of the node that was called. clock is the cluster time at which the change took
+	// effect.
 	Time   *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
 	Clock  int64                  `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`
 	Author string                 `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
 	Role   Role                   `protobuf:"varint,5,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
-	// source is the address that the call came from, or the word socket.
+	// source is the caller's address, or the word socket.
 	Source string `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
-	// method is SERVICE/METHOD of this API.
+	// method is the API method that was called, as SERVICE/METHOD.
 	Method string `protobuf:"bytes,7,opt,name=method,proto3" json:"method,omitempty"`
-	// subject is what was to be changed, for people.
+	// subject is a readable description of the object that the call was to change.
 	Subject string `protobuf:"bytes,8,opt,name=subject,proto3" json:"subject,omitempty"`
-	// outcome is granted, begun, or the word of a refusal. What takes more than one command is begun: its record
-	// was there before anything was done.
+	// outcome is granted, begun, or the name of a refusal. It is begun if the change needs more than one
+	// command, because the record is then written before the change is made.
 	Outcome string `protobuf:"bytes,9,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	// revision is that of the configuration after it.
+	// revision is the revision of the configuration after the change.
 	Revision uint64 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
-	// previous and hash are in hex.
+	// previous and hash are hexadecimal.
 	Previous      string `protobuf:"bytes,11,opt,name=previous,proto3" json:"previous,omitempty"`
 	Hash          string `protobuf:"bytes,12,opt,name=hash,proto3" json:"hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -229,7 +231,7 @@ func (x *AuditRecord) GetHash() string {
 
 type ListAuditRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size is how many to return at most; 0 means 500, and more than 5000 means 5000.
+	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Author    string `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
@@ -376,7 +378,7 @@ func (x *ListAuditResponse) GetNextPageToken() string {
 type GetAuditRecordRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	// stale is as in ListLeasesRequest.
+	// stale has the same meaning as in ListLeasesRequest.
 	Stale         bool `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -429,8 +431,9 @@ func (x *GetAuditRecordRequest) GetStale() bool {
 type GetAuditRecordResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Record *AuditRecord           `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
-	// reservations are those that the author of the record changed in the second of its clock, by the history of the
-	// answering node; empty if that does not go back so far.
+	// reservations are the reservations that the record's author changed during the second given by the
+	// record's clock. They come from the answering node's history, so the list is empty if the history does not
+	// reach back that far.
 	Reservations  []*ReservationEvent `protobuf:"bytes,2,rep,name=reservations,proto3" json:"reservations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -482,7 +485,7 @@ func (x *GetAuditRecordResponse) GetReservations() []*ReservationEvent {
 
 type ExportAuditRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// after is the number of the last record that is known already.
+	// after is the number of the last record that the caller already has.
 	After         uint64 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -574,14 +577,14 @@ type Account struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Role  Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
-	// subnets restrict the account to changes of leases and reservations in these prefixes. Empty: no
-	// restriction. Reading is not restricted.
+	// subnets, if set, allows the account to change only leases and reservations in these prefixes. Read access
+	// is not restricted.
 	Subnets []string `protobuf:"bytes,3,rep,name=subnets,proto3" json:"subnets,omitempty"`
-	// disabled says that password, tokens and certificates of the account are refused.
+	// disabled is true if the account's password, tokens and certificates are refused.
 	Disabled bool `protobuf:"varint,4,opt,name=disabled,proto3" json:"disabled,omitempty"`
-	// has_password says whether it has a password. Only shown.
+	// has_password is true if the account has a password. Read-only.
 	HasPassword bool `protobuf:"varint,5,opt,name=has_password,json=hasPassword,proto3" json:"has_password,omitempty"`
-	// revision counts the changes of the account. Only shown.
+	// revision counts the changes to the account. Read-only.
 	Revision      uint64 `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -663,7 +666,7 @@ type LoginRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Password string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	// link is what CreateLoginLink made, instead of a name and a password: the part behind #/link/.
+	// link replaces name and password. It is the part after #/link/ of a URL from CreateLoginLink.
 	Link          string `protobuf:"bytes,3,opt,name=link,proto3" json:"link,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -722,7 +725,8 @@ func (x *LoginRequest) GetLink() string {
 
 type CreateLoginLinkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// account is the one to use; empty: console, an administrator without a password, which is created if need be.
+	// account is the account to log in to. Default: console, an administrator account without a password, which
+	// is created if it does not exist.
 	Account       string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -767,7 +771,7 @@ func (x *CreateLoginLinkRequest) GetAccount() string {
 
 type CreateLoginLinkResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// url is the address. Whoever opens it first is logged in.
+	// url is the login link. The first browser that opens it is logged in.
 	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
 	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
 	Account       string                 `protobuf:"bytes,3,opt,name=account,proto3" json:"account,omitempty"`
@@ -828,7 +832,7 @@ func (x *CreateLoginLinkResponse) GetAccount() string {
 
 type LoginResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// token goes into the metadata of the calls that follow: authorization: Bearer TOKEN.
+	// token must be sent in the metadata of later calls: authorization: Bearer TOKEN.
 	Token         string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
 	Account       *Account               `protobuf:"bytes,3,opt,name=account,proto3" json:"account,omitempty"`
@@ -1000,11 +1004,11 @@ type WhoAmIResponse struct {
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Role    Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
 	Subnets []string               `protobuf:"bytes,3,rep,name=subnets,proto3" json:"subnets,omitempty"`
-	// auth_method is how the caller has authenticated: socket, certificate, login or token.
+	// auth_method is the caller's authentication method: socket, certificate, login or token.
 	AuthMethod string `protobuf:"bytes,6,opt,name=auth_method,json=authMethod,proto3" json:"auth_method,omitempty"`
 	// way is the former name of auth_method.
 	Way string `protobuf:"bytes,4,opt,name=way,proto3" json:"way,omitempty"`
-	// expire_time is when the token ends, unset without one.
+	// expire_time is the time at which the token expires. It is unset if the caller has no token.
 	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1084,7 +1088,7 @@ func (x *WhoAmIResponse) GetExpireTime() *timestamppb.Timestamp {
 
 type ListAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size is how many to return at most; 0 means 500, and more than 5000 means 5000.
+	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize      int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1190,7 +1194,7 @@ func (x *ListAccountsResponse) GetNextPageToken() string {
 type CreateAccountRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Account *Account               `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// password may be empty: then the account can only be used with tokens and certificates.
+	// password may be empty. In that case the account can be used only with tokens and certificates.
 	Password      string `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1294,13 +1298,13 @@ func (x *CreateAccountResponse) GetAccount() *Account {
 
 type UpdateAccountRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// account has the name of the account, which cannot be changed, and the new values.
+	// account contains the name of the account, which cannot be changed, and the new values.
 	Account *Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// update_mask names role, subnets or disabled.
+	// update_mask lists the fields to change: role, subnets or disabled.
 	UpdateMask   *fieldmaskpb.FieldMask `protobuf:"bytes,2,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	ValidateOnly bool                   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// expected_revision, if set, is the revision of the account that the caller has seen; FAILED_PRECONDITION if it is
-	// another now.
+	// expected_revision, if set, must be the current revision of the account. Otherwise the call returns
+	// FAILED_PRECONDITION.
 	ExpectedRevision *uint64 `protobuf:"varint,4,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1463,7 +1467,7 @@ func (x *DeleteAccountRequest) GetValidateOnly() bool {
 type DeleteAccountResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Account *Account               `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
-	// tokens is how many tokens ended with it.
+	// tokens is the number of tokens that were deleted with the account.
 	Tokens        uint32 `protobuf:"varint,2,opt,name=tokens,proto3" json:"tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1630,14 +1634,14 @@ func (x *SetPasswordResponse) GetAccount() *Account {
 // APIToken is a token without its secret.
 type APIToken struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// id is the name by which a token is revoked.
+	// id identifies the token, for example to revoke it.
 	Id      string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
-	// name is what it is for.
+	// name describes the purpose of the token.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// role is the most that it may do; the role of the account counts as well.
+	// role is the highest role that the token grants. If the account has a lower role, the lower role applies.
 	Role Role `protobuf:"varint,4,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
-	// login says that a login made it.
+	// login is true if the token was created by a login.
 	Login         bool                   `protobuf:"varint,5,opt,name=login,proto3" json:"login,omitempty"`
 	CreateTime    *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
@@ -1728,13 +1732,13 @@ type CreateAPITokenRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Account string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	Name    string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// role restricts the token; by default it has the role of the account.
+	// role restricts the token. Default: the role of the account.
 	Role Role `protobuf:"varint,3,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
-	// valid_for is 90 days if it is left out, and at most ten years.
+	// valid_for is the lifetime of the token. Default: 90 days. Maximum: ten years.
 	ValidFor     *durationpb.Duration `protobuf:"bytes,4,opt,name=valid_for,json=validFor,proto3" json:"valid_for,omitempty"`
 	ValidateOnly bool                 `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// certificate_request, if set, asks for a client certificate instead of a token. It is a PKCS #10 request
-	// in DER, of which only the key is used.
+	// certificate_request, if set, requests a client certificate instead of a token. It is a PKCS #10 request
+	// in DER format. Only its public key is used.
 	CertificateRequest []byte `protobuf:"bytes,6,opt,name=certificate_request,json=certificateRequest,proto3" json:"certificate_request,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -1814,7 +1818,7 @@ func (x *CreateAPITokenRequest) GetCertificateRequest() []byte {
 
 type CreateAPITokenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// token is the secret. It is not kept, and never shown again.
+	// token is the secret. It is not stored, so it cannot be shown again.
 	Token    string    `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	ApiToken *APIToken `protobuf:"bytes,2,opt,name=api_token,json=apiToken,proto3" json:"api_token,omitempty"`
 	// certificate is the client certificate in PEM, if one was requested.
@@ -1876,12 +1880,12 @@ func (x *CreateAPITokenResponse) GetCertificate() string {
 
 type ListAPITokensRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size is how many to return at most; 0 means 500, and more than 5000 means 5000.
+	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// account, if set, is whose tokens are meant.
+	// account, if set, selects the tokens of one account.
 	Account string `protobuf:"bytes,3,opt,name=account,proto3" json:"account,omitempty"`
-	// logins says that the tokens of logins are wanted, too.
+	// logins includes the tokens that were created by logins.
 	Logins        bool `protobuf:"varint,4,opt,name=logins,proto3" json:"logins,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1999,7 +2003,7 @@ func (x *ListAPITokensResponse) GetNextPageToken() string {
 
 type RevokeAPITokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// id is that of the token, or its beginning.
+	// id is the ID of the token, or the beginning of the ID.
 	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -40,36 +40,38 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// AccessService shows and changes accounts and tokens. Callers authenticate by the local socket, by a client
-// certificate, or by a token in the metadata of each call: authorization: Bearer p67_….
+// AccessService shows and changes accounts and tokens. Callers authenticate through the local socket, with a
+// client certificate, or with a token in the metadata of each call: authorization: Bearer p67_….
 type AccessServiceClient interface {
-	// Login returns a token for twelve hours. It is the only method that needs no authentication. A wrong name
-	// and a wrong password get the same answer, and each wrong attempt delays the next one.
+	// Login returns a token that is valid for twelve hours. It is the only method that needs no authentication.
+	// A wrong name and a wrong password get the same answer, and each failed attempt delays the next one.
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*LoginResponse, error)
-	// CreateLoginLink returns an address that logs a browser in once, by any node, within ten minutes.
+	// CreateLoginLink returns a URL that logs a browser in once. The URL works on any node and expires after
+	// ten minutes.
 	CreateLoginLink(ctx context.Context, in *CreateLoginLinkRequest, opts ...grpc.CallOption) (*CreateLoginLinkResponse, error)
-	// Logout ends the token that this call was made with.
+	// Logout revokes the login token with which the call was made.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
 	// WhoAmI returns the account and role of the caller.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
-	// ListAccounts returns the accounts by name.
+	// ListAccounts returns the accounts, sorted by name.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
 	CreateAccount(ctx context.Context, in *CreateAccountRequest, opts ...grpc.CallOption) (*CreateAccountResponse, error)
 	// UpdateAccount changes the fields that update_mask names and keeps all others.
 	UpdateAccount(ctx context.Context, in *UpdateAccountRequest, opts ...grpc.CallOption) (*UpdateAccountResponse, error)
 	// DeleteAccount deletes an account and its tokens.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
-	// SetPassword sets a password and ends the account's logins. Everybody may set their own password.
+	// SetPassword sets a password and revokes the account's login tokens. All users may set their own password.
 	SetPassword(ctx context.Context, in *SetPasswordRequest, opts ...grpc.CallOption) (*SetPasswordResponse, error)
-	// CreateAPIToken creates a token with which a program can use an account. The token is only shown once. It
-	// can also sign a client certificate, which is listed and revoked like a token.
+	// CreateAPIToken creates a token with which a program can use an account. The token is shown only once. The
+	// method can also issue a client certificate, which is listed and revoked like a token.
 	CreateAPIToken(ctx context.Context, in *CreateAPITokenRequest, opts ...grpc.CallOption) (*CreateAPITokenResponse, error)
-	// ListAPITokens returns the tokens by account and age, without their secrets.
+	// ListAPITokens returns the tokens without their secrets, sorted by account and age.
 	ListAPITokens(ctx context.Context, in *ListAPITokensRequest, opts ...grpc.CallOption) (*ListAPITokensResponse, error)
 	RevokeAPIToken(ctx context.Context, in *RevokeAPITokenRequest, opts ...grpc.CallOption) (*RevokeAPITokenResponse, error)
-	// ListAudit returns what was changed through this API, the newest first. The cluster keeps 10,000 records.
+	// ListAudit returns the changes made through this API, newest first. The cluster keeps 10,000 records.
 	ListAudit(ctx context.Context, in *ListAuditRequest, opts ...grpc.CallOption) (*ListAuditResponse, error)
-	// GetAuditRecord returns one of them, with all reservations beside the configuration that were changed.
+	// GetAuditRecord returns one audit record, with all affected reservations that are stored outside the
+	// configuration file.
 	GetAuditRecord(ctx context.Context, in *GetAuditRecordRequest, opts ...grpc.CallOption) (*GetAuditRecordResponse, error)
 	// ExportAudit returns all audit records, oldest first.
 	ExportAudit(ctx context.Context, in *ExportAuditRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportAuditResponse], error)
@@ -246,36 +248,38 @@ type AccessService_ExportAuditClient = grpc.ServerStreamingClient[ExportAuditRes
 // All implementations must embed UnimplementedAccessServiceServer
 // for forward compatibility.
 //
-// AccessService shows and changes accounts and tokens. Callers authenticate by the local socket, by a client
-// certificate, or by a token in the metadata of each call: authorization: Bearer p67_….
+// AccessService shows and changes accounts and tokens. Callers authenticate through the local socket, with a
+// client certificate, or with a token in the metadata of each call: authorization: Bearer p67_….
 type AccessServiceServer interface {
-	// Login returns a token for twelve hours. It is the only method that needs no authentication. A wrong name
-	// and a wrong password get the same answer, and each wrong attempt delays the next one.
+	// Login returns a token that is valid for twelve hours. It is the only method that needs no authentication.
+	// A wrong name and a wrong password get the same answer, and each failed attempt delays the next one.
 	Login(context.Context, *LoginRequest) (*LoginResponse, error)
-	// CreateLoginLink returns an address that logs a browser in once, by any node, within ten minutes.
+	// CreateLoginLink returns a URL that logs a browser in once. The URL works on any node and expires after
+	// ten minutes.
 	CreateLoginLink(context.Context, *CreateLoginLinkRequest) (*CreateLoginLinkResponse, error)
-	// Logout ends the token that this call was made with.
+	// Logout revokes the login token with which the call was made.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)
 	// WhoAmI returns the account and role of the caller.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)
-	// ListAccounts returns the accounts by name.
+	// ListAccounts returns the accounts, sorted by name.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
 	CreateAccount(context.Context, *CreateAccountRequest) (*CreateAccountResponse, error)
 	// UpdateAccount changes the fields that update_mask names and keeps all others.
 	UpdateAccount(context.Context, *UpdateAccountRequest) (*UpdateAccountResponse, error)
 	// DeleteAccount deletes an account and its tokens.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
-	// SetPassword sets a password and ends the account's logins. Everybody may set their own password.
+	// SetPassword sets a password and revokes the account's login tokens. All users may set their own password.
 	SetPassword(context.Context, *SetPasswordRequest) (*SetPasswordResponse, error)
-	// CreateAPIToken creates a token with which a program can use an account. The token is only shown once. It
-	// can also sign a client certificate, which is listed and revoked like a token.
+	// CreateAPIToken creates a token with which a program can use an account. The token is shown only once. The
+	// method can also issue a client certificate, which is listed and revoked like a token.
 	CreateAPIToken(context.Context, *CreateAPITokenRequest) (*CreateAPITokenResponse, error)
-	// ListAPITokens returns the tokens by account and age, without their secrets.
+	// ListAPITokens returns the tokens without their secrets, sorted by account and age.
 	ListAPITokens(context.Context, *ListAPITokensRequest) (*ListAPITokensResponse, error)
 	RevokeAPIToken(context.Context, *RevokeAPITokenRequest) (*RevokeAPITokenResponse, error)
-	// ListAudit returns what was changed through this API, the newest first. The cluster keeps 10,000 records.
+	// ListAudit returns the changes made through this API, newest first. The cluster keeps 10,000 records.
 	ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error)
-	// GetAuditRecord returns one of them, with all reservations beside the configuration that were changed.
+	// GetAuditRecord returns one audit record, with all affected reservations that are stored outside the
+	// configuration file.
 	GetAuditRecord(context.Context, *GetAuditRecordRequest) (*GetAuditRecordResponse, error)
 	// ExportAudit returns all audit records, oldest first.
 	ExportAudit(*ExportAuditRequest, grpc.ServerStreamingServer[ExportAuditResponse]) error

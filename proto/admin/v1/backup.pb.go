@@ -23,16 +23,16 @@ const (
 
 type CreateBackupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// recipients are the public keys of age (age1…) whose owners can open it. One at least: the keys of the
-	// cluster's authority are in it.
+	// recipients are the age public keys (age1…) for which the backup is encrypted. At least one is required,
+	// because the backup contains the keys of the cluster's certificate authority.
 	Recipients []string `protobuf:"bytes,1,rep,name=recipients,proto3" json:"recipients,omitempty"`
-	// sealed is kept in the backup as it is: the identity of a recipient, encrypted with a passphrase.
+	// sealed is a recipient's identity, encrypted with a passphrase. It is stored in the backup unchanged.
 	Sealed []byte `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"`
-	// stale takes what this node knows, without asking the leader.
+	// stale backs up this node's own copy of the state, without contacting the leader.
 	Stale bool `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
-	// after asks for an incremental backup: it lists the ends of existing backups, the preferred one first. The
-	// new backup contains only the changes since the first of them that this node knows; FAILED_PRECONDITION if
-	// it knows none.
+	// after requests an incremental backup. It lists the end positions of existing backups, in order of
+	// preference. The new backup contains only the changes since the first position that this node knows. If
+	// the node knows none of the positions, the call returns FAILED_PRECONDITION.
 	After         []*BackupEnd `protobuf:"bytes,4,rep,name=after,proto3" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -98,7 +98,8 @@ func (x *CreateBackupRequest) GetAfter() []*BackupEnd {
 
 type BackupEnd struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// index is that of the log entry up to which a backup reaches, digest that of the state after it, in hex.
+	// index is the index of the last log entry in a backup. digest is the digest of the state after that entry,
+	// in hex.
 	Index         uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Digest        string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -151,7 +152,7 @@ func (x *BackupEnd) GetDigest() string {
 
 type CreateBackupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// chunk is the next octets of the file.
+	// chunk is the next part of the file.
 	Chunk         []byte `protobuf:"bytes,1,opt,name=chunk,proto3" json:"chunk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

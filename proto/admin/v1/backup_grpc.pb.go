@@ -26,10 +26,10 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// BackupService creates backups of the cluster, encrypted and signed.
+// BackupService creates encrypted and signed backups of the cluster.
 type BackupServiceClient interface {
-	// CreateBackup streams a backup of the state at one moment. The node continues to serve. If the stream ends
-	// with an error, the backup is incomplete and useless.
+	// CreateBackup streams a point-in-time backup of the state. The node keeps serving clients. If the stream
+	// ends with an error, the backup is incomplete and cannot be used.
 	CreateBackup(ctx context.Context, in *CreateBackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CreateBackupResponse], error)
 }
 
@@ -64,10 +64,10 @@ type BackupService_CreateBackupClient = grpc.ServerStreamingClient[CreateBackupR
 // All implementations must embed UnimplementedBackupServiceServer
 // for forward compatibility.
 //
-// BackupService creates backups of the cluster, encrypted and signed.
+// BackupService creates encrypted and signed backups of the cluster.
 type BackupServiceServer interface {
-	// CreateBackup streams a backup of the state at one moment. The node continues to serve. If the stream ends
-	// with an error, the backup is incomplete and useless.
+	// CreateBackup streams a point-in-time backup of the state. The node keeps serving clients. If the stream
+	// ends with an error, the backup is incomplete and cannot be used.
 	CreateBackup(*CreateBackupRequest, grpc.ServerStreamingServer[CreateBackupResponse]) error
 	mustEmbedUnimplementedBackupServiceServer()
 }

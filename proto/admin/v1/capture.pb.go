@@ -28,9 +28,9 @@ type CaptureMessagesRequest struct {
 	Interface string                 `protobuf:"bytes,1,opt,name=interface,proto3" json:"interface,omitempty"`
 	// hardware is the client's Ethernet address.
 	Hardware string `protobuf:"bytes,2,opt,name=hardware,proto3" json:"hardware,omitempty"`
-	// client_id is its client identifier (option 61): hex digits, type octet included, or text:NAME.
+	// client_id is the client identifier (option 61): hex digits including the type octet, or text:NAME.
 	ClientId string `protobuf:"bytes,3,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
-	// address is one that the client has, asks for, is given or sends from.
+	// address is an address that the client has, requests, is assigned, or sends from.
 	Address       string `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -96,7 +96,8 @@ func (x *CaptureMessagesRequest) GetAddress() string {
 
 type CaptureMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// node_name and interfaces, on which clients are served, are set in the first response only.
+	// node_name and interfaces are set only in the first response. interfaces lists the interfaces on which the
+	// node serves clients.
 	NodeName      string           `protobuf:"bytes,1,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	Interfaces    []string         `protobuf:"bytes,2,rep,name=interfaces,proto3" json:"interfaces,omitempty"`
 	Message       *CapturedMessage `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
@@ -155,29 +156,29 @@ func (x *CaptureMessagesResponse) GetMessage() *CapturedMessage {
 	return nil
 }
 
-// CapturedMessage is a UDP datagram with a message.
+// CapturedMessage is a UDP datagram that contains a DHCP or BOOTP message.
 type CapturedMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// time is when it was heard or sent.
+	// time is the time at which the message was received or sent.
 	Time      *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"`
 	Interface string                 `protobuf:"bytes,2,opt,name=interface,proto3" json:"interface,omitempty"`
-	// sent says that the node sent it; otherwise it heard it.
+	// sent is true if the node sent the message, and false if the node received it.
 	Sent bool `protobuf:"varint,3,opt,name=sent,proto3" json:"sent,omitempty"`
-	// source and destination are ADDRESS:PORT.
+	// source and destination have the form ADDRESS:PORT.
 	Source      string `protobuf:"bytes,4,opt,name=source,proto3" json:"source,omitempty"`
 	Destination string `protobuf:"bytes,5,opt,name=destination,proto3" json:"destination,omitempty"`
 	// type is the DHCP message type, or BOOTP.
 	Type string `protobuf:"bytes,6,opt,name=type,proto3" json:"type,omitempty"`
 	// hardware is the client's hardware address.
 	Hardware string `protobuf:"bytes,7,opt,name=hardware,proto3" json:"hardware,omitempty"`
-	// outcome is how the exchange ended that the message began, in a word of docs/outcomes.md; overheard if it is
-	// the reply of another server. It is empty if that is not known within a second. Of a message that the node
-	// sent it says why it did not leave, and is empty if it did.
+	// outcome is the result of the exchange that a received message started, as listed in docs/outcomes.md, or
+	// overheard for a reply of another server. It is empty if the result is not known within a second. For an
+	// outgoing message, outcome is the reason why sending failed, and is empty if the message was sent.
 	Outcome string `protobuf:"bytes,8,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	// outcome_meaning says the same in a sentence.
+	// outcome_meaning explains the outcome in one sentence.
 	OutcomeMeaning string `protobuf:"bytes,9,opt,name=outcome_meaning,json=outcomeMeaning,proto3" json:"outcome_meaning,omitempty"`
 	Payload        []byte `protobuf:"bytes,10,opt,name=payload,proto3" json:"payload,omitempty"`
-	// dropped is how many messages of the interface were dropped since the capture began.
+	// dropped is the number of messages on the interface that were dropped since the capture began.
 	Dropped       uint64 `protobuf:"varint,11,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -29,8 +29,8 @@ const (
 // CaptureService shows the messages that a node receives and sends. It needs no quorum.
 type CaptureServiceClient interface {
 	// CaptureMessages streams the DHCP and BOOTP messages that the answering node receives and sends, until the
-	// caller ends the call. The first response comes at once and has no message; from then on all messages are
-	// captured. If the caller reads too slowly, messages are dropped and counted.
+	// caller ends the call. The first response is sent immediately and contains no message. From then on, all
+	// messages are captured. If the caller reads too slowly, messages are dropped and counted.
 	CaptureMessages(ctx context.Context, in *CaptureMessagesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CaptureMessagesResponse], error)
 }
 
@@ -68,8 +68,8 @@ type CaptureService_CaptureMessagesClient = grpc.ServerStreamingClient[CaptureMe
 // CaptureService shows the messages that a node receives and sends. It needs no quorum.
 type CaptureServiceServer interface {
 	// CaptureMessages streams the DHCP and BOOTP messages that the answering node receives and sends, until the
-	// caller ends the call. The first response comes at once and has no message; from then on all messages are
-	// captured. If the caller reads too slowly, messages are dropped and counted.
+	// caller ends the call. The first response is sent immediately and contains no message. From then on, all
+	// messages are captured. If the caller reads too slowly, messages are dropped and counted.
 	CaptureMessages(*CaptureMessagesRequest, grpc.ServerStreamingServer[CaptureMessagesResponse]) error
 	mustEmbedUnimplementedCaptureServiceServer()
 }

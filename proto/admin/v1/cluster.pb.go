@@ -23,14 +23,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// NodeRole is what a node does in the agreement.
+// NodeRole is a node's role in the Raft protocol.
 type NodeRole int32
 
 const (
 	NodeRole_NODE_ROLE_UNSPECIFIED NodeRole = 0
 	NodeRole_NODE_ROLE_LEADER      NodeRole = 1
 	NodeRole_NODE_ROLE_FOLLOWER    NodeRole = 2
-	// A learner follows but has no vote yet.
+	// A learner replicates the log but has no vote yet.
 	NodeRole_NODE_ROLE_LEARNER NodeRole = 3
 )
 
@@ -77,35 +77,37 @@ func (NodeRole) EnumDescriptor() ([]byte, []int) {
 	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{0}
 }
 
-// Node is a member of the cluster, as the answering node knows it.
+// Node is a member of the cluster, as seen by the answering node.
 type Node struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// id is its UUID, name what people call it; both name it in requests.
+	// id is the node's UUID, and name is its readable name. Requests accept either.
 	Id   string   `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Name string   `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Role NodeRole `protobuf:"varint,3,opt,name=role,proto3,enum=port67.admin.v1.NodeRole" json:"role,omitempty"`
-	// alive says that it was heard within the last 3 s.
+	// alive is true if a message from the node was received within the last 3 s.
 	Alive   bool `protobuf:"varint,4,opt,name=alive,proto3" json:"alive,omitempty"`
 	Drained bool `protobuf:"varint,5,opt,name=drained,proto3" json:"drained,omitempty"`
-	// last_seen is how long ago it was heard.
+	// last_seen is the time since the last message from the node.
 	LastSeen *durationpb.Duration `protobuf:"bytes,6,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
-	// lag is how many log entries it is behind the leader; 0 also if that is not known.
+	// lag is the number of log entries by which the node is behind the leader. It is 0 if unknown.
 	Lag uint64 `protobuf:"varint,7,opt,name=lag,proto3" json:"lag,omitempty"`
-	// buckets is the number of buckets that the node owns, out of 256. The node offers their free addresses first.
+	// buckets is the number of buckets that the node owns, out of 256. The node offers the free addresses in
+	// these buckets first.
 	Buckets int32 `protobuf:"varint,8,opt,name=buckets,proto3" json:"buckets,omitempty"`
-	// trouble is the reason why the node does not serve clients; empty if it does.
+	// trouble is the reason why the node does not serve clients. It is empty if the node serves them.
 	Trouble string `protobuf:"bytes,9,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	Version string `protobuf:"bytes,10,opt,name=version,proto3" json:"version,omitempty"`
-	// level is the highest feature level it can read.
+	// level is the highest feature level that the node supports.
 	Level        uint32 `protobuf:"varint,11,opt,name=level,proto3" json:"level,omitempty"`
 	PeerAddress  string `protobuf:"bytes,12,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	AdminAddress string `protobuf:"bytes,13,opt,name=admin_address,json=adminAddress,proto3" json:"admin_address,omitempty"`
-	// addresses are its own on the links it serves: server identifiers that count as the cluster's.
+	// addresses are the node's own addresses on the links that it serves. The cluster accepts them as its
+	// server identifiers.
 	Addresses []string `protobuf:"bytes,14,rep,name=addresses,proto3" json:"addresses,omitempty"`
-	// self says that it is the node that answers.
+	// self is true for the answering node.
 	Self bool `protobuf:"varint,15,opt,name=self,proto3" json:"self,omitempty"`
-	// answered is the number of leases that the node has granted or renewed in the last ten minutes. It is not
-	// set if the node is silent, or if its release or the leader's release does not report the number.
+	// answered is the number of leases that the node has granted or renewed in the last ten minutes. It is
+	// unset if the node does not respond, or if its release or the leader's release does not report the number.
 	Answered      *uint64 `protobuf:"varint,16,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -292,7 +294,7 @@ func (*GetStatusRequest) Descriptor() ([]byte, []int) {
 type GetStatusResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// node_id and node_name are those of the node that answers.
+	// node_id and node_name identify the answering node.
 	NodeId   string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	NodeName string `protobuf:"bytes,3,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	// leader_id and leader_name are empty if no leader is known.
@@ -301,43 +303,44 @@ type GetStatusResponse struct {
 	Term         uint64 `protobuf:"varint,6,opt,name=term,proto3" json:"term,omitempty"`
 	CommitIndex  uint64 `protobuf:"varint,7,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
 	AppliedIndex uint64 `protobuf:"varint,8,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// digest is that of the answering node's state at applied_index, in hex.
+	// digest is the digest of the answering node's state at applied_index, in hex.
 	Digest      string `protobuf:"bytes,9,opt,name=digest,proto3" json:"digest,omitempty"`
 	Level       uint32 `protobuf:"varint,10,opt,name=level,proto3" json:"level,omitempty"`
 	BucketEpoch uint64 `protobuf:"varint,11,opt,name=bucket_epoch,json=bucketEpoch,proto3" json:"bucket_epoch,omitempty"`
-	// revision is that of the configuration.
+	// revision is the revision of the configuration.
 	Revision uint64 `protobuf:"varint,12,opt,name=revision,proto3" json:"revision,omitempty"`
-	// has_quorum says that changes can be committed.
+	// has_quorum is true if changes can be committed.
 	HasQuorum bool `protobuf:"varint,13,opt,name=has_quorum,json=hasQuorum,proto3" json:"has_quorum,omitempty"`
-	// failure_tolerance is how many more voters can fail before the quorum is lost; -1: it is lost.
+	// failure_tolerance is the number of additional voters that can fail without loss of the quorum. It is -1
+	// if the quorum is lost.
 	FailureTolerance int32 `protobuf:"varint,32,opt,name=failure_tolerance,json=failureTolerance,proto3" json:"failure_tolerance,omitempty"`
 	// losses_bearable is the former name of failure_tolerance.
 	LossesBearable int32 `protobuf:"varint,14,opt,name=losses_bearable,json=lossesBearable,proto3" json:"losses_bearable,omitempty"`
-	// quorum_margin says the same in words.
+	// quorum_margin describes the failure tolerance in words.
 	QuorumMargin string  `protobuf:"bytes,15,opt,name=quorum_margin,json=quorumMargin,proto3" json:"quorum_margin,omitempty"`
 	Nodes        []*Node `protobuf:"bytes,16,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// cluster_clock is cluster time in seconds; it is no wall time.
+	// cluster_clock is the cluster time in seconds. It is not related to the time of day.
 	ClusterClock int64 `protobuf:"varint,17,opt,name=cluster_clock,json=clusterClock,proto3" json:"cluster_clock,omitempty"`
-	// level_outlook says whether the feature level can be raised, and what prevents it.
+	// level_outlook says whether the feature level can be raised and, if not, why.
 	LevelOutlook string `protobuf:"bytes,18,opt,name=level_outlook,json=levelOutlook,proto3" json:"level_outlook,omitempty"`
 	// level_common is the highest feature level that all members support; FinalizeUpgrade raises level to it.
 	LevelCommon uint32 `protobuf:"varint,19,opt,name=level_common,json=levelCommon,proto3" json:"level_common,omitempty"`
-	// exchanges is how many exchanges with clients the answering node has ended since its start.
+	// exchanges is the number of exchanges with clients that the answering node has completed since it started.
 	Exchanges uint64 `protobuf:"varint,20,opt,name=exchanges,proto3" json:"exchanges,omitempty"`
-	// recovery says, after a restore from a backup, that new clients get no address. recovery_end_time is when
-	// this ends by itself; unset if it does not.
+	// recovery describes the restrictions for new clients after a restore from a backup. recovery_end_time is
+	// the time at which the recovery ends automatically, and is unset if it has to be ended manually.
 	Recovery        string                 `protobuf:"bytes,21,opt,name=recovery,proto3" json:"recovery,omitempty"`
 	RecoveryEndTime *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=recovery_end_time,json=recoveryEndTime,proto3" json:"recovery_end_time,omitempty"`
-	// answers is how many of exchanges it has answered with an offer, an ACK or a NAK, and answer_time how long
-	// these took together, from reading the message on.
+	// answers is the number of exchanges that the node answered with an offer, an ACK or a NAK. answer_time is
+	// their total duration, measured from when the node read each message.
 	Answers    uint64               `protobuf:"varint,23,opt,name=answers,proto3" json:"answers,omitempty"`
 	AnswerTime *durationpb.Duration `protobuf:"bytes,24,opt,name=answer_time,json=answerTime,proto3" json:"answer_time,omitempty"`
-	// impairments are problems of the cluster and of the answering node that clients notice.
+	// impairments are problems of the cluster or the answering node that affect clients.
 	Impairments []*Impairment `protobuf:"bytes,25,rep,name=impairments,proto3" json:"impairments,omitempty"`
-	// unserved are interfaces on which the answering node should serve clients and does not.
+	// unserved lists the interfaces on which the answering node should serve clients but does not.
 	Unserved []*ServedInterface `protobuf:"bytes,30,rep,name=unserved,proto3" json:"unserved,omitempty"`
-	// rebuild_commands make a new cluster from what this node knows, if the others are gone for good. They are for root on
-	// this node, and only there while the quorum is lost.
+	// rebuild_commands are the commands that create a new cluster from this node's data if the other nodes are
+	// permanently lost. Run them as root on this node. The field is set only while the quorum is lost.
 	RebuildCommands []string `protobuf:"bytes,33,rep,name=rebuild_commands,json=rebuildCommands,proto3" json:"rebuild_commands,omitempty"`
 	// way_back is the former name of rebuild_commands.
 	WayBack       []string `protobuf:"bytes,31,rep,name=way_back,json=wayBack,proto3" json:"way_back,omitempty"`
@@ -578,13 +581,14 @@ func (x *GetStatusResponse) GetWayBack() []string {
 	return nil
 }
 
-// Impairment is a problem that clients notice, although all nodes may look healthy.
+// Impairment is a problem that affects clients, even though all nodes may look healthy.
 type Impairment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// kind is commits, if nothing is committed although there are requests; offers, if clients do not accept
-	// the offers of the answering node; subnet, if no node serves its link.
+	// kind is commits (requests are waiting, but nothing is committed), log (the node cannot apply its log
+	// without a quorum), offers (clients do not accept the answering node's offers), subnet (no node serves the
+	// subnet's link), zone (a DNS zone cannot be updated) or receiver (a receiver gets no events).
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// subject is what the problem affects, text the problem, and remedy what to do.
+	// subject names the affected object, text describes the problem, and remedy says what to do.
 	Subject       string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
 	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	Remedy        string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
@@ -652,7 +656,7 @@ func (x *Impairment) GetRemedy() string {
 
 type ListNodesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size and page_token are taken for uniformity; a cluster fits on one page.
+	// page_size and page_token exist for consistency with other lists. All nodes of a cluster fit on one page.
 	PageSize      int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -757,7 +761,7 @@ func (x *ListNodesResponse) GetNextPageToken() string {
 
 type GetNodeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// node is a name or an ID; empty means the node that answers.
+	// node is a name or an ID. Default: the answering node.
 	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -882,7 +886,7 @@ func (*ListForeignServersRequest) Descriptor() ([]byte, []int) {
 
 type ListForeignServersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// node_name is the node that answers.
+	// node_name is the name of the answering node.
 	NodeName      string           `protobuf:"bytes,1,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	Servers       []*ForeignServer `protobuf:"bytes,2,rep,name=servers,proto3" json:"servers,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -936,21 +940,22 @@ func (x *ListForeignServersResponse) GetServers() []*ForeignServer {
 // ForeignServer is a DHCP server that does not belong to the cluster.
 type ForeignServer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// address is how it names itself.
+	// address is the server identifier of the server.
 	Address   string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	Interface string `protobuf:"bytes,2,opt,name=interface,proto3" json:"interface,omitempty"`
-	// source and hardware_address are where its last reply came from; empty if only clients have named it.
+	// source and hardware_address are the source addresses of the server's last reply. They are empty if the
+	// server is known only from messages of clients.
 	Source          string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	HardwareAddress string `protobuf:"bytes,4,opt,name=hardware_address,json=hardwareAddress,proto3" json:"hardware_address,omitempty"`
-	// last_reply is the type of its last reply, and offered_address the address in it.
+	// last_reply is the type of the server's last reply, and offered_address is the address in that reply.
 	LastReply      string `protobuf:"bytes,5,opt,name=last_reply,json=lastReply,proto3" json:"last_reply,omitempty"`
 	OfferedAddress string `protobuf:"bytes,6,opt,name=offered_address,json=offeredAddress,proto3" json:"offered_address,omitempty"`
-	// heard counts its replies, named the messages of clients to it.
+	// heard counts the server's replies. named counts the client messages that were addressed to the server.
 	Heard     uint64                 `protobuf:"varint,7,opt,name=heard,proto3" json:"heard,omitempty"`
 	Named     uint64                 `protobuf:"varint,8,opt,name=named,proto3" json:"named,omitempty"`
 	FirstSeen *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=first_seen,json=firstSeen,proto3" json:"first_seen,omitempty"`
 	LastSeen  *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
-	// known says that the configuration names it among known-servers.
+	// known is true if the server is listed under known-servers in the configuration.
 	Known         bool `protobuf:"varint,11,opt,name=known,proto3" json:"known,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1102,16 +1107,17 @@ func (*ExamineNodeRequest) Descriptor() ([]byte, []int) {
 type ExamineNodeResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	NodeName string                 `protobuf:"bytes,1,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
-	// time is the node's wall clock.
+	// time is the node's system time.
 	Time *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
-	// interfaces are those on which it serves clients, and those on which it should and does not.
+	// interfaces lists the interfaces on which the node serves clients, and those on which it should but does
+	// not.
 	Interfaces []*ServedInterface `protobuf:"bytes,3,rep,name=interfaces,proto3" json:"interfaces,omitempty"`
 	DataFolder string             `protobuf:"bytes,4,opt,name=data_folder,json=dataFolder,proto3" json:"data_folder,omitempty"`
 	FreeBytes  uint64             `protobuf:"varint,5,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`
 	TotalBytes uint64             `protobuf:"varint,6,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
-	// sync_time is how long the disk takes to make a small write durable, the median of some.
+	// sync_time is the time that the disk needs to make a small write durable: the median of several writes.
 	SyncTime *durationpb.Duration `protobuf:"bytes,7,opt,name=sync_time,json=syncTime,proto3" json:"sync_time,omitempty"`
-	// certificate_expire_time is when the certificate ends that the node shows to others.
+	// certificate_expire_time is the time at which the node's certificate expires.
 	CertificateExpireTime *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=certificate_expire_time,json=certificateExpireTime,proto3" json:"certificate_expire_time,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
@@ -1241,13 +1247,14 @@ func (*CompareNodesRequest) Descriptor() ([]byte, []int) {
 
 type CompareNodesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// index is that of the log entry, digest that of the answering node's state after it, in hex.
+	// index is the index of the compared log entry. digest is the digest of the answering node's state after
+	// that entry, in hex.
 	Index  uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Digest string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
-	// differences name the members whose state differs or that are behind, and what to do. Empty: all members
-	// have the same state.
+	// differences lists the members that have a different state or are behind, each with a remedy. It is empty
+	// if all members have the same state.
 	Differences []string `protobuf:"bytes,3,rep,name=differences,proto3" json:"differences,omitempty"`
-	// diverged says that the state of a member differs, which does not resolve itself.
+	// diverged is true if a member has a different state. This does not resolve itself.
 	Diverged      bool `protobuf:"varint,4,opt,name=diverged,proto3" json:"diverged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1399,7 +1406,8 @@ func (x *GetTrafficResponse) GetTraffic() []*Traffic {
 	return nil
 }
 
-// Traffic counts the messages of one type with one outcome, in the words of the metric port67_packets_total.
+// Traffic counts the messages of one type with one outcome. It uses the label values of the metric
+// port67_packets_total.
 type Traffic struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
@@ -1463,9 +1471,9 @@ func (x *Traffic) GetMessages() uint64 {
 type ServedInterface struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// prefixes are its IPv4 addresses with their lengths, as in 10.67.0.2/16.
+	// prefixes are the interface's addresses with their prefix lengths, such as 10.67.0.2/16.
 	Prefixes []string `protobuf:"bytes,2,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
-	// trouble is why clients are not served there; empty if they are.
+	// trouble is the reason why clients are not served on the interface. It is empty if they are served.
 	Trouble       string `protobuf:"bytes,3,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1768,7 +1776,7 @@ func (x *RemoveNodeRequest) GetValidateOnly() bool {
 
 type RemoveNodeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// node is what was removed.
+	// node is the removed node.
 	Node          *Node `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1813,7 +1821,7 @@ func (x *RemoveNodeResponse) GetNode() *Node {
 
 type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// node is who shall lead; empty means the most up-to-date follower.
+	// node is the new leader. Default: the most up-to-date follower.
 	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1866,7 +1874,7 @@ func (x *TransferLeadershipRequest) GetValidateOnly() bool {
 
 type TransferLeadershipResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// leader is who leads now, as far as the answering node knows; unset if it does not.
+	// leader is the current leader. It is unset if the answering node knows no leader.
 	Leader        *Node `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1911,7 +1919,7 @@ func (x *TransferLeadershipResponse) GetLeader() *Node {
 
 type CreateTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// valid_for is for how long; unset means 1 h, and more than 7 days is refused.
+	// valid_for is the lifetime of the token. Default: 1 h. Maximum: 7 days.
 	ValidFor      *durationpb.Duration `protobuf:"bytes,1,opt,name=valid_for,json=validFor,proto3" json:"valid_for,omitempty"`
 	ValidateOnly  bool                 `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1964,7 +1972,7 @@ func (x *CreateTokenRequest) GetValidateOnly() bool {
 
 type CreateTokenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// token is a secret: anybody who has it can become a member.
+	// token must be kept secret, because anybody who has it can add a node to the cluster.
 	Token      string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
 	// join_addresses are the peer addresses of members that a new node can connect to.
@@ -2026,7 +2034,7 @@ func (x *CreateTokenResponse) GetJoinAddresses() []string {
 
 type AdvanceTimeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// by is how far, in whole seconds, above 0.
+	// by is the duration by which to advance the time. It must be a positive number of whole seconds.
 	By            *durationpb.Duration `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
 	ValidateOnly  bool                 `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2079,7 +2087,7 @@ func (x *AdvanceTimeRequest) GetValidateOnly() bool {
 
 type AdvanceTimeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// expired_leases is how many leases were bound before and are expired now.
+	// expired_leases is the number of bound leases that expire because of the change.
 	ExpiredLeases uint64 `protobuf:"varint,1,opt,name=expired_leases,json=expiredLeases,proto3" json:"expired_leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2125,8 +2133,8 @@ func (x *AdvanceTimeResponse) GetExpiredLeases() uint64 {
 type EndRecoveryRequest struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	ValidateOnly bool                   `protobuf:"varint,1,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// probe has addresses that the cluster does not know of probed before somebody new gets them, for as long as
-	// clients of the lost cluster may use them.
+	// probe makes the nodes probe addresses that are unknown to the cluster before a new client gets them.
+	// Probing continues for as long as clients of the lost cluster may still use such addresses.
 	Probe         bool `protobuf:"varint,2,opt,name=probe,proto3" json:"probe,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2214,8 +2222,8 @@ func (*EndRecoveryResponse) Descriptor() ([]byte, []int) {
 
 type FinalizeUpgradeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// level is where the feature level is to be; 0 means as high as every member reads. To ask for the level
-	// that is in force already is no error, so a script can ask again.
+	// level is the new feature level. 0 means the highest level that all members support. Requesting the
+	// current level is not an error, so a script can repeat the call.
 	Level         uint32 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields

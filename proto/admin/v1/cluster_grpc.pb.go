@@ -40,40 +40,42 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ClusterService shows the cluster and changes its members. Methods that only show something need no quorum:
-// they return what the answering node knows.
+// ClusterService shows the cluster and changes its members. Read-only methods need no quorum, because they
+// return the answering node's own view.
 type ClusterServiceClient interface {
 	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
 	ListNodes(ctx context.Context, in *ListNodesRequest, opts ...grpc.CallOption) (*ListNodesResponse, error)
 	GetNode(ctx context.Context, in *GetNodeRequest, opts ...grpc.CallOption) (*GetNodeResponse, error)
-	// DrainNode moves a node's clients, and leadership if it has it, to the others.
+	// DrainNode moves a node's clients to the other nodes. If the node is the leader, it also transfers
+	// leadership.
 	DrainNode(ctx context.Context, in *DrainNodeRequest, opts ...grpc.CallOption) (*DrainNodeResponse, error)
-	// UndrainNode gives a drained node clients again.
+	// UndrainNode lets a drained node serve clients again.
 	UndrainNode(ctx context.Context, in *UndrainNodeRequest, opts ...grpc.CallOption) (*UndrainNodeResponse, error)
-	// RemoveNode removes a node permanently; the machine can only come back as a new node.
+	// RemoveNode removes a node permanently. The machine can rejoin only as a new node.
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
-	// TransferLeadership hands leadership to a node, or to the most up-to-date follower.
+	// TransferLeadership transfers leadership to the given node, or to the most up-to-date follower.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
-	// CreateToken returns a token with which one new node can join, once.
+	// CreateToken returns a single-use token with which a new node can join the cluster.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
-	// AdvanceTime moves cluster time forward, which cannot be undone: bookings end earlier by that time. It is
-	// only safe after an outage in which all clients were off for that long.
+	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. It
+	// is safe only after an outage during which all clients were powered off for that long.
 	AdvanceTime(ctx context.Context, in *AdvanceTimeRequest, opts ...grpc.CallOption) (*AdvanceTimeResponse, error)
 	// EndRecovery ends the recovery after a restore early, so that new clients get addresses.
 	EndRecovery(ctx context.Context, in *EndRecoveryRequest, opts ...grpc.CallOption) (*EndRecoveryResponse, error)
-	// FinalizeUpgrade raises the feature level permanently: from then on, nodes with a release that does not
-	// support it stop. It is refused if a member does not support a higher level.
+	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
+	// support the new level. The call is refused unless all members support a higher level.
 	FinalizeUpgrade(ctx context.Context, in *FinalizeUpgradeRequest, opts ...grpc.CallOption) (*FinalizeUpgradeResponse, error)
-	// CompareNodes compares the replicated state of all members after the same log entry, the newest that the
-	// answering node has applied. It may take a second.
+	// CompareNodes compares the replicated state of all members at the newest log entry that the answering node
+	// has applied. The call may take a second.
 	CompareNodes(ctx context.Context, in *CompareNodesRequest, opts ...grpc.CallOption) (*CompareNodesResponse, error)
-	// ListForeignServers returns other DHCP servers that the answering node has noticed during the last day on
-	// its links. Each node only knows its own links.
+	// ListForeignServers returns the other DHCP servers that the answering node has detected in the last 24
+	// hours. Each node sees only its own links.
 	ListForeignServers(ctx context.Context, in *ListForeignServersRequest, opts ...grpc.CallOption) (*ListForeignServersResponse, error)
-	// ExamineNode returns the condition of the answering node's machine. It writes a little to the disk to
-	// measure the speed.
+	// ExamineNode returns the condition of the answering node's machine. It writes a small amount of data to
+	// measure the speed of the disk.
 	ExamineNode(ctx context.Context, in *ExamineNodeRequest, opts ...grpc.CallOption) (*ExamineNodeResponse, error)
-	// GetTraffic returns how many messages the answering node has heard since its start, by how they ended.
+	// GetTraffic returns the number of messages that the answering node has received since it started, by
+	// outcome.
 	GetTraffic(ctx context.Context, in *GetTrafficRequest, opts ...grpc.CallOption) (*GetTrafficResponse, error)
 }
 
@@ -239,40 +241,42 @@ func (c *clusterServiceClient) GetTraffic(ctx context.Context, in *GetTrafficReq
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
 //
-// ClusterService shows the cluster and changes its members. Methods that only show something need no quorum:
-// they return what the answering node knows.
+// ClusterService shows the cluster and changes its members. Read-only methods need no quorum, because they
+// return the answering node's own view.
 type ClusterServiceServer interface {
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
 	ListNodes(context.Context, *ListNodesRequest) (*ListNodesResponse, error)
 	GetNode(context.Context, *GetNodeRequest) (*GetNodeResponse, error)
-	// DrainNode moves a node's clients, and leadership if it has it, to the others.
+	// DrainNode moves a node's clients to the other nodes. If the node is the leader, it also transfers
+	// leadership.
 	DrainNode(context.Context, *DrainNodeRequest) (*DrainNodeResponse, error)
-	// UndrainNode gives a drained node clients again.
+	// UndrainNode lets a drained node serve clients again.
 	UndrainNode(context.Context, *UndrainNodeRequest) (*UndrainNodeResponse, error)
-	// RemoveNode removes a node permanently; the machine can only come back as a new node.
+	// RemoveNode removes a node permanently. The machine can rejoin only as a new node.
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
-	// TransferLeadership hands leadership to a node, or to the most up-to-date follower.
+	// TransferLeadership transfers leadership to the given node, or to the most up-to-date follower.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
-	// CreateToken returns a token with which one new node can join, once.
+	// CreateToken returns a single-use token with which a new node can join the cluster.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
-	// AdvanceTime moves cluster time forward, which cannot be undone: bookings end earlier by that time. It is
-	// only safe after an outage in which all clients were off for that long.
+	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. It
+	// is safe only after an outage during which all clients were powered off for that long.
 	AdvanceTime(context.Context, *AdvanceTimeRequest) (*AdvanceTimeResponse, error)
 	// EndRecovery ends the recovery after a restore early, so that new clients get addresses.
 	EndRecovery(context.Context, *EndRecoveryRequest) (*EndRecoveryResponse, error)
-	// FinalizeUpgrade raises the feature level permanently: from then on, nodes with a release that does not
-	// support it stop. It is refused if a member does not support a higher level.
+	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
+	// support the new level. The call is refused unless all members support a higher level.
 	FinalizeUpgrade(context.Context, *FinalizeUpgradeRequest) (*FinalizeUpgradeResponse, error)
-	// CompareNodes compares the replicated state of all members after the same log entry, the newest that the
-	// answering node has applied. It may take a second.
+	// CompareNodes compares the replicated state of all members at the newest log entry that the answering node
+	// has applied. The call may take a second.
 	CompareNodes(context.Context, *CompareNodesRequest) (*CompareNodesResponse, error)
-	// ListForeignServers returns other DHCP servers that the answering node has noticed during the last day on
-	// its links. Each node only knows its own links.
+	// ListForeignServers returns the other DHCP servers that the answering node has detected in the last 24
+	// hours. Each node sees only its own links.
 	ListForeignServers(context.Context, *ListForeignServersRequest) (*ListForeignServersResponse, error)
-	// ExamineNode returns the condition of the answering node's machine. It writes a little to the disk to
-	// measure the speed.
+	// ExamineNode returns the condition of the answering node's machine. It writes a small amount of data to
+	// measure the speed of the disk.
 	ExamineNode(context.Context, *ExamineNodeRequest) (*ExamineNodeResponse, error)
-	// GetTraffic returns how many messages the answering node has heard since its start, by how they ended.
+	// GetTraffic returns the number of messages that the answering node has received since it started, by
+	// outcome.
 	GetTraffic(context.Context, *GetTrafficRequest) (*GetTrafficResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }

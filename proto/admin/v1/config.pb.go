@@ -22,20 +22,21 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Revision is one configuration that was in force.
+// Revision is one version of the configuration.
 type Revision struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Revision   uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	Author     string                 `protobuf:"bytes,2,opt,name=author,proto3" json:"author,omitempty"`
 	Comment    string                 `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	// source is the text as the administrator wrote it, with later edits. Its first line names the revision: leave it
-	// there when you apply the text again. Lists do not contain the source.
+	// source is the text as the administrator wrote it, including later edits. Its first line names the
+	// revision. Keep that line when you apply the text again. Lists do not contain the source.
 	Source string `protobuf:"bytes,5,opt,name=source,proto3" json:"source,omitempty"`
-	// changes say what the revision changed, as in "pool 10.67.0.10-10.67.0.99 of 10.67.0.0/24 added". Only lists that ask
-	// for them have them: the first 10. They are missing if the revision before is no longer kept.
+	// changes describes the first 10 changes of the revision, such as "pool 10.67.0.10-10.67.0.99 of
+	// 10.67.0.0/24 added". It is set only in lists that request changes, and only if the previous revision is
+	// still stored.
 	Changes []string `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`
-	// change_count is how many there are.
+	// change_count is the total number of changes.
 	ChangeCount   uint32 `protobuf:"varint,7,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -125,9 +126,9 @@ type Change struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// kind is added, changed or removed.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// path is where, as in subnet 10.67.0.0/16.
+	// path is the location of the change, such as subnet 10.67.0.0/16.
 	Path string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	// text says what changes.
+	// text describes the change.
 	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -184,14 +185,16 @@ func (x *Change) GetText() string {
 	return ""
 }
 
-// Overwritten is a change by others that a text would undo, because it is based on an earlier revision.
+// Overwritten is another user's change that a text would undo, because the text is based on an earlier
+// revision.
 type Overwritten struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// kind, path and text are as in Change: a reservation that somebody has added would be removed.
+	// kind, path and text describe the effect of the text, as in Change. For example, a reservation that
+	// another user added would be removed.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Path string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
-	// revision and author are those of the change; unset if they are no longer known.
+	// revision and author identify the other user's change. They are unset if they are no longer known.
 	Revision      uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	Author        string `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -318,7 +321,7 @@ func (x *StrandedLease) GetReason() string {
 
 type GetConfigRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// revision is the one to show; 0 means the one in force.
+	// revision is the revision to return. 0 means the current revision.
 	Revision      uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	Stale         bool   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -415,11 +418,11 @@ func (x *GetConfigResponse) GetRevision() *Revision {
 
 type ListRevisionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size is how many to return at most; 0 means 500, and more than 5000 means 5000.
+	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Stale     bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
-	// changes asks for the changes of each revision, which takes a moment with large configurations.
+	// changes requests the changes of each revision. This takes a moment if the configuration is large.
 	Changes       bool `protobuf:"varint,4,opt,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -537,13 +540,15 @@ func (x *ListRevisionsResponse) GetNextPageToken() string {
 
 type DiffConfigRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// source is the text of a configuration file; name is what to call it in problems.
+	// source is the text of a configuration file. name is the file name to use in error messages.
 	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Name   string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Stale  bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
-	// expected_revision, if set, is the revision the caller has seen, as in ApplyConfigRequest; it is not checked.
+	// expected_revision, if set, is the revision that the caller has seen. Unlike in ApplyConfigRequest, it
+	// does not have to be the current revision.
 	ExpectedRevision *uint64 `protobuf:"varint,4,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
-	// rollback_revision, if set, is compared instead of source: what RollbackConfig to it would change.
+	// rollback_revision, if set, replaces source. The response then shows the effect of a rollback to that
+	// revision.
 	RollbackRevision uint64 `protobuf:"varint,5,opt,name=rollback_revision,json=rollbackRevision,proto3" json:"rollback_revision,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -616,15 +621,15 @@ func (x *DiffConfigRequest) GetRollbackRevision() uint64 {
 
 type DiffConfigResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// revision is the one that was compared with.
+	// revision is the revision with which the text was compared.
 	Revision uint64    `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	Changes  []*Change `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
-	// stranded are the first 1000 leases that would be stranded, stranded_count is all of them.
+	// stranded lists the first 1000 leases that would be stranded. stranded_count is their total number.
 	Stranded      []*StrandedLease `protobuf:"bytes,3,rep,name=stranded,proto3" json:"stranded,omitempty"`
 	StrandedCount uint64           `protobuf:"varint,4,opt,name=stranded_count,json=strandedCount,proto3" json:"stranded_count,omitempty"`
-	// overwritten are changes by others that the text would undo. They are also part of changes.
+	// overwritten lists the changes by other users that the text would undo. They are also included in changes.
 	Overwritten []*Overwritten `protobuf:"bytes,5,rep,name=overwritten,proto3" json:"overwritten,omitempty"`
-	// base_revision is the revision on which the text is based, 0 if that is not known.
+	// base_revision is the revision on which the text is based, or 0 if it is unknown.
 	BaseRevision  uint64 `protobuf:"varint,6,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -706,11 +711,12 @@ type ApplyConfigRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Source string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// expected_revision, if set, is the revision the caller has seen; FAILED_PRECONDITION if it is another now.
+	// expected_revision, if set, must be the current revision of the configuration. Otherwise the call returns
+	// FAILED_PRECONDITION.
 	ExpectedRevision *uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string  `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly     bool    `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// overwrite allows undoing changes that others have made since the revision on which source is based.
+	// overwrite allows undoing changes that other users have made since the revision on which source is based.
 	Overwrite     bool `protobuf:"varint,6,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -790,9 +796,9 @@ func (x *ApplyConfigRequest) GetOverwrite() bool {
 
 type ApplyConfigResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// revision is the new one; with validate_only the one it would replace.
+	// revision is the new revision. With validate_only, it is the revision that would be replaced.
 	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	// unchanged says that the configuration was in force already, and nothing was done.
+	// unchanged is true if nothing was done because the configuration is the same as the current one.
 	Unchanged     bool `protobuf:"varint,2,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -844,12 +850,12 @@ func (x *ApplyConfigResponse) GetUnchanged() bool {
 
 type RollbackConfigRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// revision is the one to return to.
+	// revision is the revision to restore.
 	Revision         uint64  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	ExpectedRevision *uint64 `protobuf:"varint,2,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string  `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly     bool    `protobuf:"varint,4,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// overwrite allows undoing changes that others have made since that revision.
+	// overwrite allows undoing changes that other users have made since the restored revision.
 	Overwrite     bool `protobuf:"varint,5,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

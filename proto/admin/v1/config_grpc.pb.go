@@ -32,23 +32,23 @@ const (
 //
 // ConfigService shows the configuration of the cluster and its earlier revisions, and replaces it as a whole.
 //
-// Every text is based on a revision: the one in its first line, as GetConfig writes it; else the one that the caller
-// has seen (expected_revision); else the most similar one that is kept. Changes that others have made since then are
-// not undone, unless overwrite is set.
+// Every configuration text has a base revision. This is the revision named in its first line, which GetConfig
+// writes. Without that line it is expected_revision, and without either it is the most similar stored
+// revision. Changes by other users since the base revision are undone only if overwrite is set.
 type ConfigServiceClient interface {
-	// GetConfig returns the configuration in force, or an earlier revision of it.
+	// GetConfig returns the current configuration or an earlier revision.
 	GetConfig(ctx context.Context, in *GetConfigRequest, opts ...grpc.CallOption) (*GetConfigResponse, error)
 	// ListRevisions returns the revisions that the cluster still keeps, newest first.
 	ListRevisions(ctx context.Context, in *ListRevisionsRequest, opts ...grpc.CallOption) (*ListRevisionsResponse, error)
-	// DiffConfig returns what a configuration would change, and which leases it would strand: their clients
-	// could not keep their addresses.
+	// DiffConfig returns the changes that a configuration would make, and the leases that would be stranded
+	// because their clients could not keep their addresses.
 	DiffConfig(ctx context.Context, in *DiffConfigRequest, opts ...grpc.CallOption) (*DiffConfigResponse, error)
-	// ApplyConfig applies a configuration on all nodes. INVALID_ARGUMENT carries every problem with its line
-	// and column as a field violation; FAILED_PRECONDITION of type OVERWRITE names what others wrote and this
-	// would undo.
+	// ApplyConfig applies a configuration on all nodes. INVALID_ARGUMENT lists each problem as a field
+	// violation, with its line and column. FAILED_PRECONDITION of type OVERWRITE lists the changes by other
+	// users that the text would undo.
 	ApplyConfig(ctx context.Context, in *ApplyConfigRequest, opts ...grpc.CallOption) (*ApplyConfigResponse, error)
-	// RollbackConfig applies an earlier revision again, as a new one. What the caller wrote since is undone; what
-	// others did counts as in ApplyConfig.
+	// RollbackConfig applies an earlier revision again, as a new revision. The caller's own later changes are
+	// undone. Later changes by other users are protected as in ApplyConfig.
 	RollbackConfig(ctx context.Context, in *RollbackConfigRequest, opts ...grpc.CallOption) (*RollbackConfigResponse, error)
 }
 
@@ -116,23 +116,23 @@ func (c *configServiceClient) RollbackConfig(ctx context.Context, in *RollbackCo
 //
 // ConfigService shows the configuration of the cluster and its earlier revisions, and replaces it as a whole.
 //
-// Every text is based on a revision: the one in its first line, as GetConfig writes it; else the one that the caller
-// has seen (expected_revision); else the most similar one that is kept. Changes that others have made since then are
-// not undone, unless overwrite is set.
+// Every configuration text has a base revision. This is the revision named in its first line, which GetConfig
+// writes. Without that line it is expected_revision, and without either it is the most similar stored
+// revision. Changes by other users since the base revision are undone only if overwrite is set.
 type ConfigServiceServer interface {
-	// GetConfig returns the configuration in force, or an earlier revision of it.
+	// GetConfig returns the current configuration or an earlier revision.
 	GetConfig(context.Context, *GetConfigRequest) (*GetConfigResponse, error)
 	// ListRevisions returns the revisions that the cluster still keeps, newest first.
 	ListRevisions(context.Context, *ListRevisionsRequest) (*ListRevisionsResponse, error)
-	// DiffConfig returns what a configuration would change, and which leases it would strand: their clients
-	// could not keep their addresses.
+	// DiffConfig returns the changes that a configuration would make, and the leases that would be stranded
+	// because their clients could not keep their addresses.
 	DiffConfig(context.Context, *DiffConfigRequest) (*DiffConfigResponse, error)
-	// ApplyConfig applies a configuration on all nodes. INVALID_ARGUMENT carries every problem with its line
-	// and column as a field violation; FAILED_PRECONDITION of type OVERWRITE names what others wrote and this
-	// would undo.
+	// ApplyConfig applies a configuration on all nodes. INVALID_ARGUMENT lists each problem as a field
+	// violation, with its line and column. FAILED_PRECONDITION of type OVERWRITE lists the changes by other
+	// users that the text would undo.
 	ApplyConfig(context.Context, *ApplyConfigRequest) (*ApplyConfigResponse, error)
-	// RollbackConfig applies an earlier revision again, as a new one. What the caller wrote since is undone; what
-	// others did counts as in ApplyConfig.
+	// RollbackConfig applies an earlier revision again, as a new revision. The caller's own later changes are
+	// undone. Later changes by other users are protected as in ApplyConfig.
 	RollbackConfig(context.Context, *RollbackConfigRequest) (*RollbackConfigResponse, error)
 	mustEmbedUnimplementedConfigServiceServer()
 }

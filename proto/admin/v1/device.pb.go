@@ -69,9 +69,9 @@ func (x *FindDevicesRequest) GetSearch() string {
 
 type FindDevicesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// devices are at most 50.
+	// devices contains at most 50 devices.
 	Devices []*Device `protobuf:"bytes,1,rep,name=devices,proto3" json:"devices,omitempty"`
-	// more says that there are others.
+	// more is true if additional devices match.
 	More          bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -121,24 +121,25 @@ func (x *FindDevicesResponse) GetMore() bool {
 	return false
 }
 
-// Device is what belongs to one device in both versions of IP. Leases and reservations are of one device if they have
-// its hardware address, its DUID or its client identifier in common.
+// Device contains the IPv4 and IPv6 leases and reservations of one device. They belong to the same device if
+// they share a hardware address, a DUID or a client identifier.
 type Device struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// key finds this device again. It is its hardware address or, if that is not known, another identifier.
+	// key is a search text that finds this device again: its hardware address or, if that is unknown, another
+	// identifier.
 	Key             string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Hostname        string `protobuf:"bytes,2,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	HardwareAddress string `protobuf:"bytes,3,opt,name=hardware_address,json=hardwareAddress,proto3" json:"hardware_address,omitempty"`
-	// duid is in hex digits.
+	// duid is hexadecimal.
 	Duid string `protobuf:"bytes,4,opt,name=duid,proto3" json:"duid,omitempty"`
-	// client is the client's key as in Lease; empty if there is no lease.
+	// client is the client's key, as in Lease. It is empty if the device has no lease.
 	Client string `protobuf:"bytes,5,opt,name=client,proto3" json:"client,omitempty"`
-	// leases are those that the device has or had, the bound ones first.
+	// leases are the device's current and past leases, with bound leases first.
 	Leases []*Lease `protobuf:"bytes,6,rep,name=leases,proto3" json:"leases,omitempty"`
-	// reservations are for this device, or for an address that it has.
+	// reservations are the reservations for this device or for one of its addresses.
 	Reservations []*Reservation `protobuf:"bytes,7,rep,name=reservations,proto3" json:"reservations,omitempty"`
-	// last_event is the newest event of a device that has no lease, from the journal of the answering node; unset if it
-	// knows none.
+	// last_event is the newest event in the answering node's journal for a device that has no lease. It is
+	// unset if the journal has no such event.
 	LastEvent     *LeaseEvent `protobuf:"bytes,8,opt,name=last_event,json=lastEvent,proto3" json:"last_event,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -232,8 +233,8 @@ func (x *Device) GetLastEvent() *LeaseEvent {
 
 type WatchMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// hardware is the hardware address of the device; without one client_id is its client identifier (option 61) or its
-	// DUID in hex digits.
+	// hardware is the hardware address of the device. If it is empty, client_id must be the device's client
+	// identifier (option 61) or DUID, in hex digits.
 	Hardware      string `protobuf:"bytes,1,opt,name=hardware,proto3" json:"hardware,omitempty"`
 	ClientId      string `protobuf:"bytes,2,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -284,13 +285,13 @@ func (x *WatchMessagesRequest) GetClientId() string {
 	return ""
 }
 
-// WatchMessagesResponse is a message, or how a node stands: it is set without a message when the node begins to
-// capture, and with trouble when it does not.
+// WatchMessagesResponse contains a message or a node's capture status. When a node starts to capture, a
+// response without a message is sent. If the node cannot capture, trouble is set.
 type WatchMessagesResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	NodeName string                 `protobuf:"bytes,1,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	Message  *CapturedMessage       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// trouble is why the messages of this node are missing. It is asked again.
+	// trouble is the reason why this node's messages are missing. The answering node retries the capture.
 	Trouble       string `protobuf:"bytes,3,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -27,14 +27,15 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// DeviceService finds devices by whatever is known of them, and shows what they send. It needs no quorum: the
-// answering node uses its own copy of the state.
+// DeviceService finds devices by name, address or identifier, and shows their messages. It needs no quorum,
+// because the answering node uses its own copy of the state.
 type DeviceServiceClient interface {
-	// FindDevices returns the devices that have a name, an address or an identifier: those that have exactly this one,
-	// or else those of which it is a part. A device of which only the identifier is known is returned, too.
+	// FindDevices returns the devices whose name, address or identifier matches the search text exactly. If
+	// there is no exact match, it returns partial matches. A search for an identifier returns a device even if
+	// nothing else is known about it.
 	FindDevices(ctx context.Context, in *FindDevicesRequest, opts ...grpc.CallOption) (*FindDevicesResponse, error)
-	// WatchMessages streams the messages of one device that any node receives or sends, until the caller ends the
-	// call. Other nodes are asked with the token of the caller.
+	// WatchMessages streams one device's messages as any node receives or sends them, until the caller ends the
+	// call. The answering node calls the other nodes with the caller's token.
 	WatchMessages(ctx context.Context, in *WatchMessagesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchMessagesResponse], error)
 }
 
@@ -79,14 +80,15 @@ type DeviceService_WatchMessagesClient = grpc.ServerStreamingClient[WatchMessage
 // All implementations must embed UnimplementedDeviceServiceServer
 // for forward compatibility.
 //
-// DeviceService finds devices by whatever is known of them, and shows what they send. It needs no quorum: the
-// answering node uses its own copy of the state.
+// DeviceService finds devices by name, address or identifier, and shows their messages. It needs no quorum,
+// because the answering node uses its own copy of the state.
 type DeviceServiceServer interface {
-	// FindDevices returns the devices that have a name, an address or an identifier: those that have exactly this one,
-	// or else those of which it is a part. A device of which only the identifier is known is returned, too.
+	// FindDevices returns the devices whose name, address or identifier matches the search text exactly. If
+	// there is no exact match, it returns partial matches. A search for an identifier returns a device even if
+	// nothing else is known about it.
 	FindDevices(context.Context, *FindDevicesRequest) (*FindDevicesResponse, error)
-	// WatchMessages streams the messages of one device that any node receives or sends, until the caller ends the
-	// call. Other nodes are asked with the token of the caller.
+	// WatchMessages streams one device's messages as any node receives or sends them, until the caller ends the
+	// call. The answering node calls the other nodes with the caller's token.
 	WatchMessages(*WatchMessagesRequest, grpc.ServerStreamingServer[WatchMessagesResponse]) error
 	mustEmbedUnimplementedDeviceServiceServer()
 }

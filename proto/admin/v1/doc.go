@@ -1,5 +1,5 @@
-// Package adminv1 is the admin API, generated from the .proto files beside it: what dhcpctl and other programs
-// speak with a node. Imports nothing of ours.
+// Package adminv1 is the admin API, through which dhcpctl and other programs talk to a node. It is generated
+// from the .proto files in this folder, and imports no other package of this module.
 //
 // This package is a codec.
 package adminv1

@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Verdict is how bad a finding is.
+// Verdict is the severity of a finding.
 type Verdict int32
 
 const (
@@ -76,9 +76,9 @@ func (Verdict) EnumDescriptor() ([]byte, []int) {
 
 type ListFindingsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// nodes also examines the machine of each node: its interfaces, clock, disk and certificate, and other DHCP servers that
-	// it hears. It needs the role operator, because it writes a little to each disk to measure the speed. Other nodes are
-	// asked with the token of the caller.
+	// nodes also examines each node's machine: its interfaces, clock, disk and certificate, and the other DHCP
+	// servers that it detects. This requires the operator role, because it writes a small amount of data to
+	// measure the speed of each disk. The answering node calls the other nodes with the caller's token.
 	Nodes         bool `protobuf:"varint,1,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -165,16 +165,17 @@ func (x *ListFindingsResponse) GetFindings() []*Finding {
 	return nil
 }
 
-// Finding is what a check found at one place.
+// Finding is one result of a check.
 type Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// check is its area, as in cluster or pools.
+	// check is the area that was checked, such as cluster or pools.
 	Check   string  `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`
 	Verdict Verdict `protobuf:"varint,2,opt,name=verdict,proto3,enum=port67.admin.v1.Verdict" json:"verdict,omitempty"`
 	Text    string  `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	// remedy is empty if nothing needs to be done.
 	Remedy string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	// subnets are those whose clients notice it; none if all clients do, or none.
+	// subnets lists the subnets whose clients are affected. It is empty if all clients or no clients are
+	// affected.
 	Subnets       []string `protobuf:"bytes,5,rep,name=subnets,proto3" json:"subnets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

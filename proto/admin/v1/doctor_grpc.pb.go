@@ -26,10 +26,10 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// DoctorService finds problems that affect clients, and says how to solve them. It needs no quorum. On the machine of a
-// node, dhcpctl doctor also finds what only that machine shows: its firewall, and who else uses port 67.
+// DoctorService finds problems that affect clients, and says how to solve them. It needs no quorum. On a
+// node's machine, dhcpctl doctor also checks the local firewall and whether another program uses port 67.
 type DoctorServiceClient interface {
-	// ListFindings returns what each check has found, or that all is well.
+	// ListFindings returns the result of each check, including the checks that passed.
 	ListFindings(ctx context.Context, in *ListFindingsRequest, opts ...grpc.CallOption) (*ListFindingsResponse, error)
 }
 
@@ -55,10 +55,10 @@ func (c *doctorServiceClient) ListFindings(ctx context.Context, in *ListFindings
 // All implementations must embed UnimplementedDoctorServiceServer
 // for forward compatibility.
 //
-// DoctorService finds problems that affect clients, and says how to solve them. It needs no quorum. On the machine of a
-// node, dhcpctl doctor also finds what only that machine shows: its firewall, and who else uses port 67.
+// DoctorService finds problems that affect clients, and says how to solve them. It needs no quorum. On a
+// node's machine, dhcpctl doctor also checks the local firewall and whether another program uses port 67.
 type DoctorServiceServer interface {
-	// ListFindings returns what each check has found, or that all is well.
+	// ListFindings returns the result of each check, including the checks that passed.
 	ListFindings(context.Context, *ListFindingsRequest) (*ListFindingsResponse, error)
 	mustEmbedUnimplementedDoctorServiceServer()
 }

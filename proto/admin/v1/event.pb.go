@@ -22,22 +22,24 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// EventKind is what an event is about.
+// EventKind is the category of an event.
 type EventKind int32
 
 const (
 	EventKind_EVENT_KIND_UNSPECIFIED EventKind = 0
-	// No event, only the current position. It is sent first, and after 10 s without an event.
+	// Not an event, but only the current position. It is sent at the start of the stream, and after 10 s
+	// without an event.
 	EventKind_EVENT_KIND_POSITION EventKind = 1
 	EventKind_EVENT_KIND_LEASE    EventKind = 2
 	EventKind_EVENT_KIND_NODE     EventKind = 3
 	EventKind_EVENT_KIND_CONFIG   EventKind = 4
-	// A problem that an operator should look at has begun or is over, as the answering node sees it. At the start of
-	// the stream, all current alarms are sent.
+	// The answering node has raised or cleared an alarm. At the start of the stream, all active alarms are
+	// sent.
 	EventKind_EVENT_KIND_ALARM EventKind = 5
-	// A reservation beside the configuration was created, changed or deleted.
+	// A reservation outside the configuration file was created, changed or deleted.
 	EventKind_EVENT_KIND_RESERVATION EventKind = 6
-	// Only receivers of the configuration get the next two: it is not known what happened for a while, and a test.
+	// The next two kinds are sent only to configured receivers: a period whose events are unknown, and a test
+	// event.
 	EventKind_EVENT_KIND_GAP  EventKind = 7
 	EventKind_EVENT_KIND_TEST EventKind = 8
 )
@@ -95,7 +97,7 @@ func (EventKind) EnumDescriptor() ([]byte, []int) {
 	return file_admin_v1_event_proto_rawDescGZIP(), []int{0}
 }
 
-// ReservationEventKind is what happened to a reservation.
+// ReservationEventKind is the kind of change to a reservation.
 type ReservationEventKind int32
 
 const (
@@ -148,13 +150,13 @@ func (ReservationEventKind) EnumDescriptor() ([]byte, []int) {
 	return file_admin_v1_event_proto_rawDescGZIP(), []int{1}
 }
 
-// NodeEventKind is what happened to a member.
+// NodeEventKind is the kind of change to a member.
 type NodeEventKind int32
 
 const (
 	NodeEventKind_NODE_EVENT_KIND_UNSPECIFIED NodeEventKind = 0
 	NodeEventKind_NODE_EVENT_KIND_JOINED      NodeEventKind = 1
-	// It has another address or runs another release.
+	// The node has a different address or runs a different release.
 	NodeEventKind_NODE_EVENT_KIND_CHANGED   NodeEventKind = 2
 	NodeEventKind_NODE_EVENT_KIND_REMOVED   NodeEventKind = 3
 	NodeEventKind_NODE_EVENT_KIND_DRAINED   NodeEventKind = 4
@@ -210,11 +212,13 @@ func (NodeEventKind) EnumDescriptor() ([]byte, []int) {
 
 type WatchEventsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// after is the position of the last event that the caller has, or the index of a log entry; empty: start now.
+	// after is the position of the last event that the caller received, or the index of a log entry. If it is
+	// empty, the stream starts now.
 	After string `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
-	// kinds, if any, are those to send. EVENT_KIND_POSITION always comes.
+	// kinds, if set, selects the kinds of events to send. EVENT_KIND_POSITION is always sent.
 	Kinds []EventKind `protobuf:"varint,2,rep,packed,name=kinds,proto3,enum=port67.admin.v1.EventKind" json:"kinds,omitempty"`
-	// subnet and search are those of ListLeasesRequest. If one is set, only matching lease events are sent.
+	// subnet and search have the same meaning as in ListLeasesRequest. If either is set, only matching lease
+	// events are sent.
 	Subnet        string `protobuf:"bytes,3,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	Search        string `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -326,24 +330,24 @@ func (x *WatchEventsResponse) GetEvent() *Event {
 // Event is an event in the cluster.
 type Event struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// position is where to continue after this event, at any node.
+	// position is the value with which to resume after this event, on any node.
 	Position string `protobuf:"bytes,1,opt,name=position,proto3" json:"position,omitempty"`
-	// log_index and ordinal identify the event on all nodes: the log entry, and the event within it. They are 0 for
-	// alarms and for leases that expire, which are not in the log.
+	// log_index and ordinal identify the event on all nodes: the log entry, and the event within that entry.
+	// Both are 0 for alarms and lease expiries, which are not in the log.
 	LogIndex uint64                 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	Ordinal  uint32                 `protobuf:"varint,3,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
 	Time     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
 	Kind     EventKind              `protobuf:"varint,5,opt,name=kind,proto3,enum=port67.admin.v1.EventKind" json:"kind,omitempty"`
 	// text describes the event in one line.
 	Text string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
-	// One of these is set, by kind.
+	// One of the following fields is set, depending on kind.
 	Lease *LeaseEvent `protobuf:"bytes,7,opt,name=lease,proto3" json:"lease,omitempty"`
 	Node  *NodeEvent  `protobuf:"bytes,8,opt,name=node,proto3" json:"node,omitempty"`
-	// config is the revision that came into force, without its source.
+	// config is the revision that took effect, without its source.
 	Config *Revision `protobuf:"bytes,9,opt,name=config,proto3" json:"config,omitempty"`
 	Alarm  *Alarm    `protobuf:"bytes,10,opt,name=alarm,proto3" json:"alarm,omitempty"`
-	// id is the same on all nodes, and each time a receiver of the configuration gets the event; empty for alarms and
-	// positions in a stream.
+	// id is the same on all nodes and in every delivery of the event to a configured receiver. In a stream it
+	// is empty for alarms and positions.
 	Id            string            `protobuf:"bytes,11,opt,name=id,proto3" json:"id,omitempty"`
 	Reservation   *ReservationEvent `protobuf:"bytes,12,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	Gap           *HistoryGap       `protobuf:"bytes,13,opt,name=gap,proto3" json:"gap,omitempty"`
@@ -472,7 +476,7 @@ func (x *Event) GetGap() *HistoryGap {
 	return nil
 }
 
-// ReservationEvent is a change of a reservation beside the configuration.
+// ReservationEvent is a change to a reservation that is stored outside the configuration file.
 type ReservationEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  ReservationEventKind   `protobuf:"varint,1,opt,name=kind,proto3,enum=port67.admin.v1.ReservationEventKind" json:"kind,omitempty"`
@@ -551,7 +555,7 @@ func (x *ReservationEvent) GetAuthor() string {
 	return ""
 }
 
-// NodeEvent is a change of a member. A member that does not answer is an alarm instead.
+// NodeEvent is a change to a member. A member that does not respond causes an alarm instead.
 type NodeEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          NodeEventKind          `protobuf:"varint,1,opt,name=kind,proto3,enum=port67.admin.v1.NodeEventKind" json:"kind,omitempty"`
@@ -612,13 +616,13 @@ func (x *NodeEvent) GetName() string {
 	return ""
 }
 
-// Alarm is a problem that an operator should look at.
+// Alarm is a problem that needs an operator's attention.
 type Alarm struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// subject is what the problem affects, as in node n1, subnet 10.67.0.0/16 or quorum.
+	// subject names the affected object, such as node n1, subnet 10.67.0.0/16 or quorum.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	Text    string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
-	// over says that the problem is over.
+	// over is true if the alarm has cleared.
 	Over          bool `protobuf:"varint,3,opt,name=over,proto3" json:"over,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -675,24 +679,28 @@ func (x *Alarm) GetOver() bool {
 	return false
 }
 
-// Receiver is a receiver of events in the configuration.
+// Receiver is an event receiver from the configuration.
 type Receiver struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// target is where its events go: the url or syslog of the configuration.
+	// target is the destination of the events: the value of url or syslog in the configuration.
 	Target string `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
-	// It was told all up to log_index; that is noted every few seconds. waiting_time is when the first event happened
-	// that it has not confirmed, as far as the answering node knows; unset if there is none.
+	// log_index is the log entry up to which all events were delivered. It is updated every few seconds.
+	// waiting_time is the time of the oldest unconfirmed event that the answering node knows, and is unset if
+	// there is none.
 	LogIndex    uint64                 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	WaitingTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=waiting_time,json=waitingTime,proto3" json:"waiting_time,omitempty"`
-	// trouble says why it gets no events, and what to do; trouble_time is since when.
+	// trouble says why the receiver gets no events, and what to do. trouble_time is the time at which the
+	// problem began.
 	Trouble     string                 `protobuf:"bytes,5,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	TroubleTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=trouble_time,json=troubleTime,proto3" json:"trouble_time,omitempty"`
-	// stopped says that it wanted no more events.
+	// stopped is true if the receiver asked for no more events.
 	Stopped bool `protobuf:"varint,7,opt,name=stopped,proto3" json:"stopped,omitempty"`
-	// dropped is how many events it did not get, because it refused them or no history has them any more.
+	// dropped is the number of events that were not delivered, because the receiver refused them or no node's
+	// history still contains them.
 	Dropped uint64 `protobuf:"varint,8,opt,name=dropped,proto3" json:"dropped,omitempty"`
-	// signed says that there is a secret for signatures, authorized that there is one for the header Authorization.
+	// signed is true if a secret for signatures is set. authorized is true if a value for the Authorization
+	// header is set.
 	Signed        bool `protobuf:"varint,9,opt,name=signed,proto3" json:"signed,omitempty"`
 	Authorized    bool `protobuf:"varint,10,opt,name=authorized,proto3" json:"authorized,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -801,7 +809,7 @@ func (x *Receiver) GetAuthorized() bool {
 
 type ListReceiversRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// stale is as in ListLeasesRequest.
+	// stale has the same meaning as in ListLeasesRequest.
 	Stale         bool `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -934,7 +942,7 @@ func (x *TestReceiverRequest) GetName() string {
 
 type TestReceiverResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// trouble says why the receiver did not take the event; empty if it did.
+	// trouble says why the receiver did not accept the event. It is empty if the event was accepted.
 	Trouble       string `protobuf:"bytes,1,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1068,11 +1076,13 @@ func (*ResumeReceiverResponse) Descriptor() ([]byte, []int) {
 type PutReceiverKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// secret signs webhooks: 24 to 64 octets. The one before it signs as well until the next change.
+	// secret is the key that signs webhooks: 24 to 64 bytes. Webhooks are also signed with the previous secret
+	// until the next change.
 	Secret []byte `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
-	// authorization is the value of the header of this name.
+	// authorization is the value of the Authorization header.
 	Authorization string `protobuf:"bytes,3,opt,name=authorization,proto3" json:"authorization,omitempty"`
-	// authority has certificates in PEM, by one of which that of the receiver is signed.
+	// authority contains CA certificates in PEM format. The receiver's certificate must be signed by one of
+	// them.
 	Authority     []byte `protobuf:"bytes,4,opt,name=authority,proto3" json:"authority,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -34,21 +34,22 @@ const (
 // EventService streams events of the cluster as they happen.
 type EventServiceClient interface {
 	// WatchEvents streams events until the caller ends the call. All nodes send the same events. After an
-	// interruption you can continue at any node, from the position of the last event.
+	// interruption you can resume on any node, from the position of the last event.
 	//
-	// To keep a complete copy, start to watch, then list leases, nodes and revisions, then apply the events.
-	// OUT_OF_RANGE means that the node no longer knows all events since the given position: read the lists again, and
-	// continue from the position in the metadata of its ErrorInfo.
+	// To keep a complete copy, start watching, then list leases, nodes and revisions, and then apply the
+	// events. OUT_OF_RANGE means that the node no longer has all events since the given position. In that case
+	// read the lists again, and resume from the position in the metadata of the error's ErrorInfo.
 	WatchEvents(ctx context.Context, in *WatchEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchEventsResponse], error)
-	// ListReceivers returns the receivers of events in the configuration, by name, and how far they were told.
+	// ListReceivers returns the configured event receivers and their delivery progress, sorted by name.
 	ListReceivers(ctx context.Context, in *ListReceiversRequest, opts ...grpc.CallOption) (*ListReceiversResponse, error)
-	// TestReceiver sends an event of the kind EVENT_KIND_TEST to a receiver, from this node.
+	// TestReceiver sends an event of kind EVENT_KIND_TEST from this node to a receiver.
 	TestReceiver(ctx context.Context, in *TestReceiverRequest, opts ...grpc.CallOption) (*TestReceiverResponse, error)
-	// ResumeReceiver has a receiver told again what happens that wanted no more events (410 Gone), from where it was.
+	// ResumeReceiver resumes delivery to a receiver that asked for no more events (410 Gone). Delivery
+	// continues where it stopped.
 	ResumeReceiver(ctx context.Context, in *ResumeReceiverRequest, opts ...grpc.CallOption) (*ResumeReceiverResponse, error)
-	// PutReceiverKey sets what the cluster shares with a receiver. What the request leaves out stays as it is.
+	// PutReceiverKey sets the credentials for a receiver. Fields that the request omits keep their values.
 	PutReceiverKey(ctx context.Context, in *PutReceiverKeyRequest, opts ...grpc.CallOption) (*PutReceiverKeyResponse, error)
-	// DeleteReceiverKey deletes the key of a receiver. Webhooks without one are not sent.
+	// DeleteReceiverKey deletes the key of a receiver. Webhooks are not sent without a key.
 	DeleteReceiverKey(ctx context.Context, in *DeleteReceiverKeyRequest, opts ...grpc.CallOption) (*DeleteReceiverKeyResponse, error)
 }
 
@@ -136,21 +137,22 @@ func (c *eventServiceClient) DeleteReceiverKey(ctx context.Context, in *DeleteRe
 // EventService streams events of the cluster as they happen.
 type EventServiceServer interface {
 	// WatchEvents streams events until the caller ends the call. All nodes send the same events. After an
-	// interruption you can continue at any node, from the position of the last event.
+	// interruption you can resume on any node, from the position of the last event.
 	//
-	// To keep a complete copy, start to watch, then list leases, nodes and revisions, then apply the events.
-	// OUT_OF_RANGE means that the node no longer knows all events since the given position: read the lists again, and
-	// continue from the position in the metadata of its ErrorInfo.
+	// To keep a complete copy, start watching, then list leases, nodes and revisions, and then apply the
+	// events. OUT_OF_RANGE means that the node no longer has all events since the given position. In that case
+	// read the lists again, and resume from the position in the metadata of the error's ErrorInfo.
 	WatchEvents(*WatchEventsRequest, grpc.ServerStreamingServer[WatchEventsResponse]) error
-	// ListReceivers returns the receivers of events in the configuration, by name, and how far they were told.
+	// ListReceivers returns the configured event receivers and their delivery progress, sorted by name.
 	ListReceivers(context.Context, *ListReceiversRequest) (*ListReceiversResponse, error)
-	// TestReceiver sends an event of the kind EVENT_KIND_TEST to a receiver, from this node.
+	// TestReceiver sends an event of kind EVENT_KIND_TEST from this node to a receiver.
 	TestReceiver(context.Context, *TestReceiverRequest) (*TestReceiverResponse, error)
-	// ResumeReceiver has a receiver told again what happens that wanted no more events (410 Gone), from where it was.
+	// ResumeReceiver resumes delivery to a receiver that asked for no more events (410 Gone). Delivery
+	// continues where it stopped.
 	ResumeReceiver(context.Context, *ResumeReceiverRequest) (*ResumeReceiverResponse, error)
-	// PutReceiverKey sets what the cluster shares with a receiver. What the request leaves out stays as it is.
+	// PutReceiverKey sets the credentials for a receiver. Fields that the request omits keep their values.
 	PutReceiverKey(context.Context, *PutReceiverKeyRequest) (*PutReceiverKeyResponse, error)
-	// DeleteReceiverKey deletes the key of a receiver. Webhooks without one are not sent.
+	// DeleteReceiverKey deletes the key of a receiver. Webhooks are not sent without a key.
 	DeleteReceiverKey(context.Context, *DeleteReceiverKeyRequest) (*DeleteReceiverKeyResponse, error)
 	mustEmbedUnimplementedEventServiceServer()
 }

@@ -22,27 +22,28 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ExplainRequest is a message, and how the node receives it. Either packet is set, or the message is made
-// from the fields after it.
+// ExplainRequest describes a message and how it reaches the node. If packet is not set, the message is built
+// from the other fields.
 type ExplainRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// packet is a BOOTP or DHCP message, the payload of its datagram.
+	// packet is a BOOTP or DHCP message: the payload of a UDP datagram.
 	Packet []byte `protobuf:"bytes,1,opt,name=packet,proto3" json:"packet,omitempty"`
-	// message is discover, request, inform or bootp; empty means discover.
+	// message is discover, request, inform or bootp. Default: discover.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// hardware is an Ethernet address.
 	Hardware string `protobuf:"bytes,3,opt,name=hardware,proto3" json:"hardware,omitempty"`
-	// client_id is option 61 in hex digits, its type octet first.
+	// client_id is option 61 in hex digits, starting with the type octet.
 	ClientId string `protobuf:"bytes,4,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	// requested_address is the address that the client asks for (option 50).
 	RequestedAddress string `protobuf:"bytes,20,opt,name=requested_address,json=requestedAddress,proto3" json:"requested_address,omitempty"`
 	// asked is the former name of requested_address.
 	Asked string `protobuf:"bytes,5,opt,name=asked,proto3" json:"asked,omitempty"`
-	// ciaddr is the address that the client has.
+	// ciaddr is the client's current address.
 	Ciaddr string `protobuf:"bytes,6,opt,name=ciaddr,proto3" json:"ciaddr,omitempty"`
 	// server_id is the server that the client chose (option 54).
 	ServerId string `protobuf:"bytes,7,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
-	// circuit_id, remote_id and relay_id are of the relay agent information: hex digits, or text: before text.
+	// circuit_id, remote_id and relay_id are sub-options of the relay agent information: hex digits, or text
+	// with the prefix text:.
 	CircuitId   string `protobuf:"bytes,8,opt,name=circuit_id,json=circuitId,proto3" json:"circuit_id,omitempty"`
 	RemoteId    string `protobuf:"bytes,9,opt,name=remote_id,json=remoteId,proto3" json:"remote_id,omitempty"`
 	RelayId     string `protobuf:"bytes,10,opt,name=relay_id,json=relayId,proto3" json:"relay_id,omitempty"`
@@ -50,28 +51,29 @@ type ExplainRequest struct {
 	UserClass   string `protobuf:"bytes,12,opt,name=user_class,json=userClass,proto3" json:"user_class,omitempty"`
 	// architecture is option 93 (RFC 4578 §2.1); unset if the client sends none.
 	Architecture *uint32 `protobuf:"varint,13,opt,name=architecture,proto3,oneof" json:"architecture,omitempty"`
-	// options are others, by name or code, with values as in the configuration file.
+	// options are additional options, by name or code, with values as in the configuration file.
 	Options []*ExplainOption `protobuf:"bytes,14,rep,name=options,proto3" json:"options,omitempty"`
 	// requested are the options that the client asks for, by name or code.
 	Requested []string `protobuf:"bytes,15,rep,name=requested,proto3" json:"requested,omitempty"`
-	// broadcast sets the flag of a client that hears broadcasts only.
+	// broadcast sets the broadcast flag, as a client does that cannot receive unicast replies.
 	Broadcast bool `protobuf:"varint,16,opt,name=broadcast,proto3" json:"broadcast,omitempty"`
-	// relay is the address of the relay agent that the message comes through (giaddr).
+	// relay is the address of the relay agent that forwards the message (giaddr).
 	Relay string `protobuf:"bytes,17,opt,name=relay,proto3" json:"relay,omitempty"`
-	// interface is that of the answering node on which the message comes.
+	// interface is the answering node's interface on which the message arrives.
 	Interface string `protobuf:"bytes,18,opt,name=interface,proto3" json:"interface,omitempty"`
-	// link is the name of a shared network or the prefix of a subnet. If the node has no interface there, a relay
-	// agent is assumed. An address is that of a relay agent on the client's link: giaddr, or the link address of
-	// DHCPv6.
+	// link is the name of a shared network or the prefix of a subnet. If the node has no interface on that
+	// link, a relay agent is assumed. link can also be the address of a relay agent on the client's link:
+	// giaddr, or the link address in DHCPv6.
 	Link string `protobuf:"bytes,19,opt,name=link,proto3" json:"link,omitempty"`
-	// duid makes it a SOLICIT of DHCPv6 from the machine with that DUID, in hex digits, for an address. The circuit_id is
-	// then the interface ID. The relay is where the agent sends from, and the link address, too, if link is none.
+	// duid, in hex digits, makes the message a DHCPv6 SOLICIT for an address from the machine with that DUID.
+	// circuit_id is then the interface ID. relay is the relay agent's source address, and also the link address
+	// unless link is an address.
 	Duid string `protobuf:"bytes,21,opt,name=duid,proto3" json:"duid,omitempty"`
-	// iaid is the number of the client's identity association.
+	// iaid is the ID of the client's identity association.
 	Iaid uint32 `protobuf:"varint,22,opt,name=iaid,proto3" json:"iaid,omitempty"`
-	// delegation says that the client asks for a prefix, too.
+	// delegation makes the client also request a prefix.
 	Delegation bool `protobuf:"varint,23,opt,name=delegation,proto3" json:"delegation,omitempty"`
-	// hostname is what the client calls itself.
+	// hostname is the host name that the client sends.
 	Hostname      string `protobuf:"bytes,24,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -331,13 +333,14 @@ func (x *ExplainOption) GetValue() string {
 // ExplainResponse is the result for a message, with the reasons.
 type ExplainResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// node is the name of the answering node; in reality another node may answer the client.
+	// node is the name of the answering node. A real message may be answered by another node.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// message is the type of the message and the state that its client is in.
+	// message is the message type and the client's state.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// assumed is what the request left open about how the message arrives, and was assumed.
+	// assumed lists the assumptions about how the message arrives, if the request did not specify this.
 	Assumed string `protobuf:"bytes,3,opt,name=assumed,proto3" json:"assumed,omitempty"`
-	// outcome is the word of docs/outcomes.md, outcome_meaning and outcome_remedy what stands there.
+	// outcome is an outcome from docs/outcomes.md. outcome_meaning and outcome_remedy are its texts on that
+	// page.
 	Outcome        string `protobuf:"bytes,4,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	OutcomeMeaning string `protobuf:"bytes,5,opt,name=outcome_meaning,json=outcomeMeaning,proto3" json:"outcome_meaning,omitempty"`
 	OutcomeRemedy  string `protobuf:"bytes,6,opt,name=outcome_remedy,json=outcomeRemedy,proto3" json:"outcome_remedy,omitempty"`
@@ -345,26 +348,27 @@ type ExplainResponse struct {
 	Reply string `protobuf:"bytes,7,opt,name=reply,proto3" json:"reply,omitempty"`
 	// address is the address that the client would get.
 	Address string `protobuf:"bytes,8,opt,name=address,proto3" json:"address,omitempty"`
-	// lease_time is what it would be told; unset if nothing or without end.
+	// lease_time is the lease time that the client would get. It is unset if there is none, or if it is
+	// infinite.
 	LeaseTime *durationpb.Duration `protobuf:"bytes,9,opt,name=lease_time,json=leaseTime,proto3" json:"lease_time,omitempty"`
-	// destination says where the reply would go.
+	// destination says where the reply would be sent.
 	Destination string `protobuf:"bytes,10,opt,name=destination,proto3" json:"destination,omitempty"`
-	// size is the datagram in octets, headers included, size_max how many it may have.
+	// size is the size of the datagram in octets, including headers. size_max is the maximum allowed size.
 	Size    uint32 `protobuf:"varint,11,opt,name=size,proto3" json:"size,omitempty"`
 	SizeMax uint32 `protobuf:"varint,12,opt,name=size_max,json=sizeMax,proto3" json:"size_max,omitempty"`
-	// steps are what led there, in order.
+	// steps are the steps of the decision, in order.
 	Steps   []*ExplainStep  `protobuf:"bytes,13,rep,name=steps,proto3" json:"steps,omitempty"`
 	Classes []*ExplainClass `protobuf:"bytes,14,rep,name=classes,proto3" json:"classes,omitempty"`
-	// candidates are where an address was looked for, in order.
+	// candidates are the addresses and pools that were considered, in order.
 	Candidates []*ExplainCandidate `protobuf:"bytes,21,rep,name=candidates,proto3" json:"candidates,omitempty"`
 	// rungs is the former name of candidates.
 	Rungs   []*ExplainRung        `protobuf:"bytes,15,rep,name=rungs,proto3" json:"rungs,omitempty"`
 	Pools   []*ExplainPool        `protobuf:"bytes,16,rep,name=pools,proto3" json:"pools,omitempty"`
 	Options []*ExplainReplyOption `protobuf:"bytes,17,rep,name=options,proto3" json:"options,omitempty"`
-	// packet is the message that was explained, reply_packet the reply, both the payloads of datagrams in hex digits.
+	// packet is the explained message, and reply_packet is the reply. Both are UDP payloads in hex digits.
 	Packet      string `protobuf:"bytes,18,opt,name=packet,proto3" json:"packet,omitempty"`
 	ReplyPacket string `protobuf:"bytes,19,opt,name=reply_packet,json=replyPacket,proto3" json:"reply_packet,omitempty"`
-	// revision is that of the configuration.
+	// revision is the revision of the configuration.
 	Revision      uint64 `protobuf:"varint,20,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -600,11 +604,11 @@ func (x *ExplainStep) GetText() string {
 	return ""
 }
 
-// ExplainClass is a class and whether the client is in it.
+// ExplainClass says whether the client is in a class.
 type ExplainClass struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// verdict is true, false, error (which counts as false), undecided, or unused.
+	// verdict is true, false, error (treated as false), undecided, or unused.
 	Verdict       string `protobuf:"bytes,2,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Why           string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -665,8 +669,8 @@ func (x *ExplainClass) GetWhy() string {
 // ExplainCandidate is an address or a pool that was considered for the client.
 type ExplainCandidate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// source is why it was considered: reserved (for this client), previous (the client has it or had it), requested (by
-	// the client), or free.
+	// source is the reason why the candidate was considered: reserved (for this client), previous (the client's
+	// current or past address), requested (by the client), or free.
 	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	// place is an address or a pool; empty if there was none.
 	Place string `protobuf:"bytes,2,opt,name=place,proto3" json:"place,omitempty"`
@@ -735,13 +739,13 @@ func (x *ExplainCandidate) GetReason() string {
 	return ""
 }
 
-// ExplainRung is the former ExplainCandidate: rung is the source, and calls what is previous own, and what is requested
-// asked.
+// ExplainRung is the former version of ExplainCandidate. Its field rung corresponds to source, with the
+// values own instead of previous and asked instead of requested.
 type ExplainRung struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// rung is reserved, own, asked or free.
 	Rung string `protobuf:"bytes,1,opt,name=rung,proto3" json:"rung,omitempty"`
-	// where is an address or a pool; empty if there was nothing to look at.
+	// where is an address or a pool; empty if there was none.
 	Where string `protobuf:"bytes,2,opt,name=where,proto3" json:"where,omitempty"`
 	// verdict is taken, passed over, or nothing there.
 	Verdict       string `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`
@@ -812,7 +816,7 @@ func (x *ExplainRung) GetWhy() string {
 type ExplainPool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Range string                 `protobuf:"bytes,1,opt,name=range,proto3" json:"range,omitempty"`
-	// open says whether the client may have addresses of it.
+	// open is true if the client may get addresses from the pool.
 	Open          bool     `protobuf:"varint,2,opt,name=open,proto3" json:"open,omitempty"`
 	Classes       []string `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty"`
 	Usage         *Usage   `protobuf:"bytes,4,opt,name=usage,proto3" json:"usage,omitempty"`
@@ -878,16 +882,16 @@ func (x *ExplainPool) GetUsage() *Usage {
 	return nil
 }
 
-// ExplainReplyOption is an option of the reply, or one that is left out of it.
+// ExplainReplyOption is an option that is included in the reply or omitted from it.
 type ExplainReplyOption struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Code  uint32                 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
 	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Value string                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
 	Sent  bool                   `protobuf:"varint,4,opt,name=sent,proto3" json:"sent,omitempty"`
-	// origin is the level of the configuration that the value comes from, or what else makes it.
+	// origin is the configuration level that sets the value, or any other source of the value.
 	Origin string `protobuf:"bytes,5,opt,name=origin,proto3" json:"origin,omitempty"`
-	// why is the reason why it is left out.
+	// why is the reason why the option is omitted.
 	Why           string `protobuf:"bytes,6,opt,name=why,proto3" json:"why,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -29,7 +29,8 @@ const (
 // ExplainService explains what a client would get, and why. Nothing is sent or changed. The answering node
 // uses its own copy of the state, as for real messages, so it needs no quorum.
 type ExplainServiceClient interface {
-	// Explain processes a message, given as octets or by its fields, as if the answering node received it now.
+	// Explain processes a message as if the answering node had just received it. The message is given as raw
+	// octets or by its fields.
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
 }
 
@@ -58,7 +59,8 @@ func (c *explainServiceClient) Explain(ctx context.Context, in *ExplainRequest, 
 // ExplainService explains what a client would get, and why. Nothing is sent or changed. The answering node
 // uses its own copy of the state, as for real messages, so it needs no quorum.
 type ExplainServiceServer interface {
-	// Explain processes a message, given as octets or by its fields, as if the answering node received it now.
+	// Explain processes a message as if the answering node had just received it. The message is given as raw
+	// octets or by its fields.
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
 	mustEmbedUnimplementedExplainServiceServer()
 }

@@ -22,20 +22,23 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Name is a name that an address has in the DNS, or is to have.
+// Name is the current or intended DNS name of an address.
 type Name struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Address string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	// client has the address, as in Lease; empty for a reservation without a lease, and for nodes.
+	// client is the key of the client that has the address, as in Lease. It is empty for a reservation without
+	// a lease, and for nodes.
 	Client string `protobuf:"bytes,3,opt,name=client,proto3" json:"client,omitempty"`
-	// records are those that can be resolved: A or AAAA from the name to the address, PTR the other way.
+	// records lists the record types that can be resolved: A or AAAA for the name, and PTR for the address.
 	Records []string `protobuf:"bytes,4,rep,name=records,proto3" json:"records,omitempty"`
-	// zone is the zone of DNS servers that has the name; empty if the nodes answer for it.
+	// zone is the zone on DNS servers that contains the name. It is empty if the nodes answer queries for the
+	// name.
 	Zone string `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
-	// written_time is when that was last found out; unset if the nodes answer.
+	// written_time is the time at which the records in the zone were last written or checked. It is unset if
+	// the nodes answer queries for the name.
 	WrittenTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=written_time,json=writtenTime,proto3" json:"written_time,omitempty"`
-	// trouble says why records are missing, and remedy what to do; both are empty if all is well.
+	// trouble says why records are missing, and remedy says what to do. Both are empty if there is no problem.
 	Trouble       string `protobuf:"bytes,7,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	Remedy        string `protobuf:"bytes,8,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -130,13 +133,13 @@ func (x *Name) GetRemedy() string {
 
 type ListNamesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size is how many names to return at most; 0 means 500, and more than 5000 means 5000.
+	// page_size is the maximum number of names per page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// page_token is next_page_token of the page before.
+	// page_token is the next_page_token of the previous page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// search, if set, must occur in the name, address or client. Case does not matter.
+	// search, if set, must occur in the name, address or client. The search is case-insensitive.
 	Search string `protobuf:"bytes,3,opt,name=search,proto3" json:"search,omitempty"`
-	// troubled returns only names with a trouble.
+	// troubled selects only the names that have a problem.
 	Troubled bool `protobuf:"varint,4,opt,name=troubled,proto3" json:"troubled,omitempty"`
 	// stale reads the answering node's own copy, which may be behind, and needs no quorum.
 	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
@@ -264,7 +267,7 @@ func (x *ListNamesResponse) GetNextPageToken() string {
 
 type RetryNamesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// name is a name with its domain; empty for all names.
+	// name is a fully qualified name. If it is empty, all refused names are retried.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// validate_only checks the request and changes nothing.
 	ValidateOnly  bool `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -318,7 +321,7 @@ func (x *RetryNamesRequest) GetValidateOnly() bool {
 
 type RetryNamesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// names is how many names DNS servers had refused.
+	// names is the number of names that DNS servers had refused.
 	Names         int32 `protobuf:"varint,1,opt,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -361,20 +364,21 @@ func (x *RetryNamesResponse) GetNames() int32 {
 	return 0
 }
 
-// Zone is a zone of DNS servers into which names are written.
+// Zone is a zone on DNS servers that the cluster updates with names.
 type Zone struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// name is as in example.org or 67.10.in-addr.arpa.
+	// name is the name of the zone, such as example.org or 67.10.in-addr.arpa.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// servers take updates; those that are needed by name have it, as in dc1.ad.example.org=10.67.0.10.
+	// servers are the DNS servers that accept updates. If a server's name is needed, it precedes the address,
+	// as in dc1.ad.example.org=10.67.0.10.
 	Servers []string `protobuf:"bytes,2,rep,name=servers,proto3" json:"servers,omitempty"`
-	// key signs updates; empty if they are not signed.
+	// key is the name of the key that signs updates; empty if updates are not signed.
 	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
 	// conflict is newest, first or overwrite.
 	Conflict string `protobuf:"bytes,4,opt,name=conflict,proto3" json:"conflict,omitempty"`
-	// dhcid says that a DHCID record stands beside each name.
+	// dhcid is true if a DHCID record is stored with each name.
 	Dhcid bool `protobuf:"varint,5,opt,name=dhcid,proto3" json:"dhcid,omitempty"`
-	// trouble says why nothing can be written into the zone, and trouble_time since when.
+	// trouble says why the zone cannot be updated. trouble_time is the time at which the problem began.
 	Trouble       string                 `protobuf:"bytes,6,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	TroubleTime   *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=trouble_time,json=troubleTime,proto3" json:"trouble_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -593,13 +597,13 @@ func (x *CheckZoneRequest) GetZone() string {
 	return ""
 }
 
-// ZoneAnswer is what a DNS server says to an update that changes nothing.
+// ZoneAnswer is a DNS server's answer to an update that changes nothing.
 type ZoneAnswer struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Server string                 `protobuf:"bytes,1,opt,name=server,proto3" json:"server,omitempty"`
-	// ok says that names can be written there.
+	// ok is true if the server accepts updates.
 	Ok bool `protobuf:"varint,2,opt,name=ok,proto3" json:"ok,omitempty"`
-	// text says why not, and what to do; empty if ok.
+	// text says why the server accepts no updates, and what to do. It is empty if ok is true.
 	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -703,15 +707,16 @@ func (x *CheckZoneResponse) GetAnswers() []*ZoneAnswer {
 // ZoneKey is a secret that the cluster shares with DNS servers. The secret itself is never returned.
 type ZoneKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// name is also the name that DNS servers know it by.
+	// name is the name of the key, both in the cluster and on the DNS servers.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// algorithm is hmac-sha256 and the like (RFC 8945), or gss-tsig for Active Directory (RFC 3645).
+	// algorithm is a TSIG algorithm such as hmac-sha256 (RFC 8945), or gss-tsig for Active Directory
+	// (RFC 3645).
 	Algorithm string `protobuf:"bytes,2,opt,name=algorithm,proto3" json:"algorithm,omitempty"`
-	// principal is who the cluster is for gss-tsig, as in port67@AD.EXAMPLE.ORG.
+	// principal is the cluster's Kerberos principal for gss-tsig, such as port67@AD.EXAMPLE.ORG.
 	Principal string `protobuf:"bytes,3,opt,name=principal,proto3" json:"principal,omitempty"`
-	// kdc is the server that gives it tickets: ADDRESS or ADDRESS:PORT.
+	// kdc is the Kerberos server that issues the tickets: ADDRESS or ADDRESS:PORT.
 	Kdc string `protobuf:"bytes,4,opt,name=kdc,proto3" json:"kdc,omitempty"`
-	// zones of the configuration use it.
+	// zones are the configured zones that use the key.
 	Zones         []string `protobuf:"bytes,5,rep,name=zones,proto3" json:"zones,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -873,7 +878,7 @@ func (x *ListZoneKeysResponse) GetKeys() []*ZoneKey {
 type PutZoneKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   *ZoneKey               `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// secret is the shared secret; for gss-tsig the keytab of the principal.
+	// secret is the shared secret or, for gss-tsig, the keytab of the principal.
 	Secret        []byte `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -32,22 +32,23 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// NameService shows the names of clients in the DNS, and has the keys with which the cluster writes them into
-// zones of DNS servers. docs/operations/names.md explains both.
+// NameService shows the DNS names of clients, and manages the keys with which the cluster updates zones on
+// DNS servers. See docs/operations/names.md.
 type NameServiceClient interface {
-	// ListNames returns the names of clients, reservations and nodes, by ascending address.
+	// ListNames returns the names of clients, reservations and nodes, sorted by address.
 	ListNames(ctx context.Context, in *ListNamesRequest, opts ...grpc.CallOption) (*ListNamesResponse, error)
-	// RetryNames tries names again that DNS servers have refused.
+	// RetryNames retries the updates of names that DNS servers have refused.
 	RetryNames(ctx context.Context, in *RetryNamesRequest, opts ...grpc.CallOption) (*RetryNamesResponse, error)
-	// ListZones returns the zones of DNS servers in the configuration, in its order.
+	// ListZones returns the configured zones on DNS servers, in the order of the configuration.
 	ListZones(ctx context.Context, in *ListZonesRequest, opts ...grpc.CallOption) (*ListZonesResponse, error)
-	// CheckZone asks each server of a zone whether it takes updates from this node. It changes nothing there.
+	// CheckZone tests whether each server of a zone accepts updates from this node. It does not change the
+	// zone.
 	CheckZone(ctx context.Context, in *CheckZoneRequest, opts ...grpc.CallOption) (*CheckZoneResponse, error)
-	// ListZoneKeys returns the keys for DNS servers by name, without their secrets.
+	// ListZoneKeys returns the keys for DNS servers without their secrets, sorted by name.
 	ListZoneKeys(ctx context.Context, in *ListZoneKeysRequest, opts ...grpc.CallOption) (*ListZoneKeysResponse, error)
-	// PutZoneKey adds a key, or replaces the one of that name.
+	// PutZoneKey adds a key, or replaces the key with the same name.
 	PutZoneKey(ctx context.Context, in *PutZoneKeyRequest, opts ...grpc.CallOption) (*PutZoneKeyResponse, error)
-	// DeleteZoneKey deletes a key: FAILED_PRECONDITION if a zone of the configuration uses it.
+	// DeleteZoneKey deletes a key. It returns FAILED_PRECONDITION if a configured zone uses the key.
 	DeleteZoneKey(ctx context.Context, in *DeleteZoneKeyRequest, opts ...grpc.CallOption) (*DeleteZoneKeyResponse, error)
 }
 
@@ -133,22 +134,23 @@ func (c *nameServiceClient) DeleteZoneKey(ctx context.Context, in *DeleteZoneKey
 // All implementations must embed UnimplementedNameServiceServer
 // for forward compatibility.
 //
-// NameService shows the names of clients in the DNS, and has the keys with which the cluster writes them into
-// zones of DNS servers. docs/operations/names.md explains both.
+// NameService shows the DNS names of clients, and manages the keys with which the cluster updates zones on
+// DNS servers. See docs/operations/names.md.
 type NameServiceServer interface {
-	// ListNames returns the names of clients, reservations and nodes, by ascending address.
+	// ListNames returns the names of clients, reservations and nodes, sorted by address.
 	ListNames(context.Context, *ListNamesRequest) (*ListNamesResponse, error)
-	// RetryNames tries names again that DNS servers have refused.
+	// RetryNames retries the updates of names that DNS servers have refused.
 	RetryNames(context.Context, *RetryNamesRequest) (*RetryNamesResponse, error)
-	// ListZones returns the zones of DNS servers in the configuration, in its order.
+	// ListZones returns the configured zones on DNS servers, in the order of the configuration.
 	ListZones(context.Context, *ListZonesRequest) (*ListZonesResponse, error)
-	// CheckZone asks each server of a zone whether it takes updates from this node. It changes nothing there.
+	// CheckZone tests whether each server of a zone accepts updates from this node. It does not change the
+	// zone.
 	CheckZone(context.Context, *CheckZoneRequest) (*CheckZoneResponse, error)
-	// ListZoneKeys returns the keys for DNS servers by name, without their secrets.
+	// ListZoneKeys returns the keys for DNS servers without their secrets, sorted by name.
 	ListZoneKeys(context.Context, *ListZoneKeysRequest) (*ListZoneKeysResponse, error)
-	// PutZoneKey adds a key, or replaces the one of that name.
+	// PutZoneKey adds a key, or replaces the key with the same name.
 	PutZoneKey(context.Context, *PutZoneKeyRequest) (*PutZoneKeyResponse, error)
-	// DeleteZoneKey deletes a key: FAILED_PRECONDITION if a zone of the configuration uses it.
+	// DeleteZoneKey deletes a key. It returns FAILED_PRECONDITION if a configured zone uses the key.
 	DeleteZoneKey(context.Context, *DeleteZoneKeyRequest) (*DeleteZoneKeyResponse, error)
 	mustEmbedUnimplementedNameServiceServer()
 }

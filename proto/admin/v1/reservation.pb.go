@@ -78,40 +78,41 @@ func (ImportedRowResult) EnumDescriptor() ([]byte, []int) {
 	return file_admin_v1_reservation_proto_rawDescGZIP(), []int{0}
 }
 
-// Reservation reserves an address or options for a client: for a device (hardware, client_id), a place
-// (circuit_id, remote_id, relay_id), or a class. Identifiers are in hex; in requests they may be written as
-// in the configuration file.
+// Reservation reserves an address or options for a device (hardware, client_id), a place (circuit_id,
+// remote_id, relay_id), or a class. Identifiers are in hex. Requests also accept the forms of the
+// configuration file.
 type Reservation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// subnet is the prefix of the subnet it belongs to, or the word global. On creation it may be left out if
-	// address says it.
+	// subnet is the prefix of the reservation's subnet, or the word global. When you create a reservation with
+	// an address, you can omit subnet.
 	Subnet  string `protobuf:"bytes,1,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	// hardware are Ethernet addresses, 02:67:00:00:00:01. A client that has any of them, or of client_id, is the
-	// client.
+	// hardware lists Ethernet addresses, such as 02:67:00:00:00:01. A client matches if it has any value in
+	// hardware or client_id.
 	Hardware []string `protobuf:"bytes,3,rep,name=hardware,proto3" json:"hardware,omitempty"`
-	// client_id are values of option 61, type octet included, or duid: and a DUID (RFC 4361 §6.1).
+	// client_id lists values of option 61, including the type octet, or duid: followed by a DUID
+	// (RFC 4361 §6.1).
 	ClientId []string `protobuf:"bytes,4,rep,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	Hostname string   `protobuf:"bytes,5,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	Rarp     bool     `protobuf:"varint,6,opt,name=rarp,proto3" json:"rarp,omitempty"`
-	// options are shown, and kept by changes of other fields; they are changed in the configuration file.
+	// options is read-only, and is kept when other fields change. Change options in the configuration file.
 	Options []*Option `protobuf:"bytes,7,rep,name=options,proto3" json:"options,omitempty"`
-	// circuit_id, remote_id and relay_id are sub-options 1, 2 and 12 of option 82. All that are given have to fit,
-	// each with any of its values.
+	// circuit_id, remote_id and relay_id are sub-options 1, 2 and 12 of option 82. Each field that is set must
+	// match with one of its values.
 	CircuitId []string `protobuf:"bytes,8,rep,name=circuit_id,json=circuitId,proto3" json:"circuit_id,omitempty"`
 	RemoteId  []string `protobuf:"bytes,9,rep,name=remote_id,json=remoteId,proto3" json:"remote_id,omitempty"`
 	RelayId   []string `protobuf:"bytes,10,rep,name=relay_id,json=relayId,proto3" json:"relay_id,omitempty"`
-	// class are names of classes, or TEMPLATE:VALUE.
+	// class lists names of classes, or TEMPLATE:VALUE.
 	Class []string `protobuf:"bytes,11,rep,name=class,proto3" json:"class,omitempty"`
-	// one_device says that there is only one device at the place, so a new one gets the address of the old one
-	// at once.
+	// one_device means that only one device is ever connected at the place, so a new device gets the old
+	// device's address immediately.
 	OneDevice bool `protobuf:"varint,12,opt,name=one_device,json=oneDevice,proto3" json:"one_device,omitempty"`
-	// prefix is the prefix that is delegated to the client (DHCPv6), as in 2001:db8:1000:ff00::/56.
+	// prefix is the prefix that is delegated to the client (DHCPv6), such as 2001:db8:1000:ff00::/56.
 	Prefix string `protobuf:"bytes,13,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// number is that of the record, which it keeps; 0 if the reservation stands in the configuration. Only records
-	// have what follows.
+	// number is the permanent number of the record, or 0 for a reservation in the configuration file. The
+	// following fields exist only for records.
 	Number uint64 `protobuf:"varint,14,opt,name=number,proto3" json:"number,omitempty"`
-	// name, note and labels are for people.
+	// name, note and labels are descriptive and do not affect clients.
 	Name       string                 `protobuf:"bytes,15,opt,name=name,proto3" json:"name,omitempty"`
 	Note       string                 `protobuf:"bytes,16,opt,name=note,proto3" json:"note,omitempty"`
 	Labels     map[string]string      `protobuf:"bytes,17,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -119,8 +120,8 @@ type Reservation struct {
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	ChangedBy  string                 `protobuf:"bytes,20,opt,name=changed_by,json=changedBy,proto3" json:"changed_by,omitempty"`
 	ChangeTime *timestamppb.Timestamp `protobuf:"bytes,21,opt,name=change_time,json=changeTime,proto3" json:"change_time,omitempty"`
-	// record_revision is another one after each change. Who sends it back in a change is refused if somebody else
-	// was faster.
+	// record_revision changes with every update of the record. If a request includes it, the request is refused
+	// if the record was changed in the meantime.
 	RecordRevision uint64 `protobuf:"varint,22,opt,name=record_revision,json=recordRevision,proto3" json:"record_revision,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -312,7 +313,7 @@ func (x *Reservation) GetRecordRevision() uint64 {
 
 type ListReservationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size is how many to return at most; 0 means 500, and more than 5000 means 5000.
+	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// subnet, if set, is the prefix of a configured subnet, or the word global.
@@ -452,12 +453,13 @@ func (x *ListReservationsResponse) GetRevision() uint64 {
 type CreateReservationRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Reservation *Reservation           `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
-	// expected_revision, if set, is the revision the caller has seen; FAILED_PRECONDITION if it is another now.
+	// expected_revision, if set, must be the current revision of the configuration. Otherwise the call returns
+	// FAILED_PRECONDITION.
 	ExpectedRevision *uint64 `protobuf:"varint,2,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string  `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly     bool    `protobuf:"varint,4,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// choose_address has the cluster choose an address that nobody has, out of the pools of the subnet. The answer
-	// says which it is. With validate_only that is the one which it would be now.
+	// choose_address lets the cluster choose a free address from the subnet's pools. The response contains the
+	// address. With validate_only, it contains the address that would be chosen now.
 	ChooseAddress bool `protobuf:"varint,5,opt,name=choose_address,json=chooseAddress,proto3" json:"choose_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -582,13 +584,13 @@ func (x *CreateReservationResponse) GetRevision() uint64 {
 
 type UpdateReservationRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// key is the reservation to change: its address, a hardware address, id: and a client ID in hex, or
-	// circuit-id:, remote-id:, relay-id: or class: and a value.
+	// key identifies the reservation to change: its address, a hardware address, id: followed by a client ID in
+	// hex, or circuit-id:, remote-id:, relay-id: or class: followed by a value.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// subnet is needed only if key occurs in several: a prefix, or the word global.
+	// subnet is a prefix or the word global. It is needed only if key matches in several subnets.
 	Subnet      string       `protobuf:"bytes,2,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	Reservation *Reservation `protobuf:"bytes,3,opt,name=reservation,proto3" json:"reservation,omitempty"`
-	// update_mask names the fields of reservation to take: all but subnet and options.
+	// update_mask lists the fields of reservation to change. All fields except subnet and options are allowed.
 	UpdateMask       *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	ExpectedRevision *uint64                `protobuf:"varint,5,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string                 `protobuf:"bytes,6,opt,name=comment,proto3" json:"comment,omitempty"`
@@ -780,8 +782,8 @@ func (x *ChangeReservationsRequest) GetValidateOnly() bool {
 	return false
 }
 
-// ReservationChange makes a record if the number in reservation is 0. Else it sets all fields of the record with
-// that number, or deletes it.
+// ReservationChange creates a record if reservation.number is 0. Otherwise it replaces all fields of the
+// record with that number, or deletes the record.
 type ReservationChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reservation   *Reservation           `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
@@ -844,9 +846,11 @@ func (x *ReservationChange) GetChooseAddress() bool {
 
 type ChangeReservationsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// reservations are the records after the changes, in their order; of a deleted one what it was.
+	// reservations are the records after the changes, in the order of the request. A deleted record has its
+	// last values.
 	Reservations []*Reservation `protobuf:"bytes,1,rep,name=reservations,proto3" json:"reservations,omitempty"`
-	// problems say with validate_only what is wrong, up to 1,000. Without, the first one is the error of the call.
+	// problems lists up to 1,000 problems if validate_only is set. Otherwise the call returns the first problem
+	// as its error.
 	Problems      []*ReservationProblem `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -898,10 +902,11 @@ func (x *ChangeReservationsResponse) GetProblems() []*ReservationProblem {
 
 type ReservationProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// index is that of the change, from 0 on.
+	// index is the zero-based index of the change.
 	Index int32  `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Text  string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
-	// field is that of the Reservation which the problem is about; empty if it is about no single one.
+	// field is the Reservation field that has the problem. It is empty if the problem is not specific to one
+	// field.
 	Field         string `protobuf:"bytes,3,opt,name=field,proto3" json:"field,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -960,16 +965,18 @@ func (x *ReservationProblem) GetField() string {
 
 type ImportReservationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// table is the file: text with commas, semicolons, tabs or bars between its cells, and headings above them.
+	// table is the content of the file: a row of headings followed by data rows, with cells separated by
+	// commas, semicolons, tabs or vertical bars.
 	Table []byte `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
-	// subnet is that of rows which name neither an address nor a subnet.
+	// subnet is the subnet for rows that contain neither an address nor a subnet.
 	Subnet string `protobuf:"bytes,2,opt,name=subnet,proto3" json:"subnet,omitempty"`
-	// validate_only says what would become of each row, and changes nothing.
+	// validate_only returns the result for each row, and changes nothing.
 	ValidateOnly bool `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// leave_refused imports the other rows if some are refused. Without it, nothing is changed then.
+	// leave_refused skips refused rows and imports the others. Without it, nothing is imported if any row is
+	// refused.
 	LeaveRefused bool `protobuf:"varint,4,opt,name=leave_refused,json=leaveRefused,proto3" json:"leave_refused,omitempty"`
-	// plan is that of an answer that somebody has looked at; FAILED_PRECONDITION if something else would come of the
-	// table by now.
+	// plan, if set, is the plan of an earlier response that the user has reviewed. If the import would now have
+	// a different result, the call returns FAILED_PRECONDITION.
 	Plan          string `protobuf:"bytes,5,opt,name=plan,proto3" json:"plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1044,7 +1051,7 @@ type ImportReservationsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Columns []*ImportedColumn      `protobuf:"bytes,1,rep,name=columns,proto3" json:"columns,omitempty"`
 	Rows    []*ImportedRow         `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
-	// remarks say what was guessed of the file.
+	// remarks lists the assumptions that were made about the file.
 	Remarks []string `protobuf:"bytes,3,rep,name=remarks,proto3" json:"remarks,omitempty"`
 	Plan    string   `protobuf:"bytes,4,opt,name=plan,proto3" json:"plan,omitempty"`
 	// added, changed, unchanged and refused count the rows.
@@ -1052,7 +1059,7 @@ type ImportReservationsResponse struct {
 	Changed   int32 `protobuf:"varint,6,opt,name=changed,proto3" json:"changed,omitempty"`
 	Unchanged int32 `protobuf:"varint,7,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	Refused   int32 `protobuf:"varint,8,opt,name=refused,proto3" json:"refused,omitempty"`
-	// steps is in how many parts the records are changed, each as a whole.
+	// steps is the number of batches in which the records are changed. Each batch is atomic.
 	Steps         int32 `protobuf:"varint,9,opt,name=steps,proto3" json:"steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1151,14 +1158,14 @@ func (x *ImportReservationsResponse) GetSteps() int32 {
 	return 0
 }
 
-// ImportedColumn is what was made of a column.
+// ImportedColumn says how a column was interpreted.
 type ImportedColumn struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// name is the heading; without headings it says which column it is.
+	// name is the column's heading or, if the table has no headings, its position.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// field is a field of Reservation, empty if the column is left out.
+	// field is a field of Reservation, or empty if the column is ignored.
 	Field string `protobuf:"bytes,2,opt,name=field,proto3" json:"field,omitempty"`
-	// label is the key if field is labels.
+	// label is the key of the label if field is labels.
 	Label         string `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1217,10 +1224,10 @@ func (x *ImportedColumn) GetLabel() string {
 
 type ImportedRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// row is its number in a spreadsheet.
+	// row is the row number as shown in a spreadsheet.
 	Row    int32             `protobuf:"varint,1,opt,name=row,proto3" json:"row,omitempty"`
 	Result ImportedRowResult `protobuf:"varint,2,opt,name=result,proto3,enum=port67.admin.v1.ImportedRowResult" json:"result,omitempty"`
-	// reservation is as it is afterwards, or as the row has it if that is refused.
+	// reservation is the reservation after the import. For a refused row it has the values of the row.
 	Reservation *Reservation   `protobuf:"bytes,3,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	Changes     []*FieldChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
 	// problems say why the row is refused.
@@ -1294,7 +1301,7 @@ func (x *ImportedRow) GetProblems() []*ColumnProblem {
 	return nil
 }
 
-// FieldChange is what changes of a field, in words.
+// FieldChange contains the old and new values of a field as text.
 type FieldChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Field         string                 `protobuf:"bytes,1,opt,name=field,proto3" json:"field,omitempty"`
@@ -1357,7 +1364,7 @@ func (x *FieldChange) GetAfter() string {
 
 type ColumnProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// column is its name, empty if the problem is one of the whole row.
+	// column is the name of the column. It is empty if the problem affects the whole row.
 	Column        string `protobuf:"bytes,1,opt,name=column,proto3" json:"column,omitempty"`
 	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1487,7 +1494,7 @@ func (x *DeleteReservationRequest) GetValidateOnly() bool {
 
 type DeleteReservationResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// reservation is what was deleted.
+	// reservation is the deleted reservation.
 	Reservation   *Reservation `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	Revision      uint64       `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -31,25 +31,26 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ReservationService makes, changes and ends reservations. Most are records: each is changed by itself, and no
-// apply of a configuration touches them. Those that stand in the configuration are changed in its text, in
-// which comments, order and quotes stay as they are; each such change is a new revision of the whole.
+// ReservationService creates, changes and deletes reservations. Most reservations are records, which are
+// stored outside the configuration file. Each record is changed individually, and applying a configuration
+// never changes records. Reservations in the configuration file are changed by editing its text, which keeps
+// comments, order and quotes. Each such edit creates a new revision of the configuration.
 type ReservationServiceClient interface {
-	// ListReservations returns those of the configuration by subnet, then address, and then the records by
-	// address.
+	// ListReservations returns the reservations in the configuration file, sorted by subnet and address,
+	// followed by the records, sorted by address.
 	ListReservations(ctx context.Context, in *ListReservationsRequest, opts ...grpc.CallOption) (*ListReservationsResponse, error)
-	// CreateReservation makes a record (feature level 3). It writes into the configuration what a record cannot say
-	// (a class, a prefix, rarp, several places, the subnet global), and whatever comes with a comment or an
-	// expected revision of the configuration.
+	// CreateReservation creates a record (feature level 3). It writes the reservation to the configuration file
+	// instead if it uses something that records do not support (a class, a prefix, rarp, several places, the
+	// subnet global), or if the request has a comment or an expected revision.
 	CreateReservation(ctx context.Context, in *CreateReservationRequest, opts ...grpc.CallOption) (*CreateReservationResponse, error)
 	// UpdateReservation changes the fields that update_mask names and keeps all others.
 	UpdateReservation(ctx context.Context, in *UpdateReservationRequest, opts ...grpc.CallOption) (*UpdateReservationResponse, error)
 	DeleteReservation(ctx context.Context, in *DeleteReservationRequest, opts ...grpc.CallOption) (*DeleteReservationResponse, error)
-	// ChangeReservations makes, changes and deletes up to 20,000 records at once: all of them, or none.
+	// ChangeReservations creates, changes and deletes up to 20,000 records atomically.
 	ChangeReservations(ctx context.Context, in *ChangeReservationsRequest, opts ...grpc.CallOption) (*ChangeReservationsResponse, error)
-	// ImportReservations makes records of the rows of a table: devices in a spreadsheet, or the export of another
-	// server. A row changes the record that its device has, or else the one of its address; what has no column
-	// stays as it is. Up to 20,000 records are changed at once: all of them, or none.
+	// ImportReservations creates records from the rows of a table, such as a spreadsheet of devices or an
+	// export from another server. A row updates the record of its device or, if there is none, the record of
+	// its address. Fields without a column keep their values. Up to 20,000 records are changed atomically.
 	ImportReservations(ctx context.Context, in *ImportReservationsRequest, opts ...grpc.CallOption) (*ImportReservationsResponse, error)
 }
 
@@ -125,25 +126,26 @@ func (c *reservationServiceClient) ImportReservations(ctx context.Context, in *I
 // All implementations must embed UnimplementedReservationServiceServer
 // for forward compatibility.
 //
-// ReservationService makes, changes and ends reservations. Most are records: each is changed by itself, and no
-// apply of a configuration touches them. Those that stand in the configuration are changed in its text, in
-// which comments, order and quotes stay as they are; each such change is a new revision of the whole.
+// ReservationService creates, changes and deletes reservations. Most reservations are records, which are
+// stored outside the configuration file. Each record is changed individually, and applying a configuration
+// never changes records. Reservations in the configuration file are changed by editing its text, which keeps
+// comments, order and quotes. Each such edit creates a new revision of the configuration.
 type ReservationServiceServer interface {
-	// ListReservations returns those of the configuration by subnet, then address, and then the records by
-	// address.
+	// ListReservations returns the reservations in the configuration file, sorted by subnet and address,
+	// followed by the records, sorted by address.
 	ListReservations(context.Context, *ListReservationsRequest) (*ListReservationsResponse, error)
-	// CreateReservation makes a record (feature level 3). It writes into the configuration what a record cannot say
-	// (a class, a prefix, rarp, several places, the subnet global), and whatever comes with a comment or an
-	// expected revision of the configuration.
+	// CreateReservation creates a record (feature level 3). It writes the reservation to the configuration file
+	// instead if it uses something that records do not support (a class, a prefix, rarp, several places, the
+	// subnet global), or if the request has a comment or an expected revision.
 	CreateReservation(context.Context, *CreateReservationRequest) (*CreateReservationResponse, error)
 	// UpdateReservation changes the fields that update_mask names and keeps all others.
 	UpdateReservation(context.Context, *UpdateReservationRequest) (*UpdateReservationResponse, error)
 	DeleteReservation(context.Context, *DeleteReservationRequest) (*DeleteReservationResponse, error)
-	// ChangeReservations makes, changes and deletes up to 20,000 records at once: all of them, or none.
+	// ChangeReservations creates, changes and deletes up to 20,000 records atomically.
 	ChangeReservations(context.Context, *ChangeReservationsRequest) (*ChangeReservationsResponse, error)
-	// ImportReservations makes records of the rows of a table: devices in a spreadsheet, or the export of another
-	// server. A row changes the record that its device has, or else the one of its address; what has no column
-	// stays as it is. Up to 20,000 records are changed at once: all of them, or none.
+	// ImportReservations creates records from the rows of a table, such as a spreadsheet of devices or an
+	// export from another server. A row updates the record of its device or, if there is none, the record of
+	// its address. Fields without a column keep their values. Up to 20,000 records are changed atomically.
 	ImportReservations(context.Context, *ImportReservationsRequest) (*ImportReservationsResponse, error)
 	mustEmbedUnimplementedReservationServiceServer()
 }

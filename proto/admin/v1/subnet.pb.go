@@ -24,17 +24,18 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Trend is how the usage of a subnet develops.
+// Trend is the direction in which the usage of a subnet is moving.
 type Trend int32
 
 const (
 	Trend_TREND_UNSPECIFIED Trend = 0
-	// Too little was seen: the node has not run for long, or the pools were changed.
+	// There are too few samples, because the node started recently or the pools were changed.
 	Trend_TREND_UNKNOWN Trend = 1
-	// It does not grow, or so slowly that the pools will not be full within ten times what was seen.
+	// Usage is not growing, or grows so slowly that the pools will not be full within ten times the observed
+	// period.
 	Trend_TREND_STEADY  Trend = 2
 	Trend_TREND_FILLING Trend = 3
-	// Nothing is free.
+	// No address is free.
 	Trend_TREND_FULL Trend = 4
 )
 
@@ -83,22 +84,24 @@ func (Trend) EnumDescriptor() ([]byte, []int) {
 	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{0}
 }
 
-// Usage counts addresses, or delegated prefixes. size is used plus free.
+// Usage counts addresses or delegated prefixes. size is the sum of used and free.
 type Usage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// size is how many can be given at a time; 18446744073709551615 stands for that many or more.
+	// size is the number of addresses that can be assigned at the same time. 18446744073709551615 means that
+	// many or more.
 	Size uint64 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
-	// used are those that no other client can get now: bound, offered, released but still booked, or declined.
+	// used counts the addresses that no other client can get now: bound, offered, released but still booked, or
+	// declined.
 	Used uint64 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
 	Free uint64 `protobuf:"varint,3,opt,name=free,proto3" json:"free,omitempty"`
-	// bound are those a client holds now.
+	// bound counts the addresses that clients currently hold.
 	Bound uint64 `protobuf:"varint,4,opt,name=bound,proto3" json:"bound,omitempty"`
-	// declined are those out of service because a client found them in use.
+	// declined counts the addresses that are out of service because a client found them in use.
 	Declined uint64 `protobuf:"varint,5,opt,name=declined,proto3" json:"declined,omitempty"`
-	// random_mac are bound addresses of clients with random hardware addresses, which leave unused leases
-	// behind when they change.
+	// random_mac counts the bound addresses of clients with random hardware addresses. Such a client leaves an
+	// unused lease behind when its hardware address changes.
 	RandomMac uint64 `protobuf:"varint,6,opt,name=random_mac,json=randomMac,proto3" json:"random_mac,omitempty"`
-	// released are addresses that were released, but are still booked for their last clients; none if
+	// released counts the addresses that were released but are still booked for their last clients. It is 0 if
 	// early-reuse is on.
 	Released      uint64 `protobuf:"varint,7,opt,name=released,proto3" json:"released,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -189,7 +192,7 @@ type Shortage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// text says why no address is free, and until when.
 	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
-	// remedy is what an operator can do about it.
+	// remedy says what an operator can do.
 	Remedy        string `protobuf:"bytes,2,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -243,38 +246,41 @@ func (x *Shortage) GetRemedy() string {
 type Subnet struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// shared_network is the name of the shared network it belongs to, if any.
+	// shared_network is the name of the subnet's shared network, if any.
 	SharedNetwork string `protobuf:"bytes,2,opt,name=shared_network,json=sharedNetwork,proto3" json:"shared_network,omitempty"`
-	// usage is the sum over its pools of addresses; pools that delegate prefixes count by themselves.
+	// usage is the total of the subnet's address pools. Pools that delegate prefixes are counted separately.
 	Usage            *Usage   `protobuf:"bytes,3,opt,name=usage,proto3" json:"usage,omitempty"`
 	ReservationCount int32    `protobuf:"varint,4,opt,name=reservation_count,json=reservationCount,proto3" json:"reservation_count,omitempty"`
 	Pools            []*Pool  `protobuf:"bytes,5,rep,name=pools,proto3" json:"pools,omitempty"`
 	Relays           []string `protobuf:"bytes,6,rep,name=relays,proto3" json:"relays,omitempty"`
 	ServiceAddress   string   `protobuf:"bytes,7,opt,name=service_address,json=serviceAddress,proto3" json:"service_address,omitempty"`
 	EarlyReuse       bool     `protobuf:"varint,8,opt,name=early_reuse,json=earlyReuse,proto3" json:"early_reuse,omitempty"`
-	// allocation is the order in which free addresses are taken: spread or lowest.
+	// allocation is the order in which free addresses are assigned: spread or lowest.
 	Allocation string `protobuf:"bytes,9,opt,name=allocation,proto3" json:"allocation,omitempty"`
-	// settings are those in force; only GetSubnet fills them.
+	// settings are the effective settings. Only GetSubnet returns them.
 	Settings *EffectiveSettings `protobuf:"bytes,10,opt,name=settings,proto3" json:"settings,omitempty"`
-	// forecast is how the usage will develop if it continues as before.
+	// forecast predicts the usage if the current trend continues.
 	Forecast *Forecast `protobuf:"bytes,11,opt,name=forecast,proto3" json:"forecast,omitempty"`
-	// from and until are when new clients are let in, as in 2026-12-01T08:00:00Z; empty if always.
+	// from and until limit the period in which new clients are accepted, such as 2026-12-01T08:00:00Z. They are
+	// empty if there is no limit.
 	From  string `protobuf:"bytes,12,opt,name=from,proto3" json:"from,omitempty"`
 	Until string `protobuf:"bytes,13,opt,name=until,proto3" json:"until,omitempty"`
-	// service_address_node is the node that has the service address now; empty if none has it.
+	// service_address_node is the node that currently has the service address; empty if no node has it.
 	ServiceAddressNode string `protobuf:"bytes,14,opt,name=service_address_node,json=serviceAddressNode,proto3" json:"service_address_node,omitempty"`
-	// interfaces are those of nodes whose clients are in the subnet, beside those where nodes have an address of it.
+	// interfaces lists node interfaces whose clients are in the subnet, in addition to the interfaces that have
+	// an address in the subnet.
 	Interfaces []string `protobuf:"bytes,20,rep,name=interfaces,proto3" json:"interfaces,omitempty"`
-	// classes are those whose clients may be given an address of it; none: everybody.
+	// classes lists the classes whose clients can get an address in the subnet. If it is empty, all clients
+	// can.
 	Classes []string `protobuf:"bytes,21,rep,name=classes,proto3" json:"classes,omitempty"`
 	// shortages are reasons why clients get no address now: no address is free on the link of the subnet, or a
 	// reserved address is out of service.
 	Shortages []*Shortage `protobuf:"bytes,15,rep,name=shortages,proto3" json:"shortages,omitempty"`
-	// name is what people call it, and note what they should know of it.
+	// name is a readable name for the subnet, and note is a free-form comment.
 	Name string `protobuf:"bytes,22,opt,name=name,proto3" json:"name,omitempty"`
 	Note string `protobuf:"bytes,23,opt,name=note,proto3" json:"note,omitempty"`
-	// kea_id is the number by which programs made for Kea know it: that of the configuration, or else one that follows
-	// from the prefix.
+	// kea_id is the subnet ID for programs written for Kea. If the configuration sets no ID, it is derived from
+	// the prefix.
 	KeaId         uint32 `protobuf:"varint,24,opt,name=kea_id,json=keaId,proto3" json:"kea_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -450,14 +456,14 @@ func (x *Subnet) GetKeaId() uint32 {
 	return 0
 }
 
-// Forecast is how the use of a subnet goes on. It is a straight line through what the answering node has sampled
-// since its start, a week at most, and knows nothing of working hours.
+// Forecast predicts the usage of a subnet. It is a linear fit to the samples that the answering node has
+// taken since it started, for at most one week. It does not take working hours into account.
 type Forecast struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Trend Trend                  `protobuf:"varint,1,opt,name=trend,proto3,enum=port67.admin.v1.Trend" json:"trend,omitempty"`
-	// full_in is in about how long nothing will be free; only set with TREND_FILLING.
+	// full_in is the estimated time until no address is free. It is set only with TREND_FILLING.
 	FullIn *durationpb.Duration `protobuf:"bytes,2,opt,name=full_in,json=fullIn,proto3" json:"full_in,omitempty"`
-	// observed is how long the use was watched: a forecast is worth no more than that.
+	// observed is the period that the samples cover. The shorter it is, the less reliable the forecast.
 	Observed      *durationpb.Duration `protobuf:"bytes,3,opt,name=observed,proto3" json:"observed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -514,23 +520,25 @@ func (x *Forecast) GetObserved() *durationpb.Duration {
 	return nil
 }
 
-// Pool is a range of addresses in a subnet that may be given, or a prefix of which parts are delegated to the
-// routers in the subnet.
+// Pool is a range of assignable addresses in a subnet, or a prefix from which smaller prefixes are delegated
+// to routers in the subnet.
 type Pool struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Range   string                 `protobuf:"bytes,1,opt,name=range,proto3" json:"range,omitempty"`
 	Classes []string               `protobuf:"bytes,2,rep,name=classes,proto3" json:"classes,omitempty"`
 	Usage   *Usage                 `protobuf:"bytes,3,opt,name=usage,proto3" json:"usage,omitempty"`
-	// from and until are as in Subnet.
+	// from and until have the same meaning as in Subnet.
 	From  string `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
 	Until string `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"`
-	// length is that of the delegated prefixes; 0 for a pool of addresses.
+	// length is the length of the delegated prefixes; 0 for a pool of addresses.
 	Length uint32 `protobuf:"varint,6,opt,name=length,proto3" json:"length,omitempty"`
-	// limit is how many leases the pool may have at a time; 0: no limit but its size.
+	// limit is the maximum number of simultaneous leases in the pool. 0 means that only the pool's size limits
+	// them.
 	Limit uint64 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
-	// forecast is only set for a pool that delegates prefixes; others count in the forecast of the subnet.
+	// forecast is set only for a pool that delegates prefixes. Address pools are included in the forecast of
+	// the subnet.
 	Forecast *Forecast `protobuf:"bytes,8,opt,name=forecast,proto3" json:"forecast,omitempty"`
-	// name and note are as in Subnet.
+	// name and note have the same meaning as in Subnet.
 	Name          string `protobuf:"bytes,9,opt,name=name,proto3" json:"name,omitempty"`
 	Note          string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -637,26 +645,26 @@ func (x *Pool) GetNote() string {
 	return ""
 }
 
-// EffectiveSettings is what holds for a subnet after inheritance.
+// EffectiveSettings contains the settings that apply to a subnet after inheritance.
 type EffectiveSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The lease times; unset means without end.
+	// The lease times. Unset means infinite.
 	LeaseDefault *durationpb.Duration `protobuf:"bytes,1,opt,name=lease_default,json=leaseDefault,proto3" json:"lease_default,omitempty"`
 	LeaseMin     *durationpb.Duration `protobuf:"bytes,2,opt,name=lease_min,json=leaseMin,proto3" json:"lease_min,omitempty"`
 	LeaseMax     *durationpb.Duration `protobuf:"bytes,3,opt,name=lease_max,json=leaseMax,proto3" json:"lease_max,omitempty"`
-	// t1_permille and t2_permille are thousandth parts of the lease time.
+	// t1_permille and t2_permille are T1 and T2 in thousandths of the lease time.
 	T1Permille    uint32    `protobuf:"varint,4,opt,name=t1_permille,json=t1Permille,proto3" json:"t1_permille,omitempty"`
 	T2Permille    uint32    `protobuf:"varint,5,opt,name=t2_permille,json=t2Permille,proto3" json:"t2_permille,omitempty"`
 	Authoritative bool      `protobuf:"varint,6,opt,name=authoritative,proto3" json:"authoritative,omitempty"`
 	NextServer    string    `protobuf:"bytes,7,opt,name=next_server,json=nextServer,proto3" json:"next_server,omitempty"`
 	BootFile      string    `protobuf:"bytes,8,opt,name=boot_file,json=bootFile,proto3" json:"boot_file,omitempty"`
 	Options       []*Option `protobuf:"bytes,9,rep,name=options,proto3" json:"options,omitempty"`
-	// pressure_max is the longest lease time while a pool is in use from pressure_above_permille on; unset if there
-	// is none.
+	// pressure_max is the maximum lease time while a pool's usage is at least pressure_above_permille. It is
+	// unset if there is no such limit.
 	PressureAbovePermille uint32               `protobuf:"varint,10,opt,name=pressure_above_permille,json=pressureAbovePermille,proto3" json:"pressure_above_permille,omitempty"`
 	PressureMax           *durationpb.Duration `protobuf:"bytes,11,opt,name=pressure_max,json=pressureMax,proto3" json:"pressure_max,omitempty"`
 	ServerName            string               `protobuf:"bytes,12,opt,name=server_name,json=serverName,proto3" json:"server_name,omitempty"`
-	// timer_spread_permille is by how much T1 and T2 are moved at most.
+	// timer_spread_permille is the maximum amount by which T1 and T2 are varied.
 	TimerSpreadPermille uint32 `protobuf:"varint,13,opt,name=timer_spread_permille,json=timerSpreadPermille,proto3" json:"timer_spread_permille,omitempty"`
 	KeepExpiry          bool   `protobuf:"varint,14,opt,name=keep_expiry,json=keepExpiry,proto3" json:"keep_expiry,omitempty"`
 	EchoClientId        bool   `protobuf:"varint,15,opt,name=echo_client_id,json=echoClientId,proto3" json:"echo_client_id,omitempty"`
@@ -665,26 +673,28 @@ type EffectiveSettings struct {
 	NakOfflinkRenew     bool   `protobuf:"varint,18,opt,name=nak_offlink_renew,json=nakOfflinkRenew,proto3" json:"nak_offlink_renew,omitempty"`
 	Ipv6Only            bool   `protobuf:"varint,19,opt,name=ipv6_only,json=ipv6Only,proto3" json:"ipv6_only,omitempty"`
 	RapidCommit         bool   `protobuf:"varint,20,opt,name=rapid_commit,json=rapidCommit,proto3" json:"rapid_commit,omitempty"`
-	// min_secs is for how long a client must have been trying before it is answered.
+	// min_secs is the minimum time for which a client must have been trying before it is answered.
 	MinSecs          *durationpb.Duration `protobuf:"bytes,21,opt,name=min_secs,json=minSecs,proto3" json:"min_secs,omitempty"`
 	OptionOverload   bool                 `protobuf:"varint,22,opt,name=option_overload,json=optionOverload,proto3" json:"option_overload,omitempty"`
 	NulTerminate     bool                 `protobuf:"varint,23,opt,name=nul_terminate,json=nulTerminate,proto3" json:"nul_terminate,omitempty"`
 	AddDefaultTo_121 bool                 `protobuf:"varint,24,opt,name=add_default_to_121,json=addDefaultTo121,proto3" json:"add_default_to_121,omitempty"`
-	// min_reply_size and max_reply_size are sizes of a datagram in octets.
+	// min_reply_size and max_reply_size are datagram sizes in octets.
 	MinReplySize uint32         `protobuf:"varint,25,opt,name=min_reply_size,json=minReplySize,proto3" json:"min_reply_size,omitempty"`
 	MaxReplySize uint32         `protobuf:"varint,26,opt,name=max_reply_size,json=maxReplySize,proto3" json:"max_reply_size,omitempty"`
 	Bootp        *BOOTPSettings `protobuf:"bytes,27,opt,name=bootp,proto3" json:"bootp,omitempty"`
-	// always_send and never_send are options by their names, or by code if they have none.
+	// always_send and never_send list options by name, or by code if an option has no name.
 	AlwaysSend []string `protobuf:"bytes,28,rep,name=always_send,json=alwaysSend,proto3" json:"always_send,omitempty"`
 	NeverSend  []string `protobuf:"bytes,29,rep,name=never_send,json=neverSend,proto3" json:"never_send,omitempty"`
-	// match is what two messages must have in common to be of one client: strict, cid-then-mac, mac or
-	// distinct-by-mac.
+	// match determines what two messages must have in common to belong to the same client: strict,
+	// cid-then-mac, mac or distinct-by-mac.
 	Match string `protobuf:"bytes,30,opt,name=match,proto3" json:"match,omitempty"`
-	// firmware_handover says that what a machine boots has the address of its firmware.
+	// firmware_handover is true if the system that a machine boots takes over the address of the machine's
+	// firmware.
 	FirmwareHandover bool `protobuf:"varint,31,opt,name=firmware_handover,json=firmwareHandover,proto3" json:"firmware_handover,omitempty"`
-	// one_lease_per_client says that a client which is bound elsewhere has left its addresses here.
+	// one_lease_per_client is true if a client gives up its addresses in this subnet when it is bound
+	// elsewhere.
 	OneLeasePerClient bool `protobuf:"varint,32,opt,name=one_lease_per_client,json=oneLeasePerClient,proto3" json:"one_lease_per_client,omitempty"`
-	// values are all settings that are a single value, in the order of the configuration file.
+	// values lists all single-valued settings, in the order of the configuration file.
 	Values        []*SettingValue `protobuf:"bytes,33,rep,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -951,14 +961,14 @@ func (x *EffectiveSettings) GetValues() []*SettingValue {
 	return nil
 }
 
-// SettingValue is one setting in force.
+// SettingValue is one effective setting.
 type SettingValue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// key is that of the configuration file, as in lease.max.
+	// key is the key in the configuration file, such as lease.max.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// value is as in the configuration file.
+	// value has the same form as in the configuration file.
 	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	// source is the level that sets it, as in subnet 10.67.0.0/16; default if none does.
+	// source is the level that sets the value, such as subnet 10.67.0.0/16, or default if no level sets it.
 	Source        string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1015,13 +1025,13 @@ func (x *SettingValue) GetSource() string {
 	return ""
 }
 
-// BOOTPSettings is what holds for clients that speak BOOTP.
+// BOOTPSettings contains the settings for BOOTP clients.
 type BOOTPSettings struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Dynamic bool                   `protobuf:"varint,1,opt,name=dynamic,proto3" json:"dynamic,omitempty"`
-	// lease is for how long the log promises an address; unset means without end.
+	// lease is the length of a booking. Unset means infinite.
 	Lease *durationpb.Duration `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
-	// files are the boot files that clients name, as NAME: PATH.
+	// files lists the boot files that clients can request, as NAME: PATH.
 	Files         []string `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"`
 	StrictFiles   bool     `protobuf:"varint,4,opt,name=strict_files,json=strictFiles,proto3" json:"strict_files,omitempty"`
 	AlwaysOptions bool     `protobuf:"varint,5,opt,name=always_options,json=alwaysOptions,proto3" json:"always_options,omitempty"`
@@ -1106,11 +1116,12 @@ func (x *BOOTPSettings) GetShortRequests() bool {
 type Option struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Code  uint32                 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
-	// name is its IANA name, or that of its definition; empty if it has none.
+	// name is the option's IANA name or the name from its definition; empty if it has neither.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// value is as in the configuration file.
+	// value has the same form as in the configuration file.
 	Value string `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
-	// source is the level that sets it, as in subnet 10.67.0.0/16. It is only set in the settings of a subnet.
+	// source is the level that sets the option, such as subnet 10.67.0.0/16. It is set only in the settings of
+	// a subnet.
 	Source        string `protobuf:"bytes,4,opt,name=source,proto3" json:"source,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1176,7 +1187,7 @@ func (x *Option) GetSource() string {
 
 type ListSubnetsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size is how many subnets to return at most; 0 means 500, and more than 5000 means 5000.
+	// page_size is the maximum number of subnets per page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize      int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Stale         bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
@@ -1239,7 +1250,7 @@ type ListSubnetsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Subnets       []*Subnet              `protobuf:"bytes,1,rep,name=subnets,proto3" json:"subnets,omitempty"`
 	NextPageToken string                 `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// revision is that of the configuration.
+	// revision is the revision of the configuration.
 	Revision      uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1446,9 +1457,9 @@ func (x *GetSubnetUsageRequest) GetPrefix() string {
 
 type GetSubnetUsageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// series are that of the subnet and, if it has several pools, one for each of them.
+	// series has one element for the subnet and, if the subnet has several pools, one for each pool.
 	Series []*UsageSeries `protobuf:"bytes,1,rep,name=series,proto3" json:"series,omitempty"`
-	// node_name is the node that has counted.
+	// node_name is the node that took the samples.
 	NodeName      string `protobuf:"bytes,2,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1498,14 +1509,14 @@ func (x *GetSubnetUsageResponse) GetNodeName() string {
 	return ""
 }
 
-// UsageSeries is the use of a subnet or a pool over time.
+// UsageSeries is the usage of a subnet or a pool over time.
 type UsageSeries struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// pool is the range of the pool; empty for the whole subnet.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// size is how many addresses there are, as in Usage.
+	// size is the number of addresses, as in Usage.
 	Size uint64 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
-	// samples are the oldest first, and closer together the newer they are.
+	// samples are sorted oldest first. Newer samples are closer together.
 	Samples       []*UsageSample `protobuf:"bytes,3,rep,name=samples,proto3" json:"samples,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1565,7 +1576,7 @@ func (x *UsageSeries) GetSamples() []*UsageSample {
 type UsageSample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Time  *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"`
-	// used is as in Usage.
+	// used has the same meaning as in Usage.
 	Used          uint64 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1618,20 +1629,21 @@ func (x *UsageSample) GetUsed() uint64 {
 type DraftSubnetRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// pools are ranges of addresses, as in 10.67.1.0-10.67.1.99, or prefixes.
+	// pools lists address ranges, such as 10.67.1.0-10.67.1.99, or prefixes.
 	Pools []string `protobuf:"bytes,2,rep,name=pools,proto3" json:"pools,omitempty"`
 	// routers and dns_servers are options for clients.
 	Routers    []string `protobuf:"bytes,3,rep,name=routers,proto3" json:"routers,omitempty"`
 	DnsServers []string `protobuf:"bytes,4,rep,name=dns_servers,json=dnsServers,proto3" json:"dns_servers,omitempty"`
-	// relays are the only relay agents whose clients are in the subnet; none: all.
+	// relays, if set, restricts the subnet to clients behind these relay agents.
 	Relays []string `protobuf:"bytes,5,rep,name=relays,proto3" json:"relays,omitempty"`
-	// lease_time is as in the configuration file, as in 8h; empty: that of the level above.
+	// lease_time has the same form as in the configuration file, such as 8h. If it is empty, the lease time is
+	// inherited.
 	LeaseTime string `protobuf:"bytes,6,opt,name=lease_time,json=leaseTime,proto3" json:"lease_time,omitempty"`
-	// name and note are as in Subnet.
+	// name and note have the same meaning as in Subnet.
 	Name string `protobuf:"bytes,7,opt,name=name,proto3" json:"name,omitempty"`
 	Note string `protobuf:"bytes,8,opt,name=note,proto3" json:"note,omitempty"`
-	// update_mask names the fields to change in the subnet that is there: all but prefix and pools. An empty value
-	// takes the setting out. Without a mask, the subnet is a new one.
+	// update_mask lists the fields to change in an existing subnet. All fields except prefix and pools are
+	// allowed. An empty value removes the setting. Without a mask, a new subnet is added.
 	UpdateMask    *fieldmaskpb.FieldMask `protobuf:"bytes,9,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1732,7 +1744,8 @@ func (x *DraftSubnetRequest) GetUpdateMask() *fieldmaskpb.FieldMask {
 
 type DraftSubnetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// source is the new text, revision the one in force, from which it was made: expected_revision of ApplyConfig.
+	// source is the new text. revision is the current revision, on which the text is based: pass it to
+	// ApplyConfig as expected_revision.
 	Source        string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Revision      uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1785,17 +1798,17 @@ func (x *DraftSubnetResponse) GetRevision() uint64 {
 
 type DraftPoolRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// prefix is that of the subnet.
+	// prefix is the prefix of the subnet.
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// pool is the range of the pool to change; empty for a new pool.
 	Pool string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
-	// range is its range from then on.
+	// range is the new range of the pool.
 	Range string `protobuf:"bytes,3,opt,name=range,proto3" json:"range,omitempty"`
-	// name and note are as in Subnet.
+	// name and note have the same meaning as in Subnet.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	Note string `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
-	// update_mask names the fields to change in a pool that is there: range, name and note. Without a mask, only the
-	// range is changed.
+	// update_mask lists the fields to change in an existing pool: range, name and note. Without a mask, only
+	// the range is changed.
 	UpdateMask    *fieldmaskpb.FieldMask `protobuf:"bytes,6,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1875,7 +1888,7 @@ func (x *DraftPoolRequest) GetUpdateMask() *fieldmaskpb.FieldMask {
 
 type DraftPoolResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// source and revision are as in DraftSubnetResponse.
+	// source and revision have the same meaning as in DraftSubnetResponse.
 	Source        string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Revision      uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -30,19 +30,20 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// SubnetService shows the configured subnets and how full they are. They are changed by ConfigService.
+// SubnetService shows the configured subnets and their usage. Use ConfigService to change them.
 type SubnetServiceClient interface {
-	// ListSubnets returns the subnets by ascending prefix.
+	// ListSubnets returns the subnets, sorted by prefix.
 	ListSubnets(ctx context.Context, in *ListSubnetsRequest, opts ...grpc.CallOption) (*ListSubnetsResponse, error)
 	// GetSubnet returns one subnet with its pools and effective settings.
 	GetSubnet(ctx context.Context, in *GetSubnetRequest, opts ...grpc.CallOption) (*GetSubnetResponse, error)
-	// GetSubnetUsage returns how many addresses of a subnet and its pools were in use since the answering node
-	// started, a week at most.
+	// GetSubnetUsage returns the usage history of a subnet and its pools since the answering node started, for
+	// at most one week.
 	GetSubnetUsage(ctx context.Context, in *GetSubnetUsageRequest, opts ...grpc.CallOption) (*GetSubnetUsageResponse, error)
-	// DraftSubnet returns the text of the configuration in force with a new or changed subnet in it. Nothing is
-	// changed until ApplyConfig applies the text. INVALID_ARGUMENT says of each field what is wrong.
+	// DraftSubnet returns the text of the current configuration with a subnet added or changed. Nothing changes
+	// until ApplyConfig applies the text. INVALID_ARGUMENT lists the problems of each field.
 	DraftSubnet(ctx context.Context, in *DraftSubnetRequest, opts ...grpc.CallOption) (*DraftSubnetResponse, error)
-	// DraftPool returns the text of the configuration in force with a new or changed pool in it, as DraftSubnet.
+	// DraftPool returns the text of the current configuration with a pool added or changed. It works like
+	// DraftSubnet.
 	DraftPool(ctx context.Context, in *DraftPoolRequest, opts ...grpc.CallOption) (*DraftPoolResponse, error)
 }
 
@@ -108,19 +109,20 @@ func (c *subnetServiceClient) DraftPool(ctx context.Context, in *DraftPoolReques
 // All implementations must embed UnimplementedSubnetServiceServer
 // for forward compatibility.
 //
-// SubnetService shows the configured subnets and how full they are. They are changed by ConfigService.
+// SubnetService shows the configured subnets and their usage. Use ConfigService to change them.
 type SubnetServiceServer interface {
-	// ListSubnets returns the subnets by ascending prefix.
+	// ListSubnets returns the subnets, sorted by prefix.
 	ListSubnets(context.Context, *ListSubnetsRequest) (*ListSubnetsResponse, error)
 	// GetSubnet returns one subnet with its pools and effective settings.
 	GetSubnet(context.Context, *GetSubnetRequest) (*GetSubnetResponse, error)
-	// GetSubnetUsage returns how many addresses of a subnet and its pools were in use since the answering node
-	// started, a week at most.
+	// GetSubnetUsage returns the usage history of a subnet and its pools since the answering node started, for
+	// at most one week.
 	GetSubnetUsage(context.Context, *GetSubnetUsageRequest) (*GetSubnetUsageResponse, error)
-	// DraftSubnet returns the text of the configuration in force with a new or changed subnet in it. Nothing is
-	// changed until ApplyConfig applies the text. INVALID_ARGUMENT says of each field what is wrong.
+	// DraftSubnet returns the text of the current configuration with a subnet added or changed. Nothing changes
+	// until ApplyConfig applies the text. INVALID_ARGUMENT lists the problems of each field.
 	DraftSubnet(context.Context, *DraftSubnetRequest) (*DraftSubnetResponse, error)
-	// DraftPool returns the text of the configuration in force with a new or changed pool in it, as DraftSubnet.
+	// DraftPool returns the text of the current configuration with a pool added or changed. It works like
+	// DraftSubnet.
 	DraftPool(context.Context, *DraftPoolRequest) (*DraftPoolResponse, error)
 	mustEmbedUnimplementedSubnetServiceServer()
 }

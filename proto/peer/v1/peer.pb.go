@@ -4,7 +4,7 @@
 // 	protoc        v3.21.12
 // source: peer/v1/peer.proto
 
-// Calls between the nodes of one cluster, beside those of Raft. Fields are never renumbered or reused.
+// Calls between the nodes of one cluster, other than Raft's own. Fields are never renumbered or reused.
 
 package peerv1
 
@@ -31,7 +31,7 @@ const (
 	ForwardedStatus_FORWARDED_STATUS_COMMITTED   ForwardedStatus = 1
 	ForwardedStatus_FORWARDED_STATUS_NO_LEADER   ForwardedStatus = 2 // not proposed
 	ForwardedStatus_FORWARDED_STATUS_OVERLOADED  ForwardedStatus = 3 // not proposed
-	ForwardedStatus_FORWARDED_STATUS_UNKNOWN     ForwardedStatus = 4 // it may be committed now, later or never
+	ForwardedStatus_FORWARDED_STATUS_UNKNOWN     ForwardedStatus = 4 // may have been committed, or may be committed later or never
 )
 
 // Enum value maps for ForwardedStatus.
@@ -79,7 +79,7 @@ func (ForwardedStatus) EnumDescriptor() ([]byte, []int) {
 	return file_peer_v1_peer_proto_rawDescGZIP(), []int{0}
 }
 
-// Member is a node as all nodes know it.
+// Member is the replicated record of a node.
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -192,14 +192,15 @@ type HealthReportRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Self            *Member                `protobuf:"bytes,1,opt,name=self,proto3" json:"self,omitempty"`
 	Applied         uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`                                          // index of the last entry in the sender's state
-	LastIndex       uint64                 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`                     // of the sender's log
+	LastIndex       uint64                 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`                     // index of the last entry in the sender's log
 	TimeBoundMillis int64                  `protobuf:"varint,4,opt,name=time_bound_millis,json=timeBoundMillis,proto3" json:"time_bound_millis,omitempty"` // the sender's upper bound of cluster time; 0: it has none
 	Trouble         string                 `protobuf:"bytes,5,opt,name=trouble,proto3" json:"trouble,omitempty"`                                           // why the sender does not serve clients; empty: it serves them
 	DiskLow         bool                   `protobuf:"varint,6,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`                           // too little free space for new bindings
-	ProcessId       string                 `protobuf:"bytes,7,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`                      // made anew at each start of the sender
-	Answered        *uint64                `protobuf:"varint,8,opt,name=answered,proto3,oneof" json:"answered,omitempty"`                                  // ACKs and REPLYs with a lease in the last ten minutes; unset in earlier releases
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	ProcessId       string                 `protobuf:"bytes,7,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`                      // generated each time the sender starts
+	// ACKs and REPLYs with a lease in the last ten minutes; unset in earlier releases.
+	Answered      *uint64 `protobuf:"varint,8,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HealthReportRequest) Reset() {
@@ -290,19 +291,19 @@ func (x *HealthReportRequest) GetAnswered() uint64 {
 
 type HealthReportReply struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
-	Leading         bool                   `protobuf:"varint,1,opt,name=leading,proto3" json:"leading,omitempty"` // the fields marked (leader) are valid, and a majority has confirmed the leadership
-	Leader          string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`    // the leader's ID as far as known
+	Leading         bool                   `protobuf:"varint,1,opt,name=leading,proto3" json:"leading,omitempty"` // a majority has confirmed the leadership, so the (leader) fields are valid
+	Leader          string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`    // the leader's ID, if known
 	Term            uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	TimeMillis      int64                  `protobuf:"varint,4,opt,name=time_millis,json=timeMillis,proto3" json:"time_millis,omitempty"`                  // (leader) cluster time when the report came
-	Applied         uint64                 `protobuf:"varint,5,opt,name=applied,proto3" json:"applied,omitempty"`                                          // (leader) index of the last entry in its state when the report came
+	TimeMillis      int64                  `protobuf:"varint,4,opt,name=time_millis,json=timeMillis,proto3" json:"time_millis,omitempty"`                  // (leader) cluster time when the report arrived
+	Applied         uint64                 `protobuf:"varint,5,opt,name=applied,proto3" json:"applied,omitempty"`                                          // (leader) index of the last applied entry when the report arrived
 	Commit          uint64                 `protobuf:"varint,6,opt,name=commit,proto3" json:"commit,omitempty"`                                            // (leader) commit index
 	TimeBoundMillis int64                  `protobuf:"varint,7,opt,name=time_bound_millis,json=timeBoundMillis,proto3" json:"time_bound_millis,omitempty"` // the answering node's upper bound of cluster time; 0: none
 	Members         []*Member              `protobuf:"bytes,8,rep,name=members,proto3" json:"members,omitempty"`
-	MembersIndex    uint64                 `protobuf:"varint,9,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"` // the log index that members is of
-	Health          []*MemberHealth        `protobuf:"bytes,10,rep,name=health,proto3" json:"health,omitempty"`                                 // (leader) how the leader sees the other members
+	MembersIndex    uint64                 `protobuf:"varint,9,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"` // the log index at which members was read
+	Health          []*MemberHealth        `protobuf:"bytes,10,rep,name=health,proto3" json:"health,omitempty"`                                 // (leader) the leader's view of the other members
 	// (leader) The index of a snapshot that the caller was sent repeatedly and cannot use; 0: none.
 	UnusableSnapshot uint64  `protobuf:"varint,12,opt,name=unusable_snapshot,json=unusableSnapshot,proto3" json:"unusable_snapshot,omitempty"`
-	Answered         *uint64 `protobuf:"varint,13,opt,name=answered,proto3,oneof" json:"answered,omitempty"` // of the answering node, as in HealthReportRequest
+	Answered         *uint64 `protobuf:"varint,13,opt,name=answered,proto3,oneof" json:"answered,omitempty"` // the answering node's count, as in HealthReportRequest
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -421,13 +422,13 @@ func (x *HealthReportReply) GetAnswered() uint64 {
 	return 0
 }
 
-// HighWaterMark is the highest log position that a node has seen of a member.
+// HighWaterMark is the highest log position that a node has seen a member reach.
 type HighWaterMark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`        // the member
-	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`   // the latest in which it acknowledged something to a leader
-	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"` // the highest index that it acknowledged in that term
-	Voted         uint64                 `protobuf:"varint,4,opt,name=voted,proto3" json:"voted,omitempty"` // the latest term in which it granted its vote
+	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`   // the latest term in which the member acknowledged entries to a leader
+	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"` // the highest index that the member acknowledged in that term
+	Voted         uint64                 `protobuf:"varint,4,opt,name=voted,proto3" json:"voted,omitempty"` // the latest term in which the member granted a vote
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -573,9 +574,9 @@ func (*HighWaterMarkRequest) Descriptor() ([]byte, []int) {
 
 type HighWaterMarkReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Mark  *HighWaterMark         `protobuf:"bytes,1,opt,name=mark,proto3" json:"mark,omitempty"` // of the caller
-	// The voters by the answering node's log, and where that log ends. The caller may have missed that members
-	// have left.
+	Mark  *HighWaterMark         `protobuf:"bytes,1,opt,name=mark,proto3" json:"mark,omitempty"` // the caller's mark
+	// The voters according to the answering node's log, and the end of that log. The caller may have missed the
+	// removal of members.
 	Voters        []string `protobuf:"bytes,2,rep,name=voters,proto3" json:"voters,omitempty"`
 	LastTerm      uint64   `protobuf:"varint,3,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
 	LastIndex     uint64   `protobuf:"varint,4,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
@@ -644,7 +645,7 @@ func (x *HighWaterMarkReply) GetLastIndex() uint64 {
 type ReplaceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Csr           []byte                 `protobuf:"bytes,1,opt,name=csr,proto3" json:"csr,omitempty"`   // DER
-	Node          *Member                `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"` // the new membership, with a new ID; name and peer address remain those of the caller
+	Node          *Member                `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"` // the new membership, with a new ID and the caller's name and peer address
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -745,12 +746,12 @@ func (x *ReplaceReply) GetMembers() []*Member {
 	return nil
 }
 
-// MemberHealth is what the leader knows of one member.
+// MemberHealth is the leader's view of one member.
 type MemberHealth struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Id                string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Applied           uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`
-	LastContactMillis int64                  `protobuf:"varint,3,opt,name=last_contact_millis,json=lastContactMillis,proto3" json:"last_contact_millis,omitempty"` // how long ago it was heard from; -1: never
+	LastContactMillis int64                  `protobuf:"varint,3,opt,name=last_contact_millis,json=lastContactMillis,proto3" json:"last_contact_millis,omitempty"` // time since the last contact; -1: never
 	Trouble           string                 `protobuf:"bytes,4,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	Voter             bool                   `protobuf:"varint,5,opt,name=voter,proto3" json:"voter,omitempty"`
 	Mark              *HighWaterMark         `protobuf:"bytes,6,opt,name=mark,proto3" json:"mark,omitempty"`
@@ -931,7 +932,7 @@ type ForwardedResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Status        ForwardedStatus        `protobuf:"varint,1,opt,name=status,proto3,enum=port67.peer.v1.ForwardedStatus" json:"status,omitempty"`
 	Result        []byte                 `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"` // if committed
-	Detail        string                 `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"` // of the other statuses, for people
+	Detail        string                 `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"` // readable explanation of any other status
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -991,7 +992,7 @@ type ExchangesRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Exchanges       []*Exchange            `protobuf:"bytes,1,rep,name=exchanges,proto3" json:"exchanges,omitempty"`
 	TimeBoundMillis int64                  `protobuf:"varint,2,opt,name=time_bound_millis,json=timeBoundMillis,proto3" json:"time_bound_millis,omitempty"` // the sender's upper bound of cluster time; 0: it has none
-	DelayMicros     uint32                 `protobuf:"varint,3,opt,name=delay_micros,json=delayMicros,proto3" json:"delay_micros,omitempty"`               // mean time for which messages of clients wait at the sender
+	DelayMicros     uint32                 `protobuf:"varint,3,opt,name=delay_micros,json=delayMicros,proto3" json:"delay_micros,omitempty"`               // mean time that client messages wait at the sender
 	Handover        uint32                 `protobuf:"varint,4,opt,name=handover,proto3" json:"handover,omitempty"`                                        // (leader) number of buckets whose clients the followers answer
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1055,15 +1056,15 @@ func (x *ExchangesRequest) GetHandover() uint32 {
 	return 0
 }
 
-// Exchange names one message of one client.
+// Exchange identifies one message from one client.
 type Exchange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Client        uint64                 `protobuf:"varint,1,opt,name=client,proto3" json:"client,omitempty"` // hash of the client's key
 	Xid           uint32                 `protobuf:"varint,2,opt,name=xid,proto3" json:"xid,omitempty"`
-	Type          uint32                 `protobuf:"varint,3,opt,name=type,proto3" json:"type,omitempty"`        // of the client's message, as in option 53
+	Type          uint32                 `protobuf:"varint,3,opt,name=type,proto3" json:"type,omitempty"`        // type of the client's message, as in option 53
 	Giaddr        uint32                 `protobuf:"fixed32,4,opt,name=giaddr,proto3" json:"giaddr,omitempty"`   // most significant octet first
-	Offered       uint32                 `protobuf:"fixed32,5,opt,name=offered,proto3" json:"offered,omitempty"` // address of an OFFER, in the same way; 0: no address was offered, or release 0.1.0
-	Earlier       bool                   `protobuf:"varint,6,opt,name=earlier,proto3" json:"earlier,omitempty"`  // answered before this stream began; only the offered address counts
+	Offered       uint32                 `protobuf:"fixed32,5,opt,name=offered,proto3" json:"offered,omitempty"` // offered address, encoded like giaddr; 0: none, or sent by release 0.1.0
+	Earlier       bool                   `protobuf:"varint,6,opt,name=earlier,proto3" json:"earlier,omitempty"`  // answered before this stream began; only the offered address is used
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1312,7 +1313,7 @@ type DigestAtReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
-	Level         uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // the highest feature level that this program reads; 0, from release 0.1.0: 1
+	Level         uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // the highest feature level that this program supports; release 0.1.0 sends 0 for 1
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1428,15 +1429,15 @@ func (x *JoinRequest) GetNode() *Member {
 	return nil
 }
 
-// JoinReply is also the content of the file "members" in a node's data folder, as JSON: the names of the field
-// members, and of those in Member, must not change.
+// JoinReply is also stored as JSON in the file "members" in a node's data folder. So the name of the field
+// members and the field names of Member must not change.
 type JoinReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Certificate   []byte                 `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"` // DER
 	Ca            []byte                 `protobuf:"bytes,2,opt,name=ca,proto3" json:"ca,omitempty"`                   // DER
 	ClusterId     string                 `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	Members       []*Member              `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
-	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // the feature level in force; 0, from release 0.1.0: 1
+	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // the current feature level; release 0.1.0 sends 0 for 1
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1756,9 +1757,9 @@ func (*TransferReply) Descriptor() ([]byte, []int) {
 
 type HistoryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // of the entry in which the last event is that the caller knows
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // index of the entry with the last event that the caller has
 	Ordinal       uint32                 `protobuf:"varint,2,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
-	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"` // of the last entry that it asks for
+	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"` // index of the last requested entry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1817,7 +1818,7 @@ func (x *HistoryRequest) GetUntil() uint64 {
 type HistoryReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Events        []*HistoryEvent        `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`      // oldest first
-	Complete      bool                   `protobuf:"varint,2,opt,name=complete,proto3" json:"complete,omitempty"` // there are no more up to the entry until
+	Complete      bool                   `protobuf:"varint,2,opt,name=complete,proto3" json:"complete,omitempty"` // there are no more events up to the entry until
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

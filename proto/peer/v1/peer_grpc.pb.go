@@ -4,7 +4,7 @@
 // - protoc             v3.21.12
 // source: peer/v1/peer.proto
 
-// Calls between the nodes of one cluster, beside those of Raft. Fields are never renumbered or reused.
+// Calls between the nodes of one cluster, other than Raft's own. Fields are never renumbered or reused.
 
 package peerv1
 
@@ -39,35 +39,36 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Peer is served to members only: the caller has shown a node's certificate of this cluster.
+// Peer is available only to members: the caller must present a node certificate of this cluster.
 //
 // The names of services and methods are sent with each call, and nodes of different releases call each other
-// during an upgrade. So Pulse, Tell and Recall keep their names, whatever their messages are called now.
-// Names of messages and fields are never sent.
+// during an upgrade. So Pulse, Tell and Recall must keep their names, although their messages are named
+// differently. The names of messages and fields are never sent.
 type PeerClient interface {
-	// Pulse takes a node's regular health report. The answer of the leader has cluster time.
+	// Pulse receives a node's periodic health report. The leader's reply contains the cluster time.
 	Pulse(ctx context.Context, in *HealthReportRequest, opts ...grpc.CallOption) (*HealthReportReply, error)
-	// Forward has the leader propose commands, in order, each with its own result.
+	// Forward asks the leader to propose commands in order. Each command has its own result.
 	Forward(ctx context.Context, in *ForwardRequest, opts ...grpc.CallOption) (*ForwardReply, error)
 	// Tell streams the exchanges that the caller has answered. Nothing is acknowledged.
 	Tell(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ExchangesRequest, ExchangesReply], error)
-	// Heard says whether this node has heard a message that the caller has heard.
+	// Heard reports whether this node also received a message that the caller received.
 	Heard(ctx context.Context, in *HeardRequest, opts ...grpc.CallOption) (*HeardReply, error)
-	// DigestAt returns the digest of this node's state right after an index.
+	// DigestAt returns the digest of this node's state immediately after the given log index.
 	DigestAt(ctx context.Context, in *DigestAtRequest, opts ...grpc.CallOption) (*DigestAtReply, error)
-	// Admit passes a request to join on to the leader.
+	// Admit forwards a join request to the leader.
 	Admit(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinReply, error)
 	// Renew signs a new certificate for the calling node.
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewReply, error)
-	// Remove ends a membership.
+	// Remove removes a member.
 	Remove(ctx context.Context, in *RemoveRequest, opts ...grpc.CallOption) (*RemoveReply, error)
 	// Transfer transfers leadership.
 	Transfer(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*TransferReply, error)
-	// Recall returns the high-water mark that this node has of the caller, which may not vote before it knows it.
+	// Recall returns the high-water mark that this node has stored for the caller. The caller must not vote
+	// until it knows its mark.
 	Recall(ctx context.Context, in *HighWaterMarkRequest, opts ...grpc.CallOption) (*HighWaterMarkReply, error)
-	// Replace gives the caller a new membership, because it cannot continue with its present one.
+	// Replace gives the caller a new membership, because it cannot continue with its current one.
 	Replace(ctx context.Context, in *ReplaceRequest, opts ...grpc.CallOption) (*ReplaceReply, error)
-	// History returns events from this node's journal, for a caller whose own has a gap there.
+	// History returns events from this node's journal, so that the caller can fill a gap in its own journal.
 	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (*HistoryReply, error)
 }
 
@@ -206,35 +207,36 @@ func (c *peerClient) History(ctx context.Context, in *HistoryRequest, opts ...gr
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
 //
-// Peer is served to members only: the caller has shown a node's certificate of this cluster.
+// Peer is available only to members: the caller must present a node certificate of this cluster.
 //
 // The names of services and methods are sent with each call, and nodes of different releases call each other
-// during an upgrade. So Pulse, Tell and Recall keep their names, whatever their messages are called now.
-// Names of messages and fields are never sent.
+// during an upgrade. So Pulse, Tell and Recall must keep their names, although their messages are named
+// differently. The names of messages and fields are never sent.
 type PeerServer interface {
-	// Pulse takes a node's regular health report. The answer of the leader has cluster time.
+	// Pulse receives a node's periodic health report. The leader's reply contains the cluster time.
 	Pulse(context.Context, *HealthReportRequest) (*HealthReportReply, error)
-	// Forward has the leader propose commands, in order, each with its own result.
+	// Forward asks the leader to propose commands in order. Each command has its own result.
 	Forward(context.Context, *ForwardRequest) (*ForwardReply, error)
 	// Tell streams the exchanges that the caller has answered. Nothing is acknowledged.
 	Tell(grpc.ClientStreamingServer[ExchangesRequest, ExchangesReply]) error
-	// Heard says whether this node has heard a message that the caller has heard.
+	// Heard reports whether this node also received a message that the caller received.
 	Heard(context.Context, *HeardRequest) (*HeardReply, error)
-	// DigestAt returns the digest of this node's state right after an index.
+	// DigestAt returns the digest of this node's state immediately after the given log index.
 	DigestAt(context.Context, *DigestAtRequest) (*DigestAtReply, error)
-	// Admit passes a request to join on to the leader.
+	// Admit forwards a join request to the leader.
 	Admit(context.Context, *JoinRequest) (*JoinReply, error)
 	// Renew signs a new certificate for the calling node.
 	Renew(context.Context, *RenewRequest) (*RenewReply, error)
-	// Remove ends a membership.
+	// Remove removes a member.
 	Remove(context.Context, *RemoveRequest) (*RemoveReply, error)
 	// Transfer transfers leadership.
 	Transfer(context.Context, *TransferRequest) (*TransferReply, error)
-	// Recall returns the high-water mark that this node has of the caller, which may not vote before it knows it.
+	// Recall returns the high-water mark that this node has stored for the caller. The caller must not vote
+	// until it knows its mark.
 	Recall(context.Context, *HighWaterMarkRequest) (*HighWaterMarkReply, error)
-	// Replace gives the caller a new membership, because it cannot continue with its present one.
+	// Replace gives the caller a new membership, because it cannot continue with its current one.
 	Replace(context.Context, *ReplaceRequest) (*ReplaceReply, error)
-	// History returns events from this node's journal, for a caller whose own has a gap there.
+	// History returns events from this node's journal, so that the caller can fill a gap in its own journal.
 	History(context.Context, *HistoryRequest) (*HistoryReply, error)
 	mustEmbedUnimplementedPeerServer()
 }
@@ -578,9 +580,9 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Joining is served to nodes without a certificate. They are authenticated by a token.
+// Joining is available to nodes that have no certificate yet. They authenticate with a token.
 type JoiningClient interface {
-	// Join makes the caller a member without a vote, and signs its certificate. The token is used up.
+	// Join adds the caller as a non-voting member, signs its certificate, and invalidates the token.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinReply, error)
 }
 
@@ -606,9 +608,9 @@ func (c *joiningClient) Join(ctx context.Context, in *JoinRequest, opts ...grpc.
 // All implementations must embed UnimplementedJoiningServer
 // for forward compatibility.
 //
-// Joining is served to nodes without a certificate. They are authenticated by a token.
+// Joining is available to nodes that have no certificate yet. They authenticate with a token.
 type JoiningServer interface {
-	// Join makes the caller a member without a vote, and signs its certificate. The token is used up.
+	// Join adds the caller as a non-voting member, signs its certificate, and invalidates the token.
 	Join(context.Context, *JoinRequest) (*JoinReply, error)
 	mustEmbedUnimplementedJoiningServer()
 }

@@ -10,8 +10,8 @@ import (
 	peerv1 "port67/proto/peer/v1"
 )
 
-// Nodes of release 0.1.0 encode these messages. Their names and those of some fields were others then, which is
-// not seen in the octets.
+// The octets were encoded by release 0.1.0, which had different names for these messages and some of their
+// fields. Names do not affect the encoding.
 func TestMessages_Release010(t *testing.T) {
 	for name, c := range map[string]struct {
 		octets string

@@ -1,4 +1,4 @@
-# What openapi.json says of the API as a whole. It is attached to the file that comes first.
+# General information about the API for openapi.json. It is attached to the first file.
 openapiOptions:
   file:
     - file: admin/v1/access.proto
@@ -6,4 +6,4 @@ openapiOptions:
         info: {title: Port67 admin API, version: v1}
         securityDefinitions:
           security:
-            token: {type: TYPE_API_KEY, in: IN_HEADER, name: Authorization, description: "Bearer and a token"}
+            token: {type: TYPE_API_KEY, in: IN_HEADER, name: Authorization, description: "The word Bearer, followed by a token"}

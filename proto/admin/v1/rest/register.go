@@ -1,5 +1,5 @@
-// Package rest is the admin API as REST, generated from the .proto files above and the routes in routes.yaml.
-// Imports nothing of ours but the API itself.
+// Package rest is the REST form of the admin API, generated from the .proto files in the parent folder and
+// from routes.yaml. From this module it imports only the API.
 package rest
 
 import (
@@ -10,12 +10,12 @@ import (
 	"google.golang.org/grpc"
 )
 
-// OpenAPI describes the API for programs (OpenAPI 2).
+// OpenAPI is the machine-readable description of the API (OpenAPI 2).
 //
 //go:embed openapi.json
 var OpenAPI []byte
 
-// Register makes mux answer the routes of all services, with calls on conn.
+// Register adds the routes of all services to mux. The handlers make their calls on conn.
 func Register(ctx context.Context, mux *runtime.ServeMux, conn *grpc.ClientConn) error {
 	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{
 		RegisterAccessServiceHandler, RegisterBackupServiceHandler, RegisterCaptureServiceHandler,

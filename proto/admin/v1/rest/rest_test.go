@@ -19,7 +19,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// routes returns the routes of openapi.json by the names of their calls: METHOD PATH.
+// routes returns the routes in openapi.json as METHOD PATH, keyed by the name of the call.
 func routes(t *testing.T) map[string]string {
 	t.Helper()
 	var doc struct {
@@ -56,7 +56,7 @@ func TestRoutes_EveryCallHasOne(t *testing.T) {
 	})
 }
 
-// A route that is found is a call, which here reaches nobody.
+// A registered route makes a gRPC call, which fails with 503 here because there is no server.
 func TestRegister_EveryRouteIsServed(t *testing.T) {
 	conn, err := grpc.NewClient("passthrough:///nobody", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) { return nil, errors.New("nobody") }))

@@ -1,5 +1,5 @@
-# Which HTTP request is which call of the admin API. Fields that are neither in the path nor in the body are
-# parameters of the query. Every call has its route: a test in this folder wants it.
+# Maps HTTP requests to calls of the admin API. Fields that are neither in the path nor in the body are
+# query parameters. A test in this folder checks that every call has a route.
 type: google.api.Service
 config_version: 3
 http:
@@ -81,7 +81,7 @@ http:
     - {selector: port67.admin.v1.NameService.ListNames, get: /v1/names}
     - {selector: port67.admin.v1.NameService.RetryNames, post: "/v1/names:retry", body: "*"}
     - {selector: port67.admin.v1.NameService.ListZones, get: /v1/zones}
-    - selector: port67.admin.v1.NameService.CheckZone # the name of a zone may have a slash (RFC 2317)
+    - selector: port67.admin.v1.NameService.CheckZone # a zone name may contain a slash (RFC 2317)
       post: "/v1/zones:check"
       body: "*"
     - {selector: port67.admin.v1.NameService.ListZoneKeys, get: /v1/zone-keys}
