@@ -3,8 +3,6 @@ package admin
 import (
 	"context"
 	"crypto/sha256"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -23,18 +21,19 @@ import (
 )
 
 const (
-	// loginTime is how long a login lasts; apiTokenTime and apiTokenTimeMax a token, by default and at most.
+	// loginTime is the lifetime of a login. apiTokenTime and apiTokenTimeMax are the default and maximum
+	// lifetimes of an API token.
 	loginTime       = 12 * time.Hour
 	apiTokenTime    = 90 * 24 * time.Hour
 	apiTokenTimeMax = 3660 * 24 * time.Hour
 )
 
-// logins is what all listeners share of the passwords that are tried.
+// logins holds the login state that all listeners share.
 type logins struct {
 	passwords *gate.Passwords
 	throttle  *gate.Throttle
 	links     *gate.Links
-	asks      chan struct{} // holds one token for each link that another node is asked about
+	asks      chan struct{} // semaphore for links that are being checked at other nodes
 	now       func() time.Time
 	denied    func()
 }
@@ -45,7 +44,7 @@ func newLogins(now func() time.Time, denied func()) logins {
 	}
 }
 
-// accounts is AccessService.
+// accounts implements AccessService.
 type accounts struct {
 	adminv1.UnimplementedAccessServiceServer
 	backend
@@ -53,16 +52,16 @@ type accounts struct {
 	others others
 }
 
-// book returns accounts and tokens as of now.
+// book returns the current accounts and tokens.
 func (s *accounts) book(ctx context.Context) (book access.Book, err error) {
 	err = s.read(ctx, false, func(v storage.View) { book = v.Accounts() })
 	return book, err
 }
 
-// account returns one account, or that there is none.
+// account returns the named account, or a NotFound error.
 func (s *accounts) account(ctx context.Context, name string) (access.Account, error) {
 	if name == "" {
-		return access.Account{}, errField("name", "missing: the name of an account is needed")
+		return access.Account{}, errField("name", "missing: give the name of an account")
 	}
 	book, err := s.book(ctx)
 	if err != nil {
@@ -75,13 +74,13 @@ func (s *accounts) account(ctx context.Context, name string) (access.Account, er
 	return a, nil
 }
 
-// check says whether a password opens an account, which may not exist. Who has failed too often has to wait.
+// check verifies the password of an account, which may not exist. Repeated failures are throttled.
 func (s *accounts) check(ctx context.Context, name, password string, a access.Account) error {
 	source := callerOf(ctx).source
 	if wait := s.throttle.Try(s.now(), name, source); wait > 0 {
 		s.denied()
 		return errReason(codes.ResourceExhausted, "TOO_MANY_ATTEMPTS",
-			"too many wrong passwords: try again in "+wait.Truncate(time.Second).String()+" or more")
+			"too many wrong passwords: wait at least "+wait.Truncate(time.Second).String()+", then try again")
 	}
 	if len(password) > gate.PasswordLenMax {
 		password = ""
@@ -99,14 +98,14 @@ func (s *accounts) check(ctx context.Context, name, password string, a access.Ac
 	return nil
 }
 
-// Login returns a token for who knows a password, or has a link that logs in once.
+// Login exchanges a password or a single-use login link for a token.
 func (s *accounts) Login(ctx context.Context, req *adminv1.LoginRequest) (*adminv1.LoginResponse, error) {
 	if req.GetLink() != "" {
 		return s.follow(ctx, req.GetLink())
 	}
 	name := req.GetName()
 	if !access.ValidName(name) {
-		name = "" // Whatever it is, it is no account.
+		name = "" // No account can have this name.
 	}
 	var a access.Account
 	s.cluster.Read(func(v storage.View) {
@@ -123,7 +122,8 @@ func (s *accounts) Login(ctx context.Context, req *adminv1.LoginRequest) (*admin
 	return &adminv1.LoginResponse{Token: secret, ExpireTime: s.wall(t.Expires), Account: accountOf(&a)}, nil
 }
 
-// begin returns the secret and the token of a new login; person is who uses the account, empty for its owner.
+// begin creates a login and returns its secret and token. person names the account's user, and is empty for
+// the account's owner.
 func (s *accounts) begin(ctx context.Context, a access.Account, person string) (string, access.Token, error) {
 	secret, t, err := s.addToken(ctx, access.Token{
 		Account: a.Name, Name: person, Role: a.Role, Session: true,
@@ -131,7 +131,7 @@ func (s *accounts) begin(ctx context.Context, a access.Account, person string) (
 	if err != nil {
 		return "", t, err
 	}
-	// The next call may come by this node, which must know the token by then.
+	// The next call may arrive at this node, so the node must have applied the token first.
 	if err := s.barrier(ctx); err != nil {
 		return "", t, err
 	}
@@ -139,7 +139,7 @@ func (s *accounts) begin(ctx context.Context, a access.Account, person string) (
 	return secret, t, nil
 }
 
-// enter returns the secret of a login of a person whom the identity provider vouches for.
+// enter logs in a person whom the identity provider has authenticated, and returns the login's secret.
 func (s *accounts) enter(ctx context.Context, person, name string) (string, error) {
 	var a access.Account
 	s.cluster.Read(func(v storage.View) {
@@ -149,14 +149,15 @@ func (s *accounts) enter(ctx context.Context, person, name string) (string, erro
 	if a.Name == "" || a.Disabled {
 		return "", &signin.Refusal{
 			Code: http.StatusForbidden,
-			Text: "the account " + name + ", which is meant for you, is not there or disabled: ask an administrator",
+			Text: "you are assigned to the account " + name + ", which does not exist or is disabled: ask an " +
+				"administrator",
 		}
 	}
 	secret, _, err := s.begin(ctx, a, person)
 	return secret, err
 }
 
-// addToken makes a token for so long and returns its secret.
+// addToken creates a token with the given lifetime and returns its secret.
 func (s *accounts) addToken(ctx context.Context, t access.Token, valid time.Duration,
 ) (string, access.Token, error) {
 	secret, hash := gate.NewToken()
@@ -164,7 +165,7 @@ func (s *accounts) addToken(ctx context.Context, t access.Token, valid time.Dura
 	return secret, t, err
 }
 
-// addShown lets who shows what has this hash, a token or a certificate, call for so long.
+// addShown stores the hash of a token or certificate, so that it is accepted for the given lifetime.
 func (s *accounts) addShown(ctx context.Context, t access.Token, hash [sha256.Size]byte, valid time.Duration,
 ) (access.Token, error) {
 	t.Hash, t.Created = hash, s.clock()
@@ -173,11 +174,12 @@ func (s *accounts) addShown(ctx context.Context, t access.Token, hash [sha256.Si
 	return t, err
 }
 
-// Logout ends the token of this call.
+// Logout revokes the login token of this call.
 func (s *accounts) Logout(ctx context.Context, _ *adminv1.LogoutRequest) (*adminv1.LogoutResponse, error) {
 	c := callerOf(ctx)
 	if c.token == nil || !c.token.Session {
-		return nil, errState("STATE", c.name, "this call was not made with a login, so there is nothing to end")
+		return nil, errState("STATE", c.name, "this call was not made with a login token, so there is no login "+
+			"to end")
 	}
 	_, err := s.propose(ctx, "login of "+c.name, storage.RevokeAPIToken{Hash: c.token.Hash})
 	if err != nil {
@@ -186,7 +188,7 @@ func (s *accounts) Logout(ctx context.Context, _ *adminv1.LogoutRequest) (*admin
 	return &adminv1.LogoutResponse{}, s.barrier(ctx)
 }
 
-// WhoAmI says who the caller is.
+// WhoAmI returns the caller's name, role and authentication method.
 func (s *accounts) WhoAmI(ctx context.Context, _ *adminv1.WhoAmIRequest) (*adminv1.WhoAmIResponse, error) {
 	c := callerOf(ctx)
 	resp := &adminv1.WhoAmIResponse{
@@ -199,7 +201,7 @@ func (s *accounts) WhoAmI(ctx context.Context, _ *adminv1.WhoAmIRequest) (*admin
 	return resp, nil
 }
 
-// accountOf translates an account for the API.
+// accountOf converts an account for the API.
 func accountOf(a *access.Account) *adminv1.Account {
 	return &adminv1.Account{
 		Name: a.Name, Role: adminv1.Role(a.Role), Subnets: prefixWords(a.Subnets), Disabled: a.Disabled,
@@ -222,7 +224,7 @@ func (s *accounts) ListAccounts(ctx context.Context, req *adminv1.ListAccountsRe
 	return &adminv1.ListAccountsResponse{Accounts: page, NextPageToken: next}, err
 }
 
-// put puts an account into force unless only validating, and returns it as it is then.
+// put stores an account, unless validateOnly is set, and returns the resulting account.
 func (s *accounts) put(ctx context.Context, a access.Account, validateOnly bool) (*adminv1.Account, error) {
 	if !validateOnly {
 		_, err := s.propose(ctx, "account "+a.Name, storage.PutAccount{Expected: a.Version, Account: a})
@@ -234,10 +236,10 @@ func (s *accounts) put(ctx context.Context, a access.Account, validateOnly bool)
 	return accountOf(&a), nil
 }
 
-// newPassword returns the hash of a password that is to be.
+// newPassword checks the length of a new password and returns its hash.
 func (s *accounts) newPassword(ctx context.Context, password string) (string, error) {
 	if n := len(password); n < gate.PasswordLenMin || n > gate.PasswordLenMax {
-		return "", errField("password", "%d octets: between %d and %d are needed", n, gate.PasswordLenMin,
+		return "", errField("password", "%d bytes long: use between %d and %d bytes", n, gate.PasswordLenMin,
 			gate.PasswordLenMax)
 	}
 	return s.passwords.Hash(ctx, password)
@@ -249,8 +251,8 @@ func (s *accounts) CreateAccount(ctx context.Context, req *adminv1.CreateAccount
 	want := req.GetAccount()
 	a := access.Account{Name: want.GetName()}
 	if !access.ValidName(a.Name) {
-		return nil, errField("account.name", "%q: a name is 1 to 64 letters, digits and any of . _ @ -, and "+
-			"begins with a letter or digit", a.Name)
+		return nil, errField("account.name", "%q: use 1 to 64 letters, digits or any of . _ @ -, beginning with "+
+			"a letter or digit", a.Name)
 	}
 	for _, field := range accountFields {
 		if err := takeAccountField(&a, want, field); err != nil {
@@ -273,13 +275,13 @@ func (s *accounts) CreateAccount(ctx context.Context, req *adminv1.CreateAccount
 	return &adminv1.CreateAccountResponse{Account: out}, err
 }
 
-// accountFields are the fields of an account that can be changed. It never changes.
+// accountFields lists the fields of an account that can be changed. It is read-only.
 var accountFields = [...]string{"role", "subnets", "disabled"}
 
-// parseRole reads a role out of a field.
+// parseRole converts the role in a request field.
 func parseRole(field string, r adminv1.Role) (access.Role, error) {
 	if r < adminv1.Role_ROLE_VIEWER || r > adminv1.Role_ROLE_ADMINISTRATOR {
-		return access.Nobody, errField(field, "missing: one of viewer, operator, editor, administrator")
+		return access.Nobody, errField(field, "missing: use one of viewer, operator, editor, administrator")
 	}
 	return access.Role(r), nil
 }
@@ -306,13 +308,13 @@ func takeAccountField(to *access.Account, from *adminv1.Account, field string) e
 	case "disabled":
 		to.Disabled = from.GetDisabled()
 	default:
-		return errField("update_mask", "%q cannot be changed here: one of %s", field,
+		return errField("update_mask", "%q cannot be changed here: use one of %s", field,
 			strings.Join(accountFields[:], ", "))
 	}
 	return nil
 }
 
-// UpdateAccount changes named fields of an account.
+// UpdateAccount changes the fields of an account that the update mask names.
 func (s *accounts) UpdateAccount(ctx context.Context, req *adminv1.UpdateAccountRequest,
 ) (*adminv1.UpdateAccountResponse, error) {
 	a, err := s.account(ctx, req.GetAccount().GetName())
@@ -335,7 +337,7 @@ func (s *accounts) UpdateAccount(ctx context.Context, req *adminv1.UpdateAccount
 	return &adminv1.UpdateAccountResponse{Account: out}, err
 }
 
-// DeleteAccount forgets an account and its tokens.
+// DeleteAccount deletes an account and its tokens.
 func (s *accounts) DeleteAccount(ctx context.Context, req *adminv1.DeleteAccountRequest,
 ) (*adminv1.DeleteAccountResponse, error) {
 	a, err := s.account(ctx, req.GetName())
@@ -357,7 +359,7 @@ func (s *accounts) DeleteAccount(ctx context.Context, req *adminv1.DeleteAccount
 	return resp, err
 }
 
-// SetPassword sets the password of an account: anybody's own, or any by an administrator.
+// SetPassword sets the password of an account. Only administrators may set the passwords of other accounts.
 func (s *accounts) SetPassword(ctx context.Context, req *adminv1.SetPasswordRequest,
 ) (*adminv1.SetPasswordResponse, error) {
 	c := callerOf(ctx)
@@ -383,118 +385,4 @@ func (s *accounts) SetPassword(ctx context.Context, req *adminv1.SetPasswordRequ
 	}
 	out, err := s.put(ctx, a, req.GetValidateOnly())
 	return &adminv1.SetPasswordResponse{Account: out}, err
-}
-
-// tokenOf translates a token for the API.
-func (s *accounts) tokenOf(t *access.Token) *adminv1.APIToken {
-	return &adminv1.APIToken{
-		Id: t.ID(), Account: t.Account, Name: t.Name, Role: adminv1.Role(t.Role), Login: t.Session,
-		CreateTime: s.wall(t.Created), ExpireTime: s.wall(t.Expires),
-	}
-}
-
-// CreateAPIToken makes a token for a program.
-func (s *accounts) CreateAPIToken(ctx context.Context, req *adminv1.CreateAPITokenRequest,
-) (*adminv1.CreateAPITokenResponse, error) {
-	a, err := s.account(ctx, req.GetAccount())
-	if err != nil {
-		return nil, err
-	}
-	t := access.Token{Account: a.Name, Name: req.GetName(), Role: a.Role}
-	if req.GetRole() != adminv1.Role_ROLE_UNSPECIFIED {
-		if t.Role, err = parseRole("role", req.GetRole()); err != nil {
-			return nil, err
-		}
-	}
-	if t.Role > a.Role {
-		return nil, errField("role", "%s: account %s is %s, so its tokens cannot be more", t.Role, a.Name, a.Role)
-	}
-	valid := apiTokenTime
-	if req.GetValidFor() != nil {
-		valid = req.GetValidFor().AsDuration()
-	}
-	if valid < time.Second || valid > apiTokenTimeMax {
-		return nil, errField("valid_for", "%v is not between 1s and %v", valid, apiTokenTimeMax)
-	}
-	if csr := req.GetCertificateRequest(); csr != nil {
-		request, err := x509.ParseCertificateRequest(csr)
-		if err == nil {
-			err = request.CheckSignature()
-		}
-		if err != nil {
-			return nil, errField("certificate_request", "%v: must be a PKCS #10 request in DER", err)
-		}
-	}
-	if req.GetValidateOnly() {
-		t.Created = s.clock()
-		t.Expires = t.Created + lease.Instant(valid/time.Second)
-		out := s.tokenOf(&t)
-		out.Id = ""
-		return &adminv1.CreateAPITokenResponse{ApiToken: out}, nil
-	}
-	if csr := req.GetCertificateRequest(); csr != nil {
-		cert, err := s.cluster.SignAccount(csr, a.Name, valid)
-		if err != nil {
-			return nil, err
-		}
-		block, _ := pem.Decode(cert)
-		t, err = s.addShown(ctx, t, sha256.Sum256(block.Bytes), valid)
-		return &adminv1.CreateAPITokenResponse{Certificate: string(cert), ApiToken: s.tokenOf(&t)}, err
-	}
-	secret, t, err := s.addToken(ctx, t, valid)
-	return &adminv1.CreateAPITokenResponse{Token: secret, ApiToken: s.tokenOf(&t)}, err
-}
-
-// ListAPITokens returns a page of tokens.
-func (s *accounts) ListAPITokens(ctx context.Context, req *adminv1.ListAPITokensRequest,
-) (*adminv1.ListAPITokensResponse, error) {
-	book, err := s.book(ctx)
-	if err != nil {
-		return nil, err
-	}
-	tokens := book.Tokens()
-	slices.SortStableFunc(tokens, func(x, y access.Token) int {
-		if c := strings.Compare(x.Account, y.Account); c != 0 {
-			return c
-		}
-		return int(x.Created - y.Created)
-	})
-	var all []*adminv1.APIToken
-	for i := range tokens {
-		t := &tokens[i]
-		if (req.GetLogins() || !t.Session) && (req.GetAccount() == "" || req.GetAccount() == t.Account) {
-			all = append(all, s.tokenOf(t))
-		}
-	}
-	page, next, err := pageOf(all, req.GetPageToken(), req.GetPageSize(), (*adminv1.APIToken).GetId)
-	return &adminv1.ListAPITokensResponse{ApiTokens: page, NextPageToken: next}, err
-}
-
-// RevokeAPIToken ends a token.
-func (s *accounts) RevokeAPIToken(ctx context.Context, req *adminv1.RevokeAPITokenRequest,
-) (*adminv1.RevokeAPITokenResponse, error) {
-	if len(req.GetId()) < idLenMin {
-		return nil, errField("id", "%q: at least %d digits of the ID of a token are needed", req.GetId(), idLenMin)
-	}
-	book, err := s.book(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var found []access.Token
-	for _, t := range book.Tokens() {
-		if strings.HasPrefix(t.ID(), req.GetId()) {
-			found = append(found, t)
-		}
-	}
-	switch len(found) {
-	case 0:
-		return nil, errNotFound("token", req.GetId(), "not found, or expired")
-	case 1:
-	default:
-		return nil, errField("id", "%q is ambiguous: give more digits", req.GetId())
-	}
-	if !req.GetValidateOnly() {
-		_, err = s.propose(ctx, "token "+found[0].ID(), storage.RevokeAPIToken{Hash: found[0].Hash})
-	}
-	return &adminv1.RevokeAPITokenResponse{ApiToken: s.tokenOf(&found[0])}, err
 }

@@ -41,13 +41,13 @@ func overTLS(t *testing.T, c *admintest.Cluster) *grpc.ClientConn {
 		}))
 }
 
-// bearing returns the context of calls with a token.
+// bearing returns a context that sends token with each call.
 func bearing(t *testing.T, token string) context.Context {
 	t.Helper()
 	return metadata.AppendToOutgoingContext(deadline(t), "authorization", "Bearer "+token)
 }
 
-// staff adds an account of a role, with the password of all of them.
+// staff adds an account with the given role and the common test password.
 func staff(t *testing.T, root adminv1.AccessServiceClient, name string, role adminv1.Role, subnets ...string) {
 	t.Helper()
 	_, err := root.CreateAccount(deadline(t), &adminv1.CreateAccountRequest{
@@ -58,7 +58,7 @@ func staff(t *testing.T, root adminv1.AccessServiceClient, name string, role adm
 	}
 }
 
-// login returns the context of calls after a login.
+// login logs in and returns a context that carries the token.
 func login(t *testing.T, conn *grpc.ClientConn, name string) context.Context {
 	t.Helper()
 	resp, err := adminv1.NewAccessServiceClient(conn).Login(deadline(t),
@@ -99,7 +99,8 @@ func TestLogin_UntilLogoutOrNewPassword(t *testing.T) {
 	wantCode(t, err, codes.Unauthenticated)
 }
 
-// A node that has just started does not know yet who has logged in at the others.
+// A node that has just started does not know the logins at other nodes yet, so it must not reject their
+// tokens.
 func TestToken_UnknownToWhoIsBehind(t *testing.T) {
 	cluster := sample(t)
 	who := adminv1.NewAccessServiceClient(overTLS(t, cluster))
@@ -113,7 +114,7 @@ func TestToken_UnknownToWhoIsBehind(t *testing.T) {
 	}
 }
 
-// A stream can last for months; it does not outlast what its caller may do.
+// A stream can last for months, so it must end when its caller loses permission.
 func TestStream_EndsWithTheRightToIt(t *testing.T) {
 	cluster := sample(t)
 	root, conn := adminv1.NewAccessServiceClient(serve(t, cluster)), overTLS(t, cluster)
@@ -127,7 +128,7 @@ func TestStream_EndsWithTheRightToIt(t *testing.T) {
 	if _, gone := root.DeleteAccount(deadline(t), &adminv1.DeleteAccountRequest{Name: "ada"}); gone != nil {
 		t.Fatal(gone)
 	}
-	for i := uint8(0); err == nil; i++ { // Events that it would hear of for ever.
+	for i := uint8(0); err == nil; i++ { // Keep producing events until the stream ends.
 		cluster.Apply(admintest.Bind(admintest.Client(i, ""), "10.67.0.0/16", "10.67.1.30"),
 			storage.DeleteLease{Addr: netip.MustParseAddr("10.67.1.30"), Force: true})
 		_, err = stream.Recv()
@@ -135,7 +136,7 @@ func TestStream_EndsWithTheRightToIt(t *testing.T) {
 	wantCode(t, err, codes.Unauthenticated)
 }
 
-// Who guesses learns nothing of which accounts there are, and is slowed down.
+// Wrong logins are throttled, and do not reveal which accounts exist.
 func TestLogin_TheSameAnswerForAll(t *testing.T) {
 	cluster := sample(t)
 	root, conn := adminv1.NewAccessServiceClient(serve(t, cluster)), overTLS(t, cluster)
@@ -162,7 +163,7 @@ func TestLogin_TheSameAnswerForAll(t *testing.T) {
 	wantCode(t, err, codes.ResourceExhausted)
 }
 
-// TestUpdateAccount_ExpectedRevision: of two who saw the same, the second does not undo what the first did.
+// If two callers have seen the same revision, the second cannot undo the first caller's change.
 func TestUpdateAccount_ExpectedRevision(t *testing.T) {
 	root := adminv1.NewAccessServiceClient(serve(t, sample(t)))
 	staff(t, root, "ada", adminv1.Role_ROLE_VIEWER)
@@ -234,7 +235,7 @@ func TestRoles(t *testing.T) {
 	}
 }
 
-// An account that is limited to subnets changes leases and reservations there, and nothing else.
+// An account that is restricted to subnets can change only the leases and reservations in those subnets.
 func TestSubnetsOfAccounts(t *testing.T) {
 	cluster := sample(t)
 	root, conn := adminv1.NewAccessServiceClient(serve(t, cluster)), overTLS(t, cluster)
@@ -297,7 +298,8 @@ func TestAPIToken_MayNoMoreThanItSays(t *testing.T) {
 	if err != nil || len(listed.GetApiTokens()) != 1 || listed.GetApiTokens()[0].GetName() != "monitoring" {
 		t.Fatalf("listed %v, %v", listed, err)
 	}
-	// A token counts more than the connection: whoever passes calls on by the local socket lends nobody its rights.
+	// A token takes precedence over the connection, so a proxy on the local socket does not pass on its own
+	// rights.
 	local := adminv1.NewAccessServiceClient(serve(t, cluster))
 	_, err = local.ListAccounts(ctx, &adminv1.ListAccountsRequest{})
 	wantCode(t, err, codes.PermissionDenied)

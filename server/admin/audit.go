@@ -17,18 +17,18 @@ import (
 	"port67/storage/history"
 )
 
-// recorder is a Cluster in which nothing can be changed without a record of it. What is one command carries
-// its record with it; before all else there is one that says what is about to begin.
+// recorder is a Cluster that writes an audit record for every change. A single command carries its own
+// record. Any other change is preceded by a record with the outcome begun.
 type recorder struct{ Cluster }
 
-// audited returns c with the caller's word for it.
+// audited wraps c with the caller's identity for the audit trail.
 func audited(ctx context.Context, subject string, c storage.Command) storage.Command {
 	caller := callerOf(ctx)
 	switch c := c.(type) {
-	case storage.Audited, storage.TakeLease: // Leases come by the thousand; ImportLeases says so before.
+	case storage.Audited, storage.TakeLease: // ImportLeases writes one record for all its leases.
 		return c
 	case storage.AddAPIToken:
-		if c.Token.Session { // A login changes nothing, and one who has a password must not fill the records.
+		if c.Token.Session { // A login changes nothing, and must not let a user flood the audit trail.
 			return c
 		}
 	case storage.RevokeAPIToken:
@@ -51,13 +51,13 @@ func (r recorder) Propose(ctx context.Context, c storage.Command) (storage.Resul
 	return r.Cluster.Propose(ctx, audited(ctx, "", c))
 }
 
-// begin records what is about to be done by more than one command, or by none.
+// begin writes the audit record for an action that needs several commands, or none.
 func (r recorder) begin(ctx context.Context, subject string) error {
 	_, err := r.Cluster.Propose(ctx, audited(ctx, subject, storage.Tick{}))
 	return err
 }
 
-// beginAt is begin for a change of a member; with an empty ID, of any.
+// beginAt calls begin for a change to a member. An empty ID means that the cluster chooses the member.
 func (r recorder) beginAt(ctx context.Context, id storage.NodeID) error {
 	name := string(id)
 	if id == "" {
@@ -103,7 +103,7 @@ func (r recorder) Drain(ctx context.Context, id storage.NodeID, drained bool) er
 	return r.Cluster.Drain(ctx, id, drained)
 }
 
-// recordOf translates a record for the API.
+// recordOf converts a record for the API.
 func recordOf(r *access.Record) *adminv1.AuditRecord {
 	return &adminv1.AuditRecord{
 		Number: r.Number, Time: timestamppb.New(time.Unix(r.Wall, 0)), Clock: int64(r.At), Author: r.Author,
@@ -112,7 +112,7 @@ func recordOf(r *access.Record) *adminv1.AuditRecord {
 	}
 }
 
-// ListAudit returns a page of records, the newest first.
+// ListAudit returns a page of audit records, newest first.
 func (s *accounts) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 ) (*adminv1.ListAuditResponse, error) {
 	size, err := pageSize(req.GetPageSize())
@@ -149,11 +149,11 @@ func (s *accounts) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 	return resp, nil
 }
 
-// journalSlack is how far apart the clocks of nodes may be, in seconds. A node that learned of a change later
-// may have reckoned from cluster time when it was, so both are looked at.
+// journalSlack is the tolerated difference between the clocks of nodes, in seconds. A node that learned of a
+// change late may have estimated its time from cluster time, so the search covers both times.
 const journalSlack = 600
 
-// GetAuditRecord returns one record, with all reservations that were changed: its subject names a few.
+// GetAuditRecord returns one record with all changed reservations, because its subject names only a few.
 func (s *accounts) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditRecordRequest,
 ) (*adminv1.GetAuditRecordResponse, error) {
 	var trail access.Trail
@@ -164,7 +164,7 @@ func (s *accounts) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditReco
 	i := slices.IndexFunc(records, func(r access.Record) bool { return r.Number == req.GetNumber() })
 	if i < 0 {
 		return nil, errNotFound("audit record", strconv.FormatUint(req.GetNumber(), 10),
-			"not kept: dhcpctl audit list shows those that are")
+			"not found: dhcpctl audit list shows the available records")
 	}
 	r := &records[i]
 	resp := &adminv1.GetAuditRecordResponse{Record: recordOf(r)}
@@ -181,7 +181,7 @@ func (s *accounts) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditReco
 		if err != nil {
 			return nil, err
 		}
-		for j := range page.Events { // The newest first.
+		for j := range page.Events { // Newest first.
 			e := &page.Events[j]
 			if q.Before = e.Position; e.Clock == r.At && e.Author == r.Author {
 				resp.Reservations = append(resp.Reservations, reservationEventOf(e))
@@ -193,7 +193,7 @@ func (s *accounts) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditReco
 	return resp, nil
 }
 
-// wanted says whether a record is one of those asked for.
+// wanted reports whether a record matches the request.
 func wanted(req *adminv1.ListAuditRequest, r *access.Record) bool {
 	switch {
 	case req.GetAuthor() != "" && req.GetAuthor() != r.Author,
@@ -204,7 +204,7 @@ func wanted(req *adminv1.ListAuditRequest, r *access.Record) bool {
 	return searchFor(req.GetSearch()).in(r.Author, r.Source, r.Method, r.Subject, r.Outcome)
 }
 
-// ExportAudit returns the records that are kept, the oldest first.
+// ExportAudit streams the stored audit records, oldest first.
 func (s *accounts) ExportAudit(req *adminv1.ExportAuditRequest,
 	stream grpc.ServerStreamingServer[adminv1.ExportAuditResponse],
 ) error {

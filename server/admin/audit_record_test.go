@@ -10,7 +10,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// TestGetAuditRecord: the record of a change of many names a few of them; the history of the node has all.
+// The audit record of a bulk change names only a few reservations. The node's history has all of them.
 func TestGetAuditRecord(t *testing.T) {
 	c := sample(t)
 	raise(c)

@@ -15,7 +15,7 @@ import (
 	"port67/storage/backup"
 )
 
-// Every change has its record, whatever came of it, and nothing else has one.
+// Every change has an audit record, regardless of its outcome. Other calls have none.
 func TestAudit_EveryChange(t *testing.T) {
 	cluster := sample(t)
 	conn := serve(t, cluster)
@@ -82,7 +82,7 @@ func TestAudit_EveryChange(t *testing.T) {
 	}
 }
 
-// The keys of the cluster are in a backup. To ask for one that is stale is no way around the record.
+// A backup contains the cluster's keys, so requesting a stale backup must not bypass the audit trail.
 func TestAudit_StaleBackup(t *testing.T) {
 	cluster := sample(t)
 	conn := serve(t, cluster)
@@ -109,7 +109,7 @@ func TestAudit_StaleBackup(t *testing.T) {
 	}
 }
 
-// exported returns the records after a number.
+// exported returns the audit records after the given number.
 func exported(t *testing.T, c adminv1.AccessServiceClient, after uint64) (records []*adminv1.AuditRecord) {
 	t.Helper()
 	stream, err := c.ExportAudit(deadline(t), &adminv1.ExportAuditRequest{After: after})

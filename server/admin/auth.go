@@ -29,21 +29,21 @@ import (
 	"port67/storage/access"
 )
 
-// caller is who makes a call.
+// caller is the identity behind a call.
 type caller struct {
-	// name is who it is for the records.
+	// name identifies the caller in the audit trail.
 	name string
 	role access.Role
-	// account is the name of its account; empty: it has none.
+	// account is the name of the caller's account; empty if there is none.
 	account string
-	subnets []netip.Prefix // where it may change something; empty: everywhere
+	subnets []netip.Prefix // subnets in which the caller may make changes; empty: all
 	source  netip.Addr     // zero: this machine
 	way     string
-	token   *access.Token // nil without one
-	method  string        // of the call, without the package
+	token   *access.Token // nil if the caller has no token
+	method  string        // the called method, without its package
 }
 
-// callerKey is where the context of a call holds its caller.
+// callerKey is the context key for the caller.
 type callerKey struct{}
 
 func callerOf(ctx context.Context) caller {
@@ -51,10 +51,10 @@ func callerOf(ctx context.Context) caller {
 	return c
 }
 
-// authorOf returns who makes this call, for the records.
+// authorOf returns the caller's name for the audit trail.
 func authorOf(ctx context.Context) string { return callerOf(ctx).name }
 
-// authorize lets a call pass if its caller may make it, and notes who that is.
+// authorize refuses a call that its caller may not make, and otherwise adds the caller to the context.
 func (s *Server) authorize(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler,
 ) (any, error) {
 	ctx, err := s.admit(ctx, info.FullMethod)
@@ -64,7 +64,7 @@ func (s *Server) authorize(ctx context.Context, req any, info *grpc.UnaryServerI
 	return next(ctx, req)
 }
 
-// authorizeStream does the same for streams.
+// authorizeStream is authorize for streams.
 func (s *Server) authorizeStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo,
 	next grpc.StreamHandler,
 ) error {
@@ -78,17 +78,18 @@ func (s *Server) authorizeStream(srv any, stream grpc.ServerStream, info *grpc.S
 }
 
 const (
-	// admittedTime is for how long the caller of a stream is taken for who it was.
+	// admittedTime is the time after which the caller of a stream is authorized again.
 	admittedTime = time.Second
-	// takeTime is how long a caller may leave a message of a stream where it is.
+	// takeTime is the maximum time that a caller may leave a message of a stream unread.
 	takeTime = time.Minute
 )
 
-// callerStream is a stream whose context knows the caller. It can last for months, and ends when its caller
-// may not have it any more, or takes nothing: there are few places for some of them.
+// callerStream is a stream whose context contains the caller. A stream can last for months, so it ends when
+// the caller loses permission. It also ends when the caller stops reading, because some kinds of streams are
+// limited in number.
 type callerStream struct {
 	grpc.ServerStream
-	ctx      context.Context //nolint:containedctx // That is how streams have one.
+	ctx      context.Context //nolint:containedctx // A gRPC stream has to carry its context.
 	server   *Server
 	info     *grpc.StreamServerInfo
 	admitted time.Time
@@ -97,7 +98,7 @@ type callerStream struct {
 // Context implements grpc.ServerStream.
 func (s *callerStream) Context() context.Context { return s.ctx }
 
-// SendMsg implements grpc.ServerStream. What it has given up is let go by gRPC when the call has ended.
+// SendMsg implements grpc.ServerStream. If a send times out, gRPC unblocks its goroutine when the call ends.
 func (s *callerStream) SendMsg(m any) error {
 	if time.Since(s.admitted) >= admittedTime {
 		if _, err := s.server.admit(s.ServerStream.Context(), s.info.FullMethod); err != nil {
@@ -118,22 +119,23 @@ func (s *callerStream) SendMsg(m any) error {
 		return err
 	case <-late.C:
 		return statusOf(errReason(codes.Unavailable, reasonIdle,
-			"the client has read nothing for "+takeTime.String()+", and the limit of streams is reached: call again"))
+			"the client has read nothing for "+takeTime.String()+", and the number of streams is limited: call again"))
 	}
 }
 
-// admit returns the context of a call with its caller in it, or why that may not make it.
+// admit returns the context of a call with the caller added, or an error if the caller may not make the call.
 func (s *Server) admit(ctx context.Context, method string) (context.Context, error) {
 	need, _ := gate.NeedOf(method)
 	c, err := s.identify(ctx)
 	switch {
 	case need.Role == access.Nobody:
-		err = nil // Strangers may, and a token that has expired is no reason to refuse a new login.
+		err = nil // No authentication is needed, and an expired token must not prevent a new login.
 	case err != nil:
 	case c.role < need.Role:
 		err = errDenied("%s: %s has the role %s, but this needs %s", path.Base(method), c.name, c.role, need.Role)
 	case need.Anywhere && len(c.subnets) > 0:
-		err = errDenied("%s: %s may only change leases and reservations of some subnets", path.Base(method), c.name)
+		err = errDenied("%s: %s may only change leases and reservations in certain subnets", path.Base(method),
+			c.name)
 	}
 	if err != nil {
 		s.opt.Denied()
@@ -145,7 +147,7 @@ func (s *Server) admit(ctx context.Context, method string) (context.Context, err
 	return context.WithValue(ctx, callerKey{}, c), nil
 }
 
-// allowed refuses a change in a place that the caller's account is not for. The zero Prefix is everywhere.
+// allowed refuses a change outside the subnets of the caller's account. The zero Prefix means all subnets.
 func allowed(ctx context.Context, place netip.Prefix) error {
 	c := callerOf(ctx)
 	for _, p := range c.subnets {
@@ -156,7 +158,7 @@ func allowed(ctx context.Context, place netip.Prefix) error {
 	if len(c.subnets) == 0 {
 		return nil
 	}
-	what := "everywhere"
+	what := "that affects all subnets"
 	if place.IsValid() {
 		what = "in " + place.String()
 	}
@@ -164,7 +166,7 @@ func allowed(ctx context.Context, place netip.Prefix) error {
 		joinPrefixes(c.subnets))
 }
 
-// host returns the prefix that holds a alone.
+// host returns the prefix that contains only a.
 func host(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, a.BitLen()) }
 
 func joinPrefixes(list []netip.Prefix) string { return strings.Join(prefixWords(list), ", ") }
@@ -177,8 +179,8 @@ func prefixWords(list []netip.Prefix) []string {
 	return words
 }
 
-// identify says who the caller is. A token counts more than the connection it comes by, so that whoever
-// passes calls on does not lend them its own rights.
+// identify authenticates the caller. A token takes precedence over the credentials of the connection, so that
+// a proxy does not give its own rights to the calls that it forwards.
 func (s *Server) identify(ctx context.Context) (caller, error) {
 	c := caller{}
 	p, ok := peer.FromContext(ctx)
@@ -205,16 +207,17 @@ func (s *Server) identify(ctx context.Context) (caller, error) {
 	return c, errUnauthenticated()
 }
 
-// bearer says who shows a token.
+// bearer authenticates a caller by its token.
 func (s *Server) bearer(c caller, header string) (caller, error) {
 	hash, ok := gate.ParseBearer(header)
 	if !ok {
-		return c, &callError{code: codes.Unauthenticated, text: "authorization: Bearer and a token is needed"}
+		return c, &callError{code: codes.Unauthenticated, text: "authorization: the header must have the form " +
+			"Bearer TOKEN"}
 	}
 	return s.shown(c, "token", hash)
 }
 
-// shown says who shows what has this hash: a token, or a certificate that was made as one.
+// shown authenticates a caller by the hash of a token, or of a certificate that was issued like a token.
 func (s *Server) shown(c caller, what string, hash [sha256.Size]byte) (caller, error) {
 	var t access.Token
 	var a access.Account
@@ -225,28 +228,28 @@ func (s *Server) shown(c caller, what string, hash [sha256.Size]byte) (caller, e
 		a, _ = book.Account(t.Account)
 	})
 	if !ok && s.behind() {
-		return c, errReason(codes.Unavailable, reasonNoQuorum, what+": unknown to this node, which has not heard "+
-			"yet all that the others know: try again, or ask another node")
+		return c, errReason(codes.Unavailable, reasonNoQuorum, what+": unknown to this node, which has not "+
+			"caught up with the cluster yet: try again, or ask another node")
 	}
 	if !ok || a.Disabled || a.Name == "" || t.Expires <= (backend{cluster: recorder{s.opt.Cluster}}).clock() {
 		return c, &callError{
 			code: codes.Unauthenticated,
-			text: what + ": unknown, revoked or expired: log in again, or have a new one made",
+			text: what + ": unknown, revoked or expired: log in again, or get a new one",
 		}
 	}
 	c.name, c.account, c.role, c.subnets, c.token = a.Name, a.Name, min(a.Role, t.Role), a.Subnets, &t
 	c.way = what
 	if t.Session {
 		c.way = "login"
-		if t.Name != "" { // Who signed in by the identity provider; no account has a name with blanks in it.
+		if t.Name != "" { // The name cannot clash with an account, because account names have no spaces.
 			c.name = t.Name + " as " + a.Name
 		}
 	}
 	return c, nil
 }
 
-// behind says whether this node knows that it does not know all: it has just started, or is cut off. A
-// browser that hears of a token that there is none throws it away.
+// behind reports whether this node knows that its state is out of date, because it has just started or is cut
+// off. Such a node must not call a token unknown, because a browser would then discard the token.
 func (s *Server) behind() bool {
 	st := s.opt.Cluster.Status()
 	return st.Leader == "" || slices.ContainsFunc(st.Members, func(m MemberStatus) bool {
@@ -254,9 +257,10 @@ func (s *Server) behind() bool {
 	})
 }
 
-// certified admits the bearer of a certificate of this cluster's authority, whose chain was verified by the
-// handshake. One that was made for an account counts as long as the cluster knows it. That of the first
-// administrator is the account of its name or, if there is none, an administrator.
+// certified authenticates a caller by a certificate from this cluster's authority. The handshake has verified
+// the chain. An account's certificate is valid as long as the cluster has its hash. The first administrator's
+// certificate gets the rights of the account with the same name or, if there is no such account, the
+// administrator role.
 func (s *Server) certified(c caller, cert *x509.Certificate) (caller, error) {
 	role, name, err := nameOf(cert, s.opt.Cluster.Status().ClusterID)
 	if err != nil {
@@ -282,13 +286,13 @@ func (s *Server) certified(c caller, cert *x509.Certificate) (caller, error) {
 	return c, err
 }
 
-// localCaller is the process at the other end of the local socket, as the kernel knows it.
+// localCaller is the process at the other end of the local socket, as reported by the kernel.
 type localCaller struct {
 	credentials.CommonAuthInfo
 	uid, gid uint32
 }
 
-// AuthType names the way of authentication.
+// AuthType returns the name of the authentication method.
 func (localCaller) AuthType() string { return "peercred" }
 
 // localAuthor admits root, the user this process runs as, and members of the socket's group.
@@ -302,7 +306,7 @@ func (s *Server) localAuthor(c localCaller) (string, error) {
 	case c.uid == 0, int(c.uid) == os.Geteuid(), s.group >= 0 && int(c.gid) == s.group:
 		return name + " via socket", nil
 	case s.group >= 0 && err == nil:
-		groups, _ := u.GroupIds() // No groups, no admission.
+		groups, _ := u.GroupIds() // If the lookup fails, the user is refused.
 		if slices.Contains(groups, strconv.Itoa(s.group)) {
 			return name + " via socket", nil
 		}
@@ -314,14 +318,14 @@ func (s *Server) localAuthor(c localCaller) (string, error) {
 	return "", errDenied("user %s: not an administrator of this node: %s", name, remedy)
 }
 
-// localCredentials asks the kernel who the other end of a Unix socket is.
+// localCredentials gets the identity of a Unix socket's peer from the kernel.
 type localCredentials struct{}
 
-// ServerHandshake reads the credentials of the peer; nothing travels.
+// ServerHandshake reads the credentials of the peer. It sends and receives nothing.
 func (localCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	u, ok := conn.(*net.UnixConn)
 	if !ok {
-		return nil, nil, fmt.Errorf("connection from %s: no Unix socket", conn.RemoteAddr())
+		return nil, nil, fmt.Errorf("connection from %s: not a Unix socket", conn.RemoteAddr())
 	}
 	raw, err := u.SyscallConn()
 	if err != nil {
@@ -341,7 +345,7 @@ func (localCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.Au
 	}, nil
 }
 
-// ClientHandshake is not for servers.
+// ClientHandshake always fails, because these credentials are only for servers.
 func (localCredentials) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo,
 	error,
 ) {
@@ -353,7 +357,7 @@ func (localCredentials) Info() credentials.ProtocolInfo {
 	return credentials.ProtocolInfo{SecurityProtocol: "peercred"}
 }
 
-// Clone returns a copy, which is the same: there is no state.
+// Clone returns c, which has no state.
 func (c localCredentials) Clone() credentials.TransportCredentials { return c }
 
 // OverrideServerName does nothing: a Unix socket has no name to verify.
@@ -371,8 +375,8 @@ func lookupGroup(name string) (int, error) {
 	return strconv.Atoi(g.Gid)
 }
 
-// tlsConfig returns the configuration of the TLS port. Who has no certificate needs a token. Identity is
-// asked anew at each handshake.
+// tlsConfig returns the configuration of the TLS port. A client without a certificate needs a token.
+// Options.Identity is called for each handshake.
 func (s *Server) tlsConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -398,7 +402,7 @@ const (
 	roleAccount = "account"
 )
 
-// nameOf returns whose certificate it is: its URI is port67://CLUSTER/ROLE/NAME.
+// nameOf returns the role and name from a certificate's URI, which has the form port67://CLUSTER/ROLE/NAME.
 func nameOf(cert *x509.Certificate, clusterID string) (role, name string, err error) {
 	for _, u := range cert.URIs {
 		if u.Scheme != "port67" {
@@ -407,11 +411,11 @@ func nameOf(cert *x509.Certificate, clusterID string) (role, name string, err er
 		role, name, ok := strings.Cut(strings.TrimPrefix(u.Path, "/"), "/")
 		switch {
 		case u.Host != clusterID:
-			return "", "", errDenied("certificate %s: of another cluster; this one is %s", u, clusterID)
+			return "", "", errDenied("certificate %s: issued by another cluster; this cluster is %s", u, clusterID)
 		case !ok || role != roleAdmin && role != roleAccount || name == "":
-			return "", "", errDenied("certificate %s: not an administrator's", u)
+			return "", "", errDenied("certificate %s: not issued to an administrator or an account", u)
 		}
 		return role, name, nil
 	}
-	return "", "", errDenied("certificate of %s: names no administrator", cert.Subject)
+	return "", "", errDenied("certificate of %s: does not name an administrator or an account", cert.Subject)
 }

@@ -44,11 +44,13 @@ func TestMutualTLS(t *testing.T) {
 		text  string
 	}{
 		"administrator": {[]tls.Certificate{ours.Named(t, ada)}, codes.OK, ""},
-		"node":          {[]tls.Certificate{node}, codes.PermissionDenied, "not an administrator's"},
+		"node": {[]tls.Certificate{node}, codes.PermissionDenied, "not issued to an administrator or an " +
+			"account"},
 		"other cluster": {
 			[]tls.Certificate{ours.Named(t, "port67://other/admin/ada")}, codes.PermissionDenied, "another cluster",
 		},
-		"no name":         {[]tls.Certificate{ours.Named(t, "")}, codes.PermissionDenied, "names no administrator"},
+		"no name": {[]tls.Certificate{ours.Named(t, "")}, codes.PermissionDenied, "does not name an " +
+			"administrator or an account"},
 		"nobody":          {[]tls.Certificate{ours.Named(t, ada[:len(ada)-3])}, codes.PermissionDenied, ""},
 		"other authority": {[]tls.Certificate{theirs.Named(t, ada)}, codes.Unavailable, ""},
 		"none":            {nil, codes.Unauthenticated, "log in"},
@@ -76,7 +78,7 @@ func TestMutualTLS(t *testing.T) {
 	}
 }
 
-// TestAdminPort_WantsTLS: what is sent in the clear is not served, whoever sends it.
+// The admin port serves no unencrypted requests.
 func TestAdminPort_WantsTLS(t *testing.T) {
 	authority := admintest.NewAuthority(t)
 	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
@@ -118,7 +120,7 @@ func TestSocket_ModeAndStaleFile(t *testing.T) {
 		t.Errorf("mode %v, %v, want 0600", info.Mode(), err)
 	}
 	if _, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: path}); err == nil ||
-		!strings.Contains(err.Error(), "another process answers on it") {
+		!strings.Contains(err.Error(), "another process is listening on it") {
 		t.Errorf("a second server on one socket: %v", err)
 	}
 	if err := first.Close(); err != nil {
@@ -135,7 +137,7 @@ func TestSocket_ModeAndStaleFile(t *testing.T) {
 	}
 }
 
-// leaveBehind leaves a socket on which nobody listens, as a killed process does.
+// leaveBehind creates a socket on which nobody listens, as a killed process leaves it.
 func leaveBehind(t *testing.T, path string) {
 	t.Helper()
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
@@ -171,10 +173,10 @@ func TestNewServer_Refused(t *testing.T) {
 	}
 }
 
-// A process that may not give files away (root of a service with few capabilities, or any other user) is told
-// what it lacks.
+// If the process may not change the socket's group (root with restricted capabilities, or any other user),
+// the error names the missing capability.
 func TestNewServer_GroupNotPermitted(t *testing.T) {
-	runtime.LockOSThread() // For good: the thread, which has fewer rights from here on, ends with the test.
+	runtime.LockOSThread() // Never unlocked, so the thread with reduced rights ends with the test.
 	head := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var caps [2]unix.CapUserData
 	if err := unix.Capget(&head, &caps[0]); err != nil {
@@ -193,7 +195,7 @@ func TestNewServer_GroupNotPermitted(t *testing.T) {
 	}
 }
 
-// noIdentity is an Identity that is never asked.
+// noIdentity is an Identity that is never called.
 func noIdentity() (cert tls.Certificate, pool *x509.CertPool, err error) { return cert, pool, nil }
 
 func TestSocket_AuthorIsTheUser(t *testing.T) {
@@ -209,8 +211,8 @@ func TestSocket_AuthorIsTheUser(t *testing.T) {
 	}
 }
 
-// TestCreateAPIToken_Certificate: a certificate that was made for an account is that account until it is revoked, or
-// the account is deleted. It is never the administrator that the first certificate is.
+// An account's certificate authenticates as that account until it is revoked or the account is deleted.
+// Unlike the first certificate, it never falls back to the administrator role.
 func TestCreateAPIToken_Certificate(t *testing.T) {
 	ours, c := admintest.NewAuthority(t), sample(t)
 	node := ours.Named(t, "")
@@ -259,7 +261,7 @@ func TestCreateAPIToken_Certificate(t *testing.T) {
 	wantCode(t, err, codes.Unauthenticated)
 }
 
-// certifiedCaller has a certificate made for ada, who may read with it, and returns its ID and calls with it.
+// certifiedCaller issues a read-only certificate for ada, and returns its ID and a client that uses it.
 func certifiedCaller(t *testing.T, local adminv1.AccessServiceClient, addr string,
 ) (id string, remote adminv1.AccessServiceClient) {
 	t.Helper()

@@ -31,13 +31,13 @@ const (
 	pageSizeMax     = 5000
 )
 
-// backend is what all services share.
+// backend holds the dependencies that all services share.
 type backend struct {
 	cluster recorder
 	log     *slog.Logger
 }
 
-// read lends the state to f: the current one, or, if stale, this node's copy.
+// read calls f with the state locked. Unless stale is set, it first waits until this node's copy is current.
 func (b backend) read(ctx context.Context, stale bool, f func(storage.View)) error {
 	if err := b.readable(ctx, stale); err != nil {
 		return err
@@ -67,7 +67,7 @@ func (b backend) errUnapplied() error {
 		return nil
 	}
 	return errReason(codes.Unavailable, reasonNoQuorum,
-		"this node knows neither leases nor the configuration, because it has not applied the log yet")
+		"this node has no leases and no configuration, because it has not applied the log yet")
 }
 
 // barrier waits until this node has applied everything that was committed before the call.
@@ -77,7 +77,7 @@ func (b backend) barrier(ctx context.Context) error {
 	return b.cluster.Barrier(ctx)
 }
 
-// propose brings a command before the cluster; a refusal is an error about subject.
+// propose submits a command to the cluster. A refusal is returned as an error that names subject.
 func (b backend) propose(ctx context.Context, subject string, c storage.Command) (storage.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, changeTime)
 	defer cancel()
@@ -92,12 +92,12 @@ func (b backend) propose(ctx context.Context, subject string, c storage.Command)
 	return r, nil
 }
 
-// noteChange writes the line that every change leaves in the log.
+// noteChange logs a change made by an administrator.
 func (b backend) noteChange(ctx context.Context, subject, what string) {
 	b.log.InfoContext(ctx, "administrator's change", "author", authorOf(ctx), "what", what, "subject", subject)
 }
 
-// wall translates an instant for people; nil if it is not set or never comes.
+// wall converts an instant to wall time. It returns nil if the instant is unset or Never.
 func (b backend) wall(i lease.Instant) *timestamppb.Timestamp {
 	if i == 0 || i == lease.Never {
 		return nil
@@ -105,7 +105,7 @@ func (b backend) wall(i lease.Instant) *timestamppb.Timestamp {
 	return timestamppb.New(b.cluster.Wall(i).Truncate(time.Second))
 }
 
-// report turns errors into gRPC statuses and logs those whose text stays inside.
+// report converts errors to gRPC statuses, and logs internal errors, whose text the caller does not get.
 func (s *Server) report(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler,
 ) (any, error) {
 	resp, err := next(ctx, req)
@@ -121,7 +121,8 @@ func (s *Server) report(ctx context.Context, req any, info *grpc.UnaryServerInfo
 	return nil, mapped
 }
 
-// recoverCall keeps one bad call from ending the node: it is logged with its stack and answered Internal.
+// recoverCall keeps a panic in one call from stopping the node. The panic is logged with its stack, and the
+// caller gets the code Internal.
 func (s *Server) recoverCall(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler,
 ) (resp any, err error) {
 	defer func() {
@@ -145,7 +146,7 @@ func (s *Server) recoverStream(srv any, stream grpc.ServerStream, info *grpc.Str
 	return next(srv, stream)
 }
 
-// pageSize returns how many items a page holds when n were asked for.
+// pageSize returns the effective page size for the requested size n.
 func pageSize(n int32) (int, error) {
 	switch {
 	case n < 0:
@@ -158,10 +159,10 @@ func pageSize(n int32) (int, error) {
 	return int(n), nil
 }
 
-// encodePage makes a page token of the key of the last item on the page.
+// encodePage creates a page token from the key of the last item on the page.
 func encodePage(key string) string { return base64.RawURLEncoding.EncodeToString([]byte(key)) }
 
-// lastOfPage returns the last address of the page before, the zero one for the first page.
+// lastOfPage returns the last address of the previous page, or the zero address for the first page.
 func lastOfPage(token string) (last netip.Addr, err error) {
 	after, err := decodePage(token)
 	if err != nil || after == "" {
@@ -173,7 +174,8 @@ func lastOfPage(token string) (last netip.Addr, err error) {
 	return last, nil
 }
 
-// addressAfter returns the address that follows last, the zero one if that is zero; or that there is none.
+// addressAfter returns the address that follows last, or the zero address if last is zero. ended is set if
+// last is the highest address.
 func addressAfter(last netip.Addr) (next netip.Addr, ended bool) {
 	if last.IsValid() {
 		next = last.Next()
@@ -190,7 +192,7 @@ func decodePage(token string) (string, error) {
 	return string(b), nil
 }
 
-// pageOf cuts the page of items that follows token out of items, which are in the order of key.
+// pageOf returns the page of items that follows token, and the next token. key identifies an item.
 func pageOf[T any](items []T, token string, size int32, key func(T) string) ([]T, string, error) {
 	n, err := pageSize(size)
 	if err != nil {
@@ -203,7 +205,7 @@ func pageOf[T any](items []T, token string, size int32, key func(T) string) ([]T
 	first := 0
 	if after != "" {
 		first = 1 + slices.IndexFunc(items, func(item T) bool { return key(item) == after })
-		if first == 0 { // Where it stood nobody knows, and the rest must not be taken for nothing.
+		if first == 0 { // The position is lost, and an empty page would look like the end of the list.
 			return nil, "", errField("page_token", "the list has changed in the meantime: start again with the "+
 				"first page")
 		}
@@ -215,15 +217,16 @@ func pageOf[T any](items []T, token string, size int32, key func(T) string) ([]T
 	return page[:n], encodePage(key(page[n-1])), nil
 }
 
-// search is a text to look for in lists, in whichever letters; a hardware address in all forms that lists
-// have.
+// search holds the lower-case forms of a search text. For a hardware address it includes all notations that
+// lists use.
 type search []string
 
-// hardwareWords are hardware addresses, and beginnings of them, as people and other products write them.
+// hardwareWords matches complete and partial hardware addresses in the notations of people and other
+// products.
 var hardwareWords = regexp.MustCompile(`^(?:ethernet )?(?:[0-9a-f]{1,2}(?:[:-][0-9a-f]{1,2}){2,6}|` +
 	`[0-9a-f]{4}(?:\.[0-9a-f]{4}){1,2}|[0-9a-f]{6}(?:-?[0-9a-f]{6})?)$`)
 
-// searchFor makes a search of what somebody typed or pasted. An empty one finds everything.
+// searchFor creates a search from user input. An empty search matches everything.
 func searchFor(words string) search {
 	words = strings.ToLower(text.Trim(words))
 	if words == "" {
@@ -238,28 +241,28 @@ func searchFor(words string) search {
 	return s
 }
 
-// in says whether one of texts has what is looked for.
+// in reports whether any of texts contains the search text.
 func (s search) in(texts ...string) bool {
 	return len(s) == 0 || slices.ContainsFunc(s, func(words string) bool { return containsAny(words, texts...) })
 }
 
-// parseAddr reads an address out of a field.
+// parseAddr parses the address in a request field.
 func parseAddr(field, words string) (netip.Addr, error) {
 	if words = text.Trim(words); words == "" {
-		return netip.Addr{}, errField(field, "missing: give an address, as in 10.67.0.100")
+		return netip.Addr{}, errField(field, "missing: give an address, such as 10.67.0.100")
 	}
 	a, err := netip.ParseAddr(words)
 	if err != nil || a.Zone() != "" {
-		return netip.Addr{}, errField(field, "%q is not an address, as in 10.67.0.100", words)
+		return netip.Addr{}, errField(field, "%q is not an IP address: use the form 10.67.0.100", words)
 	}
 	return a.Unmap(), nil
 }
 
-// parsePrefix reads a prefix out of a field.
+// parsePrefix parses the prefix in a request field.
 func parsePrefix(field, words string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(text.Trim(words))
 	if err != nil {
-		return netip.Prefix{}, errField(field, "%q is not a prefix, as in 10.67.0.0/16", words)
+		return netip.Prefix{}, errField(field, "%q is not a prefix: use the form 10.67.0.0/16", words)
 	}
 	if p != p.Masked() {
 		return netip.Prefix{}, errField(field, "%s has host bits set: did you mean %s", p, p.Masked())
@@ -267,13 +270,13 @@ func parsePrefix(field, words string) (netip.Prefix, error) {
 	return p, nil
 }
 
-// parseHardware reads an Ethernet address as the configuration file has it.
+// parseHardware parses an Ethernet address in the notations of the configuration file.
 func parseHardware(text string) ([]byte, bool) {
 	b, err := configfile.ParseHardware(text)
 	return b, err == nil && len(b) == 6
 }
 
-// optionsOf translates options for the API, with names and values as the configuration file has them.
+// optionsOf converts options for the API, with the names and value syntax of the configuration file.
 func optionsOf(c *config.Config, options []config.Option) []*adminv1.Option {
 	if len(options) == 0 {
 		return nil

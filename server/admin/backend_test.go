@@ -7,7 +7,7 @@ import (
 	"port67/storage/configfile"
 )
 
-// What a reader of files takes goes into the log.
+// The log accepts every configuration that is small enough for the file reader.
 func TestSourceLenMax(t *testing.T) {
 	if configfile.SourceLenMax != storage.SourceLenMax {
 		t.Errorf("%d octets in a file, %d in the log", configfile.SourceLenMax, storage.SourceLenMax)

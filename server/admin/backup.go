@@ -21,19 +21,19 @@ import (
 )
 
 const (
-	// chunkLen is how much of a backup travels at a time.
+	// chunkLen is the maximum number of backup bytes in one message.
 	chunkLen = 64 << 10
-	// sealedLenMax bounds the sealed identity; one takes some 300 octets.
+	// sealedLenMax is the maximum size of the sealed identity. A typical identity has about 300 bytes.
 	sealedLenMax = 4 << 10
 )
 
-// backups is BackupService.
+// backups implements BackupService.
 type backups struct {
 	adminv1.UnimplementedBackupServiceServer
 	backend
 }
 
-// CreateBackup sends the state as it is when all that was committed before the call is applied here.
+// CreateBackup streams a backup that includes everything committed before the call.
 func (s *backups) CreateBackup(req *adminv1.CreateBackupRequest,
 	stream grpc.ServerStreamingServer[adminv1.CreateBackupResponse],
 ) error {
@@ -48,7 +48,7 @@ func (s *backups) create(req *adminv1.CreateBackupRequest,
 		return errField("recipients", "%v", err)
 	}
 	if len(req.GetSealed()) > sealedLenMax {
-		return errField("sealed", "%d octets, more than %d", len(req.GetSealed()), sealedLenMax)
+		return errField("sealed", "%d bytes long, but the maximum is %d", len(req.GetSealed()), sealedLenMax)
 	}
 	st := s.cluster.Status()
 	if req.GetStale() && st.Unapplied > 0 {
@@ -62,7 +62,7 @@ func (s *backups) create(req *adminv1.CreateBackupRequest,
 		}
 	}
 	ctx := stream.Context()
-	// Before the rest, so that everything until then is in the backup.
+	// Take the time first, so that the backup contains everything up to that time.
 	m := backup.Manifest{Created: time.Now().UTC().Truncate(time.Second), Sealed: req.GetSealed()}
 	if len(req.GetAfter()) == 0 {
 		if err := s.record(ctx, req.GetStale()); err != nil {
@@ -85,8 +85,9 @@ func (s *backups) create(req *adminv1.CreateBackupRequest,
 	return out.Flush()
 }
 
-// record puts a whole backup on record: with a state the keys of the cluster leave it. The record is in the
-// backup, too. Without a quorum there can be none; a stale backup is made all the same, and in the log alone.
+// record writes the audit record for a full backup, because such a backup exports the cluster's keys. The
+// backup includes the record. Without a quorum the record cannot be committed. A stale backup is then still
+// created, and is noted only in the node's log.
 func (s *backups) record(ctx context.Context, stale bool) error {
 	if !stale {
 		_, err := s.propose(ctx, "backup", storage.Tick{})
@@ -95,17 +96,17 @@ func (s *backups) record(ctx context.Context, stale bool) error {
 	ctx, cancel := context.WithTimeout(ctx, barrierTime)
 	defer cancel()
 	if _, err := s.propose(ctx, "backup", storage.Tick{}); err != nil {
-		s.noteChange(ctx, "backup", "not on record: "+err.Error())
+		s.noteChange(ctx, "backup", "no audit record: "+err.Error())
 	}
 	return nil
 }
 
-// content returns what goes into a backup, with the key that signs it, and describes it in m: the state or,
-// if the caller has backups that end somewhere, what changed after the first of them that this node
-// remembers.
+// content returns the content of a backup and the key that signs it, and fills in m. The content is the whole
+// state or, if ends is not empty, the changes after the first end that this node knows.
 //
-// It remembers its digest after each entry that it has applied since it restored a snapshot, so that nobody
-// goes on from another history, nor from before the entry with the cluster's keys.
+// The node keeps the digest after each entry that it has applied since it restored a snapshot. So an
+// incremental backup can neither continue a different history nor start before the entry with the cluster's
+// keys.
 func (s *backups) content(m *backup.Manifest, ends []*adminv1.BackupEnd) (io.WriterTo, []byte, error) {
 	var key []byte
 	var clock lease.Instant
@@ -129,8 +130,8 @@ func (s *backups) content(m *backup.Manifest, ends []*adminv1.BackupEnd) (io.Wri
 	}
 	s.cluster.Read(describe)
 	if m.After == 0 {
-		return nil, nil, errState("LOG", "after", "this node does not know where the newest backup ends: it "+
-			"was restarted, or much has changed since: create a full backup")
+		return nil, nil, errState("LOG", "after", "this node does not know where the newest backup ends, because "+
+			"the node was restarted or too much has changed since then: create a full backup")
 	}
 	m.Zero = s.cluster.Wall(clock).Unix() - int64(clock)
 	return backup.Changes(func(put func(uint64, []byte) error) error {
@@ -138,12 +139,12 @@ func (s *backups) content(m *backup.Manifest, ends []*adminv1.BackupEnd) (io.Wri
 	}), key, nil
 }
 
-// chunks sends what is written to it.
+// chunks is an io.Writer that sends its input as messages of a backup stream.
 type chunks struct {
 	stream grpc.ServerStreamingServer[adminv1.CreateBackupResponse]
 }
 
-// Write is part of io.Writer. gRPC has encoded b when Send returns.
+// Write implements io.Writer. It does not retain b, because gRPC has encoded the message when Send returns.
 func (c chunks) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
 		n := min(len(rest), chunkLen)
@@ -158,7 +159,7 @@ func (c chunks) Write(b []byte) (int, error) {
 // closedPoolsNamed is the maximum number of closed pools that the status names.
 const closedPoolsNamed = 3
 
-// recovery says that the cluster recovers after it was restored from a backup, and when that ends.
+// recovery describes the recovery after a restore from a backup, and returns when it ends.
 func (s *clusters) recovery() (words string, end *timestamppb.Timestamp) {
 	var until, doubt lease.Instant
 	var closed []string
@@ -207,7 +208,7 @@ func closedPoolWords(v storage.View, p *config.CompiledPool) string {
 	return words
 }
 
-// EndRecovery ends that on an operator's word.
+// EndRecovery ends the recovery at an operator's request.
 func (s *clusters) EndRecovery(ctx context.Context, req *adminv1.EndRecoveryRequest,
 ) (*adminv1.EndRecoveryResponse, error) {
 	if err := s.barrier(ctx); err != nil {

@@ -47,7 +47,7 @@ func TestCaptureMessages(t *testing.T) {
 	copy(payload[28:], "\x02\x67\x00\x00\x00\x05")
 	messages.Show(m).End("exhausted", "No address was left.")
 	m.At = at.Add(-time.Minute)
-	messages.Show(m) // Nobody will say how it ended: it is told without that.
+	messages.Show(m) // This message never gets an outcome, so it is sent without one.
 	for _, outcome := range []string{"exhausted", ""} {
 		resp, err := stream.Recv()
 		if err != nil {

@@ -21,29 +21,30 @@ import (
 )
 
 const (
-	// membershipTime bounds what takes several rounds: draining, removing, transferring.
+	// membershipTime is the timeout for changes that need several rounds: drain, remove and transfer.
 	membershipTime = 30 * time.Second
-	// tokenTime and tokenTimeMax are for how long a token admits a node, by default and at most.
+	// tokenTime and tokenTimeMax are the default and maximum lifetimes of a join token.
 	tokenTime    = time.Hour
 	tokenTimeMax = 7 * 24 * time.Hour
-	// advanceMax is the furthest that cluster time is moved at once; more is surely a slip of the hand.
+	// advanceMax is the largest step by which cluster time can be advanced. A larger value is probably a typo.
 	advanceMax = 366 * 24 * time.Hour
-	// idLenMin is how much of a node's ID must be given at least.
+	// idLenMin is the minimum length of an abbreviated ID.
 	idLenMin = 4
 )
 
-// Exchanges are those with clients that a node has ended since its start.
+// Exchanges counts the exchanges with clients that a node has completed since it started.
 type Exchanges struct {
 	Ended    uint64
 	Answered uint64 // with an offer, an ACK or a NAK
-	// AnswerTime is how long those took together that were answered.
+	// AnswerTime is the total duration of the answered exchanges.
 	AnswerTime time.Duration
-	// Untaken is how many offers were made since a client took one, and UntakenFor since when.
+	// Untaken is the number of offers made since a client last accepted an offer, and UntakenFor is their
+	// period.
 	Untaken    uint64
 	UntakenFor time.Duration
 }
 
-// clusters is ClusterService.
+// clusters implements ClusterService.
 type clusters struct {
 	adminv1.UnimplementedClusterServiceServer
 	backend
@@ -56,7 +57,7 @@ type clusters struct {
 	wayBack   func() []string
 }
 
-// GetStatus returns what this node knows of the cluster. It needs no quorum.
+// GetStatus returns this node's view of the cluster. It needs no quorum.
 func (s *clusters) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adminv1.GetStatusResponse, error) {
 	st := s.cluster.Status()
 	resp := &adminv1.GetStatusResponse{
@@ -106,7 +107,7 @@ func quorumMargin(st ClusterStatus) string {
 	case n < 0 && st.Unapplied > 0:
 		return "quorum lost: this node serves no client"
 	case n < 0:
-		return "quorum lost: new clients get no address, existing ones can renew until their booking ends"
+		return "quorum lost: new clients get no address, and existing clients can renew until their booking ends"
 	case st.Leader == "":
 		return "no leader: the nodes are electing one"
 	case n == 0:
@@ -123,7 +124,7 @@ func quorumMargin(st ClusterStatus) string {
 	}
 }
 
-// nodesOf returns the members that were not removed, by name.
+// nodesOf returns the members that were not removed, sorted by name.
 func nodesOf(st ClusterStatus) []*adminv1.Node {
 	var nodes []*adminv1.Node
 	for i := range st.Members {
@@ -140,7 +141,7 @@ func nodesOf(st ClusterStatus) []*adminv1.Node {
 	return nodes
 }
 
-// nodeOf translates a member for the API.
+// nodeOf converts a member for the API.
 func nodeOf(m *MemberStatus, self storage.NodeID) *adminv1.Node {
 	n := &adminv1.Node{
 		Id: string(m.Node.ID), Name: m.Node.Name, Role: roleOf(m),
@@ -156,7 +157,7 @@ func nodeOf(m *MemberStatus, self storage.NodeID) *adminv1.Node {
 	return n
 }
 
-// roleOf says what a member does in the agreement.
+// roleOf returns a member's Raft role.
 func roleOf(m *MemberStatus) adminv1.NodeRole {
 	switch {
 	case m.Leader:
@@ -167,7 +168,7 @@ func roleOf(m *MemberStatus) adminv1.NodeRole {
 	return adminv1.NodeRole_NODE_ROLE_LEARNER
 }
 
-// ListNodes returns the members by name. It needs no quorum.
+// ListNodes returns the members, sorted by name. It needs no quorum.
 func (s *clusters) ListNodes(_ context.Context, req *adminv1.ListNodesRequest,
 ) (*adminv1.ListNodesResponse, error) {
 	page, next, err := pageOf(nodesOf(s.cluster.Status()), req.GetPageToken(), req.GetPageSize(),
@@ -191,7 +192,7 @@ func (s *clusters) GetNode(_ context.Context, req *adminv1.GetNodeRequest) (*adm
 	return &adminv1.GetNodeResponse{Node: n}, nil
 }
 
-// ListForeignServers returns the DHCP servers of others that this node has noticed.
+// ListForeignServers returns the other DHCP servers that this node has detected.
 func (s *clusters) ListForeignServers(context.Context, *adminv1.ListForeignServersRequest,
 ) (*adminv1.ListForeignServersResponse, error) {
 	resp := &adminv1.ListForeignServersResponse{NodeName: string(s.cluster.Self())}
@@ -220,7 +221,7 @@ func (s *clusters) ListForeignServers(context.Context, *adminv1.ListForeignServe
 	return resp, nil
 }
 
-// GetTraffic returns what this node has heard since its start.
+// GetTraffic returns the counts of messages that this node has received since it started.
 func (s *clusters) GetTraffic(context.Context, *adminv1.GetTrafficRequest,
 ) (*adminv1.GetTrafficResponse, error) {
 	resp := &adminv1.GetTrafficResponse{NodeName: s.selfName()}
@@ -235,7 +236,7 @@ func (s *clusters) GetTraffic(context.Context, *adminv1.GetTrafficRequest,
 	return resp, nil
 }
 
-// ExamineNode returns what this node finds of its machine.
+// ExamineNode returns the condition of this node's machine.
 func (s *clusters) ExamineNode(context.Context, *adminv1.ExamineNodeRequest,
 ) (*adminv1.ExamineNodeResponse, error) {
 	resp := &adminv1.ExamineNodeResponse{NodeName: s.selfName(), Time: timestamppb.Now()}
@@ -266,7 +267,8 @@ func (s *clusters) ExamineNode(context.Context, *adminv1.ExamineNodeRequest,
 	return resp, nil
 }
 
-// unservedInterfaces returns those on which this node should serve clients and does not, by name.
+// unservedInterfaces returns the interfaces on which this node should serve clients but does not, sorted by
+// name.
 func (s *clusters) unservedInterfaces() []*adminv1.ServedInterface {
 	if s.unserved == nil {
 		return nil
@@ -316,7 +318,8 @@ func nodeIDs(nodes []*adminv1.Node) string {
 	return strings.Join(ids, ", ")
 }
 
-// change finds a node and, unless only validating, does what f does to it. It returns the node as it was.
+// change finds a node and calls f for it, unless validateOnly is set. It returns the node as it was before
+// the change.
 func (s *clusters) change(ctx context.Context, name, what string, validateOnly bool,
 	f func(context.Context, storage.NodeID) error,
 ) (*adminv1.Node, error) {
@@ -333,7 +336,7 @@ func (s *clusters) change(ctx context.Context, name, what string, validateOnly b
 	return n, nil
 }
 
-// drain drains a node or gives it clients again, and returns it as it is then.
+// drain drains or undrains a node, and returns the node after the change.
 func (s *clusters) drain(ctx context.Context, name string, drained, validateOnly bool,
 ) (*adminv1.Node, error) {
 	what := "undrain"
@@ -349,7 +352,7 @@ func (s *clusters) drain(ctx context.Context, name string, drained, validateOnly
 	return s.node(n.GetId())
 }
 
-// DrainNode moves a node's clients to the others.
+// DrainNode moves a node's clients to the other nodes.
 func (s *clusters) DrainNode(ctx context.Context, req *adminv1.DrainNodeRequest,
 ) (*adminv1.DrainNodeResponse, error) {
 	n, err := s.drain(ctx, req.GetNode(), true, req.GetValidateOnly())
@@ -359,7 +362,7 @@ func (s *clusters) DrainNode(ctx context.Context, req *adminv1.DrainNodeRequest,
 	return &adminv1.DrainNodeResponse{Node: n}, nil
 }
 
-// UndrainNode gives a drained node clients again.
+// UndrainNode lets a drained node serve clients again.
 func (s *clusters) UndrainNode(ctx context.Context, req *adminv1.UndrainNodeRequest,
 ) (*adminv1.UndrainNodeResponse, error) {
 	n, err := s.drain(ctx, req.GetNode(), false, req.GetValidateOnly())
@@ -369,7 +372,7 @@ func (s *clusters) UndrainNode(ctx context.Context, req *adminv1.UndrainNodeRequ
 	return &adminv1.UndrainNodeResponse{Node: n}, nil
 }
 
-// RemoveNode ends a membership.
+// RemoveNode removes a member.
 func (s *clusters) RemoveNode(ctx context.Context, req *adminv1.RemoveNodeRequest,
 ) (*adminv1.RemoveNodeResponse, error) {
 	n, err := s.change(ctx, req.GetNode(), "remove node", req.GetValidateOnly(), s.cluster.RemoveNode)
@@ -379,7 +382,7 @@ func (s *clusters) RemoveNode(ctx context.Context, req *adminv1.RemoveNodeReques
 	return &adminv1.RemoveNodeResponse{Node: n}, nil
 }
 
-// TransferLeadership hands leadership over.
+// TransferLeadership transfers leadership to another node.
 func (s *clusters) TransferLeadership(ctx context.Context, req *adminv1.TransferLeadershipRequest,
 ) (*adminv1.TransferLeadershipResponse, error) {
 	if req.GetNode() != "" {
@@ -456,7 +459,7 @@ func (s *clusters) AdvanceTime(ctx context.Context, req *adminv1.AdvanceTimeRequ
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	err := allHeard(s.cluster.Status(), "would go on renewing by the old time")
+	err := allHeard(s.cluster.Status(), "would keep renewing leases with the old time")
 	if err != nil {
 		return nil, err
 	}
@@ -471,12 +474,13 @@ func (s *clusters) AdvanceTime(ctx context.Context, req *adminv1.AdvanceTimeRequ
 	return resp, nil
 }
 
-// allHeard refuses what every member must hear of while one is silent; otherwise says what that one would do.
+// allHeard returns an error if any member is not alive. It guards changes that every member must receive.
+// otherwise describes what a member would do if it missed the change.
 func allHeard(status ClusterStatus, otherwise string) error {
 	for i := range status.Members {
 		m := &status.Members[i]
 		if !m.Node.Removed && !m.Alive {
-			return errState("STATE", m.Node.Name, "node "+m.Node.Name+": not heard from, and "+otherwise+
+			return errState("STATE", m.Node.Name, "node "+m.Node.Name+": not responding, and "+otherwise+
 				"; start it, or remove it first")
 		}
 	}

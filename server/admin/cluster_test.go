@@ -40,7 +40,7 @@ func TestGetStatus(t *testing.T) {
 	}
 }
 
-// youngCluster is one whose third node has joined a moment ago.
+// youngCluster is a cluster whose third node has just joined.
 type youngCluster struct{ *admintest.Cluster }
 
 func (c youngCluster) Status() admin.ClusterStatus {
@@ -209,7 +209,7 @@ func TestErrors_BecomeCodes(t *testing.T) {
 	}
 }
 
-// wrapped returns err with a text around it.
+// wrapped wraps err with a format string.
 func wrapped(format string, err error) error { return fmt.Errorf(format, err) }
 
 func TestPanic_IsInternalAndTheServerGoesOn(t *testing.T) {
@@ -235,8 +235,8 @@ func TestGetStatus_P16_WhatHoldsTheLevelBack(t *testing.T) {
 	}
 	for _, step := range []struct{ upgraded, want string }{
 		{"", "this is the highest level that the nodes support: 1"},
-		{"n2", "held back at level 1, of 2, by n1 (1.0.0), n3 (1.0.0): "},
-		{"n1", "held back at level 1, of 2, by n3 (1.0.0): "},
+		{"n2", "held back at level 1 of 2 by n1 (1.0.0), n3 (1.0.0): "},
+		{"n1", "held back at level 1 of 2 by n3 (1.0.0): "},
 		{"n3", "every node supports level 2; until you run `dhcpctl cluster upgrade finalize`, "},
 	} {
 		c.Upgrade(step.upgraded)
@@ -246,7 +246,7 @@ func TestGetStatus_P16_WhatHoldsTheLevelBack(t *testing.T) {
 	}
 }
 
-// TestFinalizeUpgrade_P16: the level rises by hand, and only when every member has said that it reads it.
+// The feature level rises only on request, and only if every member supports the new level.
 func TestFinalizeUpgrade_P16(t *testing.T) {
 	cluster := sample(t)
 	client := adminv1.NewClusterServiceClient(serve(t, cluster))
@@ -278,7 +278,7 @@ func TestFinalizeUpgrade_P16(t *testing.T) {
 	if got := level(); got != 1 {
 		t.Fatalf("level %d before anybody has raised it, want 1", got)
 	}
-	for _, want := range []uint32{1, 2} { // Twice is once.
+	for _, want := range []uint32{1, 2} { // Repeating the call changes nothing.
 		resp, err := client.FinalizeUpgrade(deadline(t), &adminv1.FinalizeUpgradeRequest{Level: 2})
 		if err != nil || resp.GetPreviousLevel() != want || resp.GetLevel() != 2 || level() != 2 {
 			t.Errorf("got %v, %v, level %d; want 2 in force", resp, err, level())

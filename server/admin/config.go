@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	// editTries is how often an edit is made anew when another one came first.
+	// editTries is the maximum number of attempts at an edit that conflicts with concurrent changes.
 	editTries = 5
-	// strandedMax is how many stranded leases a diff names.
+	// strandedMax is the maximum number of stranded leases that a diff lists.
 	strandedMax = 1000
-	// commentLenMax bounds the comment kept with a revision.
+	// commentLenMax is the maximum length of a revision's comment.
 	commentLenMax = 1000
 )
 
-// configs is ConfigService.
+// configs implements ConfigService.
 type configs struct {
 	adminv1.UnimplementedConfigServiceServer
 	backend
@@ -37,20 +37,20 @@ type configs struct {
 type newConfig struct {
 	config *config.Config
 	source string
-	origin *configfile.Origin // the revision that the text says it was made from; nil if it does not
+	origin *configfile.Origin // the base revision named in the text; nil if it names none
 }
 
-// setConfig replaces the configuration by what f makes of the present one, and returns the new revision. What
-// f is given it must not change.
+// setConfig replaces the current configuration with the result of f, and returns the new revision. f must not
+// modify its argument.
 //
-// expected, if not nil, must be the present revision. Without it an edit that lost the race is made anew on
-// what won. validateOnly stops before proposing and returns the present revision. A configuration that equals
-// the present one, text and all, is not proposed: unchanged is then true.
+// expected, if not nil, must be the current revision. If it is nil, an edit that loses a race is repeated on
+// the new configuration. validateOnly stops before proposing and returns the current revision. If both the
+// configuration and its text are the same as the current ones, nothing is proposed and unchanged is true.
 func (b backend) setConfig(ctx context.Context, expected *uint64, comment string, validateOnly bool,
 	f func(*present) (newConfig, error),
 ) (revision uint64, unchanged bool, err error) {
 	if len(comment) > commentLenMax {
-		return 0, false, errField("comment", "%d octets are more than %d", len(comment), commentLenMax)
+		return 0, false, errField("comment", "%d bytes long, but the maximum is %d", len(comment), commentLenMax)
 	}
 	for try := 1; ; try++ {
 		now, err := b.revisionNow(ctx, false)
@@ -87,17 +87,17 @@ func (b backend) setConfig(ctx context.Context, expected *uint64, comment string
 	}
 }
 
-// present is the configuration in force.
+// present is the current configuration with its history.
 type present struct {
-	config   *config.Config // nil before the first
+	config   *config.Config // nil until the first configuration is applied
 	compiled *config.Compiled
 	revision uint64
 	source   string             // as its author wrote it
-	history  []storage.Revision // what is remembered, the one in force last
+	history  []storage.Revision // the stored revisions, with the current one last
 	now      lease.Instant
 }
 
-// revisionNow returns the configuration in force.
+// revisionNow returns the current configuration.
 func (b backend) revisionNow(ctx context.Context, stale bool) (present, error) {
 	var p present
 	err := b.read(ctx, stale, func(v storage.View) {
@@ -114,7 +114,7 @@ func (b backend) revisionNow(ctx context.Context, stale bool) (present, error) {
 	return p, err
 }
 
-// revisionIn returns what is remembered of a revision.
+// revisionIn finds a revision in history.
 func revisionIn(history []storage.Revision, revision uint64) (storage.Revision, bool) {
 	for _, h := range history {
 		if h.Revision == revision {
@@ -124,7 +124,7 @@ func revisionIn(history []storage.Revision, revision uint64) (storage.Revision, 
 	return storage.Revision{}, false
 }
 
-// equalConfig says whether two configurations mean the same; nil is none.
+// equalConfig reports whether two configurations are equivalent. nil means no configuration.
 func equalConfig(a, b *config.Config) (bool, error) {
 	if a == nil || b == nil {
 		return a == b, nil
@@ -137,7 +137,8 @@ func equalConfig(a, b *config.Config) (bool, error) {
 	return bytes.Equal(x, y), err
 }
 
-// decodeSource reads a configuration text; all its problems, and what check finds, are one error.
+// decodeSource parses a configuration text. All problems, including those that check finds, are returned in
+// one error.
 func decodeSource(name, source string, check configfile.Check) (newConfig, error) {
 	if source == "" {
 		return newConfig{}, errField("source", "empty: give the text of a configuration")
@@ -186,13 +187,13 @@ func (s *configs) GetConfig(ctx context.Context, req *adminv1.GetConfigRequest,
 	return &adminv1.GetConfigResponse{Revision: r}, nil
 }
 
-// errNoRevision says that a revision is not remembered.
+// errNoRevision returns the error for a revision that is not stored.
 func errNoRevision(revision uint64) error {
 	return errNotFound("revision", strconv.FormatUint(revision, 10),
 		"no longer kept: see the list of revisions")
 }
 
-// revisionOf translates a revision for the API, without its text.
+// revisionOf converts a revision for the API, without its text.
 func revisionOf(h *storage.Revision) *adminv1.Revision {
 	return &adminv1.Revision{
 		Revision: h.Revision, Author: h.Author, Comment: h.Comment,
@@ -200,7 +201,7 @@ func revisionOf(h *storage.Revision) *adminv1.Revision {
 	}
 }
 
-// ListRevisions returns the remembered revisions, newest first, without their text.
+// ListRevisions returns the stored revisions, newest first, without their text.
 func (s *configs) ListRevisions(ctx context.Context, req *adminv1.ListRevisionsRequest,
 ) (*adminv1.ListRevisionsResponse, error) {
 	var all []*adminv1.Revision
@@ -226,7 +227,7 @@ func (s *configs) ListRevisions(ctx context.Context, req *adminv1.ListRevisionsR
 	return &adminv1.ListRevisionsResponse{Revisions: page, NextPageToken: next}, nil
 }
 
-// ApplyConfig puts a configuration text into force.
+// ApplyConfig applies a configuration text.
 func (s *configs) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigRequest,
 ) (*adminv1.ApplyConfigResponse, error) {
 	next, err := decodeSource(req.GetName(), req.GetSource(), classify.Accept)
@@ -254,8 +255,7 @@ func (s *configs) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 	return &adminv1.ApplyConfigResponse{Revision: revision, Unchanged: unchanged}, nil
 }
 
-// earlier returns a remembered revision, read anew: a text that this release does not accept any more is
-// refused with what is wrong.
+// earlier parses a stored revision again. If this release does not accept the text, it returns the problems.
 func earlier(now *present, revision uint64) (name string, next newConfig, err error) {
 	old, ok := revisionIn(now.history, revision)
 	if !ok {
@@ -296,7 +296,7 @@ func (s *configs) RollbackConfig(ctx context.Context, req *adminv1.RollbackConfi
 	return &adminv1.RollbackConfigResponse{Revision: revision, Unchanged: unchanged}, nil
 }
 
-// DiffConfig says what a configuration text, or a rollback, would change.
+// DiffConfig returns the changes that a configuration text or a rollback would make.
 func (s *configs) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest,
 ) (*adminv1.DiffConfigResponse, error) {
 	now, err := s.revisionNow(ctx, req.GetStale())
@@ -333,7 +333,7 @@ func (s *configs) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	return resp, nil
 }
 
-// diffOf translates a diff for the API.
+// diffOf converts a diff for the API.
 func diffOf(b backend, now present, c config.Changes) *adminv1.DiffConfigResponse {
 	resp := &adminv1.DiffConfigResponse{Revision: now.revision, StrandedCount: uint64(len(c.Stranded))}
 	for _, ch := range c.Changes {

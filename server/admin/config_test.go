@@ -14,12 +14,12 @@ import (
 	"port67/storage"
 )
 
-// smaller is the sample without the address of the camera.
+// smaller returns the sample configuration without the camera's address.
 func smaller() string {
 	return strings.Replace(admintest.Source, "10.68.0.10-10.68.0.19", "10.68.0.12-10.68.0.19", 1)
 }
 
-// textOf returns the text of a revision without its first line, which has to say which one it is.
+// textOf checks that the first line of a revision's text names the revision, and returns the remaining text.
 func textOf(t *testing.T, r *adminv1.Revision, revision uint64) string {
 	t.Helper()
 	first, rest, _ := strings.Cut(r.GetSource(), "\n")

@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// devicesMax is how many devices are returned: from a longer list nobody chooses.
+	// devicesMax is the maximum number of devices returned. A longer list is too long to choose from.
 	devicesMax = 50
-	// deviceLeasesMax is how many leases of one device are returned.
+	// deviceLeasesMax is the maximum number of leases returned per device.
 	deviceLeasesMax = 100
 )
 
-// devices is DeviceService.
+// devices implements DeviceService.
 type devices struct {
 	adminv1.UnimplementedDeviceServiceServer
 	backend
@@ -33,7 +33,7 @@ type devices struct {
 	others   others
 }
 
-// FindDevices returns the devices that fit what somebody typed.
+// FindDevices returns the devices that match a search text.
 func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesRequest,
 ) (*adminv1.FindDevicesResponse, error) {
 	wanted, err := soughtIn(req.GetSearch())
@@ -76,17 +76,17 @@ func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	return resp, ctx.Err()
 }
 
-// sought is what somebody typed to find a device: what it means as a whole, and its text.
+// sought is a parsed device search: the text, and its possible meanings as a complete identifier.
 type sought struct {
 	words    string // in lower case
-	unit     unit   // the zero one: it is no address
+	unit     unit   // zero if the text is not an address
 	client   wantedClient
-	clientID lease.Key                      // what it means as a client identifier without a word before it
-	reserved func(*config.Reservation) bool // nil: reservations have no such identifier
+	clientID lease.Key                      // the text as a client identifier without a prefix
+	reserved func(*config.Reservation) bool // nil if the text is not a reservation key
 	part     search
 }
 
-// soughtIn reads what somebody typed.
+// soughtIn parses a device search.
 func soughtIn(words string) (*sought, error) {
 	words = text.Trim(words)
 	if words == "" {
@@ -108,7 +108,7 @@ func soughtIn(words string) (*sought, error) {
 	return w, nil
 }
 
-// is says whether a lease has exactly what is sought.
+// is reports whether a lease matches the search exactly.
 func (w *sought) is(l *lease.Lease) bool {
 	switch {
 	case w.unit.addr.IsValid():
@@ -124,30 +124,29 @@ func (w *sought) is(l *lease.Lease) bool {
 	return strings.EqualFold(w.words, circuit) || strings.EqualFold(w.words, remote)
 }
 
-// isName says whether words, in lower case, are a name, or that name in a domain.
+// isName reports whether words, in lower case, is name with or without a domain.
 func isName(words, name string) bool {
 	rest, ok := strings.CutPrefix(words, strings.ToLower(name))
 	return ok && (rest == "" || rest[0] == '.')
 }
 
-// has says whether what is sought is a part of a lease.
+// has reports whether a field of the lease contains the search text.
 func (w *sought) has(l *lease.Lease) bool {
 	if w.client != (wantedClient{}) {
-		return false // Nobody has a part of an identifier that is whole.
+		return false // A complete identifier must match exactly.
 	}
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
 	return w.part.in(l.Hostname, lease.UnitWords(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
 		l.Client.String(), circuit, remote)
 }
 
-// fits is what was found: that which is exactly what was sought or else, as long as there is none, that of
-// which it is a part.
+// fits collects search results: the exact matches or, as long as there are none, the partial matches.
 type fits[T any] struct {
 	list    []T
 	exactly bool
 }
 
-// take looks at one more.
+// take adds item if it matches exactly (is), or if it matches partially (has) and no exact match was found.
 func (f *fits[T]) take(item T, is bool, has func() bool) {
 	switch {
 	case is && !f.exactly:
@@ -158,7 +157,7 @@ func (f *fits[T]) take(item T, is bool, has func() bool) {
 	}
 }
 
-// findLeases looks through all leases.
+// findLeases searches all leases.
 func (s *devices) findLeases(ctx context.Context, w *sought) (found fits[lease.Lease]) {
 	for l := range s.walk(ctx, netip.Prefix{}, netip.Addr{}) {
 		found.take(l, w.is(&l), func() bool { return w.has(&l) })
@@ -166,14 +165,14 @@ func (s *devices) findLeases(ctx context.Context, w *sought) (found fits[lease.L
 	return found
 }
 
-// promise is a reservation, and where it stands.
+// promise is a reservation with its scope.
 type promise struct {
 	scope       scope
 	reservation *config.Reservation
-	record      *reservation.Record // nil: it stands in the configuration
+	record      *reservation.Record // nil if the reservation is in the configuration file
 }
 
-// told returns p for the API.
+// told converts p for the API.
 func (s *devices) told(c *config.Config, p promise) *adminv1.Reservation {
 	if p.record != nil {
 		return s.recorded(p.record)
@@ -181,7 +180,7 @@ func (s *devices) told(c *config.Config, p promise) *adminv1.Reservation {
 	return reservationOf(c, p.scope, p.reservation)
 }
 
-// promises returns all reservations, in and beside the configuration.
+// promises returns all reservations, both from the configuration file and from records.
 func (s *devices) promises(now *present) iter.Seq[promise] {
 	return func(yield func(promise) bool) {
 		if now.config == nil {
@@ -204,7 +203,7 @@ func (s *devices) promises(now *present) iter.Seq[promise] {
 	}
 }
 
-// findReservations looks through all reservations.
+// findReservations searches all reservations.
 func (s *devices) findReservations(now *present, w *sought) (found fits[promise]) {
 	for p := range s.promises(now) {
 		r := p.reservation
@@ -220,23 +219,23 @@ func (s *devices) findReservations(now *present, w *sought) (found fits[promise]
 	return found
 }
 
-// trait is something by which a device is known: the same device has it wherever it is.
+// trait is an identifier of a device that is the same on every link.
 type trait struct {
 	kind  traitKind
 	value string // raw octets
 }
 
-// traitKind is the kind of a trait. What a device is called by is the least of those that it has.
+// traitKind is the kind of an identifier. A device's key is its identifier with the lowest kind.
 type traitKind uint8
 
 const (
 	byHardware traitKind = iota
 	byDUID
 	byClient
-	byPlace // a reservation for whatever is there
+	byPlace // a reservation for any device at a place
 )
 
-// traitsOf returns how the device of a lease is known.
+// traitsOf returns the device identifiers in a lease.
 func traitsOf(l *lease.Lease) (traits []trait) {
 	if l.CHAddr != "" {
 		traits = append(traits, trait{byHardware, l.CHAddr})
@@ -250,7 +249,7 @@ func traitsOf(l *lease.Lease) (traits []trait) {
 	return traits
 }
 
-// traitsOfReservation returns how the device of a reservation is known.
+// traitsOfReservation returns the device identifiers in a reservation.
 func traitsOfReservation(r *config.Reservation) (traits []trait) {
 	for _, hw := range r.Hardware {
 		traits = append(traits, trait{byHardware, string(hw)})
@@ -280,7 +279,7 @@ func traitsOfReservation(r *config.Reservation) (traits []trait) {
 	return []trait{{byPlace, place}}
 }
 
-// traits returns how a device is known of which there is nothing but what somebody typed.
+// traits returns the identifier of a device that is known only from the search text.
 func (w *sought) traits() []trait {
 	if w.client.hardware != "" {
 		return []trait{{byHardware, w.client.hardware}}
@@ -291,21 +290,21 @@ func (w *sought) traits() []trait {
 	return []trait{{byClient, string(w.client.key)}}
 }
 
-// device is one of those found.
+// device is one search result.
 type device struct {
 	out    *adminv1.Device
 	traits []trait
 	has    []lease.Lease
 }
 
-// grouping tells devices apart.
+// grouping groups identifiers into devices.
 type grouping struct {
 	all  []*device
 	of   map[trait]*device
 	more bool
 }
 
-// add notes a device that has these traits, which may be one that is there.
+// add adds the identifiers to the device that already has one of them, or to a new device.
 func (g *grouping) add(traits []trait) {
 	d := g.find(traits)
 	if d == nil {
@@ -327,7 +326,7 @@ func (g *grouping) add(traits []trait) {
 	}
 }
 
-// find returns the device that has one of these traits, nil if there is none.
+// find returns the device that has one of the identifiers, or nil.
 func (g *grouping) find(traits []trait) *device {
 	for _, m := range traits {
 		if d := g.of[m]; d != nil {
@@ -369,7 +368,7 @@ func (s *devices) gather(ctx context.Context, g *grouping, now *present) {
 	}
 }
 
-// standing orders leases: what a device has comes before what it had.
+// standing returns the sort rank of a lease: bound leases come first.
 func standing(l *lease.Lease, now lease.Instant) int {
 	if l.StatusAt(now) == lease.Bound {
 		return 0
@@ -377,7 +376,7 @@ func standing(l *lease.Lease, now lease.Instant) int {
 	return 1
 }
 
-// finish says how the device is called.
+// finish fills in the device's key, identifiers and host name.
 func (d *device) finish() {
 	slices.SortStableFunc(d.traits, func(a, b trait) int { return cmp.Compare(a.kind, b.kind) })
 	for _, m := range slices.Backward(d.traits) {
@@ -406,7 +405,7 @@ func (d *device) finish() {
 	}
 }
 
-// recall looks into this node's journal for what became of a device without a lease.
+// recall looks up the last event of a device without a lease in this node's journal.
 func (s *devices) recall(ctx context.Context, d *device) {
 	if d.traits[0].kind == byPlace {
 		return

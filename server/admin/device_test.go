@@ -19,7 +19,7 @@ import (
 	"port67/storage"
 )
 
-// A device is found by all that it is known by, in all forms of it, with what it has in both versions of IP.
+// A device is found by each of its identifiers in every notation, with both its IPv4 and IPv6 leases.
 func TestFindDevices(t *testing.T) {
 	c := sample(t)
 	if err := c.AddIPv6(); err != nil {
@@ -61,7 +61,7 @@ func TestFindDevices(t *testing.T) {
 		if got := strings.Join(devices, "; "); got != want {
 			t.Errorf("%s: got %q, want %q", search, got, want)
 		}
-		for _, d := range resp.GetDevices() { // The key leads back to the same device, and to no other.
+		for _, d := range resp.GetDevices() { // The key finds exactly this device again.
 			again, err := api.FindDevices(deadline(t), &adminv1.FindDevicesRequest{Search: d.GetKey()})
 			if err != nil || len(again.GetDevices()) != 1 || again.GetDevices()[0].GetKey() != d.GetKey() {
 				t.Errorf("%s: its key %s finds %v, %v", search, d.GetKey(), again.GetDevices(), err)
@@ -72,7 +72,7 @@ func TestFindDevices(t *testing.T) {
 	wantCode(t, err, codes.InvalidArgument)
 }
 
-// Of a device whose lease was deleted the journal knows the last.
+// For a device whose lease was deleted, the last event comes from the journal.
 func TestFindDevices_Deleted(t *testing.T) {
 	c := sample(t)
 	c.Apply(storage.DeleteLease{Addr: netip.MustParseAddr("10.67.1.5"), Force: true, Author: "ada"})
@@ -87,7 +87,7 @@ func TestFindDevices_Deleted(t *testing.T) {
 	}
 }
 
-// Fifty thousand leases are looked through while somebody waits for a page.
+// BenchmarkFindDevices measures a search through 50,000 leases, for which a console user has to wait.
 func BenchmarkFindDevices(b *testing.B) {
 	c, err := admintest.Crowd(50_000)
 	if err != nil {
@@ -108,7 +108,8 @@ func BenchmarkFindDevices(b *testing.B) {
 	}
 }
 
-// What the other nodes hear is passed on to callers with a token; a node that does not answer is named.
+// Callers with a token also get the messages that other nodes receive. A node that cannot be asked is
+// reported.
 func TestWatchMessages(t *testing.T) {
 	c, a := sample(t), admintest.NewAuthority(t)
 	node := a.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
@@ -172,7 +173,7 @@ func TestWatchMessages(t *testing.T) {
 	wantCode(t, err, codes.InvalidArgument)
 }
 
-// atLoopback says where other nodes of c are reached, so that nothing leaves this machine.
+// atLoopback sets the admin addresses of other nodes, so that no connection leaves this machine.
 func atLoopback(t *testing.T, c *admintest.Cluster, addresses map[string]string) {
 	t.Helper()
 	var commands []storage.Command

@@ -14,10 +14,11 @@ import (
 	"port67/storage"
 )
 
-// askAgain is how long a node is left alone that could not be asked.
+// askAgain is the delay before a failed capture on another node is retried.
 const askAgain = 5 * time.Second
 
-// WatchMessages sends what all nodes hear of a device, and send to it, until the caller goes away.
+// WatchMessages streams the messages that any node receives from a device or sends to it, until the caller
+// disconnects.
 func (s *devices) WatchMessages(req *adminv1.WatchMessagesRequest,
 	stream grpc.ServerStreamingServer[adminv1.WatchMessagesResponse],
 ) error {
@@ -26,8 +27,7 @@ func (s *devices) WatchMessages(req *adminv1.WatchMessagesRequest,
 		wanted.ClientId = req.GetClientId()
 	}
 	if wanted.GetHardware() == "" && wanted.GetClientId() == "" {
-		return statusOf(errField("hardware", "missing: say which device: give its hardware address or its client "+
-			"identifier"))
+		return statusOf(errField("hardware", "missing: give the device's hardware address or client identifier"))
 	}
 	if _, err := filterOf(wanted); err != nil {
 		return statusOf(err)
@@ -60,7 +60,7 @@ func (s *devices) WatchMessages(req *adminv1.WatchMessagesRequest,
 			if err := stream.Send(r); err != nil {
 				return err
 			}
-		case err := <-ended: // This node captures nothing: it has its reason, and the caller another node.
+		case err := <-ended: // The local capture failed, so the caller should use another node.
 			return err
 		case <-ctx.Done():
 			return ctx.Err()
@@ -68,7 +68,7 @@ func (s *devices) WatchMessages(req *adminv1.WatchMessagesRequest,
 	}
 }
 
-// listen tells what another node captures, until ctx ends.
+// listen forwards another node's capture and retries after errors, until ctx ends.
 func (s *devices) listen(ctx context.Context, to *storage.Node, wanted *adminv1.CaptureMessagesRequest,
 	tell func(*adminv1.WatchMessagesResponse) error,
 ) {
@@ -76,7 +76,7 @@ func (s *devices) listen(ctx context.Context, to *storage.Node, wanted *adminv1.
 		err := s.capture(ctx, to, wanted, tell)
 		why := status.Convert(err).Message()
 		if errors.Is(err, io.EOF) {
-			why = "it has ended the capture"
+			why = "the node has ended the capture"
 		}
 		told := tell(&adminv1.WatchMessagesResponse{NodeName: to.Name, Trouble: why})
 		if told != nil || errors.Is(err, errNoToken) {
@@ -89,7 +89,7 @@ func (s *devices) listen(ctx context.Context, to *storage.Node, wanted *adminv1.
 	}
 }
 
-// capture tells what another node captures, until that ends.
+// capture forwards another node's capture until the stream ends.
 func (s *devices) capture(ctx context.Context, to *storage.Node, wanted *adminv1.CaptureMessagesRequest,
 	tell func(*adminv1.WatchMessagesResponse) error,
 ) error {
@@ -113,10 +113,10 @@ func (s *devices) capture(ctx context.Context, to *storage.Node, wanted *adminv1
 	}
 }
 
-// captured is where this node's own capture goes.
+// captured is the stream that receives this node's own capture.
 type captured struct {
 	grpc.ServerStream
-	ctx  context.Context //nolint:containedctx // That is how streams have one.
+	ctx  context.Context //nolint:containedctx // A gRPC stream has to carry its context.
 	tell func(*adminv1.WatchMessagesResponse) error
 	node string
 }

@@ -14,10 +14,10 @@ import (
 	"port67/storage/access"
 )
 
-// examineTime is how long all nodes may take together to examine their machines.
+// examineTime is the timeout for examining the machines of all nodes.
 const examineTime = 5 * time.Second
 
-// doctor is DoctorService.
+// doctor implements DoctorService.
 type doctor struct {
 	adminv1.UnimplementedDoctorServiceServer
 	backend
@@ -26,7 +26,7 @@ type doctor struct {
 	others   others
 }
 
-// ListFindings examines the cluster by what this node knows and, if wanted, the machine of each node.
+// ListFindings examines this node's view of the cluster and, on request, the machine of each node.
 func (s *doctor) ListFindings(ctx context.Context, req *adminv1.ListFindingsRequest,
 ) (*adminv1.ListFindingsResponse, error) {
 	f := findings.Facts{Now: time.Now(), Here: s.selfName()}
@@ -46,7 +46,7 @@ func (s *doctor) ListFindings(ctx context.Context, req *adminv1.ListFindingsRequ
 	}
 	if req.GetNodes() {
 		if c := callerOf(ctx); c.role < access.Operator {
-			return nil, errDenied("ListFindings: %s has the role %s, but to examine nodes this needs %s", c.name,
+			return nil, errDenied("ListFindings: %s has the role %s, but examining nodes needs %s", c.name,
 				c.role, access.Operator)
 		}
 		s.examineAll(ctx, &f)
@@ -61,7 +61,7 @@ func (s *doctor) ListFindings(ctx context.Context, req *adminv1.ListFindingsRequ
 	return resp, nil
 }
 
-// examineAll has this node and all others that are alive examine their machines.
+// examineAll asks this node and all other live nodes to examine their machines.
 func (s *doctor) examineAll(ctx context.Context, f *findings.Facts) {
 	ctx, cancel := context.WithTimeout(ctx, examineTime)
 	defer cancel()
@@ -91,7 +91,7 @@ func (s *doctor) examineAll(ctx context.Context, f *findings.Facts) {
 		dead := slices.ContainsFunc(f.Status.GetNodes(), func(x *adminv1.Node) bool {
 			return x.GetId() == string(n.ID) && !x.GetAlive()
 		})
-		if !dead { // One that is dead is a finding already.
+		if !dead { // A dead node is already reported as a finding.
 			ask(n.Name, func() (findings.Node, error) {
 				ctx, conn, err := s.others.dial(ctx, &n)
 				if err != nil {

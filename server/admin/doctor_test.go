@@ -17,7 +17,7 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// found returns the finding that has a text; nil if there is none.
+// found returns the finding that contains text, or nil.
 func found(resp *adminv1.ListFindingsResponse, text string) *adminv1.Finding {
 	i := slices.IndexFunc(resp.GetFindings(), func(f *adminv1.Finding) bool { return strings.Contains(f.GetText(), text) })
 	if i < 0 {
@@ -26,7 +26,7 @@ func found(resp *adminv1.ListFindingsResponse, text string) *adminv1.Finding {
 	return resp.GetFindings()[i]
 }
 
-// What the state shows is found without asking any machine, and says which subnet has it.
+// Problems in the state are found without examining any machine, and name the affected subnet.
 func TestListFindings_State(t *testing.T) {
 	c := sample(t)
 	api := adminv1.NewDoctorServiceClient(serve(t, c))
@@ -54,7 +54,7 @@ func TestListFindings_State(t *testing.T) {
 	}
 }
 
-// The machines of other nodes are examined for operators who log in, and what could not be asked is said.
+// An operator with a token can examine the machines of other nodes. Nodes that cannot be asked are reported.
 func TestListFindings_Nodes(t *testing.T) {
 	c, a := sample(t), admintest.NewAuthority(t)
 	node := a.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))

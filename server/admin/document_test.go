@@ -16,7 +16,7 @@ import (
 	"port67/storage/access"
 )
 
-var update = flag.Bool("update", false, "write docs/api.md anew")
+var update = flag.Bool("update", false, "regenerate docs/api.md")
 
 // schema is a message of openapi.json, or one of its fields.
 type schema struct {
@@ -27,7 +27,7 @@ type schema struct {
 	Properties  map[string]schema
 }
 
-// String returns the type of a field, and the way to it.
+// String returns the type of a field, with a link if it is a message.
 func (s schema) String() string {
 	switch name := strings.TrimPrefix(s.Ref, "#/definitions/"); {
 	case name != "":
@@ -54,7 +54,7 @@ type calls map[string]map[string]struct {
 	Responses map[string]struct{ Schema schema }
 }
 
-// TestDocument_IsTheTruth holds docs/api.md to the calls of the API and who may make them.
+// TestDocument_IsTheTruth checks that docs/api.md matches the API's calls and their required roles.
 func TestDocument_IsTheTruth(t *testing.T) {
 	var api struct {
 		Tags        []struct{ Name, Description string }
@@ -65,11 +65,12 @@ func TestDocument_IsTheTruth(t *testing.T) {
 		t.Fatal(err)
 	}
 	var b strings.Builder
-	b.WriteString("# The admin API\n\nEvery call, by HTTP and by gRPC, the least role that may make it, and below what they take and return. How " +
-		"to begin:\n[by HTTP](operations/console.md#rest), [in Go](operations/console.md#go-programs),\n" +
-		"with the package `port67/client` and `replace port67 => git.example.org/port67.git v1.2.3` in go.mod. " +
-		"This page is generated " +
-		"from `proto/admin/v1` and `server/admin/gate`.\n")
+	b.WriteString("# The admin API\n\n" +
+		"This page lists every HTTP and gRPC call with the lowest role that may make it, followed by the messages.\n" +
+		"To get started, see [REST](operations/console.md#rest) or [Go programs](operations/console.md#go-programs).\n" +
+		"Go programs use the package `port67/client`, with " +
+		"`replace port67 => git.example.org/port67.git v1.2.3` in go.mod.\n" +
+		"This page is generated from `proto/admin/v1` and `server/admin/gate`.\n")
 	for _, service := range api.Tags {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n", service.Name, service.Description)
 		api.Paths.write(&b, service.Name)
@@ -98,11 +99,11 @@ func TestDocument_IsTheTruth(t *testing.T) {
 	}
 }
 
-// write writes down the calls of a service.
+// write writes the documentation of a service's calls.
 func (c calls) write(b *strings.Builder, service string) {
 	for _, path := range slices.Sorted(maps.Keys(c)) {
 		if strings.Contains(path, "_1}") {
-			continue // The same call once more, for a delegated prefix: its slash makes two parts of the path.
+			continue // A second route for delegated prefixes, whose slash splits the path.
 		}
 		for _, method := range slices.Sorted(maps.Keys(c[path])) {
 			call := c[path][method]

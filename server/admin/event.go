@@ -31,26 +31,26 @@ import (
 )
 
 const (
-	// followersMax is how many WatchEvents may go on at a time.
+	// followersMax is the maximum number of concurrent WatchEvents calls.
 	followersMax = 32
-	// eventPause is between two looks at the journal, alarmPause between two looks for alarms.
+	// eventPause is the polling interval for the journal, and alarmPause is the interval for alarms.
 	eventPause = 100 * time.Millisecond
 	alarmPause = time.Second
-	// quietMax is after how long without an event a follower hears how far this node has told.
+	// quietMax is the time without an event after which a subscriber is sent its current position.
 	quietMax = 10 * time.Second
-	// lapseRest is between two looks at all leases for those that expired, lapseShare how many times as long
-	// as the last look took it is at least.
+	// lapseRest is the minimum pause between two scans for expired leases. The pause is also at least
+	// lapseShare times as long as the last scan took.
 	lapseRest  = time.Second
 	lapseShare = 100
-	// certificateLow is what is left of this node's certificate when that is an alarm. It should have been
-	// renewed long before.
+	// certificateLow is the remaining validity of this node's certificate below which an alarm is raised. The
+	// certificate should have been renewed long before.
 	certificateLow = 14 * 24 * time.Hour
 
 	reasonMissed = "MISSED"
 )
 
-// events is EventService. It tells what stands in this node's journal, so that a caller who takes little
-// costs nothing but its place, and holds up nobody.
+// events implements EventService. It reads events from this node's journal, so a slow caller only occupies a
+// stream and delays nobody else.
 type events struct {
 	adminv1.UnimplementedEventServiceServer
 	backend
@@ -64,22 +64,22 @@ type events struct {
 	test      func(ctx context.Context, r *config.Receiver, key *receiver.Key, e *adminv1.Event) error
 }
 
-// alarms are what an operator should look at, by what it is about. All who follow share them: to know of full
-// subnets all ranges are counted.
+// alarms caches the active alarms by subject. All subscribers share the cache, because finding full subnets
+// requires counting all ranges.
 type alarms struct {
 	mu       sync.Mutex
 	looked   time.Time
 	standing map[string]string // never changed, only replaced
 }
 
-// mark is how far a caller was told: the log up to a position, and leases that expired up to a moment. As
-// text it is INDEX.ORDINAL@MOMENT, or INDEX@MOMENT behind all events of an entry.
+// mark is a caller's position in the event stream: a log position, and the instant up to which expiries were
+// sent. Its text form is INDEX.ORDINAL@MOMENT, or INDEX@MOMENT after all events of an entry.
 type mark struct {
 	history.Position
 	expired lease.Instant
 }
 
-// wholeEntry is the ordinal of a position behind all events of an entry.
+// wholeEntry is the ordinal of the position after all events of an entry.
 const wholeEntry = math.MaxUint32
 
 func (m mark) String() string {
@@ -89,7 +89,7 @@ func (m mark) String() string {
 	return fmt.Sprintf("%d.%d@%d", m.Index, m.Ordinal, m.expired)
 }
 
-// parseMark reads a mark. What it leaves out is that of now.
+// parseMark parses a stream position. Omitted parts are taken from now.
 func parseMark(text string, now mark) (mark, error) {
 	if text == "" {
 		return now, nil
@@ -110,8 +110,8 @@ func parseMark(text string, now mark) (mark, error) {
 		m.expired = lease.Instant(n)
 	}
 	if errors.Join(errs[:]...) != nil {
-		return m, errField("after", "%q is not the position of an event, as in 4711.0@86400: leave it out "+
-			"to start now", text)
+		return m, errField("after", "%q is not an event position: use the form 4711.0@86400, or leave it out to "+
+			"start now", text)
 	}
 	return m, nil
 }
@@ -125,12 +125,12 @@ type follower struct {
 	next   func() ([]history.Entry, error)
 	at     mark
 	sent   time.Time
-	known  map[string]string // alarms that the caller knows of: text by subject
+	known  map[string]string // alarms that were sent to the caller: text by subject
 
-	lapsesAt, alarmsAt time.Time // when to look again
+	lapsesAt, alarmsAt time.Time // times of the next checks
 }
 
-// WatchEvents sends what happens until the caller goes away.
+// WatchEvents streams events until the caller disconnects.
 func (s *events) WatchEvents(req *adminv1.WatchEventsRequest,
 	stream grpc.ServerStreamingServer[adminv1.WatchEventsResponse],
 ) error {
@@ -153,7 +153,7 @@ func (s *events) WatchEvents(req *adminv1.WatchEventsRequest,
 	return statusOf(err)
 }
 
-// errMissed says that a caller has to read the lists anew, and from where to go on then.
+// errMissed returns the error that tells a caller to read the lists again, and where to resume.
 func errMissed(err error, now mark) error {
 	return &callError{
 		code: codes.OutOfRange,
@@ -164,14 +164,14 @@ func errMissed(err error, now mark) error {
 	}
 }
 
-// now returns the mark of a caller who knows all that this node does.
+// now returns the position of a caller that has all of this node's events.
 func (s *events) now() (m mark) {
 	s.cluster.Read(func(v storage.View) { m.Index, m.expired = v.Index(), v.Clock() })
 	m.Ordinal, m.expired = wholeEntry, s.present(m.expired)
 	return m
 }
 
-// begin reads the request, and finds the place from where to go on.
+// begin parses the request and finds the position at which to resume.
 func (f *follower) begin(req *adminv1.WatchEventsRequest) (err error) {
 	f.filter, err = f.filterFor(req, adminv1.AddressFamily_ADDRESS_FAMILY_UNSPECIFIED, "")
 	if err != nil {
@@ -181,7 +181,7 @@ func (f *follower) begin(req *adminv1.WatchEventsRequest) (err error) {
 	if f.at, err = parseMark(req.GetAfter(), now); err != nil {
 		return err
 	}
-	if f.at.Index > now.Index { // Another node knew more.
+	if f.at.Index > now.Index { // The position is from a node that is ahead of this node.
 		if err := f.barrier(f.stream.Context()); err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ func (f *follower) begin(req *adminv1.WatchEventsRequest) (err error) {
 	return err
 }
 
-// run tells what happens.
+// run sends events until the call ends or the node stops.
 func (f *follower) run() error {
 	if err := f.tellPosition(); err != nil {
 		return err
@@ -216,13 +216,14 @@ func (f *follower) run() error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-f.stopping:
-			return errReason(codes.Unavailable, reasonStopping, "the node is stopping: continue at another one after "+
+			return errReason(codes.Unavailable, reasonStopping, "the node is stopping: continue on another node "+
+				"after position "+
 				f.at.String())
 		}
 	}
 }
 
-// wants says whether the caller asked for events of a kind.
+// wants reports whether the caller asked for events of a kind.
 func (f *follower) wants(kind adminv1.EventKind) bool {
 	return len(f.kinds) == 0 || slices.Contains(f.kinds, kind)
 }
@@ -237,7 +238,7 @@ func (f *follower) tellPosition() error {
 	return f.send(&adminv1.Event{Kind: adminv1.EventKind_EVENT_KIND_POSITION, Time: timestamppb.Now()})
 }
 
-// tellJournal tells all that is new in the journal.
+// tellJournal sends all new events from the journal.
 func (f *follower) tellJournal() error {
 	for {
 		reached := f.now().Position
@@ -264,7 +265,7 @@ func (f *follower) tellJournal() error {
 	}
 }
 
-// fits says whether the event of a lease is one of those looked for.
+// fits reports whether a lease event matches the caller's filter.
 func (f *follower) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
 	if !f.filter.has(entry.Addr) {
 		return false
@@ -273,8 +274,8 @@ func (f *follower) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
 		e.GetCircuitId(), e.GetRemoteId())
 }
 
-// tellExpired looks now and then for leases whose booking has ended. If the caller goes away meanwhile it
-// hears of all of them once more.
+// tellExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
+// a scan gets all events of that scan again.
 func (f *follower) tellExpired() error {
 	began, now := time.Now(), f.now().expired
 	if began.Before(f.lapsesAt) || now <= f.at.expired || !f.wants(adminv1.EventKind_EVENT_KIND_LEASE) {
@@ -302,7 +303,7 @@ func (f *follower) tellExpired() error {
 	return nil
 }
 
-// lapsed returns the leases that somebody had until a moment after one and up to another.
+// lapsed returns the bound leases whose booking ended in the interval (after, until].
 func (s *events) lapsed(ctx context.Context, f *leaseFilter, after, until lease.Instant,
 ) iter.Seq[lease.Lease] {
 	return func(yield func(lease.Lease) bool) {
@@ -325,7 +326,8 @@ func (s *events) expired(l *lease.Lease) history.Entry {
 	}
 }
 
-// tellAlarms tells what began or ended since the last look; an alarm of another text is another one.
+// tellAlarms sends the alarms that were raised or cleared since the last check. An alarm whose text changes
+// is cleared and raised again.
 func (f *follower) tellAlarms() error {
 	if time.Now().Before(f.alarmsAt) || !f.wants(adminv1.EventKind_EVENT_KIND_ALARM) {
 		return nil

@@ -20,13 +20,13 @@ import (
 	"port67/storage"
 )
 
-// listener is somebody who follows the events.
+// listener is a client of WatchEvents.
 type listener struct {
 	t      *testing.T
 	stream grpc.ServerStreamingClient[adminv1.WatchEventsResponse]
 }
 
-// listen begins to follow and returns the position from which on it does.
+// listen starts an event stream and returns its starting position.
 func listen(t *testing.T, conn *grpc.ClientConn, req *adminv1.WatchEventsRequest) (listener, string) {
 	t.Helper()
 	stream, err := adminv1.NewEventServiceClient(conn).WatchEvents(deadline(t), req)
@@ -44,7 +44,7 @@ func listen(t *testing.T, conn *grpc.ClientConn, req *adminv1.WatchEventsRequest
 	return l, first.GetEvent().GetPosition()
 }
 
-// hear returns the next event that is one.
+// hear returns the next event, skipping positions.
 func (l listener) hear() *adminv1.Event {
 	l.t.Helper()
 	for {
@@ -68,7 +68,7 @@ func (l listener) want(texts ...string) (last *adminv1.Event) {
 	return last
 }
 
-// TestWatchEvents_CertificateEnds: those of tests have an hour left.
+// Test certificates expire in an hour, so they raise the alarm.
 func TestWatchEvents_CertificateEnds(t *testing.T) {
 	authority := admintest.NewAuthority(t)
 	cert := authority.Named(t, "")
@@ -100,21 +100,21 @@ func TestWatchEvents(t *testing.T) {
 	if r := l.want("revision 2 in force, by test: first").GetConfig(); r.GetRevision() != 2 || r.GetSource() != "" {
 		t.Errorf("got %v, want revision 2 without its source", r)
 	}
-	c.Advance(3 * time.Hour) // what only the clock changes
+	c.Advance(3 * time.Hour) // Leases expire without any command.
 	l.want("10.67.1.5 expired: laptop 02:67:00:00:00:05", "10.68.0.11 expired: camera 02:67:00:00:00:08")
 	c.Lose(storage.ErrNoLeader)
 	l.want("node n3: not heard from",
-		"quorum: quorum lost: new clients get no address, existing ones can renew until their booking ends")
+		"quorum: quorum lost: new clients get no address, and existing clients can renew until their booking ends")
 	c.Lose(nil)
 	l.want("over: node n3: not heard from")
 }
 
-// TestWatchEvents_FullSubnet: an alarm begins, and is over.
+// A full subnet raises an alarm, which clears when an address becomes free.
 func TestWatchEvents_FullSubnet(t *testing.T) {
 	c := sample(t)
 	l, _ := listen(t, serve(t, c), &adminv1.WatchEventsRequest{Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_ALARM}})
 	var last netip.Addr
-	for i := range uint8(10) { // 10.68.0.11 is the camera's already.
+	for i := range uint8(10) { // The camera already has 10.68.0.11.
 		last = netip.AddrFrom4([4]byte{10, 68, 0, 10 + i})
 		c.Apply(admintest.Bind(admintest.Client(50+i, ""), "10.68.0.0/24", last.String()))
 	}
@@ -123,7 +123,7 @@ func TestWatchEvents_FullSubnet(t *testing.T) {
 	l.want("over: subnet 10.68.0.0/24: no address is free: most are in use")
 }
 
-// TestWatchEvents_AlarmChanges: what is wrong with a node can turn into something else.
+// If a node's problem changes, the old alarm is cleared and a new one is raised.
 func TestWatchEvents_AlarmChanges(t *testing.T) {
 	c := sample(t)
 	l, _ := listen(t, serve(t, c), &adminv1.WatchEventsRequest{Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_ALARM}})
@@ -133,7 +133,7 @@ func TestWatchEvents_AlarmChanges(t *testing.T) {
 	l.want("over: node n3: its disk is full", "node n3: its state is wrong")
 }
 
-// watchedCluster counts how often its members are looked at.
+// watchedCluster counts the calls of Status.
 type watchedCluster struct {
 	*admintest.Cluster
 	looks atomic.Int32
@@ -144,7 +144,7 @@ func (c *watchedCluster) Status() admin.ClusterStatus {
 	return c.Cluster.Status()
 }
 
-// TestWatchEvents_ManyLookOnce: what all are told is found out once.
+// Alarms are computed once for all subscribers.
 func TestWatchEvents_ManyLookOnce(t *testing.T) {
 	c := &watchedCluster{Cluster: sample(t)}
 	conn := serve(t, c)
@@ -164,7 +164,7 @@ func TestWatchEvents_ManyLookOnce(t *testing.T) {
 	}
 }
 
-// TestWatchEvents_GoesOnAnywhere: from each position the rest is told, once and by whatever node.
+// A stream can resume from every position on any node, and sends each remaining event once.
 func TestWatchEvents_GoesOnAnywhere(t *testing.T) {
 	c := sample(t)
 	one, other := serve(t, c), serve(t, c)
@@ -211,7 +211,7 @@ func TestWatchEvents_Filters(t *testing.T) {
 	}
 }
 
-// TestWatchEvents_Missed: who has missed something is told from where to go on after the lists.
+// A caller that has missed events gets the position at which to resume after it has read the lists again.
 func TestWatchEvents_Missed(t *testing.T) {
 	c := sample(t)
 	conn := serve(t, c)
@@ -231,10 +231,11 @@ func TestWatchEvents_Missed(t *testing.T) {
 	refused(live.stream, nil)
 	client := adminv1.NewEventServiceClient(conn)
 	next := refused(client.WatchEvents(deadline(t), &adminv1.WatchEventsRequest{After: at}))
-	refused(client.WatchEvents(deadline(t), &adminv1.WatchEventsRequest{After: "4711.3@99"})) // of another cluster
+	// From another cluster.
+	refused(client.WatchEvents(deadline(t), &adminv1.WatchEventsRequest{After: "4711.3@99"}))
 	l, _ := listen(t, conn, &adminv1.WatchEventsRequest{After: next})
 	c.Apply(storage.DrainNode{ID: node2, Drained: true})
-	for l.hear().GetText() != "node n2 drained" { // Leases have expired meanwhile.
+	for l.hear().GetText() != "node n2 drained" { // Skip the expiries during the gap.
 	}
 }
 

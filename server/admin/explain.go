@@ -19,25 +19,25 @@ import (
 	"port67/storage/lease"
 )
 
-// Explainer says what would come of a client's message. It is the part of this node that answers clients.
+// Explainer predicts the result of a client's message. This node's DHCP server implements it.
 type Explainer interface {
 	Explain4(ctx context.Context, in server.Datagram) *explanation.Explanation
 	Explain6(ctx context.Context, in server.Datagram) *explanation.OfIPv6
-	// Served returns for every interface on which clients are served how a message would come in by it.
+	// Served returns the ingress of each interface on which clients are served.
 	Served() []answering.Ingress
-	// Trouble says why this node answers nobody at present; empty if it does.
+	// Trouble returns the reason why this node currently answers no clients, or "" if it answers them.
 	Trouble() string
 }
 
-// explanations is ExplainService.
+// explanations implements ExplainService.
 type explanations struct {
 	adminv1.UnimplementedExplainServiceServer
 	backend
 	explainer Explainer
 }
 
-// Explain says what a client would get and why. It asks for what this node knows, as a client would: there is
-// no reading as of now.
+// Explain returns what a client would get, and why. Like a real message, it uses this node's own copy of the
+// state without a barrier.
 func (s *explanations) Explain(ctx context.Context, req *adminv1.ExplainRequest,
 ) (*adminv1.ExplainResponse, error) {
 	if s.explainer == nil {
@@ -52,7 +52,7 @@ func (s *explanations) Explain(ctx context.Context, req *adminv1.ExplainRequest,
 	})
 	if conf == nil {
 		return nil, cmp.Or(s.errUnapplied(),
-			errState("CONFIG", "config", "no configuration is in force: apply one with dhcpctl config apply"))
+			errState("CONFIG", "config", "no configuration yet: apply one with dhcpctl config apply"))
 	}
 	d := described{
 		req: req, config: conf, own: own, served: s.explainer.Served(), relay: req.GetRelay(), link: req.GetLink(),
@@ -74,13 +74,13 @@ func (s *explanations) Explain(ctx context.Context, req *adminv1.ExplainRequest,
 	if why := s.explainer.Trouble(); why != "" {
 		resp.Steps = slices.Insert(resp.Steps, 0, &adminv1.ExplainStep{
 			Topic: "node",
-			Text:  "it answers nobody at present: " + why + "; what follows is what it would do if it did",
+			Text:  "currently answers no clients: " + why + "; the following steps show what it would do otherwise",
 		})
 	}
 	return resp, nil
 }
 
-// explanationOf translates an explanation for the API.
+// explanationOf converts an explanation for the API.
 func explanationOf(x *explanation.Explanation) *adminv1.ExplainResponse {
 	octets, most := x.Size()
 	out := &adminv1.ExplainResponse{
@@ -126,7 +126,7 @@ func explanationOf(x *explanation.Explanation) *adminv1.ExplainResponse {
 	return out
 }
 
-// sourceWord says why an address was considered, in the words of ExplainCandidate.
+// sourceWord converts a rung to the value of ExplainCandidate.source.
 func sourceWord(rung string) string {
 	switch rung {
 	case "own":
@@ -137,23 +137,23 @@ func sourceWord(rung string) string {
 	return rung
 }
 
-// guardsOf returns the classes that a pool and its subnet are for.
+// guardsOf returns the classes to which a pool and its subnet are restricted.
 func guardsOf(p *config.CompiledPool) []string { return slices.Concat(p.Subnet.Classes, p.Classes) }
 
-// described is the description of a message, to be made into one.
+// described builds a client message from the description in an ExplainRequest.
 type described struct {
 	req    *adminv1.ExplainRequest
 	config *config.Compiled
-	own    []netip.Addr // of this node
+	own    []netip.Addr // this node's addresses
 	served []answering.Ingress
-	// relay and link are those of the request. A link that is an address is that of a relay agent there.
+	// relay and link come from the request. If link is an address, it is a relay agent's address on that link.
 	relay, link string
 
 	assumed string
 	giaddr  netip.Addr
 }
 
-// datagram returns the message and how it comes.
+// datagram returns the message with its ingress.
 func (d *described) datagram() (server.Datagram, error) {
 	var in server.Datagram
 	var err error
@@ -194,7 +194,7 @@ func (d *described) datagram() (server.Datagram, error) {
 
 var zero = netip.IPv4Unspecified()
 
-// optionalAddr reads an IPv4 address out of a field that may be empty.
+// optionalAddr parses the IPv4 address in a request field that may be empty.
 func (d *described) optionalAddr(field, text string) (netip.Addr, error) {
 	if text == "" {
 		return netip.Addr{}, nil
@@ -206,8 +206,8 @@ func (d *described) optionalAddr(field, text string) (netip.Addr, error) {
 	return a, err
 }
 
-// ingress returns how the message comes in: by the interface that is named, by one on the link that is named,
-// by any if it is relayed, by the only one that there is.
+// ingress returns the interface on which the message arrives: the named interface, an interface on the named
+// link, any interface for a relayed message, or else the node's only interface.
 func (d *described) ingress() (answering.Ingress, error) {
 	switch {
 	case d.req.GetInterface() != "":
@@ -215,7 +215,8 @@ func (d *described) ingress() (answering.Ingress, error) {
 			return in.Interface == d.req.GetInterface()
 		})
 		if i < 0 {
-			return answering.Ingress{}, errField("interface", "%s: clients are served on %s", d.req.GetInterface(),
+			return answering.Ingress{}, errField("interface", "%s is not served: clients are served on %s",
+				d.req.GetInterface(),
 				d.interfaces())
 		}
 		return d.served[i], nil
@@ -226,11 +227,11 @@ func (d *described) ingress() (answering.Ingress, error) {
 	case len(d.served) == 1:
 		return d.served[0], nil
 	}
-	return answering.Ingress{}, errField("link", "missing: say where the client is: give one of the interfaces "+
+	return answering.Ingress{}, errField("link", "missing: give the client's location: one of the interfaces "+
 		"%s, a relay agent, or a subnet", d.interfaces())
 }
 
-// interfaces lists the interfaces for people.
+// interfaces returns the names of the served interfaces for an error message.
 func (d *described) interfaces() string {
 	var names []string
 	for _, in := range d.served {
@@ -242,8 +243,8 @@ func (d *described) interfaces() string {
 	return strings.Join(names, ", ")
 }
 
-// anyInterface returns an interface by which a relayed message could come: one that has an address of this
-// node.
+// anyInterface returns an interface on which a relayed message could arrive, which is any interface with an
+// address of this node.
 func (d *described) anyInterface() answering.Ingress {
 	for _, in := range d.served {
 		if in.Local.IsValid() {
@@ -287,6 +288,6 @@ func (d *described) onLink(name string) (answering.Ingress, error) {
 	if len(sub.Relays) > 0 {
 		d.giaddr = sub.Relays[0]
 	}
-	d.assumed = "relay agent " + d.giaddr.String() + ", as this node has no interface on link " + link.Name
+	d.assumed = "relay agent " + d.giaddr.String() + ", because this node has no interface on link " + link.Name
 	return d.anyInterface(), nil
 }

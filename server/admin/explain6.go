@@ -16,7 +16,7 @@ import (
 	"port67/storage/lease"
 )
 
-// datagram6 returns the SOLICIT of the description, and how it comes.
+// datagram6 returns the described SOLICIT with its ingress.
 func (d *described) datagram6() (in server.Datagram, err error) {
 	duid, err := config.ParseDUID(d.req.GetDuid())
 	if err != nil {
@@ -25,7 +25,7 @@ func (d *described) datagram6() (in server.Datagram, err error) {
 	if d.req.GetHardware() != "" {
 		hw, ok := parseHardware(d.req.GetHardware())
 		if !ok {
-			return in, errField("hardware", "%q is not an Ethernet address, as in 02:67:00:00:00:01",
+			return in, errField("hardware", "%q is not an Ethernet address: use the form 02:67:00:00:00:01",
 				d.req.GetHardware())
 		}
 		in.Ingress.Hardware = string(hw)
@@ -44,8 +44,8 @@ func (d *described) datagram6() (in server.Datagram, err error) {
 	return in, d.ingress6(&in)
 }
 
-// ingress6 fills in how the message comes: by the interface that is named, through a relay agent, by the
-// interface that this node has on the link or, if it has none, through a relay agent there.
+// ingress6 fills in how the message arrives: through the named relay agent, on this node's interface on the
+// named link, or on the named interface. If the node has no interface on the link, a relay agent is assumed.
 func (d *described) ingress6(in *server.Datagram) error {
 	hardware := in.Ingress.Hardware
 	link, from, err := d.relay6()
@@ -62,7 +62,7 @@ func (d *described) ingress6(in *server.Datagram) error {
 		if in.Ingress = on; on.Interface == "" {
 			link = sub.Prefix.Addr().Next()
 			from = link
-			d.assumed = "a relay agent with " + link.String() + ", as this node has no interface on link " +
+			d.assumed = "relay agent " + link.String() + ", because this node has no interface on link " +
 				sub.Link.Name
 		}
 	default:
@@ -81,8 +81,8 @@ func (d *described) ingress6(in *server.Datagram) error {
 	return err
 }
 
-// relay6 returns the address that a relay agent has on the client's link, and the one that it sends from.
-// They are the same unless both are named; both are invalid if no agent is.
+// relay6 returns a relay agent's address on the client's link, and its source address. They are the same
+// unless the request gives both. Both are invalid if the request names no relay agent.
 func (d *described) relay6() (link, from netip.Addr, err error) {
 	for _, a := range []struct {
 		field, text string
@@ -106,8 +106,8 @@ func (d *described) relay6() (link, from netip.Addr, err error) {
 	return link, from, nil
 }
 
-// onLink6 returns the IPv6 subnet of that name, or the first of that shared network, and the interface that
-// this node has there; one without a name if it has none.
+// onLink6 returns the named IPv6 subnet, or the first IPv6 subnet of the named shared network, and this
+// node's interface on that link. If the node has no interface there, the interface name is empty.
 func (d *described) onLink6(name string) (*config.CompiledSubnet, answering.Ingress, error) {
 	for _, l := range d.config.Links {
 		for _, s := range l.Subnets {
@@ -126,10 +126,10 @@ func (d *described) onLink6(name string) (*config.CompiledSubnet, answering.Ingr
 		}
 	}
 	return nil, answering.Ingress{}, errField("link",
-		"%s: not an IPv6 subnet, or a shared network with one: see dhcpctl subnet list", name)
+		"%s: neither an IPv6 subnet nor a shared network that contains one: see dhcpctl subnet list", name)
 }
 
-// relayed returns a message in that of a relay agent (RFC 9915 §9) with an address on the client's link.
+// relayed wraps a message in a Relay-forward message (RFC 9915 §9) with the given link address.
 func (d *described) relayed(message []byte, link netip.Addr, hardware string) ([]byte, error) {
 	out := append([]byte{byte(dhcp6.RelayForward), 0}, link.AsSlice()...)
 	out = append(out, netip.MustParseAddr("fe80::1").AsSlice()...)
@@ -145,7 +145,7 @@ func (d *described) relayed(message []byte, link netip.Addr, hardware string) ([
 		before      []byte
 	}{
 		{"circuit_id", d.req.GetCircuitId(), 18, nil},
-		{"remote_id", d.req.GetRemoteId(), 37, make([]byte, 4)}, // An enterprise's number, which does not count.
+		{"remote_id", d.req.GetRemoteId(), 37, make([]byte, 4)}, // The enterprise number is ignored.
 	} {
 		if o.text == "" {
 			continue
@@ -160,7 +160,7 @@ func (d *described) relayed(message []byte, link netip.Addr, hardware string) ([
 	return out, nil
 }
 
-// explanationOf6 translates an explanation for the API.
+// explanationOf6 converts an explanation for the API.
 func explanationOf6(x *explanation.OfIPv6) *adminv1.ExplainResponse {
 	out := explanationOf(&explanation.Explanation{
 		Names: x.Names, Self: x.Self, Outcome: x.Outcome, Pools: x.Pools,

@@ -14,13 +14,13 @@ import (
 	"port67/storage/configfile"
 )
 
-// explaining returns the service of n1 of c, which is served on eth0.
+// explaining returns a client for the ExplainService of n1, which serves clients on eth0.
 func explaining(t *testing.T, c *admintest.Cluster, e admin.Explainer) adminv1.ExplainServiceClient {
 	t.Helper()
 	return adminv1.NewExplainServiceClient(serveWith(t, admin.Options{Cluster: c, Explainer: e}))
 }
 
-// TestExplain_Description: every part of a description stands in the message that is explained.
+// Every field of the request appears in the explained message.
 func TestExplain_Description(t *testing.T) {
 	c := sample(t)
 	service := explaining(t, c, c.Explainer())
@@ -54,8 +54,8 @@ func TestExplain_Description(t *testing.T) {
 	}
 }
 
-// TestExplain_SaysWhatIsSo: a node that answers nobody says so; one without a configuration, or without clients,
-// explains nothing.
+// A node that answers no clients says so. A node without a configuration or without a DHCP server returns an
+// error.
 func TestExplain_SaysWhatIsSo(t *testing.T) {
 	c := sample(t)
 	e := c.Explainer()
@@ -72,7 +72,7 @@ func TestExplain_SaysWhatIsSo(t *testing.T) {
 	wantCode(t, err, codes.FailedPrecondition)
 }
 
-// TestExplain_OddPackets: octets that nobody would send are explained, too, and end in an outcome.
+// Malformed packets are also explained, and have an outcome.
 func TestExplain_OddPackets(t *testing.T) {
 	c := sample(t)
 	service := explaining(t, c, c.Explainer())
@@ -84,7 +84,7 @@ func TestExplain_OddPackets(t *testing.T) {
 	}
 }
 
-// TestExplain_IPv6: what a client of DHCPv6 would get where this node has an interface, and behind a relay agent.
+// DHCPv6 clients are explained both on the node's own link and behind a relay agent.
 func TestExplain_IPv6(t *testing.T) {
 	c := admintest.New()
 	raise(c)
@@ -139,7 +139,7 @@ subnets:
 	}
 }
 
-// TestExplain_Name: a client hears which name it would have in the DNS, or why none.
+// The explanation includes the client's DNS name, or the reason why it gets none.
 func TestExplain_Name(t *testing.T) {
 	c := admintest.New()
 	raise(c)

@@ -12,7 +12,7 @@ import (
 	"port67/storage/option"
 )
 
-// Where fields of a message stand (RFC 2131 §2), and how long one is at least that is taken for a message.
+// Offsets of the fields of a message (RFC 2131 §2), and minimum message sizes.
 const (
 	flagsAt   = 10
 	ciaddrAt  = 12
@@ -23,7 +23,7 @@ const (
 	bootpSize = 300
 )
 
-// The options of a description (RFC 2132, RFC 3004, RFC 4578, RFC 3046).
+// The options that a request can describe (RFC 2132, RFC 3004, RFC 4578, RFC 3046).
 const (
 	optionHostname     = 12
 	optionAsked        = 50
@@ -39,13 +39,13 @@ const (
 	subOptionRelayID = 12 // RFC 6925
 )
 
-// draft is a message in the making.
+// draft is a message under construction.
 type draft struct {
 	b   []byte
-	err error // the first
+	err error // the first error
 }
 
-// option appends an option, in pieces if it is long (RFC 3396 §5).
+// option appends an option, split into several parts if it is long (RFC 3396 §5).
 func (m *draft) option(code uint8, data []byte) {
 	for first := true; first || len(data) > 0; first = false {
 		n := min(len(data), 255)
@@ -54,14 +54,14 @@ func (m *draft) option(code uint8, data []byte) {
 	}
 }
 
-// fail notes an error, if it is the first.
+// fail records err unless there is an earlier error.
 func (m *draft) fail(err error) {
 	if m.err == nil {
 		m.err = err
 	}
 }
 
-// message makes the message of the description.
+// message builds the described message.
 func (d *described) message(ciaddr netip.Addr) ([]byte, error) {
 	req := d.req
 	m := &draft{b: make([]byte, packetMin, 2*bootpSize)}
@@ -115,12 +115,12 @@ func (d *described) message(ciaddr netip.Addr) ([]byte, error) {
 	return m.b, m.err
 }
 
-// client writes who the client is.
+// client writes the client's hardware address and client identifier.
 func (d *described) client(m *draft) {
 	if text := d.req.GetHardware(); text != "" {
 		hw, ok := parseHardware(text)
 		if !ok {
-			m.fail(errField("hardware", "%q is not an Ethernet address, as in 02:67:00:00:00:01", text))
+			m.fail(errField("hardware", "%q is not an Ethernet address: use the form 02:67:00:00:00:01", text))
 			return
 		}
 		m.b[1], m.b[2] = 1, byte(len(hw))
@@ -151,11 +151,11 @@ func (d *described) kind(m *draft) {
 		m.option(optionType, []byte{byte(dhcp4.Inform)})
 	case "bootp":
 	default:
-		m.fail(errField("message", "%s: one of discover, request, inform, bootp", word))
+		m.fail(errField("message", "%s: use one of discover, request, inform, bootp", word))
 	}
 }
 
-// others writes the options that the client sends beside, and its list of those that it asks for.
+// others writes the client's additional options and its parameter request list.
 func (d *described) others(m *draft) {
 	definitions := d.config.Config.Definitions()
 	for _, o := range d.req.GetOptions() {
@@ -185,7 +185,7 @@ func (d *described) others(m *draft) {
 	}
 }
 
-// valueOf returns what somebody wrote in one word as the registry takes it: a list has commas.
+// valueOf converts an option value to the form that the registry expects. Lists are split at commas.
 func valueOf(def option.Def, text string) any {
 	if !def.Type.List || !strings.Contains(text, ",") {
 		return text
@@ -197,7 +197,7 @@ func valueOf(def option.Def, text string) any {
 	return items
 }
 
-// relayInfo writes what the relay agent says (RFC 3046).
+// relayInfo writes the relay agent information (RFC 3046).
 func (d *described) relayInfo(m *draft) {
 	var info []byte
 	for _, s := range []struct {
@@ -216,7 +216,7 @@ func (d *described) relayInfo(m *draft) {
 		case err != nil:
 			m.fail(errField(s.field, "%v", err))
 		case len(octets) > 255:
-			m.fail(errField(s.field, "%d octets: at most 255", len(octets)))
+			m.fail(errField(s.field, "%d octets long, but the maximum is 255", len(octets)))
 		default:
 			info = append(append(info, s.code, byte(len(octets))), octets...)
 		}

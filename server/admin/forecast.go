@@ -17,24 +17,25 @@ import (
 )
 
 const (
-	// sampleEvery is how often the use of all subnets is noted.
+	// sampleEvery is the interval at which the usage of all subnets is sampled.
 	sampleEvery = time.Minute
-	// samplesMax is how many notes are kept of a subnet at most. When there are more, those stay that are a
-	// part of their age apart, sampleDense of which make a whole: 216 for a week.
+	// samplesMax is the maximum number of samples per subnet. Above it, samples are thinned out until the
+	// distance between them exceeds 1/sampleDense of their age. This leaves 216 samples for a week.
 	samplesMax  = 512
 	sampleDense = 32
-	// sampleAge is how old a note may become.
+	// sampleAge is the maximum age of a sample.
 	sampleAge = 7 * 24 * time.Hour
-	// A forecast needs so many notes over so long, and reaches so many times as far as they do.
+	// A forecast needs at least forecastNotes samples over forecastSpan. It looks ahead at most forecastReach
+	// times the sampled period.
 	forecastNotes = 10
 	forecastSpan  = 15 * time.Minute
 	forecastReach = 10
-	// countedAtOnce is how many subnets are counted while the state is lent.
+	// countedAtOnce is the number of subnets that are counted per lock of the state.
 	countedAtOnce = 128
 )
 
-// useSeries is how the use of every subnet has changed since this node started. It is in memory only: after a
-// start nothing is known.
+// useSeries is the usage history of every subnet since this node started. It is kept only in memory, so it is
+// empty after a restart.
 type useSeries struct {
 	begin time.Time
 
@@ -43,21 +44,21 @@ type useSeries struct {
 	now func() time.Time
 }
 
-// place is a subnet or, where that has several, one of its pools.
+// place identifies a subnet, or one pool of a subnet that has several.
 type place struct {
 	subnet netip.Prefix
-	pool   config.AddrRange // the zero one: all of them
+	pool   config.AddrRange // zero: all pools
 }
 
-// series is the notes of one place, oldest first.
+// series holds the samples of one subnet or pool, oldest first.
 type series struct {
-	size  uint64 // of its pools; another size begins a new series
+	size  uint64 // total size of the pools; a change of size starts a new series
 	notes []note
 }
 
-// note is how many addresses were in use.
+// note is the number of addresses in use at one time.
 type note struct {
-	at   time.Duration // since the beginning
+	at   time.Duration // since useSeries.begin
 	used uint64
 }
 
@@ -65,7 +66,7 @@ func newUseSeries(now func() time.Time) *useSeries {
 	return &useSeries{begin: now(), of: map[place]*series{}, now: now}
 }
 
-// run takes notes until ctx ends.
+// run takes samples until ctx ends.
 func (u *useSeries) run(ctx context.Context, cluster Cluster) error {
 	ticker := time.NewTicker(sampleEvery)
 	defer ticker.Stop()
@@ -79,8 +80,8 @@ func (u *useSeries) run(ctx context.Context, cluster Cluster) error {
 	}
 }
 
-// usages counts the addresses of every subnet, and the prefixes of every pool that delegates some. It lends
-// the state for some of them at a time.
+// usages counts the addresses of every subnet, and the prefixes of every delegating pool. It locks the state
+// for one batch of subnets at a time.
 func usages(cluster Cluster) iter.Seq2[netip.Prefix, *adminv1.Usage] {
 	return func(yield func(netip.Prefix, *adminv1.Usage) bool) {
 		var subnets []*config.CompiledSubnet
@@ -107,7 +108,7 @@ func usages(cluster Cluster) iter.Seq2[netip.Prefix, *adminv1.Usage] {
 	}
 }
 
-// sample notes the use of every subnet and pool.
+// sample records the usage of every subnet and pool.
 func (u *useSeries) sample(cluster Cluster) {
 	present := map[place]bool{}
 	for prefix, use := range usages(cluster) {
@@ -127,7 +128,7 @@ func (u *useSeries) sample(cluster Cluster) {
 	}
 }
 
-// note adds a note.
+// note adds a sample.
 func (u *useSeries) note(at place, size, used uint64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -139,7 +140,8 @@ func (u *useSeries) note(at place, size, used uint64) {
 	s.add(note{at: u.now().Sub(u.begin), used: used})
 }
 
-// add adds a note, and forgets others when there are too many: what is twice as old is known half as well.
+// add adds a sample, and thins out the series if it is too long. Samples that are twice as old are kept at
+// half the resolution.
 func (s *series) add(n note) {
 	s.notes = append(s.notes, n)
 	if len(s.notes) > samplesMax {
@@ -157,7 +159,7 @@ func (s *series) add(n note) {
 	}
 }
 
-// forecast says how the use of a subnet goes on.
+// forecast predicts the usage of a subnet.
 func (u *useSeries) forecast(prefix netip.Prefix, now *adminv1.Usage) *adminv1.Forecast {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -186,9 +188,9 @@ func (s *series) span() time.Duration {
 	return (s.notes[len(s.notes)-1].at - s.notes[0].at).Truncate(time.Second)
 }
 
-// fullIn returns in about how long so many free addresses are taken: 0 if the use does not grow, or not so
-// that it would show within forecastReach. It lays the line of least squares through the notes. known is
-// false if they are too few.
+// fullIn estimates the time until the free addresses are used up, by a least-squares fit to the samples. It
+// returns 0 if usage does not grow, or grows too slowly to fill the pools within forecastReach. known is
+// false if there are too few samples.
 func (s *series) fullIn(free uint64) (in time.Duration, known bool) {
 	n, span := float64(len(s.notes)), s.span()
 	if len(s.notes) < forecastNotes || span < forecastSpan {
@@ -205,13 +207,13 @@ func (s *series) fullIn(free uint64) (in time.Duration, known bool) {
 		square += at * at
 		product += at * (float64(x.used) - meanUsed)
 	}
-	slope := product / square // addresses a second
+	slope := product / square // addresses per second
 	var rest float64
 	for _, x := range s.notes {
 		off := float64(x.used) - meanUsed - slope*(x.at.Seconds()-meanAt)
 		rest += off * off / n
 	}
-	// A rise that is lost in the ups and downs around the line is none.
+	// Ignore a rise that is within the noise around the fitted line.
 	if rise := slope * span.Seconds(); rise < 1 || rise < 2*math.Sqrt(rest) {
 		return 0, true
 	}

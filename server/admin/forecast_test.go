@@ -8,7 +8,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// TestForecast: what is said of a subnet of 1000 addresses whose use was noted every minute.
+// TestForecast checks the forecasts for a subnet of 1000 addresses that is sampled every minute.
 func TestForecast(t *testing.T) {
 	prefix := netip.MustParsePrefix("10.67.0.0/16")
 	const size = 1000
@@ -17,7 +17,7 @@ func TestForecast(t *testing.T) {
 		minutes int
 		used    func(minute int) uint64
 		trend   adminv1.Trend
-		fullIn  time.Duration // about
+		fullIn  time.Duration // approximate
 	}{
 		{"just started", 5, func(m int) uint64 { return uint64(100 * m) }, adminv1.Trend_TREND_UNKNOWN, 0},
 		{"nothing seen", 0, nil, adminv1.Trend_TREND_UNKNOWN, 0},
@@ -57,7 +57,7 @@ func TestForecast(t *testing.T) {
 	}
 }
 
-// TestForecast_OtherPoolsAreAnotherMatter: what was seen of pools of another size says nothing.
+// Samples are discarded when the size of the pools changes.
 func TestForecast_OtherPoolsAreAnotherMatter(t *testing.T) {
 	prefix := netip.MustParsePrefix("10.67.0.0/16")
 	now := time.Unix(4_000_000_000, 0)
@@ -75,7 +75,7 @@ func TestForecast_OtherPoolsAreAnotherMatter(t *testing.T) {
 	}
 }
 
-// TestForecast_NothingIsKeptForEver: notes older than a week, and of subnets that are gone.
+// Samples older than a week are discarded.
 func TestForecast_NothingIsKeptForEver(t *testing.T) {
 	prefix := netip.MustParsePrefix("10.67.0.0/16")
 	now := time.Unix(4_000_000_000, 0)

@@ -33,7 +33,7 @@ func serve(t testing.TB, c admin.Cluster) *grpc.ClientConn {
 	return serveWith(t, admin.Options{Cluster: c})
 }
 
-// serveWith does the same for a server made of opt.
+// serveWith is serve with custom options.
 func serveWith(t testing.TB, opt admin.Options) *grpc.ClientConn {
 	t.Helper()
 	opt.Socket = filepath.Join(t.TempDir(), "admin.sock")
@@ -42,7 +42,7 @@ func serveWith(t testing.TB, opt admin.Options) *grpc.ClientConn {
 		grpc.WithContextDialer(dialUnix(opt.Socket)))
 }
 
-// dialUnix returns how a connection to a local socket is made.
+// dialUnix returns a dialer for a local socket.
 func dialUnix(socket string) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, _ string) (net.Conn, error) {
 		var d net.Dialer
@@ -69,7 +69,7 @@ func run(t testing.TB, opt admin.Options) *admin.Server {
 	return s
 }
 
-// dial returns a connection that ends with the test.
+// dial returns a connection that is closed when the test ends.
 func dial(t testing.TB, opts ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
 	conn, err := grpc.NewClient("passthrough:///node", opts...)
@@ -80,7 +80,7 @@ func dial(t testing.TB, opts ...grpc.DialOption) *grpc.ClientConn {
 	return conn
 }
 
-// deadline is the context of a call in a test.
+// deadline returns a context with a timeout for a call in a test.
 func deadline(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -98,7 +98,7 @@ func wantCode(t *testing.T, err error, want codes.Code) *status.Status {
 	return s
 }
 
-// detail returns the first detail of a type, the zero value if there is none.
+// detail returns the first detail of type T, or the zero value.
 func detail[T any](s *status.Status) (found T) {
 	for _, d := range s.Details() {
 		if d, ok := d.(T); ok {
@@ -108,7 +108,7 @@ func detail[T any](s *status.Status) (found T) {
 	return found
 }
 
-// precondition returns the type of the one precondition that failed.
+// precondition returns the type of the only failed precondition.
 func precondition(s *status.Status) string {
 	if v := detail[*errdetails.PreconditionFailure](s).GetViolations(); len(v) == 1 {
 		return v[0].GetType()

@@ -14,7 +14,7 @@ import (
 	"port67/storage/lease"
 )
 
-// holdingsMax is for how many addresses of one client a question about one moment is answered.
+// holdingsMax is the maximum number of addresses returned by a query for one client at one time.
 const holdingsMax = 5000
 
 // ethernet is the hardware type of Ethernet (RFC 1700, ARP parameters).
@@ -56,7 +56,7 @@ func (s *leases) ListLeaseHistory(ctx context.Context, req *adminv1.ListLeaseHis
 	return resp, nil
 }
 
-// selfName returns the name of this node, empty before it is known.
+// selfName returns the name of this node, or "" if it is not known yet.
 func (b backend) selfName() (name string) {
 	b.cluster.Read(func(v storage.View) {
 		if n, ok := v.Node(b.cluster.Self()); ok {
@@ -66,7 +66,7 @@ func (b backend) selfName() (name string) {
 	return name
 }
 
-// historyQuery reads a request.
+// historyQuery converts a request to a journal query.
 func historyQuery(req *adminv1.ListLeaseHistoryRequest) (history.Query, error) {
 	var q history.Query
 	var err error
@@ -87,7 +87,7 @@ func historyQuery(req *adminv1.ListLeaseHistoryRequest) (history.Query, error) {
 	}
 	if req.GetAt() != nil {
 		if req.GetSince() != nil || req.GetUntil() != nil || req.GetPageToken() != "" {
-			return q, errField("at", "cannot be used with other times or pages")
+			return q, errField("at", "cannot be combined with since, until or page_token")
 		}
 		q.Until, q.Last, q.Limit = req.GetAt().GetSeconds(), true, holdingsMax
 		return q, nil
@@ -111,7 +111,7 @@ func historyQuery(req *adminv1.ListLeaseHistoryRequest) (history.Query, error) {
 	return q, nil
 }
 
-// timeOf translates wall time; nil if it is not known.
+// timeOf converts Unix seconds to a timestamp. It returns nil for 0, which means unknown.
 func timeOf(seconds int64) *timestamppb.Timestamp {
 	if seconds == 0 {
 		return nil
@@ -119,8 +119,8 @@ func timeOf(seconds int64) *timestamppb.Timestamp {
 	return timestamppb.New(time.Unix(seconds, 0))
 }
 
-// wallOf returns the wall time of a moment of cluster time, as seen from an event. Cluster time may have
-// stood still between the two, never the other way round.
+// wallOf converts an instant of cluster time to wall time, relative to an event. Cluster time may have stood
+// still between the two, but wall time cannot have.
 func wallOf(e *history.Entry, i lease.Instant) int64 {
 	if i == 0 || i == lease.Never {
 		return 0
@@ -128,7 +128,7 @@ func wallOf(e *history.Entry, i lease.Instant) int64 {
 	return e.Wall + int64(i-e.Clock)
 }
 
-// eventOf translates an event for the API.
+// eventOf converts an event for the API.
 func eventOf(e *history.Entry) *adminv1.LeaseEvent {
 	circuit, remote := lease.RelayIDs(e.RelayInfo)
 	out := &adminv1.LeaseEvent{
@@ -145,7 +145,7 @@ func eventOf(e *history.Entry) *adminv1.LeaseEvent {
 	return out
 }
 
-// holdingOf says what the last event before a moment means for that moment.
+// holdingOf derives the holder of an address at a given time from the last event before that time.
 func holdingOf(e *history.Entry, at int64, gaps []history.Gap) *adminv1.LeaseHolding {
 	out := &adminv1.LeaseHolding{Event: eventOf(e)}
 	switch e.What {
@@ -154,7 +154,7 @@ func holdingOf(e *history.Entry, at int64, gaps []history.Gap) *adminv1.LeaseHol
 		out.Held = out.Event.GetPermanent() || at < out.UntilTime.GetSeconds()
 	case history.Released, history.Declined, history.Deleted:
 		out.UntilTime = out.Event.GetTime()
-	case history.Offered, history.Cleared: // Nobody's.
+	case history.Offered, history.Cleared: // No client holds the address.
 	}
 	for _, g := range gaps {
 		if g.Begin < at && (g.End == 0 || g.End > e.Wall) {

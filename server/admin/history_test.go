@@ -22,7 +22,7 @@ func kinds(events []*adminv1.LeaseEvent) string {
 	return strings.Join(out, " ")
 }
 
-// TestListLeaseHistory_Events: by address, by client and by hardware address, in pages, without a quorum.
+// The history can be read by address, client or hardware address, in pages, and without a quorum.
 func TestListLeaseHistory_Events(t *testing.T) {
 	c := sample(t)
 	c.Apply(admintest.Bind(admintest.Client(5, "laptop"), "10.68.0.0/24", "10.68.0.12"))
@@ -61,7 +61,7 @@ func TestListLeaseHistory_Events(t *testing.T) {
 	}
 }
 
-// TestGetLease_StartIsWhatTheHistorySays: cluster time stood still since, and tells too late a moment.
+// A lease's start comes from the journal, because after an outage cluster time would give too late a time.
 func TestGetLease_StartIsWhatTheHistorySays(t *testing.T) {
 	c := sample(t)
 	client := adminv1.NewLeaseServiceClient(serve(t, c))
@@ -84,9 +84,9 @@ func TestGetLease_StartIsWhatTheHistorySays(t *testing.T) {
 	}
 }
 
-// TestListLeaseHistory_At: who had an address, before, while and after somebody had it.
+// TestListLeaseHistory_At checks the holder of an address before, during and after a lease.
 func TestListLeaseHistory_At(t *testing.T) {
-	c := sample(t) // All at one instant: bound for two hours.
+	c := sample(t) // All leases start at one instant and are booked for two hours.
 	client := adminv1.NewLeaseServiceClient(serve(t, c))
 	resp, err := client.ListLeaseHistory(deadline(t), &adminv1.ListLeaseHistoryRequest{Address: "10.67.1.5"})
 	if err != nil {

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// commitWaitMax is for how long nothing may be committed although somebody asks: elections take less.
+	// commitWaitMax is the longest time that requests may wait without any commit. Elections take less time.
 	commitWaitMax = 5 * time.Second
-	// untakenMin and untakenTime are how many offers, in how long, nobody may have taken before it means
-	// something: one device that does not like its offers asks a few times a minute.
+	// Offers count as impaired if no client has accepted at least untakenMin offers over more than untakenTime.
+	// The thresholds allow for one device that rejects its offers and asks a few times per minute.
 	untakenMin  = 20
 	untakenTime = 2 * time.Minute
-	// zoneTroubleMin is for how long nothing can be written into a zone before it means something: a DNS server
-	// that is restarted has its names a moment later.
+	// zoneTroubleMin is the time for which updates of a zone must fail before this is reported. A DNS server
+	// that is only restarted gets its names shortly afterwards.
 	zoneTroubleMin = 5 * time.Minute
 )
 
@@ -39,24 +39,24 @@ const (
 // unappliedText describes a node whose ClusterStatus.Unapplied is not 0.
 const unappliedText = "this node has restarted, and cannot apply its log without a quorum"
 
-// Impairment is something that clients notice while every node may call itself well.
+// Impairment is a problem that affects clients even though every node may report itself as healthy.
 type Impairment struct {
 	Kind    string
-	Subject string // what it is about
+	Subject string // the affected object
 	Text    string
 	Remedy  string
 }
 
-// Impairments returns what clients notice of the cluster and of the node that c is.
+// Impairments returns the impairments of the cluster and of the local node.
 func Impairments(c Cluster, e Exchanges) []Impairment {
 	st := c.Status()
 	var out []Impairment
-	if st.LossesBearable >= 0 && st.CommitWait > commitWaitMax { // Without a quorum that is said already.
+	if st.LossesBearable >= 0 && st.CommitWait > commitWaitMax { // A lost quorum is reported elsewhere.
 		out = append(out, Impairment{
 			ImpairedCommits, "commits",
-			fmt.Sprintf("nothing has been committed for %v, although there are requests: new clients get no address",
+			fmt.Sprintf("nothing has been committed for %v, although requests are waiting: new clients get no address",
 				st.CommitWait.Round(time.Second)),
-			"a leader that cannot commit stops by itself; if this one does not, restart it and read its log",
+			"a leader that cannot commit stops by itself; if this leader does not, restart it and read its log",
 		})
 	}
 	if st.Unapplied > 0 && st.Leader == "" {
@@ -68,7 +68,7 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 	if e.Untaken >= untakenMin && e.UntakenFor > untakenTime {
 		out = append(out, Impairment{
 			ImpairedOffers, "offers",
-			fmt.Sprintf("%d offers of this node in %v, and no client has accepted one", e.Untaken,
+			fmt.Sprintf("this node has made %d offers in %v, and no client has accepted one", e.Untaken,
 				e.UntakenFor.Round(time.Second)),
 			"check with dhcpctl capture whether its replies arrive, and with dhcpctl node foreign-servers " +
 				"whether another server answers",
@@ -89,14 +89,15 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 	for _, t := range troubles {
 		if time.Since(c.Wall(t.Since)) > zoneTroubleMin {
 			out = append(out, Impairment{
-				ImpairedZone, "zone " + t.Zone, "no names are written into it: " + t.Why, "dhcpctl zone check " + t.Zone,
+				ImpairedZone, "zone " + t.Zone, "names cannot be written to the zone: " + t.Why, "dhcpctl zone " +
+					"check " + t.Zone,
 			})
 		}
 	}
 	for i := range receivers {
 		r, remedy := &receivers[i], "dhcpctl receiver test "
-		if r.Stopped { // Nothing is sent to it until then.
-			remedy = "if it wants them again: dhcpctl receiver resume "
+		if r.Stopped { // Nothing is sent to it until it is resumed.
+			remedy = "to send events again, run dhcpctl receiver resume "
 		}
 		if r.Why != "" && (r.Stopped || time.Since(c.Wall(r.Since)) > zoneTroubleMin) {
 			out = append(out, Impairment{
@@ -107,7 +108,7 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 	return out
 }
 
-// CountImpairments counts them by kind; a kind of which there is none has a zero.
+// CountImpairments counts impairments by kind. Kinds that do not occur have the count 0.
 func CountImpairments(list []Impairment) map[string]int {
 	count := map[string]int{
 		ImpairedCommits: 0, ImpairedOffers: 0, ImpairedSubnet: 0, ImpairedZone: 0, ImpairedReceiver: 0,
@@ -119,8 +120,8 @@ func CountImpairments(list []Impairment) map[string]int {
 	return count
 }
 
-// deserted returns the subnets that only nodes have an address in which do not serve. Clients there are heard
-// by nobody, unless a relay agent is named that passes their messages on.
+// deserted returns an impairment for each subnet whose link has addresses only of nodes that do not serve. No
+// node receives the messages of clients there, unless relay agents or interfaces are configured.
 func deserted(subnets []*config.CompiledSubnet, members []MemberStatus) []Impairment {
 	served := map[*config.Link]bool{}
 	absent := map[*config.Link][]string{}
@@ -146,14 +147,14 @@ func deserted(subnets []*config.CompiledSubnet, members []MemberStatus) []Impair
 			out = append(out, Impairment{
 				ImpairedSubnet, "subnet " + s.Prefix.String(),
 				"no node serves its link: only " + strings.Join(nodes, ", ") + " had an address there",
-				"start that node, or connect another one to the link",
+				"start that node, or connect another node to the link",
 			})
 		}
 	}
 	return out
 }
 
-// impairmentsOf translates them for the API.
+// impairmentsOf converts impairments for the API.
 func impairmentsOf(list []Impairment) []*adminv1.Impairment {
 	var out []*adminv1.Impairment
 	for _, i := range list {

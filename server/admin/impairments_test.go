@@ -12,7 +12,7 @@ import (
 	"port67/storage"
 )
 
-// seen is a cluster that a test has look another way.
+// seen is a cluster whose status a test can modify.
 type seen struct {
 	*admintest.Cluster
 	change func(*admin.ClusterStatus)
@@ -40,7 +40,7 @@ func TestImpairments(t *testing.T) {
 		name   string
 		change func(*admin.ClusterStatus)
 		e      admin.Exchanges
-		want   string // the one subject; empty: none
+		want   string // the only expected subject; empty: none
 	}{
 		{"all is well", func(*admin.ClusterStatus) {}, admin.Exchanges{Untaken: 3, UntakenFor: time.Hour}, ""},
 		{"an election", func(s *admin.ClusterStatus) { s.CommitWait = 2 * time.Second }, admin.Exchanges{}, ""},

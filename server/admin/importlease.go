@@ -15,19 +15,19 @@ import (
 )
 
 const (
-	// importMax is how many leases one call may bring.
+	// importMax is the maximum number of leases in one call.
 	importMax = 1000
-	// importAtOnce is how many of them are before the cluster at a time: those that wait become one entry of
-	// the log, and clients still find room in the queue.
+	// importAtOnce is the maximum number of concurrent proposals. Waiting proposals are combined into one log
+	// entry, and the queue still has room for clients.
 	importAtOnce = 64
 )
 
-// ImportLeases takes in leases that another server granted, each by a command of its own. If one cannot be
-// brought before the cluster the call ends, and what was done before is harmless to do again.
+// ImportLeases imports leases that another server granted, with one command per lease. If a command cannot be
+// proposed, the call fails. Repeating the call is harmless.
 func (s *leases) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesRequest,
 ) (*adminv1.ImportLeasesResponse, error) {
 	if n := len(req.GetLeases()); n > importMax {
-		return nil, errField("leases", "%d leases: at most %d in a call", n, importMax)
+		return nil, errField("leases", "%d leases: send at most %d per call", n, importMax)
 	}
 	commands := make([]storage.TakeLease, len(req.GetLeases()))
 	for i, l := range req.GetLeases() {
@@ -62,7 +62,7 @@ func (s *leases) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesRequ
 	return resp, nil
 }
 
-// importedResult says what became of one lease.
+// importedResult converts the result of importing one lease.
 func importedResult(c *storage.TakeLease, r storage.Result) *adminv1.ImportedResult {
 	out := &adminv1.ImportedResult{
 		Address: lease.UnitWords(c.Addr, c.Bits), Taken: r.Refusal == storage.Granted, Known: r.Known,
@@ -75,7 +75,7 @@ func importedResult(c *storage.TakeLease, r storage.Result) *adminv1.ImportedRes
 	return out
 }
 
-// validateImport says which leases are in no subnet, without changing anything.
+// validateImport reports which leases are in no subnet, without changing anything.
 func (s *leases) validateImport(ctx context.Context, commands []storage.TakeLease,
 ) (*adminv1.ImportLeasesResponse, error) {
 	resp := &adminv1.ImportLeasesResponse{}
@@ -94,7 +94,7 @@ func (s *leases) validateImport(ctx context.Context, commands []storage.TakeLeas
 	return resp, err
 }
 
-// takeLeaseOf reads one lease of the API.
+// takeLeaseOf converts one imported lease to a command.
 func takeLeaseOf(l *adminv1.ImportedLease) (storage.TakeLease, error) {
 	c := storage.TakeLease{
 		Declined: l.GetDeclined(), Left: spanOf(l.GetRemaining()), Told: spanOf(l.GetLeaseTime()),
@@ -112,7 +112,7 @@ func takeLeaseOf(l *adminv1.ImportedLease) (storage.TakeLease, error) {
 			return c, err
 		}
 	} else if !c.Declined {
-		return c, fmt.Errorf("client: missing; only declined addresses can have none")
+		return c, fmt.Errorf("client: missing; only a declined address may have no client")
 	}
 	if hw := l.GetHardwareAddress(); hw != "" {
 		octets, err := configfile.ParseHardware(hw)
@@ -128,8 +128,8 @@ func takeLeaseOf(l *adminv1.ImportedLease) (storage.TakeLease, error) {
 	return c, nil
 }
 
-// spanOf translates a span of the API: one that is unset has no end, one that DHCP cannot carry becomes the
-// longest finite one, one below zero is over.
+// spanOf converts a duration from the API. An unset duration is infinite, a duration that is too long for
+// DHCP becomes the longest finite one, and a negative duration becomes 0.
 func spanOf(d *durationpb.Duration) lease.Seconds {
 	if d == nil {
 		return lease.Infinite

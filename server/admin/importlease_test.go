@@ -14,7 +14,7 @@ import (
 	"port67/storage"
 )
 
-// imported is a lease of another server with half an hour left.
+// imported returns a lease from another server with half an hour remaining.
 func imported(address, client string) *adminv1.ImportedLease {
 	return &adminv1.ImportedLease{
 		Address: address, Client: client, Hostname: "tablet", Remaining: durationpb.New(30 * time.Minute),
@@ -36,7 +36,7 @@ func TestImportLeases(t *testing.T) {
 	if err != nil || !resp.GetResults()[0].GetTaken() || resp.GetResults()[2].GetTaken() {
 		t.Errorf("validate only: %v, %v", resp, err)
 	}
-	for range 2 { // Twice is once.
+	for range 2 { // Repeating the import changes nothing.
 		req.ValidateOnly = false
 		if resp, err = client.ImportLeases(deadline(t), req); err != nil {
 			t.Fatal(err)

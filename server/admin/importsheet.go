@@ -17,30 +17,31 @@ import (
 	"port67/storage/reservation"
 )
 
-// Reservations from a table: importsheet.go finds out what is to be done, sheetrow.go what a row changes.
+// Import of reservations from a table. This file plans the import, and sheetrow.go computes each row's
+// changes.
 
-// sheetPlan is what would come of a table.
+// sheetPlan is the plan for importing a table.
 type sheetPlan struct {
 	*spreadsheet.Table
 	ctx     context.Context
 	backend backend
-	book    *reservation.Book // as the rows are compared with it
+	book    *reservation.Book // the records with which the rows are compared
 	conf    *config.Compiled
-	subnet  string                          // of rows that name none
-	written map[string]*adminv1.Reservation // the reservations of the configuration, by all that names one
+	subnet  string                          // default for rows that name no subnet
+	written map[string]*adminv1.Reservation // the reservations in the configuration file, by each of their keys
 	rows    []sheetRow
-	claimed map[uint64]bool // the records that rows have
+	claimed map[uint64]bool // the records that are matched to a row
 }
 
-// sheetRow is a row and what becomes of it.
+// sheetRow is a row with its planned result.
 type sheetRow struct {
 	said   *spreadsheet.Row
 	out    *adminv1.ImportedRow
-	old    *reservation.Record // the one that it changes; nil if there is none
+	old    *reservation.Record // the record that the row changes; nil if there is none
 	change storage.ReservationChange
 }
 
-// ImportReservations makes records of the rows of a table, or says what would become of them.
+// ImportReservations creates or updates records from the rows of a table, or previews the result.
 func (s *reservations) ImportReservations(ctx context.Context, req *adminv1.ImportReservationsRequest,
 ) (*adminv1.ImportReservationsResponse, error) {
 	table, err := spreadsheet.Read(req.GetTable())
@@ -59,7 +60,7 @@ func (s *reservations) ImportReservations(ctx context.Context, req *adminv1.Impo
 	}
 	level := uint32(0)
 	if s.cluster.Read(func(v storage.View) { level = v.Level() }); level < 3 {
-		return nil, errState("LEVEL", "cluster", "reservations from a table need feature level 3, and the cluster "+
+		return nil, errState("LEVEL", "cluster", "importing reservations needs feature level 3, and the cluster "+
 			fmt.Sprintf("is at %d: see dhcpctl cluster upgrade", level))
 	}
 	p := sheetPlan{
@@ -75,17 +76,17 @@ func (s *reservations) ImportReservations(ctx context.Context, req *adminv1.Impo
 		return resp, nil
 	}
 	if req.GetPlan() != "" && req.GetPlan() != resp.GetPlan() {
-		return nil, errState("PLAN", "table", "reservations have changed since the table was looked at, and "+
-			"something else would come of it: look again")
+		return nil, errState("PLAN", "table", "reservations have changed since the table was checked, so the "+
+			"result would be different: check the table again")
 	}
 	if n := resp.GetRefused(); n > 0 && !req.GetLeaveRefused() {
-		return nil, errField("table", "%d rows are refused, the first is %s: correct them, or import only the "+
+		return nil, errField("table", "%d rows are refused, starting with %s: correct them, or import only the "+
 			"others", n, p.firstRefused())
 	}
 	return resp, s.changeInSteps(ctx, &p)
 }
 
-// changeInSteps makes the changes of a plan, as many at once as the log takes.
+// changeInSteps applies the changes of a plan in the largest batches that the log accepts.
 func (s *reservations) changeInSteps(ctx context.Context, p *sheetPlan) error {
 	todo := p.todo()
 	for first := 0; first < len(todo); first += storage.ReservationChangesMax {
@@ -105,8 +106,8 @@ func (s *reservations) changeInSteps(ctx context.Context, p *sheetPlan) error {
 	return nil
 }
 
-// todo returns the rows that change something: those that have a record before those that get one, because
-// they may give up an address.
+// todo returns the rows that change something. Updates come before new records, because an update may free an
+// address.
 func (p *sheetPlan) todo() (out []*sheetRow) {
 	for _, had := range [...]bool{true, false} {
 		for i := range p.rows {
@@ -129,9 +130,9 @@ func changesOf(rows []*sheetRow) []storage.ReservationChange {
 	return out
 }
 
-// make finds out what becomes of each row. It compares all of them with one state of the records, and the log
-// goes on meanwhile: each change names the revision of the record that its row was compared with, so that the
-// log refuses to change what somebody else has changed since.
+// make computes the result of each row. All rows are compared with one snapshot of the records, while the log
+// continues. Each change carries the record revision from that snapshot, so the log refuses the change if the
+// record was modified in the meantime.
 func (p *sheetPlan) make() {
 	for i := range p.rows {
 		r := &p.rows[i]
@@ -144,7 +145,7 @@ func (p *sheetPlan) make() {
 			p.place(r)
 		}
 	}
-	for _, byDevice := range [...]bool{true, false} { // A device keeps its record, wherever it goes.
+	for _, byDevice := range [...]bool{true, false} { // A device keeps its record even if its address changes.
 		for i := range p.rows {
 			if r := &p.rows[i]; r.out.Result == 0 && r.old == nil {
 				p.find(r, byDevice)
@@ -160,7 +161,7 @@ func (p *sheetPlan) make() {
 	p.judge()
 }
 
-// judge has the state judge the changes. What it refuses is left out, until it refuses no more.
+// judge validates the changes against the state. It drops refused changes and repeats until none is refused.
 func (p *sheetPlan) judge() {
 	for todo := p.todo(); len(todo) > 0; todo = p.todo() {
 		planned, problems := p.backend.plan(changesOf(todo), len(todo))
@@ -173,7 +174,7 @@ func (p *sheetPlan) judge() {
 		for i := range planned {
 			now := undated(&planned[i])
 			if todo[i].old == nil {
-				now.Number = 0 // Nobody knows it before it is made.
+				now.Number = 0 // The number is assigned when the record is created.
 			}
 			todo[i].out.Reservation = now
 		}
@@ -181,7 +182,8 @@ func (p *sheetPlan) judge() {
 	}
 }
 
-// refuseDoubles refuses all rows that promise one address, or something to one device on one link.
+// refuseDoubles refuses all rows that reserve the same address, or that name the same device on the same
+// link.
 func (p *sheetPlan) refuseDoubles() {
 	first := make(map[string]*sheetRow)
 	claim := func(r *sheetRow, key string, field reservation.Field, what string) {
@@ -190,8 +192,8 @@ func (p *sheetPlan) refuseDoubles() {
 			first[key] = r
 			return
 		}
-		r.refuse(p.columnOf(field, r), fmt.Sprintf("%s is in row %d, too: keep one", what, o.said.Number))
-		o.refuse(p.columnOf(field, o), fmt.Sprintf("%s is in row %d, too: keep one", what, r.said.Number))
+		r.refuse(p.columnOf(field, r), fmt.Sprintf("%s is also in row %d: keep one", what, o.said.Number))
+		o.refuse(p.columnOf(field, o), fmt.Sprintf("%s is also in row %d: keep one", what, r.said.Number))
 	}
 	for i := range p.rows {
 		r := &p.rows[i]
@@ -212,7 +214,7 @@ func (p *sheetPlan) refuseDoubles() {
 	}
 }
 
-// columnOf returns the column in which a row says what a problem is about; empty if no column does.
+// columnOf returns the name of the column from which a row got a field, or "" if there is none.
 func (p *sheetPlan) columnOf(field reservation.Field, r *sheetRow) string {
 	var names []string
 	switch field {
@@ -220,7 +222,7 @@ func (p *sheetPlan) columnOf(field reservation.Field, r *sheetRow) string {
 		names = []string{"subnet", "address"}
 	case reservation.FieldClient:
 		names = []string{"hardware", "client_id", "circuit_id", "remote_id", "relay_id"}
-	default: // Columns have the names of the API.
+	default: // Columns use the field names of the API.
 		names = []string{string(field)}
 	}
 	for _, name := range names {
@@ -233,7 +235,7 @@ func (p *sheetPlan) columnOf(field reservation.Field, r *sheetRow) string {
 	return ""
 }
 
-// refuse says why a row cannot be; each reason once.
+// refuse marks a row as refused, and adds the reason unless it is already listed.
 func (r *sheetRow) refuse(column, why string) {
 	r.out.Result = adminv1.ImportedRowResult_IMPORTED_ROW_RESULT_REFUSED
 	r.out.Changes = nil
@@ -252,8 +254,8 @@ func (p *sheetPlan) firstRefused() string {
 	return ""
 }
 
-// response says what becomes of the rows. Its plan is another one if anything else becomes of any; which
-// addresses the cluster chooses does not count.
+// response returns the result of each row. Its plan is a hash that changes if any row's result changes. The
+// hash does not cover addresses that the cluster chooses.
 func (p *sheetPlan) response() *adminv1.ImportReservationsResponse {
 	resp := &adminv1.ImportReservationsResponse{Remarks: p.Remarks}
 	for _, c := range p.Columns {
@@ -282,14 +284,14 @@ func (p *sheetPlan) response() *adminv1.ImportReservationsResponse {
 	return resp
 }
 
-// place finds out in which subnet a reservation is to be, if the row does not say that exactly.
+// place determines the subnet of a row's reservation if the row does not give its exact prefix.
 func (p *sheetPlan) place(r *sheetRow) {
 	to := r.said.Reservation
 	if to.GetSubnet() == "" && to.GetAddress() == "" {
 		to.Subnet = p.subnet
 	}
 	if to.GetSubnet() == global || to.GetPrefix() != "" {
-		return // Only the configuration has such.
+		return // Only the configuration file can contain these reservations.
 	}
 	a, _ := netip.ParseAddr(to.GetAddress())
 	named, err := netip.ParsePrefix(to.GetSubnet())
@@ -301,33 +303,34 @@ func (p *sheetPlan) place(r *sheetRow) {
 	case a.IsValid():
 	case err == nil:
 		if _, ok := p.conf.Subnet(named); !ok {
-			r.refuse(p.columnOf(reservation.FieldSubnet, r), fmt.Sprintf("%v is no subnet of the configuration: "+
-				"add it there first", named))
+			r.refuse(p.columnOf(reservation.FieldSubnet, r), fmt.Sprintf("%v is not a configured subnet: add it to "+
+				"the configuration first", named))
 		}
 		return
 	case to.GetSubnet() == "":
-		r.refuse("", "neither an address nor a subnet: write one of them, or name a subnet for all such rows")
+		r.refuse("", "neither an address nor a subnet: add one of them, or give a default subnet for the import")
 		return
 	default:
 		if a, err = netip.ParseAddr(to.GetSubnet()); err != nil {
 			a = p.named(to.GetSubnet())
 		}
 		if !a.IsValid() {
-			r.refuse(p.columnOf(reservation.FieldSubnet, r), fmt.Sprintf("%.80q is neither a subnet, as in "+
-				"10.67.0.0/16, nor the name of one: correct it", to.GetSubnet()))
+			r.refuse(p.columnOf(reservation.FieldSubnet, r), fmt.Sprintf("%.80q is neither a prefix such as "+
+				"10.67.0.0/16 nor the name of a subnet: correct it", to.GetSubnet()))
 			return
 		}
 	}
 	sub, ok := p.conf.SubnetOf(a)
 	if !ok {
 		r.refuse(p.columnOf(reservation.FieldSubnet, r), fmt.Sprintf("%v is in no subnet of the configuration: "+
-			"add one first", a))
+			"add the subnet first", a))
 		return
 	}
 	to.Subnet = sub.Home().Prefix.String()
 }
 
-// named returns the address of the subnet with a name in the configuration; invalid unless there is just one.
+// named returns the address of the subnet with this name. The address is invalid unless exactly one subnet
+// has the name.
 func (p *sheetPlan) named(name string) (a netip.Addr) {
 	for _, s := range p.conf.Subnets() {
 		if strings.EqualFold(s.Name, name) {
@@ -340,7 +343,7 @@ func (p *sheetPlan) named(name string) (a netip.Addr) {
 	return a
 }
 
-// wrongWords returns what an error of a request says, without the name of its field.
+// wrongWords returns the text of a request error without the field name.
 func wrongWords(err error) string {
 	words := err.Error()
 	if wrong := new(callError); errors.As(err, &wrong) {

@@ -15,7 +15,7 @@ import (
 	"port67/storage"
 )
 
-// rowsOf says what became of the rows, a row on a line.
+// rowsOf formats the results of the rows, one per line.
 func rowsOf(resp *adminv1.ImportReservationsResponse) string {
 	var b strings.Builder
 	for _, r := range resp.GetRows() {
@@ -31,7 +31,7 @@ func rowsOf(resp *adminv1.ImportReservationsResponse) string {
 	return b.String()
 }
 
-// TestImportReservations goes the way of a list that is kept in a spreadsheet and imported again and again.
+// TestImportReservations repeatedly imports a list that is maintained in a spreadsheet.
 func TestImportReservations(t *testing.T) {
 	cluster := sample(t)
 	raise(cluster)
@@ -66,11 +66,11 @@ func TestImportReservations(t *testing.T) {
 			t.Errorf("%s: the table changes something a second time: %v\n%s", step.name, err, rowsOf(done))
 		}
 		if _, err := client.ImportReservations(deadline(t), req); step.name != "the same again" {
-			wantCode(t, err, codes.FailedPrecondition) // It is not what was looked at any more.
+			wantCode(t, err, codes.FailedPrecondition) // The plan is out of date.
 		}
 	}
 
-	// What is written comes back as it is.
+	// Importing an export changes nothing.
 	list, err := client.ListReservations(deadline(t), &adminv1.ListReservationsRequest{})
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func TestImportReservations(t *testing.T) {
 	}
 }
 
-// TestImportReservations_Refused has the cluster refuse rows, each with its reason, and import the others if it is told to.
+// Each refused row has its reason. The other rows are imported only on request.
 func TestImportReservations_Refused(t *testing.T) {
 	cluster := sample(t)
 	raise(cluster)
@@ -103,15 +103,15 @@ func TestImportReservations_Refused(t *testing.T) {
 		"10.67.0.0,,02:67:00:00:01:0d,\n" +
 		"10.67.0.12,,,\n" +
 		"10.67.0.13,,02:67:00:00:01:0e,Printer 1\n")}
-	want := `2 refused ip: 10.67.0.5 is in row 3, too: keep one
-3 refused ip: 10.67.0.5 is in row 2, too: keep one
-4 refused mac: the device is in row 5, too: keep one
-5 refused mac: the device is in row 4, too: keep one
-6 refused subnet: 192.0.2.1 is in no subnet of the configuration: add one first
+	want := `2 refused ip: 10.67.0.5 is also in row 3: keep one
+3 refused ip: 10.67.0.5 is also in row 2: keep one
+4 refused mac: the device is also in row 5: keep one
+5 refused mac: the device is also in row 4: keep one
+6 refused subnet: 192.0.2.1 is in no subnet of the configuration: add the subnet first
 7 refused ip: 10.67.0.9 lies outside 10.68.0.0/24, the subnet of the row: correct one of them
-8 refused : neither an address nor a subnet: write one of them, or name a subnet for all such rows
+8 refused : neither an address nor a subnet: add one of them, or give a default subnet for the import
 9 added
-10 refused : the reservation of 10.67.0.100 stands in the configuration, and differs in hardware: change it there, or delete it there and import the table again
+10 refused : the reservation of 10.67.0.100 is in the configuration file, and differs in hardware: change it there, or delete it there and import the table again
 11 refused ip: 10.67.0.0 is the network or broadcast address of 10.67.0.0/16
 12 refused mac: no identifier: give hardware, client-id or duid, or circuit-id, remote-id or relay-id
 13 refused hostname: "Printer 1" is no host name: ' ' is no letter, digit or hyphen
@@ -134,7 +134,7 @@ func TestImportReservations_Refused(t *testing.T) {
 	}
 }
 
-// TestImportReservations_InSteps has a table that is too large for one change of the log, and nobody waits long for it.
+// A table that is too large for one command is imported in batches, within the test's deadline.
 func TestImportReservations_InSteps(t *testing.T) {
 	cluster := sample(t)
 	raise(cluster)

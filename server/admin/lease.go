@@ -18,11 +18,11 @@ import (
 	"port67/storage/lease"
 )
 
-// scanLen is how many leases are looked at while the state is lent, so that a search through millions holds
-// up nobody.
+// scanLen is the number of leases that are read per lock of the state, so that a search through millions of
+// leases does not block other work.
 const scanLen = 1024
 
-// leases is LeaseService.
+// leases implements LeaseService.
 type leases struct {
 	adminv1.UnimplementedLeaseServiceServer
 	backend
@@ -31,7 +31,7 @@ type leases struct {
 	recaller Recaller
 }
 
-// ListLeases returns a page of leases by ascending address.
+// ListLeases returns a page of leases, sorted by address.
 func (s *leases) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest,
 ) (*adminv1.ListLeasesResponse, error) {
 	size, err := pageSize(req.GetPageSize())
@@ -57,7 +57,7 @@ func (s *leases) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest,
 	return s.page(ctx, &filter, from, size)
 }
 
-// page collects up to size leases from an address on.
+// page collects up to size leases, starting at the address from.
 func (s *leases) page(ctx context.Context, filter *leaseFilter, from netip.Addr, size int,
 ) (*adminv1.ListLeasesResponse, error) {
 	var conf *config.Compiled
@@ -83,14 +83,15 @@ func (s *leases) page(ctx context.Context, filter *leaseFilter, from netip.Addr,
 	return resp, nil
 }
 
-// walk returns the leases of prefix, or all if that is zero, from an address on, ascending. It borrows the
-// state for a piece at a time, and so may meet leases that came later than its call. It ends early with ctx.
+// walk returns the leases in prefix, or all leases if prefix is zero, in ascending order starting at from. It
+// locks the state for one batch at a time, so it may return leases that were added after the call. It stops
+// early if ctx ends.
 func (b backend) walk(ctx context.Context, prefix netip.Prefix, from netip.Addr) iter.Seq[lease.Lease] {
 	if prefix.IsValid() && from.Less(prefix.Addr()) {
 		from = prefix.Addr()
 	}
 	return func(yield func(lease.Lease) bool) {
-		piece := make([]lease.Lease, 0, scanLen) // To get memory while the state is lent can take long.
+		piece := make([]lease.Lease, 0, scanLen) // Allocating while the state is locked can be slow.
 		for ctx.Err() == nil {
 			piece = b.piece(piece[:0], prefix, from)
 			for _, l := range piece {
@@ -108,7 +109,7 @@ func (b backend) walk(ctx context.Context, prefix netip.Prefix, from netip.Addr)
 	}
 }
 
-// piece adds up to scanLen leases of prefix, from an address on, to an empty piece.
+// piece appends up to scanLen leases in prefix, starting at from, to an empty slice.
 func (b backend) piece(piece []lease.Lease, prefix netip.Prefix, from netip.Addr) []lease.Lease {
 	b.cluster.Read(func(v storage.View) {
 		for l := range v.Leases(from) {
@@ -121,23 +122,23 @@ func (b backend) piece(piece []lease.Lease, prefix netip.Prefix, from netip.Addr
 	return piece
 }
 
-// containsAny says whether search, in lower case, occurs in one of the texts.
+// containsAny reports whether search, in lower case, occurs in one of the texts.
 func containsAny(search string, texts ...string) bool {
 	return slices.ContainsFunc(texts, func(t string) bool {
 		return strings.Contains(strings.ToLower(t), search)
 	})
 }
 
-// clock returns what cluster time is about now.
+// clock returns an estimate of the current cluster time.
 func (b backend) clock() lease.Instant {
 	var last lease.Instant
 	b.cluster.Read(func(v storage.View) { last = v.Clock() })
 	return b.present(last)
 }
 
-// present is clock for those who know the clock of the state, which stands at its last entry: that may be a
-// while ago on an idle cluster. It asks the cluster, so it must not be called while the state is lent: the
-// two would wait for each other as soon as something is to be applied.
+// present estimates the current cluster time from the state's clock, which is the time of the last entry and
+// may be old on an idle cluster. It must not be called while the state is locked, because it calls the
+// cluster and would deadlock as soon as an entry has to be applied.
 func (b backend) present(clock lease.Instant) lease.Instant {
 	if d := time.Since(b.cluster.Wall(clock)); d > 0 {
 		return clock + lease.Instant(d/time.Second)
@@ -145,8 +146,8 @@ func (b backend) present(clock lease.Instant) lease.Instant {
 	return clock
 }
 
-// GetLease returns the lease of one address or delegated prefix. An address that lies in a prefix has the
-// lease of that.
+// GetLease returns the lease of one address or delegated prefix. For an address inside a delegated prefix, it
+// returns the lease of the prefix.
 func (s *leases) GetLease(ctx context.Context, req *adminv1.GetLeaseRequest,
 ) (*adminv1.GetLeaseResponse, error) {
 	u, err := parseUnit("address", req.GetAddress())
@@ -164,15 +165,15 @@ func (s *leases) GetLease(ctx context.Context, req *adminv1.GetLeaseRequest,
 	return &adminv1.GetLeaseResponse{Lease: l}, nil
 }
 
-// For how long this node's journal is asked when a lease began, and how much longer than by cluster time that
-// may be ago: cluster time stands still while all nodes are down.
+// begunWait is the timeout for looking up a lease's start in this node's journal. standingMost is the extra
+// period that is searched, because cluster time stands still while all nodes are down.
 const (
 	begunWait    = 250 * time.Millisecond
 	standingMost = 7 * 24 * time.Hour
 )
 
-// begun returns since when the client of l has its address by the word of this node's journal, 0 if that does
-// not know.
+// begun returns the time at which the client of l got its address according to this node's journal, or 0 if
+// the journal does not have it.
 func (s *leases) begun(ctx context.Context, l *lease.Lease) (wall int64) {
 	ctx, cancel := context.WithTimeout(ctx, begunWait)
 	defer cancel()
@@ -182,7 +183,7 @@ func (s *leases) begun(ctx context.Context, l *lease.Lease) (wall int64) {
 	if err != nil {
 		return 0
 	}
-	for i := range page.Events { // The newest first.
+	for i := range page.Events { // Newest first.
 		e := &page.Events[i]
 		if e.Client != l.Client || e.Start != l.Start {
 			break
@@ -194,14 +195,14 @@ func (s *leases) begun(ctx context.Context, l *lease.Lease) (wall int64) {
 	return wall
 }
 
-// known is a lease, and when that was.
+// known is a lease with the configuration and the time at which it was read.
 type known struct {
 	lease lease.Lease
 	conf  *config.Compiled
 	now   lease.Instant
 }
 
-// find returns the lease of u, or of the delegated prefix around it, or that there is none.
+// find returns the lease of u or of the delegated prefix that contains u, or a NotFound error.
 func (s *leases) find(ctx context.Context, u unit, stale bool) (known, error) {
 	var k known
 	var found bool
@@ -219,7 +220,7 @@ func (s *leases) find(ctx context.Context, u unit, stale bool) (known, error) {
 	return k, nil
 }
 
-// get returns the lease of u as the API has it.
+// get returns the lease of u, converted for the API.
 func (s *leases) get(ctx context.Context, u unit) (*adminv1.Lease, error) {
 	k, err := s.find(ctx, u, false)
 	if err != nil {
@@ -228,7 +229,8 @@ func (s *leases) get(ctx context.Context, u unit) (*adminv1.Lease, error) {
 	return s.leaseOf(&k.lease, k.conf, k.now), nil
 }
 
-// holder returns the lease of an address before a change, if the client is the one the caller expects.
+// holder returns the lease of an address before a change. It fails if the lease does not belong to the client
+// that the caller expects.
 func (s *leases) holder(ctx context.Context, address, client string) (known, error) {
 	u, err := parseUnit("address", address)
 	if err != nil {
@@ -252,7 +254,7 @@ func (s *leases) holder(ctx context.Context, address, client string) (known, err
 	return k, nil
 }
 
-// ReleaseLease releases a lease on an operator's word.
+// ReleaseLease releases a lease at an operator's request.
 func (s *leases) ReleaseLease(ctx context.Context, req *adminv1.ReleaseLeaseRequest,
 ) (*adminv1.ReleaseLeaseResponse, error) {
 	k, err := s.holder(ctx, req.GetAddress(), req.GetExpectedClient())
@@ -277,7 +279,7 @@ func (s *leases) ReleaseLease(ctx context.Context, req *adminv1.ReleaseLeaseRequ
 	return &adminv1.ReleaseLeaseResponse{Lease: l}, nil
 }
 
-// DeleteLease forgets a lease.
+// DeleteLease deletes a lease.
 func (s *leases) DeleteLease(ctx context.Context, req *adminv1.DeleteLeaseRequest,
 ) (*adminv1.DeleteLeaseResponse, error) {
 	k, err := s.holder(ctx, req.GetAddress(), req.GetExpectedClient())
@@ -301,8 +303,8 @@ func (s *leases) DeleteLease(ctx context.Context, req *adminv1.DeleteLeaseReques
 	return resp, nil
 }
 
-// QuarantineLease takes an address out of service: from its client as if that had declined it, else as if a
-// node had found it in use.
+// QuarantineLease takes an address out of service. A bound address is treated as if its client had declined
+// it, and any other address as if a node had found it in use.
 func (s *leases) QuarantineLease(ctx context.Context, req *adminv1.QuarantineLeaseRequest,
 ) (*adminv1.QuarantineLeaseResponse, error) {
 	u, err := parseUnit("address", req.GetAddress())
@@ -387,7 +389,7 @@ func (s *leases) ClearDeclined(ctx context.Context, req *adminv1.ClearDeclinedRe
 	return resp, nil
 }
 
-// declined returns the declined addresses, or only if that is one of them.
+// declined returns the declined addresses. If only is valid, it checks just that address.
 func (s *leases) declined(ctx context.Context, only netip.Addr) ([]string, error) {
 	var within netip.Prefix
 	if only.IsValid() {
@@ -402,7 +404,7 @@ func (s *leases) declined(ctx context.Context, only netip.Addr) ([]string, error
 	return found, ctx.Err()
 }
 
-// leaseOf translates a lease for the API. conf may be nil.
+// leaseOf converts a lease for the API. conf may be nil.
 func (b backend) leaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instant) *adminv1.Lease {
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
 	out := &adminv1.Lease{
@@ -442,7 +444,7 @@ func (b backend) leaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instan
 	return out
 }
 
-// secondsOf translates a span; nil for one without end.
+// secondsOf converts a duration for the API. It returns nil for an infinite duration.
 func secondsOf(s lease.Seconds) *durationpb.Duration {
 	if s == lease.Infinite {
 		return nil

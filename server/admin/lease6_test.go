@@ -14,7 +14,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The leases of both versions of IP in the sample with IPv6, in the order of lists.
+// dualStack lists the IPv4 and IPv6 leases of sample6, in the order of ListLeases.
 var dualStack = []string{
 	"10.67.1.5", "10.67.1.6", "10.67.1.7", "10.68.0.11", "2001:db8:67::5", "2001:db8:67::8",
 	"2001:db8:1000:ab00::/56",
@@ -156,7 +156,7 @@ func TestChangeLease_DelegatedPrefix(t *testing.T) {
 	}
 }
 
-// TestListLeaseHistory_WhoHadTheAddress: a site sees addresses behind a router, which has the prefix.
+// An address behind a router is traced to the router that has the delegated prefix.
 func TestListLeaseHistory_WhoHadTheAddress(t *testing.T) {
 	c := sample6(t)
 	client := adminv1.NewLeaseServiceClient(serve(t, c))

@@ -57,7 +57,7 @@ func TestListLeases_Filters(t *testing.T) {
 	}
 }
 
-// statuses asks for leases in these states.
+// statuses returns a request for leases with these statuses.
 func statuses(s ...adminv1.LeaseStatus) *adminv1.ListLeasesRequest {
 	return &adminv1.ListLeasesRequest{Statuses: s}
 }
@@ -206,7 +206,7 @@ func TestDeleteLease_P3_OnlyForceDeletesABookedLease(t *testing.T) {
 	}
 }
 
-// TestLeaseChanges_P3_AnotherClientCame: between the look and the change the address got another client.
+// A change is refused if another client got the address between the read and the change.
 func TestLeaseChanges_P3_AnotherClientCame(t *testing.T) {
 	c := sample(t)
 	client := adminv1.NewLeaseServiceClient(serve(t, c))
@@ -235,10 +235,10 @@ func TestLeaseChanges_P3_AnotherClientCame(t *testing.T) {
 	})
 }
 
-// TestQuarantineLease: a free address and one that a client has, and what can be neither.
+// Free and bound addresses can be quarantined. Invalid addresses and wrong expected clients are refused.
 func TestQuarantineLease(t *testing.T) {
 	c := sample(t)
-	c.Advance(2 * time.Hour) // The decline of the sample counts no more.
+	c.Advance(2 * time.Hour) // The sample's decline is now too old to count.
 	client := adminv1.NewLeaseServiceClient(serve(t, c))
 	for _, q := range []struct {
 		req  *adminv1.QuarantineLeaseRequest
@@ -246,7 +246,7 @@ func TestQuarantineLease(t *testing.T) {
 	}{
 		{&adminv1.QuarantineLeaseRequest{Address: "10.67.1.50", ValidateOnly: true}, codes.OK},
 		{&adminv1.QuarantineLeaseRequest{Address: "10.67.1.50"}, codes.OK},
-		{&adminv1.QuarantineLeaseRequest{Address: "10.67.1.50"}, codes.OK}, // It is already.
+		{&adminv1.QuarantineLeaseRequest{Address: "10.67.1.50"}, codes.OK}, // Already declined.
 		{&adminv1.QuarantineLeaseRequest{Address: "10.68.0.11", ExpectedClient: "hw:1:02:67:00:00:00:05"},
 			codes.FailedPrecondition},
 		{&adminv1.QuarantineLeaseRequest{Address: "10.68.0.11", ExpectedClient: "hw:1:02:67:00:00:00:08"}, codes.OK},

@@ -15,21 +15,21 @@ import (
 	"port67/storage/text"
 )
 
-// leaseFilter is what callers look for among leases.
+// leaseFilter selects leases.
 type leaseFilter struct {
-	places   []netip.Prefix // ascending; none: everywhere
+	places   []netip.Prefix // sorted; empty: all addresses
 	statuses []adminv1.LeaseStatus
 	search   search
 	client   wantedClient
 }
 
-// leaseRequest is what requests have that look for leases.
+// leaseRequest has the fields that all requests for leases share.
 type leaseRequest interface {
 	GetSubnet() string
 	GetSearch() string
 }
 
-// filterFor reads what a request looks for.
+// filterFor builds the filter for a request.
 func (b backend) filterFor(req leaseRequest, family adminv1.AddressFamily, client string,
 ) (f leaseFilter, err error) {
 	f.search = searchFor(req.GetSearch())
@@ -46,7 +46,7 @@ func (b backend) filterFor(req leaseRequest, family adminv1.AddressFamily, clien
 	case adminv1.AddressFamily_ADDRESS_FAMILY_IPV6:
 		only = netip.PrefixFrom(netip.IPv6Unspecified(), 0)
 	default:
-		return f, errField("family", "%d is none: leave it out for both versions of IP", family)
+		return f, errField("family", "%d is not an address family: leave it out to get both IPv4 and IPv6", family)
 	}
 	if req.GetSubnet() == "" {
 		if only.IsValid() {
@@ -59,13 +59,15 @@ func (b backend) filterFor(req leaseRequest, family adminv1.AddressFamily, clien
 		return f, err
 	}
 	if only.IsValid() && !only.Contains(subnet.Addr()) {
-		return f, errField("family", "%s is of the other version of IP: leave out one of the two", subnet)
+		return f, errField("family", "%s belongs to the other IP version: leave out either family or subnet",
+			subnet)
 	}
 	f.places = b.placesOf(subnet)
 	return f, nil
 }
 
-// placesOf returns where the leases of a subnet are: in its prefix, and in those of which it delegates parts.
+// placesOf returns the prefixes that contain a subnet's leases: its own prefix and those of its delegating
+// pools.
 func (b backend) placesOf(subnet netip.Prefix) []netip.Prefix {
 	places := []netip.Prefix{subnet}
 	b.cluster.Read(func(v storage.View) {
@@ -82,13 +84,13 @@ func (b backend) placesOf(subnet netip.Prefix) []netip.Prefix {
 	return places
 }
 
-// has says whether a is in one of the places looked at.
+// has reports whether a is in one of the filter's prefixes.
 func (f *leaseFilter) has(a netip.Addr) bool {
 	in := func(p netip.Prefix) bool { return p.Contains(a) }
 	return len(f.places) == 0 || slices.ContainsFunc(f.places, in)
 }
 
-// match says whether a lease is one of those looked for.
+// match reports whether a lease matches the filter.
 func (f *leaseFilter) match(l *lease.Lease, out *adminv1.Lease) bool {
 	if len(f.statuses) > 0 && !slices.Contains(f.statuses, out.GetStatus()) || !f.client.is(l) {
 		return false
@@ -97,7 +99,7 @@ func (f *leaseFilter) match(l *lease.Lease, out *adminv1.Lease) bool {
 		out.GetCircuitId(), out.GetRemoteId())
 }
 
-// seek is walk in all places where f looks.
+// seek calls walk for each prefix of f.
 func (b backend) seek(ctx context.Context, f *leaseFilter, from netip.Addr) iter.Seq[lease.Lease] {
 	if len(f.places) == 0 {
 		return b.walk(ctx, netip.Prefix{}, from)
@@ -113,8 +115,8 @@ func (b backend) seek(ctx context.Context, f *leaseFilter, from netip.Addr) iter
 	}
 }
 
-// wantedClient is a client that is looked for: by its Key, which may be that of a machine, and by its
-// hardware address, under whatever Key. The zero value is everybody.
+// wantedClient selects a client by its Key, which may identify a whole machine, or by its hardware address
+// regardless of the Key. The zero value matches all clients.
 type wantedClient struct {
 	key      lease.Key
 	hardware string // raw octets
@@ -124,16 +126,16 @@ func (c *wantedClient) is(l *lease.Lease) bool {
 	return *c == wantedClient{} || l.Client.Is(c.key) || c.hardware != "" && l.CHAddr == c.hardware
 }
 
-// clientForms are the forms in which a client is named, for those who wrote none of them.
-const clientForms = "give a hardware address, as in 02:67:00:00:00:01, a DUID, as in " +
-	"duid:00030001026700000001, or a client as shown by lists, as in id:01026700000001"
+// clientForms lists the accepted ways to name a client, for error messages.
+const clientForms = "give a hardware address (02:67:00:00:00:01), a DUID (duid:00030001026700000001), or a " +
+	"client as shown in lists (id:01026700000001)"
 
-// duidTypeLen is how many octets the type of a DUID has. Of all types that there are the first is 0 (RFC 9915
-// §11.1).
+// duidTypeLen is the length of a DUID's type, in octets. The first octet of all defined types is 0
+// (RFC 9915 §11.1).
 const duidTypeLen = 2
 
-// parseClient reads a client's Key, a DUID, which is all clients on a machine, or a hardware address, which
-// is any client's that had it.
+// parseClient parses a client's Key, a DUID, or a hardware address. A DUID matches all clients on a machine,
+// and a hardware address matches every client that used it.
 func parseClient(field, words string) (c wantedClient, err error) {
 	words = text.Trim(words)
 	if duid, ok := strings.CutPrefix(words, duidPrefix); ok && !strings.Contains(duid, "/") {

@@ -22,23 +22,23 @@ import (
 	"port67/storage/reservation"
 )
 
-// lender notes how much was done at most while the state was lent: so long no entry of the log is applied.
+// lender records the most work done during a single lock of the state, which blocks the log.
 type lender struct {
 	*admintest.Cluster
-	measure func() uint64 // how much was done until now
+	measure func() uint64 // returns the work done so far
 	mu      sync.Mutex
 	most    uint64
-	who     string // who did so much
+	who     string // the function that did the most work
 }
 
-// worked returns for how long this thread has had a processor: what others do on the machine does not count.
+// worked returns this thread's CPU time, which other load on the machine does not affect.
 func worked() uint64 {
 	var at unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &at)
 	return uint64(at.Nano())
 }
 
-// made returns how many things this process has made in its memory: that is the same on any machine.
+// made returns the number of allocations by this process, which does not depend on the machine.
 func made() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
@@ -60,7 +60,7 @@ func (l *lender) Read(f func(storage.View)) {
 	})
 }
 
-// took returns the most since it was asked last, and who did so much.
+// took returns and resets the maximum, together with the function that caused it.
 func (l *lender) took() (most uint64, who string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,12 +69,13 @@ func (l *lender) took() (most uint64, who string) {
 }
 
 const (
-	// crowdedLeases and crowdedRecords are how many leases and reservations a large site has.
+	// crowdedLeases and crowdedRecords are the numbers of leases and reservations at a large site.
 	crowdedLeases  = 1_000_000
 	crowdedRecords = 200_000
 )
 
-// crowded returns a cluster with so many leases in 10.128.0.0/12, and reservations in 10.80.0.0/14.
+// crowded returns a cluster with the given numbers of leases in 10.128.0.0/12 and reservations in
+// 10.80.0.0/14.
 func crowded(tb testing.TB, leases, records int) *admintest.Cluster {
 	tb.Helper()
 	c := sample(tb)
@@ -131,7 +132,8 @@ func crowded(tb testing.TB, leases, records int) *admintest.Cluster {
 	return c
 }
 
-// sheet returns a table of devices: the first have records already and get another name, the others are new.
+// sheet returns a table of devices. The known devices already have records and are renamed, and the others
+// are new.
 func sheet(known, unknown int) []byte {
 	var b bytes.Buffer
 	b.WriteString("mac,subnet,name\n")
@@ -145,12 +147,12 @@ func sheet(known, unknown int) []byte {
 	return b.Bytes()
 }
 
-// TestLent_InParts: calls that look at many things let the log go on in between.
+// Calls that read many objects release the lock in between, so that the log can continue.
 func TestLent_InParts(t *testing.T) {
 	const atMost = 40_000
 	l := &lender{Cluster: crowded(t, 5000, 20_000), measure: made}
 	conn := serve(t, l)
-	for noted := 0; noted < 2; { // The node counts all addresses when it starts: that must not be counted here.
+	for noted := 0; noted < 2; { // Wait for the usage count at start-up, which must not be measured.
 		resp, err := adminv1.NewSubnetServiceClient(conn).GetSubnetUsage(deadline(t),
 			&adminv1.GetSubnetUsageRequest{Prefix: "10.107.207.0/24"})
 		if err != nil {
@@ -169,7 +171,7 @@ func TestLent_InParts(t *testing.T) {
 	}
 }
 
-// BenchmarkLent is for how long each call keeps the log waiting at a time, at a large site.
+// BenchmarkLent measures the longest time for which each call blocks the log at a large site.
 func BenchmarkLent(b *testing.B) {
 	l := &lender{Cluster: crowded(b, crowdedLeases, crowdedRecords), measure: worked}
 	conn := serve(b, l)
@@ -195,7 +197,7 @@ type lentCall struct {
 	call func(context.Context) error
 }
 
-// lentCalls are the calls that look at many things.
+// lentCalls returns the calls that read many objects.
 func lentCalls(conn *grpc.ClientConn, rows int, opts ...grpc.CallOption) []lentCall {
 	reservations, leases := adminv1.NewReservationServiceClient(conn), adminv1.NewLeaseServiceClient(conn)
 	subnets, names := adminv1.NewSubnetServiceClient(conn), adminv1.NewNameServiceClient(conn)
@@ -223,7 +225,7 @@ func lentCalls(conn *grpc.ClientConn, rows int, opts ...grpc.CallOption) []lentC
 			_, err := reservations.DeleteReservation(ctx, &adminv1.DeleteReservationRequest{
 				Key: "id:01026700000009", ValidateOnly: true,
 			}, opts...)
-			if status.Code(err) == codes.NotFound { // After a look at all of them.
+			if status.Code(err) == codes.NotFound { // All records were searched.
 				return nil
 			}
 			return err

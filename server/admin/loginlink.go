@@ -16,18 +16,18 @@ import (
 )
 
 const (
-	// linkAccount is the account of links for which nobody names one.
+	// linkAccount is the default account of login links.
 	linkAccount = "console"
-	// linkMaker stands in a link between its secret and the node that has made it.
+	// linkMaker separates a link's secret from the ID of the node that created the link.
 	linkMaker = "."
-	// linkAsksMax is for how many links other nodes are asked at a time, as strangers can have them asked, and
-	// linkAskTime how long one has for its answer.
+	// linkAsksMax is the maximum number of concurrent link checks at other nodes. It is limited because
+	// unauthenticated callers can trigger the checks. linkAskTime is the timeout of one check.
 	linkAsksMax = 8
 	linkAskTime = 5 * time.Second
 )
 
-// CreateLoginLink returns an address that logs a browser in once, at whichever node that comes out. What
-// follows # in it is sent to nobody before a node is there, and stands in no log.
+// CreateLoginLink returns a URL that logs a browser in once, on any node. The secret is in the URL's
+// fragment, so it is not sent until the browser has reached a node, and it appears in no log.
 func (s *accounts) CreateLoginLink(ctx context.Context, req *adminv1.CreateLoginLinkRequest,
 ) (*adminv1.CreateLoginLinkResponse, error) {
 	var address string
@@ -47,7 +47,8 @@ func (s *accounts) CreateLoginLink(ctx context.Context, req *adminv1.CreateLogin
 	}
 	switch a, there := book.Account(name); {
 	case there && a.Disabled:
-		return nil, errState("STATE", name, "the account "+name+" is disabled: enable it, or name another one")
+		return nil, errState("STATE", name, "the account "+name+" is disabled: enable it, or choose another "+
+			"account")
 	case !there && name != linkAccount:
 		return nil, errNotFound("account", name, "not found")
 	case !there:
@@ -60,7 +61,7 @@ func (s *accounts) CreateLoginLink(ctx context.Context, req *adminv1.CreateLogin
 	}
 	secret, link, ok := s.links.Add(s.now(), name, callerOf(ctx).name)
 	if !ok {
-		return nil, errReason(codes.ResourceExhausted, reasonRefused, "too many links are unused: use one, or "+
+		return nil, errReason(codes.ResourceExhausted, reasonRefused, "too many unused login links: use one, or "+
 			"wait until they expire")
 	}
 	return &adminv1.CreateLoginLinkResponse{
@@ -69,7 +70,7 @@ func (s *accounts) CreateLoginLink(ctx context.Context, req *adminv1.CreateLogin
 	}, nil
 }
 
-// follow logs in whoever has a link that nobody has used yet.
+// follow logs in the holder of an unused link.
 func (s *accounts) follow(ctx context.Context, words string) (*adminv1.LoginResponse, error) {
 	secret, maker, _ := strings.Cut(words, linkMaker)
 	for _, n := range s.others.members() {
@@ -86,8 +87,8 @@ func (s *accounts) follow(ctx context.Context, words string) (*adminv1.LoginResp
 	if !ok || a.Name == "" || a.Disabled {
 		s.denied()
 		s.log.WarnContext(ctx, "admin login by link refused", "source", callerOf(ctx).source)
-		return nil, &callError{code: codes.Unauthenticated, text: "this link was used already, is too old, or " +
-			"its node was started again: make a new one with dhcpctl console"}
+		return nil, &callError{code: codes.Unauthenticated, text: "this link was already used or has expired, or " +
+			"its node was restarted: create a new link with dhcpctl console"}
 	}
 	token, t, err := s.begin(ctx, a, link.Maker)
 	if err != nil {
@@ -96,14 +97,14 @@ func (s *accounts) follow(ctx context.Context, words string) (*adminv1.LoginResp
 	return &adminv1.LoginResponse{Token: token, ExpireTime: s.wall(t.Expires), Account: accountOf(&a)}, nil
 }
 
-// followAt has the node log somebody in that made the link: only there it is known whether it was used, so
-// that it is used once wherever it is shown. The login itself is the cluster's, as any other.
+// followAt forwards the login to the node that created the link. Only that node knows whether the link was
+// used, so the link works only once across all nodes. The resulting login is valid in the whole cluster.
 func (s *accounts) followAt(ctx context.Context, maker *storage.Node, words string,
 ) (*adminv1.LoginResponse, error) {
 	select {
 	case s.asks <- struct{}{}:
 	default:
-		return nil, errReason(codes.ResourceExhausted, reasonRefused, "too many people log in right now: try again")
+		return nil, errReason(codes.ResourceExhausted, reasonRefused, "too many logins are in progress: try again")
 	}
 	defer func() { <-s.asks }()
 	asking, cancel := context.WithTimeout(ctx, linkAskTime)
@@ -116,13 +117,13 @@ func (s *accounts) followAt(ctx context.Context, maker *storage.Node, words stri
 	}
 	switch code := status.Code(err); {
 	case err == nil:
-		s.log.InfoContext(ctx, "admin login by a link of another node", "node", maker.Name,
+		s.log.InfoContext(ctx, "admin login with a link from another node", "node", maker.Name,
 			"account", resp.GetAccount().GetName(), "source", callerOf(ctx).source)
-		return resp, s.barrier(ctx) // As for begin.
+		return resp, s.barrier(ctx) // As when a login is created locally.
 	case code == codes.Unauthenticated, code == codes.ResourceExhausted:
 		return nil, err
 	}
-	s.log.WarnContext(ctx, "admin login by a link of another node", "node", maker.Name, "error", err)
-	return nil, errReason(codes.Unavailable, reasonRefused, "node "+maker.Name+", which made this link, does "+
-		"not answer now: make a new one with dhcpctl console at another node")
+	s.log.WarnContext(ctx, "admin login with a link from another node", "node", maker.Name, "error", err)
+	return nil, errReason(codes.Unavailable, reasonRefused, "node "+maker.Name+", which created this link, is "+
+		"not responding: create a new link with dhcpctl console on another node")
 }

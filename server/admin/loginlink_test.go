@@ -27,8 +27,8 @@ func (s atN2) Status() admin.ClusterStatus {
 	return st
 }
 
-// TestLoginLink_AnyNode: a link logs in at whichever node a load balancer takes it to, and once among all of
-// them. The login is one at every node, also when the one that began it is gone.
+// A link works on whichever node a load balancer chooses, but only once in the whole cluster. The resulting
+// login is valid on every node.
 func TestLoginLink_AnyNode(t *testing.T) {
 	c, a := sample(t), admintest.NewAuthority(t)
 	node := a.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
@@ -56,8 +56,8 @@ func TestLoginLink_AnyNode(t *testing.T) {
 		{"no word of its node, as old ones", secret, first, codes.Unauthenticated, "dhcpctl console"},
 		{"its node is silent", secret + ".31111111-0000-4000-8000-000000000003", first, codes.Unavailable, "node n3"},
 		{"at another node", link, first, codes.OK, ""},
-		{"again", link, first, codes.Unauthenticated, "used already"},
-		{"again at its node", link, other, codes.Unauthenticated, "used already"},
+		{"again", link, first, codes.Unauthenticated, "already used"},
+		{"again at its node", link, other, codes.Unauthenticated, "already used"},
 	} {
 		resp, err := test.at.Login(deadline(t), &adminv1.LoginRequest{Link: test.link})
 		wantCode(t, err, test.code)

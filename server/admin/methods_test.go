@@ -8,7 +8,7 @@ import (
 	"port67/server/admin/gate"
 )
 
-// Every method that this server answers stands in the table of what it asks of its caller.
+// Every method of the server is listed in gate.NeedOf.
 func TestMethods_EachHasItsRole(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {

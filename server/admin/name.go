@@ -18,11 +18,11 @@ import (
 	"port67/storage/zone"
 )
 
-// namesLen is how many addresses are looked at for their names while the state is lent: it takes longer than
-// to copy leases.
+// namesLen is the number of addresses whose names are looked up per lock of the state. It is lower than
+// scanLen, because a lookup takes longer than copying a lease.
 const namesLen = 256
 
-// dnsNames is NameService.
+// dnsNames implements NameService.
 type dnsNames struct {
 	adminv1.UnimplementedNameServiceServer
 	backend
@@ -30,7 +30,7 @@ type dnsNames struct {
 	checkKey func(zone.Key) error // may be nil
 }
 
-// ListNames returns a page of names by ascending address. Those of one address come together.
+// ListNames returns a page of names, sorted by address. All names of one address are on the same page.
 func (s *dnsNames) ListNames(ctx context.Context, req *adminv1.ListNamesRequest,
 ) (*adminv1.ListNamesResponse, error) {
 	size, err := pageSize(req.GetPageSize())
@@ -58,14 +58,15 @@ func (s *dnsNames) ListNames(ctx context.Context, req *adminv1.ListNamesRequest,
 	return resp, ctx.Err()
 }
 
-// foundName is a name that has no WrittenTime yet: while the state is lent, nobody can say what that is.
+// foundName is a name whose WrittenTime is not set yet, because instants cannot be converted while the state
+// is locked.
 type foundName struct {
 	*adminv1.Name
 	written lease.Instant
 }
 
-// walkNames returns the names of the addresses behind after. It borrows the state for a piece at a time, and
-// ends early with ctx.
+// walkNames returns the names of the addresses above after. It locks the state for one batch at a time, and
+// stops early if ctx ends.
 func (s *dnsNames) walkNames(ctx context.Context, after netip.Addr) iter.Seq[*adminv1.Name] {
 	var fixed []netip.Addr
 	s.cluster.Read(func(v storage.View) { fixed = fixedAddresses(v) })
@@ -92,8 +93,8 @@ func (s *dnsNames) walkNames(ctx context.Context, after netip.Addr) iter.Seq[*ad
 	}
 }
 
-// fixedAddresses returns the addresses that may have a name without a lease or a record: those of nodes, and
-// those that the configuration reserves.
+// fixedAddresses returns the addresses that may have a name without a lease or a record: the addresses of
+// nodes, and the addresses that the configuration reserves.
 func fixedAddresses(v storage.View) (out []netip.Addr) {
 	if v.Config() == nil || len(v.Config().NameDomains()) == 0 {
 		return nil
@@ -104,14 +105,14 @@ func fixedAddresses(v storage.View) (out []netip.Addr) {
 	return append(out, v.ReservedAddresses()...)
 }
 
-// addressesAfter returns some of the addresses behind after that may have a name, ascending, and whether
-// there may be more.
+// addressesAfter returns the next batch of addresses above after that may have a name, in ascending order,
+// and whether there may be more.
 func addressesAfter(v storage.View, fixed []netip.Addr, after netip.Addr) (out []netip.Addr, more bool) {
 	from, ended := addressAfter(after)
 	if ended {
 		return nil, false
 	}
-	var end netip.Addr // up to which all sources were looked at
+	var end netip.Addr // all sources were read up to this address
 	take := func(source []netip.Addr) {
 		if len(source) == namesLen {
 			if last := source[namesLen-1]; !end.IsValid() || last.Less(end) {
@@ -135,7 +136,7 @@ func addressesAfter(v storage.View, fixed []netip.Addr, after netip.Addr) (out [
 	}
 	take(source)
 	source = nil
-	for r := range v.Reservations().Spots(reservation.Spot{Addr: from}) { // Without an address it has no name.
+	for r := range v.Reservations().Spots(reservation.Spot{Addr: from}) { // Names need an address.
 		if source = append(source, r.Addr); len(source) == namesLen {
 			break
 		}
@@ -148,7 +149,7 @@ func addressesAfter(v storage.View, fixed []netip.Addr, after netip.Addr) (out [
 	return slices.Compact(out), end.IsValid()
 }
 
-// dnsNamesOf returns the name of a, and those that still stand for it in zones of DNS servers.
+// dnsNamesOf returns the current name of a, and any former names that are still in zones on DNS servers.
 func dnsNamesOf(v storage.View, a netip.Addr) (out []foundName) {
 	conf := v.Config()
 	if conf == nil {
@@ -171,13 +172,13 @@ func dnsNamesOf(v storage.View, a netip.Addr) (out []foundName) {
 	}
 	for i := range records {
 		n := dnsNameOf(conf, &records[i])
-		n.Trouble, n.Remedy = "the address does not have this name any more: it is being removed", ""
+		n.Trouble, n.Remedy = "the address no longer has this name, so the name is being removed", ""
 		out = append(out, n)
 	}
 	return out
 }
 
-// dnsNameOf translates what stands in the zones of DNS servers.
+// dnsNameOf converts a zone record for the API.
 func dnsNameOf(conf *config.Compiled, r *zone.Record) foundName {
 	out := foundName{&adminv1.Name{
 		Name: r.Name, Address: r.Addr.String(),
@@ -205,30 +206,30 @@ func recordsOf(a netip.Addr, forward, reverse bool) (out []string) {
 	return out
 }
 
-// troubleOf says why a name that an address has cannot be resolved, and what to do. forward says that it is
-// to lead to the address.
+// troubleOf returns the reason why an address's name cannot be resolved, and the remedy. forward is set if
+// the name should resolve to this address.
 func troubleOf(v storage.View, r *zone.Record, forward bool) (why, remedy string) {
-	retry := "; then dhcpctl name retry " + r.Name
+	retry := "; then run dhcpctl name retry " + r.Name
 	_, node := v.OwnerOfAddress(r.Addr)
 	if z, written := v.Config().ZoneOf(r.Name); node && written {
 		return "the cluster does not write the names of its nodes", "add it to " + z.Name + ", if you want it there"
 	}
 	switch {
 	case r.Refused != 0 && r.Written == 0:
-		return "it is about to be tried again", ""
+		return "the update is about to be retried", ""
 	case r.Refused == zone.Denied:
-		return "the DNS server does not let the key write this name", "allow it there" + retry
+		return "the DNS server does not allow the key to update this name", "allow it on the DNS server" + retry
 	case r.Refused == zone.Taken:
-		return "another client has this name, by the DHCID beside it in the zone",
+		return "another client has this name, according to the DHCID record in the zone",
 			"give one of them another name, or set conflict: newest for the zone" + retry
 	case r.Refused == zone.Static:
-		return "somebody has written this name into the zone who is no DHCP server",
-			"remove it there, or set conflict: overwrite for the zone" + retry
+		return "the zone has a record for this name that no DHCP server wrote",
+			"remove the record, or set conflict: overwrite for the zone" + retry
 	}
 	if !forward {
 		label, domain, _ := strings.Cut(r.Name, ".")
 		for _, a := range names.Addresses(v, label, domain) {
-			return "the name leads to " + a.String() + ", whose client has it, too, and came later",
+			return "the name resolves to " + a.String() + ", whose client has the same name and came later",
 				"give one of them another name"
 		}
 	}
@@ -236,25 +237,25 @@ func troubleOf(v storage.View, r *zone.Record, forward bool) (why, remedy string
 	if !ok {
 		return "", ""
 	}
-	missing := make(map[string]bool) // zones in which a record is
+	missing := make(map[string]bool) // zones in which a record is missing
 	missing[z.Name] = forward && r.Forward != zone.Standing
 	if reverse, _, has := v.Config().ReverseZoneOf(r.Addr); has {
 		missing[reverse.Name] = r.Reverse != zone.Standing
 	}
 	for _, t := range v.ZoneTroubles() {
 		if missing[t.Zone] {
-			return "nothing can be written into " + t.Zone + ": " + t.Why, "dhcpctl zone check " + t.Zone
+			return "cannot update zone " + t.Zone + ": " + t.Why, "dhcpctl zone check " + t.Zone
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
 		if missing[name] {
-			return "not written into " + name + " yet", "wait a moment; if it stays, run dhcpctl zone check " + name
+			return "not written to " + name + " yet", "wait a moment; if this persists, run dhcpctl zone check " + name
 		}
 	}
 	return "", ""
 }
 
-// refusedOf returns how many records a DNS server has refused, and none has been asked about again.
+// refusedOf counts the records that a DNS server has refused and that are not waiting for a retry.
 func refusedOf(records []zone.Record) (n int) {
 	for i := range records {
 		if records[i].Refused != 0 && records[i].Written != 0 {
@@ -264,7 +265,7 @@ func refusedOf(records []zone.Record) (n int) {
 	return n
 }
 
-// RetryNames has names tried again that DNS servers have refused.
+// RetryNames retries the names that DNS servers have refused.
 func (s *dnsNames) RetryNames(ctx context.Context, req *adminv1.RetryNamesRequest,
 ) (*adminv1.RetryNamesResponse, error) {
 	name := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(req.GetName()), "."))
@@ -287,7 +288,7 @@ func (s *dnsNames) RetryNames(ctx context.Context, req *adminv1.RetryNamesReques
 	}
 	if name != "" && refused == 0 {
 		return nil, errState("STATE", name, "name "+name+": no DNS server has refused it: dhcpctl name list "+
-			"--search "+name+" shows how it stands")
+			"--search "+name+" shows its status")
 	}
 	resp := &adminv1.RetryNamesResponse{Names: int32(refused)}
 	if req.GetValidateOnly() || refused == 0 {

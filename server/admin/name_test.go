@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// Pages of names are complete whatever their size, and those of one address stand on one page.
+// Paging returns all names for any page size, and keeps the names of one address on one page.
 func TestListNames_ByPage(t *testing.T) {
 	cluster := sample(t)
 	if err := cluster.AddZones(); err != nil {
@@ -42,7 +42,7 @@ func TestListNames_ByPage(t *testing.T) {
 	}
 }
 
-// The names of nodes are not written into zones of DNS servers, and nobody has to wait for them.
+// The names of nodes are not written to zones on DNS servers, and are not reported as pending.
 func TestListNames_OfNodes(t *testing.T) {
 	cluster := sample(t)
 	if err := cluster.AddZones(); err != nil {
@@ -58,13 +58,13 @@ func TestListNames_OfNodes(t *testing.T) {
 	}
 }
 
-// past is a cluster that shows instants of cluster time as an hour ago.
+// past is a cluster that converts every instant to one hour ago.
 type past struct{ *admintest.Cluster }
 
 // Wall implements admin.Cluster.
 func (past) Wall(lease.Instant) time.Time { return time.Now().Add(-time.Hour) }
 
-// A zone into which nothing could be written for long is told by doctor, status and alarms.
+// A zone that could not be updated for a long time is an impairment, which doctor, status and alarms report.
 func TestImpairments_ZoneInTrouble(t *testing.T) {
 	cluster := sample(t)
 	if err := cluster.AddZones(); err != nil {

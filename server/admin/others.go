@@ -14,16 +14,16 @@ import (
 	"port67/storage"
 )
 
-// others passes calls on to the other nodes, for what only they know. They are asked with the token of the
-// caller, so that each of them judges who that is. A certificate cannot be passed on.
+// others forwards calls to the other nodes, for data that only they have. It forwards the caller's token, so
+// that each node authenticates the caller itself. A certificate cannot be forwarded.
 type others struct {
 	cluster  recorder
-	identity func() (tls.Certificate, *x509.CertPool, error) // nil: no other node can be asked
+	identity func() (tls.Certificate, *x509.CertPool, error) // nil: other nodes cannot be called
 }
 
-// errNoToken says why a caller without a token hears of one node only.
-var errNoToken = errors.New("not asked, as only a login or a token can be passed on to other nodes: log in " +
-	"with a name and a password, or ask that node")
+// errNoToken explains why a caller without a token gets results from only one node.
+var errNoToken = errors.New("not asked, because only a login or a token can be forwarded to other nodes: " +
+	"log in with a name and a password, or ask that node directly")
 
 // members returns the other members, whether they are alive or not.
 func (o *others) members() (list []storage.Node) {
@@ -36,7 +36,7 @@ func (o *others) members() (list []storage.Node) {
 	return list
 }
 
-// dial returns a connection to another node, and the context of calls there in the name of the caller of ctx.
+// dial returns a connection to another node, and a context for calls on behalf of the caller of ctx.
 func (o *others) dial(ctx context.Context, to *storage.Node) (context.Context, *grpc.ClientConn, error) {
 	said := metadata.ValueFromIncomingContext(ctx, "authorization")
 	if to.AdminAddr != "" && len(said) == 0 {
@@ -49,7 +49,7 @@ func (o *others) dial(ctx context.Context, to *storage.Node) (context.Context, *
 	return metadata.NewOutgoingContext(ctx, metadata.Pairs("authorization", said[0])), conn, nil
 }
 
-// connect returns a connection to another node, on which nobody has said yet who calls.
+// connect returns an unauthenticated connection to another node.
 func (o *others) connect(to *storage.Node) (*grpc.ClientConn, error) {
 	switch {
 	case to.AdminAddr == "":
@@ -62,6 +62,6 @@ func (o *others) connect(to *storage.Node) (*grpc.ClientConn, error) {
 		return nil, err
 	}
 	return grpc.NewClient("passthrough:///"+to.AdminAddr,
-		grpc.WithNoProxy(), // The environment may name one for the receivers of events.
+		grpc.WithNoProxy(), // A proxy in the environment is meant for event receivers.
 		grpc.WithTransportCredentials(credentials.NewTLS(client.TLS(authority))))
 }

@@ -16,17 +16,18 @@ import (
 	"port67/storage/configfile"
 )
 
-// attributedLen is how many octets of earlier texts are read at most to say who wrote what.
+// attributedLen is the maximum number of bytes of earlier revisions that are parsed to find the authors of
+// changes.
 const attributedLen = 512 << 10
 
-// base is the revision that a text was made from.
+// base is the revision on which a text is based.
 type base struct {
-	revision uint64         // 0 if it is not remembered
-	config   *config.Config // nil then
-	guessed  bool           // nobody has said so: it is the nearest
+	revision uint64         // 0 if the revision is not stored
+	config   *config.Config // nil if revision is 0
+	guessed  bool           // the caller named no revision, so this is the most similar one
 }
 
-// baseOf returns the revision that a text was made from. expected is the one that the caller has seen, if
+// baseOf returns the revision on which a text is based. expected is the revision that the caller has seen, if
 // any.
 func baseOf(now *present, next *newConfig, expected *uint64) base {
 	var revision uint64
@@ -54,7 +55,8 @@ func baseOf(now *present, next *newConfig, expected *uint64) base {
 	return now.remembered(revision)
 }
 
-// remembered returns a revision as a base. One whose text cannot be read any more is as good as forgotten.
+// remembered returns a stored revision as a base. A revision whose text cannot be parsed is treated as not
+// stored.
 func (p *present) remembered(revision uint64) base {
 	if revision == p.revision {
 		return base{revision: revision, config: p.config}
@@ -76,9 +78,8 @@ func sourceOf(h *storage.Revision) string {
 	return text
 }
 
-// overwrittenBy returns what was written after the revision that a text was made from, and the changes
-// which that text makes would undo. For a text of unknown origin that is every reservation, subnet, shared
-// network and class that it would remove.
+// overwrittenBy returns the changes since the base revision that a text's changes would undo. If the base is
+// unknown, it returns every reservation, subnet, shared network and class that the text would remove.
 func overwrittenBy(changes []config.Change, now *present, from base) []*adminv1.Overwritten {
 	if now.config == nil || from.revision == now.revision {
 		return nil
@@ -103,15 +104,15 @@ func overwrittenBy(changes []config.Change, now *present, from base) []*adminv1.
 	return list
 }
 
-// isThing says whether a path names a thing by itself and not a setting.
+// isThing reports whether a path names an object, such as a subnet, rather than a setting.
 func isThing(path string) bool {
 	last := strings.TrimSpace(path[strings.LastIndex(path, ", ")+1:])
 	words := []string{"subnet ", "shared network ", "class ", "reservation of ", "global reservation of "}
 	return slices.ContainsFunc(words, func(word string) bool { return strings.HasPrefix(last, word) })
 }
 
-// undone returns what becomes of theirs by ours: what both change, and what is part of a thing that we
-// remove.
+// undone returns the effect of ours on theirs: the paths that both change, and their changes inside an object
+// that ours removes.
 func undone(theirs, ours []config.Change) []config.Change {
 	changed := make(map[string]bool, len(theirs))
 	parts := make(map[string][]config.Change)
@@ -140,7 +141,7 @@ func undone(theirs, ours []config.Change) []config.Change {
 	return out
 }
 
-// outerPaths yields the paths of all that a thing is part of.
+// outerPaths yields the paths of all objects that contain path.
 func outerPaths(path string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		for i := strings.LastIndex(path, ", "); i >= 0; i = strings.LastIndex(path[:i], ", ") {
@@ -151,7 +152,8 @@ func outerPaths(path string) func(yield func(string) bool) {
 	}
 }
 
-// wordsOfReservations says of reservations that are among changes what people know them by.
+// wordsOfReservations returns the address and host name of each reservation, by path. The result is empty if
+// changes affect no reservation.
 func wordsOfReservations(c *config.Config, changes []config.Change) map[string]string {
 	out := make(map[string]string)
 	if !slices.ContainsFunc(changes, func(c config.Change) bool {
@@ -181,22 +183,22 @@ func wordsOfReservations(c *config.Config, changes []config.Change) map[string]s
 	return out
 }
 
-// written tells whether a revision, which made these changes, is of the caller's own writing.
+// written reports whether a revision with these changes counts as the caller's own work.
 type written func(h *storage.Revision, changes []config.Change) bool
 
-// byNobody is for texts of which the caller has said what they were made from.
+// byNobody counts no revision as the caller's own. It is used if the caller named the text's base revision.
 func byNobody(*storage.Revision, []config.Change) bool { return false }
 
-// byText is for texts of which nobody has said that: whoever puts one file after another into force may put
-// the first one back, as after a revert under version control. What was done to a single reservation, in
-// the console say, is in none of these files.
+// byText is used if the caller named no base revision. A user who applies one file after another may go back
+// to an earlier file, for example after a revert in version control. Edits to a single reservation, such as
+// those from the console, are in none of these files, so they do not count as the caller's own.
 func byText(caller string) written {
 	return func(h *storage.Revision, changes []config.Change) bool {
 		return h.Author == caller && !isEdit(changes)
 	}
 }
 
-// isEdit says whether changes are about one reservation and nothing else.
+// isEdit reports whether changes affect one reservation and nothing else.
 func isEdit(changes []config.Change) bool {
 	const word = "reservation of "
 	one := ""
@@ -216,9 +218,9 @@ func isEdit(changes []config.Change) bool {
 	return one != ""
 }
 
-// ofOthers says of each thing in list which revision after from brought it, the newest that is not of the
-// caller's own writing, and returns the list without what only such revisions did. If there are too many
-// texts to read, or some that cannot be read, it says what it knows and leaves nothing out.
+// ofOthers attributes each item in list to the newest revision after from that changed it and is not the
+// caller's own. It drops the items that only the caller's own revisions changed. If there is too much text to
+// parse, or a text cannot be parsed, it attributes what it can and drops nothing.
 func ofOthers(now *present, from base, own written, list []*adminv1.Overwritten) []*adminv1.Overwritten {
 	mine := make([]bool, len(list))
 	open, left, after := len(list), attributedLen, now.config
@@ -261,7 +263,7 @@ func ofOthers(now *present, from base, own written, list []*adminv1.Overwritten)
 	return out
 }
 
-// lost returns what an apply of next would undo of others, by the changes that it makes.
+// lost returns the changes by other users that applying changes would undo.
 func lost(now *present, from base, changes []config.Change, caller string) []*adminv1.Overwritten {
 	own := written(byNobody)
 	if from.guessed {
@@ -270,8 +272,8 @@ func lost(now *present, from base, changes []config.Change, caller string) []*ad
 	return ofOthers(now, from, own, overwrittenBy(changes, now, from))
 }
 
-// othersSince returns what the changes of a rollback to from would undo of others than mine, the caller: to
-// undo what one has written oneself is what a rollback is for.
+// othersSince returns the changes by users other than mine, the caller, that a rollback to from would undo.
+// The caller's own changes are omitted, because undoing them is the purpose of a rollback.
 func othersSince(changes []config.Change, now *present, from base, mine string) []*adminv1.Overwritten {
 	if !slices.ContainsFunc(now.history, func(h storage.Revision) bool {
 		return h.Revision > from.revision && h.Author != mine
@@ -282,18 +284,18 @@ func othersSince(changes []config.Change, now *present, from base, mine string) 
 	return ofOthers(now, from, own, overwrittenBy(changes, now, from))
 }
 
-// touches says whether changes are about a thing, what it is part of, or a part of it.
+// touches reports whether changes affect path, an object that contains it, or a part of it.
 func touches(changes []config.Change, path string) bool {
 	return slices.ContainsFunc(changes, func(c config.Change) bool {
 		return c.Path == path || strings.HasPrefix(c.Path, path+", ") || strings.HasPrefix(path, c.Path+", ")
 	})
 }
 
-// errOverwrites refuses what would undo the work of others, and names all of it.
+// errOverwrites returns the error for a text that would undo other users' changes. Its details list them all.
 func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
-	why := "not based on any revision that is kept, it would undo"
+	why := "not based on a stored revision, so it would undo"
 	if from.revision != 0 {
-		why = fmt.Sprintf("based on revision %d, it would undo later changes by others", from.revision)
+		why = fmt.Sprintf("based on revision %d, so it would undo later changes by others", from.revision)
 	}
 	failed := &errdetails.PreconditionFailure{}
 	for _, o := range list {
@@ -312,11 +314,11 @@ func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
 	}
 }
 
-// overwrittenWords says what would be undone, and whose it is.
+// overwrittenWords describes a change that would be undone, with its author.
 func overwrittenWords(o *adminv1.Overwritten) string {
 	words := o.GetPath() + ": " + o.GetText()
 	if o.GetRevision() != 0 {
-		words += fmt.Sprintf(" (revision %d by %s)", o.GetRevision(), cmp.Or(o.GetAuthor(), "nobody known"))
+		words += fmt.Sprintf(" (revision %d by %s)", o.GetRevision(), cmp.Or(o.GetAuthor(), "an unknown author"))
 	}
 	return words
 }

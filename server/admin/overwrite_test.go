@@ -14,7 +14,7 @@ import (
 	"port67/storage"
 )
 
-// colleague puts a text into force as somebody else.
+// colleague applies a configuration text as another user.
 func colleague(t *testing.T, c *admintest.Cluster, text string) {
 	t.Helper()
 	conf, err := admintest.Parse(text)
@@ -31,13 +31,13 @@ const (
 	theirHost   = "    reservations:\n      - {hardware: 02:67:00:00:00:07, address: 10.69.0.7, hostname: kiosk}\n"
 )
 
-// What others wrote since a text was made is not undone unless that is said: whichever way the text tells what it
-// was made from.
+// Other users' changes since a text's base revision are undone only on request, regardless of how the base is
+// determined.
 func TestApplyConfig_WhatOthersWrote(t *testing.T) {
 	line := func(revision string) string { return "# Revision " + revision + " of the configuration\n" }
 	for name, c := range map[string]struct {
 		req  *adminv1.ApplyConfigRequest
-		lost int // 0: it is applied
+		lost int // 0: the text is applied
 	}{
 		"made from the one before":        {&adminv1.ApplyConfigRequest{Source: line("1") + smaller()}, 1},
 		"like the one before":             {&adminv1.ApplyConfigRequest{Source: smaller()}, 1},
@@ -75,8 +75,8 @@ func TestApplyConfig_WhatOthersWrote(t *testing.T) {
 	}
 }
 
-// Who puts one file after another into force may go back to the first: it is his own work. What was reserved in between
-// is in none of the files.
+// A user who applies one file after another may go back to the first, because all are the user's own work. A
+// reservation that was added in between is in none of the files, so it is protected.
 func TestApplyConfig_BackToAnEarlierFile(t *testing.T) {
 	conn := serve(t, sample(t))
 	client := adminv1.NewConfigServiceClient(conn)
@@ -98,7 +98,7 @@ func TestApplyConfig_BackToAnEarlierFile(t *testing.T) {
 	apply(first, codes.FailedPrecondition)
 }
 
-// A rollback undoes what its author wrote without a word, and names what others did.
+// A rollback undoes the caller's own changes without confirmation, and lists the changes of other users.
 func TestRollbackConfig_WhatOthersWrote(t *testing.T) {
 	cluster := sample(t)
 	client := adminv1.NewConfigServiceClient(serve(t, cluster))
@@ -129,7 +129,7 @@ func TestRollbackConfig_WhatOthersWrote(t *testing.T) {
 	wantCode(t, err, codes.OK)
 }
 
-// A state may hold a text that is no UTF-8. Everything works with it, and what is written then is UTF-8.
+// The state may contain a text that is not UTF-8. All calls work with it, and new revisions are UTF-8.
 func TestConfig_TextInLatin1(t *testing.T) {
 	cluster := sample(t)
 	old := "# B\xfcro \x80\n" + admintest.Source

@@ -1,30 +1,32 @@
-// Package admin is the gRPC services through which operators and programs see and change the cluster.
+// Package admin implements the gRPC services through which operators and programs inspect and change the
+// cluster.
 //
-// A call passes auth.go, which says who calls and whether it may, and comes to the service that it is for.
-// All services share backend.go: reading the state, proposing a command, pages.
+// auth.go authenticates and authorizes each call before it reaches its service. All services use backend.go
+// to read the state, propose commands and split lists into pages.
 //
-//	server.go web.go                  the ports on which calls come, by gRPC and by HTTP
-//	auth.go access.go audit.go        who calls; accounts and tokens; what was changed by whom
-//	loginlink.go                      addresses that log a browser in once
-//	backend.go status.go ports.go     what services share; errors as callers see them; what a node offers
-//	unit.go leasefilter.go            addresses and delegated prefixes; which leases a caller looks for
-//	lease.go history.go importlease.go renew.go  leases: now, in the past, from another server, renewed at once
-//	subnet.go usage.go forecast.go    subnets, how full they were, and when they will be full
-//	subnetdraft.go subnetedit.go      the text of the configuration with another subnet or pool
-//	reservation.go reservationkey.go  reservations, and how callers name them
-//	record.go recordwords.go          those that stand beside the configuration, and what became of them
-//	importsheet.go sheetrow.go        those that come from a spreadsheet
-//	name.go zone.go                   names in the DNS; zones of DNS servers, and the keys to them
-//	config.go overwrite.go            the configuration; what a text would undo of others
-//	revisionwords.go                  what each revision changed
-//	cluster.go upgrade.go backup.go   nodes, feature levels, backups and what follows a restore
-//	impairments.go                    what clients notice while every node calls itself well
-//	event.go eventwords.go watch.go   what happens, as it happens; messages as they are captured
-//	receiver.go teller.go             who is told what happens by the cluster itself, and in which words
-//	explain.go explain6.go            what would come of a message; explainmessage.go makes it
-//	device.go devicemessages.go       all that belongs to one device, and what it sends
-//	doctor.go                         what keeps the cluster from serving clients
-//	others.go                         calls to other nodes in the name of the caller
+//	server.go web.go                  the listeners for gRPC and HTTP
+//	auth.go access.go audit.go        authentication; accounts and logins; the audit trail
+//	apitoken.go loginlink.go          API tokens; single-use login links for browsers
+//	backend.go status.go ports.go     shared helpers; gRPC errors; the interface to the node
+//	unit.go leasefilter.go            addresses and delegated prefixes; lease filters
+//	lease.go history.go importlease.go renew.go  leases: current state, history, import, forced renewal
+//	subnet.go usage.go forecast.go    subnets, their usage history, and usage forecasts
+//	subnetdraft.go subnetedit.go      edits to subnets and pools in the configuration text
+//	reservation.go reservationkey.go  reservations, and the keys that identify them
+//	record.go recordwords.go          reservations outside the configuration file; their audit subjects
+//	recordlist.go                     listing and searching those reservations
+//	importsheet.go sheetrow.go        import of reservations from a spreadsheet
+//	name.go zone.go                   DNS names; zones on DNS servers, and their keys
+//	config.go overwrite.go            the configuration; protection of other users' changes
+//	revisionwords.go                  descriptions of each revision's changes
+//	cluster.go upgrade.go backup.go   nodes, feature levels, backups, and recovery after a restore
+//	impairments.go                    problems that affect clients although all nodes look healthy
+//	event.go eventwords.go watch.go   streams of events, leases and captured messages
+//	receiver.go teller.go             event receivers, and the events that are sent to them
+//	explain.go explain6.go            the predicted result of a message, which explainmessage.go builds
+//	device.go devicemessages.go       the leases, reservations and messages of one device
+//	doctor.go                         checks for problems that keep clients from being served
+//	others.go                         calls to other nodes on behalf of the caller
 //
 // This package is a shell.
 package admin
@@ -40,79 +42,80 @@ import (
 	"port67/storage/lease"
 )
 
-// Cluster is what the services need of the nodes' agreement. Errors are those of package storage; one that
-// wraps storage.ErrRefused, ErrNoLeader, ErrOverloaded or ErrUnknown is shown to the caller, the text of
-// any other stays in the log.
+// Cluster is the interface of the replicated cluster that the services use. Errors come from package storage.
+// An error that wraps storage.ErrRefused, ErrNoLeader, ErrOverloaded or ErrUnknown is shown to the caller.
+// The text of any other error is only logged.
 type Cluster interface {
 	Propose(ctx context.Context, c storage.Command) (storage.Result, error)
 	Read(f func(storage.View))
-	// Freeze returns the state as it is now, after lending it to f.
+	// Freeze calls f with the state locked, and returns a snapshot of the same state.
 	Freeze(f func(storage.View)) storage.Frozen
-	// Entries lends f the entries of the log after one index and up to another, as they are stored, oldest
-	// first. This node remembers its digests after both.
+	// Entries passes the stored log entries in the range (after, last] to f, oldest first. f must not retain
+	// them. This node must still have its digests for both indexes.
 	Entries(after, last uint64, f func(index uint64, entry []byte) error) error
 	// Barrier returns when everything committed before the call is applied here.
 	Barrier(ctx context.Context) error
 	Self() storage.NodeID
-	// Status is this node's knowledge of all members; it does not fail without a quorum.
+	// Status returns this node's view of all members. It needs no quorum.
 	Status() ClusterStatus
-	// Compare has the members say where they stand right after the newest log entry that this node has
-	// applied: the digests of their states, and the feature levels that the programs read which run now. Who
-	// does not come so far within a second is missing.
+	// Compare asks the members for the digests of their states at the newest log entry that this node has
+	// applied, and for the feature levels that their running programs support. Members that do not reach the
+	// entry within a second are omitted.
 	Compare(ctx context.Context) (index uint64, digests map[storage.NodeID][32]byte,
 		levels map[storage.NodeID]uint32)
-	// CreateToken returns a single-use token with which one new node can join for that long.
+	// CreateToken returns a single-use token with which a new node can join within validFor.
 	CreateToken(ctx context.Context, validFor time.Duration) (string, error)
-	// SignAccount signs a certificate by which callers are an account for so long: csr is in DER, what it
-	// returns in PEM.
+	// SignAccount issues a client certificate for an account. csr is in DER, and the result is in PEM.
 	SignAccount(csr []byte, account string, validFor time.Duration) ([]byte, error)
-	// RemoveNode ends a membership: Raft configuration first, then the replicated record.
+	// RemoveNode removes a member, first from the Raft configuration and then from the replicated state.
 	RemoveNode(ctx context.Context, id storage.NodeID) error
 	// Transfer hands leadership to id, or to the most up-to-date follower if id is empty.
 	Transfer(ctx context.Context, id storage.NodeID) error
-	// Drain moves a node's buckets, and leadership if it has it, to the others; or gives them back.
+	// Drain moves a node's buckets, and its leadership if it leads, to the other nodes. If drained is false,
+	// the node gets buckets again.
 	Drain(ctx context.Context, id storage.NodeID, drained bool) error
-	// History answers from this node's journal what happened to leases; it needs no quorum.
+	// History returns lease events from this node's journal. It needs no quorum.
 	History(ctx context.Context, q history.Query) (history.Page, error)
-	// Follow returns a function that returns what happened after a position, as this node's journal has it:
-	// oldest first, some of it at each call, and nothing when there is no more yet. An error that wraps
-	// history.ErrMissed says that not all of it is known here.
+	// Follow returns a function that reads this node's journal after a position. Each call returns the next
+	// batch of events, oldest first, or nothing if there are no new events. An error that wraps
+	// history.ErrMissed means that the journal lacks some of the events.
 	Follow(after history.Position) (next func() ([]history.Entry, error), err error)
-	// Wall translates an instant of cluster time into wall time, for people.
+	// Wall converts an instant of cluster time to wall time, for display.
 	Wall(i lease.Instant) time.Time
 }
 
-// ForeignServer is a DHCP server of others that this node has noticed.
+// ForeignServer is a DHCP server outside the cluster that this node has detected.
 type ForeignServer struct {
 	Addr, Source, Offered netip.Addr // Source and Offered may be invalid
 	Hardware              string     // raw octets
 	Interface             string
-	LastReply             string // its type in words; empty if none was heard
+	LastReply             string // message type; empty if no reply was received
 	Heard, Named          uint64
 	First, Last           time.Time
-	Known                 bool // the configuration names it
+	Known                 bool // listed in the configuration
 }
 
-// ZoneCheck is what a DNS server says to updates of a zone.
+// ZoneCheck is the result of testing whether a DNS server accepts updates for a zone.
 type ZoneCheck struct {
 	Server config.ZoneServer
-	Err    error // why it takes none, and what to do; nil: names can be written
+	Err    error // why updates are refused, and what to do; nil if they are accepted
 }
 
-// Traffic is how many messages of a type ended in a way.
+// Traffic counts the messages of one type with one outcome.
 type Traffic struct {
 	Type, Outcome string
 	Messages      uint64
 }
 
-// Examination is what a node finds of its machine.
+// Examination is the condition of a node's machine.
 type Examination struct {
 	DataFolder         string
 	FreeBytes          uint64
 	TotalBytes         uint64
 	SyncTime           time.Duration
 	CertificateExpires time.Time
-	// Time is that of the machine's wall clock, read last: who asked compares it with when the answer comes.
+	// Time is the machine's system time. It is read last, because the caller compares it with the arrival time
+	// of the answer.
 	Time time.Time
 }
 
@@ -129,9 +132,10 @@ type ClusterStatus struct {
 	Level        uint32
 	BucketEpoch  uint64
 	Revision     uint64
-	// LossesBearable is how many more voters can die before the quorum is gone; -1: it is gone now.
+	// LossesBearable is the number of additional voters that can fail without loss of the quorum, or -1 if the
+	// quorum is lost.
 	LossesBearable int
-	// CommitWait is for how long nothing was committed although somebody asked this node.
+	// CommitWait is the time for which requests at this node have waited without any commit.
 	CommitWait time.Duration
 	// Unapplied is the number of entries that were in the log when the node started, and that it has not
 	// applied yet.
@@ -144,12 +148,13 @@ type MemberStatus struct {
 	Node     storage.Node
 	Voter    bool
 	Leader   bool
-	Alive    bool          // heard from within the last 3 s
-	LastSeen time.Duration // since; 0 for oneself
+	Alive    bool          // responded within the last 3 s
+	LastSeen time.Duration // time since the last contact; 0 for this node
 	Lag      uint64        // entries behind the leader; 0 if unknown
 	Buckets  int
-	// Answered is the number of leases that it has granted or renewed in the last ten minutes; nil: unknown.
+	// Answered is the number of leases that the member has granted or renewed in the last ten minutes; nil if
+	// unknown.
 	Answered *uint64
-	// Trouble is why a node does not serve, in words; empty if all is well.
+	// Trouble is a readable reason why the member does not serve clients; empty if it serves them.
 	Trouble string
 }

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// waitingMin is how long ago an event happened that counts as waiting for a receiver: what it was told is
-	// noted every few seconds.
+	// waitingMin is the minimum age at which an event counts as waiting for a receiver, because delivery
+	// progress is recorded only every few seconds.
 	waitingMin = 10 * time.Second
-	// waitingReads is how many pieces of the journal are searched for it.
+	// waitingReads is the maximum number of journal batches that are searched for a waiting event.
 	waitingReads = 16
 )
 
-// receiverOf returns a receiver of the configuration with its key, which is nil if there is none.
+// receiverOf returns a configured receiver and its key. The key is nil if there is none.
 func receiverOf(v storage.View, name string) (r *config.Receiver, key *receiver.Key) {
 	if v.Config() == nil {
 		return nil, nil
@@ -42,11 +42,11 @@ func receiverOf(v storage.View, name string) (r *config.Receiver, key *receiver.
 }
 
 func errNoReceiver(name string) error {
-	return errNotFound("receiver", name, "not in event-receivers of the configuration: dhcpctl receiver list "+
-		"shows those that are")
+	return errNotFound("receiver", name, "not listed under event-receivers in the configuration: dhcpctl "+
+		"receiver list shows the configured receivers")
 }
 
-// ListReceivers returns the receivers, and how far they were told.
+// ListReceivers returns the receivers and their delivery progress.
 func (s *events) ListReceivers(ctx context.Context, req *adminv1.ListReceiversRequest,
 ) (*adminv1.ListReceiversResponse, error) {
 	resp := &adminv1.ListReceiversResponse{}
@@ -75,8 +75,8 @@ func (s *events) ListReceivers(ctx context.Context, req *adminv1.ListReceiversRe
 	return resp, err
 }
 
-// waitingFor returns when the first event happened that a receiver was not told, as this node's journal has
-// it.
+// waitingFor returns the time of the oldest event in this node's journal that was not delivered to a
+// receiver.
 func (s *events) waitingFor(r *config.Receiver, at receiver.Place) *timestamppb.Timestamp {
 	next, err := s.cluster.Follow(history.Position{Index: at.Index, Ordinal: at.Ordinal})
 	for range waitingReads {
@@ -126,7 +126,7 @@ func (s *events) TestReceiver(ctx context.Context, req *adminv1.TestReceiverRequ
 	return resp, nil
 }
 
-// ResumeReceiver has a receiver told again what happens.
+// ResumeReceiver resumes the delivery of events to a receiver.
 func (s *events) ResumeReceiver(ctx context.Context, req *adminv1.ResumeReceiverRequest,
 ) (*adminv1.ResumeReceiverResponse, error) {
 	name, resp := req.GetName(), &adminv1.ResumeReceiverResponse{}
@@ -144,7 +144,7 @@ func (s *events) ResumeReceiver(ctx context.Context, req *adminv1.ResumeReceiver
 	return resp, err
 }
 
-// PutReceiverKey sets what the cluster shares with a receiver.
+// PutReceiverKey sets the credentials for a receiver.
 func (s *events) PutReceiverKey(ctx context.Context, req *adminv1.PutReceiverKeyRequest,
 ) (*adminv1.PutReceiverKeyResponse, error) {
 	k := receiver.Key{
@@ -176,7 +176,8 @@ func (s *events) DeleteReceiverKey(ctx context.Context, req *adminv1.DeleteRecei
 	}
 	resp := &adminv1.DeleteReceiverKeyResponse{}
 	if !known {
-		return nil, errNotFound("receiver key", name, "dhcpctl receiver list shows which receivers have one")
+		return nil, errNotFound("receiver key", name, "not found: dhcpctl receiver list shows which receivers "+
+			"have a key")
 	}
 	if req.GetValidateOnly() {
 		return resp, nil
@@ -185,8 +186,8 @@ func (s *events) DeleteReceiverKey(ctx context.Context, req *adminv1.DeleteRecei
 	return resp, err
 }
 
-// mayTell refuses a change of the receivers by others than administrators: the nodes send there what clients
-// do, from within the network.
+// mayTell allows only administrators to change the receivers, because the nodes send client activity to the
+// receivers from inside the network.
 func mayTell(ctx context.Context, now, next *config.Config) error {
 	var before []config.Receiver
 	if now != nil {
@@ -196,6 +197,6 @@ func mayTell(ctx context.Context, now, next *config.Config) error {
 		reflect.DeepEqual(before, next.Receivers) {
 		return nil
 	}
-	return errDenied("event-receivers: only an administrator may change who is told what happens: leave them " +
-		"as they are, or ask one")
+	return errDenied("event-receivers: only an administrator may change the receivers: leave them unchanged, " +
+		"or ask an administrator")
 }

@@ -13,18 +13,18 @@ import (
 	"port67/storage/receiver"
 )
 
-// A receiver that has been getting nothing for long, or wants nothing any more, is a problem for doctor and an alarm. One that is
-// restarted is neither.
+// A receiver that has been failing for a long time, or that asked for no more events, causes a doctor finding
+// and an alarm. A receiver that is only restarting causes neither.
 func TestReceiverInTrouble(t *testing.T) {
 	const why = "ipam.example.org answers 503 Service Unavailable"
 	for _, c := range []struct {
 		name          string
 		long, stopped bool
-		remedy        string // empty: nobody is told
+		remedy        string // empty: nothing is reported
 	}{
 		{name: "a moment ago"},
 		{name: "for an hour", long: true, remedy: "dhcpctl receiver test ipam"},
-		{name: "it wants no more", stopped: true, remedy: "if it wants them again: dhcpctl receiver resume ipam"},
+		{name: "it wants no more", stopped: true, remedy: "to send events again, run dhcpctl receiver resume ipam"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cluster := sample(t)
@@ -65,7 +65,8 @@ func TestReceiverInTrouble(t *testing.T) {
 	}
 }
 
-// Who may change the configuration may not send what clients do to a place of his own; what he leaves as it is does not matter.
+// An editor cannot redirect client activity to another receiver, but can apply a text that leaves the
+// receivers unchanged.
 func TestApplyConfig_OnlyAdministratorsChangeReceivers(t *testing.T) {
 	cluster := sample(t)
 	local := serve(t, cluster)

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -21,19 +20,20 @@ import (
 	"port67/storage/text"
 )
 
-// Reservations beside the configuration, which the log changes one by one (design/clients.md).
+// Records are reservations outside the configuration file, which are changed individually through the log
+// (design/clients.md).
 
-// problemsMax is how many problems of changes are told at once.
+// problemsMax is the maximum number of problems that one call reports.
 const problemsMax = 1000
 
-// fitsRecord says whether r, which is to stand in that scope, can be a record.
+// fitsRecord reports whether r, in the given scope, can be stored as a record.
 func fitsRecord(in scope, r *config.Reservation) bool {
 	return !in.global && len(r.Class) == 0 && !r.Prefix.IsValid() && !r.RARP && len(r.Hostnames) == 0 &&
 		max(len(r.CircuitID), len(r.RemoteID), len(r.RelayID)) <= 1
 }
 
-// recordFrom returns the record that the API's reservation describes, in the subnet that it names or else in
-// that of its address.
+// recordFrom converts a reservation from the API to a record. If the reservation names no subnet, the subnet
+// of its address is used.
 func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Record, err error) {
 	var made config.Reservation
 	for _, field := range changeable {
@@ -56,13 +56,13 @@ func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Re
 		in.prefix = sub.Home().Prefix
 	}
 	if !fitsRecord(in, &made) {
-		return r, errField("reservation", "a class, a prefix, rarp, several places and the subnet global stand "+
-			"only in the configuration: write it there")
+		return r, errField("reservation", "a class, a prefix, rarp, several places and the subnet global are "+
+			"supported only in the configuration file: add the reservation there")
 	}
 	return asRecord(in, &made, from), nil
 }
 
-// asRecord makes a record of r, with the words of from.
+// asRecord converts r to a record, with the number, name, note and labels of from.
 func asRecord(in scope, r *config.Reservation, from *adminv1.Reservation) reservation.Record {
 	one := func(values [][]byte) string {
 		if len(values) == 0 {
@@ -81,14 +81,14 @@ func asRecord(in scope, r *config.Reservation, from *adminv1.Reservation) reserv
 	return out
 }
 
-// recorded translates a record for the API. It must not be called while the state is read: see backend.wall.
+// recorded converts a record for the API. It must not be called while the state is locked: see backend.wall.
 func (b backend) recorded(r *reservation.Record) *adminv1.Reservation {
 	out := undated(r)
 	out.CreateTime, out.ChangeTime = b.wall(r.Created.At), b.wall(r.Changed.At)
 	return out
 }
 
-// undated is recorded but for the times.
+// undated converts a record for the API, without its timestamps.
 func undated(r *reservation.Record) *adminv1.Reservation {
 	value := func(v string) []string {
 		if v == "" {
@@ -115,16 +115,17 @@ func undated(r *reservation.Record) *adminv1.Reservation {
 	return out
 }
 
-// records returns the records as they are at one moment, to be read while the log goes on.
+// records returns a snapshot of the records, which can be read while the log continues.
 func (b backend) records(ctx context.Context, stale bool) (book *reservation.Book, err error) {
 	err = b.read(ctx, stale, func(v storage.View) { book = v.Reservations().Copy() })
 	return book, err
 }
 
-// plannedAtOnce is how many changes of records are judged while the state is lent: a millisecond's worth.
+// plannedAtOnce is the number of record changes that are validated per lock of the state. They take about a
+// millisecond.
 const plannedAtOnce = 256
 
-// plan returns what would come of changes of records, or at most so many problems.
+// plan returns the records that would result from changes, or up to most problems.
 func (b backend) plan(changes []storage.ReservationChange, most int,
 ) ([]reservation.Record, []storage.ReservationProblem) {
 	p := storage.PlanReservations(changes, most)
@@ -134,8 +135,8 @@ func (b backend) plan(changes []storage.ReservationChange, most int,
 	return p.Records, p.Problems
 }
 
-// changeRecords changes records, or says what is wrong with the changes. With validateOnly it tells all
-// problems, and otherwise the first as an error.
+// changeRecords applies changes to records. With validateOnly it returns all problems. Otherwise it returns
+// the first problem as an error.
 func (s *reservations) changeRecords(ctx context.Context, changes []storage.ReservationChange,
 	validateOnly bool,
 ) ([]*adminv1.Reservation, []storage.ReservationProblem, error) {
@@ -147,7 +148,7 @@ func (s *reservations) changeRecords(ctx context.Context, changes []storage.Rese
 		return nil, nil, err
 	}
 	planned := make([]reservation.Record, len(changes))
-	if validateOnly { // Else the log judges, and once is enough.
+	if validateOnly { // Otherwise the log validates the changes.
 		var problems []storage.ReservationProblem
 		if planned, problems = s.plan(changes, problemsMax); len(problems) > 0 {
 			return nil, problems, nil
@@ -182,7 +183,7 @@ func (s *reservations) changeRecords(ctx context.Context, changes []storage.Rese
 	return out, nil, nil
 }
 
-// besideField returns err with the field that a refused record was refused for, if that can still be told.
+// besideField adds the field that caused a record's refusal to err, if the field can still be determined.
 func (s *reservations) besideField(err error, r storage.Result, changes []storage.ReservationChange) error {
 	if r.Refusal != storage.BadReservation {
 		return err
@@ -200,7 +201,7 @@ func (s *reservations) besideField(err error, r storage.Result, changes []storag
 	return beside
 }
 
-// mayChange says whether the caller may change what the records are and what they are to be.
+// mayChange returns an error unless the caller may change both the old and the new subnet of each record.
 func mayChange(ctx context.Context, book *reservation.Book, changes []storage.ReservationChange) error {
 	for i := range changes {
 		wanted := &changes[i].Record
@@ -222,7 +223,7 @@ func mayChange(ctx context.Context, book *reservation.Book, changes []storage.Re
 func (s *reservations) ChangeReservations(ctx context.Context, req *adminv1.ChangeReservationsRequest,
 ) (*adminv1.ChangeReservationsResponse, error) {
 	if n := len(req.GetChanges()); n == 0 || n > storage.ReservationChangesMax {
-		return nil, errField("changes", "%d of them: 1 to %d at once", n, storage.ReservationChangesMax)
+		return nil, errField("changes", "%d changes: send 1 to %d per call", n, storage.ReservationChangesMax)
 	}
 	now, err := s.revisionNow(ctx, false)
 	if err != nil {
@@ -265,7 +266,7 @@ func (s *reservations) ChangeReservations(ctx context.Context, req *adminv1.Chan
 	return resp, nil
 }
 
-// problemOf says why change i of a request is no change of a record.
+// problemOf converts the error for change i of a request to a problem.
 func problemOf(i int, err error) *adminv1.ReservationProblem {
 	p := &adminv1.ReservationProblem{Index: int32(i), Text: fmt.Sprintf("changes[%d]: %v", i, err)}
 	for _, d := range asCall(err).details {
@@ -276,7 +277,7 @@ func problemOf(i int, err error) *adminv1.ReservationProblem {
 	return p
 }
 
-// findRecord returns the record that key names, in one subnet or in all; false if there is none.
+// findRecord returns the record that key identifies, in one subnet or in all. ok is false if there is none.
 func (s *reservations) findRecord(ctx context.Context, key, in string) (found reservation.Record, ok bool,
 	err error,
 ) {
@@ -304,8 +305,8 @@ func (s *reservations) findRecord(ctx context.Context, key, in string) (found re
 	return found, ok, err
 }
 
-// candidates returns the records among which the one is that key names: for an address or a hardware address
-// those that an index knows, and else all.
+// candidates returns the records that may match key. It uses an index for an address or a hardware address,
+// and returns all records for any other key.
 func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 	if a, err := netip.ParseAddr(text.Trim(key)); err == nil {
 		return func(yield func(reservation.Record) bool) {
@@ -341,8 +342,8 @@ func (s *reservations) updateRecord(ctx context.Context, old reservation.Record,
 	}
 	in := scope{prefix: old.Subnet}
 	if !fitsRecord(in, r) {
-		return nil, errField("update_mask", "a class, a prefix, rarp and several places stand only in the "+
-			"configuration: delete the reservation, and write it there")
+		return nil, errField("update_mask", "a class, a prefix, rarp and several places are supported only in "+
+			"the configuration file: delete the reservation, and add it there")
 	}
 	change := storage.ReservationChange{
 		Record: asRecord(in, r, words), Expected: cmp.Or(from.GetRecordRevision(), old.Revision),
@@ -363,8 +364,8 @@ func (s *reservations) changeRecord(ctx context.Context, change storage.Reservat
 	return made[0], nil
 }
 
-// createRecord makes a record of what the request wants, if it can be one. Who says something about a
-// revision of the configuration means that, and below their feature level there are no records.
+// createRecord stores the requested reservation as a record, if possible. A request with a comment or an
+// expected revision is meant for the configuration file. Records need feature level 3.
 func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateReservationRequest,
 	made *config.Reservation,
 ) (resp *adminv1.CreateReservationResponse, done bool, err error) {
@@ -373,8 +374,8 @@ func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateRese
 	speaks := req.ExpectedRevision != nil || req.GetComment() != ""
 	if speaks || level < 3 || !made.Address.IsValid() && made.Hostname == "" && !choose {
 		if choose {
-			return nil, true, errField("choose_address", "only for records: from feature level 3 on, and without a "+
-				"comment or a revision of the configuration")
+			return nil, true, errField("choose_address", "needs feature level 3, and cannot be combined with a "+
+				"comment or an expected revision")
 		}
 		err = wordy(req)
 		return nil, err != nil, err
@@ -400,101 +401,13 @@ func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateRese
 	return &adminv1.CreateReservationResponse{Reservation: r, Revision: now.revision}, true, nil
 }
 
-// wordy refuses a reservation that is going to stand in the configuration, and has what only records have.
+// wordy refuses a reservation for the configuration file if it has fields that only records support.
 func wordy(req *adminv1.CreateReservationRequest) error {
 	r := req.GetReservation()
 	if r.GetName()+r.GetNote() == "" && len(r.GetLabels()) == 0 {
 		return nil
 	}
-	return errField("reservation", "name, note and labels: only for devices and places, from feature level 3 "+
-		"on, and without a comment or a revision of the configuration; else write a comment into its text")
-}
-
-// recordsToken begins the page tokens of records, which no reservation of the configuration has.
-const recordsToken = "record "
-
-// recordsFrom returns where a page of records begins; false if the token is none of them.
-func recordsFrom(token string) (from reservation.Spot, ok bool) {
-	key, err := decodePage(token)
-	if err != nil {
-		return from, false
-	}
-	words, ok := strings.CutPrefix(key, recordsToken)
-	if !ok {
-		return from, false
-	}
-	addr, number, _ := strings.Cut(words, " ")
-	if from.Addr, err = netip.ParseAddr(addr); err == nil {
-		from.Number, err = strconv.ParseUint(number, 10, 64)
-	}
-	return from, err == nil
-}
-
-// recordsPage fills up a page with records by address, from a place on.
-func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservation,
-	req *adminv1.ListReservationsRequest, from reservation.Spot, revision uint64,
-) (*adminv1.ListReservationsResponse, error) {
-	only, err := parseScope("subnet", req.GetSubnet())
-	if err != nil {
-		return nil, err
-	}
-	n, err := pageSize(req.GetPageSize())
-	if err != nil {
-		return nil, err
-	}
-	resp, search := &adminv1.ListReservationsResponse{Revision: revision}, searchFor(req.GetSearch())
-	if only.prefix.IsValid() && from == (reservation.Spot{}) {
-		from.Addr = only.prefix.Addr()
-	}
-	book, err := s.records(ctx, req.GetStale())
-	if err != nil {
-		return nil, err
-	}
-	for r := range book.From(from) {
-		if only.global || only.prefix.IsValid() && !only.prefix.Contains(r.Spot().Addr) {
-			break
-		}
-		if only.prefix.IsValid() && r.Subnet != only.prefix || !search.inRecord(&r) {
-			continue
-		}
-		if len(page) >= n {
-			at := r.Spot()
-			resp.NextPageToken = encodePage(fmt.Sprintf("%s%v %d", recordsToken, at.Addr, at.Number))
-			break
-		}
-		page = append(page, s.recorded(&r))
-	}
-	resp.Reservations = page
-	return resp, nil
-}
-
-// inRecord says whether r has what is looked for, in the words of undated. There may be very many records:
-// what they are known by is only written out for a search that may be for that.
-func (s search) inRecord(r *reservation.Record) bool {
-	if len(s) == 0 || s.in(r.Hostname, r.Name, r.Note) {
-		return true
-	}
-	for _, l := range r.Labels {
-		if s.in(l.Key + "=" + l.Value) {
-			return true
-		}
-	}
-	if strings.Trim(s[0], "0123456789abcdef.:- /iu") != "" {
-		return false
-	}
-	var room [256]byte
-	known := r.Address.AppendTo(room[:0])
-	for _, b := range r.Hardware {
-		known = append(append(known, ' '), config.FormatHardware(b)...)
-	}
-	for _, b := range r.ClientID {
-		known = hex.AppendEncode(append(known, ' '), b)
-	}
-	for _, b := range r.DUID {
-		known = hex.AppendEncode(append(known, " "+duidPrefix...), b)
-	}
-	for _, v := range [...]string{r.Place.Circuit, r.Place.Remote, r.Place.Relay} {
-		known = hex.AppendEncode(append(known, ' '), []byte(v))
-	}
-	return s.in(string(known))
+	return errField("reservation", "name, note and labels need a reservation for a device or a place, feature "+
+		"level 3, and a request without a comment or an expected revision: otherwise write a comment in the "+
+		"configuration file")
 }

@@ -13,8 +13,8 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// TestRecords goes the way of an operator who has a list of devices: all are made at once, found, changed and deleted,
-// and the configuration stays as it is.
+// TestRecords creates a list of devices in one call, and then finds, changes and deletes them. The
+// configuration stays unchanged.
 func TestRecords(t *testing.T) {
 	cluster := sample(t)
 	raise(cluster)
@@ -102,7 +102,7 @@ func TestRecords(t *testing.T) {
 	}
 }
 
-// A refusal names the field that caused it, so that forms show it there.
+// A refusal names the field that caused it, so that forms can show the error next to the field.
 func TestRecords_RefusalNamesItsField(t *testing.T) {
 	cluster := sample(t)
 	raise(cluster)
@@ -146,7 +146,7 @@ func TestRecords_RefusalNamesItsField(t *testing.T) {
 	}
 }
 
-// wantField fails the test unless err says what is wrong with that field alone.
+// wantField fails the test unless err has exactly one violation, for the given field.
 func wantField(t *testing.T, err error, field string) {
 	t.Helper()
 	v := detail[*errdetails.BadRequest](wantCode(t, err, codes.InvalidArgument)).GetFieldViolations()

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// namedMax is how many of many reservations a subject names, and namedLen how much of each name it has, in
-	// octets: so it stays within what the audit trail keeps of a text.
+	// namedMax is the maximum number of reservations that a subject names, and namedLen is the maximum length
+	// of each name in bytes. They keep the subject within the audit trail's limit for a text.
 	namedMax = 6
 	namedLen = 20
 )
 
-// recordsSubject says what changes of records are about, as in "reservation 10.67.0.100 for printer-3" or
-// "9 reservations: 8 new (printer-1, printer-2, printer-3 and 5 more), 1 deleted (fax)". The audit trail
-// keeps it, and the console's history shows it; GetAuditRecord has those that are not named.
+// recordsSubject returns the audit subject for changes to records, such as "reservation 10.67.0.100 for
+// printer-3" or "9 reservations: 8 new (printer-1, printer-2, printer-3 and 5 more), 1 deleted (fax)". The
+// console's history also shows the subject. GetAuditRecord returns the reservations that it does not name.
 func recordsSubject(book *reservation.Book, changes []storage.ReservationChange) string {
 	if len(changes) == 1 {
 		return recordSubject(book, &changes[0])
@@ -64,12 +64,12 @@ func recordsSubject(book *reservation.Book, changes []storage.ReservationChange)
 	return fmt.Sprintf("%d reservations: %s", len(changes), strings.Join(parts, ", "))
 }
 
-// whose says by what people know a reservation.
+// whose returns a readable name for a reservation.
 func whose(r *reservation.Record) string {
 	return cmp.Or(r.Hostname, r.Name, clientWords(undated(r)), "nobody")
 }
 
-// shortened returns the beginning of a name that is too long to be one of many.
+// shortened truncates a name to namedLen bytes.
 func shortened(name string) string {
 	if len(name) <= namedLen {
 		return name
@@ -77,7 +77,7 @@ func shortened(name string) string {
 	return strings.ToValidUTF8(name[:namedLen-len("…")], "") + "…"
 }
 
-// recordSubject says which record a change is about, and which of its fields become other ones.
+// recordSubject names the record that a change affects, and the fields that change.
 func recordSubject(book *reservation.Book, c *storage.ReservationChange) string {
 	before, had := book.Get(c.Record.Number)
 	r := &c.Record
@@ -95,13 +95,13 @@ func recordSubject(book *reservation.Book, c *storage.ReservationChange) string 
 	return words + ": " + cmp.Or(strings.Join(differing(undated(r), undated(&c.Record)), ", "), "as it was")
 }
 
-// clientWords says for whom a reservation is.
+// clientWords returns the client identifiers of a reservation as text.
 func clientWords(r *adminv1.Reservation) string {
 	return strings.Join(slices.Concat(r.GetHardware(), r.GetClientId(), r.GetCircuitId(), r.GetRemoteId(),
 		r.GetRelayId()), " ")
 }
 
-// differing says which fields differ, and how: "hostname printer-4 instead of printer-3".
+// differing describes each field that differs, as in "hostname printer-4 instead of printer-3".
 func differing(was, is *adminv1.Reservation) (out []string) {
 	labels := func(r *adminv1.Reservation) string {
 		var list []string

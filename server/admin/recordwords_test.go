@@ -11,7 +11,7 @@ import (
 	"port67/storage/reservation"
 )
 
-// The audit trail and the console's history say what became of reservations, and of whose.
+// The subject in the audit trail and the console's history names the reservations and their changes.
 func TestRecordsSubject(t *testing.T) {
 	printer := reservation.Record{
 		Number: 7, Subnet: netip.MustParsePrefix("10.67.0.0/16"), Address: netip.MustParseAddr("10.67.0.100"),
@@ -44,7 +44,7 @@ func TestRecordsSubject(t *testing.T) {
 	}
 }
 
-// TestRecordsSubject_Bounded: of however many with whatever names, the audit trail keeps all that is said.
+// A subject fits into the audit trail without truncation, for any number of reservations and any names.
 func TestRecordsSubject_Bounded(t *testing.T) {
 	book, long := reservation.NewBook(), strings.Repeat("ü", 100)
 	book.Put(reservation.Record{Number: 7, Subnet: netip.MustParsePrefix("10.67.0.0/16"), Name: long})

@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	renewalsDefault = 50 // clients a second
+	renewalsDefault = 50 // clients per second
 	renewalsMost    = 1000
 )
 
-// Recaller tells clients to renew. It is the part of this node that answers clients.
+// Recaller asks clients to renew. This node's DHCP server implements it.
 type Recaller interface {
 	Recall(ctx context.Context, leases iter.Seq[lease.Lease], perSecond int,
 		tell func(*lease.Lease, outcome.Outcome) error) error
 }
 
-// RenewLeases tells clients to renew, and the caller what became of it.
+// RenewLeases asks clients to renew, and streams the results to the caller.
 func (s *leases) RenewLeases(req *adminv1.RenewLeasesRequest,
 	stream grpc.ServerStreamingServer[adminv1.RenewLeasesResponse],
 ) error {
@@ -92,7 +92,7 @@ func (s *leases) renew(ctx context.Context, req *adminv1.RenewLeasesRequest,
 	})
 }
 
-// renewed returns the prefix whose leases are to be renewed, the zero one for all.
+// renewed returns the prefix whose leases are to be renewed, or the zero prefix for all leases.
 func renewed(req *adminv1.RenewLeasesRequest) (netip.Prefix, error) {
 	switch {
 	case req.GetAddress() != "" && req.GetSubnet() == "" && !req.GetAll():

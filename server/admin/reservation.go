@@ -17,7 +17,7 @@ import (
 	"port67/storage/text"
 )
 
-// reservations is ReservationService.
+// reservations implements ReservationService.
 type reservations struct {
 	adminv1.UnimplementedReservationServiceServer
 	backend
@@ -80,16 +80,17 @@ func subnetsByPrefix(c *config.Config) []*config.Subnet {
 	return subs
 }
 
-// global is the word that stands for a subnet where reservations are in none.
+// global replaces the subnet for reservations that belong to no subnet.
 const global = "global"
 
-// scope is where reservations stand: in the subnet of a prefix, or in none. The zero scope is everywhere.
+// scope is the location of reservations: one subnet, or the global list. The zero scope includes all
+// locations.
 type scope struct {
 	prefix netip.Prefix
 	global bool
 }
 
-// String returns the scope as the API has it.
+// String returns the scope in the notation of the API.
 func (s scope) String() string {
 	if s.global {
 		return global
@@ -108,13 +109,13 @@ func parseScope(field, text string) (scope, error) {
 	return scope{prefix: p}, err
 }
 
-// list is the reservations of one scope, to be changed in place.
+// list points to the reservations of one scope, so that they can be changed in place.
 type list struct {
 	scope scope
 	list  *[]config.Reservation
 }
 
-// edit says which reservation of c is changed in the text of the configuration.
+// edit returns the edit of the configuration text for reservation i of the list.
 func (l list) edit(c *config.Config, i int, kind configfile.EditKind) configfile.Edit {
 	e := configfile.Edit{Subnet: configfile.Global, Index: i, Kind: kind}
 	if !l.scope.global {
@@ -123,7 +124,7 @@ func (l list) edit(c *config.Config, i int, kind configfile.EditKind) configfile
 	return e
 }
 
-// lists returns the lists of c that s means, by prefix, the global one last.
+// lists returns the reservation lists of c in scope s, sorted by prefix, with the global list last.
 func (s scope) lists(c *config.Config) []list {
 	var out []list
 	for _, sub := range subnetsByPrefix(c) {
@@ -137,7 +138,7 @@ func (s scope) lists(c *config.Config) []list {
 	return out
 }
 
-// reservationsByAddress returns reservations in the order of their addresses, those without one first.
+// reservationsByAddress sorts reservations by address. Reservations without an address come first.
 func reservationsByAddress(all []config.Reservation) []*config.Reservation {
 	rs := make([]*config.Reservation, len(all))
 	for i := range all {
@@ -147,7 +148,7 @@ func reservationsByAddress(all []config.Reservation) []*config.Reservation {
 	return rs
 }
 
-// wordsOf returns what a reservation can be found by.
+// wordsOf returns the searchable texts of a reservation.
 func wordsOf(r *adminv1.Reservation) []string {
 	out := slices.Concat([]string{r.GetAddress(), r.GetPrefix(), r.GetHostname(), r.GetName(), r.GetNote()},
 		r.GetHardware(), r.GetClientId(), r.GetCircuitId(), r.GetRemoteId(), r.GetRelayId(), r.GetClass())
@@ -157,13 +158,13 @@ func wordsOf(r *adminv1.Reservation) []string {
 	return out
 }
 
-// placed is a reservation of the configuration, and where it stands.
+// placed is a reservation in the configuration file, with its scope.
 type placed struct {
 	in          scope
 	reservation *config.Reservation
 }
 
-// key names it among all others of the configuration.
+// key returns a text that identifies the reservation within the configuration.
 func (p placed) key() string {
 	r := p.reservation
 	b := r.Prefix.AppendTo(r.Address.AppendTo(p.in.prefix.AppendTo(nil)))
@@ -173,7 +174,7 @@ func (p placed) key() string {
 	return string(b) + strings.Join(r.Class, " ")
 }
 
-// reservationOf translates a reservation for the API.
+// reservationOf converts a reservation for the API.
 func reservationOf(c *config.Config, in scope, r *config.Reservation) *adminv1.Reservation {
 	out := &adminv1.Reservation{
 		Subnet: in.String(), Hostname: r.Hostname, Rarp: r.RARP, Options: optionsOf(c, r.Options),
@@ -191,7 +192,7 @@ func reservationOf(c *config.Config, in scope, r *config.Reservation) *adminv1.R
 	return out
 }
 
-// duidPrefix stands before a DUID where the API has client identifiers.
+// duidPrefix marks a DUID in API fields that hold client identifiers.
 const duidPrefix = "duid:"
 
 func duidWords(duid []byte) string { return duidPrefix + hex.EncodeToString(duid) }
@@ -220,8 +221,8 @@ func each(values [][]byte, format func([]byte) string) []string {
 	return out
 }
 
-// CreateReservation makes a record, or adds a reservation to the configuration where a record cannot say it
-// or where the request speaks of the configuration.
+// CreateReservation creates a record. It adds the reservation to the configuration file instead if a record
+// cannot express it, or if the request has a comment or an expected revision.
 func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.CreateReservationRequest,
 ) (*adminv1.CreateReservationResponse, error) {
 	want := req.GetReservation()
@@ -229,7 +230,7 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 		return nil, errField("reservation", "missing")
 	}
 	if len(want.GetOptions()) > 0 {
-		return nil, errField("reservation.options", "set in the configuration file, not here")
+		return nil, errField("reservation.options", "options can be set only in the configuration file")
 	}
 	var made config.Reservation
 	for _, field := range changeable {
@@ -265,7 +266,7 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 	return resp, nil
 }
 
-// UpdateReservation changes named fields of a reservation.
+// UpdateReservation changes the fields of a reservation that the update mask names.
 func (s *reservations) UpdateReservation(ctx context.Context, req *adminv1.UpdateReservationRequest,
 ) (*adminv1.UpdateReservationResponse, error) {
 	paths := req.GetUpdateMask().GetPaths()
@@ -298,7 +299,7 @@ func (s *reservations) UpdateReservation(ctx context.Context, req *adminv1.Updat
 	return resp, nil
 }
 
-// DeleteReservation takes a reservation out of the configuration.
+// DeleteReservation deletes a record, or a reservation in the configuration file.
 func (s *reservations) DeleteReservation(ctx context.Context, req *adminv1.DeleteReservationRequest,
 ) (*adminv1.DeleteReservationResponse, error) {
 	resp := &adminv1.DeleteReservationResponse{}
@@ -342,8 +343,8 @@ func one(ctx context.Context, req interface {
 	}
 }
 
-// edit changes a copy of the present configuration by f and puts it into force. In the text only that changes
-// which f says.
+// edit calls f on a copy of the current configuration, and applies the result. In the text, only the part
+// that f names is changed.
 func (b backend) edit(ctx context.Context, expected *uint64, comment string, validateOnly bool,
 	f func(*config.Config) (configfile.Edit, error),
 ) (uint64, bool, error) {
@@ -374,14 +375,14 @@ func (b backend) edit(ctx context.Context, expected *uint64, comment string, val
 	})
 }
 
-// changeable are the fields of a reservation that can be changed here. It never changes.
+// changeable lists the fields of a reservation that the API can change. It is read-only.
 var changeable = [...]string{
 	"address", "prefix", "hardware", "client_id", "circuit_id", "remote_id", "relay_id", "class", "hostname",
 	"rarp",
 	"one_device",
 }
 
-// takeField copies one field of the API's reservation, empty meaning unset.
+// takeField copies one field of the API's reservation. An empty value unsets the field.
 func takeField(to *config.Reservation, from *adminv1.Reservation, field string) (err error) {
 	switch field {
 	case "address":
@@ -398,7 +399,7 @@ func takeField(to *config.Reservation, from *adminv1.Reservation, field string) 
 		to.Hardware, err = parseEach(field, from.GetHardware(), func(text string) ([]byte, error) {
 			b, ok := parseHardware(text)
 			if !ok {
-				return nil, fmt.Errorf("%q is not a hardware address, as in 02:67:00:00:00:01", text)
+				return nil, fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", text)
 			}
 			return b, nil
 		})
@@ -419,7 +420,7 @@ func takeField(to *config.Reservation, from *adminv1.Reservation, field string) 
 	case "one_device":
 		to.OneDevice = from.GetOneDevice()
 	default:
-		return errField("update_mask", "%q cannot be changed here: one of %s", field,
+		return errField("update_mask", "%q cannot be changed here: use one of %s", field,
 			strings.Join(changeable[:], ", "))
 	}
 	return err
@@ -438,7 +439,7 @@ func parseEach(field string, texts []string, parse func(string) ([]byte, error))
 	return out, nil
 }
 
-// listFor finds where a new reservation belongs, by what it says or else by its address.
+// listFor returns the list for a new reservation, chosen by the named subnet or else by the address.
 func listFor(c *config.Config, in string, a netip.Addr) (list, error) {
 	if in == "" && !a.IsValid() {
 		return list{}, errField("reservation.subnet", "missing: a reservation without an address must name its "+
@@ -462,7 +463,7 @@ func listFor(c *config.Config, in string, a netip.Addr) (list, error) {
 	return found[0], nil
 }
 
-// findReservation finds the one reservation that key names, everywhere or in one scope.
+// findReservation finds the only reservation that matches key, in all scopes or in the given scope.
 func findReservation(c *config.Config, key, in string) (list, int, error) {
 	match, err := matchReservation(key)
 	if err != nil {

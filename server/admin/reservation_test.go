@@ -13,12 +13,12 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// scanner is a reservation of a client that has none yet.
+// scanner returns a reservation for a client that has none yet.
 func scanner(subnet, address string) *adminv1.Reservation {
 	return &adminv1.Reservation{Subnet: subnet, Address: address, Hardware: []string{"02:67:00:00:00:02"}}
 }
 
-// printer asks for a reservation of an address.
+// printer returns a request to reserve an address.
 func printer(address string) *adminv1.CreateReservationRequest {
 	return &adminv1.CreateReservationRequest{Reservation: &adminv1.Reservation{
 		Address: address, Hardware: []string{"02-67-00-00-00-02"}, Hostname: "scanner",
@@ -57,7 +57,7 @@ func TestCreateReservation(t *testing.T) {
 	}
 }
 
-// A DUID stands among client identifiers, and the reservation is found and changed by it.
+// A DUID can be given as a client identifier, and then serves as the reservation's key.
 func TestCreateReservation_ByDUID(t *testing.T) {
 	cluster := sample(t)
 	raise(cluster)
@@ -223,7 +223,7 @@ func TestReservation_KeyInSeveralSubnets(t *testing.T) {
 	}
 }
 
-// A reservation for a place goes through all verbs, and so does one that is in no subnet.
+// Reservations for a place and global reservations can be created, updated, listed and deleted.
 func TestReservation_PlacesAndGlobal_V4_087(t *testing.T) {
 	client := adminv1.NewReservationServiceClient(serve(t, sample(t)))
 	for _, r := range []*adminv1.Reservation{
@@ -296,7 +296,7 @@ func TestListReservations_Filters(t *testing.T) {
 	wantCode(t, err, codes.NotFound)
 }
 
-// TestListReservations_ChangedMeanwhile: a page that cannot be found any more is not the end of the list.
+// A page token whose item was deleted causes an error instead of ending the list.
 func TestListReservations_ChangedMeanwhile(t *testing.T) {
 	client := adminv1.NewReservationServiceClient(serve(t, sample(t)))
 	if _, err := client.CreateReservation(deadline(t), printer("10.67.0.101")); err != nil {

@@ -10,8 +10,9 @@ import (
 	"port67/storage/text"
 )
 
-// matchReservation says which reservations key means: an address, a hardware address, id: and a client
-// identifier as the configuration file has it, or another kind of identifier, a colon and its value.
+// matchReservation returns a predicate for the reservations that key identifies. key is an address, a
+// hardware address, id: followed by a client identifier as in the configuration file, or KIND:VALUE for
+// another kind of identifier.
 func matchReservation(key string) (func(*config.Reservation) bool, error) {
 	key = text.Trim(key)
 	if a, err := netip.ParseAddr(key); err == nil {
@@ -45,8 +46,8 @@ func matchReservation(key string) (func(*config.Reservation) bool, error) {
 		}
 	}
 	return nil, errField("key", "%q is not an address (10.67.0.100), hardware address (02:67:00:00:00:01), "+
-		"client ID (id:01026700000001), DUID (duid:00030001026700000001), "+
-		"delegated prefix, circuit-id:, remote-id:, relay-id: or class: and a value", key)
+		"client ID (id:01026700000001), DUID (duid:00030001026700000001), delegated prefix, or a value after "+
+		"circuit-id:, remote-id:, relay-id: or class:", key)
 }
 
 func hasValue(list [][]byte, value []byte) bool {

@@ -10,16 +10,16 @@ import (
 	"port67/storage/configfile"
 )
 
-// changesMax is how many changes of a revision are put into words.
+// changesMax is the maximum number of changes that are described per revision.
 const changesMax = 10
 
-// tellChanges says of each revision on a page what it changed. history has the oldest revision first.
+// tellChanges fills in the changes of each revision on a page. history is sorted oldest first.
 func tellChanges(page []*adminv1.Revision, history []storage.Revision) {
-	read := map[uint64]*config.Config{} // Each is compared twice.
+	read := map[uint64]*config.Config{} // Each revision is compared twice.
 	configOf := func(h *storage.Revision) *config.Config {
 		c, ok := read[h.Revision]
 		if !ok {
-			// What an earlier release accepted may have problems now: then there is no configuration.
+			// This release may reject a text that an earlier release accepted. c is then nil.
 			c, _ = configfile.Decode("", []byte(sourceOf(h)))
 			read[h.Revision] = c
 		}
@@ -43,7 +43,7 @@ func tellChanges(page []*adminv1.Revision, history []storage.Revision) {
 	}
 }
 
-// changeWords says a change in a sentence, the innermost thing first.
+// changeWords describes a change, starting with the innermost object.
 func changeWords(c config.Change) string {
 	parts := strings.Split(c.Path, ", ")
 	if len(parts) > 1 {

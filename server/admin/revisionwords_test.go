@@ -9,7 +9,7 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// The history of the configuration says what was changed, if that is wanted.
+// On request, the list of revisions describes the changes of each revision.
 func TestListRevisions_Changes(t *testing.T) {
 	c := sample(t)
 	source := admintest.Source

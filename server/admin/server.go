@@ -29,23 +29,23 @@ import (
 )
 
 const (
-	// barrierTime bounds how long a linearizable read waits for the leader.
+	// barrierTime is the maximum time that a linearizable read waits for the leader.
 	barrierTime = 2 * time.Second
-	// changeTime bounds a change whose caller set no deadline.
+	// changeTime is the timeout of a change.
 	changeTime = 10 * time.Second
-	// stopTime is how long calls in flight may go on when the server stops.
+	// stopTime is the time that running calls get to finish when the server stops.
 	stopTime = 2 * time.Second
-	// messageLenMax bounds a request; the largest is a configuration file.
+	// messageLenMax is the maximum size of a request. The largest requests contain a configuration file.
 	messageLenMax = 32 << 20
 	// socketModeOwner and socketModeGroup are the modes of the local socket without and with a group.
 	socketModeOwner = 0o600
 	socketModeGroup = 0o660
 )
 
-// Options is what a Server is made of.
+// Options configures a Server.
 type Options struct {
 	Cluster Cluster
-	// Socket is the path of the local socket, empty for none. A socket that a dead process left is replaced.
+	// Socket is the path of the local socket, empty for none. A socket left by a dead process is replaced.
 	Socket string
 	// SocketGroup is the group whose members may use the socket besides root and this process's own user;
 	// empty for none.
@@ -54,53 +54,54 @@ type Options struct {
 	Listen string
 	// ListenTCP opens that port; nil: net.Listen.
 	ListenTCP func(network, address string) (net.Listener, error)
-	// Web makes what answers there to HTTP that is no gRPC, with calls on api; nil: nothing does. The context
-	// of a request, which its calls have to carry on, names the caller.
+	// Web creates the handler for HTTP requests on that port that are not gRPC; nil: none. The handler calls
+	// api with the request's context, which identifies the caller.
 	Web func(api *grpc.ClientConn) (http.Handler, error)
-	// Other is one more port, for programs that know no paths.
+	// Other is an additional port for programs that cannot be configured with a URL path.
 	Other Port
-	// SignIn is who else may say which person sits at a browser, beside passwords and certificates; nil:
-	// nobody.
+	// SignIn is the identity provider that can authenticate browser users, in addition to passwords and
+	// certificates; nil: none.
 	SignIn *signin.Provider
-	// Identity returns this node's certificate and the authority that vouches for administrators. It is asked
-	// at each handshake, so a renewed certificate needs no restart. Needed with Listen only.
+	// Identity returns this node's certificate and the authority that signs client certificates. It is called
+	// for each handshake, so a renewed certificate needs no restart. It is required only with Listen.
 	Identity func() (tls.Certificate, *x509.CertPool, error)
-	// Explainer is the part of this node that answers clients; nil if nothing does.
+	// Explainer explains how this node would answer a client; nil if the node serves no clients.
 	Explainer Explainer
-	// Recaller is the part of this node that tells clients to renew; nil if nothing does.
+	// Recaller asks clients to renew; nil if the node serves no clients.
 	Recaller Recaller
-	// Unserved returns the interfaces on which this node should serve clients and does not, with the reason;
-	// nil: there are none.
+	// Unserved returns the interfaces on which this node should serve clients but does not, with the reasons.
+	// It may be nil.
 	Unserved func() map[string]string
-	// Foreign returns the DHCP servers of others that this node has noticed; nil: none.
+	// Foreign returns the other DHCP servers that this node has detected. It may be nil.
 	Foreign func() []ForeignServer
-	// Exchanges returns what this node has done for clients since its start; nil: nothing.
+	// Exchanges returns this node's exchange counters since it started. It may be nil.
 	Exchanges func() Exchanges
-	// Traffic returns what this node has heard since its start; nil: nothing.
+	// Traffic returns the counts of messages that this node has received since it started. It may be nil.
 	Traffic func() []Traffic
-	// Examine looks at the machine of this node; nil: nobody does.
+	// Examine checks this node's machine. It may be nil.
 	Examine func() (Examination, error)
-	// WayBack returns the commands that make a new cluster from this node's data; nil: nobody can say.
+	// WayBack returns the commands that create a new cluster from this node's data. It may be nil.
 	WayBack func() []string
-	// CheckZone asks the servers of a zone whether they take updates that are signed with key, which is nil if
-	// the cluster does not have it; nil: nobody can ask.
+	// CheckZone tests whether the servers of a zone accept updates that are signed with key. key is nil if the
+	// cluster does not have it. CheckZone may be nil.
 	CheckZone func(ctx context.Context, z *config.Zone, key *zone.Key) []ZoneCheck
-	// CheckKey says what is wrong with a key for DNS servers, as far as one can know without asking them; nil:
-	// nobody knows more than package zone.
+	// CheckKey validates a key for DNS servers without contacting them. If it is nil, only the checks of
+	// package zone apply.
 	CheckKey func(key zone.Key) error
-	// TestReceiver sends an event to a receiver of the configuration; key is nil if there is none. Nil: nobody
-	// can.
+	// TestReceiver sends an event to a configured receiver. key is nil if the receiver has no key. TestReceiver
+	// may be nil.
 	TestReceiver func(ctx context.Context, r *config.Receiver, key *receiver.Key, e *adminv1.Event) error
-	// Tap is where the messages of clients can be captured; nil: nowhere.
+	// Tap captures the messages of clients. It may be nil.
 	Tap *tap.Tap
-	// Denied is told of each call that was refused for who made it; nil: nobody is.
+	// Denied is called for each call that fails authentication or authorization. It may be nil.
 	Denied func()
-	// Missed is told of each caller of WatchEvents that fell behind what this node knows; nil: nobody is.
+	// Missed is called for each caller of WatchEvents that needs events which this node does not have. It may
+	// be nil.
 	Missed func()
 	Log    *slog.Logger // nil: discard
 }
 
-// Server answers the admin API on a local socket and, if wanted, on a TLS port.
+// Server serves the admin API on a local socket and, optionally, on a TLS port.
 type Server struct {
 	opt    Options
 	socket net.Listener
@@ -108,9 +109,9 @@ type Server struct {
 	other  net.Listener // nil: none
 	group  int          // the gid of SocketGroup, -1 without one
 	health *health.Server
-	// watches holds one token for each WatchLeases that goes on.
+	// watches is a semaphore that limits the running WatchLeases calls.
 	watches chan struct{}
-	// followers holds one token for each WatchEvents.
+	// followers is a semaphore that limits the running WatchEvents calls.
 	followers chan struct{}
 	alarms    alarms
 	uses      *useSeries
@@ -154,7 +155,7 @@ func NewServer(opt Options) (*Server, error) {
 		}
 		l, err := s.openPort(port.key, port.address)
 		if err != nil {
-			_ = s.Close() // The first error is the one to tell.
+			_ = s.Close() // Only the first error is reported.
 			return nil, err
 		}
 		*port.to = l
@@ -183,7 +184,7 @@ func (s *Server) openSocket() error {
 	if err != nil {
 		return fmt.Errorf("admin socket %s: %w", path, err)
 	}
-	// Who may speak is decided by the caller's credentials at each call; the mode keeps others from knocking.
+	// Each call is authorized by the caller's credentials. The mode also keeps other users from connecting.
 	if err = os.Chmod(path, mode); err != nil {
 		err = fmt.Errorf("admin socket %s: %w", path, err)
 	} else if s.group >= 0 {
@@ -211,7 +212,7 @@ func removeStale(path string) error {
 		return errors.New("a file that is not a socket has this name: remove it, or choose another path")
 	}
 	if c, err := net.Dial("unix", path); err == nil {
-		return errors.Join(errors.New("another process answers on it: stop that node or choose another path"),
+		return errors.Join(errors.New("another process is listening on it: stop that node or choose another path"),
 			c.Close())
 	}
 	return os.Remove(path)
@@ -233,7 +234,7 @@ func (s *Server) OtherAddr() net.Addr {
 	return s.other.Addr()
 }
 
-// Close closes the listeners of a Server that is not run.
+// Close closes the listeners of a Server whose Run was not called.
 func (s *Server) Close() error {
 	var errs []error
 	for _, l := range []net.Listener{s.socket, s.tcp, s.other} {
@@ -244,7 +245,7 @@ func (s *Server) Close() error {
 	return errors.Join(errs...)
 }
 
-// Run serves until ctx ends, lets calls in flight finish for a short while, and returns when they are gone.
+// Run serves until ctx ends, gives running calls a short time to finish, and returns when all have ended.
 func (s *Server) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	if s.socket != nil {
@@ -306,8 +307,8 @@ func (s *Server) newEvents(b backend) *events {
 	}
 }
 
-// newGRPC returns a gRPC server with all services. Calls that would go on for ever end with ctx. The
-// interceptors among first come before all others.
+// newGRPC returns a gRPC server with all services. Open-ended streams stop when ctx ends. The interceptors in
+// first run before all others.
 func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredentials,
 	first ...grpc.ServerOption,
 ) *grpc.Server {

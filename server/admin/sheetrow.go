@@ -15,13 +15,13 @@ import (
 	"port67/storage/table"
 )
 
-// configuredIn returns the reservations of a configuration by all that names one.
+// configuredIn indexes the reservations of a configuration by each of their keys.
 func configuredIn(c *config.Config) map[string]*adminv1.Reservation {
 	out := make(map[string]*adminv1.Reservation)
 	for _, l := range (scope{}).lists(c) {
 		for i := range *l.list {
 			r := reservationOf(c, l.scope, &(*l.list)[i])
-			r.Options = nil // No table has them.
+			r.Options = nil // Tables do not contain options.
 			for _, name := range reservedNames(r) {
 				out[name] = r
 			}
@@ -30,7 +30,8 @@ func configuredIn(c *config.Config) map[string]*adminv1.Reservation {
 	return out
 }
 
-// reservedNames returns by what r is found: its address or prefix, and in its subnet its clients.
+// reservedNames returns the keys of r: its address or prefix, and its client identifiers qualified by its
+// subnet.
 func reservedNames(r *adminv1.Reservation) (out []string) {
 	for _, unit := range [...]string{r.GetAddress(), r.GetPrefix()} {
 		if unit != "" {
@@ -49,8 +50,8 @@ func reservedNames(r *adminv1.Reservation) (out []string) {
 	return out
 }
 
-// find looks for the record of a row: that of its device on the link, or else that of its address. One row
-// has it.
+// find matches a row to a record, either by the device on the link or by the address. Each record is matched
+// to at most one row.
 func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 	if !byDevice {
 		a, _ := netip.ParseAddr(r.said.Reservation.GetAddress())
@@ -62,7 +63,7 @@ func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 	said, err := recordFrom(p.conf, r.said.Reservation)
 	sub, ok := p.conf.Subnet(said.Subnet)
 	if err != nil || !ok {
-		return // compare says so.
+		return // compare reports the error.
 	}
 	for _, id := range said.Identities() {
 		for _, o := range p.book.Having(id) {
@@ -74,7 +75,7 @@ func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 	}
 }
 
-// compare finds out what a row changes.
+// compare computes the changes of a row.
 func (p *sheetPlan) compare(r *sheetRow) {
 	said := r.said.Reservation
 	if r.old == nil && p.isConfigured(r) {
@@ -111,8 +112,8 @@ func (p *sheetPlan) compare(r *sheetRow) {
 	}
 }
 
-// isConfigured says whether the configuration has the reservation of a row, or one that is in its way: then
-// the row is done with.
+// isConfigured reports whether the configuration file contains the row's reservation or a conflicting one. If
+// so, it also sets the row's result.
 func (p *sheetPlan) isConfigured(r *sheetRow) bool {
 	for _, name := range reservedNames(r.said.Reservation) {
 		o := p.written[name]
@@ -128,20 +129,20 @@ func (p *sheetPlan) isConfigured(r *sheetRow) bool {
 		if key == "" {
 			key = strings.Join(slices.Concat(o.GetHardware(), o.GetClientId(), o.GetClass()), ", ")
 		}
-		r.refuse("", fmt.Sprintf("the reservation of %s stands in the configuration, and differs in %s: change it "+
-			"there, or delete it there and import the table again", key, changes[0].GetField()))
+		r.refuse("", fmt.Sprintf("the reservation of %s is in the configuration file, and differs in %s: change "+
+			"it there, or delete it there and import the table again", key, changes[0].GetField()))
 		return true
 	}
 	return false
 }
 
-// merged returns a reservation as it is after a row has changed it. What the table has no column for stays.
+// merged returns a reservation with a row's changes applied. Fields without a column keep their values.
 func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reservation {
 	said, out := r.said.Reservation, proto.CloneOf(old)
 	clients := clientsOf(said)
 	isNamed := func(client string) bool { return slices.Contains(clients, client) }
 	if len(clients) > 0 && !slices.ContainsFunc(clientsOf(old), isNamed) {
-		// Another device has come to the address: nothing leads to the old one any more.
+		// The address goes to another device, so remove all identifiers of the old device.
 		out.Hardware, out.ClientId, out.Class, out.OneDevice = nil, nil, nil, false
 		out.CircuitId, out.RemoteId, out.RelayId = nil, nil, nil
 	}
@@ -152,7 +153,7 @@ func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reser
 		case "labels":
 			p.mergeLabels(out, said)
 		case "address", "subnet":
-			if from.Has(fd) { // An address that is missing is chosen, and this one was.
+			if from.Has(fd) { // An empty cell keeps the address that was already chosen.
 				to.Set(fd, from.Get(fd))
 			}
 		case "hostname", "name", "note":
@@ -161,7 +162,7 @@ func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reser
 			}
 		default:
 			if len(clients) == 0 {
-				continue // The row is about whoever has the address.
+				continue // The row applies to whichever client has the address.
 			}
 			if to.Clear(fd); from.Has(fd) {
 				to.Set(fd, from.Get(fd))
@@ -174,7 +175,7 @@ func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reser
 	return out
 }
 
-// mergeLabels sets the labels that have columns.
+// mergeLabels sets the labels that have a column in the table.
 func (p *sheetPlan) mergeLabels(to, said *adminv1.Reservation) {
 	for _, c := range p.Columns {
 		if c.Label == "" {
@@ -198,14 +199,14 @@ func (p *sheetPlan) mergeLabels(to, said *adminv1.Reservation) {
 	}
 }
 
-// clientsOf returns by what the clients of r are known.
+// clientsOf returns the client identifiers of r.
 func clientsOf(r *adminv1.Reservation) []string {
 	only := proto.CloneOf(r)
 	only.Address, only.Prefix, only.Subnet = "", "", ""
 	return reservedNames(only)
 }
 
-// fieldChanges says what differs between two reservations.
+// fieldChanges returns the fields that differ between two reservations.
 func fieldChanges(before, after *adminv1.Reservation) (out []*adminv1.FieldChange) {
 	fields := before.ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
@@ -217,8 +218,8 @@ func fieldChanges(before, after *adminv1.Reservation) (out []*adminv1.FieldChang
 	return out
 }
 
-// fieldWords returns a field of a reservation for people; empty if it is not set. The order of values does
-// not matter.
+// fieldWords formats a field of a reservation, or returns "" if it is not set. Values are sorted, because
+// their order does not matter.
 func fieldWords(r *adminv1.Reservation, fd protoreflect.FieldDescriptor) string {
 	m := r.ProtoReflect()
 	var words []string

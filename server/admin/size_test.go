@@ -15,7 +15,8 @@ import (
 	"port67/storage/reservation"
 )
 
-// site returns a configuration of so many subnets, each with a pool, options, a class and ten reservations.
+// site returns a configuration with the given number of subnets, each with a pool, options, a class and ten
+// reservations.
 func site(subnets int) string {
 	var b strings.Builder
 	b.WriteString("classes:\n")
@@ -45,8 +46,8 @@ func raise(c *admintest.Cluster) {
 	c.Apply(storage.SetLevel{Level: storage.Level})
 }
 
-// BenchmarkConfig shows what a configuration costs that is ten times as large: to compare it with the one in
-// force, to put it into force, and to change one reservation in it.
+// BenchmarkConfig measures how the cost of a diff, an apply and a single reservation grows when the
+// configuration is ten times as large.
 func BenchmarkConfig(b *testing.B) {
 	for _, subnets := range []int{500, 5000} {
 		text := site(subnets)
@@ -61,7 +62,7 @@ func BenchmarkConfig(b *testing.B) {
 			}
 		}
 		nth := 0
-		next := func() string { // A text that is in force already costs less.
+		next := func() string { // An unchanged text would be cheaper to apply.
 			nth++
 			return fmt.Sprintf("%slease: {default: %dm}\n", text, 60+nth)
 		}
@@ -91,7 +92,7 @@ func BenchmarkConfig(b *testing.B) {
 	}
 }
 
-// configure puts a text into force.
+// configure applies a configuration text.
 func configure(b testing.TB, c *admintest.Cluster, source string) {
 	b.Helper()
 	conf, problems := configfile.Decode("", []byte(source))
@@ -103,8 +104,8 @@ func configure(b testing.TB, c *admintest.Cluster, source string) {
 	}
 }
 
-// BenchmarkListReservations is a page of the list beside 200,000 records, and of one beside 40,000
-// reservations in the configuration; and a search that has to look at all records.
+// BenchmarkListReservations measures one page out of 200,000 records, one page out of 40,000 reservations in
+// the configuration, and searches through all records.
 func BenchmarkListReservations(b *testing.B) {
 	page := func(cluster *admintest.Cluster, name string, req *adminv1.ListReservationsRequest, want int) {
 		client := adminv1.NewReservationServiceClient(serve(b, cluster))

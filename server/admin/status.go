@@ -17,7 +17,7 @@ import (
 	"port67/storage/reservation"
 )
 
-// The reasons that ErrorInfo details carry; programs may decide by them.
+// The reasons in ErrorInfo details. Programs may rely on them.
 const (
 	reasonNoQuorum   = "NO_QUORUM"
 	reasonOverloaded = "OVERLOADED"
@@ -28,22 +28,22 @@ const (
 	reasonDomain     = "port67"
 )
 
-// callError is an error that already knows its code. Everything else becomes one in statusOf.
+// callError is an error with a gRPC code. statusOf converts all other errors to this type.
 type callError struct {
 	code    codes.Code
 	text    string
 	details []protoadapt.MessageV1
 }
 
-// Error returns the text for people.
+// Error returns the readable text.
 func (e *callError) Error() string { return e.text }
 
-// errDenied says that the caller may not do this.
+// errDenied returns a PermissionDenied error.
 func errDenied(format string, args ...any) error {
 	return &callError{code: codes.PermissionDenied, text: fmt.Sprintf(format, args...)}
 }
 
-// errUnauthenticated says that nobody knows who calls.
+// errUnauthenticated returns the error for a caller without credentials.
 func errUnauthenticated() error {
 	return &callError{
 		code: codes.Unauthenticated,
@@ -51,7 +51,7 @@ func errUnauthenticated() error {
 	}
 }
 
-// errNotFound says that the thing of that kind and name does not exist.
+// errNotFound returns a NotFound error for the object with this kind and name.
 func errNotFound(kind, name, text string) error {
 	return &callError{
 		code: codes.NotFound, text: kind + " " + name + ": " + text,
@@ -59,7 +59,7 @@ func errNotFound(kind, name, text string) error {
 	}
 }
 
-// errField says what is wrong with one field of the request.
+// errField returns an InvalidArgument error for one field of the request.
 func errField(field, format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
 	return &callError{code: codes.InvalidArgument, text: field + ": " + text, details: []protoadapt.MessageV1{
@@ -69,7 +69,7 @@ func errField(field, format string, args ...any) error {
 	}}
 }
 
-// inside returns an error about a part of a request, which stands at path in it, as one about the request.
+// inside prefixes an error about a part of a request with the path of that part.
 func inside(path string, err error) error {
 	var call *callError
 	if !errors.As(err, &call) {
@@ -89,7 +89,7 @@ func inside(path string, err error) error {
 	return out
 }
 
-// errReservation says what is wrong with a record, and with which field of it.
+// errReservation returns the error for a problem with a record, naming the affected field.
 func errReservation(p storage.ReservationProblem, r *reservation.Record) error {
 	if field := fieldOf(p, r); field != "" {
 		return errField("reservation."+field, "%s", p.Why)
@@ -97,7 +97,7 @@ func errReservation(p storage.ReservationProblem, r *reservation.Record) error {
 	return errField("reservation", "%s", p.Why)
 }
 
-// fieldOf returns the field of the API's reservation that a problem with r is about; empty for the whole.
+// fieldOf returns the API field that a problem with r affects, or "" if it affects the whole reservation.
 func fieldOf(p storage.ReservationProblem, r *reservation.Record) string {
 	if p.Field == reservation.FieldClient {
 		return string(r.KnownBy())
@@ -105,8 +105,8 @@ func fieldOf(p storage.ReservationProblem, r *reservation.Record) string {
 	return string(p.Field)
 }
 
-// errProblems says everything that is wrong with a configuration text, one field violation for each problem.
-// The description begins with file, line and column.
+// errProblems returns the error for an invalid configuration text, with one field violation per problem. Each
+// description begins with the file, line and column.
 func errProblems(problems []configfile.Problem) error {
 	bad := &errdetails.BadRequest{}
 	for _, p := range problems {
@@ -121,14 +121,14 @@ func errProblems(problems []configfile.Problem) error {
 	return &callError{code: codes.InvalidArgument, text: text, details: []protoadapt.MessageV1{bad}}
 }
 
-// errRevision says that the configuration is not at the revision the caller has seen.
+// errRevision returns the error for a configuration that is not at the revision that the caller expects.
 func errRevision(expected, actual uint64) error {
 	text := fmt.Sprintf("revision %d expected, but the configuration is at %d: check the change, and try again",
 		expected, actual)
 	return errState("REVISION", "config", text)
 }
 
-// errState says that things are not as this call needs them.
+// errState returns a FailedPrecondition error.
 func errState(kind, subject, text string) error {
 	return &callError{code: codes.FailedPrecondition, text: text, details: []protoadapt.MessageV1{
 		&errdetails.PreconditionFailure{Violations: []*errdetails.PreconditionFailure_Violation{
@@ -137,14 +137,14 @@ func errState(kind, subject, text string) error {
 	}}
 }
 
-// errReason says that nothing is wrong with the request but with the times.
+// errReason returns an error with an ErrorInfo reason, for a valid request that cannot be served now.
 func errReason(code codes.Code, reason, text string) error {
 	return &callError{code: code, text: text, details: []protoadapt.MessageV1{
 		&errdetails.ErrorInfo{Reason: reason, Domain: reasonDomain},
 	}}
 }
 
-// errRefusal turns the log's no into an error; subject is what was to be changed.
+// errRefusal converts a refused command to an error. subject names the object that was to be changed.
 func errRefusal(subject string, r storage.Result) error {
 	text := subject + ": " + refusalText(r.Refusal)
 	if r.Detail != "" {
@@ -157,7 +157,7 @@ func errRefusal(subject string, r storage.Result) error {
 	return errReason(code, reasonRefused, text)
 }
 
-// refusalCode is the table of refusals and codes.
+// refusalCode maps a refusal to a gRPC code.
 func refusalCode(r storage.Refusal) codes.Code {
 	switch r {
 	case storage.Granted:
@@ -198,7 +198,7 @@ func refusalKind(r storage.Refusal) string {
 	return "STATE"
 }
 
-// refusalText is what an operator reads when the log gave no detail.
+// refusalText returns the message for a refusal that has no detail.
 func refusalText(r storage.Refusal) string {
 	switch r {
 	case storage.NoSuchLease:
@@ -221,8 +221,8 @@ func refusalText(r storage.Refusal) string {
 	return fmt.Sprintf("refused (%d)", r)
 }
 
-// statusOf turns any error into a gRPC status. An error that nobody mapped is Internal, and its text stays
-// inside: the caller of statusOf logs it.
+// statusOf converts any error to a gRPC status. An unmapped error becomes Internal, and its text is not sent,
+// so the caller of statusOf must log it.
 func statusOf(err error) error {
 	if err == nil {
 		return nil
@@ -236,11 +236,11 @@ func statusOf(err error) error {
 		call = asCall(errReason(codes.ResourceExhausted, reasonOverloaded, err.Error()))
 	case errors.Is(err, storage.ErrUnknown):
 		call = asCall(errReason(codes.DeadlineExceeded, reasonUnknown,
-			storage.ErrUnknown.Error()+": check whether it has happened before you try again"))
+			storage.ErrUnknown.Error()+": check whether the change was made before you try again"))
 	case errors.Is(err, storage.ErrRefused):
 		call = asCall(errState("STATE", "cluster", err.Error()))
 	case errors.Is(err, context.Canceled):
-		call = &callError{code: codes.Canceled, text: "the caller went away"}
+		call = &callError{code: codes.Canceled, text: "the caller has disconnected"}
 	case errors.Is(err, context.DeadlineExceeded):
 		call = asCall(errReason(codes.Unavailable, reasonNoQuorum,
 			"no answer from a leader in time: the cluster has no quorum, or is electing a leader"))
@@ -264,7 +264,7 @@ func asCall(err error) *callError {
 	return call
 }
 
-// errInvalid says what an edit of the configuration would make wrong in it.
+// errInvalid returns the error for an edit that would make the configuration invalid.
 func errInvalid(problems []config.Problem) error {
 	bad := &errdetails.BadRequest{}
 	for _, p := range problems {

@@ -12,7 +12,7 @@ import (
 	"port67/internal/bubble"
 )
 
-// untaken is a stream whose caller reads nothing. A message that is sent waits until the call has ended.
+// untaken is a stream whose caller reads nothing, so SendMsg blocks until the call has ended.
 type untaken struct {
 	grpc.ServerStream
 	over chan struct{}

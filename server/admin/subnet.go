@@ -10,7 +10,7 @@ import (
 	"port67/storage/shortage"
 )
 
-// subnets is SubnetService.
+// subnets implements SubnetService.
 type subnets struct {
 	adminv1.UnimplementedSubnetServiceServer
 	backend
@@ -39,7 +39,7 @@ func (s *subnets) ListSubnets(ctx context.Context, req *adminv1.ListSubnetsReque
 	if pageErr != nil {
 		return nil, pageErr
 	}
-	for _, sub := range page { // Each by itself: to count all of them takes long, and the log goes on.
+	for _, sub := range page { // Lock per subnet, because counting all subnets would block the log.
 		s.cluster.Read(func(v storage.View) { resp.Subnets = append(resp.Subnets, s.subnetOf(v, sub)) })
 	}
 	return resp, nil
@@ -81,7 +81,7 @@ func (s *subnets) GetSubnet(ctx context.Context, req *adminv1.GetSubnetRequest,
 	return resp, nil
 }
 
-// subnetOf translates a subnet for the API.
+// subnetOf converts a subnet for the API.
 func (s *subnets) subnetOf(v storage.View, sub *config.CompiledSubnet) *adminv1.Subnet {
 	out := &adminv1.Subnet{
 		Prefix:           sub.Prefix.String(),
@@ -121,7 +121,7 @@ func (s *subnets) subnetOf(v storage.View, sub *config.CompiledSubnet) *adminv1.
 	return out
 }
 
-// poolOf translates a pool for the API.
+// poolOf converts a pool for the API.
 func poolOf(v storage.View, p *config.CompiledPool) *adminv1.Pool {
 	return &adminv1.Pool{
 		Range: p.Range.String(), Name: p.Name, Note: p.Note, Classes: p.Classes, Usage: usageOf(v, p),
@@ -129,7 +129,7 @@ func poolOf(v storage.View, p *config.CompiledPool) *adminv1.Pool {
 	}
 }
 
-// sum adds what may be as large as a number can be.
+// sum returns a + b, saturating at math.MaxUint64.
 func sum(a, b uint64) uint64 {
 	if a > math.MaxUint64-b {
 		return math.MaxUint64
@@ -137,7 +137,7 @@ func sum(a, b uint64) uint64 {
 	return a + b
 }
 
-// usageOfAll counts the addresses of all pools of a subnet, or the prefixes of one that delegates.
+// usageOfAll counts the addresses in all pools of a subnet, or the prefixes of a delegating subnet.
 func usageOfAll(v storage.View, sub *config.CompiledSubnet) *adminv1.Usage {
 	out := &adminv1.Usage{}
 	for _, p := range sub.Pools {
@@ -153,7 +153,7 @@ func usageOfAll(v storage.View, sub *config.CompiledSubnet) *adminv1.Usage {
 	return out
 }
 
-// settingsOf translates effective settings for the API.
+// settingsOf converts effective settings for the API.
 func settingsOf(c *config.Config, e *config.Effective) *adminv1.EffectiveSettings {
 	out := &adminv1.EffectiveSettings{
 		LeaseDefault: secondsOf(e.LeaseDefault), LeaseMin: secondsOf(e.LeaseMin), LeaseMax: secondsOf(e.LeaseMax),
@@ -179,8 +179,8 @@ func settingsOf(c *config.Config, e *config.Effective) *adminv1.EffectiveSetting
 	return out
 }
 
-// settings6Of is settingsOf for a subnet of IPv6, with what has a meaning there and in both versions of IP.
-// What is for IPv6 alone stands in the values.
+// settings6Of is settingsOf for an IPv6 subnet. It sets the fields that apply to both IP versions. IPv6-only
+// settings appear in the field values.
 func settings6Of(e *config.Effective) *adminv1.EffectiveSettings {
 	out := &adminv1.EffectiveSettings{
 		LeaseDefault: secondsOf(e.LeaseDefault), LeaseMin: secondsOf(e.LeaseMin), LeaseMax: secondsOf(e.LeaseMax),
@@ -209,7 +209,7 @@ func settings6Of(e *config.Effective) *adminv1.EffectiveSettings {
 	return out
 }
 
-// valuesOf lists the settings in force in a subnet, and which of levels sets each of them.
+// valuesOf lists a subnet's effective settings, each with the level that sets it.
 func valuesOf(levels []config.Level, sub *config.CompiledSubnet) (out []*adminv1.SettingValue) {
 	for _, s := range config.Inherited(sub.Prefix) {
 		if value := s.InForce(sub.Effective); value != "" {
@@ -221,7 +221,7 @@ func valuesOf(levels []config.Level, sub *config.CompiledSubnet) (out []*adminv1
 	return out
 }
 
-// momentOf translates the end of a period, empty if there is none.
+// momentOf formats the start or end of a period, or returns "" if it is not set.
 func momentOf(m config.Moment) string {
 	if m == 0 {
 		return ""
@@ -229,7 +229,7 @@ func momentOf(m config.Moment) string {
 	return m.String()
 }
 
-// bootpOf translates what holds for clients that speak BOOTP.
+// bootpOf converts the BOOTP settings for the API.
 func bootpOf(e *config.EffectiveBOOTP) *adminv1.BOOTPSettings {
 	out := &adminv1.BOOTPSettings{
 		Dynamic: e.Dynamic, Lease: secondsOf(e.Lease), StrictFiles: e.StrictFiles,
@@ -241,7 +241,7 @@ func bootpOf(e *config.EffectiveBOOTP) *adminv1.BOOTPSettings {
 	return out
 }
 
-// namesOf returns the options of a set by their names.
+// namesOf returns the names of the options in a set.
 func namesOf(c *config.Config, set *[256]bool) []string {
 	var names []string
 	definitions := c.Definitions()
@@ -253,8 +253,8 @@ func namesOf(c *config.Config, set *[256]bool) []string {
 	return names
 }
 
-// usageOf counts the addresses or the prefixes of a pool. After its limit was lowered more may be held than
-// that.
+// usageOf counts the addresses or prefixes of a pool. After the pool's limit was lowered, more may be held
+// than the limit allows.
 func usageOf(v storage.View, p *config.CompiledPool) *adminv1.Usage {
 	u := v.PoolUsage(p)
 	u.Size = max(u.Size, u.Held)
@@ -264,8 +264,8 @@ func usageOf(v storage.View, p *config.CompiledPool) *adminv1.Usage {
 	}
 }
 
-// shortagesOf says why clients of a subnet go without an address now. One of several subnets of a link may be
-// full.
+// shortagesOf returns the reasons why clients of a subnet currently get no address. A full subnet is not a
+// shortage if another subnet on its link has free addresses.
 func shortagesOf(v storage.View, sub *config.CompiledSubnet) (out []*adminv1.Shortage) {
 	for _, prefixes := range []bool{false, true} {
 		if s := shortage.Of(v, sub.Link, shortage.Client{Prefixes: prefixes}); s.Size > 0 && s.Free == 0 {

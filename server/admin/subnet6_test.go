@@ -10,7 +10,7 @@ import (
 	"port67/storage/lease"
 )
 
-// TestSubnets_IPv6: a pool counts against its limit, and one that delegates is seen as what it is.
+// An IPv6 pool's size is capped by its limit, and a delegating pool is listed as a pool of its subnet.
 func TestSubnets_IPv6(t *testing.T) {
 	c := sample6(t)
 	for i := range uint8(4) { // The small pool has four prefixes.

@@ -20,13 +20,13 @@ import (
 	"port67/storage/text"
 )
 
-// errByHand says that a text is written in a way that only people can change.
+// errByHand returns the error for a configuration text whose layout cannot be edited automatically.
 func errByHand(what string) error {
-	return errState("TEXT", "config", what+" cannot be changed here, because of how the text of the "+
-		"configuration is written: change it in the text")
+	return errState("TEXT", "config", what+" cannot be changed here, because of the layout of the "+
+		"configuration text: change it in the text")
 }
 
-// DraftSubnet writes a new subnet into the text in force, or other settings of one that is there.
+// DraftSubnet returns the current configuration text with a subnet added or changed.
 func (s *subnets) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetRequest,
 ) (*adminv1.DraftSubnetResponse, error) {
 	prefix, err := parsePrefix("prefix", req.GetPrefix())
@@ -52,7 +52,7 @@ func (s *subnets) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetReque
 		return s.changeSubnet(&now, at, prefix, req)
 	}
 	if at >= 0 {
-		return nil, errField("prefix", "%s is there already: change it on its page", prefix)
+		return nil, errField("prefix", "%s already exists: change it on its page", prefix)
 	}
 	sheet, ok := sheetOf(now.source).addSubnet(lines)
 	if !ok {
@@ -82,8 +82,8 @@ func (s *subnets) changeSubnet(now *present, at int, prefix netip.Prefix, req *a
 		case "dns_servers":
 			key, value = options+"."+servers, configfile.List(req.GetDnsServers())
 		default:
-			return nil, errField("update_mask", "%q cannot be changed here: one of name, note, relays, lease_time, "+
-				"routers, dns_servers", field)
+			return nil, errField("update_mask", "%q cannot be changed here: use one of name, note, relays, "+
+				"lease_time, routers, dns_servers", field)
 		}
 		updated, ok := part.Set(source, key, value)
 		if !ok {
@@ -94,8 +94,7 @@ func (s *subnets) changeSubnet(now *present, at int, prefix netip.Prefix, req *a
 	return drafted(now, source, prefix, "pools")
 }
 
-// DraftPool writes a pool of a subnet into the text in force: a new one, or what is different of one that is
-// there.
+// DraftPool returns the current configuration text with a pool added or changed.
 func (s *subnets) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 ) (*adminv1.DraftPoolResponse, error) {
 	prefix, err := parsePrefix("prefix", req.GetPrefix())
@@ -137,7 +136,7 @@ func (s *subnets) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 	return &adminv1.DraftPoolResponse{Source: draft.GetSource(), Revision: draft.GetRevision()}, err
 }
 
-// withPool returns the text in force with a new pool in a subnet.
+// withPool returns the current text with a new pool in a subnet.
 func withPool(now *present, at int, req *adminv1.DraftPoolRequest) (string, error) {
 	sheet := sheetOf(now.source)
 	subnet, keys, ok := sheet.subnet(at, len(now.config.Subnets))
@@ -154,12 +153,12 @@ func withPool(now *present, at int, req *adminv1.DraftPoolRequest) (string, erro
 	return sheet.String(), nil
 }
 
-// withPoolChanged returns the text in force with other values of some fields of a pool.
+// withPoolChanged returns the current text with the given fields of a pool changed.
 func withPoolChanged(now *present, at int, req *adminv1.DraftPoolRequest, fields []string) (string, error) {
 	old, err := parseRange(req.GetPool())
 	pool := slices.IndexFunc(now.config.Subnets[at].Pools, func(p config.Pool) bool { return p.Range == old })
 	if err != nil || pool < 0 {
-		return "", errNotFound("pool", req.GetPool(), "not in "+req.GetPrefix()+" any more: reload the page")
+		return "", errNotFound("pool", req.GetPool(), "no longer in "+req.GetPrefix()+": reload the page")
 	}
 	values := map[string]string{
 		"range": req.GetRange(), "name": configfile.Quoted(text.Trim(req.GetName())),
@@ -172,7 +171,7 @@ func withPoolChanged(now *present, at int, req *adminv1.DraftPoolRequest, fields
 	for _, field := range fields {
 		value, known := values[field]
 		if !known {
-			return "", errField("update_mask", "%q cannot be changed here: one of range, name, note", field)
+			return "", errField("update_mask", "%q cannot be changed here: use one of range, name, note", field)
 		}
 		updated, ok := part.Set(source, field, value)
 		if !ok {
@@ -187,7 +186,7 @@ func indexOf(c *config.Config, prefix netip.Prefix) int {
 	return slices.IndexFunc(c.Subnets, func(s config.Subnet) bool { return s.Prefix == prefix })
 }
 
-// aboutLines writes what people call something, and their note of it.
+// aboutLines returns the YAML lines for a name and a note.
 func aboutLines(name, note string) (lines []string) {
 	for _, v := range []struct{ key, value string }{{"name", name}, {"note", note}} {
 		if value := text.Trim(v.value); value != "" {
@@ -197,15 +196,15 @@ func aboutLines(name, note string) (lines []string) {
 	return lines
 }
 
-// plain is a value that means the same in YAML as here.
+// plain matches values that need no quoting in YAML.
 var plain = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z.:/ -]*$`)
 
-// linesOf writes a subnet as people do.
+// linesOf returns the YAML lines of a new subnet, in the usual hand-written layout.
 func linesOf(prefix netip.Prefix, req *adminv1.DraftSubnetRequest) (lines []string, err error) {
 	check := func(field string, values ...string) {
 		for _, v := range values {
 			if err == nil && !plain.MatchString(v) {
-				err = errField(field, "%q: letters, digits, dots, colons and hyphens are allowed", v)
+				err = errField(field, "%q: only letters, digits, dots, colons and hyphens are allowed", v)
 			}
 		}
 	}
@@ -240,7 +239,7 @@ func linesOf(prefix netip.Prefix, req *adminv1.DraftSubnetRequest) (lines []stri
 		}
 	}
 	if prefix.Addr().Is6() && len(req.GetRouters()) > 0 {
-		return nil, errField("routers", "clients of IPv6 learn their router from its advertisements: leave it out")
+		return nil, errField("routers", "IPv6 clients learn their routers from router advertisements: leave it out")
 	}
 	if len(options) > 0 {
 		lines = append(append(lines, "  "+group+":"), options...)
@@ -248,7 +247,7 @@ func linesOf(prefix netip.Prefix, req *adminv1.DraftSubnetRequest) (lines []stri
 	return lines, err
 }
 
-// optionKeys returns the key of the options for clients of a subnet, and the one in it of their DNS servers.
+// optionKeys returns the configuration key for a subnet's options, and the name of the DNS server option.
 func optionKeys(prefix netip.Prefix) (options, servers string) {
 	if prefix.Addr().Is6() {
 		return "options6", "dns-servers"
@@ -256,8 +255,8 @@ func optionKeys(prefix netip.Prefix) (options, servers string) {
 	return "options", "domain-name-servers"
 }
 
-// drafted returns a changed text if it is valid, and changes nothing but a subnet. pools is the field of the
-// request that has pools.
+// drafted returns an edited text if it is valid and changes only the given subnet. pools is the name of the
+// request field that contains pools.
 func drafted(now *present, source string, prefix netip.Prefix, pools string,
 ) (*adminv1.DraftSubnetResponse, error) {
 	c, problems := configfile.Decode("config", []byte(source), classify.Accept)
@@ -272,13 +271,13 @@ func drafted(now *present, source string, prefix netip.Prefix, pools string,
 	return &adminv1.DraftSubnetResponse{Source: source, Revision: now.revision}, nil
 }
 
-// fieldKeys are the keys of a subnet that forms have, and their fields.
+// fieldKeys maps the configuration keys of a subnet to the fields of a request.
 var fieldKeys = []struct{ key, field string }{
 	{"relays", "relays"}, {"lease", "lease_time"}, {"routers", "routers"},
 	{"name-servers", "dns_servers"}, {"dns-servers", "dns_servers"}, {"prefix", "prefix"},
 }
 
-// errFields says what is wrong with a subnet, beside the field that it is about.
+// errFields returns the error for an invalid subnet, with each problem assigned to its request field.
 func errFields(problems []configfile.Problem, pools string) error {
 	bad := &errdetails.BadRequest{}
 	var texts []string

@@ -13,7 +13,7 @@ import (
 	"port67/storage"
 )
 
-// in puts a text into force and returns calls to the node.
+// in applies a configuration text and returns a client for the node.
 func in(t *testing.T, source string) adminv1.SubnetServiceClient {
 	t.Helper()
 	c := admintest.New()
@@ -30,7 +30,7 @@ func in(t *testing.T, source string) adminv1.SubnetServiceClient {
 	return adminv1.NewSubnetServiceClient(serve(t, c))
 }
 
-// A new subnet is written behind the others, as these are, and nothing else is touched.
+// A new subnet is appended with the indentation of the existing subnets, and the other lines stay unchanged.
 func TestDraftSubnet(t *testing.T) {
 	req := &adminv1.DraftSubnetRequest{
 		Prefix: "10.69.0.0/24", Pools: []string{"10.69.0.10-10.69.0.99"}, Routers: []string{"10.69.0.1"},
@@ -71,7 +71,7 @@ func TestDraftSubnet(t *testing.T) {
 	}
 }
 
-// A pool is changed where it stands, however its subnet is written.
+// A pool is changed in place, whatever the layout of its subnet.
 func TestDraftPool(t *testing.T) {
 	const head, old = "subnets:\n  - prefix: 10.68.0.0/24\n  - prefix: 10.67.0.0/24 # hall\n", "10.67.0.10-10.67.0.19"
 	for name, c := range map[string]struct{ before, pool, after string }{
@@ -91,7 +91,7 @@ func TestDraftPool(t *testing.T) {
 	}
 }
 
-// Of a subnet that is there only those settings are written anew that the request names.
+// In an existing subnet, only the settings that the request names are rewritten.
 func TestDraftSubnet_Change(t *testing.T) {
 	const before = `subnets:
   - prefix: 10.67.0.0/16 # the hall

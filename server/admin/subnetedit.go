@@ -7,19 +7,19 @@ import (
 	"port67/storage/config"
 )
 
-// sheet is the text of a configuration, line by line. It adds subnets and pools where lists stand line by
-// line, as almost all do, and leaves all else as it was written. It goes by indentation alone, so what the
-// new text means has to be compared with what was wanted.
+// sheet holds the lines of a configuration text. It adds subnets and pools to block-style lists, which almost
+// all files use, and leaves the other lines unchanged. It relies only on indentation, so the caller must
+// check that the new text has the intended meaning.
 type sheet []string
 
-// block is lines of a sheet: from one to before another.
+// block is the half-open range of lines [from, to).
 type block struct{ from, to int }
 
 func sheetOf(text string) sheet { return slices.Collect(strings.Lines(text)) }
 
 func (s sheet) String() string { return strings.Join(s, "") }
 
-// column returns where the text of a line begins, -1 if it has none or only a comment.
+// column returns the indentation of a line, or -1 for a blank line or a comment.
 func column(line string) int {
 	t := strings.TrimLeft(line, " ")
 	if t = strings.TrimRight(t, "\r\n"); t == "" || t[0] == '#' {
@@ -28,11 +28,10 @@ func column(line string) int {
 	return strings.Index(line, t)
 }
 
-// isItem says whether the text of a line begins with the dash of a list.
+// isItem reports whether a line begins with the dash of a list item.
 func isItem(line string) bool { return strings.HasPrefix(strings.TrimLeft(line, " "), "- ") }
 
-// key returns the line within b that has a key in a column, which may follow a dash, and whether there is
-// one.
+// key finds the line in b that has key at column at. The key may follow a dash.
 func (s sheet) key(b block, at int, key string) (line int, ok bool) {
 	for i := b.from; i < b.to; i++ {
 		l := s[i]
@@ -46,7 +45,7 @@ func (s sheet) key(b block, at int, key string) (line int, ok bool) {
 	return 0, false
 }
 
-// under returns the lines that belong to the key of a line, without comments behind the last of them.
+// under returns the lines that belong to the key on a line, without trailing comments.
 func (s sheet) under(line, at, end int) block {
 	b := block{line + 1, line + 1}
 	for i := b.from; i < end; i++ {
@@ -61,8 +60,8 @@ func (s sheet) under(line, at, end int) block {
 	return b
 }
 
-// items returns the elements of a list that stands line by line, and the column of its dashes; none if it
-// does not.
+// items returns the items of a block-style list, and the column of its dashes. It returns no items for any
+// other style.
 func (s sheet) items(b block) (list []block, dash int) {
 	for i := b.from; i < b.to; i++ {
 		switch c := column(s[i]); {
@@ -78,7 +77,7 @@ func (s sheet) items(b block) (list []block, dash int) {
 	return list, dash
 }
 
-// subnet returns the lines of a subnet, which is element i of n, and the column of its keys.
+// subnet returns the lines of subnet i out of n, and the column of its keys.
 func (s sheet) subnet(i, n int) (b block, keys int, ok bool) {
 	line, ok := s.key(block{0, len(s)}, 0, "subnets")
 	if !ok {
@@ -92,7 +91,7 @@ func (s sheet) subnet(i, n int) (b block, keys int, ok bool) {
 	return list[i], dash + 1 + column(first[dash+1:]), true
 }
 
-// insert puts lines before a line. The one above may be the last of the text, without its end.
+// insert inserts lines before line at. It adds a newline to the previous line if the text ends without one.
 func (s sheet) insert(at int, indent int, lines ...string) sheet {
 	if at > 0 && !strings.HasSuffix(s[at-1], "\n") {
 		s[at-1] += "\n"
@@ -103,7 +102,7 @@ func (s sheet) insert(at int, indent int, lines ...string) sheet {
 	return slices.Insert(s, at, lines...)
 }
 
-// addSubnet adds the lines of a subnet, the first of which has a dash, behind the last one.
+// addSubnet adds the lines of a subnet after the last subnet. The first line must begin with a dash.
 func (s sheet) addSubnet(lines []string) (sheet, bool) {
 	line, ok := s.key(block{0, len(s)}, 0, "subnets")
 	if !ok {
@@ -125,7 +124,7 @@ func indented(lines []string) []string {
 	return out
 }
 
-// addPool adds a pool behind the last one of a subnet.
+// addPool adds a pool after the last pool of a subnet.
 func (s sheet) addPool(b block, keys int, pool string) (sheet, bool) {
 	line, ok := s.key(b, keys, "pools")
 	if !ok {
@@ -147,7 +146,7 @@ func (s sheet) addPool(b block, keys int, pool string) (sheet, bool) {
 	return s.insert(pools.to, dash, "- "+pool), true
 }
 
-// parseRange reads the range of a pool of either version of IP.
+// parseRange parses the range of an IPv4 or IPv6 pool.
 func parseRange(words string) (config.AddrRange, error) {
 	if strings.Contains(words, ":") {
 		return config.ParseAddrRange6(words)

@@ -9,20 +9,20 @@ import (
 	"port67/storage/lease"
 )
 
-// Teller has what happens in the words of EventService, for receivers of the configuration.
+// Teller converts events of the log into messages of EventService, for the configured receivers.
 type Teller struct{ events *events }
 
-// Teller returns that of s.
+// Teller returns the Teller of s.
 func (s *Server) Teller() *Teller { return &Teller{s.newEvents(s.backend())} }
 
-// Describe translates an event of the log.
+// Describe converts an event of the log.
 func (t *Teller) Describe(e *history.Entry) *adminv1.Event { return t.events.describe(e) }
 
-// Alarms returns what an operator should look at now, by what it is about. The caller does not change it.
+// Alarms returns the active alarms by subject. The caller must not modify the map.
 func (t *Teller) Alarms() map[string]string { return t.events.alarms.now(t.events) }
 
-// Expired returns the leases whose booking ended after a moment, up to which moment that is, and up to which
-// entry of the log everything happened before.
+// Expired returns events for the leases whose booking ended after the given instant. until is the end of the
+// covered period, and index is the last log entry that was applied before the scan.
 func (t *Teller) Expired(ctx context.Context, after lease.Instant,
 ) (out []*adminv1.Event, until lease.Instant, index uint64) {
 	now := t.events.now()

@@ -7,7 +7,7 @@ import (
 	"port67/server/admin"
 )
 
-// An interface on which nobody is heard is said by who asks for the state of the cluster, and to the doctor.
+// Both GetStatus and ExamineNode report an interface on which clients are not served.
 func TestStatus_UnservedInterfaces(t *testing.T) {
 	conn := serveWith(t, admin.Options{Cluster: sample(t), Unserved: func() map[string]string {
 		return map[string]string{"eth7": "it is not there"}

@@ -10,11 +10,11 @@ import (
 	"port67/storage"
 )
 
-// readers is what the members say of the feature levels that they can read.
+// readers summarises the feature levels that the members support.
 type readers struct {
-	common uint32 // what all of them read; 0 if there are none
-	most   uint32 // what the newest release among them reads
-	behind string // those that read less than most, with their releases
+	common uint32 // the highest level that all members support; 0 if there are no members
+	most   uint32 // the highest level that any member supports
+	behind string // the members that do not support most, with their releases
 }
 
 func readersOf(st ClusterStatus) readers {
@@ -30,7 +30,7 @@ func readersOf(st ClusterStatus) readers {
 	return r
 }
 
-// behind names the nodes that read less than level.
+// behind lists the nodes that do not support level.
 func behind(nodes []*adminv1.Node, level uint32) string {
 	var names []string
 	for _, n := range nodes {
@@ -41,8 +41,7 @@ func behind(nodes []*adminv1.Node, level uint32) string {
 	return strings.Join(names, ", ")
 }
 
-// outlook says in words whether anything holds the feature level of the cluster back, and what an operator
-// can do about it.
+// outlook reports whether anything prevents a higher feature level, and what an operator can do.
 func (r readers) outlook(level uint32) string {
 	switch {
 	case r.most == 0:
@@ -51,17 +50,17 @@ func (r readers) outlook(level uint32) string {
 		return fmt.Sprintf("every node supports level %d; until you run `dhcpctl cluster upgrade finalize`, "+
 			"you can go back to the previous release", r.common)
 	case r.common > level:
-		return fmt.Sprintf("every node supports level %d, to which `dhcpctl cluster upgrade finalize` raises it; "+
-			"level %d is not supported by %s", r.common, r.most, r.behind)
+		return fmt.Sprintf("every node supports level %d, and `dhcpctl cluster upgrade finalize` raises the "+
+			"level to it; level %d is not supported by %s", r.common, r.most, r.behind)
 	case r.common == r.most:
 		return fmt.Sprintf("this is the highest level that the nodes support: %d", r.most)
 	}
-	return fmt.Sprintf("held back at level %d, of %d, by %s: install the release of the other nodes there, "+
-		"or remove nodes that are lost", r.common, r.most, r.behind)
+	return fmt.Sprintf("held back at level %d of %d by %s: install the release of the other nodes there, or "+
+		"remove nodes that are lost", r.common, r.most, r.behind)
 }
 
-// FinalizeUpgrade raises the feature level as far as every member reads. A silent member holds it back, too:
-// it may be on its way back to an older release.
+// FinalizeUpgrade raises the feature level to the highest level that all members support. It also refuses if
+// a member does not respond, because that member may be in the middle of a downgrade.
 func (s *clusters) FinalizeUpgrade(ctx context.Context, req *adminv1.FinalizeUpgradeRequest,
 ) (*adminv1.FinalizeUpgradeResponse, error) {
 	if err := s.barrier(ctx); err != nil {
@@ -69,7 +68,7 @@ func (s *clusters) FinalizeUpgrade(ctx context.Context, req *adminv1.FinalizeUpg
 	}
 	st := s.cluster.Status()
 	around := s.compare(ctx)
-	for i := range st.Members { // The record of a node that has just been set back still has the newer release.
+	for i := range st.Members { // The record of a just-downgraded node still shows the newer release.
 		if level, known := around.levels[st.Members[i].Node.ID]; known {
 			st.Members[i].Node.Level = level
 		}
@@ -81,8 +80,8 @@ func (s *clusters) FinalizeUpgrade(ctx context.Context, req *adminv1.FinalizeUpg
 	case level == st.Level && level != 0:
 		return resp, nil
 	case level != 0 && level < st.Level:
-		return nil, errState("STATE", subject, fmt.Sprintf("feature level: %d is in force and cannot be lowered "+
-			"to %d: the log may contain entries that the older release cannot read", st.Level, level))
+		return nil, errState("STATE", subject, fmt.Sprintf("feature level: the current level is %d and cannot be "+
+			"lowered to %d: the log may contain entries that the older release cannot read", st.Level, level))
 	case level > r.common:
 		return nil, errState("STATE", subject, fmt.Sprintf("feature level: not raised to %d, which is not "+
 			"supported by %s; install a newer release there, or remove nodes that are lost",
@@ -90,8 +89,8 @@ func (s *clusters) FinalizeUpgrade(ctx context.Context, req *adminv1.FinalizeUpg
 	case level == 0 && r.common <= st.Level && r.most > st.Level:
 		return nil, errState("STATE", subject, "feature level: "+r.outlook(st.Level))
 	case level == 0 && r.common <= st.Level:
-		return nil, errState("STATE", subject, fmt.Sprintf("feature level: nothing to finalize: %d is in force, "+
-			"and no node supports more", st.Level))
+		return nil, errState("STATE", subject, fmt.Sprintf("feature level: nothing to finalize: the current "+
+			"level is %d, and no node supports a higher level", st.Level))
 	case level == 0:
 		resp.Level = r.common
 	}
@@ -113,7 +112,7 @@ func (s *clusters) FinalizeUpgrade(ctx context.Context, req *adminv1.FinalizeUpg
 	return resp, nil
 }
 
-// CompareNodes says whether all members are in the same state.
+// CompareNodes reports whether all members are in the same state.
 func (s *clusters) CompareNodes(ctx context.Context, _ *adminv1.CompareNodesRequest,
 ) (*adminv1.CompareNodesResponse, error) {
 	c := s.compare(ctx)
@@ -122,14 +121,14 @@ func (s *clusters) CompareNodes(ctx context.Context, _ *adminv1.CompareNodesRequ
 	}, nil
 }
 
-// comparison is where the members stand right after one log entry.
+// comparison holds the states of the members at one log entry.
 type comparison struct {
 	index  uint64
-	digest [32]byte // of the state of this node
+	digest [32]byte // digest of this node's state
 	levels map[storage.NodeID]uint32
-	// differences say who is in another state or has not come so far, with the remedy.
+	// differences describes the members that have a different state or are behind, each with a remedy.
 	differences []string
-	diverged    bool // somebody is in another state
+	diverged    bool // a member has a different state
 }
 
 func (s *clusters) compare(ctx context.Context) comparison {

@@ -14,8 +14,8 @@ import (
 	"port67/storage/config"
 )
 
-// poolUsages counts the addresses of every pool that is not the only one of its subnet. It lends the state
-// for some of them at a time.
+// poolUsages counts the addresses of each pool in subnets that have several pools. It locks the state for one
+// batch of pools at a time.
 func poolUsages(cluster Cluster) iter.Seq2[place, *adminv1.Usage] {
 	return func(yield func(place, *adminv1.Usage) bool) {
 		var pools []*config.CompiledPool
@@ -45,7 +45,7 @@ func poolUsages(cluster Cluster) iter.Seq2[place, *adminv1.Usage] {
 	}
 }
 
-// GetSubnetUsage returns what this node has noted of a subnet and its pools, and how it is now.
+// GetSubnetUsage returns this node's samples for a subnet and its pools, and their current usage.
 func (s *subnets) GetSubnetUsage(_ context.Context, req *adminv1.GetSubnetUsageRequest,
 ) (*adminv1.GetSubnetUsageResponse, error) {
 	prefix, err := parsePrefix("prefix", req.GetPrefix())
@@ -81,14 +81,14 @@ func (s *subnets) GetSubnetUsage(_ context.Context, req *adminv1.GetSubnetUsageR
 	return resp, nil
 }
 
-// counted is a subnet or a pool, with its use now.
+// counted is a subnet or a pool with its current usage.
 type counted struct {
 	place
-	name string // of the pool
+	name string // name of the pool
 	now  *adminv1.Usage
 }
 
-// past returns the notes of a place, and its use now as the last of them.
+// past returns the samples of a subnet or pool, with the current usage as the last sample.
 func (u *useSeries) past(c counted) *adminv1.UsageSeries {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -107,7 +107,7 @@ func (u *useSeries) past(c counted) *adminv1.UsageSeries {
 	return out
 }
 
-// sourceOfOption names the levels that set an option for everybody in a subnet.
+// sourceOfOption names the levels that set an option for all clients in a subnet.
 func sourceOfOption(levels []config.Level, code uint32, six bool) string {
 	if !six {
 		return strings.Join(config.OptionOrigins(levels, uint8(code), nil), ", ")

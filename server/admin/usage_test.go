@@ -13,7 +13,7 @@ import (
 	"port67/storage"
 )
 
-// The use of a subnet is that of its pools, and what is known of each ends with now.
+// A subnet's usage is the total of its pools, and each series ends with the current usage.
 func TestGetSubnetUsage(t *testing.T) {
 	c := sample(t)
 	if err := c.AddIPv6(); err != nil {
@@ -42,7 +42,7 @@ func TestGetSubnetUsage(t *testing.T) {
 	wantCode(t, err, codes.NotFound)
 }
 
-// Pools of one subnet are counted apart.
+// The pools of one subnet are counted separately.
 func TestGetSubnetUsage_Pools(t *testing.T) {
 	c := sample(t)
 	const source = "subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.0-10.67.1.5, 10.67.1.6-10.67.1.99]}]\n"

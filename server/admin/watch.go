@@ -19,17 +19,19 @@ import (
 )
 
 const (
-	// watchesMax is how many WatchLeases may go on at a time: each remembers every lease it looks at.
+	// watchesMax is the maximum number of concurrent WatchLeases calls. Each call stores a fingerprint of every
+	// lease that it watches.
 	watchesMax = 8
-	// watchPause is between two looks at the log, watchTime how long leases that only the clock changes may
-	// stay unnoticed.
+	// watchPause is the polling interval for the log. watchTime is the maximum delay in detecting changes that
+	// are caused only by the passage of time.
 	watchPause = 200 * time.Millisecond
 	watchTime  = 5 * time.Second
-	// watchShare bounds what a watch costs: it rests so many times as long as it worked.
+	// watchShare limits the cost of a watch: after each scan it pauses this many times as long as the scan
+	// took.
 	watchShare = 20
 )
 
-// watch is what one WatchLeases remembers: for each lease that it told of, what it was.
+// watch is the state of one WatchLeases call, with the last known fingerprint of each matching lease.
 type watch struct {
 	*leases
 	filter leaseFilter
@@ -38,15 +40,15 @@ type watch struct {
 	round  uint64
 }
 
-// sighting is a digest of a lease, and the round in which it was last met.
+// sighting is a digest of a lease, and the round in which the lease was last seen.
 type sighting struct {
 	digest uint64
 	round  uint64
-	bits   uint8 // of the lease
+	bits   uint8 // prefix length of the lease
 }
 
-// WatchLeases sends changes of leases until the caller goes away. It asks nobody: it sees what this node
-// applies.
+// WatchLeases streams changes to leases until the caller disconnects. It uses only the entries that this node
+// applies, and contacts no other node.
 func (s *leases) WatchLeases(req *adminv1.WatchLeasesRequest,
 	stream grpc.ServerStreamingServer[adminv1.WatchLeasesResponse],
 ) error {
@@ -65,7 +67,7 @@ func (s *leases) WatchLeases(req *adminv1.WatchLeasesRequest,
 	return statusOf(w.run(stream))
 }
 
-// run looks at all leases, then again whenever something may have changed, and sends what did.
+// run scans all leases, rescans whenever something may have changed, and sends the changes.
 func (w *watch) run(stream grpc.ServerStreamingServer[adminv1.WatchLeasesResponse]) error {
 	ctx := stream.Context()
 	index, looked := w.index(), time.Now()
@@ -85,7 +87,7 @@ func (w *watch) run(stream grpc.ServerStreamingServer[adminv1.WatchLeasesRespons
 			return ctx.Err()
 		case <-w.stopping:
 			timer.Stop()
-			return errReason(codes.Unavailable, reasonStopping, "the node is stopping: continue at another one")
+			return errReason(codes.Unavailable, reasonStopping, "the node is stopping: continue on another node")
 		}
 		next := w.index()
 		if next == index && time.Since(looked) < watchTime {
@@ -105,7 +107,7 @@ func (w *watch) index() (index uint64) {
 	return index
 }
 
-// look goes through all leases and calls send for what is not as it was.
+// look scans all leases and calls send for each change since the last scan.
 func (w *watch) look(ctx context.Context, send func(*adminv1.WatchLeasesResponse) error) error {
 	var conf *config.Compiled
 	var now lease.Instant
@@ -153,7 +155,7 @@ func (w *watch) look(ctx context.Context, send func(*adminv1.WatchLeasesResponse
 	return nil
 }
 
-// endingWait is how old a message may become before it is told without how its exchange ended.
+// endingWait is the maximum time that a captured message waits for the outcome of its exchange.
 const endingWait = time.Second
 
 type captures struct {
@@ -165,7 +167,7 @@ type captures struct {
 	explainer Explainer
 }
 
-// CaptureMessages sends what this node hears and sends until the caller goes away.
+// CaptureMessages streams the messages that this node receives and sends, until the caller disconnects.
 func (s *captures) CaptureMessages(req *adminv1.CaptureMessagesRequest,
 	stream grpc.ServerStreamingServer[adminv1.CaptureMessagesResponse],
 ) error {
@@ -194,7 +196,7 @@ func (s *captures) CaptureMessages(req *adminv1.CaptureMessagesRequest,
 	return statusOf(s.pass(c, stream))
 }
 
-// pass sends what is captured.
+// pass sends the captured messages to the stream.
 func (s *captures) pass(c *tap.Capture,
 	stream grpc.ServerStreamingServer[adminv1.CaptureMessagesResponse],
 ) error {
@@ -211,12 +213,12 @@ func (s *captures) pass(c *tap.Capture,
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-s.stopping:
-			return errReason(codes.Unavailable, reasonStopping, "the node is stopping: continue at another one")
+			return errReason(codes.Unavailable, reasonStopping, "the node is stopping: continue on another node")
 		}
 	}
 }
 
-// awaitEnding waits until it is known how the exchange of m ended, or m is too old.
+// awaitEnding waits until the outcome of m's exchange is known, or until m is endingWait old.
 func awaitEnding(done <-chan struct{}, m *tap.Message) {
 	select {
 	case <-m.Ended():
@@ -232,7 +234,7 @@ func awaitEnding(done <-chan struct{}, m *tap.Message) {
 	}
 }
 
-// messageOf translates a message for the API.
+// messageOf converts a message for the API.
 func messageOf(m *tap.Message, c *tap.Capture) *adminv1.CapturedMessage {
 	word, meaning := m.Ending()
 	return &adminv1.CapturedMessage{
@@ -242,13 +244,13 @@ func messageOf(m *tap.Message, c *tap.Capture) *adminv1.CapturedMessage {
 	}
 }
 
-// filterOf reads what the caller wants to see.
+// filterOf builds the capture filter for a request.
 func filterOf(req *adminv1.CaptureMessagesRequest) (f tap.Filter, err error) {
 	f.Interface = req.GetInterface()
 	if text := req.GetHardware(); text != "" {
 		hw, ok := parseHardware(text)
 		if !ok {
-			return f, errField("hardware", "%q is not an Ethernet address, as in 02:67:00:00:00:01", text)
+			return f, errField("hardware", "%q is not an Ethernet address: use the form 02:67:00:00:00:01", text)
 		}
 		f.Hardware = hw
 	}

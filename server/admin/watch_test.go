@@ -47,7 +47,7 @@ func TestWatchLeases(t *testing.T) {
 			t.Errorf("%s: got %v", step.name, got)
 		}
 	}
-	c.Advance(3 * time.Hour) // what only the clock changes
+	c.Advance(3 * time.Hour) // Leases expire without any command.
 	got, err := stream.Recv()
 	if err != nil || got.GetLease().GetStatus() != adminv1.LeaseStatus_LEASE_STATUS_EXPIRED {
 		t.Errorf("got %v, %v, want an expired lease", got, err)

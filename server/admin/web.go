@@ -23,24 +23,23 @@ import (
 )
 
 const (
-	// headerTime bounds how long a caller may take to say what it wants, idleTime how long a connection may
-	// rest.
+	// headerTime is the timeout for reading request headers, and idleTime is the timeout for idle connections.
 	headerTime = 10 * time.Second
 	idleTime   = 5 * time.Minute
-	// strangerLenMax bounds what is read of a caller before it has said who it is: enough for a name and a
-	// password.
+	// strangerLenMax is the maximum size of a request body from an unauthenticated caller. It is enough for a
+	// name and a password.
 	strangerLenMax = 16 << 10
-	// headerLenMax bounds what comes before that, and is kept while the call lasts. What an identity
-	// provider has a browser bring along is the longest.
+	// headerLenMax is the maximum size of the request headers, which stay in memory during the call. The
+	// longest headers are those of a redirect from an identity provider.
 	headerLenMax = 32 << 10
 )
 
-// SessionCookie holds the token of a caller that sends no Authorization header: a browser. Its prefix binds
-// it to this host and to TLS.
+// SessionCookie holds the token of a browser, which sends no Authorization header. The name's prefix binds
+// the cookie to this host and to TLS.
 const SessionCookie = "__Host-port67"
 
-// LoginCookie returns the cookie with the token of a login, which no script can read and no page of another
-// site can use. It lasts as long as the browser, and the token for twelve hours.
+// LoginCookie returns the cookie with a login token. Scripts cannot read it, and pages of other sites cannot
+// use it. The cookie lasts for the browser session, and the token for twelve hours.
 func LoginCookie(token string, maxAge int) *http.Cookie {
 	return &http.Cookie{
 		Name: SessionCookie, Value: token, Path: "/", MaxAge: maxAge,
@@ -48,7 +47,7 @@ func LoginCookie(token string, maxAge int) *http.Cookie {
 	}
 }
 
-// enter lets a person into an account by the word of the identity provider.
+// enter logs in a user whom the identity provider has authenticated.
 func (s *Server) enter(r *http.Request, person, account string) (*http.Cookie, error) {
 	c := caller{name: person}
 	if a, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
@@ -59,23 +58,23 @@ func (s *Server) enter(r *http.Request, person, account string) (*http.Cookie, e
 	return LoginCookie(token, 0), err
 }
 
-// notEntered notes that somebody was not let in.
+// notEntered counts and logs a refused sign-in.
 func (s *Server) notEntered(r *http.Request, err error) {
 	s.opt.Denied()
 	s.opt.Log.WarnContext(r.Context(), "admin sign-in refused", "source", r.RemoteAddr, "error", err)
 }
 
-// Port is a port with one purpose beside that of Options.Listen, for programs that can be told no more than
+// Port is a single-purpose port in addition to Options.Listen, for programs that can be configured only with
 // a host and a port.
 type Port struct {
-	// Key is the port's in the node file, for errors.
+	// Key is the port's key in the node file, for error messages.
 	Key string
 	// Listen is host:port, empty for none.
 	Listen string
-	// TLS says that it is served with the certificate of Identity. Without, names, passwords and tokens can be
-	// read on the way.
+	// TLS enables TLS with the certificate from Options.Identity. Without TLS, names, passwords and tokens can
+	// be read in transit.
 	TLS bool
-	// Answer makes what answers there, as Options.Web does.
+	// Answer creates the port's handler, like Options.Web.
 	Answer func(api *grpc.ClientConn) http.Handler
 }
 
@@ -89,8 +88,8 @@ func (s *Server) openPort(key, address string) (net.Listener, error) {
 	return gate.Bound(l), nil
 }
 
-// callable returns a connection for calls that HTTP requests make. These are judged like all others, by the
-// peer and the token of the request.
+// callable returns a connection on which HTTP handlers make gRPC calls. The calls are authorized like all
+// others, by the peer and the token of the HTTP request.
 func (s *Server) callable(ctx context.Context, group *errgroup.Group) (*grpc.ClientConn, error) {
 	line := inprocess.New()
 	conn, err := line.Dial(messageLenMax)
@@ -101,9 +100,10 @@ func (s *Server) callable(ctx context.Context, group *errgroup.Group) (*grpc.Cli
 	return conn, nil
 }
 
-// serveWeb serves the TLS port until ctx ends: gRPC, and with Options.Web all else that speaks HTTP.
+// serveWeb serves the TLS port until ctx ends. It serves gRPC and, if Options.Web is set, all other HTTP
+// requests.
 func (s *Server) serveWeb(ctx context.Context, group *errgroup.Group) error {
-	remote := s.newGRPC(ctx, insecure.NewCredentials()) // TLS is the HTTP server's.
+	remote := s.newGRPC(ctx, insecure.NewCredentials()) // The HTTP server terminates TLS.
 	pages := http.NotFoundHandler()
 	if s.opt.Web != nil {
 		conn, err := s.callable(ctx, group)
@@ -160,15 +160,16 @@ func (s *Server) serveHTTP(ctx context.Context, group *errgroup.Group, l net.Lis
 		stopping, cancel := context.WithTimeout(context.Background(), stopTime)
 		defer cancel()
 		if h.Shutdown(stopping) != nil {
-			_ = h.Close() // Who has not finished by now is cut off.
+			_ = h.Close() // Cut off the calls that are still running.
 		}
 		stop()
 		return nil
 	})
 }
 
-// route tells gRPC, if there is a remote for it, from all else, and notes who calls, so that identify can
-// judge both alike. A caller that it does not know is heard no longer than a login takes.
+// route sends gRPC requests to remote, if it is set, and all other requests to pages. It adds the peer to the
+// context, so that identify treats both alike. The body from an unauthenticated caller is limited to the size
+// of a login.
 func (s *Server) route(remote, pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c, err := r.Cookie(SessionCookie); err == nil && r.Header.Get("Authorization") == "" {
@@ -196,7 +197,7 @@ func (s *Server) route(remote, pages http.Handler) http.Handler {
 	})
 }
 
-// remoteAddr is the address of a caller as net/http has it.
+// remoteAddr is a caller's address in the format of net/http.
 type remoteAddr string
 
 // Network implements net.Addr.

@@ -11,7 +11,7 @@ import (
 	"port67/storage/zone"
 )
 
-// ListZones returns the zones of the configuration, and what is wrong with them.
+// ListZones returns the configured zones and their problems.
 func (s *dnsNames) ListZones(ctx context.Context, req *adminv1.ListZonesRequest,
 ) (*adminv1.ListZonesResponse, error) {
 	resp, since := &adminv1.ListZonesResponse{}, []lease.Instant(nil)
@@ -42,12 +42,12 @@ func (s *dnsNames) ListZones(ctx context.Context, req *adminv1.ListZonesRequest,
 	return resp, err
 }
 
-// noKey says that a zone names a key that the cluster does not have.
+// noKey returns the message for a zone whose key the cluster does not have.
 func noKey(name string) string {
 	return "there is no key " + name + ": add it with dhcpctl zone key add " + name + " < FILE"
 }
 
-// CheckZone asks the servers of a zone whether they take updates.
+// CheckZone tests whether the servers of a zone accept updates.
 func (s *dnsNames) CheckZone(ctx context.Context, req *adminv1.CheckZoneRequest,
 ) (*adminv1.CheckZoneResponse, error) {
 	name := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(req.GetZone()), "."))
@@ -68,10 +68,10 @@ func (s *dnsNames) CheckZone(ctx context.Context, req *adminv1.CheckZoneRequest,
 	case err != nil:
 		return nil, err
 	case found == nil:
-		return nil, errNotFound("zone", name, "not in ddns-zones of the configuration: dhcpctl zone list shows "+
-			"those that are")
+		return nil, errNotFound("zone", name, "not listed under ddns-zones in the configuration: dhcpctl zone "+
+			"list shows the configured zones")
 	case s.check == nil:
-		return nil, errState("STATE", name, "zone "+name+": this node cannot ask DNS servers")
+		return nil, errState("STATE", name, "zone "+name+": this node cannot query DNS servers")
 	}
 	resp := &adminv1.CheckZoneResponse{}
 	for _, c := range s.check(ctx, found, key) {
@@ -96,7 +96,7 @@ func (s *dnsNames) ListZoneKeys(ctx context.Context, req *adminv1.ListZoneKeysRe
 	return resp, err
 }
 
-// keyOf translates a key, but for its secret, with the zones that use it.
+// keyOf converts a key for the API, without its secret and with the zones that use it.
 func keyOf(v storage.View, k *zone.Key) *adminv1.ZoneKey {
 	out := &adminv1.ZoneKey{Name: k.Name, Algorithm: k.Algorithm, Principal: k.Principal, Kdc: k.KDC}
 	if v.Config() != nil {
@@ -150,9 +150,9 @@ func (s *dnsNames) DeleteZoneKey(ctx context.Context, req *adminv1.DeleteZoneKey
 	case err != nil:
 		return nil, err
 	case resp.Key == nil:
-		return nil, errNotFound("zone key", name, "dhcpctl zone key list shows those that there are")
+		return nil, errNotFound("zone key", name, "not found: dhcpctl zone key list shows the existing keys")
 	case len(resp.Key.Zones) > 0:
-		return nil, errState("STATE", name, "zone key "+name+": zones use it: "+
+		return nil, errState("STATE", name, "zone key "+name+": still used by these zones: "+
 			strings.Join(resp.Key.Zones, ", ")+": give them another key in the configuration first")
 	case req.GetValidateOnly():
 		return resp, nil

@@ -24,7 +24,7 @@ type Authority struct {
 	key  *ecdsa.PrivateKey
 }
 
-// NewAuthority returns an authority of its own.
+// NewAuthority returns a new, independent authority.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{}
@@ -37,7 +37,8 @@ func NewAuthority(t testing.TB) *Authority {
 	return a
 }
 
-// sign returns a certificate made of a template; an authority without a certificate signs itself.
+// sign creates a certificate from a template. If the authority has no certificate yet, the result is
+// self-signed.
 func (a *Authority) sign(t testing.TB, template *x509.Certificate) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -61,7 +62,7 @@ func (a *Authority) sign(t testing.TB, template *x509.Certificate) tls.Certifica
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
 }
 
-// Named returns a certificate for a URI, for both ends of TLS.
+// Named returns a certificate for a URI that is valid for both TLS clients and servers.
 func (a *Authority) Named(t testing.TB, uri string) tls.Certificate {
 	t.Helper()
 	template := &x509.Certificate{
@@ -78,14 +79,14 @@ func (a *Authority) Named(t testing.TB, uri string) tls.Certificate {
 	return a.sign(t, template)
 }
 
-// Pool returns the authority as the trusted one.
+// Pool returns a certificate pool that trusts only this authority.
 func (a *Authority) Pool() *x509.CertPool {
 	p := x509.NewCertPool()
 	p.AddCert(a.cert)
 	return p
 }
 
-// Files writes a certificate, its key and the authority's certificate to files of a new folder.
+// Files writes a certificate, its key and the authority's certificate to files in a new folder.
 func (a *Authority) Files(t testing.TB, pair tls.Certificate) (cert, key, ca string) {
 	t.Helper()
 	der, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
@@ -105,7 +106,7 @@ func (a *Authority) Files(t testing.TB, pair tls.Certificate) (cert, key, ca str
 		write("ca.crt", "CERTIFICATE", a.cert.Raw)
 }
 
-// SignAccount signs a certificate with the authority that the state holds.
+// SignAccount signs a certificate with the authority that is stored in the state.
 func (c *Cluster) SignAccount(csr []byte, account string, validFor time.Duration) ([]byte, error) {
 	var root, key []byte
 	c.Read(func(v storage.View) { root, key = v.CA() })
@@ -134,7 +135,7 @@ func (c *Cluster) SignAccount(csr []byte, account string, validFor time.Duration
 func newRoot() (cert, key []byte) {
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		panic(err) // No chance, no test.
+		panic(err) // Tests cannot run without randomness.
 	}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "authority"}, IsCA: true,

@@ -1,5 +1,4 @@
-// Package admintest is a cluster without a network, for tests of the admin API and of the tools that speak
-// it.
+// Package admintest provides a fake cluster without a network, for tests of the admin API and its clients.
 //
 // This package is test machinery.
 package admintest
@@ -19,30 +18,30 @@ import (
 	"port67/storage/lease"
 )
 
-// epoch is the wall time of lease.Genesis in the fake's world: far ahead, so that what is shown does not
-// depend on when the tests run.
+// epoch is the wall time of lease.Genesis in the fake cluster. It is far in the future, so that output does
+// not depend on when the tests run.
 const epoch = 4_000_000_000
 
-// Cluster is the agreement of nodes as one of them sees it, over a real State. It commits at once.
+// Cluster is a fake cluster as seen by one node, backed by a real State. It commits immediately.
 type Cluster struct {
 	mu       sync.Mutex
 	state    *storage.State
 	index    uint64
 	now      lease.Instant
-	stood    time.Duration // how long all nodes were down
+	stood    time.Duration // total time for which all nodes were down
 	leader   storage.NodeID
-	lost     error // what Propose and Barrier answer while the quorum is lost
+	lost     error // returned by Propose and Barrier while the quorum is lost
 	failures []error
 	before   func()
 	past     []history.Entry // newest last
-	raw      []history.Raw   // the same
+	raw      []history.Raw   // the events of past, encoded
 	gaps     []history.Gap
 	noPast   bool
-	parted   string            // node whose state is another
-	older    string            // node that has just been set back to the release before
-	ails     map[string]string // why nodes do not serve, by name
+	parted   string            // node whose state has diverged
+	older    string            // node that was just downgraded to the previous release
+	ails     map[string]string // reasons why nodes do not serve, by node name
 	entries  []storage.Entry
-	// Encode writes an entry as it stands in the log.
+	// Encode encodes an entry in the format of the log.
 	Encode func(storage.Entry) ([]byte, error)
 }
 
@@ -58,7 +57,7 @@ func New() *Cluster {
 	return c
 }
 
-// member is the command that makes node i a member.
+// member returns the command that makes node i a member.
 func member(i int) storage.Command {
 	node := storage.Node{
 		ID: storage.NodeID(fmt.Sprintf("%d1111111-0000-4000-8000-%012d", i, i)), Name: fmt.Sprintf("n%d", i),
@@ -73,10 +72,10 @@ func member(i int) storage.Command {
 	return storage.PutNode{Node: node}
 }
 
-// ClusterID is the name of the fake's cluster.
+// ClusterID is the ID of the fake cluster.
 const ClusterID = "c0ffee00-0000-4000-8000-000000000000"
 
-// Apply commits commands at the present instant and returns their results.
+// Apply commits commands at the current time and returns their results.
 func (c *Cluster) Apply(commands ...storage.Command) []storage.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -98,8 +97,7 @@ func (c *Cluster) Apply(commands ...storage.Command) []storage.Result {
 	}
 }
 
-// Gap makes the journal of n1 end and begin anew: it was brought up by a snapshot that long after its last
-// word.
+// Gap adds a gap of the given length to n1's journal, as if n1 had caught up from a snapshot.
 func (c *Cluster) Gap(after time.Duration) {
 	c.Advance(after)
 	c.mu.Lock()
@@ -117,7 +115,7 @@ func (c *Cluster) Forget() {
 	c.noPast = true
 }
 
-// History answers from what was applied.
+// History answers a query from the applied entries.
 func (c *Cluster) History(_ context.Context, q history.Query) (history.Page, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -150,7 +148,8 @@ func (c *Cluster) History(_ context.Context, q history.Query) (history.Page, err
 	return page, nil
 }
 
-// Follow reads on in what was applied. It misses what lies behind a gap.
+// Follow returns the applied events after a position. It returns history.ErrMissed if a gap follows the
+// position.
 func (c *Cluster) Follow(after history.Position) (func() ([]history.Entry, error), error) {
 	return func() ([]history.Entry, error) {
 		c.mu.Lock()
@@ -173,8 +172,8 @@ func (c *Cluster) Follow(after history.Position) (func() ([]history.Entry, error
 	}, nil
 }
 
-// Upgrade has the node of this name say that it runs the next release, which reads one feature level more. It
-// returns false if there is no such node.
+// Upgrade makes the named node report the next release, which supports one more feature level. It returns
+// false if there is no such node.
 func (c *Cluster) Upgrade(name string) bool {
 	var found *storage.Node
 	c.Read(func(v storage.View) {
@@ -191,7 +190,7 @@ func (c *Cluster) Upgrade(name string) bool {
 	return c.Apply(storage.PutNode{Node: *found})[0].Refusal == storage.Granted
 }
 
-// Restore makes the cluster one that was just restored from a backup of itself, with n1 as its only node.
+// Restore simulates a restore from a backup of the cluster, with n1 as the only node.
 func (c *Cluster) Restore() storage.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -203,7 +202,7 @@ func (c *Cluster) Restore() storage.Result {
 	return c.state.Revive(found, 0)
 }
 
-// Configure puts a configuration into force as its author wrote it.
+// Configure applies a configuration together with its source text.
 func (c *Cluster) Configure(conf *config.Config, source string) storage.Result {
 	var revision uint64
 	c.Read(func(v storage.View) { revision = v.Revision() })
@@ -212,7 +211,7 @@ func (c *Cluster) Configure(conf *config.Config, source string) storage.Result {
 	})[0]
 }
 
-// Advance lets time pass.
+// Advance moves time forward by d.
 func (c *Cluster) Advance(d time.Duration) {
 	c.mu.Lock()
 	c.now += lease.Instant(d / time.Second)
@@ -220,14 +219,15 @@ func (c *Cluster) Advance(d time.Duration) {
 	c.Apply(storage.Tick{})
 }
 
-// Stand has all nodes down for that long: cluster time stands still.
+// Stand simulates an outage of all nodes for d, during which cluster time stands still.
 func (c *Cluster) Stand(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stood += d
 }
 
-// Lose takes the quorum away, or gives it back if err is nil: changes and linearizable reads answer err.
+// Lose simulates the loss of the quorum: changes and linearizable reads return err. A nil err restores the
+// quorum.
 func (c *Cluster) Lose(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -237,21 +237,21 @@ func (c *Cluster) Lose(err error) {
 	}
 }
 
-// Fail makes the next proposal answer err.
+// Fail makes the next proposal return err.
 func (c *Cluster) Fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.failures = append(c.failures, err)
 }
 
-// Before runs f once, before the next proposal: somebody else was faster.
+// Before runs f once before the next proposal, to simulate a concurrent change.
 func (c *Cluster) Before(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.before = f
 }
 
-// trouble returns what stands in the way of the next call.
+// trouble returns the error with which the next call fails, if any.
 func (c *Cluster) trouble() error {
 	c.mu.Lock()
 	before := c.before
@@ -278,14 +278,14 @@ func (c *Cluster) Propose(_ context.Context, cmd storage.Command) (storage.Resul
 	return c.Apply(cmd)[0], nil
 }
 
-// Read lends the state.
+// Read calls f with the state locked.
 func (c *Cluster) Read(f func(storage.View)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f(storage.ViewOf(c.state))
 }
 
-// Freeze returns the state as it is.
+// Freeze calls f with the state locked, and returns a snapshot of the state.
 func (c *Cluster) Freeze(f func(storage.View)) storage.Frozen {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -293,7 +293,7 @@ func (c *Cluster) Freeze(f func(storage.View)) storage.Frozen {
 	return c.state.Freeze()
 }
 
-// Entries returns what was applied, if Encode is set.
+// Entries passes the applied entries to f. Encode must be set.
 func (c *Cluster) Entries(after, last uint64, f func(index uint64, entry []byte) error) error {
 	c.mu.Lock()
 	entries := c.entries[after:last]
@@ -310,7 +310,7 @@ func (c *Cluster) Entries(after, last uint64, f func(index uint64, entry []byte)
 	return nil
 }
 
-// Barrier returns at once, or that there is no quorum.
+// Barrier returns immediately, with an error if the quorum is lost.
 func (c *Cluster) Barrier(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -320,8 +320,8 @@ func (c *Cluster) Barrier(context.Context) error {
 // Self returns the node that answers.
 func (c *Cluster) Self() storage.NodeID { return Self }
 
-// Status describes the members: all but n1 are silent while the quorum is lost. The digest is a made-up one,
-// so that what is shown of it stays when the state grows.
+// Status describes the members. While the quorum is lost, only n1 is alive. The digest is a constant, so that
+// output does not change when the state gets new fields.
 func (c *Cluster) Status() admin.ClusterStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -358,28 +358,29 @@ func (c *Cluster) Status() admin.ClusterStatus {
 	return st
 }
 
-// Trouble makes a node say why it does not serve.
+// Trouble makes a node report a reason why it does not serve.
 func (c *Cluster) Trouble(name, why string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ails = map[string]string{name: why}
 }
 
-// Part makes the state of a node another than that of the rest; no name: they are alike again.
+// Part makes the named node's state differ from the state of the others. An empty name undoes this.
 func (c *Cluster) Part(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.parted = name
 }
 
-// SetBack has a node run the release before, of which its record says nothing yet; no name: none does.
+// SetBack makes the named node run the previous release, while its record still shows the newer release. An
+// empty name undoes this.
 func (c *Cluster) SetBack(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.older = name
 }
 
-// Compare finds all alike, but for who has parted and who is silent.
+// Compare returns the same digest for all live members, except for the node that was passed to Part.
 func (c *Cluster) Compare(context.Context) (index uint64, digests map[storage.NodeID][32]byte,
 	levels map[storage.NodeID]uint32,
 ) {
@@ -404,7 +405,7 @@ func (c *Cluster) Compare(context.Context) (index uint64, digests map[storage.No
 	return st.AppliedIndex, digests, levels
 }
 
-// CreateToken returns a token that says for how long it is valid.
+// CreateToken returns a token that contains its lifetime.
 func (c *Cluster) CreateToken(_ context.Context, validFor time.Duration) (string, error) {
 	if err := c.trouble(); err != nil {
 		return "", err
@@ -422,7 +423,7 @@ func (c *Cluster) RemoveNode(ctx context.Context, id storage.NodeID) error {
 	return err
 }
 
-// Transfer makes id the leader, or n2.
+// Transfer makes id the leader, or n2 if id is empty.
 func (c *Cluster) Transfer(_ context.Context, id storage.NodeID) error {
 	if err := c.trouble(); err != nil {
 		return err
@@ -442,8 +443,8 @@ func (c *Cluster) Drain(ctx context.Context, id storage.NodeID, drained bool) er
 	return err
 }
 
-// Wall translates an instant. As that of a real node it needs the state for it: whoever calls it while the
-// state is lent waits for ever.
+// Wall converts an instant to wall time. As on a real node it locks the state, so calling it inside Read
+// deadlocks.
 func (c *Cluster) Wall(i lease.Instant) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()

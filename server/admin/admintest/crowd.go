@@ -7,8 +7,8 @@ import (
 	"port67/storage/lease"
 )
 
-// Crowd returns a cluster with n leases, 65,000 at most, from 10.80.0.1 on. Their clients are device-0 and so
-// on, and the hardware address of the first is 0a:67:00:00:00:00.
+// Crowd returns a cluster with n leases (at most 65,000), starting at 10.80.0.1. The clients are named
+// device-0, device-1 and so on. The first hardware address is 0a:67:00:00:00:00.
 func Crowd(n int) (*Cluster, error) {
 	c := New()
 	const source = "subnets:\n  - prefix: 10.80.0.0/16\n    pools: [10.80.0.1-10.80.255.254]\n"

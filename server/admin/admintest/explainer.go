@@ -14,15 +14,15 @@ import (
 	"port67/storage/lease"
 )
 
-// Explainer is the part of n1 that would answer clients, on an interface eth0 with 10.67.0.2/16. It answers
-// none: it only explains.
+// Explainer is the DHCP server of n1, on interface eth0 with 10.67.0.2/16. It only explains messages, and
+// answers no clients.
 type Explainer struct {
 	*server.Server
-	// Why is what keeps n1 from answering.
+	// Why is the reason why n1 does not answer clients.
 	Why string
 }
 
-// Explainer returns what explains messages by the state of c.
+// Explainer returns an Explainer that uses the state of c.
 func (c *Cluster) Explainer() *Explainer {
 	return &Explainer{Server: server.New(server.Options{
 		Self: Self, Cluster: ClusterID, Reader: c, Timekeeper: timekeeper{c}, Clock: clock.System{},
@@ -30,7 +30,7 @@ func (c *Cluster) Explainer() *Explainer {
 	})}
 }
 
-// Recall implements admin.Recaller: every client that can be told to renew does.
+// Recall implements admin.Recaller. Every client that can be asked to renew does so.
 func (*Explainer) Recall(_ context.Context, leases iter.Seq[lease.Lease], _ int,
 	tell func(*lease.Lease, outcome.Outcome) error,
 ) error {
@@ -57,7 +57,7 @@ func (*Explainer) Served() []answering.Ingress {
 // Trouble implements admin.Explainer.
 func (e *Explainer) Trouble() string { return e.Why }
 
-// timekeeper is the time of a Cluster as its server sees it.
+// timekeeper gives the server the time of a Cluster.
 type timekeeper struct{ c *Cluster }
 
 // Upper implements server.Timekeeper.

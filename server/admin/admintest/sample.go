@@ -10,7 +10,8 @@ import (
 	"port67/storage/lease"
 )
 
-// Source is the text of the sample configuration: pools of 100 and 10 addresses, and a reservation outside.
+// Source is the text of the sample configuration: pools of 100 and 10 addresses, and a reservation outside
+// the pools.
 const Source = `# The sample network.
 lease: {default: 1h, min: 5m, max: 24h}
 options:
@@ -63,7 +64,7 @@ func Sample() (*Cluster, error) {
 	camera := Client(8, "camera")
 	camera.RelayInfo = "\x01\x08ge-0/0/1\x02\x02\x0a\x0b"
 	laptop := Client(5, "laptop")
-	laptop.XID = 0x6705 // It can be told to renew.
+	laptop.XID = 0x6705 // The client can be asked to renew.
 	commands := []storage.Command{
 		Bind(laptop, "10.67.0.0/16", "10.67.1.5"),
 		Bind(Client(6, "phone"), "10.67.0.0/16", "10.67.1.6"),
@@ -80,7 +81,7 @@ func Sample() (*Cluster, error) {
 	return c, nil
 }
 
-// Bind is the command that books an address for a client.
+// Bind returns the command that books an address for a client.
 func Bind(c storage.Client, link, addr string) storage.Command {
 	return storage.Bind{Client: c, Link: link, Addr: netip.MustParseAddr(addr), Mode: storage.Selecting}
 }

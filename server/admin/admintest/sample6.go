@@ -8,7 +8,8 @@ import (
 	"port67/storage/lease"
 )
 
-// Source6 is what AddIPv6 adds to the sample configuration: a link of hosts, whose routers get prefixes.
+// Source6 is the text that AddIPv6 adds to the sample configuration: a subnet with addresses for hosts and
+// prefixes for routers.
 const Source6 = `  - prefix: 2001:db8:67::/64
     pools:
       - 2001:db8:67::/64
@@ -18,10 +19,10 @@ const Source6 = `  - prefix: 2001:db8:67::/64
       - {duid: 00:03:00:01:02:67:00:00:00:09, address: 2001:db8:67::9, prefix: 2001:db8:1000:900::/56}
 `
 
-// level6 is the feature level from which on there is IPv6.
+// level6 is the first feature level that supports IPv6.
 const level6 = 3
 
-// DUID returns that of client n: its hardware address, and what says so (RFC 9915 §11.4).
+// DUID returns the DUID-LL of client n (RFC 9915 §11.4).
 func DUID(n uint8) []byte { return []byte{0, 3, 0, 1, 0x02, 0x67, 0, 0, 0, n} }
 
 // AddIPv6 adds Source6 to the configuration of a sample cluster, and leases:
@@ -42,7 +43,7 @@ func (c *Cluster) AddIPv6() error {
 	))
 }
 
-// configureLater raises the feature level and puts a configuration into force that needs that.
+// configureLater raises the feature level and applies a configuration that needs the higher level.
 func (c *Cluster) configureLater(source string) error {
 	var commands []storage.Command
 	c.Read(func(v storage.View) {
@@ -71,7 +72,7 @@ func granted(results []storage.Result) error {
 	return nil
 }
 
-// Bind6 is the command that books an address or a prefix of Source6 for a client.
+// Bind6 returns the command that books an address or a prefix of Source6 for a client.
 func Bind6(c storage.Client, unit string) storage.Command {
 	p := netip.MustParsePrefix(unit)
 	b := storage.Bind{Client: c, Link: "2001:db8:67::/64", Addr: p.Addr(), Mode: storage.Rapid}

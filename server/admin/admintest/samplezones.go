@@ -14,8 +14,8 @@ import (
 	"port67/storage/zone"
 )
 
-// sourceZones is the sample configuration with names: those of one subnet are written into zones of DNS
-// servers, those of the other one are answered by the nodes.
+// sourceZones is the sample configuration with DNS names. The names of one subnet are written to zones on DNS
+// servers, and the nodes answer queries for the names of the other subnet.
 const sourceZones = `ddns: {domain: example.org}
 ddns-zones:
   - {zone: example.org, servers: [10.67.0.53, 10.67.0.54], key: port67}
@@ -23,8 +23,8 @@ ddns-zones:
 ` + Source + `    ddns: {domain: lab.example.com}
 `
 
-// AddZones gives a sample cluster names and zones. The laptop has its name there; the reserved printer does
-// not, since somebody has written its name by hand; the reverse zone is in trouble.
+// AddZones adds names and zones to a sample cluster. The laptop's name is in the zone. The reserved printer's
+// name was refused because the zone has a static record for it. The reverse zone cannot be updated.
 func (c *Cluster) AddZones() error {
 	if err := c.configureLater(sourceZones); err != nil {
 		return err
@@ -44,7 +44,7 @@ func (c *Cluster) AddZones() error {
 	}))
 }
 
-// CheckZone is what the DNS servers of AddZones say: the first one takes updates, the second one does not.
+// CheckZone simulates the DNS servers of AddZones: the first accepts updates, and the second does not.
 func CheckZone(_ context.Context, z *config.Zone, _ *zone.Key) (out []admin.ZoneCheck) {
 	for i, s := range z.Servers {
 		out = append(out, admin.ZoneCheck{Server: s})
@@ -55,7 +55,7 @@ func CheckZone(_ context.Context, z *config.Zone, _ *zone.Key) (out []admin.Zone
 	return out
 }
 
-// TestReceiver is what receivers of events say: webhooks are taken, and nobody listens for syslog.
+// TestReceiver simulates event receivers: webhooks succeed, and syslog connections are refused.
 func TestReceiver(_ context.Context, r *config.Receiver, _ *receiver.Key, _ *adminv1.Event) error {
 	if r.URL != "" {
 		return nil

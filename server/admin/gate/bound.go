@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// heldMax is how many connections a Bound listener bears at a time, perSourceMax how many of one source: a
-	// browser has one or two, and there may be many browsers behind one address.
+	// heldMax is the maximum number of open connections of a Bound listener, and perSourceMax is the maximum
+	// per source. A browser opens one or two connections, and many browsers may share one address.
 	heldMax      = 512
 	perSourceMax = 128
 )
 
-// Bound returns l with an end to how many connections there are at a time. Anybody can open them, and the
-// process needs files and connections for other things, too. One too many is closed at once.
+// Bound limits the number of open connections of l, because anybody can connect, and the process also needs
+// file descriptors for other work. Excess connections are closed immediately.
 func Bound(l net.Listener) net.Listener { return &bound{Listener: l, held: map[netip.Addr]int{}} }
 
 type bound struct {
@@ -63,7 +63,7 @@ func (b *bound) leave(from netip.Addr) {
 	}
 }
 
-// heldConn is a connection that counts until it is closed.
+// heldConn is a connection that counts against the limits until it is closed.
 type heldConn struct {
 	net.Conn
 	leave func()

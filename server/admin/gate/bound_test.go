@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// arrivals is a listener at which connections come from these addresses, and no more after that.
+// arrivals is a listener that returns one connection from each of these addresses, and then fails.
 type arrivals struct {
 	net.Listener
 	from []netip.Addr
@@ -35,7 +35,7 @@ func (arrival) Close() error { return nil }
 func TestBound(t *testing.T) {
 	line := &arrivals{}
 	l := Bound(line)
-	// admitted returns which of 200 connections from each address come in.
+	// admitted opens 200 connections from each address, and returns those that are accepted.
 	admitted := func(from ...string) (in []net.Conn) {
 		for _, a := range from {
 			for range 200 {
@@ -60,7 +60,7 @@ func TestBound(t *testing.T) {
 	if n := len(admitted("10.67.0.10", "10.67.0.11", "10.67.0.12")); n != heldMax-2*perSourceMax {
 		t.Errorf("%d more of others, want %d in all", n, heldMax)
 	}
-	for range 2 { // A connection may be closed more than once, and leaves one place.
+	for range 2 { // Closing a connection twice frees only one slot.
 		if err := first[0].Close(); err != nil {
 			t.Error(err)
 		}

@@ -1,5 +1,5 @@
-// Package gate says what a method of the admin API asks of its caller, checks passwords, makes the secrets of
-// tokens, slows down who guesses, and bounds how many connections there are.
+// Package gate defines the permissions that each method of the admin API requires. It also checks passwords,
+// generates token secrets, throttles password guessing, and limits the number of connections.
 //
 // This package is a shell.
 package gate

@@ -38,7 +38,7 @@ func TestPasswords(t *testing.T) {
 			t.Errorf("hash %q: %t, %v; want an error", bad, got, err)
 		}
 	}
-	p.turn <- struct{}{} // Somebody computes.
+	p.turn <- struct{}{} // Simulate a running hash computation.
 	over, cancel := context.WithCancel(ctx)
 	cancel()
 	if _, err := p.Match(over, "correct horse", hash); !errors.Is(err, context.Canceled) {
@@ -93,7 +93,7 @@ func TestThrottle_WaitsGrow(t *testing.T) {
 	}
 }
 
-// Who has an account of its own does not get free attempts at others by logging in now and then.
+// An attacker with a valid account gets no extra attempts at other accounts by logging in between guesses.
 func TestThrottle_RightPasswordsOfOneDoNotHelpWithOthers(t *testing.T) {
 	th, now := NewThrottle(), time.Unix(1_800_000_000, 0)
 	here := netip.MustParseAddr("2001:db8:1:2::9")
@@ -111,7 +111,8 @@ func TestThrottle_RightPasswordsOfOneDoNotHelpWithOthers(t *testing.T) {
 	t.Error("ten accounts were tried without a wait")
 }
 
-// Who knows the name of an account cannot keep its owner out, however long and from wherever it guesses.
+// An attacker who knows an account's name cannot lock its owner out, even with many guesses from many
+// addresses.
 func TestThrottle_GuessesElsewhereDoNotKeepTheOwnerOut(t *testing.T) {
 	th, now := NewThrottle(), time.Unix(1_800_000_000, 0)
 	desk := netip.MustParseAddr("10.67.0.9")

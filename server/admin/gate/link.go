@@ -8,30 +8,30 @@ import (
 )
 
 const (
-	// LinkTime is how long a link can be used.
+	// LinkTime is the lifetime of a login link.
 	LinkTime = 10 * time.Minute
-	// linksMax is how many links can be unused at a time.
+	// linksMax is the maximum number of unused links.
 	linksMax = 100
 )
 
-// Link is what a link lets whoever has it do: use an account, once.
+// Link is a login link, which lets its holder log in to an account once.
 type Link struct {
 	Account string
-	Maker   string // who made it
+	Maker   string // the user who created the link
 	Until   time.Time
 }
 
-// Links are the links of this node that nobody has used yet. They are in its memory only, so that each is
-// used once, whatever happens to the cluster, and none outlives the process.
+// Links holds this node's unused login links. They are kept only in memory, so that each link works only once
+// regardless of what happens to the cluster, and no link outlives the process.
 type Links struct {
 	mu     sync.Mutex
 	unused map[[sha256.Size]byte]Link
 }
 
-// NewLinks returns Links.
+// NewLinks returns an empty set of links.
 func NewLinks() *Links { return &Links{unused: make(map[[sha256.Size]byte]Link)} }
 
-// Add returns the secret of a new link; false if there are too many.
+// Add creates a link and returns its secret. ok is false if there are too many unused links.
 func (l *Links) Add(now time.Time, account, maker string) (secret string, made Link, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -45,7 +45,8 @@ func (l *Links) Add(now time.Time, account, maker string) (secret string, made L
 	return secret, made, true
 }
 
-// Use returns what a link is for, and ends it; false if there is no such link, any more or at all.
+// Use returns the link with this secret and invalidates it. It returns false if the link is unknown, used or
+// expired.
 func (l *Links) Use(now time.Time, secret string) (Link, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

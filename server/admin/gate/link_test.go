@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A link is used once, and only within its time.
+// A link works only once, and only until it expires.
 func TestLinks(t *testing.T) {
 	l, now := NewLinks(), time.Unix(1_700_000_000, 0)
 	once, _, _ := l.Add(now, "ada", "root via socket")

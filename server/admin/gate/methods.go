@@ -5,26 +5,26 @@ import (
 	"port67/storage/access"
 )
 
-// Need is what a method asks of its caller.
+// Need describes the permissions that a method requires.
 type Need struct {
-	// Role is the least role that may call it; Nobody: strangers may.
+	// Role is the lowest role that may call the method. Nobody means that no authentication is needed.
 	Role access.Role
-	// Anywhere says that an account which is limited to subnets may not call it. The other methods change
-	// nothing, or look themselves at where they change something.
+	// Anywhere is set if accounts that are restricted to subnets may not call the method. The other methods
+	// either change nothing or check the subnet themselves.
 	Anywhere bool
 }
 
-// NeedOf returns what a method asks, and whether it stands in the table; one that does not is for
-// administrators.
+// NeedOf returns the permissions that a method requires, and whether the method is listed. An unlisted method
+// requires an administrator.
 func NeedOf(method string) (Need, bool) {
 	switch method {
 	case adminv1.AccessService_Login_FullMethodName:
 		return Need{Role: access.Nobody}, true
 
 	case adminv1.AccessService_Logout_FullMethodName, adminv1.AccessService_GetAuditRecord_FullMethodName,
-		adminv1.AccessService_ListAudit_FullMethodName, // Who looks over the others needs no power.
+		adminv1.AccessService_ListAudit_FullMethodName, // auditors need no write access
 		adminv1.AccessService_ExportAudit_FullMethodName, adminv1.AccessService_WhoAmI_FullMethodName,
-		adminv1.AccessService_SetPassword_FullMethodName, // that of others: administrators, as it says
+		adminv1.AccessService_SetPassword_FullMethodName, // the method checks the role for other accounts
 		adminv1.ClusterService_GetStatus_FullMethodName, adminv1.ClusterService_CompareNodes_FullMethodName,
 		adminv1.ClusterService_ListNodes_FullMethodName, adminv1.ClusterService_GetNode_FullMethodName,
 		adminv1.ClusterService_ListForeignServers_FullMethodName, adminv1.ClusterService_GetTraffic_FullMethodName,
@@ -34,7 +34,7 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.LeaseService_ListLeases_FullMethodName, adminv1.LeaseService_GetLease_FullMethodName,
 		adminv1.LeaseService_ListLeaseHistory_FullMethodName, adminv1.LeaseService_WatchLeases_FullMethodName,
 		adminv1.NameService_ListNames_FullMethodName, adminv1.NameService_ListZones_FullMethodName,
-		adminv1.NameService_ListZoneKeys_FullMethodName, // this and the next without secrets
+		adminv1.NameService_ListZoneKeys_FullMethodName, // this and the next method return no secrets
 		adminv1.EventService_ListReceivers_FullMethodName,
 		adminv1.ReservationService_ListReservations_FullMethodName,
 		adminv1.SubnetService_ListSubnets_FullMethodName, adminv1.SubnetService_GetSubnet_FullMethodName,
@@ -49,13 +49,13 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.LeaseService_QuarantineLease_FullMethodName, adminv1.LeaseService_ClearDeclined_FullMethodName,
 		adminv1.LeaseService_RenewLeases_FullMethodName, adminv1.DeviceService_WatchMessages_FullMethodName,
 		adminv1.ClusterService_ExamineNode_FullMethodName,     // it writes to the disk
-		adminv1.CaptureService_CaptureMessages_FullMethodName: // it shows nonces that clients believe
+		adminv1.CaptureService_CaptureMessages_FullMethodName: // it shows nonces that clients trust
 		return Need{Role: access.Operator}, true
 
 	case adminv1.ClusterService_DrainNode_FullMethodName, adminv1.ClusterService_UndrainNode_FullMethodName,
 		adminv1.ClusterService_TransferLeadership_FullMethodName,
 		adminv1.NameService_RetryNames_FullMethodName, adminv1.EventService_ResumeReceiver_FullMethodName,
-		adminv1.EventService_TestReceiver_FullMethodName, // this and the next send something to other servers
+		adminv1.EventService_TestReceiver_FullMethodName, // this and the next method contact other servers
 		adminv1.NameService_CheckZone_FullMethodName:
 		return Need{Role: access.Operator, Anywhere: true}, true
 
@@ -75,7 +75,7 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.AccessService_DeleteAccount_FullMethodName, adminv1.AccessService_CreateAPIToken_FullMethodName,
 		adminv1.AccessService_ListAPITokens_FullMethodName,
 		adminv1.AccessService_RevokeAPIToken_FullMethodName,
-		adminv1.BackupService_CreateBackup_FullMethodName, // the keys of the cluster are in it
+		adminv1.BackupService_CreateBackup_FullMethodName, // a backup contains the cluster's keys
 		adminv1.AccessService_CreateLoginLink_FullMethodName, adminv1.ClusterService_RemoveNode_FullMethodName,
 		adminv1.ClusterService_CreateToken_FullMethodName,
 		adminv1.ClusterService_AdvanceTime_FullMethodName, adminv1.ClusterService_EndRecovery_FullMethodName,

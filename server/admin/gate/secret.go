@@ -12,10 +12,10 @@ import (
 	"golang.org/x/crypto/argon2"
 )
 
-// tokenPrefix begins every token of the API, so that people and scanners know one when they see it.
+// tokenPrefix begins every API token, so that people and secret scanners can recognise tokens.
 const tokenPrefix = "p67_"
 
-// NewToken returns the secret of a new token, and the hash by which the cluster knows it.
+// NewToken returns the secret of a new token, and the hash that the cluster stores.
 func NewToken() (secret string, hash [sha256.Size]byte) {
 	octets := make([]byte, 32)
 	_, _ = rand.Read(octets) // It never fails.
@@ -23,7 +23,7 @@ func NewToken() (secret string, hash [sha256.Size]byte) {
 	return secret, sha256.Sum256([]byte(secret))
 }
 
-// ParseBearer returns the hash of the token in an authorization header; false if there is none in it.
+// ParseBearer returns the hash of the token in an authorization header, or false if the header has no token.
 func ParseBearer(header string) (hash [sha256.Size]byte, ok bool) {
 	scheme, secret, _ := strings.Cut(header, " ")
 	if !strings.EqualFold(scheme, "bearer") || !strings.HasPrefix(secret, tokenPrefix) {
@@ -32,8 +32,8 @@ func ParseBearer(header string) (hash [sha256.Size]byte, ok bool) {
 	return sha256.Sum256([]byte(secret)), true
 }
 
-// What argon2id takes for a new password: RFC 9106 leaves the choice to what a machine can spare, and this
-// one answers clients at the same time. A hash says itself what it was made with.
+// The argon2id parameters for new passwords. RFC 9106 leaves the cost to what a machine can spare, and a node
+// also has to answer clients. Each hash contains its own parameters.
 const (
 	argonTime   = 2
 	argonMemory = 19 << 10 // KiB
@@ -42,25 +42,26 @@ const (
 )
 
 const (
-	// PasswordLenMin and PasswordLenMax bound a password, in octets.
+	// PasswordLenMin and PasswordLenMax limit the length of a password, in bytes.
 	PasswordLenMin = 10
 	PasswordLenMax = 256
 )
 
-// Passwords hashes passwords and checks them, one at a time: each takes memory and a processor for a moment.
+// Passwords hashes and verifies passwords. It computes one hash at a time, because each briefly needs a lot
+// of memory and a processor.
 type Passwords struct {
-	turn chan struct{} // holds one token while somebody computes
-	// none is what is checked against for accounts that have no password or do not exist, so that they take as
-	// long as others.
+	turn chan struct{} // semaphore that is held while a hash is computed
+	// none is a dummy hash for accounts that have no password or do not exist, so that checking them takes as
+	// long as checking other accounts.
 	none string
 }
 
-// NewPasswords returns Passwords.
+// NewPasswords returns a Passwords that is ready for use.
 func NewPasswords() *Passwords {
 	return &Passwords{turn: make(chan struct{}, 1), none: encode(make([]byte, saltLen), make([]byte, keyLen))}
 }
 
-// Hash returns what a password can be checked against. It fails only with ctx.
+// Hash returns the hash of a password. It fails only if ctx ends.
 func (p *Passwords) Hash(ctx context.Context, password string) (string, error) {
 	salt := make([]byte, saltLen)
 	_, _ = rand.Read(salt) // It never fails.
@@ -68,8 +69,8 @@ func (p *Passwords) Hash(ctx context.Context, password string) (string, error) {
 	return encode(salt, key), err
 }
 
-// Match says whether a password is the one of which hash was made. It takes as long if hash is empty. It
-// fails only with ctx.
+// Match reports whether a password matches hash. It takes the same time if hash is empty. It fails if ctx
+// ends, or if hash has an unknown format.
 func (p *Passwords) Match(ctx context.Context, password, hash string) (bool, error) {
 	known := hash != ""
 	if !known {
@@ -85,7 +86,8 @@ func (p *Passwords) Match(ctx context.Context, password, hash string) (bool, err
 	want, keyErr := base64.RawStdEncoding.DecodeString(keyText)
 	if err != nil || saltErr != nil || keyErr != nil || version != argon2.Version || lanes != 1 || time == 0 ||
 		len(want) != keyLen {
-		return false, fmt.Errorf("hash of a password: not written by this release; set the password anew")
+		return false, fmt.Errorf("the password hash has a format that this release does not support: set the " +
+			"password again")
 	}
 	key, err := p.key(ctx, password, salt, time, memory)
 	return err == nil && subtle.ConstantTimeCompare(key, want) == 1 && known, err

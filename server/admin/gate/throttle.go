@@ -9,42 +9,42 @@ import (
 )
 
 const (
-	// freeTries is how many wrong passwords cost nothing: people mistype.
+	// freeTries is the number of wrong passwords that cause no delay, because people mistype.
 	freeTries = 3
-	// accountWait is the longest wait for one account: who knows its name can make its owner wait, and not for
-	// long. sourceWait is the longest for one source.
+	// accountWait is the maximum delay for one account. It is short, because anybody who knows the account's
+	// name can delay its owner. sourceWait is the maximum delay for one source.
 	accountWait = 30 * time.Second
 	sourceWait  = 15 * time.Minute
-	// forgetAfter is how long after the last wrong password the count begins anew.
+	// forgetAfter is the time after the last wrong password at which the count is reset.
 	forgetAfter = time.Hour
-	// remembered is how many accounts and sources are counted at a time.
+	// remembered is the maximum number of accounts, and of sources, that are tracked.
 	remembered = 4096
 )
 
-// Throttle makes who guesses passwords wait, longer with each wrong one, by account and by source. Names
-// that are no accounts count like others. It is safe for several goroutines.
+// Throttle delays password attempts per account and per source, longer after each failure. Unknown account
+// names are treated like existing ones. It is safe for concurrent use.
 type Throttle struct {
 	mu       sync.Mutex
 	accounts *recent.Map[string, strikes]
 	sources  *recent.Map[netip.Addr, strikes]
-	// homes are from where accounts were opened. What others try elsewhere does not count there: whoever goes on
-	// guessing would take every attempt that comes free, and keep the owner out.
+	// homes holds the sources from which each account has logged in. The account's delay does not apply there.
+	// Otherwise an attacker who keeps guessing would use up every attempt and lock the owner out.
 	homes *recent.Map[home, struct{}]
 }
 
-// home is an account and a source that had its password.
+// home is an account together with a source that has sent its correct password.
 type home struct {
 	account string
 	source  netip.Addr
 }
 
-// strikes are wrong passwords, and those that are being checked.
+// strikes counts failed attempts, including attempts that are still being checked.
 type strikes struct {
 	n    int
 	last time.Time
 }
 
-// NewThrottle returns a Throttle that has seen nothing.
+// NewThrottle returns a Throttle with no recorded attempts.
 func NewThrottle() *Throttle {
 	return &Throttle{
 		accounts: recent.NewMap[string, strikes](remembered),
@@ -53,8 +53,8 @@ func NewThrottle() *Throttle {
 	}
 }
 
-// Try returns how long an attempt has to wait; if that is nothing, it counts as a wrong one until Right is
-// told.
+// Try returns the time that an attempt has to wait. If that is 0, the attempt counts as failed until Right is
+// called.
 func (t *Throttle) Try(now time.Time, account string, source netip.Addr) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -73,8 +73,8 @@ func (t *Throttle) Try(now time.Time, account string, source netip.Addr) time.Du
 	return 0
 }
 
-// Right takes back what the last Try has counted: the password was right. What else its source has tried
-// still counts, since it may have an account of its own.
+// Right records that the password of the last Try was correct. Other failures from the same source still
+// count, because an attacker may have a valid account.
 func (t *Throttle) Right(account string, source netip.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -87,7 +87,7 @@ func (t *Throttle) Right(account string, source netip.Addr) {
 	}
 }
 
-// network is what counts as one source: an IPv4 address, or what one customer has of IPv6.
+// network returns the source to which an address belongs: the address itself for IPv4, or its /64 for IPv6.
 func network(a netip.Addr) netip.Addr {
 	a = a.Unmap().WithZone("")
 	if p, err := a.Prefix(64); err == nil && a.Is6() {

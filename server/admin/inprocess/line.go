@@ -1,5 +1,6 @@
-// Package inprocess is a gRPC connection within one process, by which a server answers for callers that came
-// another way: the peer in the context of a call at the client's end is the peer at the server's.
+// Package inprocess provides a gRPC connection within one process, through which a server answers callers
+// that arrived over another protocol. The peer in the context of a client call becomes the peer on the
+// server.
 //
 // This package is a shell.
 package inprocess
@@ -20,31 +21,31 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 )
 
-// bufferLen is how much may be under way in each direction.
+// bufferLen is the buffer size for each direction, in bytes.
 const bufferLen = 1 << 20
 
-// numberKey is the metadata that names the peer of a call. It is set anew at each call, so what the caller
-// says there does not count, and only calls on this connection are asked for it.
+// numberKey is the metadata key that identifies the peer of a call. It is overwritten in each call, so a
+// caller cannot forge it, and it is read only on this connection.
 const numberKey = "port67-peer-number"
 
-// Line is both ends of the connection.
+// Line holds both ends of the connection.
 type Line struct {
 	*bufconn.Listener
 	last  atomic.Uint64
-	peers sync.Map // of calls that are under way: number as text → *peer.Peer
+	peers sync.Map // peers of running calls: number as text → *peer.Peer
 }
 
-// New returns a line whose Listener waits to be served, by a server with the line's ServerOptions.
+// New returns a line. Its Listener must be served by a server that uses the line's ServerOptions.
 func New() *Line { return &Line{Listener: bufconn.Listen(bufferLen)} }
 
-// ServerOptions make a server see the peers of this line. They come before all interceptors that want to know
-// them.
+// ServerOptions returns the options that give a server the peers of this line. They must precede all
+// interceptors that use the peer.
 func (l *Line) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{grpc.ChainUnaryInterceptor(l.arrive), grpc.ChainStreamInterceptor(l.arriveStream)}
 }
 
-// Dial returns the client's end, which takes messages up to a size. A call whose context names no peer is
-// refused.
+// Dial returns the client's end, which accepts messages of up to messageLenMax bytes. A call whose context
+// has no peer is refused.
 func (l *Line) Dial(messageLenMax int) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///inprocess",
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -53,11 +54,11 @@ func (l *Line) Dial(messageLenMax int) (*grpc.ClientConn, error) {
 		grpc.WithChainUnaryInterceptor(l.send), grpc.WithChainStreamInterceptor(l.sendStream))
 }
 
-// announce remembers the peer of a call that begins, until over is called.
+// announce stores the peer of a new call until over is called.
 func (l *Line) announce(ctx context.Context) (_ context.Context, over func(), err error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return nil, nil, status.Error(codes.Internal, "a call for nobody: its context names no peer")
+		return nil, nil, status.Error(codes.Internal, "the context of the call has no peer")
 	}
 	number := strconv.FormatUint(l.last.Add(1), 10)
 	l.peers.Store(number, p)
@@ -67,14 +68,14 @@ func (l *Line) announce(ctx context.Context) (_ context.Context, over func(), er
 	return metadata.NewOutgoingContext(ctx, said), func() { l.peers.Delete(number) }, nil
 }
 
-// meet gives the context of a call that arrives the peer that it was announced with.
+// meet adds the peer that announce stored to the context of an incoming call.
 func (l *Line) meet(ctx context.Context) (context.Context, error) {
 	if numbers := metadata.ValueFromIncomingContext(ctx, numberKey); len(numbers) == 1 {
 		if p, ok := l.peers.LoadAndDelete(numbers[0]); ok {
 			return peer.NewContext(ctx, p.(*peer.Peer)), nil
 		}
 	}
-	return nil, status.Error(codes.Canceled, "the caller has gone")
+	return nil, status.Error(codes.Canceled, "the caller has disconnected")
 }
 
 func (l *Line) send(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn,
@@ -84,7 +85,7 @@ func (l *Line) send(ctx context.Context, method string, req, reply any, conn *gr
 	if err != nil {
 		return err
 	}
-	defer over() // Not when ctx ends: that of a browser which looks on makes a call a second, for weeks.
+	defer over() // Do not wait for ctx: a browser's context can make one call per second for weeks.
 	return next(ctx, method, req, reply, conn, opts...)
 }
 
@@ -118,7 +119,7 @@ func (l *Line) arriveStream(srv any, stream grpc.ServerStream, _ *grpc.StreamSer
 	return next(srv, met{stream, ctx})
 }
 
-// met is a stream whose context names the peer.
+// met is a stream whose context contains the peer.
 type met struct {
 	grpc.ServerStream
 	ctx context.Context

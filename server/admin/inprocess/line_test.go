@@ -11,16 +11,16 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// watched is a context that counts who waits for its end.
+// watched is a context that counts the functions waiting for it to end.
 type watched struct {
-	context.Context //nolint:containedctx // It is one.
+	context.Context //nolint:containedctx // This type is itself a context.
 	done            chan struct{}
 	waiting         atomic.Int32
 }
 
 func (w *watched) Done() <-chan struct{} { return w.done }
 
-// AfterFunc is what context.AfterFunc calls of a context that has it.
+// AfterFunc is called by context.AfterFunc for contexts that have this method.
 func (w *watched) AfterFunc(func()) (stop func() bool) {
 	w.waiting.Add(1)
 	return func() bool {
@@ -29,7 +29,7 @@ func (w *watched) AfterFunc(func()) (stop func() bool) {
 	}
 }
 
-// A browser that looks at the console makes a call a second in the context of one request.
+// A browser with the console open makes one call per second in the context of a single request.
 func TestLine_CallsLeaveNothingInTheirContext(t *testing.T) {
 	line := New()
 	s := grpc.NewServer(line.ServerOptions()...)

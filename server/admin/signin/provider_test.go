@@ -22,14 +22,14 @@ const (
 	site   = "https://n1.example.org:6702"
 )
 
-// provider is a small identity provider at which everybody is ada, and nobody has to type a password.
+// provider is a minimal identity provider that authenticates every user as ada, without a password.
 type provider struct {
 	*httptest.Server
 	key *ecdsa.PrivateKey
-	// say changes what it says of ada, back what it sends back to the node, if they are set.
+	// say, if set, modifies ada's claims. back, if set, modifies the parameters of the redirect to the node.
 	say  func(claims map[string]any)
 	back func(url.Values)
-	// asked is what the browser brought last.
+	// asked holds the parameters of the last authorization request.
 	asked url.Values
 }
 
@@ -54,7 +54,7 @@ func newProvider(t *testing.T) *provider {
 	return p
 }
 
-// auth sends a browser back with a code, if the node asked as it was registered.
+// auth redirects the browser back with a code, if the request matches the node's registration.
 func (p *provider) auth(w http.ResponseWriter, r *http.Request) {
 	p.asked = r.URL.Query()
 	for name, want := range map[string]string{
@@ -73,7 +73,7 @@ func (p *provider) auth(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, p.asked.Get("redirect_uri")+"?"+answer.Encode(), http.StatusFound)
 }
 
-// token gives the node that has the secret and has begun the sign-in its word about ada.
+// token returns ada's ID token if the node presents the client secret and the sign-in's verifier.
 func (p *provider) token(w http.ResponseWriter, r *http.Request) {
 	name, password, _ := r.BasicAuth()
 	challenge := sha256.Sum256([]byte(r.FormValue("code_verifier")))

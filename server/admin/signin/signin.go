@@ -1,5 +1,5 @@
-// Package signin learns from an identity provider who sits at a browser: OpenID Connect, authorization code
-// flow with PKCE. Which account that person may use is the operator's word, not the provider's.
+// Package signin authenticates browser users at an identity provider, using the OpenID Connect authorization
+// code flow with PKCE. The operator's configuration, not the provider, decides which account a user gets.
 //
 // This package is a shell.
 package signin
@@ -26,61 +26,63 @@ import (
 )
 
 const (
-	// begunCookie holds what must come back from the provider, beside what only this browser and node know.
+	// begunCookie stores a pending sign-in: the values that the provider must return, and the verifier that
+	// only this browser and node know.
 	begunCookie = "__Host-port67-sign-in"
-	// begunTime is how long a person may take at the provider, askTime how long the provider may for an
-	// answer.
+	// begunTime is the time that a user may spend at the provider. askTime is the timeout for requests to the
+	// provider.
 	begunTime = 10 * time.Minute
 	askTime   = 10 * time.Second
-	// asksMax is how many sign-ins ask the provider at a time: strangers can begin them.
+	// asksMax is the maximum number of concurrent requests to the provider. It is limited because anybody can
+	// start a sign-in.
 	asksMax = 8
-	// nameLenMax is what a login has room for, in octets.
+	// nameLenMax is the maximum length of the user's name in a login, in bytes.
 	nameLenMax = 64
 )
 
-// Options says which provider is asked, and what follows from its answers.
+// Options configures the provider, and the mapping from its claims to accounts.
 type Options struct {
 	Issuer   string // URL of the provider
 	ClientID string
 	// SecretFile holds the client's secret. It is read at each sign-in.
 	SecretFile string
-	// URL is how browsers reach this node. The provider sends them back to it, at /sign-in/done.
+	// URL is the address at which browsers reach this node. The provider redirects them to /sign-in/done there.
 	URL    string
 	Scopes []string // besides openid
-	// Person is the claim that names a person in the records.
+	// Person is the claim that names the user in the audit trail.
 	Person string
-	// Claim is the claim by whose values a person gets an account: that of the first Grant that fits.
+	// Claim is the claim whose values select the user's account. The first matching Grant applies.
 	Claim  string
 	Grants []Grant
 }
 
-// Grant opens an account to the persons of whom the provider says Value.
+// Grant assigns Account to the users whose claim contains Value.
 type Grant struct{ Value, Account string }
 
-// Provider is the identity provider. It is asked when somebody signs in, and not before.
+// Provider is the identity provider. It is not contacted until a user signs in.
 type Provider struct {
 	opt    Options
 	client *http.Client
 	known  atomic.Pointer[oidc.Provider]
-	asks   chan struct{} // holds one token for each sign-in that asks
+	asks   chan struct{} // semaphore for requests to the provider
 }
 
-// New returns the provider, which may be down.
+// New returns a Provider. It succeeds even if the provider is down.
 func New(opt Options) *Provider {
 	return &Provider{opt: opt, client: &http.Client{Timeout: askTime}, asks: make(chan struct{}, asksMax)}
 }
 
-// Enter lets a person use an account, and returns the cookie that says so.
+// Enter logs a user in to an account, and returns the session cookie.
 type Enter func(r *http.Request, person, account string) (*http.Cookie, error)
 
-// Refusal is an error whose text the person at the browser may read. Cause is for the log.
+// Refusal is an error whose Text may be shown to the user. Cause is only logged.
 type Refusal struct {
 	Code  int
 	Text  string
 	Cause error
 }
 
-// Error returns all of it.
+// Error returns the text and the cause.
 func (e *Refusal) Error() string {
 	if e.Cause == nil {
 		return e.Text
@@ -88,8 +90,8 @@ func (e *Refusal) Error() string {
 	return e.Text + ": " + e.Cause.Error()
 }
 
-// Handler answers below /sign-in. A nil Provider says that there is none. Refused is told why somebody was
-// not let in.
+// Handler serves the paths under /sign-in. A nil Provider reports that no provider is configured. refused is
+// called with the reason for each failed sign-in.
 func (p *Provider) Handler(enter Enter, refused func(r *http.Request, err error)) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /sign-in/provider", p.describe)
@@ -108,7 +110,7 @@ func (p *Provider) Handler(enter Enter, refused func(r *http.Request, err error)
 					Code: http.StatusInternalServerError, Text: "this node could not sign you in: see its log",
 				}
 				_ = errors.As(err, &said)
-				http.Error(w, "Not signed in: "+said.Text+".\n\nTo the console: "+p.opt.URL+"/", said.Code)
+				http.Error(w, "Not signed in: "+said.Text+".\n\nBack to the console: "+p.opt.URL+"/", said.Code)
 			}
 		}
 		mux.HandleFunc("GET /sign-in", answer(p.begin))
@@ -119,17 +121,18 @@ func (p *Provider) Handler(enter Enter, refused func(r *http.Request, err error)
 	return mux
 }
 
-// describe says for the login page who signs people in, and where that begins; nothing if nobody does.
+// describe returns the provider's name and the sign-in URL for the login page, or an empty object if there is
+// no provider.
 func (p *Provider) describe(w http.ResponseWriter, _ *http.Request) {
 	said := map[string]string{}
 	if p != nil {
 		said["name"], said["url"] = p.host(), p.opt.URL+"/sign-in"
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(said) // Gone is gone.
+	_ = json.NewEncoder(w).Encode(said) // An error means that the browser has disconnected.
 }
 
-// host is the provider's name for people.
+// host returns the provider's host name for display.
 func (p *Provider) host() string {
 	u, err := url.Parse(p.opt.Issuer)
 	if err != nil {
@@ -138,11 +141,11 @@ func (p *Provider) host() string {
 	return u.Host
 }
 
-// begun is what one sign-in is recognised by: State when the browser comes back, Nonce in the provider's word
-// about the person, Verifier when the node asks for that word (RFC 7636 §4.1).
+// begun holds the secrets of one sign-in. state is checked when the browser returns, nonce is checked in the
+// ID token, and verifier is sent with the token request (RFC 7636 §4.1).
 type begun struct{ state, nonce, verifier string }
 
-// begin sends a browser to the provider.
+// begin redirects a browser to the provider.
 func (p *Provider) begin(w http.ResponseWriter, r *http.Request) (string, error) {
 	ctx, done, err := p.turn(r.Context())
 	if err != nil {
@@ -158,8 +161,8 @@ func (p *Provider) begin(w http.ResponseWriter, r *http.Request) (string, error)
 	return client.AuthCodeURL(b.state, oidc.Nonce(b.nonce), oauth2.S256ChallengeOption(b.verifier)), nil
 }
 
-// cookie is what a browser keeps while its person is at the provider. It must come with the way back, which
-// begins at another site: therefore it is lax, other than that of a login.
+// cookie returns the cookie that a browser keeps while the user is at the provider. The browser must send it
+// on the redirect from the provider's site, so it is SameSite=Lax, unlike the session cookie.
 func cookie(value string, maxAge int) *http.Cookie {
 	return &http.Cookie{
 		Name: begunCookie, Value: value, Path: "/", MaxAge: maxAge,
@@ -167,7 +170,7 @@ func cookie(value string, maxAge int) *http.Cookie {
 	}
 }
 
-// end takes a browser back from the provider.
+// end completes a sign-in when the browser returns from the provider.
 func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter Enter) (string, error) {
 	http.SetCookie(w, cookie("", -1))
 	b, err := begunBy(r)
@@ -176,7 +179,7 @@ func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter Enter) (str
 	}
 	if said := r.FormValue("error"); said != "" {
 		return "", &Refusal{
-			Code: http.StatusForbidden, Text: p.host() + " refused",
+			Code: http.StatusForbidden, Text: p.host() + " refused the sign-in",
 			Cause: fmt.Errorf("%.100q, %.300q", said, r.FormValue("error_description")),
 		}
 	}
@@ -196,7 +199,7 @@ func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter Enter) (str
 	return "/", nil
 }
 
-// begunBy returns the sign-in that this browser has begun here, if that is the one it comes back from.
+// begunBy returns the pending sign-in from the browser's cookie, if its state matches the request.
 func begunBy(r *http.Request) (b begun, err error) {
 	if c, err := r.Cookie(begunCookie); err == nil {
 		if parts := strings.Split(c.Value, "."); len(parts) == 3 {
@@ -206,19 +209,21 @@ func begunBy(r *http.Request) (b begun, err error) {
 	if b.state == "" || subtle.ConstantTimeCompare([]byte(b.state), []byte(r.FormValue("state"))) != 1 {
 		err = &Refusal{
 			Code: http.StatusBadRequest,
-			Text: "this browser has not begun it here, or more than 10 minutes ago: begin again",
+			Text: "the sign-in was not started in this browser on this node, or is more than 10 minutes old: start " +
+				"again",
 		}
 	}
 	return b, err
 }
 
-// turn waits for nothing: it returns the time that the provider has for an answer, or that too many ask.
+// turn reserves a slot for a request to the provider, and returns a context with the request's timeout. It
+// fails immediately if no slot is free.
 func (p *Provider) turn(ctx context.Context) (context.Context, func(), error) {
 	select {
 	case p.asks <- struct{}{}:
 	default:
 		return nil, nil, &Refusal{
-			Code: http.StatusServiceUnavailable, Text: "too many people sign in right now: try again",
+			Code: http.StatusServiceUnavailable, Text: "too many sign-ins are in progress: try again",
 		}
 	}
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, p.client), askTime)
@@ -228,7 +233,7 @@ func (p *Provider) turn(ctx context.Context) (context.Context, func(), error) {
 	}, nil
 }
 
-// reach returns how the provider is spoken with, and asks it for that once.
+// reach returns the OAuth configuration for the provider. The result of the discovery is cached.
 func (p *Provider) reach(ctx context.Context) (*oauth2.Config, *oidc.Provider, error) {
 	known := p.known.Load()
 	if known == nil {
@@ -236,7 +241,7 @@ func (p *Provider) reach(ctx context.Context) (*oauth2.Config, *oidc.Provider, e
 		if known, err = oidc.NewProvider(ctx, p.opt.Issuer); err != nil {
 			return nil, nil, &Refusal{
 				Code: http.StatusBadGateway, Cause: err,
-				Text: p.host() + " cannot be asked now: log in with a name and a password, or a certificate",
+				Text: p.host() + " cannot be reached: log in with a name and a password, or a certificate",
 			}
 		}
 		p.known.Store(known)
@@ -251,8 +256,8 @@ func (p *Provider) reach(ctx context.Context) (*oauth2.Config, *oidc.Provider, e
 	}, known, nil
 }
 
-// ask exchanges a code for the provider's word about the person. That must be signed by it, for us, for this
-// sign-in, and not have expired (OpenID Connect Core 1.0, 3.1.3.7).
+// ask exchanges a code for an ID token and returns its claims. The token must be signed by the provider,
+// issued for this client and this sign-in, and not expired (OpenID Connect Core 1.0, 3.1.3.7).
 func (p *Provider) ask(ctx context.Context, code string, b begun) (map[string]any, error) {
 	ctx, done, err := p.turn(ctx)
 	if err != nil {
@@ -266,7 +271,7 @@ func (p *Provider) ask(ctx context.Context, code string, b begun) (map[string]an
 	unproven := func(err error) error {
 		return &Refusal{
 			Code: http.StatusForbidden, Cause: err,
-			Text: p.host() + " did not prove who you are: begin again; the node's log says what was wrong",
+			Text: p.host() + " did not confirm your identity: start again; the node's log has the details",
 		}
 	}
 	answer, err := client.Exchange(ctx, code, oauth2.VerifierOption(b.verifier))
@@ -285,26 +290,26 @@ func (p *Provider) ask(ctx context.Context, code string, b begun) (map[string]an
 	party, named := claims["azp"]
 	switch {
 	case subtle.ConstantTimeCompare([]byte(token.Nonce), []byte(b.nonce)) != 1:
-		return nil, unproven(errors.New("the nonce is another one"))
+		return nil, unproven(errors.New("the nonce does not match"))
 	case named && party != p.opt.ClientID, !named && len(token.Audience) > 1:
 		return nil, unproven(fmt.Errorf("issued to %v, for %q", party, token.Audience))
 	}
 	return claims, nil
 }
 
-// judge says who a person is for the records, and which account it may use.
+// judge returns the user's name for the audit trail, and the account that the user may use.
 func (p *Provider) judge(claims map[string]any) (person, account string, err error) {
 	names := valuesOf(claims, p.opt.Person)
 	bad := func(r rune) bool { return !unicode.IsPrint(r) }
 	if len(names) != 1 || names[0] == "" || len(names[0]) > nameLenMax || strings.ContainsFunc(names[0], bad) {
-		return "", "", forbidden("%s does not name you: the claim %s must be there, verified if it is the email, "+
-			"with at most %d octets", p.host(), p.opt.Person, nameLenMax)
+		return "", "", forbidden("%s did not provide your name: the claim %s must be present, verified if it is "+
+			"the email address, and at most %d bytes long", p.host(), p.opt.Person, nameLenMax)
 	}
 	values := valuesOf(claims, p.opt.Claim)
 	i := slices.IndexFunc(p.opt.Grants, func(g Grant) bool { return slices.Contains(values, g.Value) })
 	if i < 0 {
-		return "", "", forbidden("%s may not use this cluster: no account is meant for what %s says of you in the "+
-			"claim %s; ask an administrator", names[0], p.host(), p.opt.Claim)
+		return "", "", forbidden("%s may not use this cluster: no account is assigned to the values that %s sent "+
+			"in the claim %s; ask an administrator", names[0], p.host(), p.opt.Claim)
 	}
 	return names[0], p.opt.Grants[i].Account, nil
 }
@@ -313,7 +318,7 @@ func forbidden(format string, args ...any) error {
 	return &Refusal{Code: http.StatusForbidden, Text: fmt.Sprintf(format, args...)}
 }
 
-// valuesOf returns the texts of a claim. An address that somebody typed, and nobody verified, is none.
+// valuesOf returns the string values of a claim. An unverified email address is ignored.
 func valuesOf(claims map[string]any, name string) []string {
 	if name == "email" && fmt.Sprint(claims["email_verified"]) != "true" {
 		return nil

@@ -30,8 +30,8 @@ import (
 
 const password = "correct horse"
 
-// serve runs a node whose people sign in by p, with accounts for them and one of ada's own, and returns the
-// node's address.
+// serve runs a node that uses p for sign-ins, with accounts for its groups and a local account for ada. It
+// returns the node's address.
 func serve(t *testing.T, p *provider) string {
 	t.Helper()
 	cluster, err := admintest.Sample()
@@ -82,7 +82,7 @@ func serve(t *testing.T, p *provider) string {
 	return s.Addr().String()
 }
 
-// browser finds the node by its name, and notes the cookies that it is given.
+// browser is an HTTP client that resolves the node's name and records the cookies that it receives.
 type browser struct {
 	http.Client
 	cookies map[string]string
@@ -110,7 +110,7 @@ func newBrowser(t *testing.T, node string) *browser {
 	return b
 }
 
-// noting notes the cookies of all answers, also of those that lead on.
+// noting records the cookies of all responses, including redirects.
 type noting struct {
 	http.RoundTripper
 	cookies map[string]string
@@ -127,7 +127,7 @@ func (n noting) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// ask returns the status and the text of what a request leads to in the end.
+// ask sends a request, follows redirects, and returns the final status and body.
 func (b *browser) ask(t *testing.T, method, path, body string) (int, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, site+path, strings.NewReader(body))
@@ -146,7 +146,7 @@ func (b *browser) ask(t *testing.T, method, path, body string) (int, string) {
 	return resp.StatusCode, string(text)
 }
 
-// Ada signs in, may do what the account of her group may, and the records name her.
+// Ada signs in and gets the rights of her group's account. The audit trail shows her name.
 func TestSignIn(t *testing.T) {
 	b := newBrowser(t, serve(t, newProvider(t)))
 	for _, c := range []struct {
@@ -180,8 +180,7 @@ func TestSignIn(t *testing.T) {
 	}
 }
 
-// Whatever is wrong with what the provider says, or with who brings it: nobody is let in, and the page says
-// why.
+// Every invalid token or callback is refused, and the page gives the reason.
 func TestSignIn_Refused(t *testing.T) {
 	p := newProvider(t)
 	node := serve(t, p)
@@ -193,23 +192,25 @@ func TestSignIn_Refused(t *testing.T) {
 	says := func(name string, value any) func(map[string]any) {
 		return func(claims map[string]any) { claims[name] = value }
 	}
-	const unproven, nameless, barred = "did not prove who you are", "does not name you", "may not use this cluster"
+	const unproven, nameless, barred = "did not confirm your identity", "did not provide your name", "may not " +
+		"use this cluster"
 	for name, c := range map[string]struct {
 		say  func(map[string]any)
 		back func(url.Values)
 		key  *ecdsa.PrivateKey
 		want string
 	}{
-		"another issuer":           {say: says("iss", "https://login.example.net"), want: unproven},
-		"for another client":       {say: says("aud", "wiki"), want: unproven},
-		"for several, given to?":   {say: says("aud", []string{"port67", "wiki"}), want: unproven},
-		"given to another client":  {say: says("azp", "wiki"), want: unproven},
-		"expired":                  {say: says("exp", time.Now().Add(-time.Minute).Unix()), want: unproven},
-		"of another sign-in":       {say: says("nonce", "n0nce"), want: unproven},
-		"signed by somebody else":  {key: other, want: unproven},
-		"another code":             {back: func(v url.Values) { v.Set("code", "x") }, want: unproven},
-		"another state":            {back: func(v url.Values) { v.Set("state", "x") }, want: "begin again"},
-		"the provider's refusal":   {back: func(v url.Values) { v.Set("error", "access_denied") }, want: " refused."},
+		"another issuer":          {say: says("iss", "https://login.example.net"), want: unproven},
+		"for another client":      {say: says("aud", "wiki"), want: unproven},
+		"for several, given to?":  {say: says("aud", []string{"port67", "wiki"}), want: unproven},
+		"given to another client": {say: says("azp", "wiki"), want: unproven},
+		"expired":                 {say: says("exp", time.Now().Add(-time.Minute).Unix()), want: unproven},
+		"of another sign-in":      {say: says("nonce", "n0nce"), want: unproven},
+		"signed by somebody else": {key: other, want: unproven},
+		"another code":            {back: func(v url.Values) { v.Set("code", "x") }, want: unproven},
+		"another state":           {back: func(v url.Values) { v.Set("state", "x") }, want: "start again"},
+		"the provider's refusal": {back: func(v url.Values) { v.Set("error", "access_denied") },
+			want: " refused the sign-in."},
 		"an email of anybody":      {say: says("email_verified", false), want: nameless},
 		"a name that breaks lines": {say: says("email", "ada\nroot"), want: nameless},
 		"a name without end":       {say: says("email", strings.Repeat("a", 65)), want: nameless},
@@ -232,12 +233,12 @@ func TestSignIn_Refused(t *testing.T) {
 	}
 	p.say, p.back, p.key = nil, nil, right
 	code, text := newBrowser(t, node).ask(t, "GET", "/sign-in/done?code=c0de&state=", "")
-	if code != http.StatusBadRequest || !strings.Contains(text, "begin again") {
+	if code != http.StatusBadRequest || !strings.Contains(text, "start again") {
 		t.Errorf("a browser that has begun nothing: %d %s", code, text)
 	}
 }
 
-// While the provider is down, those who have a password of this cluster log in as ever.
+// While the provider is down, users with a local password can still log in.
 func TestSignIn_ProviderDown(t *testing.T) {
 	p := newProvider(t)
 	p.Close()

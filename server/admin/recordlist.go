@@ -1,0 +1,104 @@
+package admin
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
+	"port67/storage/reservation"
+)
+
+// recordsToken begins the page tokens of records. No key of a reservation in the configuration begins with
+// it.
+const recordsToken = "record "
+
+// recordsFrom returns the position at which a page of records begins. ok is false for any other page token.
+func recordsFrom(token string) (from reservation.Spot, ok bool) {
+	key, err := decodePage(token)
+	if err != nil {
+		return from, false
+	}
+	words, ok := strings.CutPrefix(key, recordsToken)
+	if !ok {
+		return from, false
+	}
+	addr, number, _ := strings.Cut(words, " ")
+	if from.Addr, err = netip.ParseAddr(addr); err == nil {
+		from.Number, err = strconv.ParseUint(number, 10, 64)
+	}
+	return from, err == nil
+}
+
+// recordsPage fills the rest of a page with records, sorted by address and starting at from.
+func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservation,
+	req *adminv1.ListReservationsRequest, from reservation.Spot, revision uint64,
+) (*adminv1.ListReservationsResponse, error) {
+	only, err := parseScope("subnet", req.GetSubnet())
+	if err != nil {
+		return nil, err
+	}
+	n, err := pageSize(req.GetPageSize())
+	if err != nil {
+		return nil, err
+	}
+	resp, search := &adminv1.ListReservationsResponse{Revision: revision}, searchFor(req.GetSearch())
+	if only.prefix.IsValid() && from == (reservation.Spot{}) {
+		from.Addr = only.prefix.Addr()
+	}
+	book, err := s.records(ctx, req.GetStale())
+	if err != nil {
+		return nil, err
+	}
+	for r := range book.From(from) {
+		if only.global || only.prefix.IsValid() && !only.prefix.Contains(r.Spot().Addr) {
+			break
+		}
+		if only.prefix.IsValid() && r.Subnet != only.prefix || !search.inRecord(&r) {
+			continue
+		}
+		if len(page) >= n {
+			at := r.Spot()
+			resp.NextPageToken = encodePage(fmt.Sprintf("%s%v %d", recordsToken, at.Addr, at.Number))
+			break
+		}
+		page = append(page, s.recorded(&r))
+	}
+	resp.Reservations = page
+	return resp, nil
+}
+
+// inRecord reports whether r, as the API shows it, matches the search. There may be very many records, so
+// identifiers are formatted only if the search text could match one.
+func (s search) inRecord(r *reservation.Record) bool {
+	if len(s) == 0 || s.in(r.Hostname, r.Name, r.Note) {
+		return true
+	}
+	for _, l := range r.Labels {
+		if s.in(l.Key + "=" + l.Value) {
+			return true
+		}
+	}
+	if strings.Trim(s[0], "0123456789abcdef.:- /iu") != "" {
+		return false
+	}
+	var room [256]byte
+	known := r.Address.AppendTo(room[:0])
+	for _, b := range r.Hardware {
+		known = append(append(known, ' '), config.FormatHardware(b)...)
+	}
+	for _, b := range r.ClientID {
+		known = hex.AppendEncode(append(known, ' '), b)
+	}
+	for _, b := range r.DUID {
+		known = hex.AppendEncode(append(known, " "+duidPrefix...), b)
+	}
+	for _, v := range [...]string{r.Place.Circuit, r.Place.Remote, r.Place.Relay} {
+		known = hex.AppendEncode(append(known, ' '), []byte(v))
+	}
+	return s.in(string(known))
+}
