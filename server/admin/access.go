@@ -49,7 +49,7 @@ type accounts struct {
 	adminv1.UnimplementedAccessServiceServer
 	backend
 	logins
-	others others
+	others peerDialer
 }
 
 // book returns the current accounts and tokens.
@@ -161,12 +161,13 @@ func (s *accounts) enter(ctx context.Context, person, name string) (string, erro
 func (s *accounts) addToken(ctx context.Context, t access.Token, valid time.Duration,
 ) (string, access.Token, error) {
 	secret, hash := gate.NewToken()
-	t, err := s.addShown(ctx, t, hash, valid)
+	t, err := s.addCredential(ctx, t, hash, valid)
 	return secret, t, err
 }
 
-// addShown stores the hash of a token or certificate, so that it is accepted for the given lifetime.
-func (s *accounts) addShown(ctx context.Context, t access.Token, hash [sha256.Size]byte, valid time.Duration,
+// addCredential stores the hash of a token or certificate, so that it is accepted for the given lifetime.
+func (s *accounts) addCredential(ctx context.Context, t access.Token, hash [sha256.Size]byte,
+	valid time.Duration,
 ) (access.Token, error) {
 	t.Hash, t.Created = hash, s.clock()
 	t.Expires = t.Created + lease.Instant(valid/time.Second)

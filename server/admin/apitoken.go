@@ -69,7 +69,7 @@ func (s *accounts) CreateAPIToken(ctx context.Context, req *adminv1.CreateAPITok
 			return nil, err
 		}
 		block, _ := pem.Decode(cert)
-		t, err = s.addShown(ctx, t, sha256.Sum256(block.Bytes), valid)
+		t, err = s.addCredential(ctx, t, sha256.Sum256(block.Bytes), valid)
 		return &adminv1.CreateAPITokenResponse{Certificate: string(cert), ApiToken: s.tokenOf(&t)}, err
 	}
 	secret, t, err := s.addToken(ctx, t, valid)

@@ -17,9 +17,9 @@ import (
 	"port67/storage/history"
 )
 
-// recorder is a Cluster that writes an audit record for every change. A single command carries its own
+// auditedCluster is a Cluster that writes an audit record for every change. A single command carries its own
 // record. Any other change is preceded by a record with the outcome begun.
-type recorder struct{ Cluster }
+type auditedCluster struct{ Cluster }
 
 // audited wraps c with the caller's identity for the audit trail.
 func audited(ctx context.Context, subject string, c storage.Command) storage.Command {
@@ -47,18 +47,18 @@ func audited(ctx context.Context, subject string, c storage.Command) storage.Com
 }
 
 // Propose implements Cluster.
-func (r recorder) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
+func (r auditedCluster) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
 	return r.Cluster.Propose(ctx, audited(ctx, "", c))
 }
 
 // begin writes the audit record for an action that needs several commands, or none.
-func (r recorder) begin(ctx context.Context, subject string) error {
+func (r auditedCluster) begin(ctx context.Context, subject string) error {
 	_, err := r.Cluster.Propose(ctx, audited(ctx, subject, storage.Tick{}))
 	return err
 }
 
 // beginAt calls begin for a change to a member. An empty ID means that the cluster chooses the member.
-func (r recorder) beginAt(ctx context.Context, id storage.NodeID) error {
+func (r auditedCluster) beginAt(ctx context.Context, id storage.NodeID) error {
 	name := string(id)
 	if id == "" {
 		name = "of the cluster's choice"
@@ -72,7 +72,7 @@ func (r recorder) beginAt(ctx context.Context, id storage.NodeID) error {
 }
 
 // CreateToken implements Cluster.
-func (r recorder) CreateToken(ctx context.Context, validFor time.Duration) (string, error) {
+func (r auditedCluster) CreateToken(ctx context.Context, validFor time.Duration) (string, error) {
 	if err := r.begin(ctx, "token for a node, for "+validFor.String()); err != nil {
 		return "", err
 	}
@@ -80,7 +80,7 @@ func (r recorder) CreateToken(ctx context.Context, validFor time.Duration) (stri
 }
 
 // RemoveNode implements Cluster.
-func (r recorder) RemoveNode(ctx context.Context, id storage.NodeID) error {
+func (r auditedCluster) RemoveNode(ctx context.Context, id storage.NodeID) error {
 	if err := r.beginAt(ctx, id); err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (r recorder) RemoveNode(ctx context.Context, id storage.NodeID) error {
 }
 
 // Transfer implements Cluster.
-func (r recorder) Transfer(ctx context.Context, id storage.NodeID) error {
+func (r auditedCluster) Transfer(ctx context.Context, id storage.NodeID) error {
 	if err := r.beginAt(ctx, id); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (r recorder) Transfer(ctx context.Context, id storage.NodeID) error {
 }
 
 // Drain implements Cluster.
-func (r recorder) Drain(ctx context.Context, id storage.NodeID, drained bool) error {
+func (r auditedCluster) Drain(ctx context.Context, id storage.NodeID, drained bool) error {
 	if err := r.beginAt(ctx, id); err != nil {
 		return err
 	}

@@ -78,10 +78,10 @@ func (s *Server) authorizeStream(srv any, stream grpc.ServerStream, info *grpc.S
 }
 
 const (
-	// admittedTime is the time after which the caller of a stream is authorized again.
-	admittedTime = time.Second
-	// takeTime is the maximum time that a caller may leave a message of a stream unread.
-	takeTime = time.Minute
+	// reauthorizeInterval is the time after which the caller of a stream is authorized again.
+	reauthorizeInterval = time.Second
+	// sendTimeout is the maximum time that a caller may leave a message of a stream unread.
+	sendTimeout = time.Minute
 )
 
 // callerStream is a stream whose context contains the caller. A stream can last for months, so it ends when
@@ -100,7 +100,7 @@ func (s *callerStream) Context() context.Context { return s.ctx }
 
 // SendMsg implements grpc.ServerStream. If a send times out, gRPC unblocks its goroutine when the call ends.
 func (s *callerStream) SendMsg(m any) error {
-	if time.Since(s.admitted) >= admittedTime {
+	if time.Since(s.admitted) >= reauthorizeInterval {
 		if _, err := s.server.admit(s.ServerStream.Context(), s.info.FullMethod); err != nil {
 			return statusOf(err)
 		}
@@ -112,14 +112,15 @@ func (s *callerStream) SendMsg(m any) error {
 			return stream.SendMsg(m)
 		})
 	}()
-	late := time.NewTimer(takeTime)
+	late := time.NewTimer(sendTimeout)
 	defer late.Stop()
 	select {
 	case err := <-sent:
 		return err
 	case <-late.C:
 		return statusOf(errReason(codes.Unavailable, reasonIdle,
-			"the client has read nothing for "+takeTime.String()+", and the number of streams is limited: call again"))
+			"the client has read nothing for "+sendTimeout.String()+
+				", and the number of streams is limited: call again"))
 	}
 }
 
@@ -191,7 +192,7 @@ func (s *Server) identify(ctx context.Context) (caller, error) {
 		c.source = a.Addr().Unmap()
 	}
 	if headers := metadata.ValueFromIncomingContext(ctx, "authorization"); len(headers) > 0 {
-		return s.bearer(c, headers[0])
+		return s.identifyByToken(c, headers[0])
 	}
 	var err error
 	switch info := p.AuthInfo.(type) {
@@ -201,24 +202,25 @@ func (s *Server) identify(ctx context.Context) (caller, error) {
 		return c, err
 	case credentials.TLSInfo:
 		if len(info.State.VerifiedChains) > 0 {
-			return s.certified(c, info.State.PeerCertificates[0])
+			return s.identifyByCertificate(c, info.State.PeerCertificates[0])
 		}
 	}
 	return c, errUnauthenticated()
 }
 
-// bearer authenticates a caller by its token.
-func (s *Server) bearer(c caller, header string) (caller, error) {
+// identifyByToken authenticates a caller by its token.
+func (s *Server) identifyByToken(c caller, header string) (caller, error) {
 	hash, ok := gate.ParseBearer(header)
 	if !ok {
 		return c, &callError{code: codes.Unauthenticated, text: "authorization: the header must have the form " +
 			"Bearer TOKEN"}
 	}
-	return s.shown(c, "token", hash)
+	return s.identifyByHash(c, "token", hash)
 }
 
-// shown authenticates a caller by the hash of a token, or of a certificate that was issued like a token.
-func (s *Server) shown(c caller, what string, hash [sha256.Size]byte) (caller, error) {
+// identifyByHash authenticates a caller by the hash of a token, or of a certificate that was issued like a
+// token.
+func (s *Server) identifyByHash(c caller, what string, hash [sha256.Size]byte) (caller, error) {
 	var t access.Token
 	var a access.Account
 	var ok bool
@@ -231,7 +233,8 @@ func (s *Server) shown(c caller, what string, hash [sha256.Size]byte) (caller, e
 		return c, errReason(codes.Unavailable, reasonNoQuorum, what+": unknown to this node, which has not "+
 			"caught up with the cluster yet: try again, or ask another node")
 	}
-	if !ok || a.Disabled || a.Name == "" || t.Expires <= (backend{cluster: recorder{s.opt.Cluster}}).clock() {
+	if !ok || a.Disabled || a.Name == "" ||
+		t.Expires <= (backend{cluster: auditedCluster{s.opt.Cluster}}).clock() {
 		return c, &callError{
 			code: codes.Unauthenticated,
 			text: what + ": unknown, revoked or expired: log in again, or get a new one",
@@ -257,17 +260,17 @@ func (s *Server) behind() bool {
 	})
 }
 
-// certified authenticates a caller by a certificate from this cluster's authority. The handshake has verified
-// the chain. An account's certificate is valid as long as the cluster has its hash. The first administrator's
-// certificate gets the rights of the account with the same name or, if there is no such account, the
-// administrator role.
-func (s *Server) certified(c caller, cert *x509.Certificate) (caller, error) {
+// identifyByCertificate authenticates a caller by a certificate from this cluster's authority. The handshake
+// has verified the chain. An account's certificate is valid as long as the cluster has its hash. The first
+// administrator's certificate gets the rights of the account with the same name or, if there is no such
+// account, the administrator role.
+func (s *Server) identifyByCertificate(c caller, cert *x509.Certificate) (caller, error) {
 	role, name, err := nameOf(cert, s.opt.Cluster.Status().ClusterID)
 	if err != nil {
 		return c, err
 	}
 	if role == roleAccount {
-		return s.shown(c, "certificate", sha256.Sum256(cert.Raw))
+		return s.identifyByHash(c, "certificate", sha256.Sum256(cert.Raw))
 	}
 	c.way, c.role, c.name = "certificate", access.Administrator, name
 	var a access.Account

@@ -33,7 +33,7 @@ const (
 
 // backend holds the dependencies that all services share.
 type backend struct {
-	cluster recorder
+	cluster auditedCluster
 	log     *slog.Logger
 }
 

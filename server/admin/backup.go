@@ -78,7 +78,7 @@ func (s *backups) create(req *adminv1.CreateBackupRequest,
 	if err != nil {
 		return err
 	}
-	out := bufio.NewWriterSize(chunks{stream}, chunkLen)
+	out := bufio.NewWriterSize(chunkWriter{stream}, chunkLen)
 	if err := backup.Write(out, &m, content, key, recipients); err != nil {
 		return err
 	}
@@ -139,13 +139,13 @@ func (s *backups) content(m *backup.Manifest, ends []*adminv1.BackupEnd) (io.Wri
 	}), key, nil
 }
 
-// chunks is an io.Writer that sends its input as messages of a backup stream.
-type chunks struct {
+// chunkWriter is an io.Writer that sends its input as messages of a backup stream.
+type chunkWriter struct {
 	stream grpc.ServerStreamingServer[adminv1.CreateBackupResponse]
 }
 
 // Write implements io.Writer. It does not retain b, because gRPC has encoded the message when Send returns.
-func (c chunks) Write(b []byte) (int, error) {
+func (c chunkWriter) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
 		n := min(len(rest), chunkLen)
 		if err := c.stream.Send(&adminv1.CreateBackupResponse{Chunk: rest[:n]}); err != nil {

@@ -75,8 +75,8 @@ func (s *clusters) GetStatus(context.Context, *adminv1.GetStatusRequest) (*admin
 		LossesBearable: int32(st.LossesBearable), FailureTolerance: int32(st.LossesBearable),
 		QuorumMargin: quorumMargin(st),
 		ClusterClock: int64(st.Clock),
-		LevelOutlook: readersOf(st).outlook(st.Level),
-		LevelCommon:  readersOf(st).common,
+		LevelOutlook: levelSupportOf(st).outlook(st.Level),
+		LevelCommon:  levelSupportOf(st).common,
 		Nodes:        nodesOf(st),
 	}
 	var e Exchanges
@@ -459,7 +459,7 @@ func (s *clusters) AdvanceTime(ctx context.Context, req *adminv1.AdvanceTimeRequ
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	err := allHeard(s.cluster.Status(), "would keep renewing leases with the old time")
+	err := requireAllAlive(s.cluster.Status(), "would keep renewing leases with the old time")
 	if err != nil {
 		return nil, err
 	}
@@ -474,9 +474,9 @@ func (s *clusters) AdvanceTime(ctx context.Context, req *adminv1.AdvanceTimeRequ
 	return resp, nil
 }
 
-// allHeard returns an error if any member is not alive. It guards changes that every member must receive.
-// otherwise describes what a member would do if it missed the change.
-func allHeard(status ClusterStatus, otherwise string) error {
+// requireAllAlive returns an error if any member is not alive. It guards changes that every member must
+// receive. otherwise describes what a member would do if it missed the change.
+func requireAllAlive(status ClusterStatus, otherwise string) error {
 	for i := range status.Members {
 		m := &status.Members[i]
 		if !m.Node.Removed && !m.Alive {

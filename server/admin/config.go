@@ -47,7 +47,7 @@ type newConfig struct {
 // the new configuration. validateOnly stops before proposing and returns the current revision. If both the
 // configuration and its text are the same as the current ones, nothing is proposed and unchanged is true.
 func (b backend) setConfig(ctx context.Context, expected *uint64, comment string, validateOnly bool,
-	f func(*present) (newConfig, error),
+	f func(*configState) (newConfig, error),
 ) (revision uint64, unchanged bool, err error) {
 	if len(comment) > commentLenMax {
 		return 0, false, errField("comment", "%d bytes long, but the maximum is %d", len(comment), commentLenMax)
@@ -62,7 +62,7 @@ func (b backend) setConfig(ctx context.Context, expected *uint64, comment string
 		}
 		next, err := f(&now)
 		if err == nil {
-			err = mayTell(ctx, now.config, next.config)
+			err = mayChangeReceivers(ctx, now.config, next.config)
 		}
 		if err != nil {
 			return 0, false, err
@@ -87,8 +87,8 @@ func (b backend) setConfig(ctx context.Context, expected *uint64, comment string
 	}
 }
 
-// present is the current configuration with its history.
-type present struct {
+// configState is the current configuration with its history.
+type configState struct {
 	config   *config.Config // nil until the first configuration is applied
 	compiled *config.Compiled
 	revision uint64
@@ -98,8 +98,8 @@ type present struct {
 }
 
 // revisionNow returns the current configuration.
-func (b backend) revisionNow(ctx context.Context, stale bool) (present, error) {
-	var p present
+func (b backend) revisionNow(ctx context.Context, stale bool) (configState, error) {
+	var p configState
 	err := b.read(ctx, stale, func(v storage.View) {
 		p.revision, p.compiled, p.now = v.Revision(), v.Config(), v.Clock()
 		if p.compiled != nil {
@@ -110,7 +110,7 @@ func (b backend) revisionNow(ctx context.Context, stale bool) (present, error) {
 	if h, ok := revisionIn(p.history, p.revision); ok {
 		p.source = sourceOf(&h)
 	}
-	p.now = b.present(p.now)
+	p.now = b.estimateClock(p.now)
 	return p, err
 }
 
@@ -222,7 +222,7 @@ func (s *configs) ListRevisions(ctx context.Context, req *adminv1.ListRevisionsR
 		return nil, err
 	}
 	if req.GetChanges() {
-		tellChanges(page, history)
+		describeChanges(page, history)
 	}
 	return &adminv1.ListRevisionsResponse{Revisions: page, NextPageToken: next}, nil
 }
@@ -235,7 +235,7 @@ func (s *configs) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 		return nil, err
 	}
 	revision, unchanged, err := s.setConfig(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
-		func(now *present) (newConfig, error) {
+		func(now *configState) (newConfig, error) {
 			if req.GetOverwrite() {
 				return next, nil
 			}
@@ -244,7 +244,7 @@ func (s *configs) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 				return next, nil
 			}
 			changes := config.Diff(now.config, next.config, nil).Changes
-			if theirs := lost(now, from, changes, authorOf(ctx)); len(theirs) > 0 {
+			if theirs := overwrittenByApply(now, from, changes, authorOf(ctx)); len(theirs) > 0 {
 				return next, errOverwrites(cmp.Or(req.GetName(), "config"), from, theirs)
 			}
 			return next, nil
@@ -256,7 +256,7 @@ func (s *configs) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 }
 
 // earlier parses a stored revision again. If this release does not accept the text, it returns the problems.
-func earlier(now *present, revision uint64) (name string, next newConfig, err error) {
+func earlier(now *configState, revision uint64) (name string, next newConfig, err error) {
 	old, ok := revisionIn(now.history, revision)
 	if !ok {
 		return "", next, errNoRevision(revision)
@@ -279,7 +279,7 @@ func (s *configs) RollbackConfig(ctx context.Context, req *adminv1.RollbackConfi
 	}
 	comment := cmp.Or(req.GetComment(), "rollback to "+name)
 	revision, unchanged, err := s.setConfig(ctx, req.ExpectedRevision, comment, req.GetValidateOnly(),
-		func(now *present) (newConfig, error) {
+		func(now *configState) (newConfig, error) {
 			if req.GetOverwrite() || req.ExpectedRevision != nil {
 				return next, nil
 			}
@@ -329,12 +329,13 @@ func (s *configs) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 		return resp, nil
 	}
 	from := baseOf(&now, &next, req.ExpectedRevision)
-	resp.BaseRevision, resp.Overwritten = from.revision, lost(&now, from, changes.Changes, authorOf(ctx))
+	resp.BaseRevision = from.revision
+	resp.Overwritten = overwrittenByApply(&now, from, changes.Changes, authorOf(ctx))
 	return resp, nil
 }
 
 // diffOf converts a diff for the API.
-func diffOf(b backend, now present, c config.Changes) *adminv1.DiffConfigResponse {
+func diffOf(b backend, now configState, c config.Changes) *adminv1.DiffConfigResponse {
 	resp := &adminv1.DiffConfigResponse{Revision: now.revision, StrandedCount: uint64(len(c.Stranded))}
 	for _, ch := range c.Changes {
 		resp.Changes = append(resp.Changes, &adminv1.Change{

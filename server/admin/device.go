@@ -30,13 +30,13 @@ type devices struct {
 	adminv1.UnimplementedDeviceServiceServer
 	backend
 	captures *captures
-	others   others
+	others   peerDialer
 }
 
 // FindDevices returns the devices that match a search text.
 func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesRequest,
 ) (*adminv1.FindDevicesResponse, error) {
-	wanted, err := soughtIn(req.GetSearch())
+	wanted, err := parseDeviceQuery(req.GetSearch())
 	if err != nil {
 		return nil, err
 	}
@@ -54,15 +54,15 @@ func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 			promised.list = nil
 		}
 	}
-	var g grouping
+	var g deviceIndex
 	for i := range found.list {
-		g.add(traitsOf(&found.list[i]))
+		g.add(leaseIdentifiers(&found.list[i]))
 	}
 	for _, r := range promised.list {
-		g.add(traitsOfReservation(r.reservation))
+		g.add(reservationIdentifiers(r.reservation))
 	}
-	if len(g.all) == 0 && wanted.client != (wantedClient{}) {
-		g.add(wanted.traits())
+	if len(g.all) == 0 && wanted.client != (clientSelector{}) {
+		g.add(wanted.identifiers())
 	}
 	s.gather(ctx, &g, &now)
 	resp := &adminv1.FindDevicesResponse{More: g.more}
@@ -76,23 +76,23 @@ func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	return resp, ctx.Err()
 }
 
-// sought is a parsed device search: the text, and its possible meanings as a complete identifier.
-type sought struct {
+// deviceQuery is a parsed device search: the text, and its possible meanings as a complete identifier.
+type deviceQuery struct {
 	words    string // in lower case
 	unit     unit   // zero if the text is not an address
-	client   wantedClient
+	client   clientSelector
 	clientID lease.Key                      // the text as a client identifier without a prefix
 	reserved func(*config.Reservation) bool // nil if the text is not a reservation key
 	part     search
 }
 
-// soughtIn parses a device search.
-func soughtIn(words string) (*sought, error) {
+// parseDeviceQuery parses a device search.
+func parseDeviceQuery(words string) (*deviceQuery, error) {
 	words = text.Trim(words)
 	if words == "" {
 		return nil, errField("search", "missing: give a name, an address or an identifier of the device")
 	}
-	w := &sought{words: strings.ToLower(words), part: searchFor(words)}
+	w := &deviceQuery{words: strings.ToLower(words), part: searchFor(words)}
 	if match, err := matchReservation(words); err == nil {
 		w.reserved = match
 	}
@@ -108,12 +108,12 @@ func soughtIn(words string) (*sought, error) {
 	return w, nil
 }
 
-// is reports whether a lease matches the search exactly.
-func (w *sought) is(l *lease.Lease) bool {
+// matchesExactly reports whether a lease matches the search exactly.
+func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
 	switch {
 	case w.unit.addr.IsValid():
 		return l.Addr == w.unit.addr || l.Bits > 0 && unitOf(l).prefix().Contains(w.unit.addr)
-	case w.client != (wantedClient{}):
+	case w.client != (clientSelector{}):
 		return w.client.is(l)
 	case l.Hostname != "" && isName(w.words, l.Hostname), w.clientID != "" && l.Client == w.clientID:
 		return true
@@ -130,9 +130,9 @@ func isName(words, name string) bool {
 	return ok && (rest == "" || rest[0] == '.')
 }
 
-// has reports whether a field of the lease contains the search text.
-func (w *sought) has(l *lease.Lease) bool {
-	if w.client != (wantedClient{}) {
+// matchesPartly reports whether a field of the lease contains the search text.
+func (w *deviceQuery) matchesPartly(l *lease.Lease) bool {
+	if w.client != (clientSelector{}) {
 		return false // A complete identifier must match exactly.
 	}
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
@@ -140,14 +140,14 @@ func (w *sought) has(l *lease.Lease) bool {
 		l.Client.String(), circuit, remote)
 }
 
-// fits collects search results: the exact matches or, as long as there are none, the partial matches.
-type fits[T any] struct {
+// matchSet collects search results: the exact matches or, as long as there are none, the partial matches.
+type matchSet[T any] struct {
 	list    []T
 	exactly bool
 }
 
 // take adds item if it matches exactly (is), or if it matches partially (has) and no exact match was found.
-func (f *fits[T]) take(item T, is bool, has func() bool) {
+func (f *matchSet[T]) take(item T, is bool, has func() bool) {
 	switch {
 	case is && !f.exactly:
 		f.list, f.exactly = []T{item}, true
@@ -158,37 +158,37 @@ func (f *fits[T]) take(item T, is bool, has func() bool) {
 }
 
 // findLeases searches all leases.
-func (s *devices) findLeases(ctx context.Context, w *sought) (found fits[lease.Lease]) {
+func (s *devices) findLeases(ctx context.Context, w *deviceQuery) (found matchSet[lease.Lease]) {
 	for l := range s.walk(ctx, netip.Prefix{}, netip.Addr{}) {
-		found.take(l, w.is(&l), func() bool { return w.has(&l) })
+		found.take(l, w.matchesExactly(&l), func() bool { return w.matchesPartly(&l) })
 	}
 	return found
 }
 
-// promise is a reservation with its scope.
-type promise struct {
+// scopedReservation is a reservation with its scope.
+type scopedReservation struct {
 	scope       scope
 	reservation *config.Reservation
 	record      *reservation.Record // nil if the reservation is in the configuration file
 }
 
-// told converts p for the API.
-func (s *devices) told(c *config.Config, p promise) *adminv1.Reservation {
+// apiReservation converts p for the API.
+func (s *devices) apiReservation(c *config.Config, p scopedReservation) *adminv1.Reservation {
 	if p.record != nil {
 		return s.recorded(p.record)
 	}
 	return reservationOf(c, p.scope, p.reservation)
 }
 
-// promises returns all reservations, both from the configuration file and from records.
-func (s *devices) promises(now *present) iter.Seq[promise] {
-	return func(yield func(promise) bool) {
+// allReservations returns all reservations, both from the configuration file and from records.
+func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] {
+	return func(yield func(scopedReservation) bool) {
 		if now.config == nil {
 			return
 		}
 		for _, l := range (scope{}).lists(now.config) {
 			for i := range *l.list {
-				if !yield(promise{l.scope, &(*l.list)[i], nil}) {
+				if !yield(scopedReservation{l.scope, &(*l.list)[i], nil}) {
 					return
 				}
 			}
@@ -196,7 +196,7 @@ func (s *devices) promises(now *present) iter.Seq[promise] {
 		var book *reservation.Book
 		s.cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
 		for r := range book.From(reservation.Spot{}) {
-			if !yield(promise{scope{prefix: r.Subnet}, config.FromRecord(&r), &r}) {
+			if !yield(scopedReservation{scope{prefix: r.Subnet}, config.FromRecord(&r), &r}) {
 				return
 			}
 		}
@@ -204,8 +204,8 @@ func (s *devices) promises(now *present) iter.Seq[promise] {
 }
 
 // findReservations searches all reservations.
-func (s *devices) findReservations(now *present, w *sought) (found fits[promise]) {
-	for p := range s.promises(now) {
+func (s *devices) findReservations(now *configState, w *deviceQuery) (found matchSet[scopedReservation]) {
+	for p := range s.allReservations(now) {
 		r := p.reservation
 		is := w.reserved != nil && w.reserved(r) || r.Hostname != "" && isName(w.words, r.Hostname) ||
 			p.record != nil && strings.EqualFold(w.words, p.record.Name)
@@ -219,46 +219,46 @@ func (s *devices) findReservations(now *present, w *sought) (found fits[promise]
 	return found
 }
 
-// trait is an identifier of a device that is the same on every link.
-type trait struct {
-	kind  traitKind
+// deviceIdentifier is an identifier of a device that is the same on every link.
+type deviceIdentifier struct {
+	kind  identifierKind
 	value string // raw octets
 }
 
-// traitKind is the kind of an identifier. A device's key is its identifier with the lowest kind.
-type traitKind uint8
+// identifierKind is the kind of an identifier. A device's key is its identifier with the lowest kind.
+type identifierKind uint8
 
 const (
-	byHardware traitKind = iota
+	byHardware identifierKind = iota
 	byDUID
 	byClient
 	byPlace // a reservation for any device at a place
 )
 
-// traitsOf returns the device identifiers in a lease.
-func traitsOf(l *lease.Lease) (traits []trait) {
+// leaseIdentifiers returns the device identifiers in a lease.
+func leaseIdentifiers(l *lease.Lease) (traits []deviceIdentifier) {
 	if l.CHAddr != "" {
-		traits = append(traits, trait{byHardware, l.CHAddr})
+		traits = append(traits, deviceIdentifier{byHardware, l.CHAddr})
 	}
 	if duid := l.Client.DUID(); duid != "" {
-		traits = append(traits, trait{byDUID, duid})
+		traits = append(traits, deviceIdentifier{byDUID, duid})
 	}
 	if l.Client != "" {
-		traits = append(traits, trait{byClient, string(l.Client)})
+		traits = append(traits, deviceIdentifier{byClient, string(l.Client)})
 	}
 	return traits
 }
 
-// traitsOfReservation returns the device identifiers in a reservation.
-func traitsOfReservation(r *config.Reservation) (traits []trait) {
+// reservationIdentifiers returns the device identifiers in a reservation.
+func reservationIdentifiers(r *config.Reservation) (traits []deviceIdentifier) {
 	for _, hw := range r.Hardware {
-		traits = append(traits, trait{byHardware, string(hw)})
+		traits = append(traits, deviceIdentifier{byHardware, string(hw)})
 	}
 	for _, duid := range r.DUID {
-		traits = append(traits, trait{byDUID, string(duid)})
+		traits = append(traits, deviceIdentifier{byDUID, string(duid)})
 	}
 	for _, id := range r.ClientID {
-		traits = append(traits, trait{byClient, string(lease.ClientIDKey(id))})
+		traits = append(traits, deviceIdentifier{byClient, string(lease.ClientIDKey(id))})
 	}
 	if len(traits) > 0 {
 		return traits
@@ -276,36 +276,36 @@ func traitsOfReservation(r *config.Reservation) (traits []trait) {
 			break
 		}
 	}
-	return []trait{{byPlace, place}}
+	return []deviceIdentifier{{byPlace, place}}
 }
 
-// traits returns the identifier of a device that is known only from the search text.
-func (w *sought) traits() []trait {
+// identifiers returns the identifier of a device that is known only from the search text.
+func (w *deviceQuery) identifiers() []deviceIdentifier {
 	if w.client.hardware != "" {
-		return []trait{{byHardware, w.client.hardware}}
+		return []deviceIdentifier{{byHardware, w.client.hardware}}
 	}
 	if duid := w.client.key.DUID(); duid != "" {
-		return []trait{{byDUID, duid}}
+		return []deviceIdentifier{{byDUID, duid}}
 	}
-	return []trait{{byClient, string(w.client.key)}}
+	return []deviceIdentifier{{byClient, string(w.client.key)}}
 }
 
 // device is one search result.
 type device struct {
-	out    *adminv1.Device
-	traits []trait
-	has    []lease.Lease
+	out         *adminv1.Device
+	identifiers []deviceIdentifier
+	has         []lease.Lease
 }
 
-// grouping groups identifiers into devices.
-type grouping struct {
+// deviceIndex groups identifiers into devices.
+type deviceIndex struct {
 	all  []*device
-	of   map[trait]*device
+	of   map[deviceIdentifier]*device
 	more bool
 }
 
 // add adds the identifiers to the device that already has one of them, or to a new device.
-func (g *grouping) add(traits []trait) {
+func (g *deviceIndex) add(traits []deviceIdentifier) {
 	d := g.find(traits)
 	if d == nil {
 		if len(g.all) == devicesMax {
@@ -316,18 +316,18 @@ func (g *grouping) add(traits []trait) {
 		g.all = append(g.all, d)
 	}
 	if g.of == nil {
-		g.of = map[trait]*device{}
+		g.of = map[deviceIdentifier]*device{}
 	}
 	for _, m := range traits {
 		if g.of[m] == nil {
 			g.of[m] = d
-			d.traits = append(d.traits, m)
+			d.identifiers = append(d.identifiers, m)
 		}
 	}
 }
 
 // find returns the device that has one of the identifiers, or nil.
-func (g *grouping) find(traits []trait) *device {
+func (g *deviceIndex) find(traits []deviceIdentifier) *device {
 	for _, m := range traits {
 		if d := g.of[m]; d != nil {
 			return d
@@ -337,39 +337,39 @@ func (g *grouping) find(traits []trait) *device {
 }
 
 // gather adds all leases and reservations of the devices.
-func (s *devices) gather(ctx context.Context, g *grouping, now *present) {
+func (s *devices) gather(ctx context.Context, g *deviceIndex, now *configState) {
 	if len(g.all) == 0 {
 		return
 	}
 	holder := map[netip.Addr]*device{}
 	for l := range s.walk(ctx, netip.Prefix{}, netip.Addr{}) {
-		if d := g.find(traitsOf(&l)); d != nil {
-			g.add(traitsOf(&l))
+		if d := g.find(leaseIdentifiers(&l)); d != nil {
+			g.add(leaseIdentifiers(&l))
 			d.has = append(d.has, l)
 			holder[l.Addr] = d
 		}
 	}
 	for _, d := range g.all {
 		slices.SortStableFunc(d.has, func(a, b lease.Lease) int {
-			return cmp.Or(cmp.Compare(standing(&a, now.now), standing(&b, now.now)), cmp.Compare(b.Last, a.Last))
+			return cmp.Or(cmp.Compare(leaseRank(&a, now.now), leaseRank(&b, now.now)), cmp.Compare(b.Last, a.Last))
 		})
 		for i := range d.has[:min(len(d.has), deviceLeasesMax)] {
 			d.out.Leases = append(d.out.Leases, s.leaseOf(&d.has[i], now.compiled, now.now))
 		}
 	}
-	for p := range s.promises(now) {
-		d := g.find(traitsOfReservation(p.reservation))
+	for p := range s.allReservations(now) {
+		d := g.find(reservationIdentifiers(p.reservation))
 		if d == nil {
 			d = cmp.Or(holder[p.reservation.Address], holder[p.reservation.Prefix.Addr()])
 		}
 		if d != nil {
-			d.out.Reservations = append(d.out.Reservations, s.told(now.config, p))
+			d.out.Reservations = append(d.out.Reservations, s.apiReservation(now.config, p))
 		}
 	}
 }
 
-// standing returns the sort rank of a lease: bound leases come first.
-func standing(l *lease.Lease, now lease.Instant) int {
+// leaseRank returns the sort rank of a lease: bound leases come first.
+func leaseRank(l *lease.Lease, now lease.Instant) int {
 	if l.StatusAt(now) == lease.Bound {
 		return 0
 	}
@@ -378,8 +378,8 @@ func standing(l *lease.Lease, now lease.Instant) int {
 
 // finish fills in the device's key, identifiers and host name.
 func (d *device) finish() {
-	slices.SortStableFunc(d.traits, func(a, b trait) int { return cmp.Compare(a.kind, b.kind) })
-	for _, m := range slices.Backward(d.traits) {
+	slices.SortStableFunc(d.identifiers, func(a, b deviceIdentifier) int { return cmp.Compare(a.kind, b.kind) })
+	for _, m := range slices.Backward(d.identifiers) {
 		switch m.kind {
 		case byHardware:
 			d.out.HardwareAddress = config.FormatHardware([]byte(m.value))
@@ -407,11 +407,11 @@ func (d *device) finish() {
 
 // recall looks up the last event of a device without a lease in this node's journal.
 func (s *devices) recall(ctx context.Context, d *device) {
-	if d.traits[0].kind == byPlace {
+	if d.identifiers[0].kind == byPlace {
 		return
 	}
 	var q history.Query
-	switch m := d.traits[0]; m.kind {
+	switch m := d.identifiers[0]; m.kind {
 	case byHardware:
 		q.Client, q.CHAddr = lease.HardwareKey(ethernet, []byte(m.value)), m.value
 	case byDUID:
@@ -419,7 +419,7 @@ func (s *devices) recall(ctx context.Context, d *device) {
 	case byClient, byPlace:
 		q.Client = lease.Key(m.value)
 	}
-	ctx, cancel := context.WithTimeout(ctx, begunWait)
+	ctx, cancel := context.WithTimeout(ctx, journalTimeout)
 	defer cancel()
 	q.Limit = 1
 	if page, err := s.cluster.History(ctx, q); err == nil && len(page.Events) > 0 {

@@ -48,7 +48,7 @@ func (s *devices) WatchMessages(req *adminv1.WatchMessagesRequest,
 	ended := make(chan error, 1)
 	self := s.selfName()
 	listeners.Go(func() {
-		here := &captured{ServerStream: stream, ctx: ctx, tell: tell, node: self}
+		here := &localCaptureStream{ServerStream: stream, ctx: ctx, tell: tell, node: self}
 		ended <- s.captures.CaptureMessages(wanted, here)
 	})
 	for _, n := range s.others.members() {
@@ -113,8 +113,8 @@ func (s *devices) capture(ctx context.Context, to *storage.Node, wanted *adminv1
 	}
 }
 
-// captured is the stream that receives this node's own capture.
-type captured struct {
+// localCaptureStream is the stream that receives this node's own capture.
+type localCaptureStream struct {
 	grpc.ServerStream
 	ctx  context.Context //nolint:containedctx // A gRPC stream has to carry its context.
 	tell func(*adminv1.WatchMessagesResponse) error
@@ -122,9 +122,9 @@ type captured struct {
 }
 
 // Context implements grpc.ServerStream.
-func (c *captured) Context() context.Context { return c.ctx }
+func (c *localCaptureStream) Context() context.Context { return c.ctx }
 
 // Send implements grpc.ServerStreamingServer.
-func (c *captured) Send(m *adminv1.CaptureMessagesResponse) error {
+func (c *localCaptureStream) Send(m *adminv1.CaptureMessagesResponse) error {
 	return c.tell(&adminv1.WatchMessagesResponse{NodeName: c.node, Message: m.GetMessage()})
 }

@@ -23,7 +23,7 @@ type doctor struct {
 	backend
 	clusters *clusters
 	subnets  *subnets
-	others   others
+	others   peerDialer
 }
 
 // ListFindings examines this node's view of the cluster and, on request, the machine of each node.

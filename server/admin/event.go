@@ -31,8 +31,8 @@ import (
 )
 
 const (
-	// followersMax is the maximum number of concurrent WatchEvents calls.
-	followersMax = 32
+	// subscribersMax is the maximum number of concurrent WatchEvents calls.
+	subscribersMax = 32
 	// eventPause is the polling interval for the journal, and alarmPause is the interval for alarms.
 	eventPause = 100 * time.Millisecond
 	alarmPause = time.Second
@@ -72,9 +72,9 @@ type alarms struct {
 	standing map[string]string // never changed, only replaced
 }
 
-// mark is a caller's position in the event stream: a log position, and the instant up to which expiries were
-// sent. Its text form is INDEX.ORDINAL@MOMENT, or INDEX@MOMENT after all events of an entry.
-type mark struct {
+// streamPosition is a caller's position in the event stream: a log position, and the instant up to which
+// expiries were sent. Its text form is INDEX.ORDINAL@MOMENT, or INDEX@MOMENT after all events of an entry.
+type streamPosition struct {
 	history.Position
 	expired lease.Instant
 }
@@ -82,21 +82,21 @@ type mark struct {
 // wholeEntry is the ordinal of the position after all events of an entry.
 const wholeEntry = math.MaxUint32
 
-func (m mark) String() string {
+func (m streamPosition) String() string {
 	if m.Ordinal == wholeEntry {
 		return fmt.Sprintf("%d@%d", m.Index, m.expired)
 	}
 	return fmt.Sprintf("%d.%d@%d", m.Index, m.Ordinal, m.expired)
 }
 
-// parseMark parses a stream position. Omitted parts are taken from now.
-func parseMark(text string, now mark) (mark, error) {
+// parseStreamPosition parses a stream position. Omitted parts are taken from now.
+func parseStreamPosition(text string, now streamPosition) (streamPosition, error) {
 	if text == "" {
 		return now, nil
 	}
 	at, moment, hasMoment := strings.Cut(text, "@")
 	index, ordinal, hasOrdinal := strings.Cut(at, ".")
-	m := mark{history.Position{Ordinal: wholeEntry}, now.expired}
+	m := streamPosition{history.Position{Ordinal: wholeEntry}, now.expired}
 	var errs [3]error
 	m.Index, errs[0] = strconv.ParseUint(index, 10, 64)
 	if hasOrdinal {
@@ -116,14 +116,14 @@ func parseMark(text string, now mark) (mark, error) {
 	return m, nil
 }
 
-// follower is one caller of WatchEvents.
-type follower struct {
+// subscriber is one caller of WatchEvents.
+type subscriber struct {
 	*events
 	stream grpc.ServerStreamingServer[adminv1.WatchEventsResponse]
 	kinds  []adminv1.EventKind
 	filter leaseFilter
 	next   func() ([]history.Entry, error)
-	at     mark
+	at     streamPosition
 	sent   time.Time
 	known  map[string]string // alarms that were sent to the caller: text by subject
 
@@ -141,7 +141,7 @@ func (s *events) WatchEvents(req *adminv1.WatchEventsRequest,
 		return statusOf(errReason(codes.ResourceExhausted, reasonOverloaded,
 			"this node has reached its limit of event streams: end one, or use another node"))
 	}
-	f := &follower{events: s, stream: stream, kinds: req.GetKinds(), known: map[string]string{}}
+	f := &subscriber{events: s, stream: stream, kinds: req.GetKinds(), known: map[string]string{}}
 	err := f.begin(req)
 	if err == nil {
 		err = f.run()
@@ -154,7 +154,7 @@ func (s *events) WatchEvents(req *adminv1.WatchEventsRequest,
 }
 
 // errMissed returns the error that tells a caller to read the lists again, and where to resume.
-func errMissed(err error, now mark) error {
+func errMissed(err error, now streamPosition) error {
 	return &callError{
 		code: codes.OutOfRange,
 		text: fmt.Sprintf("%v: list leases, nodes and revisions again, then continue after %s", err, now),
@@ -165,20 +165,20 @@ func errMissed(err error, now mark) error {
 }
 
 // now returns the position of a caller that has all of this node's events.
-func (s *events) now() (m mark) {
+func (s *events) now() (m streamPosition) {
 	s.cluster.Read(func(v storage.View) { m.Index, m.expired = v.Index(), v.Clock() })
-	m.Ordinal, m.expired = wholeEntry, s.present(m.expired)
+	m.Ordinal, m.expired = wholeEntry, s.estimateClock(m.expired)
 	return m
 }
 
 // begin parses the request and finds the position at which to resume.
-func (f *follower) begin(req *adminv1.WatchEventsRequest) (err error) {
+func (f *subscriber) begin(req *adminv1.WatchEventsRequest) (err error) {
 	f.filter, err = f.filterFor(req, adminv1.AddressFamily_ADDRESS_FAMILY_UNSPECIFIED, "")
 	if err != nil {
 		return err
 	}
 	now := f.now()
-	if f.at, err = parseMark(req.GetAfter(), now); err != nil {
+	if f.at, err = parseStreamPosition(req.GetAfter(), now); err != nil {
 		return err
 	}
 	if f.at.Index > now.Index { // The position is from a node that is ahead of this node.
@@ -194,20 +194,20 @@ func (f *follower) begin(req *adminv1.WatchEventsRequest) (err error) {
 }
 
 // run sends events until the call ends or the node stops.
-func (f *follower) run() error {
-	if err := f.tellPosition(); err != nil {
+func (f *subscriber) run() error {
+	if err := f.sendPosition(); err != nil {
 		return err
 	}
 	again := time.NewTicker(eventPause)
 	defer again.Stop()
 	for ctx := f.stream.Context(); ; {
-		for _, tell := range []func() error{f.tellJournal, f.tellExpired, f.tellAlarms} {
+		for _, tell := range []func() error{f.sendJournal, f.sendExpired, f.sendAlarms} {
 			if err := tell(); err != nil {
 				return err
 			}
 		}
 		if time.Since(f.sent) >= quietMax {
-			if err := f.tellPosition(); err != nil {
+			if err := f.sendPosition(); err != nil {
 				return err
 			}
 		}
@@ -224,22 +224,22 @@ func (f *follower) run() error {
 }
 
 // wants reports whether the caller asked for events of a kind.
-func (f *follower) wants(kind adminv1.EventKind) bool {
+func (f *subscriber) wants(kind adminv1.EventKind) bool {
 	return len(f.kinds) == 0 || slices.Contains(f.kinds, kind)
 }
 
 // send sends an event, with the caller's position after it.
-func (f *follower) send(e *adminv1.Event) error {
+func (f *subscriber) send(e *adminv1.Event) error {
 	e.Position, f.sent = f.at.String(), time.Now()
 	return f.stream.Send(&adminv1.WatchEventsResponse{Event: e})
 }
 
-func (f *follower) tellPosition() error {
+func (f *subscriber) sendPosition() error {
 	return f.send(&adminv1.Event{Kind: adminv1.EventKind_EVENT_KIND_POSITION, Time: timestamppb.Now()})
 }
 
-// tellJournal sends all new events from the journal.
-func (f *follower) tellJournal() error {
+// sendJournal sends all new events from the journal.
+func (f *subscriber) sendJournal() error {
 	for {
 		reached := f.now().Position
 		list, err := f.next()
@@ -266,7 +266,7 @@ func (f *follower) tellJournal() error {
 }
 
 // fits reports whether a lease event matches the caller's filter.
-func (f *follower) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
+func (f *subscriber) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
 	if !f.filter.has(entry.Addr) {
 		return false
 	}
@@ -274,9 +274,9 @@ func (f *follower) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
 		e.GetCircuitId(), e.GetRemoteId())
 }
 
-// tellExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
+// sendExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
 // a scan gets all events of that scan again.
-func (f *follower) tellExpired() error {
+func (f *subscriber) sendExpired() error {
 	began, now := time.Now(), f.now().expired
 	if began.Before(f.lapsesAt) || now <= f.at.expired || !f.wants(adminv1.EventKind_EVENT_KIND_LEASE) {
 		return nil
@@ -298,7 +298,7 @@ func (f *follower) tellExpired() error {
 	f.at.expired = now
 	f.lapsesAt = time.Now().Add(max(lapseRest, lapseShare*time.Since(began)))
 	if told {
-		return f.tellPosition()
+		return f.sendPosition()
 	}
 	return nil
 }
@@ -326,9 +326,9 @@ func (s *events) expired(l *lease.Lease) history.Entry {
 	}
 }
 
-// tellAlarms sends the alarms that were raised or cleared since the last check. An alarm whose text changes
+// sendAlarms sends the alarms that were raised or cleared since the last check. An alarm whose text changes
 // is cleared and raised again.
-func (f *follower) tellAlarms() error {
+func (f *subscriber) sendAlarms() error {
 	if time.Now().Before(f.alarmsAt) || !f.wants(adminv1.EventKind_EVENT_KIND_ALARM) {
 		return nil
 	}

@@ -54,7 +54,7 @@ func (s *explanations) Explain(ctx context.Context, req *adminv1.ExplainRequest,
 		return nil, cmp.Or(s.errUnapplied(),
 			errState("CONFIG", "config", "no configuration yet: apply one with dhcpctl config apply"))
 	}
-	d := described{
+	d := messageBuilder{
 		req: req, config: conf, own: own, served: s.explainer.Served(), relay: req.GetRelay(), link: req.GetLink(),
 	}
 	var in server.Datagram
@@ -140,8 +140,8 @@ func sourceWord(rung string) string {
 // guardsOf returns the classes to which a pool and its subnet are restricted.
 func guardsOf(p *config.CompiledPool) []string { return slices.Concat(p.Subnet.Classes, p.Classes) }
 
-// described builds a client message from the description in an ExplainRequest.
-type described struct {
+// messageBuilder builds a client message from the description in an ExplainRequest.
+type messageBuilder struct {
 	req    *adminv1.ExplainRequest
 	config *config.Compiled
 	own    []netip.Addr // this node's addresses
@@ -154,7 +154,7 @@ type described struct {
 }
 
 // datagram returns the message with its ingress.
-func (d *described) datagram() (server.Datagram, error) {
+func (d *messageBuilder) datagram() (server.Datagram, error) {
 	var in server.Datagram
 	var err error
 	if _, wrong := netip.ParseAddr(d.link); wrong == nil && d.relay == "" {
@@ -195,7 +195,7 @@ func (d *described) datagram() (server.Datagram, error) {
 var zero = netip.IPv4Unspecified()
 
 // optionalAddr parses the IPv4 address in a request field that may be empty.
-func (d *described) optionalAddr(field, text string) (netip.Addr, error) {
+func (d *messageBuilder) optionalAddr(field, text string) (netip.Addr, error) {
 	if text == "" {
 		return netip.Addr{}, nil
 	}
@@ -208,7 +208,7 @@ func (d *described) optionalAddr(field, text string) (netip.Addr, error) {
 
 // ingress returns the interface on which the message arrives: the named interface, an interface on the named
 // link, any interface for a relayed message, or else the node's only interface.
-func (d *described) ingress() (answering.Ingress, error) {
+func (d *messageBuilder) ingress() (answering.Ingress, error) {
 	switch {
 	case d.req.GetInterface() != "":
 		i := slices.IndexFunc(d.served, func(in answering.Ingress) bool {
@@ -232,7 +232,7 @@ func (d *described) ingress() (answering.Ingress, error) {
 }
 
 // interfaces returns the names of the served interfaces for an error message.
-func (d *described) interfaces() string {
+func (d *messageBuilder) interfaces() string {
 	var names []string
 	for _, in := range d.served {
 		names = append(names, in.Interface)
@@ -245,7 +245,7 @@ func (d *described) interfaces() string {
 
 // anyInterface returns an interface on which a relayed message could arrive, which is any interface with an
 // address of this node.
-func (d *described) anyInterface() answering.Ingress {
+func (d *messageBuilder) anyInterface() answering.Ingress {
 	for _, in := range d.served {
 		if in.Local.IsValid() {
 			return in
@@ -259,7 +259,7 @@ func (d *described) anyInterface() answering.Ingress {
 }
 
 // onLink returns the interface that this node has on a link. If it has none, a relay agent is assumed there.
-func (d *described) onLink(name string) (answering.Ingress, error) {
+func (d *messageBuilder) onLink(name string) (answering.Ingress, error) {
 	i := slices.IndexFunc(d.config.Links, func(l *config.Link) bool {
 		return l.Name == name || slices.ContainsFunc(l.Subnets, func(s *config.CompiledSubnet) bool {
 			return s.Prefix.String() == name

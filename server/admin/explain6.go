@@ -17,7 +17,7 @@ import (
 )
 
 // datagram6 returns the described SOLICIT with its ingress.
-func (d *described) datagram6() (in server.Datagram, err error) {
+func (d *messageBuilder) datagram6() (in server.Datagram, err error) {
 	duid, err := config.ParseDUID(d.req.GetDuid())
 	if err != nil {
 		return in, errField("duid", "%v", err)
@@ -46,7 +46,7 @@ func (d *described) datagram6() (in server.Datagram, err error) {
 
 // ingress6 fills in how the message arrives: through the named relay agent, on this node's interface on the
 // named link, or on the named interface. If the node has no interface on the link, a relay agent is assumed.
-func (d *described) ingress6(in *server.Datagram) error {
+func (d *messageBuilder) ingress6(in *server.Datagram) error {
 	hardware := in.Ingress.Hardware
 	link, from, err := d.relay6()
 	if err != nil {
@@ -83,7 +83,7 @@ func (d *described) ingress6(in *server.Datagram) error {
 
 // relay6 returns a relay agent's address on the client's link, and its source address. They are the same
 // unless the request gives both. Both are invalid if the request names no relay agent.
-func (d *described) relay6() (link, from netip.Addr, err error) {
+func (d *messageBuilder) relay6() (link, from netip.Addr, err error) {
 	for _, a := range []struct {
 		field, text string
 		to          *netip.Addr
@@ -108,7 +108,7 @@ func (d *described) relay6() (link, from netip.Addr, err error) {
 
 // onLink6 returns the named IPv6 subnet, or the first IPv6 subnet of the named shared network, and this
 // node's interface on that link. If the node has no interface there, the interface name is empty.
-func (d *described) onLink6(name string) (*config.CompiledSubnet, answering.Ingress, error) {
+func (d *messageBuilder) onLink6(name string) (*config.CompiledSubnet, answering.Ingress, error) {
 	for _, l := range d.config.Links {
 		for _, s := range l.Subnets {
 			if s.Delegates || !s.Prefix.Addr().Is6() ||
@@ -130,7 +130,7 @@ func (d *described) onLink6(name string) (*config.CompiledSubnet, answering.Ingr
 }
 
 // relayed wraps a message in a Relay-forward message (RFC 9915 §9) with the given link address.
-func (d *described) relayed(message []byte, link netip.Addr, hardware string) ([]byte, error) {
+func (d *messageBuilder) relayed(message []byte, link netip.Addr, hardware string) ([]byte, error) {
 	out := append([]byte{byte(dhcp6.RelayForward), 0}, link.AsSlice()...)
 	out = append(out, netip.MustParseAddr("fe80::1").AsSlice()...)
 	option := func(code byte, data []byte) {

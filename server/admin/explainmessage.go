@@ -62,7 +62,7 @@ func (m *draft) fail(err error) {
 }
 
 // message builds the described message.
-func (d *described) message(ciaddr netip.Addr) ([]byte, error) {
+func (d *messageBuilder) message(ciaddr netip.Addr) ([]byte, error) {
 	req := d.req
 	m := &draft{b: make([]byte, packetMin, 2*bootpSize)}
 	m.b[0] = 1
@@ -116,7 +116,7 @@ func (d *described) message(ciaddr netip.Addr) ([]byte, error) {
 }
 
 // client writes the client's hardware address and client identifier.
-func (d *described) client(m *draft) {
+func (d *messageBuilder) client(m *draft) {
 	if text := d.req.GetHardware(); text != "" {
 		hw, ok := parseHardware(text)
 		if !ok {
@@ -141,7 +141,7 @@ func (d *described) client(m *draft) {
 }
 
 // kind writes the type of the message.
-func (d *described) kind(m *draft) {
+func (d *messageBuilder) kind(m *draft) {
 	switch word := strings.ToLower(d.req.GetMessage()); word {
 	case "", "discover":
 		m.option(optionType, []byte{byte(dhcp4.Discover)})
@@ -156,7 +156,7 @@ func (d *described) kind(m *draft) {
 }
 
 // others writes the client's additional options and its parameter request list.
-func (d *described) others(m *draft) {
+func (d *messageBuilder) others(m *draft) {
 	definitions := d.config.Config.Definitions()
 	for _, o := range d.req.GetOptions() {
 		def, err := definitions.Find(o.GetName())
@@ -198,7 +198,7 @@ func valueOf(def option.Def, text string) any {
 }
 
 // relayInfo writes the relay agent information (RFC 3046).
-func (d *described) relayInfo(m *draft) {
+func (d *messageBuilder) relayInfo(m *draft) {
 	var info []byte
 	for _, s := range []struct {
 		field, text string

@@ -25,49 +25,49 @@ const (
 	sampleDense = 32
 	// sampleAge is the maximum age of a sample.
 	sampleAge = 7 * 24 * time.Hour
-	// A forecast needs at least forecastNotes samples over forecastSpan. It looks ahead at most forecastReach
+	// A forecast needs at least forecastSamples samples over forecastSpan. It looks ahead at most forecastReach
 	// times the sampled period.
-	forecastNotes = 10
-	forecastSpan  = 15 * time.Minute
-	forecastReach = 10
+	forecastSamples = 10
+	forecastSpan    = 15 * time.Minute
+	forecastReach   = 10
 	// countedAtOnce is the number of subnets that are counted per lock of the state.
 	countedAtOnce = 128
 )
 
-// useSeries is the usage history of every subnet since this node started. It is kept only in memory, so it is
-// empty after a restart.
-type useSeries struct {
+// usageHistory holds the usage samples of every subnet since this node started. It is kept only in memory, so
+// it is empty after a restart.
+type usageHistory struct {
 	begin time.Time
 
 	mu  sync.Mutex
-	of  map[place]*series
+	of  map[usageKey]*series
 	now func() time.Time
 }
 
-// place identifies a subnet, or one pool of a subnet that has several.
-type place struct {
+// usageKey identifies a subnet, or one pool of a subnet that has several.
+type usageKey struct {
 	subnet netip.Prefix
 	pool   config.AddrRange // zero: all pools
 }
 
 // series holds the samples of one subnet or pool, oldest first.
 type series struct {
-	size  uint64 // total size of the pools; a change of size starts a new series
-	notes []note
+	size    uint64 // total size of the pools; a change of size starts a new series
+	samples []usageSample
 }
 
-// note is the number of addresses in use at one time.
-type note struct {
-	at   time.Duration // since useSeries.begin
+// usageSample is the number of addresses in use at one time.
+type usageSample struct {
+	at   time.Duration // since usageHistory.begin
 	used uint64
 }
 
-func newUseSeries(now func() time.Time) *useSeries {
-	return &useSeries{begin: now(), of: map[place]*series{}, now: now}
+func newUsageHistory(now func() time.Time) *usageHistory {
+	return &usageHistory{begin: now(), of: map[usageKey]*series{}, now: now}
 }
 
 // run takes samples until ctx ends.
-func (u *useSeries) run(ctx context.Context, cluster Cluster) error {
+func (u *usageHistory) run(ctx context.Context, cluster Cluster) error {
 	ticker := time.NewTicker(sampleEvery)
 	defer ticker.Stop()
 	for {
@@ -109,15 +109,15 @@ func usages(cluster Cluster) iter.Seq2[netip.Prefix, *adminv1.Usage] {
 }
 
 // sample records the usage of every subnet and pool.
-func (u *useSeries) sample(cluster Cluster) {
-	present := map[place]bool{}
+func (u *usageHistory) sample(cluster Cluster) {
+	present := map[usageKey]bool{}
 	for prefix, use := range usages(cluster) {
-		present[place{subnet: prefix}] = true
-		u.note(place{subnet: prefix}, use.GetSize(), use.GetUsed())
+		present[usageKey{subnet: prefix}] = true
+		u.record(usageKey{subnet: prefix}, use.GetSize(), use.GetUsed())
 	}
 	for at, use := range poolUsages(cluster) {
 		present[at] = true
-		u.note(at, use.GetSize(), use.GetUsed())
+		u.record(at, use.GetSize(), use.GetUsed())
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -128,8 +128,8 @@ func (u *useSeries) sample(cluster Cluster) {
 	}
 }
 
-// note adds a sample.
-func (u *useSeries) note(at place, size, used uint64) {
+// record adds a sample.
+func (u *usageHistory) record(at usageKey, size, used uint64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	s := u.of[at]
@@ -137,33 +137,33 @@ func (u *useSeries) note(at place, size, used uint64) {
 		s = &series{size: size}
 		u.of[at] = s
 	}
-	s.add(note{at: u.now().Sub(u.begin), used: used})
+	s.add(usageSample{at: u.now().Sub(u.begin), used: used})
 }
 
 // add adds a sample, and thins out the series if it is too long. Samples that are twice as old are kept at
 // half the resolution.
-func (s *series) add(n note) {
-	s.notes = append(s.notes, n)
-	if len(s.notes) > samplesMax {
-		kept := []note{n}
-		for i, old := range slices.Backward(s.notes) {
+func (s *series) add(n usageSample) {
+	s.samples = append(s.samples, n)
+	if len(s.samples) > samplesMax {
+		kept := []usageSample{n}
+		for i, old := range slices.Backward(s.samples) {
 			if last := kept[len(kept)-1].at; i == 0 || last-old.at > (n.at-last)/sampleDense {
 				kept = append(kept, old)
 			}
 		}
 		slices.Reverse(kept)
-		s.notes = kept
+		s.samples = kept
 	}
-	for len(s.notes) > 0 && n.at-s.notes[0].at > sampleAge {
-		s.notes = s.notes[1:]
+	for len(s.samples) > 0 && n.at-s.samples[0].at > sampleAge {
+		s.samples = s.samples[1:]
 	}
 }
 
 // forecast predicts the usage of a subnet.
-func (u *useSeries) forecast(prefix netip.Prefix, now *adminv1.Usage) *adminv1.Forecast {
+func (u *usageHistory) forecast(prefix netip.Prefix, now *adminv1.Usage) *adminv1.Forecast {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	s := u.of[place{subnet: prefix}]
+	s := u.of[usageKey{subnet: prefix}]
 	if s == nil || s.size != now.GetSize() {
 		s = &series{}
 	}
@@ -182,34 +182,34 @@ func (u *useSeries) forecast(prefix netip.Prefix, now *adminv1.Usage) *adminv1.F
 }
 
 func (s *series) span() time.Duration {
-	if len(s.notes) == 0 {
+	if len(s.samples) == 0 {
 		return 0
 	}
-	return (s.notes[len(s.notes)-1].at - s.notes[0].at).Truncate(time.Second)
+	return (s.samples[len(s.samples)-1].at - s.samples[0].at).Truncate(time.Second)
 }
 
 // fullIn estimates the time until the free addresses are used up, by a least-squares fit to the samples. It
 // returns 0 if usage does not grow, or grows too slowly to fill the pools within forecastReach. known is
 // false if there are too few samples.
 func (s *series) fullIn(free uint64) (in time.Duration, known bool) {
-	n, span := float64(len(s.notes)), s.span()
-	if len(s.notes) < forecastNotes || span < forecastSpan {
+	n, span := float64(len(s.samples)), s.span()
+	if len(s.samples) < forecastSamples || span < forecastSpan {
 		return 0, false
 	}
 	var meanAt, meanUsed float64
-	for _, x := range s.notes {
+	for _, x := range s.samples {
 		meanAt += x.at.Seconds() / n
 		meanUsed += float64(x.used) / n
 	}
 	var square, product float64
-	for _, x := range s.notes {
+	for _, x := range s.samples {
 		at := x.at.Seconds() - meanAt
 		square += at * at
 		product += at * (float64(x.used) - meanUsed)
 	}
 	slope := product / square // addresses per second
 	var rest float64
-	for _, x := range s.notes {
+	for _, x := range s.samples {
 		off := float64(x.used) - meanUsed - slope*(x.at.Seconds()-meanAt)
 		rest += off * off / n
 	}

@@ -33,12 +33,12 @@ func TestForecast(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			now := time.Unix(4_000_000_000, 0)
-			u := newUseSeries(func() time.Time { return now })
+			u := newUsageHistory(func() time.Time { return now })
 			used := uint64(0)
 			for m := range c.minutes {
 				now = now.Add(time.Minute)
 				used = c.used(m)
-				u.note(place{subnet: prefix}, size, used)
+				u.record(usageKey{subnet: prefix}, size, used)
 			}
 			got := u.forecast(prefix, &adminv1.Usage{Size: size, Used: used, Free: size - used})
 			if got.GetTrend() != c.trend {
@@ -50,8 +50,8 @@ func TestForecast(t *testing.T) {
 			if want := time.Duration(max(0, c.minutes-1)) * time.Minute; got.GetObserved().AsDuration() != want {
 				t.Errorf("observed %v, want %v", got.GetObserved().AsDuration(), want)
 			}
-			if n := len(u.of); n > 0 && len(u.of[place{subnet: prefix}].notes) > samplesMax {
-				t.Errorf("%d notes kept, at most %d", len(u.of[place{subnet: prefix}].notes), samplesMax)
+			if n := len(u.of); n > 0 && len(u.of[usageKey{subnet: prefix}].samples) > samplesMax {
+				t.Errorf("%d notes kept, at most %d", len(u.of[usageKey{subnet: prefix}].samples), samplesMax)
 			}
 		})
 	}
@@ -61,16 +61,16 @@ func TestForecast(t *testing.T) {
 func TestForecast_OtherPoolsAreAnotherMatter(t *testing.T) {
 	prefix := netip.MustParsePrefix("10.67.0.0/16")
 	now := time.Unix(4_000_000_000, 0)
-	u := newUseSeries(func() time.Time { return now })
+	u := newUsageHistory(func() time.Time { return now })
 	for m := range 100 {
 		now = now.Add(time.Minute)
-		u.note(place{subnet: prefix}, 1000, uint64(m))
+		u.record(usageKey{subnet: prefix}, 1000, uint64(m))
 	}
 	if got := u.forecast(prefix, &adminv1.Usage{Size: 2000, Free: 1900}); got.GetTrend() != adminv1.Trend_TREND_UNKNOWN {
 		t.Errorf("trend %v for pools that have grown, want TREND_UNKNOWN", got.GetTrend())
 	}
-	u.note(place{subnet: prefix}, 2000, 100)
-	if n := len(u.of[place{subnet: prefix}].notes); n != 1 {
+	u.record(usageKey{subnet: prefix}, 2000, 100)
+	if n := len(u.of[usageKey{subnet: prefix}].samples); n != 1 {
 		t.Errorf("%d notes of the new pools, want 1", n)
 	}
 }
@@ -79,12 +79,12 @@ func TestForecast_OtherPoolsAreAnotherMatter(t *testing.T) {
 func TestForecast_NothingIsKeptForEver(t *testing.T) {
 	prefix := netip.MustParsePrefix("10.67.0.0/16")
 	now := time.Unix(4_000_000_000, 0)
-	u := newUseSeries(func() time.Time { return now })
+	u := newUsageHistory(func() time.Time { return now })
 	for range 20_000 {
 		now = now.Add(time.Minute)
-		u.note(place{subnet: prefix}, 1000, 7)
+		u.record(usageKey{subnet: prefix}, 1000, 7)
 	}
-	if span := u.of[place{subnet: prefix}].span(); span > sampleAge || span < sampleAge/2 {
+	if span := u.of[usageKey{subnet: prefix}].span(); span > sampleAge || span < sampleAge/2 {
 		t.Errorf("notes of %v kept, want most of %v and no more", span, sampleAge)
 	}
 }

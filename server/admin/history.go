@@ -78,7 +78,7 @@ func historyQuery(req *adminv1.ListLeaseHistoryRequest) (history.Query, error) {
 		u, err = parseUnit("address", req.GetAddress())
 		q.Addr = u.addr
 	default:
-		var c wantedClient
+		var c clientSelector
 		c, err = parseClient("client", req.GetClient())
 		q.Client, q.CHAddr = c.key, c.hardware
 	}

@@ -79,7 +79,7 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 	c.Read(func(v storage.View) {
 		receivers = v.Receivers()
 		if v.Config() != nil {
-			out = append(out, deserted(v.Config().Subnets(), st.Members)...)
+			out = append(out, unservedSubnets(v.Config().Subnets(), st.Members)...)
 			troubles = slices.DeleteFunc(v.ZoneTroubles(), func(t zone.Trouble) bool {
 				z, ok := v.Config().ZoneOf(t.Zone)
 				return !ok || z.Name != t.Zone
@@ -120,9 +120,9 @@ func CountImpairments(list []Impairment) map[string]int {
 	return count
 }
 
-// deserted returns an impairment for each subnet whose link has addresses only of nodes that do not serve. No
-// node receives the messages of clients there, unless relay agents or interfaces are configured.
-func deserted(subnets []*config.CompiledSubnet, members []MemberStatus) []Impairment {
+// unservedSubnets returns an impairment for each subnet whose link has addresses only of nodes that do not
+// serve. No node receives the messages of clients there, unless relay agents or interfaces are configured.
+func unservedSubnets(subnets []*config.CompiledSubnet, members []MemberStatus) []Impairment {
 	served := map[*config.Link]bool{}
 	absent := map[*config.Link][]string{}
 	for _, s := range subnets {

@@ -12,13 +12,13 @@ import (
 	"port67/storage"
 )
 
-// seen is a cluster whose status a test can modify.
-type seen struct {
+// statusOverride is a cluster whose status a test can modify.
+type statusOverride struct {
 	*admintest.Cluster
 	change func(*admin.ClusterStatus)
 }
 
-func (s seen) Status() admin.ClusterStatus {
+func (s statusOverride) Status() admin.ClusterStatus {
 	st := s.Cluster.Status()
 	s.change(&st)
 	return st
@@ -62,7 +62,7 @@ func TestImpairments(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			conn := serveWith(t, admin.Options{
-				Cluster: seen{cluster, c.change}, Exchanges: func() admin.Exchanges { return c.e },
+				Cluster: statusOverride{cluster, c.change}, Exchanges: func() admin.Exchanges { return c.e },
 			})
 			st, err := adminv1.NewClusterServiceClient(conn).GetStatus(t.Context(), &adminv1.GetStatusRequest{})
 			if err != nil {

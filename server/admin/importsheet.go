@@ -35,7 +35,7 @@ type sheetPlan struct {
 
 // sheetRow is a row with its planned result.
 type sheetRow struct {
-	said   *spreadsheet.Row
+	input  *spreadsheet.Row
 	out    *adminv1.ImportedRow
 	old    *reservation.Record // the record that the row changes; nil if there is none
 	change storage.ReservationChange
@@ -136,9 +136,9 @@ func changesOf(rows []*sheetRow) []storage.ReservationChange {
 func (p *sheetPlan) make() {
 	for i := range p.rows {
 		r := &p.rows[i]
-		r.said = &p.Rows[i]
-		r.out = &adminv1.ImportedRow{Row: int32(r.said.Number), Reservation: r.said.Reservation}
-		for _, problem := range r.said.Problems {
+		r.input = &p.Rows[i]
+		r.out = &adminv1.ImportedRow{Row: int32(r.input.Number), Reservation: r.input.Reservation}
+		for _, problem := range r.input.Problems {
 			r.refuse(problem.Column, problem.Text)
 		}
 		if r.out.Result == 0 {
@@ -192,8 +192,8 @@ func (p *sheetPlan) refuseDoubles() {
 			first[key] = r
 			return
 		}
-		r.refuse(p.columnOf(field, r), fmt.Sprintf("%s is also in row %d: keep one", what, o.said.Number))
-		o.refuse(p.columnOf(field, o), fmt.Sprintf("%s is also in row %d: keep one", what, r.said.Number))
+		r.refuse(p.columnOf(field, r), fmt.Sprintf("%s is also in row %d: keep one", what, o.input.Number))
+		o.refuse(p.columnOf(field, o), fmt.Sprintf("%s is also in row %d: keep one", what, r.input.Number))
 	}
 	for i := range p.rows {
 		r := &p.rows[i]
@@ -227,7 +227,7 @@ func (p *sheetPlan) columnOf(field reservation.Field, r *sheetRow) string {
 	}
 	for _, name := range names {
 		for _, c := range p.Columns {
-			if c.Field == name && slices.Contains(r.said.Fields, name) {
+			if c.Field == name && slices.Contains(r.input.Fields, name) {
 				return c.Name
 			}
 		}
@@ -248,7 +248,7 @@ func (r *sheetRow) refuse(column, why string) {
 func (p *sheetPlan) firstRefused() string {
 	for i := range p.rows {
 		if problems := p.rows[i].out.GetProblems(); len(problems) > 0 {
-			return fmt.Sprintf("row %d: %s", p.rows[i].said.Number, problems[0].GetText())
+			return fmt.Sprintf("row %d: %s", p.rows[i].input.Number, problems[0].GetText())
 		}
 	}
 	return ""
@@ -275,7 +275,7 @@ func (p *sheetPlan) response() *adminv1.ImportReservationsResponse {
 		default:
 			resp.Refused++
 		}
-		fmt.Fprintf(sum, "%d %d %d %x\n", r.said.Number, r.out.Result, r.change.Expected,
+		fmt.Fprintf(sum, "%d %d %d %x\n", r.input.Number, r.out.Result, r.change.Expected,
 			r.change.Record.Append(nil))
 	}
 	resp.Plan = hex.EncodeToString(sum.Sum(nil)[:16])
@@ -286,7 +286,7 @@ func (p *sheetPlan) response() *adminv1.ImportReservationsResponse {
 
 // place determines the subnet of a row's reservation if the row does not give its exact prefix.
 func (p *sheetPlan) place(r *sheetRow) {
-	to := r.said.Reservation
+	to := r.input.Reservation
 	if to.GetSubnet() == "" && to.GetAddress() == "" {
 		to.Subnet = p.subnet
 	}
@@ -343,8 +343,8 @@ func (p *sheetPlan) named(name string) (a netip.Addr) {
 	return a
 }
 
-// wrongWords returns the text of a request error without the field name.
-func wrongWords(err error) string {
+// errorDetail returns the text of a request error without the field name.
+func errorDetail(err error) string {
 	words := err.Error()
 	if wrong := new(callError); errors.As(err, &wrong) {
 		if _, rest, ok := strings.Cut(wrong.text, ": "); ok {

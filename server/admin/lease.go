@@ -63,7 +63,7 @@ func (s *leases) page(ctx context.Context, filter *leaseFilter, from netip.Addr,
 	var conf *config.Compiled
 	var now lease.Instant
 	s.cluster.Read(func(v storage.View) { conf, now = v.Config(), v.Clock() })
-	now = s.present(now)
+	now = s.estimateClock(now)
 	resp := &adminv1.ListLeasesResponse{}
 	var last netip.Addr
 	for l := range s.seek(ctx, filter, from) {
@@ -133,13 +133,13 @@ func containsAny(search string, texts ...string) bool {
 func (b backend) clock() lease.Instant {
 	var last lease.Instant
 	b.cluster.Read(func(v storage.View) { last = v.Clock() })
-	return b.present(last)
+	return b.estimateClock(last)
 }
 
-// present estimates the current cluster time from the state's clock, which is the time of the last entry and
-// may be old on an idle cluster. It must not be called while the state is locked, because it calls the
-// cluster and would deadlock as soon as an entry has to be applied.
-func (b backend) present(clock lease.Instant) lease.Instant {
+// estimateClock estimates the current cluster time from the state's clock, which is the time of the last
+// entry and may be old on an idle cluster. It must not be called while the state is locked, because it calls
+// the cluster and would deadlock as soon as an entry has to be applied.
+func (b backend) estimateClock(clock lease.Instant) lease.Instant {
 	if d := time.Since(b.cluster.Wall(clock)); d > 0 {
 		return clock + lease.Instant(d/time.Second)
 	}
@@ -159,26 +159,26 @@ func (s *leases) GetLease(ctx context.Context, req *adminv1.GetLeaseRequest,
 		return nil, err
 	}
 	l := s.leaseOf(&k.lease, k.conf, k.now)
-	if begun := s.begun(ctx, &k.lease); begun != 0 {
+	if begun := s.journalStart(ctx, &k.lease); begun != 0 {
 		l.StartTime = timeOf(begun)
 	}
 	return &adminv1.GetLeaseResponse{Lease: l}, nil
 }
 
-// begunWait is the timeout for looking up a lease's start in this node's journal. standingMost is the extra
+// journalTimeout is the timeout for looking up a lease's start in this node's journal. outageMax is the extra
 // period that is searched, because cluster time stands still while all nodes are down.
 const (
-	begunWait    = 250 * time.Millisecond
-	standingMost = 7 * 24 * time.Hour
+	journalTimeout = 250 * time.Millisecond
+	outageMax      = 7 * 24 * time.Hour
 )
 
-// begun returns the time at which the client of l got its address according to this node's journal, or 0 if
-// the journal does not have it.
-func (s *leases) begun(ctx context.Context, l *lease.Lease) (wall int64) {
-	ctx, cancel := context.WithTimeout(ctx, begunWait)
+// journalStart returns the time at which the client of l got its address according to this node's journal, or
+// 0 if the journal does not have it.
+func (s *leases) journalStart(ctx context.Context, l *lease.Lease) (wall int64) {
+	ctx, cancel := context.WithTimeout(ctx, journalTimeout)
 	defer cancel()
 	page, err := s.cluster.History(ctx, history.Query{
-		Addr: l.Addr, Since: s.cluster.Wall(l.Start).Add(-standingMost).Unix(), Limit: pageSizeMax,
+		Addr: l.Addr, Since: s.cluster.Wall(l.Start).Add(-outageMax).Unix(), Limit: pageSizeMax,
 	})
 	if err != nil {
 		return 0
@@ -195,16 +195,16 @@ func (s *leases) begun(ctx context.Context, l *lease.Lease) (wall int64) {
 	return wall
 }
 
-// known is a lease with the configuration and the time at which it was read.
-type known struct {
+// leaseSnapshot is a lease with the configuration and the time at which it was read.
+type leaseSnapshot struct {
 	lease lease.Lease
 	conf  *config.Compiled
 	now   lease.Instant
 }
 
 // find returns the lease of u or of the delegated prefix that contains u, or a NotFound error.
-func (s *leases) find(ctx context.Context, u unit, stale bool) (known, error) {
-	var k known
+func (s *leases) find(ctx context.Context, u unit, stale bool) (leaseSnapshot, error) {
+	var k leaseSnapshot
 	var found bool
 	err := s.read(ctx, stale, func(v storage.View) {
 		k.lease, found = leaseAround(v, u)
@@ -216,7 +216,7 @@ func (s *leases) find(ctx context.Context, u unit, stale bool) (known, error) {
 	if !found {
 		return k, errNotFound("lease", u.String(), "no client has had this address, or its lease was deleted")
 	}
-	k.now = s.present(k.now)
+	k.now = s.estimateClock(k.now)
 	return k, nil
 }
 
@@ -231,13 +231,13 @@ func (s *leases) get(ctx context.Context, u unit) (*adminv1.Lease, error) {
 
 // holder returns the lease of an address before a change. It fails if the lease does not belong to the client
 // that the caller expects.
-func (s *leases) holder(ctx context.Context, address, client string) (known, error) {
+func (s *leases) holder(ctx context.Context, address, client string) (leaseSnapshot, error) {
 	u, err := parseUnit("address", address)
 	if err != nil {
-		return known{}, err
+		return leaseSnapshot{}, err
 	}
 	if err := allowed(ctx, s.placeOf(u)); err != nil {
-		return known{}, err
+		return leaseSnapshot{}, err
 	}
 	k, err := s.find(ctx, u, false)
 	if err != nil {

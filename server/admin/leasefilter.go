@@ -20,7 +20,7 @@ type leaseFilter struct {
 	places   []netip.Prefix // sorted; empty: all addresses
 	statuses []adminv1.LeaseStatus
 	search   search
-	client   wantedClient
+	client   clientSelector
 }
 
 // leaseRequest has the fields that all requests for leases share.
@@ -115,15 +115,15 @@ func (b backend) seek(ctx context.Context, f *leaseFilter, from netip.Addr) iter
 	}
 }
 
-// wantedClient selects a client by its Key, which may identify a whole machine, or by its hardware address
+// clientSelector selects a client by its Key, which may identify a whole machine, or by its hardware address
 // regardless of the Key. The zero value matches all clients.
-type wantedClient struct {
+type clientSelector struct {
 	key      lease.Key
 	hardware string // raw octets
 }
 
-func (c *wantedClient) is(l *lease.Lease) bool {
-	return *c == wantedClient{} || l.Client.Is(c.key) || c.hardware != "" && l.CHAddr == c.hardware
+func (c *clientSelector) is(l *lease.Lease) bool {
+	return *c == clientSelector{} || l.Client.Is(c.key) || c.hardware != "" && l.CHAddr == c.hardware
 }
 
 // clientForms lists the accepted ways to name a client, for error messages.
@@ -136,7 +136,7 @@ const duidTypeLen = 2
 
 // parseClient parses a client's Key, a DUID, or a hardware address. A DUID matches all clients on a machine,
 // and a hardware address matches every client that used it.
-func parseClient(field, words string) (c wantedClient, err error) {
+func parseClient(field, words string) (c clientSelector, err error) {
 	words = text.Trim(words)
 	if duid, ok := strings.CutPrefix(words, duidPrefix); ok && !strings.Contains(duid, "/") {
 		octets, err := config.ParseDUID(duid)
@@ -154,10 +154,10 @@ func parseClient(field, words string) (c wantedClient, err error) {
 		}
 	}
 	if b, ok := parseHardware(words); ok {
-		return wantedClient{lease.HardwareKey(ethernet, b), string(b)}, nil
+		return clientSelector{lease.HardwareKey(ethernet, b), string(b)}, nil
 	}
 	if duid, err := config.ParseDUID(words); err == nil && len(duid) > duidTypeLen && duid[0] == 0 {
-		return wantedClient{key: lease.DUIDKey(duid)}, nil
+		return clientSelector{key: lease.DUIDKey(duid)}, nil
 	}
 	return c, errField(field, "%q is not a client: %s", words, clientForms)
 }

@@ -22,8 +22,8 @@ import (
 	"port67/storage/reservation"
 )
 
-// lender records the most work done during a single lock of the state, which blocks the log.
-type lender struct {
+// lockMeter records the most work done during a single lock of the state, which blocks the log.
+type lockMeter struct {
 	*admintest.Cluster
 	measure func() uint64 // returns the work done so far
 	mu      sync.Mutex
@@ -45,7 +45,7 @@ func made() uint64 {
 	return m.Mallocs
 }
 
-func (l *lender) Read(f func(storage.View)) {
+func (l *lockMeter) Read(f func(storage.View)) {
 	l.Cluster.Read(func(v storage.View) {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
@@ -61,7 +61,7 @@ func (l *lender) Read(f func(storage.View)) {
 }
 
 // took returns and resets the maximum, together with the function that caused it.
-func (l *lender) took() (most uint64, who string) {
+func (l *lockMeter) took() (most uint64, who string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer func() { l.most = 0 }()
@@ -150,7 +150,7 @@ func sheet(known, unknown int) []byte {
 // Calls that read many objects release the lock in between, so that the log can continue.
 func TestLent_InParts(t *testing.T) {
 	const atMost = 40_000
-	l := &lender{Cluster: crowded(t, 5000, 20_000), measure: made}
+	l := &lockMeter{Cluster: crowded(t, 5000, 20_000), measure: made}
 	conn := serve(t, l)
 	for noted := 0; noted < 2; { // Wait for the usage count at start-up, which must not be measured.
 		resp, err := adminv1.NewSubnetServiceClient(conn).GetSubnetUsage(deadline(t),
@@ -173,7 +173,7 @@ func TestLent_InParts(t *testing.T) {
 
 // BenchmarkLent measures the longest time for which each call blocks the log at a large site.
 func BenchmarkLent(b *testing.B) {
-	l := &lender{Cluster: crowded(b, crowdedLeases, crowdedRecords), measure: worked}
+	l := &lockMeter{Cluster: crowded(b, crowdedLeases, crowdedRecords), measure: worked}
 	conn := serve(b, l)
 	unbounded := []grpc.CallOption{grpc.MaxCallSendMsgSize(64 << 20), grpc.MaxCallRecvMsgSize(64 << 20)}
 	for _, c := range lentCalls(conn, 10_000, unbounded...) {

@@ -58,9 +58,9 @@ func (s *dnsNames) ListNames(ctx context.Context, req *adminv1.ListNamesRequest,
 	return resp, ctx.Err()
 }
 
-// foundName is a name whose WrittenTime is not set yet, because instants cannot be converted while the state
+// nameEntry is a name whose WrittenTime is not set yet, because instants cannot be converted while the state
 // is locked.
-type foundName struct {
+type nameEntry struct {
 	*adminv1.Name
 	written lease.Instant
 }
@@ -74,7 +74,7 @@ func (s *dnsNames) walkNames(ctx context.Context, after netip.Addr) iter.Seq[*ad
 	fixed = slices.Compact(fixed)
 	return func(yield func(*adminv1.Name) bool) {
 		for more := true; more && ctx.Err() == nil; {
-			var piece []foundName
+			var piece []nameEntry
 			s.cluster.Read(func(v storage.View) {
 				var addresses []netip.Addr
 				addresses, more = addressesAfter(v, fixed, after)
@@ -150,7 +150,7 @@ func addressesAfter(v storage.View, fixed []netip.Addr, after netip.Addr) (out [
 }
 
 // dnsNamesOf returns the current name of a, and any former names that are still in zones on DNS servers.
-func dnsNamesOf(v storage.View, a netip.Addr) (out []foundName) {
+func dnsNamesOf(v storage.View, a netip.Addr) (out []nameEntry) {
 	conf := v.Config()
 	if conf == nil {
 		return nil
@@ -179,8 +179,8 @@ func dnsNamesOf(v storage.View, a netip.Addr) (out []foundName) {
 }
 
 // dnsNameOf converts a zone record for the API.
-func dnsNameOf(conf *config.Compiled, r *zone.Record) foundName {
-	out := foundName{&adminv1.Name{
+func dnsNameOf(conf *config.Compiled, r *zone.Record) nameEntry {
+	out := nameEntry{&adminv1.Name{
 		Name: r.Name, Address: r.Addr.String(),
 		Records: recordsOf(r.Addr, r.Forward == zone.Standing, r.Reverse == zone.Standing),
 	}, r.Written}

@@ -58,11 +58,11 @@ func TestListNames_OfNodes(t *testing.T) {
 	}
 }
 
-// past is a cluster that converts every instant to one hour ago.
-type past struct{ *admintest.Cluster }
+// hourAgoCluster is a cluster that converts every instant to one hour ago.
+type hourAgoCluster struct{ *admintest.Cluster }
 
 // Wall implements admin.Cluster.
-func (past) Wall(lease.Instant) time.Time { return time.Now().Add(-time.Hour) }
+func (hourAgoCluster) Wall(lease.Instant) time.Time { return time.Now().Add(-time.Hour) }
 
 // A zone that could not be updated for a long time is an impairment, which doctor, status and alarms report.
 func TestImpairments_ZoneInTrouble(t *testing.T) {
@@ -70,7 +70,7 @@ func TestImpairments_ZoneInTrouble(t *testing.T) {
 	if err := cluster.AddZones(); err != nil {
 		t.Fatal(err)
 	}
-	if n := admin.CountImpairments(admin.Impairments(past{cluster}, admin.Exchanges{}))[admin.ImpairedZone]; n != 1 {
+	if n := admin.CountImpairments(admin.Impairments(hourAgoCluster{cluster}, admin.Exchanges{}))[admin.ImpairedZone]; n != 1 {
 		t.Errorf("%d zones in trouble, want 1", n)
 	}
 }

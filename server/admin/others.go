@@ -14,10 +14,10 @@ import (
 	"port67/storage"
 )
 
-// others forwards calls to the other nodes, for data that only they have. It forwards the caller's token, so
-// that each node authenticates the caller itself. A certificate cannot be forwarded.
-type others struct {
-	cluster  recorder
+// peerDialer forwards calls to the other nodes, for data that only they have. It forwards the caller's token,
+// so that each node authenticates the caller itself. A certificate cannot be forwarded.
+type peerDialer struct {
+	cluster  auditedCluster
 	identity func() (tls.Certificate, *x509.CertPool, error) // nil: other nodes cannot be called
 }
 
@@ -26,7 +26,7 @@ var errNoToken = errors.New("not asked, because only a login or a token can be f
 	"log in with a name and a password, or ask that node directly")
 
 // members returns the other members, whether they are alive or not.
-func (o *others) members() (list []storage.Node) {
+func (o *peerDialer) members() (list []storage.Node) {
 	st := o.cluster.Status()
 	for i := range st.Members {
 		if n := st.Members[i].Node; n.ID != st.Self && !n.Removed {
@@ -37,7 +37,7 @@ func (o *others) members() (list []storage.Node) {
 }
 
 // dial returns a connection to another node, and a context for calls on behalf of the caller of ctx.
-func (o *others) dial(ctx context.Context, to *storage.Node) (context.Context, *grpc.ClientConn, error) {
+func (o *peerDialer) dial(ctx context.Context, to *storage.Node) (context.Context, *grpc.ClientConn, error) {
 	said := metadata.ValueFromIncomingContext(ctx, "authorization")
 	if to.AdminAddr != "" && len(said) == 0 {
 		return ctx, nil, errNoToken
@@ -50,7 +50,7 @@ func (o *others) dial(ctx context.Context, to *storage.Node) (context.Context, *
 }
 
 // connect returns an unauthenticated connection to another node.
-func (o *others) connect(to *storage.Node) (*grpc.ClientConn, error) {
+func (o *peerDialer) connect(to *storage.Node) (*grpc.ClientConn, error) {
 	switch {
 	case to.AdminAddr == "":
 		return nil, errors.New("it has no admin.listen in its node file")

@@ -29,7 +29,7 @@ type base struct {
 
 // baseOf returns the revision on which a text is based. expected is the revision that the caller has seen, if
 // any.
-func baseOf(now *present, next *newConfig, expected *uint64) base {
+func baseOf(now *configState, next *newConfig, expected *uint64) base {
 	var revision uint64
 	switch {
 	case next.origin != nil:
@@ -57,7 +57,7 @@ func baseOf(now *present, next *newConfig, expected *uint64) base {
 
 // remembered returns a stored revision as a base. A revision whose text cannot be parsed is treated as not
 // stored.
-func (p *present) remembered(revision uint64) base {
+func (p *configState) remembered(revision uint64) base {
 	if revision == p.revision {
 		return base{revision: revision, config: p.config}
 	}
@@ -80,14 +80,14 @@ func sourceOf(h *storage.Revision) string {
 
 // overwrittenBy returns the changes since the base revision that a text's changes would undo. If the base is
 // unknown, it returns every reservation, subnet, shared network and class that the text would remove.
-func overwrittenBy(changes []config.Change, now *present, from base) []*adminv1.Overwritten {
+func overwrittenBy(changes []config.Change, now *configState, from base) []*adminv1.Overwritten {
 	if now.config == nil || from.revision == now.revision {
 		return nil
 	}
 	var out []config.Change
 	if from.config == nil {
 		out = slices.DeleteFunc(slices.Clone(changes), func(c config.Change) bool {
-			return c.Kind != config.Removed || !isThing(c.Path)
+			return c.Kind != config.Removed || !isObjectPath(c.Path)
 		})
 	} else if len(changes) > 0 {
 		out = undone(config.Diff(from.config, now.config, nil).Changes, changes)
@@ -104,8 +104,8 @@ func overwrittenBy(changes []config.Change, now *present, from base) []*adminv1.
 	return list
 }
 
-// isThing reports whether a path names an object, such as a subnet, rather than a setting.
-func isThing(path string) bool {
+// isObjectPath reports whether a path names an object, such as a subnet, rather than a setting.
+func isObjectPath(path string) bool {
 	last := strings.TrimSpace(path[strings.LastIndex(path, ", ")+1:])
 	words := []string{"subnet ", "shared network ", "class ", "reservation of ", "global reservation of "}
 	return slices.ContainsFunc(words, func(word string) bool { return strings.HasPrefix(last, word) })
@@ -183,8 +183,8 @@ func wordsOfReservations(c *config.Config, changes []config.Change) map[string]s
 	return out
 }
 
-// written reports whether a revision with these changes counts as the caller's own work.
-type written func(h *storage.Revision, changes []config.Change) bool
+// ownRevisionFunc reports whether a revision with these changes counts as the caller's own work.
+type ownRevisionFunc func(h *storage.Revision, changes []config.Change) bool
 
 // byNobody counts no revision as the caller's own. It is used if the caller named the text's base revision.
 func byNobody(*storage.Revision, []config.Change) bool { return false }
@@ -192,7 +192,7 @@ func byNobody(*storage.Revision, []config.Change) bool { return false }
 // byText is used if the caller named no base revision. A user who applies one file after another may go back
 // to an earlier file, for example after a revert in version control. Edits to a single reservation, such as
 // those from the console, are in none of these files, so they do not count as the caller's own.
-func byText(caller string) written {
+func byText(caller string) ownRevisionFunc {
 	return func(h *storage.Revision, changes []config.Change) bool {
 		return h.Author == caller && !isEdit(changes)
 	}
@@ -221,7 +221,8 @@ func isEdit(changes []config.Change) bool {
 // ofOthers attributes each item in list to the newest revision after from that changed it and is not the
 // caller's own. It drops the items that only the caller's own revisions changed. If there is too much text to
 // parse, or a text cannot be parsed, it attributes what it can and drops nothing.
-func ofOthers(now *present, from base, own written, list []*adminv1.Overwritten) []*adminv1.Overwritten {
+func ofOthers(now *configState, from base, own ownRevisionFunc, list []*adminv1.Overwritten,
+) []*adminv1.Overwritten {
 	mine := make([]bool, len(list))
 	open, left, after := len(list), attributedLen, now.config
 	for i, h := range slices.Backward(now.history) {
@@ -263,9 +264,10 @@ func ofOthers(now *present, from base, own written, list []*adminv1.Overwritten)
 	return out
 }
 
-// lost returns the changes by other users that applying changes would undo.
-func lost(now *present, from base, changes []config.Change, caller string) []*adminv1.Overwritten {
-	own := written(byNobody)
+// overwrittenByApply returns the changes by other users that applying changes would undo.
+func overwrittenByApply(now *configState, from base, changes []config.Change, caller string,
+) []*adminv1.Overwritten {
+	own := ownRevisionFunc(byNobody)
 	if from.guessed {
 		own = byText(caller)
 	}
@@ -274,7 +276,7 @@ func lost(now *present, from base, changes []config.Change, caller string) []*ad
 
 // othersSince returns the changes by users other than mine, the caller, that a rollback to from would undo.
 // The caller's own changes are omitted, because undoing them is the purpose of a rollback.
-func othersSince(changes []config.Change, now *present, from base, mine string) []*adminv1.Overwritten {
+func othersSince(changes []config.Change, now *configState, from base, mine string) []*adminv1.Overwritten {
 	if !slices.ContainsFunc(now.history, func(h storage.Revision) bool {
 		return h.Revision > from.revision && h.Author != mine
 	}) {

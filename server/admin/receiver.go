@@ -186,9 +186,9 @@ func (s *events) DeleteReceiverKey(ctx context.Context, req *adminv1.DeleteRecei
 	return resp, err
 }
 
-// mayTell allows only administrators to change the receivers, because the nodes send client activity to the
-// receivers from inside the network.
-func mayTell(ctx context.Context, now, next *config.Config) error {
+// mayChangeReceivers allows only administrators to change the receivers, because the nodes send client
+// activity to the receivers from inside the network.
+func mayChangeReceivers(ctx context.Context, now, next *config.Config) error {
 	var before []config.Receiver
 	if now != nil {
 		before = now.Receivers

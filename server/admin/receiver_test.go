@@ -33,7 +33,7 @@ func TestReceiverInTrouble(t *testing.T) {
 			}
 			var standing admin.Cluster = cluster
 			if c.long {
-				standing = past{cluster}
+				standing = hourAgoCluster{cluster}
 			}
 			server, err := admin.NewServer(admin.Options{Cluster: standing, Socket: filepath.Join(t.TempDir(), "admin.sock")})
 			if err != nil {

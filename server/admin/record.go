@@ -165,7 +165,7 @@ func (s *reservations) changeRecords(ctx context.Context, changes []storage.Rese
 		r, err := s.propose(ctx, recordsSubject(book, changes),
 			storage.ChangeReservations{Changes: changes, Author: authorOf(ctx)})
 		if err != nil {
-			return nil, nil, s.besideField(err, r, changes)
+			return nil, nil, s.withRefusedField(err, r, changes)
 		}
 		s.cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
 		for i, one := range r.Reserved {
@@ -183,8 +183,10 @@ func (s *reservations) changeRecords(ctx context.Context, changes []storage.Rese
 	return out, nil, nil
 }
 
-// besideField adds the field that caused a record's refusal to err, if the field can still be determined.
-func (s *reservations) besideField(err error, r storage.Result, changes []storage.ReservationChange) error {
+// withRefusedField adds the field that caused a record's refusal to err, if the field can still be
+// determined.
+func (s *reservations) withRefusedField(err error, r storage.Result, changes []storage.ReservationChange,
+) error {
 	if r.Refusal != storage.BadReservation {
 		return err
 	}
@@ -377,7 +379,7 @@ func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateRese
 			return nil, true, errField("choose_address", "needs feature level 3, and cannot be combined with a "+
 				"comment or an expected revision")
 		}
-		err = wordy(req)
+		err = checkRecordOnlyFields(req)
 		return nil, err != nil, err
 	}
 	now, err := s.revisionNow(ctx, false)
@@ -386,7 +388,7 @@ func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateRese
 	}
 	in, err := listFor(now.config, req.GetReservation().GetSubnet(), made.Address)
 	if err == nil && !fitsRecord(in.scope, made) {
-		err = wordy(req)
+		err = checkRecordOnlyFields(req)
 		return nil, err != nil, err
 	}
 	if err != nil {
@@ -401,8 +403,9 @@ func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateRese
 	return &adminv1.CreateReservationResponse{Reservation: r, Revision: now.revision}, true, nil
 }
 
-// wordy refuses a reservation for the configuration file if it has fields that only records support.
-func wordy(req *adminv1.CreateReservationRequest) error {
+// checkRecordOnlyFields refuses a reservation for the configuration file if it has fields that only records
+// support.
+func checkRecordOnlyFields(req *adminv1.CreateReservationRequest) error {
 	r := req.GetReservation()
 	if r.GetName()+r.GetNote() == "" && len(r.GetLabels()) == 0 {
 		return nil

@@ -53,7 +53,7 @@ func recordsSubject(book *reservation.Book, changes []storage.ReservationChange)
 			if !had {
 				r = c.Record
 			}
-			names = append(names, shortened(whose(&r)))
+			names = append(names, shortened(displayName(&r)))
 		}
 		more := ""
 		if n := len(list) - len(names); n > 0 {
@@ -64,8 +64,8 @@ func recordsSubject(book *reservation.Book, changes []storage.ReservationChange)
 	return fmt.Sprintf("%d reservations: %s", len(changes), strings.Join(parts, ", "))
 }
 
-// whose returns a readable name for a reservation.
-func whose(r *reservation.Record) string {
+// displayName returns a readable name for a reservation.
+func displayName(r *reservation.Record) string {
 	return cmp.Or(r.Hostname, r.Name, clientWords(undated(r)), "nobody")
 }
 
@@ -88,7 +88,7 @@ func recordSubject(book *reservation.Book, c *storage.ReservationChange) string 
 	if r.Address.IsValid() {
 		where = r.Address.String()
 	}
-	words := "reservation " + where + " for " + whose(r)
+	words := "reservation " + where + " for " + displayName(r)
 	if !had || c.Delete {
 		return words
 	}

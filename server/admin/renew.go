@@ -52,7 +52,7 @@ func (s *leases) renew(ctx context.Context, req *adminv1.RenewLeasesRequest,
 	var conf *config.Compiled
 	var now lease.Instant
 	s.cluster.Read(func(v storage.View) { conf, now = v.Config(), v.Clock() })
-	now = s.present(now)
+	now = s.estimateClock(now)
 	bound := func(yield func(lease.Lease) bool) {
 		for l := range s.walk(ctx, within, netip.Addr{}) {
 			if l.StatusAt(now) == lease.Bound && !yield(l) {

@@ -46,15 +46,15 @@ func (s *reservations) ListReservations(ctx context.Context, req *adminv1.ListRe
 	if from, ok := recordsFrom(req.GetPageToken()); ok {
 		return s.recordsPage(ctx, nil, req, from, now.revision)
 	}
-	var all []placed
+	var all []configReservation
 	for _, l := range only.lists(now.config) {
 		for _, r := range reservationsByAddress(*l.list) {
 			if len(search) == 0 || search.in(wordsOf(reservationOf(now.config, l.scope, r))...) {
-				all = append(all, placed{l.scope, r})
+				all = append(all, configReservation{l.scope, r})
 			}
 		}
 	}
-	some, next, err := pageOf(all, req.GetPageToken(), req.GetPageSize(), placed.key)
+	some, next, err := pageOf(all, req.GetPageToken(), req.GetPageSize(), configReservation.key)
 	if err != nil {
 		return nil, err
 	}
@@ -158,14 +158,14 @@ func wordsOf(r *adminv1.Reservation) []string {
 	return out
 }
 
-// placed is a reservation in the configuration file, with its scope.
-type placed struct {
+// configReservation is a reservation in the configuration file, with its scope.
+type configReservation struct {
 	in          scope
 	reservation *config.Reservation
 }
 
 // key returns a text that identifies the reservation within the configuration.
-func (p placed) key() string {
+func (p configReservation) key() string {
 	r := p.reservation
 	b := r.Prefix.AppendTo(r.Address.AppendTo(p.in.prefix.AppendTo(nil)))
 	for _, values := range [...][][]byte{r.Hardware, r.ClientID, r.DUID, r.CircuitID, r.RemoteID, r.RelayID} {
@@ -348,7 +348,7 @@ func one(ctx context.Context, req interface {
 func (b backend) edit(ctx context.Context, expected *uint64, comment string, validateOnly bool,
 	f func(*config.Config) (configfile.Edit, error),
 ) (uint64, bool, error) {
-	return b.setConfig(ctx, expected, comment, validateOnly, func(now *present) (newConfig, error) {
+	return b.setConfig(ctx, expected, comment, validateOnly, func(now *configState) (newConfig, error) {
 		if now.config == nil {
 			return newConfig{}, errState("STATE", "config", "no configuration yet: apply one")
 		}

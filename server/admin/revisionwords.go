@@ -13,8 +13,8 @@ import (
 // changesMax is the maximum number of changes that are described per revision.
 const changesMax = 10
 
-// tellChanges fills in the changes of each revision on a page. history is sorted oldest first.
-func tellChanges(page []*adminv1.Revision, history []storage.Revision) {
+// describeChanges fills in the changes of each revision on a page. history is sorted oldest first.
+func describeChanges(page []*adminv1.Revision, history []storage.Revision) {
 	read := map[uint64]*config.Config{} // Each revision is compared twice.
 	configOf := func(h *storage.Revision) *config.Config {
 		c, ok := read[h.Revision]

@@ -114,7 +114,7 @@ type Server struct {
 	// followers is a semaphore that limits the running WatchEvents calls.
 	followers chan struct{}
 	alarms    alarms
-	uses      *useSeries
+	uses      *usageHistory
 	logins    logins
 }
 
@@ -138,8 +138,8 @@ func NewServer(opt Options) (*Server, error) {
 	}
 	s := &Server{
 		opt: opt, group: -1, health: health.NewServer(), watches: make(chan struct{}, watchesMax),
-		followers: make(chan struct{}, followersMax),
-		uses:      newUseSeries(time.Now), logins: newLogins(time.Now, opt.Denied),
+		followers: make(chan struct{}, subscribersMax),
+		uses:      newUsageHistory(time.Now), logins: newLogins(time.Now, opt.Denied),
 	}
 	if opt.Socket != "" {
 		if err := s.openSocket(); err != nil {
@@ -298,7 +298,9 @@ func (s *Server) serve(ctx context.Context, group *errgroup.Group, l net.Listene
 	})
 }
 
-func (s *Server) backend() backend { return backend{cluster: recorder{s.opt.Cluster}, log: s.opt.Log} }
+func (s *Server) backend() backend {
+	return backend{cluster: auditedCluster{s.opt.Cluster}, log: s.opt.Log}
+}
 
 func (s *Server) newEvents(b backend) *events {
 	return &events{
@@ -332,7 +334,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 		explainer: s.opt.Explainer, unserved: s.opt.Unserved, wayBack: s.opt.WayBack,
 	}
 	adminv1.RegisterClusterServiceServer(g, members)
-	far := others{cluster: b.cluster, identity: s.opt.Identity}
+	far := peerDialer{cluster: b.cluster, identity: s.opt.Identity}
 	adminv1.RegisterAccessServiceServer(g, &accounts{backend: b, logins: s.logins, others: far})
 	messages := &captures{backend: b, stopping: ctx.Done(), tap: s.opt.Tap, explainer: s.opt.Explainer}
 	adminv1.RegisterCaptureServiceServer(g, messages)

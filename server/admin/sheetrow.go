@@ -54,13 +54,13 @@ func reservedNames(r *adminv1.Reservation) (out []string) {
 // to at most one row.
 func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 	if !byDevice {
-		a, _ := netip.ParseAddr(r.said.Reservation.GetAddress())
+		a, _ := netip.ParseAddr(r.input.Reservation.GetAddress())
 		if o, ok := p.book.At(a); ok && !p.claimed[o.Number] {
 			p.claimed[o.Number], r.old = true, &o
 		}
 		return
 	}
-	said, err := recordFrom(p.conf, r.said.Reservation)
+	said, err := recordFrom(p.conf, r.input.Reservation)
 	sub, ok := p.conf.Subnet(said.Subnet)
 	if err != nil || !ok {
 		return // compare reports the error.
@@ -77,7 +77,7 @@ func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 
 // compare computes the changes of a row.
 func (p *sheetPlan) compare(r *sheetRow) {
-	said := r.said.Reservation
+	said := r.input.Reservation
 	if r.old == nil && p.isConfigured(r) {
 		return
 	}
@@ -88,7 +88,7 @@ func (p *sheetPlan) compare(r *sheetRow) {
 	}
 	record, err := recordFrom(p.conf, after)
 	if err != nil {
-		r.refuse("", wrongWords(err))
+		r.refuse("", errorDetail(err))
 		return
 	}
 	err = allowed(p.ctx, record.Subnet)
@@ -115,7 +115,7 @@ func (p *sheetPlan) compare(r *sheetRow) {
 // isConfigured reports whether the configuration file contains the row's reservation or a conflicting one. If
 // so, it also sets the row's result.
 func (p *sheetPlan) isConfigured(r *sheetRow) bool {
-	for _, name := range reservedNames(r.said.Reservation) {
+	for _, name := range reservedNames(r.input.Reservation) {
 		o := p.written[name]
 		if o == nil {
 			continue
@@ -138,7 +138,7 @@ func (p *sheetPlan) isConfigured(r *sheetRow) bool {
 
 // merged returns a reservation with a row's changes applied. Fields without a column keep their values.
 func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reservation {
-	said, out := r.said.Reservation, proto.CloneOf(old)
+	said, out := r.input.Reservation, proto.CloneOf(old)
 	clients := clientsOf(said)
 	isNamed := func(client string) bool { return slices.Contains(clients, client) }
 	if len(clients) > 0 && !slices.ContainsFunc(clientsOf(old), isNamed) {
@@ -147,7 +147,7 @@ func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reser
 		out.CircuitId, out.RemoteId, out.RelayId = nil, nil, nil
 	}
 	from, to := said.ProtoReflect(), out.ProtoReflect()
-	for _, name := range r.said.Fields {
+	for _, name := range r.input.Fields {
 		fd := from.Descriptor().Fields().ByName(protoreflect.Name(name))
 		switch name {
 		case "labels":

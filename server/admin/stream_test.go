@@ -12,13 +12,13 @@ import (
 	"port67/internal/bubble"
 )
 
-// untaken is a stream whose caller reads nothing, so SendMsg blocks until the call has ended.
-type untaken struct {
+// stalledStream is a stream whose caller reads nothing, so SendMsg blocks until the call has ended.
+type stalledStream struct {
 	grpc.ServerStream
 	over chan struct{}
 }
 
-func (u untaken) SendMsg(any) error {
+func (u stalledStream) SendMsg(any) error {
 	<-u.over
 	return context.Canceled
 }
@@ -28,9 +28,9 @@ func TestStream_WhoTakesNothingLosesItsPlace(t *testing.T) {
 		over := make(chan struct{})
 		defer close(over)
 		began := time.Now()
-		s := &callerStream{ServerStream: untaken{over: over}, server: &Server{}, admitted: began}
-		if err := s.SendMsg(nil); status.Code(err) != codes.Unavailable || time.Since(began) != takeTime {
-			t.Errorf("got %v after %v, want that the place is needed after %v", err, time.Since(began), takeTime)
+		s := &callerStream{ServerStream: stalledStream{over: over}, server: &Server{}, admitted: began}
+		if err := s.SendMsg(nil); status.Code(err) != codes.Unavailable || time.Since(began) != sendTimeout {
+			t.Errorf("got %v after %v, want that the place is needed after %v", err, time.Since(began), sendTimeout)
 		}
 	})
 }

@@ -14,7 +14,7 @@ import (
 type subnets struct {
 	adminv1.UnimplementedSubnetServiceServer
 	backend
-	uses *useSeries
+	uses *usageHistory
 }
 
 // ListSubnets returns a page of subnets with their usage.

@@ -54,7 +54,7 @@ func (s *subnets) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetReque
 	if at >= 0 {
 		return nil, errField("prefix", "%s already exists: change it on its page", prefix)
 	}
-	sheet, ok := sheetOf(now.source).addSubnet(lines)
+	sheet, ok := splitLines(now.source).addSubnet(lines)
 	if !ok {
 		return nil, errByHand("the list of subnets")
 	}
@@ -62,7 +62,7 @@ func (s *subnets) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetReque
 }
 
 // changeSubnet writes the fields that the request names into the text of the subnet.
-func (s *subnets) changeSubnet(now *present, at int, prefix netip.Prefix, req *adminv1.DraftSubnetRequest,
+func (s *subnets) changeSubnet(now *configState, at int, prefix netip.Prefix, req *adminv1.DraftSubnetRequest,
 ) (*adminv1.DraftSubnetResponse, error) {
 	options, servers := optionKeys(prefix)
 	source, part := now.source, configfile.Part{Subnet: at, Pool: configfile.Whole}
@@ -137,8 +137,8 @@ func (s *subnets) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 }
 
 // withPool returns the current text with a new pool in a subnet.
-func withPool(now *present, at int, req *adminv1.DraftPoolRequest) (string, error) {
-	sheet := sheetOf(now.source)
+func withPool(now *configState, at int, req *adminv1.DraftPoolRequest) (string, error) {
+	sheet := splitLines(now.source)
 	subnet, keys, ok := sheet.subnet(at, len(now.config.Subnets))
 	if !ok {
 		return "", errByHand("this subnet")
@@ -154,7 +154,8 @@ func withPool(now *present, at int, req *adminv1.DraftPoolRequest) (string, erro
 }
 
 // withPoolChanged returns the current text with the given fields of a pool changed.
-func withPoolChanged(now *present, at int, req *adminv1.DraftPoolRequest, fields []string) (string, error) {
+func withPoolChanged(now *configState, at int, req *adminv1.DraftPoolRequest, fields []string,
+) (string, error) {
 	old, err := parseRange(req.GetPool())
 	pool := slices.IndexFunc(now.config.Subnets[at].Pools, func(p config.Pool) bool { return p.Range == old })
 	if err != nil || pool < 0 {
@@ -257,7 +258,7 @@ func optionKeys(prefix netip.Prefix) (options, servers string) {
 
 // drafted returns an edited text if it is valid and changes only the given subnet. pools is the name of the
 // request field that contains pools.
-func drafted(now *present, source string, prefix netip.Prefix, pools string,
+func drafted(now *configState, source string, prefix netip.Prefix, pools string,
 ) (*adminv1.DraftSubnetResponse, error) {
 	c, problems := configfile.Decode("config", []byte(source), classify.Accept)
 	if len(problems) > 0 {

@@ -7,17 +7,17 @@ import (
 	"port67/storage/config"
 )
 
-// sheet holds the lines of a configuration text. It adds subnets and pools to block-style lists, which almost
-// all files use, and leaves the other lines unchanged. It relies only on indentation, so the caller must
-// check that the new text has the intended meaning.
-type sheet []string
+// configLines holds the lines of a configuration text. It adds subnets and pools to block-style lists, which
+// almost all files use, and leaves the other lines unchanged. It relies only on indentation, so the caller
+// must check that the new text has the intended meaning.
+type configLines []string
 
 // block is the half-open range of lines [from, to).
 type block struct{ from, to int }
 
-func sheetOf(text string) sheet { return slices.Collect(strings.Lines(text)) }
+func splitLines(text string) configLines { return slices.Collect(strings.Lines(text)) }
 
-func (s sheet) String() string { return strings.Join(s, "") }
+func (s configLines) String() string { return strings.Join(s, "") }
 
 // column returns the indentation of a line, or -1 for a blank line or a comment.
 func column(line string) int {
@@ -32,7 +32,7 @@ func column(line string) int {
 func isItem(line string) bool { return strings.HasPrefix(strings.TrimLeft(line, " "), "- ") }
 
 // key finds the line in b that has key at column at. The key may follow a dash.
-func (s sheet) key(b block, at int, key string) (line int, ok bool) {
+func (s configLines) key(b block, at int, key string) (line int, ok bool) {
 	for i := b.from; i < b.to; i++ {
 		l := s[i]
 		if isItem(l) && column(l) < at {
@@ -46,7 +46,7 @@ func (s sheet) key(b block, at int, key string) (line int, ok bool) {
 }
 
 // under returns the lines that belong to the key on a line, without trailing comments.
-func (s sheet) under(line, at, end int) block {
+func (s configLines) under(line, at, end int) block {
 	b := block{line + 1, line + 1}
 	for i := b.from; i < end; i++ {
 		switch c := column(s[i]); {
@@ -62,7 +62,7 @@ func (s sheet) under(line, at, end int) block {
 
 // items returns the items of a block-style list, and the column of its dashes. It returns no items for any
 // other style.
-func (s sheet) items(b block) (list []block, dash int) {
+func (s configLines) items(b block) (list []block, dash int) {
 	for i := b.from; i < b.to; i++ {
 		switch c := column(s[i]); {
 		case c < 0:
@@ -78,7 +78,7 @@ func (s sheet) items(b block) (list []block, dash int) {
 }
 
 // subnet returns the lines of subnet i out of n, and the column of its keys.
-func (s sheet) subnet(i, n int) (b block, keys int, ok bool) {
+func (s configLines) subnet(i, n int) (b block, keys int, ok bool) {
 	line, ok := s.key(block{0, len(s)}, 0, "subnets")
 	if !ok {
 		return b, 0, false
@@ -92,7 +92,7 @@ func (s sheet) subnet(i, n int) (b block, keys int, ok bool) {
 }
 
 // insert inserts lines before line at. It adds a newline to the previous line if the text ends without one.
-func (s sheet) insert(at int, indent int, lines ...string) sheet {
+func (s configLines) insert(at int, indent int, lines ...string) configLines {
 	if at > 0 && !strings.HasSuffix(s[at-1], "\n") {
 		s[at-1] += "\n"
 	}
@@ -103,7 +103,7 @@ func (s sheet) insert(at int, indent int, lines ...string) sheet {
 }
 
 // addSubnet adds the lines of a subnet after the last subnet. The first line must begin with a dash.
-func (s sheet) addSubnet(lines []string) (sheet, bool) {
+func (s configLines) addSubnet(lines []string) (configLines, bool) {
 	line, ok := s.key(block{0, len(s)}, 0, "subnets")
 	if !ok {
 		return s.insert(len(s), 0, append([]string{"subnets:"}, indented(lines)...)...), true
@@ -125,7 +125,7 @@ func indented(lines []string) []string {
 }
 
 // addPool adds a pool after the last pool of a subnet.
-func (s sheet) addPool(b block, keys int, pool string) (sheet, bool) {
+func (s configLines) addPool(b block, keys int, pool string) (configLines, bool) {
 	line, ok := s.key(b, keys, "pools")
 	if !ok {
 		return s.insert(b.from+1, keys, "pools:", "  - "+pool), true

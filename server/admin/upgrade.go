@@ -10,19 +10,19 @@ import (
 	"port67/storage"
 )
 
-// readers summarises the feature levels that the members support.
-type readers struct {
+// levelSupport summarises the feature levels that the members support.
+type levelSupport struct {
 	common uint32 // the highest level that all members support; 0 if there are no members
 	most   uint32 // the highest level that any member supports
 	behind string // the members that do not support most, with their releases
 }
 
-func readersOf(st ClusterStatus) readers {
+func levelSupportOf(st ClusterStatus) levelSupport {
 	nodes := nodesOf(st)
 	if len(nodes) == 0 {
-		return readers{}
+		return levelSupport{}
 	}
-	r := readers{common: nodes[0].GetLevel()}
+	r := levelSupport{common: nodes[0].GetLevel()}
 	for _, n := range nodes {
 		r.common, r.most = min(r.common, n.GetLevel()), max(r.most, n.GetLevel())
 	}
@@ -42,7 +42,7 @@ func behind(nodes []*adminv1.Node, level uint32) string {
 }
 
 // outlook reports whether anything prevents a higher feature level, and what an operator can do.
-func (r readers) outlook(level uint32) string {
+func (r levelSupport) outlook(level uint32) string {
 	switch {
 	case r.most == 0:
 		return ""
@@ -73,7 +73,7 @@ func (s *clusters) FinalizeUpgrade(ctx context.Context, req *adminv1.FinalizeUpg
 			st.Members[i].Node.Level = level
 		}
 	}
-	r := readersOf(st)
+	r := levelSupportOf(st)
 	resp := &adminv1.FinalizeUpgradeResponse{PreviousLevel: st.Level, Level: req.GetLevel()}
 	const subject = "feature level"
 	switch level := req.GetLevel(); {
@@ -94,7 +94,7 @@ func (s *clusters) FinalizeUpgrade(ctx context.Context, req *adminv1.FinalizeUpg
 	case level == 0:
 		resp.Level = r.common
 	}
-	err := allHeard(st, "may be going back to an older release, which would stop at the new level")
+	err := requireAllAlive(st, "may be going back to an older release, which would stop at the new level")
 	if err != nil {
 		return nil, err
 	}

@@ -16,8 +16,8 @@ import (
 
 // poolUsages counts the addresses of each pool in subnets that have several pools. It locks the state for one
 // batch of pools at a time.
-func poolUsages(cluster Cluster) iter.Seq2[place, *adminv1.Usage] {
-	return func(yield func(place, *adminv1.Usage) bool) {
+func poolUsages(cluster Cluster) iter.Seq2[usageKey, *adminv1.Usage] {
+	return func(yield func(usageKey, *adminv1.Usage) bool) {
 		var pools []*config.CompiledPool
 		cluster.Read(func(v storage.View) {
 			if v.Config() == nil {
@@ -37,7 +37,7 @@ func poolUsages(cluster Cluster) iter.Seq2[place, *adminv1.Usage] {
 				}
 			})
 			for i, p := range chunk {
-				if !yield(place{p.Subnet.Prefix, p.Range}, counts[i]) {
+				if !yield(usageKey{p.Subnet.Prefix, p.Range}, counts[i]) {
 					return
 				}
 			}
@@ -52,7 +52,7 @@ func (s *subnets) GetSubnetUsage(_ context.Context, req *adminv1.GetSubnetUsageR
 	if err != nil {
 		return nil, err
 	}
-	var parts []counted
+	var parts []currentUsage
 	s.cluster.Read(func(v storage.View) {
 		if v.Config() == nil {
 			return
@@ -61,14 +61,14 @@ func (s *subnets) GetSubnetUsage(_ context.Context, req *adminv1.GetSubnetUsageR
 		if !ok {
 			return
 		}
-		parts = append(parts, counted{place{subnet: prefix}, "", usageOfAll(v, sub)})
+		parts = append(parts, currentUsage{usageKey{subnet: prefix}, "", usageOfAll(v, sub)})
 		for _, p := range sub.Pools {
 			if len(sub.Pools) > 1 {
-				parts = append(parts, counted{place{prefix, p.Range}, p.Range.String(), usageOf(v, p)})
+				parts = append(parts, currentUsage{usageKey{prefix, p.Range}, p.Range.String(), usageOf(v, p)})
 			}
 		}
 		for _, d := range sub.Delegating() {
-			parts = append(parts, counted{place{subnet: d.Prefix}, d.Prefix.String(), usageOfAll(v, d)})
+			parts = append(parts, currentUsage{usageKey{subnet: d.Prefix}, d.Prefix.String(), usageOfAll(v, d)})
 		}
 	})
 	if parts == nil {
@@ -81,29 +81,29 @@ func (s *subnets) GetSubnetUsage(_ context.Context, req *adminv1.GetSubnetUsageR
 	return resp, nil
 }
 
-// counted is a subnet or a pool with its current usage.
-type counted struct {
-	place
+// currentUsage is a subnet or a pool with its current usage.
+type currentUsage struct {
+	usageKey
 	name string // name of the pool
 	now  *adminv1.Usage
 }
 
 // past returns the samples of a subnet or pool, with the current usage as the last sample.
-func (u *useSeries) past(c counted) *adminv1.UsageSeries {
+func (u *usageHistory) past(c currentUsage) *adminv1.UsageSeries {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	out := &adminv1.UsageSeries{Pool: c.name, Size: c.now.GetSize()}
-	add := func(n note) {
+	add := func(n usageSample) {
 		out.Samples = append(out.Samples, &adminv1.UsageSample{
 			Time: timestamppb.New(u.begin.Add(n.at).Truncate(time.Second)), Used: n.used,
 		})
 	}
-	if s := u.of[c.place]; s != nil && s.size == c.now.GetSize() {
-		for _, n := range s.notes {
+	if s := u.of[c.usageKey]; s != nil && s.size == c.now.GetSize() {
+		for _, n := range s.samples {
 			add(n)
 		}
 	}
-	add(note{at: u.now().Sub(u.begin), used: c.now.GetUsed()})
+	add(usageSample{at: u.now().Sub(u.begin), used: c.now.GetUsed()})
 	return out
 }
 

@@ -36,12 +36,12 @@ type watch struct {
 	*leases
 	filter leaseFilter
 	seed   maphash.Seed
-	seen   map[netip.Addr]sighting
+	seen   map[netip.Addr]leaseFingerprint
 	round  uint64
 }
 
-// sighting is a digest of a lease, and the round in which the lease was last seen.
-type sighting struct {
+// leaseFingerprint is a digest of a lease, and the round in which the lease was last seen.
+type leaseFingerprint struct {
 	digest uint64
 	round  uint64
 	bits   uint8 // prefix length of the lease
@@ -52,7 +52,7 @@ type sighting struct {
 func (s *leases) WatchLeases(req *adminv1.WatchLeasesRequest,
 	stream grpc.ServerStreamingServer[adminv1.WatchLeasesResponse],
 ) error {
-	w := &watch{leases: s, seed: maphash.MakeSeed(), seen: make(map[netip.Addr]sighting)}
+	w := &watch{leases: s, seed: maphash.MakeSeed(), seen: make(map[netip.Addr]leaseFingerprint)}
 	var err error
 	if w.filter, err = s.filterFor(req, req.GetFamily(), req.GetClient()); err != nil {
 		return statusOf(err)
@@ -112,13 +112,13 @@ func (w *watch) look(ctx context.Context, send func(*adminv1.WatchLeasesResponse
 	var conf *config.Compiled
 	var now lease.Instant
 	w.cluster.Read(func(v storage.View) { conf, now = v.Config(), v.Clock() })
-	now = w.present(now)
+	now = w.estimateClock(now)
 	w.round++
 	var octets []byte
 	for l := range w.seek(ctx, &w.filter, netip.Addr{}) {
 		octets = append(l.Append(octets[:0]), byte(l.StatusAt(now)))
 		was, known := w.seen[l.Addr]
-		is := sighting{maphash.Bytes(w.seed, octets), w.round, l.Bits}
+		is := leaseFingerprint{maphash.Bytes(w.seed, octets), w.round, l.Bits}
 		if known && was.digest == is.digest {
 			w.seen[l.Addr] = is
 			continue

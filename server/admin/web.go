@@ -26,9 +26,9 @@ const (
 	// headerTime is the timeout for reading request headers, and idleTime is the timeout for idle connections.
 	headerTime = 10 * time.Second
 	idleTime   = 5 * time.Minute
-	// strangerLenMax is the maximum size of a request body from an unauthenticated caller. It is enough for a
-	// name and a password.
-	strangerLenMax = 16 << 10
+	// anonymousBodyLenMax is the maximum size of a request body from an unauthenticated caller. It is enough
+	// for a name and a password.
+	anonymousBodyLenMax = 16 << 10
 	// headerLenMax is the maximum size of the request headers, which stay in memory during the call. The
 	// longest headers are those of a redirect from an identity provider.
 	headerLenMax = 32 << 10
@@ -53,7 +53,7 @@ func (s *Server) enter(r *http.Request, person, account string) (*http.Cookie, e
 	if a, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		c.source = a.Addr().Unmap()
 	}
-	service := accounts{backend: backend{cluster: recorder{s.opt.Cluster}, log: s.opt.Log}, logins: s.logins}
+	service := accounts{backend: s.backend(), logins: s.logins}
 	token, err := service.enter(context.WithValue(r.Context(), callerKey{}, c), person, account)
 	return LoginCookie(token, 0), err
 }
@@ -185,7 +185,7 @@ func (s *Server) route(remote, pages http.Handler) http.Handler {
 			strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 		said := metadata.MD{"authorization": r.Header["Authorization"]}
 		if _, err := s.identify(metadata.NewIncomingContext(ctx, said)); err != nil {
-			r.Body = http.MaxBytesReader(w, r.Body, strangerLenMax)
+			r.Body = http.MaxBytesReader(w, r.Body, anonymousBodyLenMax)
 		} else if !grpcCall {
 			r.Body = http.MaxBytesReader(w, r.Body, messageLenMax)
 		}

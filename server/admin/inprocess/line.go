@@ -68,8 +68,8 @@ func (l *Line) announce(ctx context.Context) (_ context.Context, over func(), er
 	return metadata.NewOutgoingContext(ctx, said), func() { l.peers.Delete(number) }, nil
 }
 
-// meet adds the peer that announce stored to the context of an incoming call.
-func (l *Line) meet(ctx context.Context) (context.Context, error) {
+// restorePeer adds the peer that announce stored to the context of an incoming call.
+func (l *Line) restorePeer(ctx context.Context) (context.Context, error) {
 	if numbers := metadata.ValueFromIncomingContext(ctx, numberKey); len(numbers) == 1 {
 		if p, ok := l.peers.LoadAndDelete(numbers[0]); ok {
 			return peer.NewContext(ctx, p.(*peer.Peer)), nil
@@ -102,7 +102,7 @@ func (l *Line) sendStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc
 
 func (l *Line) arrive(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler,
 ) (any, error) {
-	ctx, err := l.meet(ctx)
+	ctx, err := l.restorePeer(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -112,18 +112,18 @@ func (l *Line) arrive(ctx context.Context, req any, _ *grpc.UnaryServerInfo, nex
 func (l *Line) arriveStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo,
 	next grpc.StreamHandler,
 ) error {
-	ctx, err := l.meet(stream.Context())
+	ctx, err := l.restorePeer(stream.Context())
 	if err != nil {
 		return err
 	}
-	return next(srv, met{stream, ctx})
+	return next(srv, peerStream{stream, ctx})
 }
 
-// met is a stream whose context contains the peer.
-type met struct {
+// peerStream is a stream whose context contains the peer.
+type peerStream struct {
 	grpc.ServerStream
 	ctx context.Context
 }
 
 // Context implements grpc.ServerStream.
-func (m met) Context() context.Context { return m.ctx }
+func (m peerStream) Context() context.Context { return m.ctx }

@@ -11,17 +11,17 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// watched is a context that counts the functions waiting for it to end.
-type watched struct {
+// countingContext is a context that counts the functions waiting for it to end.
+type countingContext struct {
 	context.Context //nolint:containedctx // This type is itself a context.
 	done            chan struct{}
 	waiting         atomic.Int32
 }
 
-func (w *watched) Done() <-chan struct{} { return w.done }
+func (w *countingContext) Done() <-chan struct{} { return w.done }
 
 // AfterFunc is called by context.AfterFunc for contexts that have this method.
-func (w *watched) AfterFunc(func()) (stop func() bool) {
+func (w *countingContext) AfterFunc(func()) (stop func() bool) {
 	w.waiting.Add(1)
 	return func() bool {
 		w.waiting.Add(-1)
@@ -41,7 +41,7 @@ func TestLine_CallsLeaveNothingInTheirContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	ctx := &watched{Context: peer.NewContext(t.Context(), &peer.Peer{}), done: make(chan struct{})}
+	ctx := &countingContext{Context: peer.NewContext(t.Context(), &peer.Peer{}), done: make(chan struct{})}
 	for range 3 {
 		if _, err := healthv1.NewHealthClient(conn).Check(ctx, &healthv1.HealthCheckRequest{}); err != nil {
 			t.Fatal(err)

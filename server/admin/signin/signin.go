@@ -26,13 +26,13 @@ import (
 )
 
 const (
-	// begunCookie stores a pending sign-in: the values that the provider must return, and the verifier that
+	// pendingCookie stores a pending sign-in: the values that the provider must return, and the verifier that
 	// only this browser and node know.
-	begunCookie = "__Host-port67-sign-in"
-	// begunTime is the time that a user may spend at the provider. askTime is the timeout for requests to the
+	pendingCookie = "__Host-port67-sign-in"
+	// pendingTime is the time that a user may spend at the provider. askTime is the timeout for requests to the
 	// provider.
-	begunTime = 10 * time.Minute
-	askTime   = 10 * time.Second
+	pendingTime = 10 * time.Minute
+	askTime     = 10 * time.Second
 	// asksMax is the maximum number of concurrent requests to the provider. It is limited because anybody can
 	// start a sign-in.
 	asksMax = 8
@@ -141,23 +141,23 @@ func (p *Provider) host() string {
 	return u.Host
 }
 
-// begun holds the secrets of one sign-in. state is checked when the browser returns, nonce is checked in the
-// ID token, and verifier is sent with the token request (RFC 7636 §4.1).
-type begun struct{ state, nonce, verifier string }
+// pendingSignIn holds the secrets of one sign-in. state is checked when the browser returns, nonce is checked
+// in the ID token, and verifier is sent with the token request (RFC 7636 §4.1).
+type pendingSignIn struct{ state, nonce, verifier string }
 
 // begin redirects a browser to the provider.
 func (p *Provider) begin(w http.ResponseWriter, r *http.Request) (string, error) {
-	ctx, done, err := p.turn(r.Context())
+	ctx, done, err := p.acquire(r.Context())
 	if err != nil {
 		return "", err
 	}
 	defer done()
-	client, _, err := p.reach(ctx)
+	client, _, err := p.oauthConfig(ctx)
 	if err != nil {
 		return "", err
 	}
-	b := begun{oauth2.GenerateVerifier(), oauth2.GenerateVerifier(), oauth2.GenerateVerifier()}
-	http.SetCookie(w, cookie(b.state+"."+b.nonce+"."+b.verifier, int(begunTime/time.Second)))
+	b := pendingSignIn{oauth2.GenerateVerifier(), oauth2.GenerateVerifier(), oauth2.GenerateVerifier()}
+	http.SetCookie(w, cookie(b.state+"."+b.nonce+"."+b.verifier, int(pendingTime/time.Second)))
 	return client.AuthCodeURL(b.state, oidc.Nonce(b.nonce), oauth2.S256ChallengeOption(b.verifier)), nil
 }
 
@@ -165,7 +165,7 @@ func (p *Provider) begin(w http.ResponseWriter, r *http.Request) (string, error)
 // on the redirect from the provider's site, so it is SameSite=Lax, unlike the session cookie.
 func cookie(value string, maxAge int) *http.Cookie {
 	return &http.Cookie{
-		Name: begunCookie, Value: value, Path: "/", MaxAge: maxAge,
+		Name: pendingCookie, Value: value, Path: "/", MaxAge: maxAge,
 		Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode,
 	}
 }
@@ -173,7 +173,7 @@ func cookie(value string, maxAge int) *http.Cookie {
 // end completes a sign-in when the browser returns from the provider.
 func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter Enter) (string, error) {
 	http.SetCookie(w, cookie("", -1))
-	b, err := begunBy(r)
+	b, err := pendingSignInOf(r)
 	if err != nil {
 		return "", err
 	}
@@ -183,11 +183,11 @@ func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter Enter) (str
 			Cause: fmt.Errorf("%.100q, %.300q", said, r.FormValue("error_description")),
 		}
 	}
-	claims, err := p.ask(r.Context(), r.FormValue("code"), b)
+	claims, err := p.exchange(r.Context(), r.FormValue("code"), b)
 	if err != nil {
 		return "", err
 	}
-	person, account, err := p.judge(claims)
+	person, account, err := p.accountFor(claims)
 	if err != nil {
 		return "", err
 	}
@@ -199,11 +199,11 @@ func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter Enter) (str
 	return "/", nil
 }
 
-// begunBy returns the pending sign-in from the browser's cookie, if its state matches the request.
-func begunBy(r *http.Request) (b begun, err error) {
-	if c, err := r.Cookie(begunCookie); err == nil {
+// pendingSignInOf returns the pending sign-in from the browser's cookie, if its state matches the request.
+func pendingSignInOf(r *http.Request) (b pendingSignIn, err error) {
+	if c, err := r.Cookie(pendingCookie); err == nil {
 		if parts := strings.Split(c.Value, "."); len(parts) == 3 {
-			b = begun{parts[0], parts[1], parts[2]}
+			b = pendingSignIn{parts[0], parts[1], parts[2]}
 		}
 	}
 	if b.state == "" || subtle.ConstantTimeCompare([]byte(b.state), []byte(r.FormValue("state"))) != 1 {
@@ -216,9 +216,9 @@ func begunBy(r *http.Request) (b begun, err error) {
 	return b, err
 }
 
-// turn reserves a slot for a request to the provider, and returns a context with the request's timeout. It
+// acquire reserves a slot for a request to the provider, and returns a context with the request's timeout. It
 // fails immediately if no slot is free.
-func (p *Provider) turn(ctx context.Context) (context.Context, func(), error) {
+func (p *Provider) acquire(ctx context.Context) (context.Context, func(), error) {
 	select {
 	case p.asks <- struct{}{}:
 	default:
@@ -233,8 +233,8 @@ func (p *Provider) turn(ctx context.Context) (context.Context, func(), error) {
 	}, nil
 }
 
-// reach returns the OAuth configuration for the provider. The result of the discovery is cached.
-func (p *Provider) reach(ctx context.Context) (*oauth2.Config, *oidc.Provider, error) {
+// oauthConfig returns the OAuth configuration for the provider. The result of the discovery is cached.
+func (p *Provider) oauthConfig(ctx context.Context) (*oauth2.Config, *oidc.Provider, error) {
 	known := p.known.Load()
 	if known == nil {
 		var err error
@@ -256,15 +256,15 @@ func (p *Provider) reach(ctx context.Context) (*oauth2.Config, *oidc.Provider, e
 	}, known, nil
 }
 
-// ask exchanges a code for an ID token and returns its claims. The token must be signed by the provider,
+// exchange exchanges a code for an ID token and returns its claims. The token must be signed by the provider,
 // issued for this client and this sign-in, and not expired (OpenID Connect Core 1.0, 3.1.3.7).
-func (p *Provider) ask(ctx context.Context, code string, b begun) (map[string]any, error) {
-	ctx, done, err := p.turn(ctx)
+func (p *Provider) exchange(ctx context.Context, code string, b pendingSignIn) (map[string]any, error) {
+	ctx, done, err := p.acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	client, provider, err := p.reach(ctx)
+	client, provider, err := p.oauthConfig(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -297,8 +297,8 @@ func (p *Provider) ask(ctx context.Context, code string, b begun) (map[string]an
 	return claims, nil
 }
 
-// judge returns the user's name for the audit trail, and the account that the user may use.
-func (p *Provider) judge(claims map[string]any) (person, account string, err error) {
+// accountFor returns the user's name for the audit trail, and the account that the user may use.
+func (p *Provider) accountFor(claims map[string]any) (person, account string, err error) {
 	names := valuesOf(claims, p.opt.Person)
 	bad := func(r rune) bool { return !unicode.IsPrint(r) }
 	if len(names) != 1 || names[0] == "" || len(names[0]) > nameLenMax || strings.ContainsFunc(names[0], bad) {

@@ -106,17 +106,17 @@ func newBrowser(t *testing.T, node string) *browser {
 		},
 	}
 	t.Cleanup(transport.CloseIdleConnections)
-	b.Client = http.Client{Jar: jar, Transport: noting{transport, b.cookies}}
+	b.Client = http.Client{Jar: jar, Transport: cookieRecorder{transport, b.cookies}}
 	return b
 }
 
-// noting records the cookies of all responses, including redirects.
-type noting struct {
+// cookieRecorder records the cookies of all responses, including redirects.
+type cookieRecorder struct {
 	http.RoundTripper
 	cookies map[string]string
 }
 
-func (n noting) RoundTrip(r *http.Request) (*http.Response, error) {
+func (n cookieRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := n.RoundTripper.RoundTrip(r)
 	if err == nil {
 		for _, line := range resp.Header["Set-Cookie"] {
