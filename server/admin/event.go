@@ -31,26 +31,26 @@ import (
 )
 
 const (
-	// followersMax is how many WatchEvents may go on at a time.
-	followersMax = 32
-	// eventPause is between two looks at the journal, alarmPause between two looks for alarms.
+	// subscribersMax is the maximum number of concurrent WatchEvents calls.
+	subscribersMax = 32
+	// eventPause is the polling interval for the journal, and alarmPause is the interval for alarms.
 	eventPause = 100 * time.Millisecond
 	alarmPause = time.Second
-	// quietMax is after how long without an event a follower hears how far this node has told.
+	// quietMax is the time without an event after which a subscriber is sent its current position.
 	quietMax = 10 * time.Second
-	// lapseRest is between two looks at all leases for those that expired, lapseShare how many times as long
-	// as the last look took it is at least.
+	// lapseRest is the minimum pause between two scans for expired leases. The pause is also at least
+	// lapseShare times as long as the last scan took.
 	lapseRest  = time.Second
 	lapseShare = 100
-	// certificateLow is what is left of this node's certificate when that is an alarm. It should have been
-	// renewed long before.
+	// certificateLow is the remaining validity of this node's certificate below which an alarm is raised. The
+	// certificate should have been renewed long before.
 	certificateLow = 14 * 24 * time.Hour
 
 	reasonMissed = "MISSED"
 )
 
-// events is EventService. It tells what stands in this node's journal, so that a caller who takes little
-// costs nothing but its place, and holds up nobody.
+// events implements EventService. It reads events from this node's journal, so a slow caller only occupies a
+// stream and delays nobody else.
 type events struct {
 	adminv1.UnimplementedEventServiceServer
 	backend
@@ -64,39 +64,39 @@ type events struct {
 	test      func(ctx context.Context, r *config.Receiver, key *receiver.Key, e *adminv1.Event) error
 }
 
-// alarms are what an operator should look at, by what it is about. All who follow share them: to know of full
-// subnets all ranges are counted.
+// alarms caches the active alarms by subject. All subscribers share the cache, because finding full subnets
+// requires counting all ranges.
 type alarms struct {
 	mu       sync.Mutex
 	looked   time.Time
 	standing map[string]string // never changed, only replaced
 }
 
-// mark is how far a caller was told: the log up to a position, and leases that expired up to a moment. As
-// text it is INDEX.ORDINAL@MOMENT, or INDEX@MOMENT behind all events of an entry.
-type mark struct {
+// streamPosition is a caller's position in the event stream: a log position, and the instant up to which
+// expiries were sent. Its text form is INDEX.ORDINAL@MOMENT, or INDEX@MOMENT after all events of an entry.
+type streamPosition struct {
 	history.Position
 	expired lease.Instant
 }
 
-// wholeEntry is the ordinal of a position behind all events of an entry.
+// wholeEntry is the ordinal of the position after all events of an entry.
 const wholeEntry = math.MaxUint32
 
-func (m mark) String() string {
+func (m streamPosition) String() string {
 	if m.Ordinal == wholeEntry {
 		return fmt.Sprintf("%d@%d", m.Index, m.expired)
 	}
 	return fmt.Sprintf("%d.%d@%d", m.Index, m.Ordinal, m.expired)
 }
 
-// parseMark reads a mark. What it leaves out is that of now.
-func parseMark(text string, now mark) (mark, error) {
+// parseStreamPosition parses a stream position. Omitted parts are taken from now.
+func parseStreamPosition(text string, now streamPosition) (streamPosition, error) {
 	if text == "" {
 		return now, nil
 	}
 	at, moment, hasMoment := strings.Cut(text, "@")
 	index, ordinal, hasOrdinal := strings.Cut(at, ".")
-	m := mark{history.Position{Ordinal: wholeEntry}, now.expired}
+	m := streamPosition{history.Position{Ordinal: wholeEntry}, now.expired}
 	var errs [3]error
 	m.Index, errs[0] = strconv.ParseUint(index, 10, 64)
 	if hasOrdinal {
@@ -110,27 +110,27 @@ func parseMark(text string, now mark) (mark, error) {
 		m.expired = lease.Instant(n)
 	}
 	if errors.Join(errs[:]...) != nil {
-		return m, errField("after", "%q is not the position of an event, as in 4711.0@86400: leave it out "+
-			"to start now", text)
+		return m, errField("after", "%q is not an event position: use the form 4711.0@86400, or leave it out to "+
+			"start now", text)
 	}
 	return m, nil
 }
 
-// follower is one caller of WatchEvents.
-type follower struct {
+// subscriber is one caller of WatchEvents.
+type subscriber struct {
 	*events
 	stream grpc.ServerStreamingServer[adminv1.WatchEventsResponse]
 	kinds  []adminv1.EventKind
 	filter leaseFilter
 	next   func() ([]history.Entry, error)
-	at     mark
+	at     streamPosition
 	sent   time.Time
-	known  map[string]string // alarms that the caller knows of: text by subject
+	known  map[string]string // alarms that were sent to the caller: text by subject
 
-	lapsesAt, alarmsAt time.Time // when to look again
+	lapsesAt, alarmsAt time.Time // times of the next checks
 }
 
-// WatchEvents sends what happens until the caller goes away.
+// WatchEvents streams events until the caller disconnects.
 func (s *events) WatchEvents(req *adminv1.WatchEventsRequest,
 	stream grpc.ServerStreamingServer[adminv1.WatchEventsResponse],
 ) error {
@@ -141,7 +141,7 @@ func (s *events) WatchEvents(req *adminv1.WatchEventsRequest,
 		return statusOf(errReason(codes.ResourceExhausted, reasonOverloaded,
 			"this node has reached its limit of event streams: end one, or use another node"))
 	}
-	f := &follower{events: s, stream: stream, kinds: req.GetKinds(), known: map[string]string{}}
+	f := &subscriber{events: s, stream: stream, kinds: req.GetKinds(), known: map[string]string{}}
 	err := f.begin(req)
 	if err == nil {
 		err = f.run()
@@ -153,8 +153,8 @@ func (s *events) WatchEvents(req *adminv1.WatchEventsRequest,
 	return statusOf(err)
 }
 
-// errMissed says that a caller has to read the lists anew, and from where to go on then.
-func errMissed(err error, now mark) error {
+// errMissed returns the error that tells a caller to read the lists again, and where to resume.
+func errMissed(err error, now streamPosition) error {
 	return &callError{
 		code: codes.OutOfRange,
 		text: fmt.Sprintf("%v: list leases, nodes and revisions again, then continue after %s", err, now),
@@ -164,24 +164,24 @@ func errMissed(err error, now mark) error {
 	}
 }
 
-// now returns the mark of a caller who knows all that this node does.
-func (s *events) now() (m mark) {
+// now returns the position of a caller that has all of this node's events.
+func (s *events) now() (m streamPosition) {
 	s.cluster.Read(func(v storage.View) { m.Index, m.expired = v.Index(), v.Clock() })
-	m.Ordinal, m.expired = wholeEntry, s.present(m.expired)
+	m.Ordinal, m.expired = wholeEntry, s.estimateClock(m.expired)
 	return m
 }
 
-// begin reads the request, and finds the place from where to go on.
-func (f *follower) begin(req *adminv1.WatchEventsRequest) (err error) {
+// begin parses the request and finds the position at which to resume.
+func (f *subscriber) begin(req *adminv1.WatchEventsRequest) (err error) {
 	f.filter, err = f.filterFor(req, adminv1.AddressFamily_ADDRESS_FAMILY_UNSPECIFIED, "")
 	if err != nil {
 		return err
 	}
 	now := f.now()
-	if f.at, err = parseMark(req.GetAfter(), now); err != nil {
+	if f.at, err = parseStreamPosition(req.GetAfter(), now); err != nil {
 		return err
 	}
-	if f.at.Index > now.Index { // Another node knew more.
+	if f.at.Index > now.Index { // The position is from a node that is ahead of this node.
 		if err := f.barrier(f.stream.Context()); err != nil {
 			return err
 		}
@@ -193,21 +193,21 @@ func (f *follower) begin(req *adminv1.WatchEventsRequest) (err error) {
 	return err
 }
 
-// run tells what happens.
-func (f *follower) run() error {
-	if err := f.tellPosition(); err != nil {
+// run sends events until the call ends or the node stops.
+func (f *subscriber) run() error {
+	if err := f.sendPosition(); err != nil {
 		return err
 	}
 	again := time.NewTicker(eventPause)
 	defer again.Stop()
 	for ctx := f.stream.Context(); ; {
-		for _, tell := range []func() error{f.tellJournal, f.tellExpired, f.tellAlarms} {
+		for _, tell := range []func() error{f.sendJournal, f.sendExpired, f.sendAlarms} {
 			if err := tell(); err != nil {
 				return err
 			}
 		}
 		if time.Since(f.sent) >= quietMax {
-			if err := f.tellPosition(); err != nil {
+			if err := f.sendPosition(); err != nil {
 				return err
 			}
 		}
@@ -216,29 +216,30 @@ func (f *follower) run() error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-f.stopping:
-			return errReason(codes.Unavailable, reasonStopping, "the node is stopping: continue at another one after "+
+			return errReason(codes.Unavailable, reasonStopping, "the node is stopping: continue on another node "+
+				"after position "+
 				f.at.String())
 		}
 	}
 }
 
-// wants says whether the caller asked for events of a kind.
-func (f *follower) wants(kind adminv1.EventKind) bool {
+// wants reports whether the caller asked for events of a kind.
+func (f *subscriber) wants(kind adminv1.EventKind) bool {
 	return len(f.kinds) == 0 || slices.Contains(f.kinds, kind)
 }
 
 // send sends an event, with the caller's position after it.
-func (f *follower) send(e *adminv1.Event) error {
+func (f *subscriber) send(e *adminv1.Event) error {
 	e.Position, f.sent = f.at.String(), time.Now()
 	return f.stream.Send(&adminv1.WatchEventsResponse{Event: e})
 }
 
-func (f *follower) tellPosition() error {
+func (f *subscriber) sendPosition() error {
 	return f.send(&adminv1.Event{Kind: adminv1.EventKind_EVENT_KIND_POSITION, Time: timestamppb.Now()})
 }
 
-// tellJournal tells all that is new in the journal.
-func (f *follower) tellJournal() error {
+// sendJournal sends all new events from the journal.
+func (f *subscriber) sendJournal() error {
 	for {
 		reached := f.now().Position
 		list, err := f.next()
@@ -264,8 +265,8 @@ func (f *follower) tellJournal() error {
 	}
 }
 
-// fits says whether the event of a lease is one of those looked for.
-func (f *follower) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
+// fits reports whether a lease event matches the caller's filter.
+func (f *subscriber) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
 	if !f.filter.has(entry.Addr) {
 		return false
 	}
@@ -273,9 +274,9 @@ func (f *follower) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
 		e.GetCircuitId(), e.GetRemoteId())
 }
 
-// tellExpired looks now and then for leases whose booking has ended. If the caller goes away meanwhile it
-// hears of all of them once more.
-func (f *follower) tellExpired() error {
+// sendExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
+// a scan gets all events of that scan again.
+func (f *subscriber) sendExpired() error {
 	began, now := time.Now(), f.now().expired
 	if began.Before(f.lapsesAt) || now <= f.at.expired || !f.wants(adminv1.EventKind_EVENT_KIND_LEASE) {
 		return nil
@@ -297,12 +298,12 @@ func (f *follower) tellExpired() error {
 	f.at.expired = now
 	f.lapsesAt = time.Now().Add(max(lapseRest, lapseShare*time.Since(began)))
 	if told {
-		return f.tellPosition()
+		return f.sendPosition()
 	}
 	return nil
 }
 
-// lapsed returns the leases that somebody had until a moment after one and up to another.
+// lapsed returns the bound leases whose booking ended in the interval (after, until].
 func (s *events) lapsed(ctx context.Context, f *leaseFilter, after, until lease.Instant,
 ) iter.Seq[lease.Lease] {
 	return func(yield func(lease.Lease) bool) {
@@ -325,8 +326,9 @@ func (s *events) expired(l *lease.Lease) history.Entry {
 	}
 }
 
-// tellAlarms tells what began or ended since the last look; an alarm of another text is another one.
-func (f *follower) tellAlarms() error {
+// sendAlarms sends the alarms that were raised or cleared since the last check. An alarm whose text changes
+// is cleared and raised again.
+func (f *subscriber) sendAlarms() error {
 	if time.Now().Before(f.alarmsAt) || !f.wants(adminv1.EventKind_EVENT_KIND_ALARM) {
 		return nil
 	}

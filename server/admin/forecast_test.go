@@ -8,7 +8,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// TestForecast: what is said of a subnet of 1000 addresses whose use was noted every minute.
+// TestForecast checks the forecasts for a subnet of 1000 addresses that is sampled every minute.
 func TestForecast(t *testing.T) {
 	prefix := netip.MustParsePrefix("10.67.0.0/16")
 	const size = 1000
@@ -17,7 +17,7 @@ func TestForecast(t *testing.T) {
 		minutes int
 		used    func(minute int) uint64
 		trend   adminv1.Trend
-		fullIn  time.Duration // about
+		fullIn  time.Duration // approximate
 	}{
 		{"just started", 5, func(m int) uint64 { return uint64(100 * m) }, adminv1.Trend_TREND_UNKNOWN, 0},
 		{"nothing seen", 0, nil, adminv1.Trend_TREND_UNKNOWN, 0},
@@ -33,12 +33,12 @@ func TestForecast(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			now := time.Unix(4_000_000_000, 0)
-			u := newUseSeries(func() time.Time { return now })
+			u := newUsageHistory(func() time.Time { return now })
 			used := uint64(0)
 			for m := range c.minutes {
 				now = now.Add(time.Minute)
 				used = c.used(m)
-				u.note(place{subnet: prefix}, size, used)
+				u.record(usageKey{subnet: prefix}, size, used)
 			}
 			got := u.forecast(prefix, &adminv1.Usage{Size: size, Used: used, Free: size - used})
 			if got.GetTrend() != c.trend {
@@ -50,41 +50,41 @@ func TestForecast(t *testing.T) {
 			if want := time.Duration(max(0, c.minutes-1)) * time.Minute; got.GetObserved().AsDuration() != want {
 				t.Errorf("observed %v, want %v", got.GetObserved().AsDuration(), want)
 			}
-			if n := len(u.of); n > 0 && len(u.of[place{subnet: prefix}].notes) > samplesMax {
-				t.Errorf("%d notes kept, at most %d", len(u.of[place{subnet: prefix}].notes), samplesMax)
+			if n := len(u.of); n > 0 && len(u.of[usageKey{subnet: prefix}].samples) > samplesMax {
+				t.Errorf("%d notes kept, at most %d", len(u.of[usageKey{subnet: prefix}].samples), samplesMax)
 			}
 		})
 	}
 }
 
-// TestForecast_OtherPoolsAreAnotherMatter: what was seen of pools of another size says nothing.
+// Samples are discarded when the size of the pools changes.
 func TestForecast_OtherPoolsAreAnotherMatter(t *testing.T) {
 	prefix := netip.MustParsePrefix("10.67.0.0/16")
 	now := time.Unix(4_000_000_000, 0)
-	u := newUseSeries(func() time.Time { return now })
+	u := newUsageHistory(func() time.Time { return now })
 	for m := range 100 {
 		now = now.Add(time.Minute)
-		u.note(place{subnet: prefix}, 1000, uint64(m))
+		u.record(usageKey{subnet: prefix}, 1000, uint64(m))
 	}
 	if got := u.forecast(prefix, &adminv1.Usage{Size: 2000, Free: 1900}); got.GetTrend() != adminv1.Trend_TREND_UNKNOWN {
 		t.Errorf("trend %v for pools that have grown, want TREND_UNKNOWN", got.GetTrend())
 	}
-	u.note(place{subnet: prefix}, 2000, 100)
-	if n := len(u.of[place{subnet: prefix}].notes); n != 1 {
+	u.record(usageKey{subnet: prefix}, 2000, 100)
+	if n := len(u.of[usageKey{subnet: prefix}].samples); n != 1 {
 		t.Errorf("%d notes of the new pools, want 1", n)
 	}
 }
 
-// TestForecast_NothingIsKeptForEver: notes older than a week, and of subnets that are gone.
+// Samples older than a week are discarded.
 func TestForecast_NothingIsKeptForEver(t *testing.T) {
 	prefix := netip.MustParsePrefix("10.67.0.0/16")
 	now := time.Unix(4_000_000_000, 0)
-	u := newUseSeries(func() time.Time { return now })
+	u := newUsageHistory(func() time.Time { return now })
 	for range 20_000 {
 		now = now.Add(time.Minute)
-		u.note(place{subnet: prefix}, 1000, 7)
+		u.record(usageKey{subnet: prefix}, 1000, 7)
 	}
-	if span := u.of[place{subnet: prefix}].span(); span > sampleAge || span < sampleAge/2 {
+	if span := u.of[usageKey{subnet: prefix}].span(); span > sampleAge || span < sampleAge/2 {
 		t.Errorf("notes of %v kept, want most of %v and no more", span, sampleAge)
 	}
 }
