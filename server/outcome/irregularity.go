@@ -12,7 +12,7 @@ const (
 	// identifier is ignored (V4-114).
 	ServerInDiscover Irregularity = iota + 1
 	// SourceNotCIAddr is a renewal or rebinding whose source address differs from ciaddr. ciaddr takes
-	// precedence, because address translation and hosts with several addresses cause this (V4-153).
+	// precedence, because NAT and hosts with several addresses can cause the difference (V4-153).
 	SourceNotCIAddr
 	// BrokenRelayInfo is relay agent information that is truncated, or whose link or server is not an
 	// address. The broken part is ignored (V4-016), but echoed like the rest (V4-055).

@@ -4,7 +4,7 @@
 //
 //	outcome.go words.go  the outcomes, and what each means for an operator
 //	irregularity.go      defects of messages that are served anyway
-//	limit.go             which limit has dropped a message
+//	limit.go             the rate limits that can drop a message
 //
 // This package is pure.
 package outcome
@@ -12,10 +12,11 @@ package outcome
 import "fmt"
 
 // Outcome is the result of an exchange. Its keyword is used in logs, as a metric label and as a heading in
-// docs/outcomes.md. The list is closed. The zero Outcome means that the exchange has not ended.
+// docs/outcomes.md. The constants below are the only outcomes. The zero Outcome means that the exchange has
+// not ended.
 type Outcome uint8
 
-// The outcomes, in the order of docs/outcomes.md, which says what each means and what to do about it.
+// The outcomes, in the order in which docs/outcomes.md describes them.
 const (
 	Offered Outcome = iota + 1
 	Acknowledged

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite what the tests compare with")
+var update = flag.Bool("update", false, "regenerate docs/outcomes.md")
 
 func TestOutcomes_EachHasAWordAndAnEntry(t *testing.T) {
 	seen := map[string]bool{}
@@ -17,7 +17,7 @@ func TestOutcomes_EachHasAWordAndAnEntry(t *testing.T) {
 			t.Errorf("outcome %d: entry %+v is not complete", o, e)
 		}
 		if seen[e.word] {
-			t.Errorf("outcome %s stands there twice", e.word)
+			t.Errorf("outcome %s is listed twice", e.word)
 		}
 		seen[e.word] = true
 		if strings.Trim(e.word, "abcdefghijklmnopqrstuvwxyz_") != "" {
@@ -25,7 +25,7 @@ func TestOutcomes_EachHasAWordAndAnEntry(t *testing.T) {
 		}
 	}
 	if Outcome(0).String() != "outcome_0" || Outcome(255).String() != "outcome_255" {
-		t.Error("an outcome that is none has a word")
+		t.Error("an undefined outcome has a keyword")
 	}
 }
 
@@ -38,6 +38,6 @@ func TestOutcomes_Document(t *testing.T) {
 	}
 	b, err := os.ReadFile(path)
 	if err != nil || string(b) != Document() {
-		t.Errorf("%s: not what words.go says (%v): run go test ./server/outcome -run Document -update", path, err)
+		t.Errorf("%s is out of date (%v): run go test ./server/outcome -run Document -update", path, err)
 	}
 }

@@ -15,13 +15,15 @@ var outcomes = [...]entry{
 		"acknowledged", "A REQUEST was committed by the cluster and answered with an ACK.", "Nothing.",
 	},
 	Renewed: {
-		"renewed", "A client renewed its lease within its booking, so the cluster was not asked.", "Nothing.",
+		"renewed", "A client renewed its lease within its booking, so the node answered without writing to the " +
+			"Raft log.", "Nothing.",
 	},
 	RenewedWithoutQuorum: {
 		"renewed_without_quorum",
-		"A client renewed its lease, or booted, while the cluster had no quorum. It got the time that remains of " +
-			"its booking.",
-		"Start nodes until a majority runs: leases expire one by one. See dhcpctl cluster status.",
+		"A client renewed its lease, or booted, while the cluster had no quorum. The client got the remaining " +
+			"time of its booking.",
+		"Start nodes until a majority is running, otherwise the leases gradually expire. dhcpctl cluster status " +
+			"shows which nodes are down.",
 	},
 	Denied: {
 		"denied", "The cluster refused the address that a client asked for, and the client was told so.",
@@ -34,20 +36,21 @@ var outcomes = [...]entry{
 	Informed: {"informed", "A DHCPINFORM was answered with options, without a lease.", "Nothing."},
 	Released: {"released", "A client released its address. There is no reply.", "Nothing."},
 	Declined: {
-		"declined", "A client found its address in use by another device. Nobody gets it during the quarantine.",
+		"declined", "A client found its address in use by another device. No client gets the address during the " +
+			"quarantine.",
 		"Find the device that uses the address without a lease.",
 	},
 	AddressNotNeeded: {
 		"address_not_needed",
-		"The client can do without IPv4, and its link is configured for that (RFC 8925). It got no address, and " +
-			"was told so.",
+		"The client does not need IPv4, and its link is configured as IPv6-only preferred (RFC 8925). The reply " +
+			"contained no address.",
 		"Nothing.",
 	},
-	LeaseQueryAnswered: {"leasequery_answered", "A leasequery of a relay agent was answered.", "Nothing."},
+	LeaseQueryAnswered: {"leasequery_answered", "A leasequery from a relay agent was answered.", "Nothing."},
 	AnsweredByBOOTP: {
 		"answered_by_bootp",
-		"A BOOTP client was told its address: one that the cluster has committed, or the one that it already " +
-			"has.",
+		"A BOOTP client received its address: either a newly committed address, or the address that it already " +
+			"had.",
 		"Nothing.",
 	},
 	HandledElsewhere: {
@@ -55,19 +58,22 @@ var outcomes = [...]entry{
 	},
 	OtherServer: {
 		"other_server",
-		"The client chose another DHCP server: the server identifier in its message is not one of the cluster's.",
+		"The client chose another DHCP server: the server identifier in its message does not belong to this " +
+			"cluster.",
 		"If there should be no other DHCP server, find it with dhcpctl node foreign-servers.",
 	},
 	UnicastIgnored: {
-		"unicast_ignored", "A DHCPv6 client sent its message to the address of a node. It will use multicast next.",
-		"Nothing. If an older server has told clients to do so, set unicast: answer until all have renewed.",
+		"unicast_ignored", "A DHCPv6 client sent its message by unicast to a node, and got no answer. The " +
+			"client will retry with multicast.",
+		"Nothing. If the previous server told its clients to use unicast, set unicast: answer until all clients " +
+			"have renewed.",
 	},
 	Filtered: {
 		"filtered", "The client is in a class that the configuration denies or ignores.",
 		"Nothing. If the client should be served, check deny and the classes with ignore: on.",
 	},
 	Duplicate: {
-		"duplicate", "The node is already answering the same message of the same client.",
+		"duplicate", "The node is already answering the same message from the same client.",
 		"Nothing, unless it happens often: then a relay agent sends every message twice.",
 	},
 	BOOTPUnserved: {
@@ -76,7 +82,7 @@ var outcomes = [...]entry{
 			"pool.",
 	},
 	ShortRequest: {
-		"short_request", "A BOOTP message has less than 300 octets, and short-requests is off.",
+		"short_request", "A BOOTP message is shorter than 300 octets, and short-requests is off.",
 		"Nothing. If the device should be served, set short-requests: on.",
 	},
 	NoBootFile: {
@@ -85,123 +91,135 @@ var outcomes = [...]entry{
 	},
 	RateLimited: {
 		"rate_limited",
-		"The client, its circuit, relay agent or interface sends more than limits allows. The metric " +
-			"port67_rate_limited_total says which limit was reached.",
-		"Find the sender. If its traffic is legitimate, raise the limit.",
+		"The message was dropped because the client, its circuit, its relay agent or the interface exceeded a " +
+			"rate limit. The metric port67_rate_limited_total shows which limit was reached.",
+		"Find the sender. If its traffic is legitimate, raise the limit under limits in the configuration.",
 	},
 	TooEarly: {
-		"too_early", "The client has not been trying for as long as min-secs demands.",
-		"Nothing. If the client is never answered, check whether it fills in secs.",
+		"too_early", "The client got no answer because it has been trying for less time than min-secs requires.",
+		"Nothing. If the client is never answered, check whether it sets the secs field.",
 	},
 	Exhausted: {
-		"exhausted", "No address of the link is free for the client.",
-		"The log and dhcpctl explain say what occupies the addresses. Leases: enlarge the pool, shorten the " +
-			"lease time, or find out who takes so many. Released addresses: set early-reuse: on for the subnet. " +
-			"Declined addresses: find the devices that use them, then run dhcpctl lease clear-declined.",
+		"exhausted", "The client got no address because none is free on its link.",
+		"The log and dhcpctl explain show why the addresses are not free. If they are leased, enlarge the pool, " +
+			"shorten the lease time, or find out which devices use so many. If they were released, set " +
+			"early-reuse: on for the subnet. If they were declined, find the devices that use them, then run " +
+			"dhcpctl lease clear-declined.",
 	},
 	ExhaustedTold: {
 		"exhausted_told",
-		"No address of the link is free, and the client was told: one of DHCPv6 always is, one of DHCPv4 if it " +
-			"asked whether it may use a link-local address (RFC 2563).",
+		"No address is free on the link, and the client was told so. DHCPv6 clients are always told. DHCPv4 " +
+			"clients are told only if they asked whether to use a link-local address (RFC 2563).",
 		"The same as for exhausted.",
 	},
 	AddressesInUse: {
 		"addresses_in_use",
-		"Each address that could be offered was probed, and another device answered. The client will ask again.",
+		"The client got no offer because every address that the node probed was in use by another device. The " +
+			"client will retry.",
 		"Find the devices that use addresses without a lease: dhcpctl lease list --status declined. See " +
 			"docs/operations/conflicts.md.",
 	},
 	UnknownLink: {
 		"unknown_link",
-		"No subnet is configured for the relay agent or the interface that the message came through.",
+		"The client got no answer because no subnet is configured for the relay agent or interface through " +
+			"which its message arrived.",
 		"If these clients should be served, add the subnet.",
 	},
 	UnknownRelay: {
-		"unknown_relay", "The relay agent is not in the subnet's list of relays.",
-		"Add it to the list, or find out who sends in its name.",
+		"unknown_relay", "The client got no answer because its relay agent is not in the subnet's list of relays.",
+		"Add the relay agent to the list. If it is not yours, find out which device sends from its address.",
 	},
 	UntrustedRelay: {
-		"untrusted_relay", "The relay agent is not listed under relay-trust, which drops messages of all others.",
-		"Add it to the agents there, or find out who sends in its name.",
+		"untrusted_relay", "The client got no answer because its relay agent is not listed under relay-trust, " +
+			"which is set to drop messages from unlisted agents.",
+		"Add the relay agent to agents under relay-trust. If it is not yours, find out which device sends from " +
+			"its address.",
 	},
 	RelayInfoAlone: {
 		"relay_info_alone",
 		"The message has relay agent information (option 82) but did not come through a relay agent, and " +
 			"relay-trust drops such messages.",
-		"If a switch adds it, set direct: take. Otherwise find the sender.",
+		"If a switch adds the option, set direct: take. Otherwise find the sender.",
 	},
 	NoConfig: {
-		"no_config", "This node knows no configuration: it has not applied the log yet, or the cluster has none.",
-		"dhcpctl doctor says which of the two is the case, and what to do.",
+		"no_config", "The client got no answer because this node has no configuration. Either the node has not " +
+			"applied the Raft log yet, or the cluster is not configured.",
+		"Run dhcpctl doctor, which shows the cause and what to do.",
 	},
 	NoIdentifier: {
-		"no_identifier", "This node has no address on the interface that it could use as server identifier.",
+		"no_identifier", "The client got no answer because the interface has no address that this node could " +
+			"use as its server identifier.",
 		"Give the interface an address in its subnet.",
 	},
 	OutOfTouch: {
 		"out_of_touch",
-		"This node has not heard from the leader for some seconds, so it offers addresses only to clients " +
-			"that have a booking, and answers no leasequery.",
+		"This node has had no contact with the leader for several seconds. It therefore offers addresses only " +
+			"to clients that have a booking, and does not answer leasequeries.",
 		"Check the network between the nodes: dhcpctl cluster status.",
 	},
 	NoQuorum: {
 		"no_quorum",
-		"The cluster has no leader, or is overloaded with proposals. Nothing was committed, and the client got " +
-			"no answer.",
-		"If it lasts, start nodes until a majority runs.",
+		"The client got no answer because the cluster has no leader, or is overloaded with proposals. Nothing " +
+			"was committed.",
+		"If the problem persists, start nodes until a majority is running.",
 	},
 	Uncertain: {
 		"uncertain",
-		"The cluster did not confirm in time whether it committed the lease. The client will ask again.",
+		"The cluster did not confirm in time whether it committed the lease. The client will retry.",
 		"Nothing, unless it happens often: then check the disks and the network between the nodes.",
 	},
 	Overloaded: {
-		"overloaded", "This node or the cluster's log is already handling as many messages as it can.",
+		"overloaded", "The message was dropped because this node or the Raft log is already handling as many " +
+			"messages as it can.",
 		"Look for a flood of messages. If there is none, give the nodes more processors or faster disks.",
 	},
 	TooOld: {
 		"too_old",
-		"The message waited for more than ten seconds, or its time lies in the future: this machine was paused, " +
-			"or its clock was changed.",
-		"Nothing after a single burst. Otherwise check the machine's clock and load.",
+		"The message was dropped because it had waited for more than ten seconds, or because its time of " +
+			"arrival is in the future. The machine was paused, or its clock was changed.",
+		"Nothing if it happens in a single burst. Otherwise check the machine's clock and load.",
 	},
 	OverLimit: {
 		"over_limit",
-		"The client was offered no address because its circuit, remote-id or class already has as many as the " +
-			"configuration allows.",
+		"The client was offered no address because its circuit, remote-id or class already has as many " +
+			"addresses as the configuration allows.",
 		"Nothing. If the devices should be served, raise bindings-per-circuit, bindings-per-remote-id or the " +
-			"limit of the class. dhcpctl lease list shows who has the addresses.",
+			"limit of the class. dhcpctl lease list shows which clients have the addresses.",
 	},
 	HolderWaits: {
 		"holder_waits",
-		"The client may not have its last address any more, but the address is not free for others yet either. " +
-			"So it gets neither ACK nor NAK. After a restore from a backup: another client may use the address.",
-		"Nothing. It ends when the address becomes free, or when its pool has recovered: dhcpctl cluster status.",
+		"The client gets neither an ACK nor a NAK, because it may no longer use its last address, but the " +
+			"address is not free for other clients yet. After a restore from a backup, this outcome means that " +
+			"another client may be using the address.",
+		"Nothing. The client gets an answer when the address becomes free, or when its pool has recovered. " +
+			"dhcpctl cluster status shows the progress of a recovery.",
 	},
 	UnknownClient: {
 		"unknown_client",
-		"A client asked to keep an address that the cluster has no lease of, on a link that is not " +
-			"authoritative.",
+		"A client asked to keep an address for which the cluster has no lease. It got no answer because the " +
+			"link is not authoritative.",
 		"If no other DHCP server serves this link, set authoritative: on.",
 	},
 	DeniedOffLink: {
 		"denied_off_link",
-		"A renewal was refused, but the client is behind a router, where it would not receive the NAK. It will " +
-			"broadcast its request later, and get an answer then.",
+		"A renewal was refused, but the client is behind a router, where it would not receive the NAK. The " +
+			"client will get an answer later, when it broadcasts its request.",
 		"Nothing.",
 	},
 	RefusedUnheard: {
-		"refused_unheard", "The cluster refused the request for a reason that clients are not told.",
+		"refused_unheard", "The cluster refused the request for a reason that is not reported to clients, so " +
+			"the client got no answer.",
 		"If it happens often, read the log of the leader.",
 	},
 	TooManyDeclines: {
 		"too_many_declines",
-		"A DHCPDECLINE was not honoured, because its client declines too many addresses, or too many of the " +
-			"pool were declined within an hour.",
-		"Find the device that answers for addresses that it does not have, or the client that declines them.",
+		"A DHCPDECLINE was ignored because its client has declined too many addresses, or because too many " +
+			"addresses of the pool were declined within an hour.",
+		"Find the device that answers for addresses that are not its own, or the client that keeps declining " +
+			"addresses.",
 	},
 	Reconfigured: {
-		"reconfigured", "The configuration changed while the message was being handled. The client will ask again.",
+		"reconfigured", "The configuration changed while the message was being handled. The client will retry.",
 		"Nothing.",
 	},
 	NoIdentity: {
@@ -209,7 +227,7 @@ var outcomes = [...]entry{
 		"Find the device. It cannot be served.",
 	},
 	NothingAsked: {
-		"nothing_asked", "The message names no address, although its type requires one.",
+		"nothing_asked", "The message contains no address, although its type requires one.",
 		"Find the device. Its DHCP client is broken.",
 	},
 	NotHolder: {
@@ -217,7 +235,7 @@ var outcomes = [...]entry{
 		"If it happens often, find the sender.",
 	},
 	WrongSource: {
-		"wrong_source", "A RELEASE came from another address than the one that it releases.",
+		"wrong_source", "A RELEASE was not sent from the address that it releases.",
 		"If it happens often, find the sender.",
 	},
 	OffLink: {
@@ -229,7 +247,7 @@ var outcomes = [...]entry{
 		"If it happens often, find the sender.",
 	},
 	TooManyHops: {
-		"too_many_hops", "The message passed more than sixteen relay agents.",
+		"too_many_hops", "The message passed through more than 16 relay agents.",
 		"Look for relay agents that forward in a loop.",
 	},
 	Malformed: {
@@ -248,79 +266,84 @@ var outcomes = [...]entry{
 	},
 	NotReserved: {
 		"not_reserved",
-		"A RARP request is about a device without a reservation with rarp: on. Hypervisors send such requests " +
-			"for every virtual machine that has moved.",
+		"A RARP request got no answer because the device has no reservation with rarp: on. Hypervisors send " +
+			"such requests for every virtual machine that is migrated.",
 		"Nothing. If the device should be answered, add rarp: on to its reservation.",
 	},
 	ReservedElsewhere: {
 		"reserved_elsewhere",
-		"A RARP request is about a device whose reservation is on another link, where its address would not " +
-			"work. The log warns once for each device.",
+		"A RARP request got no answer because the device's reservation is on another link, so the reserved " +
+			"address would not work. The node logs one warning per device.",
 		"Move the device or its reservation.",
 	},
 	ReservedButHeld: {
 		"reserved_but_held",
-		"A RARP request is about a device that cannot have its reserved address now: another client has it, it " +
+		"A RARP request got no answer because the reserved address is not available: another client has it, it " +
 			"was declined, or a node uses it.",
-		"See who has it with dhcpctl lease show ADDRESS. Wait until that lease ends, or reserve another address.",
+		"Run dhcpctl lease show ADDRESS to see which client has the address. Wait until that lease expires, or " +
+			"reserve another address.",
 	},
 	TooMany: {
-		"too_many", "The device was already answered four times by RARP within this second.",
+		"too_many", "A RARP request got no answer because the device had already received four replies in the " +
+			"same second.",
 		"If it happens often, check the device, and look for a loop in the network.",
 	},
 	LeaseQueryNotRelayed: {
-		"leasequery_not_relayed", "A DHCPLEASEQUERY has no giaddr, so there is no address to answer to.",
-		"If it happens often, find the sender. A requester has to put its own address into giaddr.",
+		"leasequery_not_relayed", "A DHCPLEASEQUERY has no giaddr, so the reply has no destination.",
+		"If it happens often, find the sender. A requester has to put its own address in giaddr.",
 	},
 	LeaseQueryNotAllowed: {
 		"leasequery_not_allowed",
-		"The configuration does not allow this requester to send leasequeries, or not without TLS. Its " +
-			"connection was closed.",
-		"Add it to leasequery.requesters if it may know who has which address. Otherwise find it.",
+		"The configuration does not allow this requester to send leasequeries, or allows them only over TLS. " +
+			"The connection was closed.",
+		"If the requester is allowed to see which client has which address, add it to leasequery.requesters. " +
+			"Otherwise find the sender.",
 	},
 	LeaseQueryUnclear: {
-		"leasequery_unclear", "A leasequery asks for nothing or for several things.",
-		"Find the requester. Its leasequery is broken.",
+		"leasequery_unclear", "A leasequery contains no search criterion, or more than one.",
+		"Find the requester. It sends invalid leasequeries.",
 	},
 	LeaseQueryNotReady: {
-		"leasequery_not_ready", "Leasequery was allowed a moment ago, and the leases are still being indexed.",
-		"Nothing. It takes some seconds for every 100,000 leases.",
+		"leasequery_not_ready", "Leasequery has just been enabled, and the leases are still being indexed.",
+		"Nothing. Indexing takes a few seconds per 100,000 leases.",
 	},
 	LeaseQueryAborted: {
 		"leasequery_aborted",
-		"A bulk or active leasequery ended early: the connection was closed, the requester read nothing for a " +
-			"minute, or this node stopped.",
+		"A bulk or active leasequery ended early: the connection was closed, the requester read nothing for 300 " +
+			"seconds, or this node stopped.",
 		"If it happens often, check the requester.",
 	},
 	LeaseQueryBehind: {
 		"leasequery_behind",
-		"An active leasequery was ended because its requester read updates more slowly than leases changed, or " +
-			"because this node received a snapshot.",
-		"Nothing: the requester asks again by itself. If it happens often, check the requester and the network " +
-			"to it.",
+		"An active leasequery was terminated because its requester read updates more slowly than leases " +
+			"changed, or because this node received a snapshot.",
+		"Nothing, because the requester repeats its query automatically. If it happens often, check the " +
+			"requester and its network connection.",
 	},
 	RenewedWhenAsked: {
-		"renewed_when_asked", "A client was told to renew its lease at once (RFC 3203), and did.", "Nothing.",
+		"renewed_when_asked", "A client was told to renew its lease at once (RFC 3203), and it renewed.",
+		"Nothing.",
 	},
 	AskedInVain: {
-		"asked_in_vain", "A client was told several times to renew its lease at once, and did not.",
-		"Nothing if the client is off: it gets the changes when it is back. Otherwise check whether datagrams " +
-			"from port 67 of this node reach port 68 of its clients.",
+		"asked_in_vain", "A client was told several times to renew its lease at once, but it did not renew.",
+		"Nothing if the client is switched off, because it gets the changes when it comes back. Otherwise check " +
+			"whether datagrams from port 67 of this node reach port 68 of the clients.",
 	},
 	CannotBeAsked: {
 		"cannot_be_asked",
-		"A client should renew its lease at once, but it does not support DHCPFORCERENEW with a nonce (RFC " +
-			"6704), or has not received a nonce yet.",
-		"Nothing. The client gets the changes when it renews by itself.",
+		"A client could not be told to renew its lease at once, because it does not support DHCPFORCERENEW with " +
+			"a nonce (RFC 6704), or has not received a nonce yet.",
+		"Nothing. The client gets the changes at its next regular renewal.",
 	},
 	SendFailed: {
 		"send_failed", "The reply could not be sent.",
-		"Check the interface and the firewall of this node. Its log has the reason.",
+		"Check the interface and the firewall of this node. The node's log shows the reason.",
 	},
 	Panicked: {
 		"panicked",
-		"The node panicked while handling a message. The message was dropped, and its octets are in the log.",
-		"Report it, with the log.",
+		"The node panicked while handling a message. The message was dropped, and its content was written to " +
+			"the log.",
+		"Report the bug, and attach the log.",
 	},
 }
 
@@ -328,8 +351,8 @@ var outcomes = [...]entry{
 func Document() string {
 	var b strings.Builder
 	b.WriteString("# Outcomes\n\n" +
-		"Every message that a node hears ends in one of these ways. The word is the `outcome` of the\n" +
-		"debug log and the label of the metric `port67_packets_total`. This page is generated from\n" +
+		"Every message that a node receives has one of these outcomes. The keyword appears as `outcome` in the\n" +
+		"debug log and as a label of the metric `port67_packets_total`. This page is generated from\n" +
 		"`server/outcome/words.go`.\n")
 	for _, o := range All() {
 		e := outcomes[o]
