@@ -1,22 +1,22 @@
-// Package doctor looks for what keeps a cluster from serving clients, and says what to do about it: by what
-// the nodes say, as package findings judges it, and by what this machine shows.
+// Package doctor finds problems that keep a cluster from serving clients, and gives a remedy for each. It
+// runs the checks of package findings, and adds checks of the local machine.
 //
-// Facts are collected first: by machine.go on this machine, by the caller from the nodes. Each check looks at
-// them alone, and has a file of its own.
+// The facts are collected first: machine.go examines the local machine, and the caller queries the nodes.
+// Each check reads only these facts, and has its own file.
 //
 // This package is a shell.
 package doctor
 
 import "port67/server/findings"
 
-// Facts are what the checks look at.
+// Facts is the input of the checks.
 type Facts struct {
 	findings.Facts
-	// Machine is this one; nil if no node is expected here.
+	// Machine describes the local machine. It is nil if no node is expected here.
 	Machine *Machine
 }
 
-// Examine runs all checks. Each says at least that all is well, or that it could not look.
+// Examine runs all checks. A check that finds no problem reports that it passed or was skipped.
 func Examine(f *Facts) (all []findings.Finding) {
 	if f.Machine != nil {
 		f.Local = &f.Machine.Local

@@ -18,7 +18,7 @@ func held(process, iface string) []holder.Holder {
 	return []holder.Holder{{Process: process, Interface: iface}}
 }
 
-// healthy returns the facts of a cluster of three with nothing wrong, seen from n1.
+// healthy returns the facts of a healthy cluster of three nodes, as seen from n1.
 func healthy() *Facts {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	f := &Facts{Machine: &Machine{
@@ -55,10 +55,10 @@ func TestExamine_Healthy(t *testing.T) {
 	if worst := findings.Worst(Examine(several)); worst != findings.OK {
 		t.Errorf("subnets by class, by interface, in a shared network: %v", Examine(several))
 	}
-	beside := healthy()
-	beside.Machine.Holders = append(held("dnsmasq (pid 9)", "virbr0"), beside.Machine.Holders...)
-	if worst := findings.Worst(Examine(beside)); worst != findings.OK {
-		t.Errorf("beside a server for a virtual network: %v", Examine(beside))
+	shared := healthy()
+	shared.Machine.Holders = append(held("dnsmasq (pid 9)", "virbr0"), shared.Machine.Holders...)
+	if worst := findings.Worst(Examine(shared)); worst != findings.OK {
+		t.Errorf("with another server on a virtual network: %v", Examine(shared))
 	}
 	found := Examine(healthy())
 	for _, f := range found {
@@ -71,7 +71,7 @@ func TestExamine_Healthy(t *testing.T) {
 	}
 }
 
-// Each thing is broken by itself: that check finds it, no other one does, and it says what to do.
+// Each fault is reported by exactly one check, with a remedy.
 func TestExamine_Broken(t *testing.T) {
 	for name, test := range map[string]struct {
 		harm    func(*Facts)
@@ -82,7 +82,7 @@ func TestExamine_Broken(t *testing.T) {
 		"port taken": {func(f *Facts) { f.Machine.Holders = held("dnsmasq (pid 9)", "") }, "port", findings.Problem, "dnsmasq (pid 9)"},
 		"port free":  {func(f *Facts) { f.Machine.Holders = nil }, "port", findings.Problem, "no DHCP server runs"},
 		"port free but for a virtual network": {func(f *Facts) { f.Machine.Holders = held("dnsmasq (pid 9)", "virbr0") },
-			"port", findings.Problem, "dnsmasq (pid 9) on virbr0, and by no node"},
+			"port", findings.Problem, "dnsmasq (pid 9) on virbr0, but not by a node"},
 		"port of IPv6 taken": {func(f *Facts) {
 			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "2001:db8:67::/64"})
 			f.Machine.Holders6 = held("dnsmasq (pid 9)", "")
@@ -113,11 +113,11 @@ func TestExamine_Broken(t *testing.T) {
 		}, "interfaces", findings.Problem, "n2 does not serve clients on eth7: it is not there"},
 		"IPv6 switched off": {func(f *Facts) {
 			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "2001:db8:67::/64", Pools: []*adminv1.Pool{{}}})
-		}, "interfaces", findings.Warning, "no node has an IPv6 address: clients of 2001:db8:67::/64 get no answer"},
+		}, "interfaces", findings.Warning, "no node has an IPv6 address: clients in 2001:db8:67::/64 get no answer"},
 		"second subnet": {func(f *Facts) {
 			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "10.68.0.0/22", Pools: []*adminv1.Pool{{}}})
 			f.Nodes[1].Interfaces[0].Prefixes = []string{"10.67.0.2/16", "10.68.0.2/22"}
-		}, "interfaces", findings.Warning, "eth0 of node n2 get addresses of 10.67.0.0/16 only, and none of 10.68.0.0/22"},
+		}, "interfaces", findings.Warning, "eth0 of node n2 get addresses only from 10.67.0.0/16, and none from 10.68.0.0/22"},
 		"nothing served":    {func(f *Facts) { f.Nodes[1].Interfaces = nil }, "interfaces", findings.Problem, "n2 serves no interface"},
 		"relay away":        {func(f *Facts) { f.Machine.Ping = func(string) string { return "no route" } }, "relays", findings.Warning, "10.67.0.1 does not"},
 		"clock not in step": {func(f *Facts) { f.Machine.ClockSynchronised = false }, "clocks", findings.Warning, "not synchronised"},
@@ -135,7 +135,7 @@ func TestExamine_Broken(t *testing.T) {
 			f.Nodes[1].Foreign = []*adminv1.ForeignServer{
 				{Address: "10.67.0.7", Known: true, Heard: 9}, {Address: "10.67.0.8"}, {Address: "10.67.0.9", Interface: "eth0", Heard: 1},
 			}
-		}, "other servers", findings.Problem, "n2 hears the DHCP server 10.67.0.9"},
+		}, "other servers", findings.Problem, "n2 sees replies from the DHCP server 10.67.0.9"},
 		"not asked": {func(f *Facts) { f.NotAsked = []string{"node n2: denied"} }, "access", findings.Warning, "n2: denied"},
 	} {
 		f := healthy()
@@ -148,7 +148,7 @@ func TestExamine_Broken(t *testing.T) {
 	}
 }
 
-// What only root may see is no trouble to others.
+// Facts that only root can read do not cause a warning for other users, as long as a node answers.
 func TestExamine_NotRoot(t *testing.T) {
 	f := healthy()
 	f.Machine.Holders, f.Machine.Ping = held(holder.Unknown, ""), nil
@@ -157,11 +157,11 @@ func TestExamine_NotRoot(t *testing.T) {
 	}
 	f.Status, f.Nodes, f.Unreachable = nil, nil, "permission denied"
 	if first := Examine(f)[0]; first.Verdict != findings.Warning || !strings.Contains(first.Remedy, "as root") {
-		t.Errorf("without a word of the node: %+v", first)
+		t.Errorf("without an answer from the node: %+v", first)
 	}
 }
 
-// Without a node, this machine is examined all the same; and the other way round.
+// The machine is examined even if no node answers, and the nodes are examined even if the machine is not.
 func TestExamine_HalfOfTheFacts(t *testing.T) {
 	f := healthy()
 	f.Status, f.Subnets, f.Nodes, f.Unreachable = nil, nil, nil, "connection refused"
@@ -173,11 +173,11 @@ func TestExamine_HalfOfTheFacts(t *testing.T) {
 	f = healthy()
 	f.Machine = nil
 	if worst := findings.Worst(Examine(f)); worst != findings.OK {
-		t.Errorf("from far away: %v", Examine(f))
+		t.Errorf("from a remote host: %v", Examine(f))
 	}
 }
 
-// firewalld is what lies between a client and a host of Red Hat as it is installed, but for the handles.
+// firewalld is the default input ruleset of a Red Hat host, without the handles.
 const firewalld = `{"nftables": [
  {"chain": {"family": "inet", "table": "firewalld", "name": "filter_INPUT", "hook": "input", "prio": 10, "policy": "accept"}},
  {"rule": {"family": "inet", "table": "firewalld", "chain": "filter_INPUT", "expr": [
@@ -220,9 +220,9 @@ func TestFirewall(t *testing.T) {
 		bad     string
 	}{
 		"no rule":            {[]string{input}, ""},
-		"dropped":            {[]string{input, rule + dport + `67}},{"drop":null}` + end}, "a rule that says drop in chain inet f in"},
-		"rejected in a set":  {[]string{input, rule + dport + `{"set":[53,67]}}},{"reject":null}` + end}, "says reject"},
-		"dropped in a range": {[]string{input, rule + dport + `{"range":[60,70]}}},{"drop":null}` + end}, "says drop"},
+		"dropped":            {[]string{input, rule + dport + `67}},{"drop":null}` + end}, "a rule with the verdict drop in chain inet f in"},
+		"rejected in a set":  {[]string{input, rule + dport + `{"set":[53,67]}}},{"reject":null}` + end}, "verdict reject"},
+		"dropped in a range": {[]string{input, rule + dport + `{"range":[60,70]}}},{"drop":null}` + end}, "verdict drop"},
 		"another port":       {[]string{input, rule + dport + `53}},{"drop":null}` + end}, ""},
 		"accepted before":    {[]string{input, rule + dport + `67}},{"accept":null}` + end, rule + `{"drop":null}` + end}, ""},
 		"closed":             {[]string{closed, rule + state + `,{"accept":null}` + end}, "no rule of chain inet f in accepts them"},
@@ -231,7 +231,7 @@ func TestFirewall(t *testing.T) {
 		"another interface": {[]string{input,
 			rule + `{"match":{"op":"==","left":{"meta":{"key":"iifname"}},"right":"eth1"}},{"drop":null}` + end}, ""},
 		"in another chain": {[]string{input, rule + `{"jump":{"target":"more"}}` + end,
-			strings.Replace(rule, `"in"`, `"more"`, 1) + `{"counter":{"packets":1}},{"drop":null}` + end}, "says drop"},
+			strings.Replace(rule, `"in"`, `"more"`, 1) + `{"counter":{"packets":1}},{"drop":null}` + end}, "verdict drop"},
 	} {
 		f := healthy()
 		f.Machine.Ruleset = []byte(`{"nftables":[{"metainfo":{"version":"1"}},` + strings.Join(test.objects, ",") + `]}`)
@@ -247,7 +247,7 @@ func TestFirewall(t *testing.T) {
 	r := findings.Report{}
 	checkFirewall(f, &r)
 	if got := r.Findings[0]; got.Verdict != findings.Problem || !strings.HasPrefix(got.Remedy, "firewall-cmd ") {
-		t.Errorf("firewalld as it comes: %+v, want that it is told to let clients in", got)
+		t.Errorf("default firewalld: %+v, want a problem with a firewall-cmd remedy", got)
 	}
 	f = healthy()
 	f.Machine.Ruleset = []byte("nonsense")

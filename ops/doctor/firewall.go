@@ -9,8 +9,8 @@ import (
 	"port67/server/findings"
 )
 
-// checkFirewall looks whether nftables lets clients' messages in: through every chain that they pass on the
-// way to the server's socket, by every interface that is served.
+// checkFirewall checks whether nftables accepts messages from clients. It tests every served interface
+// against every chain on the path to the server's socket.
 func checkFirewall(f *Facts, r *findings.Report) {
 	if f.Machine == nil {
 		r.Fine("not checked: no node is expected on this machine")
@@ -24,11 +24,11 @@ func checkFirewall(f *Facts, r *findings.Report) {
 	rules, err := parseRuleset(f.Machine.Ruleset)
 	if err != nil {
 		r.Add(findings.Warning,
-			"check nft list ruleset yourself", "cannot read the rules of nftables: %v", err)
+			"check nft list ruleset yourself", "cannot read the nftables rules: %v", err)
 		return
 	}
-	rules.takeIptables(&dhcp4, f.Machine.Iptables)
-	rules.takeIptables(&dhcp6, f.Machine.IP6tables)
+	rules.addIptables(&dhcp4, f.Machine.Iptables)
+	rules.addIptables(&dhcp6, f.Machine.IP6tables)
 	judgeRules(rules, &dhcp4, f.served(false), r)
 	if !f.WantsIPv6() {
 		r.Fine("nftables accepts messages to UDP port 67")
@@ -38,7 +38,8 @@ func checkFirewall(f *Facts, r *findings.Report) {
 	r.Fine("nftables accepts messages to UDP ports 67 and 547")
 }
 
-// served returns the interfaces on which clients of a protocol are served, an empty one if that is not known.
+// served returns the interfaces on which DHCPv4 or DHCPv6 clients are served. If no node could be queried, it
+// returns one empty name.
 func (f *Facts) served(six bool) []string {
 	var all []string
 	for _, n := range f.Nodes {
@@ -54,23 +55,24 @@ func (f *Facts) served(six bool) []string {
 	return all
 }
 
-// judgeRules reports which chains keep the messages of clients of a protocol from the server.
+// judgeRules reports the chains that drop client messages of protocol p.
 func judgeRules(rules *ruleset, p *protocol, served []string, r *findings.Report) {
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for _, name := range served {
 		for _, c := range rules.chains {
 			if c.sees(p, name) != no {
-				judgeChain(rules, c, &first{p, name}, told, r)
+				judgeChain(rules, c, &packet{p, name}, reported, r)
 			}
 		}
 	}
 }
 
-// judgeChain reports what a chain does with the first message of a client.
-func judgeChain(rules *ruleset, c *chain, p *first, told map[string]bool, r *findings.Report) {
+// judgeChain reports a finding if chain c drops, or may drop, a client's first message. reported holds the
+// causes that were already reported.
+func judgeChain(rules *ruleset, c *chain, p *packet, reported map[string]bool, r *findings.Report) {
 	way := walk{rules: rules, p: p}
 	fate := way.through(c, 0)
-	where := c.place()
+	where := c.fullName()
 	if fate&fatePass != 0 && c.Policy == "drop" {
 		fate = fate&^fatePass | fateDrop
 		way.dropped = append(way.dropped, "no rule of chain "+where+" accepts them")
@@ -80,14 +82,14 @@ func judgeChain(rules *ruleset, c *chain, p *first, told map[string]bool, r *fin
 	}
 	if c.sees(p.protocol, p.ifname) == perhaps {
 		fate |= fatePass
-		way.doubts = append(way.doubts, "on which devices chain "+where+" is")
+		way.doubts = append(way.doubts, "the devices of chain "+where)
 	}
 	how := strings.Join(way.dropped[:1], "")
-	if told[how] {
+	if reported[how] {
 		return
 	}
-	told[how] = true
-	if fate != fateDrop { // By what is known here it may come through as well.
+	reported[how] = true
+	if fate != fateDrop { // The message may also be accepted.
 		r.Add(findings.Warning,
 			"check nft list chain "+where+"; dhcpctl capture shows whether messages arrive",
 			"not understood: %s; unless it applies, nftables drops messages from clients to UDP port %s: %s",
@@ -98,15 +100,15 @@ func judgeChain(rules *ruleset, c *chain, p *first, told map[string]bool, r *fin
 		"nftables drops messages from clients to UDP port %s: %s", p.port, how)
 }
 
-// remedy says how to have a chain accept a protocol.
+// remedy returns the command that makes chain c accept protocol p.
 func (s *ruleset) remedy(c *chain, p *protocol) string {
 	const lasting = "; also add it to your firewall configuration"
-	peers := [2]string{} // The port of the cluster is closed, too, where nobody has opened anything yet.
+	peers := [2]string{} // A firewall that blocks port 67 probably blocks the cluster port too.
 	if p == &dhcp4 {
 		peers = [2]string{" --add-port=6701/tcp", " && ufw allow 6701/tcp"}
 	}
 	switch {
-	case c.Table == "firewalld": // It lets nobody else change its table.
+	case c.Table == "firewalld": // firewalld does not allow other programs to change its table.
 		return "firewall-cmd --permanent --add-port=" + p.port + "/udp" + peers[0] + " && firewall-cmd --reload, " +
 			"with --zone if the interface is not in the default zone"
 	case slices.ContainsFunc(s.chains, func(c *chain) bool { return strings.HasPrefix(c.Name, "ufw") }):
@@ -114,19 +116,20 @@ func (s *ruleset) remedy(c *chain, p *protocol) string {
 	case c.iptables:
 		return p.tool + " -I " + c.Name + " -p udp --dport " + p.port + " -j ACCEPT" + lasting
 	}
-	return "nft insert rule " + c.place() + " udp dport " + p.port + " accept" + lasting
+	return "nft insert rule " + c.fullName() + " udp dport " + p.port + " accept" + lasting
 }
 
-// fates are what may become of a message in a chain: more than one if that hangs on something not understood.
+// fates is the set of possible results for a message in a chain. There are several if the result depends on a
+// rule that doctor does not understand.
 type fates uint8
 
 const (
-	fatePass   fates = 1 << iota // it comes to the end of the chain, or is sent back
-	fateAccept                   // no other rule of the base chain sees it
+	fatePass   fates = 1 << iota // the message reaches the end of the chain, or a return
+	fateAccept                   // the rest of the base chain is skipped
 	fateDrop
 )
 
-// truth is whether a condition holds.
+// truth is the three-valued result of a condition.
 type truth int
 
 const (
@@ -135,20 +138,20 @@ const (
 	yes
 )
 
-// verdict is what a rule does with a message that it applies to.
+// verdict is the action of a rule on a matching message.
 type verdict struct {
-	word   string // accept, drop, reject, jump, goto, return; anything else: the next rule
+	word   string // accept, drop, reject, jump, goto or return; any other value continues with the next rule
 	target string
 }
 
-// chainsDeep is how deep chains are followed: the kernel allows no more.
-const chainsDeep = 16
+// jumpDepthMax is the kernel's limit on nested jumps.
+const jumpDepthMax = 16
 
-// walk is the way of a message through a base chain and those that it jumps to (nft(8), verdict statement).
+// walk traces a message through a base chain and the chains that it jumps to (nft(8), verdict statement).
 type walk struct {
 	rules *ruleset
-	p     *first
-	// dropped is by what it is dropped, doubts what is not understood on the way.
+	p     *packet
+	// dropped lists the rules that drop the message, and doubts the expressions that were not understood.
 	dropped, doubts []string
 }
 
@@ -160,7 +163,7 @@ func (w *walk) through(c *chain, depth int) fates {
 		if applies == no {
 			continue
 		}
-		fate, ends := w.obey(c, v, depth)
+		fate, ends := w.apply(c, v, depth)
 		if applies == perhaps && (ends || fate&^fatePass != 0) {
 			w.doubts = append(w.doubts, doubt)
 			ends = false
@@ -173,45 +176,46 @@ func (w *walk) through(c *chain, depth int) fates {
 	return all | fatePass
 }
 
-// obey says what a verdict comes to, and whether the chain ends with it for sure.
-func (w *walk) obey(c *chain, v verdict, depth int) (fate fates, ends bool) {
+// apply returns the possible results of a verdict, and whether the verdict certainly ends the chain.
+func (w *walk) apply(c *chain, v verdict, depth int) (fate fates, ends bool) {
 	switch v.word {
 	case "accept":
 		return fateAccept, true
 	case "drop", "reject":
-		w.dropped = append(w.dropped, "a rule that says "+v.word+" in chain "+c.place())
+		w.dropped = append(w.dropped, "a rule with the verdict "+v.word+" in chain "+c.fullName())
 		return fateDrop, true
 	case "return":
 		return fatePass, true
 	case "jump", "goto":
-		if depth == chainsDeep {
+		if depth == jumpDepthMax {
 			return fatePass, false
 		}
 		fate = w.through(&chain{Family: c.Family, Table: c.Table, Name: v.target}, depth+1)
-		// Whoever was sent by goto comes back to where the last jump was made, not here.
+		// After a goto, evaluation returns to the last jump, not to this chain.
 		return fate, v.word == "goto" || fate&fatePass == 0
 	}
 	return fatePass, false
 }
 
-// first is the first message of a client, as a firewall sees it.
-type first struct {
+// packet is a client's first message, as a firewall sees it.
+type packet struct {
 	*protocol
-	ifname string // where it comes in; empty if that is not known
+	ifname string // the incoming interface; empty if unknown
 }
 
-// protocol is what firewalls see of DHCPv4 or DHCPv6.
+// protocol describes DHCPv4 or DHCPv6 as a firewall sees it.
 type protocol struct {
-	port   string // where clients send to
-	family string // of the tables that see it beside those of the family inet
-	tool   string // of iptables, for its tables
-	// fields are what a client's first message has in the fields that rules ask for.
+	port   string // destination port of client messages
+	family string // table family that filters the protocol, in addition to inet
+	tool   string // iptables or ip6tables
+	// fields holds the values that a client's first message has in the fields that rules can match.
 	fields map[string]string
-	// strange are protocols that it has no part of: no rule applies to it that asks for something of them.
-	strange []string
+	// absent lists the protocols whose headers the message does not contain. A rule that matches on one of them
+	// never applies.
+	absent []string
 }
 
-// dhcp4 has the fields of a DISCOVER.
+// dhcp4 describes a DISCOVER.
 var dhcp4 = protocol{
 	port: "67", family: "ip", tool: "iptables",
 	fields: map[string]string{
@@ -223,10 +227,10 @@ var dhcp4 = protocol{
 		"meta iiftype":       "ether",
 		"socket transparent": "0",
 	},
-	strange: append([]string{"ip6"}, others...),
+	absent: append([]string{"ip6"}, others...),
 }
 
-// dhcp6 has the fields of a SOLICIT.
+// dhcp6 describes a SOLICIT.
 var dhcp6 = protocol{
 	port: "547", family: "ip6", tool: "ip6tables",
 	fields: map[string]string{
@@ -238,20 +242,20 @@ var dhcp6 = protocol{
 		"meta iiftype":       "ether",
 		"socket transparent": "0",
 	},
-	strange: append([]string{"ip"}, others...),
+	absent: append([]string{"ip"}, others...),
 }
 
-// others are protocols of which neither has any part.
+// others lists the protocols that occur in neither DHCPv4 nor DHCPv6 messages.
 var others = []string{"tcp", "icmp", "icmpv6", "sctp", "dccp", "esp", "ah", "igmp", "arp", "exthdr"}
 
-// synonyms are other ways to write values.
+// synonyms maps alternative spellings of values to the spelling in protocol.fields.
 var synonyms = map[string]string{
 	"17": "udp", "bootps": "67", "bootpc": "68", "dhcpv6-server": "547", "dhcpv6-client": "546", "0x0": "0",
 	"0x00000000": "0", "2": "ipv4", "10": "ipv6", "0x0800": "ip", "2048": "ip", "0x86dd": "ip6", "34525": "ip6",
 }
 
-// value returns what the message has in a field; known is false if nobody can say.
-func (p *first) value(field string) (value string, known bool) {
+// value returns the value of a field of the message. known is false if the value cannot be determined.
+func (p *packet) value(field string) (value string, known bool) {
 	switch field {
 	case "meta iifname", "meta iif":
 		return p.ifname, p.ifname != ""
@@ -260,7 +264,7 @@ func (p *first) value(field string) (value string, known bool) {
 	return value, known
 }
 
-// equals says whether a value is the one that a rule names.
+// equals reports whether value matches named, a value in a rule that may end in a wildcard.
 func equals(value, named string) bool {
 	if s, ok := synonyms[named]; ok && s == value || value == named {
 		return true
@@ -269,7 +273,7 @@ func equals(value, named string) bool {
 	return wild && strings.HasPrefix(value, prefix)
 }
 
-// within says whether a value lies in a range or a prefix of numbers or addresses.
+// within reports whether value, a number or an address, is between low and high inclusive.
 func within(value, low, high string) bool {
 	if v, err := netip.ParseAddr(value); err == nil {
 		l, errLow := netip.ParseAddr(low)

@@ -12,7 +12,7 @@ import (
 	"port67/server/findings"
 )
 
-// TestFirewall_AsTheKernel: of each ruleset that a kernel was given, doctor says what the kernel did.
+// For each ruleset in testdata, doctor predicts what a real kernel did with a client's message.
 func TestFirewall_AsTheKernel(t *testing.T) {
 	for file, six := range map[string]bool{"testdata/rulesets.txtar": false, "testdata/rulesets6.txtar": true} {
 		archive, err := txtar.ParseFile(file)
@@ -43,12 +43,12 @@ func TestFirewall_AsTheKernel(t *testing.T) {
 			tried[got]++
 		}
 		if tried["heard"] < 8 || tried["silent"] < 6 {
-			t.Errorf("%s: tried %v: too few to say anything", file, tried)
+			t.Errorf("%s: tried %v: too few rulesets for a meaningful test", file, tried)
 		}
 	}
 }
 
-// judged returns what is wrong with a ruleset for the clients of one protocol.
+// judged returns the firewall findings for one protocol.
 func judged(listed []byte, saved string, six bool) []findings.Finding {
 	f := healthy()
 	f.Machine.Ruleset, f.Machine.Iptables = listed, saved
@@ -63,8 +63,8 @@ func judged(listed []byte, saved string, six bool) []findings.Finding {
 	return slices.DeleteFunc(r.Findings, func(f findings.Finding) bool { return !strings.Contains(f.Text, port) })
 }
 
-// TestFirewall_RulesOfIptables: without what iptables-save prints nobody is accused, as nft does not say what its
-// rules ask for; a quoted comment is not taken for an option.
+// Without the output of iptables-save there is only a warning, because nft does not list the arguments of
+// iptables matches. A quoted comment is not mistaken for an option.
 func TestFirewall_RulesOfIptables(t *testing.T) {
 	const listed = `{"nftables": [
 		{"chain": {"family": "ip", "table": "filter", "name": "INPUT", "type": "filter", "hook": "input", "policy": "drop"}},

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// takeIptables takes in what iptables-save or ip6tables-save prints: nft knows of some matches of iptables
-// only that they are there. What its tables had in the ruleset is replaced. Each rule becomes what nft would
-// list if it could say all.
-func (s *ruleset) takeIptables(p *protocol, text string) {
+// addIptables adds the output of iptables-save or ip6tables-save to the ruleset, and replaces the tables of
+// the same name. This is needed because nft lists some iptables matches without their arguments. Each rule is
+// converted to its nft equivalent.
+func (s *ruleset) addIptables(p *protocol, text string) {
 	table := ""
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
@@ -27,11 +27,11 @@ func (s *ruleset) takeIptables(p *protocol, text string) {
 			if strings.HasSuffix(table, "nat") {
 				c.Type = "nat"
 			}
-			if words[1] != "-" { // Only those that are built in have a policy.
+			if words[1] != "-" { // Only built-in chains have a policy.
 				c.Hook, c.Policy = strings.ToLower(words[0]), strings.ToLower(words[1])
 			}
 			s.chains = append(s.chains, c)
-			delete(s.rules, c.place())
+			delete(s.rules, c.fullName())
 		case strings.HasPrefix(line, "-A "):
 			r := &rule{Family: p.family, Table: table}
 			r.fromIptables(split(line[3:]))
@@ -41,7 +41,7 @@ func (s *ruleset) takeIptables(p *protocol, text string) {
 	}
 }
 
-// split cuts a rule into words. Those with blanks are in quotation marks.
+// split splits a rule into words. A word that contains spaces is in quotation marks.
 func split(line string) (out []string) {
 	for line = strings.TrimSpace(line); line != ""; line = strings.TrimSpace(line) {
 		if quoted, ok := strings.CutPrefix(line, `"`); ok {
@@ -58,7 +58,8 @@ func split(line string) (out []string) {
 	return out
 }
 
-// iptablesFields are what the options of iptables(8) and iptables-extensions(8) ask for, as nft calls it.
+// iptablesFields maps the options of iptables(8) and iptables-extensions(8) to the nft fields that they
+// match.
 var iptablesFields = map[string][2]string{
 	"-i": {"meta", "iifname"}, "-p": {"meta", "l4proto"}, "-s": {"ip", "saddr"}, "-d": {"ip", "daddr"},
 	"--dport": {"udp", "dport"}, "--sport": {"udp", "sport"}, "--dports": {"udp", "dport"},
@@ -67,21 +68,21 @@ var iptablesFields = map[string][2]string{
 	"--mark": {"meta", "mark"}, "--ctstatus": {"ct", "status"},
 }
 
-// silentOptions change nothing about whether a rule applies to one message. Those of limit are below any
-// rate.
+// silentOptions do not affect whether a rule matches a single message. The limit options are included because
+// a single message never exceeds a rate.
 var silentOptions = []string{
 	"--comment", "--limit", "--limit-burst", "--reject-with", "--log-prefix", "--log-level", "--nflog-group",
 	"--nflog-prefix", "--set", "--name", "--mask", "--rsource", "--set-xmark", "--log-ip-options",
 	"--log-tcp-options", "--log-uid", "--limit-iface-in",
 }
 
-// goOn are targets after which the next rule has its turn.
-var goOn = []string{
+// nonTerminating lists the targets after which evaluation continues with the next rule.
+var nonTerminating = []string{
 	"LOG", "NFLOG", "ULOG", "MARK", "CONNMARK", "CT", "TRACE", "TOS", "DSCP", "TCPMSS", "CLASSIFY", "CHECKSUM",
 	"SET", "AUDIT", "TTL", "NOTRACK", "CONNSECMARK", "SECMARK",
 }
 
-// fromIptables fills r from the words of a rule, the chain first.
+// fromIptables fills r from the words of an iptables rule. The first word is the chain.
 func (r *rule) fromIptables(words []string) {
 	r.Chain, words = words[0], words[1:]
 	add := func(word string, value any) { r.Expr = append(r.Expr, map[string]any{word: value}) }
@@ -108,7 +109,7 @@ func (r *rule) fromIptables(words []string) {
 		case option == "--update", option == "--rcheck", strings.HasPrefix(option, "--hashlimit"),
 			strings.HasPrefix(option, "--connlimit"), option == "--icmp-type", option == "--tcp-flags",
 			option == "--syn", option == "--icmpv6-type", option == "--rt-type":
-			add("match", map[string]any{"op": "==", "left": map[string]any{ // Never true of a first message.
+			add("match", map[string]any{"op": "==", "left": map[string]any{ // Never matches a first message.
 				"payload": map[string]any{"protocol": "tcp", "field": option},
 			}})
 		default:
@@ -121,7 +122,7 @@ func (r *rule) fromIptables(words []string) {
 	}
 }
 
-// matchOf returns a match as nft has it.
+// matchOf returns a match in the JSON form of nft.
 func (r *rule) matchOf(field [2]string, value string, inverted bool) map[string]any {
 	op := "=="
 	if inverted {
@@ -148,20 +149,20 @@ func (r *rule) matchOf(field [2]string, value string, inverted bool) map[string]
 		case field[1] == "mark":
 			right = append(right, addr)
 		default:
-			right = append(right, strings.Replace(v, "+", "*", 1)) // eth+ is every interface that begins so.
+			right = append(right, strings.Replace(v, "+", "*", 1)) // eth+ is the iptables form of eth*.
 		}
 	}
 	return map[string]any{"op": op, "left": left, "right": right}
 }
 
-// target returns the verdict that a target of iptables is; nil if it is none.
+// target converts an iptables target to an nft verdict. It returns nil for a non-terminating target.
 func target(option, name string) map[string]any {
 	switch {
 	case option == "-g":
 		return map[string]any{"goto": map[string]any{"target": name}}
 	case slices.Contains([]string{"ACCEPT", "DROP", "REJECT", "RETURN"}, name):
 		return map[string]any{strings.ToLower(name): nil}
-	case slices.Contains(goOn, name):
+	case slices.Contains(nonTerminating, name):
 		return nil
 	case name == "NFQUEUE":
 		return map[string]any{"queue": nil}

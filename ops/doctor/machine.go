@@ -19,18 +19,20 @@ import (
 	"port67/server/listen/holder"
 )
 
-// Machine is what is to be seen of this machine.
+// Machine holds the facts about the local machine.
 type Machine struct {
-	// Holders are the processes that have UDP port 67, Holders6 those that have port 547 of IPv6.
+	// Holders lists the processes that use UDP port 67, and Holders6 the processes that use UDP port 547 over
+	// IPv6.
 	Holders, Holders6 []holder.Holder
-	// Ruleset is that of nftables as JSON, RulesetError why it could not be read.
+	// Ruleset is the nftables ruleset as JSON. RulesetError is the reason why it could not be read.
 	Ruleset      []byte
 	RulesetError string
-	// Iptables is what iptables-save prints where the ruleset has rules of iptables that nft cannot read,
-	// IP6tables the same for IPv6.
+	// Iptables is the output of iptables-save, if there are iptables rules that nft cannot list. IP6tables is
+	// the same for IPv6.
 	Iptables, IP6tables string
 	findings.Local
-	// Ping returns why an address does not answer, or nothing; nil: this process may not ask.
+	// Ping returns the reason why an address does not answer, or "" if it answers. Ping is nil if this process
+	// is not allowed to send ICMP messages.
 	Ping func(addr string) string
 }
 
@@ -41,7 +43,7 @@ const (
 	nftWait     = 5 * time.Second
 )
 
-// LookAround looks at this machine.
+// LookAround collects the facts about the local machine.
 func LookAround(ctx context.Context) *Machine {
 	m := &Machine{Holders: holder.UDP(serverPort), Holders6: holder.UDP6(serverPort6)}
 	if conn, err := listenICMP(); !errors.Is(err, os.ErrPermission) {
@@ -64,7 +66,7 @@ func LookAround(ctx context.Context) *Machine {
 	listed := bytes.Contains(out, []byte(`"xt"`))
 	m.Iptables = saved(ctx, dhcp4.tool, "/proc/net/ip_tables_names", listed)
 	m.IP6tables = saved(ctx, dhcp6.tool, "/proc/net/ip6_tables_names", listed)
-	interfaces, _ := net.Interfaces() // Without them none is found to be down.
+	interfaces, _ := net.Interfaces() // After an error, no interface is reported as down.
 	for _, i := range interfaces {
 		if i.Flags&net.FlagRunning == 0 {
 			m.Down = append(m.Down, i.Name)
@@ -75,8 +77,8 @@ func LookAround(ctx context.Context) *Machine {
 	return m
 }
 
-// saved returns the rules of iptables or ip6tables: those within nftables if nft has listed any, and those of
-// the older kind if the kernel has tables of it, which are in the file names.
+// saved returns the rules of iptables or ip6tables. It includes the rules of the nftables backend if listed
+// is true, and the rules of the legacy backend if the file names lists any legacy tables.
 func saved(ctx context.Context, tool, names string, listed bool) (rules string) {
 	if listed {
 		rules = printed(ctx, tool+"-nft-save", tool+"-save")
@@ -87,7 +89,7 @@ func saved(ctx context.Context, tool, names string, listed bool) (rules string) 
 	return rules
 }
 
-// printed returns what the first of some programs prints that is there; nothing if none is.
+// printed returns the output of the first program that runs successfully, or "" if none does.
 func printed(ctx context.Context, programs ...string) string {
 	for _, p := range programs {
 		if out, err := exec.CommandContext(ctx, p).Output(); err == nil {
@@ -99,7 +101,7 @@ func printed(ctx context.Context, programs ...string) string {
 
 func listenICMP() (*icmp.PacketConn, error) { return icmp.ListenPacket("ip4:icmp", "0.0.0.0") }
 
-// ping sends an ICMP echo request and waits for what comes back.
+// ping sends an ICMP echo request and waits for a reply. It returns the reason for a failure, or "".
 func ping(addr string) string {
 	to, err := netip.ParseAddr(addr)
 	if err != nil {

@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// ruleset is what nft lists, as far as it is of interest (libnftables-json(5)).
+// ruleset holds the parts of nft's JSON output that the check needs (libnftables-json(5)).
 type ruleset struct {
 	chains []*chain
-	rules  map[string][]*rule // by the place of their chain
+	rules  map[string][]*rule // by the full name of their chain
 	sets   map[string]any     // the elements of sets and maps, by family, table and name
 }
 
 type chain struct {
 	Family, Table, Name, Type, Hook, Policy string
 	Dev                                     any
-	iptables                                bool // it is iptables' to change
+	iptables                                bool // the chain is managed by iptables
 }
 
 type rule struct {
@@ -26,14 +26,13 @@ type rule struct {
 	Expr                 []map[string]any
 }
 
-func (c *chain) place() string { return c.Family + " " + c.Table + " " + c.Name }
+func (c *chain) fullName() string { return c.Family + " " + c.Table + " " + c.Name }
 
-// sees says whether messages of a protocol from an interface to this machine come through c, which is a base
-// chain.
+// sees reports whether incoming messages of protocol p on an interface traverse the base chain c.
 func (c *chain) sees(p *protocol, ifname string) truth {
 	switch {
-	case c.Type == "nat", c.Type == "route": // They translate, and filter nothing.
-	case c.Hook == "ingress" && c.Dev == nil: // Older releases of nft do not list them.
+	case c.Type == "nat", c.Type == "route": // These chains do not filter.
+	case c.Hook == "ingress" && c.Dev == nil: // Older releases of nft do not list the devices.
 		return perhaps
 	case c.Hook == "ingress" && slices.Contains(words(c.Dev), ifname),
 		(c.Hook == "prerouting" || c.Hook == "input") && (c.Family == p.family || c.Family == "inet"):
@@ -42,7 +41,7 @@ func (c *chain) sees(p *protocol, ifname string) truth {
 	return no
 }
 
-// words returns a text, or texts in a list.
+// words returns the strings in v, which is a string or a list.
 func words(v any) (out []string) {
 	switch v := v.(type) {
 	case string:
@@ -90,11 +89,11 @@ func parseRuleset(text []byte) (*ruleset, error) {
 }
 
 // of returns the rules of a chain, in their order.
-func (s *ruleset) of(c *chain) []*rule { return s.rules[c.place()] }
+func (s *ruleset) of(c *chain) []*rule { return s.rules[c.fullName()] }
 
-// judge says what the rule does with the message and whether it applies to it; doubt is what is not
-// understood.
-func (r *rule) judge(s *ruleset, p *first) (v verdict, applies truth, doubt string) {
+// judge returns the rule's verdict, and whether the rule matches the message. doubt describes an expression
+// that was not understood.
+func (r *rule) judge(s *ruleset, p *packet) (v verdict, applies truth, doubt string) {
 	applies = yes
 	for _, e := range r.Expr {
 		for word, value := range e {
@@ -104,7 +103,7 @@ func (r *rule) judge(s *ruleset, p *first) (v verdict, applies truth, doubt stri
 				holds = r.matches(s, p, value)
 			case "vmap":
 				v, holds = r.lookUp(s, p, value)
-			case "limit": // One message is below any rate.
+			case "limit": // A single message never exceeds a rate.
 				if m, _ := value.(map[string]any); m["inv"] == true {
 					holds = no
 				}
@@ -127,16 +126,16 @@ func (r *rule) judge(s *ruleset, p *first) (v verdict, applies truth, doubt stri
 	return v, applies, doubt
 }
 
-// words shows a part of a rule that is not understood.
+// words formats an expression that was not understood.
 func (r *rule) words(word string, value any) string {
 	text, _ := json.Marshal(value)
 	return fmt.Sprintf("%s %s in chain %s %s %s", word, text, r.Family, r.Table, r.Chain)
 }
 
-// matches says whether the message fits a match.
-func (r *rule) matches(s *ruleset, p *first, match any) truth {
+// matches reports whether the message satisfies a match expression.
+func (r *rule) matches(s *ruleset, p *packet, match any) truth {
 	m, _ := match.(map[string]any)
-	if p.lacks(m["left"]) { // Whatever the rule compares: nft looks for the protocol first.
+	if p.lacks(m["left"]) { // nft checks the protocol first, regardless of the operator.
 		return no
 	}
 	holds := r.holds(s, p, m["left"], m["right"])
@@ -149,9 +148,9 @@ func (r *rule) matches(s *ruleset, p *first, match any) truth {
 	return holds
 }
 
-// holds says whether what the message has in a field is among some values.
-func (r *rule) holds(s *ruleset, p *first, left, right any) truth {
-	if m, ok := left.(map[string]any); ok && m["&"] != nil { // A mask: no bit is set in a mark of 0.
+// holds reports whether the message's value of the field left is among the values in right.
+func (r *rule) holds(s *ruleset, p *packet, left, right any) truth {
+	if m, ok := left.(map[string]any); ok && m["&"] != nil { // A mark of 0 is 0 under any mask.
 		parts, _ := m["&"].([]any)
 		if field, _ := fieldOf(parts[0]); len(parts) == 2 && p.fields[field] == "0" {
 			return r.contains(s, right, "0")
@@ -166,7 +165,7 @@ func (r *rule) holds(s *ruleset, p *first, left, right any) truth {
 		return r.holdsAll(s, p, parts, right)
 	}
 	if field == "fib saddr iif oif" || field == "fib saddr mark iif oif" {
-		// The kernel finds a way back to 0.0.0.0 if the message is a broadcast, and to neighbours.
+		// The reverse path check succeeds for a broadcast from 0.0.0.0, and for neighbours on the link.
 		return map[any]truth{true: yes, false: no}[right]
 	}
 	value, known := p.value(field)
@@ -179,13 +178,13 @@ func (r *rule) holds(s *ruleset, p *first, left, right any) truth {
 	return r.contains(s, right, value)
 }
 
-// lacks says whether a rule asks for a field of a protocol that the message has no part of.
+// lacks reports whether left is a field of a protocol that the message does not contain.
 func (p *protocol) lacks(left any) bool {
 	if parts, ok := concat(left); ok {
 		return slices.ContainsFunc(parts, p.lacks)
 	}
 	_, protocol := fieldOf(left)
-	return slices.Contains(p.strange, protocol)
+	return slices.Contains(p.absent, protocol)
 }
 
 // concat returns the parts of a concatenation.
@@ -195,8 +194,8 @@ func concat(v any) ([]any, bool) {
 	return parts, ok
 }
 
-// holdsAll is holds for a concatenation: one element must have all parts.
-func (r *rule) holdsAll(s *ruleset, p *first, parts []any, right any) truth {
+// holdsAll is like holds, for a concatenation: one element must match in all parts.
+func (r *rule) holdsAll(s *ruleset, p *packet, parts []any, right any) truth {
 	best := no
 	for _, e := range r.elements(s, right) {
 		values, ok := concat(e)
@@ -213,7 +212,7 @@ func (r *rule) holdsAll(s *ruleset, p *first, parts []any, right any) truth {
 	return best
 }
 
-// fieldOf names what a rule asks for, and the protocol that has it.
+// fieldOf returns the field that an expression reads, and the protocol to which the field belongs.
 func fieldOf(left any) (field, protocol string) {
 	m, _ := left.(map[string]any)
 	for kind, what := range m {
@@ -233,7 +232,7 @@ func fieldOf(left any) (field, protocol string) {
 	return "", ""
 }
 
-// elements returns the values of a set, a list, or the one value.
+// elements returns the values of a set or a list. A single value becomes a list of one.
 func (r *rule) elements(s *ruleset, v any) []any {
 	switch v := v.(type) {
 	case string:
@@ -247,14 +246,14 @@ func (r *rule) elements(s *ruleset, v any) []any {
 		if set, ok := v["set"]; ok {
 			return r.elements(s, set)
 		}
-		if e, ok := v["elem"].(map[string]any); ok { // With a timeout or a counter.
+		if e, ok := v["elem"].(map[string]any); ok { // An element with a timeout or a counter.
 			return r.elements(s, e["val"])
 		}
 	}
 	return []any{v}
 }
 
-// contains says whether value is one of those that a rule names.
+// contains reports whether value matches named, which is a value, list or set in a rule.
 func (r *rule) contains(s *ruleset, named any, value string) truth {
 	best := no
 	for _, e := range r.elements(s, named) {
@@ -276,7 +275,7 @@ func (r *rule) contains(s *ruleset, named any, value string) truth {
 	return best
 }
 
-// spans says whether value lies in a range, a prefix or an element with attributes.
+// spans reports whether value matches a range, a prefix or an element with attributes.
 func (r *rule) spans(s *ruleset, e map[string]any, value string) truth {
 	holds := func(is bool) truth {
 		if is {
@@ -298,8 +297,8 @@ func (r *rule) spans(s *ruleset, e map[string]any, value string) truth {
 	return perhaps
 }
 
-// lookUp returns the verdict that a map has for the message.
-func (r *rule) lookUp(s *ruleset, p *first, vmap any) (v verdict, applies truth) {
+// lookUp returns the verdict for the message from a verdict map.
+func (r *rule) lookUp(s *ruleset, p *packet, vmap any) (v verdict, applies truth) {
 	m, _ := vmap.(map[string]any)
 	for _, e := range r.elements(s, m["data"]) {
 		pair, ok := e.([]any)

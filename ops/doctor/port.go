@@ -11,18 +11,18 @@ import (
 // daemon is the name of a node's process.
 const daemon = "port67d"
 
-// Serves says whether a node of this machine has the port on which clients ask.
+// Serves reports whether a node on this machine uses UDP port 67.
 func (m *Machine) Serves() bool {
 	return slices.ContainsFunc(m.Holders, func(h holder.Holder) bool {
 		return strings.HasPrefix(h.Process, daemon)
 	})
 }
 
-// occupants are the processes that have a port, in words.
+// occupants describes the processes that use a port.
 type occupants struct {
 	all, ours  []string
-	everywhere []string // servers of others that are not bound to interfaces of their own
-	unknown    bool     // one that this process may not look at has it
+	everywhere []string // other servers that are not bound to specific interfaces
+	unknown    bool     // the port is used by a process that doctor is not allowed to inspect
 }
 
 func occupantsOf(holders []holder.Holder) (o occupants) {
@@ -42,14 +42,14 @@ func occupantsOf(holders []holder.Holder) (o occupants) {
 	return o
 }
 
-// conflict reports another server on all interfaces, which keeps the port from a node or shares its clients.
+// conflict reports another server that listens on all interfaces. Such a server blocks the port for a node,
+// or answers the same clients.
 func (o *occupants) conflict(port string, r *findings.Report) {
 	switch {
 	case len(o.everywhere) == 0:
 	case len(o.ours) > 0:
 		r.Add(findings.Warning,
-			"stop that server, or let it use only its own interface: with dnsmasq, set a single "+
-				"interface= line",
+			"stop that server, or restrict it to its own interface: with dnsmasq, set a single interface= line",
 			"UDP port %s is used by %s, and on all interfaces by %s: clients get answers from both", port,
 			o.ours[0], strings.Join(o.everywhere, ", "))
 	case !o.unknown:
@@ -58,37 +58,36 @@ func (o *occupants) conflict(port string, r *findings.Report) {
 	}
 }
 
-// checkPort looks at who has the ports on which clients ask. Each interface may have a server of its own:
-// others are in the way only where they are not bound to one that is theirs.
+// checkPort checks which processes use the DHCP server ports. Each interface may have its own server, so
+// another server is a conflict only if it is not bound to specific interfaces.
 func checkPort(f *Facts, r *findings.Report) {
 	if f.Machine == nil {
 		r.Fine("not checked: no node is expected on this machine")
 		return
 	}
 	four, six := occupantsOf(f.Machine.Holders), occupantsOf(f.Machine.Holders6)
-	beside := ""
-	if f.WantsIPv6() { // Whether a node has that port, too, depends on its interfaces.
+	port6 := ""
+	if f.WantsIPv6() { // A node uses port 547 only on some interfaces, so a free port is not reported.
 		if six.conflict(dhcp6.port, r); len(six.all) > 0 {
-			beside = ", and port " + dhcp6.port + " by " + strings.Join(six.all, ", ")
+			port6 = ", and port " + dhcp6.port + " by " + strings.Join(six.all, ", ")
 		}
 	}
 	switch {
 	case len(four.everywhere) > 0 && (len(four.ours) > 0 || !four.unknown):
 		four.conflict(dhcp4.port, r)
 	case len(four.ours) > 0:
-		r.Fine("UDP port 67 is used by %s%s", strings.Join(four.all, ", "), beside)
+		r.Fine("UDP port 67 is used by %s%s", strings.Join(four.all, ", "), port6)
 	case four.unknown && f.Status != nil:
 		r.Fine("UDP port 67 is in use, and a node answers; run as root to see the process")
 	case four.unknown:
 		r.Add(findings.Warning,
-			"run dhcpctl doctor as root", "UDP port 67 is in use, but only root can see by which "+
-				"process")
+			"run dhcpctl doctor as root", "UDP port 67 is in use, but only root can see which process uses it")
 	case len(four.all) > 0:
 		r.Add(findings.Problem,
 			"start port67d: systemctl start port67; to serve these interfaces too, stop that server "+
 				"and disable it first",
-			"UDP port 67 is used by %s, and by no node: port67d can only serve other "+
-				"interfaces", strings.Join(four.all, ", "))
+			"UDP port 67 is used by %s, but not by a node: port67d can only serve other interfaces",
+			strings.Join(four.all, ", "))
 	default:
 		r.Add(findings.Problem,
 			"start port67d: systemctl start port67; if it does not keep running, read its log",

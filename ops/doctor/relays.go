@@ -6,8 +6,8 @@ import (
 	"port67/server/findings"
 )
 
-// checkRelays looks whether the relay agents that the configuration names can be reached from here: what
-// they pass on must be answered.
+// checkRelays checks whether the configured relay agents are reachable from this machine, because replies to
+// relayed messages are sent to them.
 func checkRelays(f *Facts, r *findings.Report) {
 	var relays []string
 	for _, s := range f.Subnets {
@@ -19,13 +19,13 @@ func checkRelays(f *Facts, r *findings.Report) {
 	}
 	switch {
 	case len(relays) == 0:
-		r.Fine("there are none in the configuration")
+		r.Fine("no relay agents are configured")
 		return
 	case f.Machine == nil:
 		r.Fine("not checked: no node is expected on this machine")
 		return
 	case f.Machine.Ping == nil:
-		r.Fine("not checked: only root can ping them")
+		r.Fine("not checked: only root can ping the relay agents")
 		return
 	}
 	for _, a := range relays {

@@ -7,9 +7,9 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// Ask asks a node for what it finds of its machine.
+// Ask queries a node for the state of its machine and for the other DHCP servers that it has seen.
 func Ask(ctx context.Context, node adminv1.ClusterServiceClient) (n Node, err error) {
-	// The first call makes the connection; the second one is quick, so that its time says something.
+	// The first call opens the connection, so that the duration of the second call is only one round trip.
 	foreign, err := node.ListForeignServers(ctx, &adminv1.ListForeignServersRequest{})
 	if err != nil {
 		return n, err

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// clocksApart is how far wall clocks may be apart. Leases do not depend on them, but certificates, the
-// times in logs and the history do.
+// clocksApart is the maximum difference between system clocks. Leases do not depend on these clocks, but
+// certificates, log timestamps and the history do.
 const clocksApart = 5 * time.Second
 
 // checkClocks compares the wall clocks of the nodes.
@@ -23,7 +23,7 @@ func checkClocks(f *Facts, r *Report) {
 		}
 	}
 	if len(f.Nodes) == 0 {
-		r.Fine("not checked: no node could be asked")
+		r.Fine("not checked: no node could be queried")
 	}
 	r.Fine("%d compared, none differs", len(f.Nodes))
 }

@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// lagMax is how many entries a node may be behind: more than it is in passing.
+// lagMax is the number of log entries that a node may be behind without a warning. Normal, temporary lag is
+// smaller.
 const lagMax = 1000
 
-// checkCluster looks at the quorum and at what each node is up to.
+// checkCluster checks the quorum and the state of each node.
 func checkCluster(f *Facts, r *Report) {
 	s := f.Status
 	if s == nil {
-		r.Add(Problem, "start port67d, or name a node with --server or --context", "no node answers: %s",
+		r.Add(Problem, "start port67d, or specify a node with --server or --context", "no node answers: %s",
 			f.Unreachable)
 		return
 	}
@@ -21,21 +22,21 @@ func checkCluster(f *Facts, r *Report) {
 	case !s.GetHasQuorum():
 		remedy := WayBack(s)
 		if remedy == "" {
-			remedy = "start nodes until a majority runs"
+			remedy = "start nodes until a majority is running"
 		}
-		r.Add(Problem, remedy, "the quorum is lost: new clients get no address, and existing leases expire one "+
-			"by one")
+		r.Add(Problem, remedy, "the quorum is lost: new clients get no address, and existing leases gradually "+
+			"expire")
 	case s.GetLossesBearable() == 0:
-		r.Add(Warning, "start the nodes that are down, or add nodes (dhcpctl cluster token), so that three have "+
-			"a vote",
+		r.Add(Warning, "start the nodes that are down, or add nodes (dhcpctl cluster token), so that there are "+
+			"three voters",
 			"if one more node fails, the quorum is lost")
 	}
 	for _, n := range s.GetNodes() {
 		switch {
 		case !n.GetAlive():
-			remedy := "start it, or check the network between the nodes"
-			if s.GetHasQuorum() { // Else nobody can be removed.
-				remedy += "; if it is lost: dhcpctl cluster remove " + n.GetName()
+			remedy := "start the node, or check the network between the nodes"
+			if s.GetHasQuorum() { // Removing a node needs a quorum.
+				remedy += "; if the node is permanently lost: dhcpctl cluster remove " + n.GetName()
 			}
 			silence := "for " + n.GetLastSeen().AsDuration().Round(time.Second).String()
 			if n.GetLastSeen().AsDuration() == 0 {
@@ -54,7 +55,7 @@ func checkCluster(f *Facts, r *Report) {
 	}
 	for _, i := range s.GetImpairments() {
 		verdict := Problem
-		if i.GetKind() == "offers" { // They may be for a client that wants others.
+		if i.GetKind() == "offers" { // The client may simply prefer another server.
 			verdict = Warning
 		}
 		r.Add(verdict, i.GetRemedy(), "%s: %s", i.GetSubject(), i.GetText())
@@ -72,7 +73,7 @@ func checkCluster(f *Facts, r *Report) {
 	r.Fine("%d nodes, %s", len(s.GetNodes()), s.GetQuorumMargin())
 }
 
-// checkVersions looks for a mix of releases.
+// checkVersions reports nodes that run different releases, and a feature level that could be raised.
 func checkVersions(f *Facts, r *Report) {
 	if f.Status == nil {
 		r.Fine("not checked: no node answers")
@@ -90,8 +91,8 @@ func checkVersions(f *Facts, r *Report) {
 		r.Add(Warning, "finish the upgrade: install the same release on every node", "the nodes run %s",
 			strings.Join(versions, ", "))
 	case common > level:
-		r.Add(Warning, "dhcpctl cluster upgrade finalize, when you no longer want to go back to the previous "+
-			"release",
+		r.Add(Warning, "when you no longer need to roll back to the previous release, run dhcpctl cluster "+
+			"upgrade finalize",
 			"all nodes support feature level %d, but the cluster is at %d", common, level)
 	}
 	r.Fine("all nodes run %s at feature level %d", strings.Join(versions, ""), level)

@@ -3,16 +3,16 @@ package findings
 import "time"
 
 const (
-	// freeLow and freeLeast are shares of a disk in percent: below the first a node warns, below the second it
-	// makes no new bindings, unless the disk is large.
-	freeLow   = 15
-	freeLeast = 10
-	roomPlain = 16 << 30 // octets that are always enough
-	// syncSlow is how long a write may take to become durable: every new binding waits for one.
+	// freeLow and freeLeast are thresholds for the free disk space, in percent. Below freeLow a node warns, and
+	// below freeLeast it grants no new leases. Neither applies while freeEnough bytes are free.
+	freeLow    = 15
+	freeLeast  = 10
+	freeEnough = 16 << 30 // free bytes that are enough on a disk of any size
+	// syncSlow is the longest acceptable time for a durable write. Every new lease waits for such a write.
 	syncSlow = 20 * time.Millisecond
 )
 
-// checkDisk looks at the file system of each data folder.
+// checkDisk checks the free space and the write latency of each node's data folder.
 func checkDisk(f *Facts, r *Report) {
 	for _, n := range f.Nodes {
 		if n.GetTotalBytes() == 0 {
@@ -20,15 +20,16 @@ func checkDisk(f *Facts, r *Report) {
 		}
 		free, verdict := n.GetFreeBytes()*100/n.GetTotalBytes(), OK
 		switch {
-		case n.GetFreeBytes() >= roomPlain:
+		case n.GetFreeBytes() >= freeEnough:
 		case free < freeLeast:
 			verdict = Problem
 		case free < freeLow:
 			verdict = Warning
 		}
 		if verdict != OK {
-			r.Add(verdict, "free some space: below 10 % new clients get no address", "%s of node %s has %d MiB "+
-				"free, %d %%",
+			r.Add(verdict, "free some space: with less than 10 % free, new clients get no address",
+				"%s of node %s has %d MiB "+
+					"free, %d %%",
 				n.GetDataFolder(), n.GetNodeName(), n.GetFreeBytes()>>20, free)
 		}
 		if took := n.GetSyncTime().AsDuration(); took > syncSlow {
@@ -38,7 +39,7 @@ func checkDisk(f *Facts, r *Report) {
 		}
 	}
 	if len(f.Nodes) == 0 {
-		r.Fine("not checked: no node could be asked")
+		r.Fine("not checked: no node could be queried")
 	}
 	r.Fine("%d checked, with enough space and speed", len(f.Nodes))
 }

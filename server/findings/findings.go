@@ -1,5 +1,6 @@
-// Package findings says what keeps a cluster from serving clients, and what to do about it, by what its nodes
-// say of themselves. The facts are collected before, some of them by Ask. Each check has a file of its own.
+// Package findings detects problems that keep a cluster from serving clients, and gives a remedy for each. It
+// works on Facts that the nodes report about themselves. The caller collects these facts first, partly with
+// Ask. The checks are in one file per subject.
 //
 // This package is a shell.
 package findings
@@ -11,63 +12,65 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// Verdict is how bad a Finding is.
+// Verdict is the severity of a Finding.
 type Verdict uint8
 
-// The verdicts, the worst last.
+// The verdicts, in order of increasing severity.
 const (
 	OK Verdict = iota
 	Warning
 	Problem
 )
 
-// String returns the verdict as people and programs read it.
+// String returns the keyword of v, as used in text and JSON output.
 func (v Verdict) String() string { return [...]string{"ok", "warning", "problem"}[v] }
 
-// Finding is what a check found at one place.
+// Finding is one result of a check.
 type Finding struct {
-	Check   string // its area
+	Check   string // name of the check
 	Verdict Verdict
-	Text    string // what is the case, where, and why it matters if that is not plain
+	Text    string // the situation, its location, and its effect if that is not obvious
 	Remedy  string // empty if nothing needs to be done
-	// Subnets are those whose clients notice it; none: all clients do, or none.
+	// Subnets lists the subnets whose clients are affected. It is empty if the finding is not specific to any
+	// subnet.
 	Subnets []string
 }
 
-// Facts are what the checks look at.
+// Facts is the input of the checks.
 type Facts struct {
 	Now time.Time
-	// Here is what the machine is called on which the facts were collected; empty: this machine.
+	// Here is the name of the machine on which the facts were collected. If it is empty, findings say "this
+	// machine".
 	Here string
-	// Local is what was seen of it; nil if nobody has looked, or no node is expected there.
+	// Local describes that machine. It is nil if the machine was not examined, or if no node is expected there.
 	Local *Local
-	// Unreachable is why no node answered; then there is no Status.
+	// Unreachable is the reason why no node answered. If it is set, Status is nil.
 	Unreachable string
 	Status      *adminv1.GetStatusResponse
 	Subnets     []*adminv1.Subnet
-	Nodes       []Node // those that could be asked
-	// OwnCertificate is when that of the administrator ends; zero if none is used.
+	Nodes       []Node // the nodes that could be queried
+	// OwnCertificate is the expiry time of the administrator's certificate, or zero if no certificate is used.
 	OwnCertificate time.Time
-	// NotAsked is what else could not be asked, and why.
+	// NotAsked lists the other queries that failed, each with its reason.
 	NotAsked []string
 }
 
-// Local is what a machine shows of itself beside what its node says.
+// Local holds the facts that are read from the local machine instead of from its node.
 type Local struct {
 	Down              []string // interfaces that are down or have no carrier
 	ClockSynchronised bool
 }
 
-// Node is what one node says of itself.
+// Node holds the facts that one node reports about itself.
 type Node struct {
 	*adminv1.ExamineNodeResponse
 	Foreign []*adminv1.ForeignServer
-	// Ahead is how far its wall clock is ahead of that of the machine where this is collected, give or take
-	// Vague.
+	// Ahead is the offset of the node's system clock from the clock of the collecting machine. Vague is the
+	// uncertainty of that offset.
 	Ahead, Vague time.Duration
 }
 
-// Check is one look at the facts.
+// Check is a named function that examines the facts.
 type Check struct {
 	Name string
 	Look func(*Facts, *Report)
@@ -88,7 +91,8 @@ func Checks() []Check {
 	}
 }
 
-// Examine runs all checks. Each says at least that all is well, or that it could not look.
+// Examine runs all checks. A check that finds no problem reports that it passed or was skipped. Only the
+// access check stays silent.
 func Examine(f *Facts) (all []Finding) {
 	for _, c := range Checks() {
 		r := Report{Check: c.Name}
@@ -98,15 +102,15 @@ func Examine(f *Facts) (all []Finding) {
 	return all
 }
 
-// checkAccess names what could not be asked.
+// checkAccess reports the queries that failed.
 func checkAccess(f *Facts, r *Report) {
 	for _, why := range f.NotAsked {
-		r.Add(Warning, "run dhcpctl doctor on the machine of that node, or with the role operator on a host that "+
-			"can reach the node", "not examined: %s", why)
+		r.Add(Warning, "run dhcpctl doctor on the machine of that node, or with the operator role on a host "+
+			"that can reach the node", "not examined: %s", why)
 	}
 }
 
-// Worst returns the worst verdict of some findings.
+// Worst returns the most severe verdict among findings.
 func Worst(findings []Finding) Verdict {
 	worst := OK
 	for _, f := range findings {
@@ -115,7 +119,7 @@ func Worst(findings []Finding) Verdict {
 	return worst
 }
 
-// Report is what one check has found so far.
+// Report collects the findings of one check.
 type Report struct {
 	Check    string
 	Findings []Finding
@@ -128,13 +132,13 @@ func (r *Report) Add(v Verdict, remedy, format string, args ...any) {
 	})
 }
 
-// about says that the clients of a subnet notice the last finding.
+// about records that the last finding affects the clients of subnet.
 func (r *Report) about(subnet string) {
 	last := &r.Findings[len(r.Findings)-1]
 	last.Subnets = append(last.Subnets, subnet)
 }
 
-// Fine says that all is well, unless something else was found.
+// Fine adds a finding with the verdict OK, unless the report already has a finding.
 func (r *Report) Fine(format string, args ...any) {
 	if len(r.Findings) == 0 {
 		r.Add(OK, "", format, args...)

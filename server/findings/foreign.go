@@ -1,21 +1,22 @@
 package findings
 
-// checkForeign looks for DHCP servers of others on the links.
+// checkForeign reports DHCP servers on the links that do not belong to the cluster.
 func checkForeign(f *Facts, r *Report) {
 	for _, n := range f.Nodes {
 		for _, s := range n.Foreign {
-			if s.GetKnown() || s.GetHeard() == 0 { // That clients name one is no proof.
+			if s.GetKnown() || s.GetHeard() == 0 {
+				// A client that names a server does not prove that the server exists.
 				continue
 			}
-			r.Add(Problem, "find it by its hardware address on the switches, and switch it off; if it belongs "+
-				"there, add it to known-servers",
-				"node %s hears the DHCP server %s (%s) on %s: clients may get unusable addresses from it",
+			r.Add(Problem, "locate the server on the switches by its hardware address, and turn it off; if it is "+
+				"legitimate, add it to known-servers",
+				"node %s sees replies from the DHCP server %s (%s) on %s: clients may get unusable addresses from it",
 				n.GetNodeName(),
 				s.GetAddress(), s.GetHardwareAddress(), s.GetInterface())
 		}
 	}
 	if len(f.Nodes) == 0 {
-		r.Fine("not checked: no node could be asked")
+		r.Fine("not checked: no node could be queried")
 	}
-	r.Fine("no other DHCP server was heard")
+	r.Fine("no other DHCP server was seen")
 }

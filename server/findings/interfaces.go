@@ -10,7 +10,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// checkInterfaces holds the served interfaces against the subnets.
+// checkInterfaces compares the served interfaces with the configured subnets.
 func checkInterfaces(f *Facts, r *Report) {
 	served := 0
 	for _, n := range f.Nodes {
@@ -22,7 +22,7 @@ func checkInterfaces(f *Facts, r *Report) {
 		for _, i := range n.GetInterfaces() {
 			served++
 			if i.GetTrouble() != "" && f.Local != nil && slices.Contains(f.Local.Down, i.GetName()) {
-				continue // Said below.
+				continue // Reported below.
 			}
 			checkInterface(n.GetNodeName(), i, f.Subnets, r)
 		}
@@ -36,13 +36,14 @@ func checkInterfaces(f *Facts, r *Report) {
 		}
 	}
 	if served == 0 {
-		r.Fine("not checked: no node could be asked")
+		r.Fine("not checked: no node could be queried")
 	}
 	checkIPv6(f, r)
 	r.Fine("%d served, each with a subnet", served)
 }
 
-// checkIPv6 looks whether any node can serve what there is of IPv6: it may be switched off on all of them.
+// checkIPv6 warns if IPv6 pools are configured but no node can serve them, for example because IPv6 is
+// disabled on all nodes.
 func checkIPv6(f *Facts, r *Report) {
 	at := slices.IndexFunc(f.Subnets, func(s *adminv1.Subnet) bool {
 		return isIPv6(s.GetPrefix()) && len(s.GetPools()) > 0
@@ -56,21 +57,21 @@ func checkIPv6(f *Facts, r *Report) {
 		return isIPv6(s.GetPrefix()) && (len(s.GetInterfaces()) > 0 || s.GetSharedNetwork() != "")
 	})
 	if at >= 0 && !speaks && !named && len(f.Nodes) > 0 {
-		r.Add(Warning, "ip address add ADDRESS/64 dev INTERFACE; if that is refused, sysctl "+
-			"net.ipv6.conf.all.disable_ipv6=0", "no node has an IPv6 address: clients of %s get no answer",
+		r.Add(Warning, "ip address add ADDRESS/64 dev INTERFACE; if that fails, first run sysctl "+
+			"net.ipv6.conf.all.disable_ipv6=0", "no node has an IPv6 address: clients in %s get no answer",
 			f.Subnets[at].GetPrefix())
 	}
 }
 
-// isIPv6 says whether a prefix is one of IPv6, as the API writes it.
+// isIPv6 reports whether prefix, in the text form of the API, is an IPv6 prefix.
 func isIPv6(prefix string) bool { return strings.Contains(prefix, ":") }
 
-// WantsIPv6 says whether there is anything of IPv6 to be served.
+// WantsIPv6 reports whether any IPv6 subnet is configured.
 func (f *Facts) WantsIPv6() bool {
 	return slices.ContainsFunc(f.Subnets, func(s *adminv1.Subnet) bool { return isIPv6(s.GetPrefix()) })
 }
 
-// SpeaksIPv6 says whether clients of IPv6 are expected at an interface.
+// SpeaksIPv6 reports whether DHCPv6 clients are expected on an interface.
 func (f *Facts) SpeaksIPv6(i *adminv1.ServedInterface) bool {
 	return slices.ContainsFunc(i.GetPrefixes(), isIPv6) ||
 		slices.ContainsFunc(f.Subnets, func(s *adminv1.Subnet) bool {
@@ -84,7 +85,8 @@ func (n *Node) serves(iface string) bool {
 	})
 }
 
-// checkInterface looks at the subnets of one interface: those that name it, and those of its addresses.
+// checkInterface checks the subnets of one interface: the subnets that list the interface, and the subnets
+// that contain its addresses.
 func checkInterface(node string, i *adminv1.ServedInterface, subnets []*adminv1.Subnet, r *Report) {
 	if i.GetTrouble() != "" {
 		r.Add(Problem, "check ip link on that node; if the interface no longer exists, remove it from the node "+
@@ -138,8 +140,8 @@ func checkInterface(node string, i *adminv1.ServedInterface, subnets []*adminv1.
 	}
 }
 
-// checkSeveral looks whether one of several subnets on an interface keeps new clients from the others:
-// those that are in no shared network take turns by class alone.
+// checkSeveral warns if one subnet on an interface gets all new clients, so that the other subnets stay
+// unused. Outside a shared network, only classes can select among several subnets.
 func checkSeveral(node, iface string, there []*adminv1.Subnet, r *Report) {
 	linkOf := func(s *adminv1.Subnet) string { return cmp.Or(s.GetSharedNetwork(), s.GetPrefix()) }
 	for at, first := range there {
@@ -154,9 +156,10 @@ func checkSeveral(node, iface string, there []*adminv1.Subnet, r *Report) {
 		}
 		if len(unused) > 0 {
 			all := strings.Join(append([]string{first.GetPrefix()}, unused...), ", ")
-			r.Add(Warning, fmt.Sprintf("if they are on one link, add shared-networks: [{name: %s, subnets: [%s]}]; "+
-				"or use classes to select the clients of each", iface, all),
-				"new clients on %s of node %s get addresses of %s only, and none of %s", iface, node, first.GetPrefix(),
+			r.Add(Warning, fmt.Sprintf("if the subnets are on one link, add shared-networks: [{name: %s, subnets: "+
+				"[%s]}]; or use classes to select the clients of each subnet", iface, all),
+				"new clients on %s of node %s get addresses only from %s, and none from %s",
+				iface, node, first.GetPrefix(),
 				strings.Join(unused, ", "))
 		}
 		return

@@ -6,26 +6,27 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// link is the subnets on one link, and the largest numbers that one of them has.
+// link holds the subnets of one link, and the largest size and free count among them.
 type link struct {
 	subnets    []string
 	size, free uint64
-	told       bool
+	reported   bool // the node has described a shortage on this link
 }
 
-// OfPools finds who goes without an address in some subnets.
+// OfPools runs only the pools check, on the given subnets.
 func OfPools(subnets []*adminv1.Subnet) []Finding {
 	r := Report{Check: "pools"}
 	checkPools(&Facts{Subnets: subnets}, &r)
 	return r.Findings
 }
 
-// checkPools finds who goes without an address, in the words of the node. One of several subnets of a link
-// may be full. Nodes of earlier releases have no words.
+// checkPools reports the address shortages that the node describes. A full subnet is not a shortage if
+// another subnet on its link has free addresses. Nodes of earlier releases send no descriptions, so
+// checkPools also looks at the usage of each link.
 func checkPools(f *Facts, r *Report) {
 	var names []string
 	links := make(map[string]*link)
-	at := make(map[string]int) // of what was told, by its text
+	at := make(map[string]int) // index in r.Findings, by the text of the finding
 	for _, s := range f.Subnets {
 		name := cmp.Or(s.GetSharedNetwork(), s.GetPrefix())
 		l := links[name]
@@ -36,7 +37,7 @@ func checkPools(f *Facts, r *Report) {
 		l.subnets = append(l.subnets, s.GetPrefix())
 		l.size, l.free = max(l.size, s.GetUsage().GetSize()), max(l.free, s.GetUsage().GetFree())
 		for _, x := range s.GetShortages() {
-			l.told = true
+			l.reported = true
 			i, known := at[x.GetText()]
 			if !known {
 				r.Add(Warning, x.GetRemedy(), "%s", x.GetText())
@@ -47,7 +48,7 @@ func checkPools(f *Facts, r *Report) {
 		}
 	}
 	for _, name := range names {
-		if l := links[name]; l.size > 0 && l.free == 0 && !l.told {
+		if l := links[name]; l.size > 0 && l.free == 0 && !l.reported {
 			r.Add(Warning, "check with dhcpctl lease list whether the addresses are in use",
 				"no address is free on %s: new clients get none", name)
 			r.Findings[len(r.Findings)-1].Subnets = l.subnets
