@@ -12,19 +12,19 @@ import (
 	"port67/storage/shortage"
 )
 
-// now returns the alarms of now, or of a moment ago.
+// now returns the active alarms. The result is cached for alarmPause.
 func (a *alarms) now(s *events) map[string]string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if time.Since(a.looked) >= alarmPause {
-		a.standing = s.standing()
+		a.standing = s.activeAlarms()
 		a.looked = time.Now()
 	}
 	return a.standing
 }
 
-// standing returns what an operator should look at now, by what it is about.
-func (s *events) standing() map[string]string {
+// activeAlarms returns the text of each active alarm, by its subject.
+func (s *events) activeAlarms() map[string]string {
 	alarms := map[string]string{}
 	st := s.cluster.Status()
 	if st.LossesBearable < 0 {
@@ -46,7 +46,7 @@ func (s *events) standing() map[string]string {
 	for _, i := range Impairments(s.cluster, e) {
 		alarms[i.Subject] = i.Text
 	}
-	s.lacking(alarms)
+	s.addShortages(alarms)
 	if s.foreign != nil {
 		for _, f := range s.foreign() {
 			if !f.Known {
@@ -64,8 +64,9 @@ func (s *events) standing() map[string]string {
 	return alarms
 }
 
-// lacking adds what clients go without.
-func (s *events) lacking(alarms map[string]string) {
+// addShortages adds alarms for subnets and pools that are exhausted, and for reserved addresses that are out
+// of service.
+func (s *events) addShortages(alarms map[string]string) {
 	for prefix, u := range usages(s.cluster) {
 		if u.GetSize() > 0 && u.GetFree() == 0 {
 			s.cluster.Read(func(v storage.View) {
@@ -94,7 +95,7 @@ func (s *events) lacking(alarms map[string]string) {
 	})
 }
 
-// describe translates an event for the API, and puts it into words.
+// describe converts a history entry into an API event, including its human-readable text.
 func (s *events) describe(e *history.Entry) *adminv1.Event {
 	out := &adminv1.Event{LogIndex: e.Index, Ordinal: e.Ordinal, Time: timeOf(e.Wall), Id: s.eventID(e)}
 	by := ""
@@ -107,7 +108,7 @@ func (s *events) describe(e *history.Entry) *adminv1.Event {
 		out.Kind, out.Lease = adminv1.EventKind_EVENT_KIND_LEASE, l
 		out.Text = l.GetAddress() + " " + wordOf(l.GetKind().String(), "LEASE_EVENT_KIND_")
 		who := cmp.Or(l.GetHardwareAddress(), l.GetClient())
-		if l.GetHardwareAddress() == "" && e.What == history.Declined { // Nobody's: it was found in use.
+		if l.GetHardwareAddress() == "" && e.What == history.Declined { // A probe found the address in use.
 			who = ""
 		}
 		if who != "" {
@@ -148,7 +149,7 @@ func (s *events) describe(e *history.Entry) *adminv1.Event {
 	return out
 }
 
-// reservationEventOf translates what became of a reservation beside the configuration.
+// reservationEventOf converts a change to a reservation outside the configuration file into an API event.
 func reservationEventOf(e *history.Entry) *adminv1.ReservationEvent {
 	out := &adminv1.ReservationEvent{
 		Kind:   adminv1.ReservationEventKind(e.What - history.ReservationCreated + 1),
@@ -160,19 +161,19 @@ func reservationEventOf(e *history.Entry) *adminv1.ReservationEvent {
 	return out
 }
 
-// eventID names an event. It is the same on all nodes, and of no other event, also not of a cluster that is
-// made of a backup: its log begins anew.
+// eventID returns the unique ID of an event, which is the same on all nodes. It includes the cluster ID,
+// because a cluster that is restored from a backup starts a new log and reuses the indexes.
 func (s *events) eventID(e *history.Entry) string {
 	var cluster string
 	s.cluster.Read(func(v storage.View) { cluster = v.ClusterID() })
 	cluster, _, _ = strings.Cut(cluster, "-")
-	if e.What == history.Expired { // No entry of the log: the end of a booking.
+	if e.What == history.Expired { // An expiry has no log entry.
 		return fmt.Sprintf("%s-%s-%d", cluster, e.Addr, e.Booked)
 	}
 	return fmt.Sprintf("%s-%d-%d", cluster, e.Index, e.Ordinal)
 }
 
-// wordOf takes the prefix off a constant: LEASE_EVENT_KIND_BOUND is bound.
+// wordOf returns an enum name in lower case without its prefix: LEASE_EVENT_KIND_BOUND becomes bound.
 func wordOf(constant, prefix string) string {
 	return strings.ToLower(strings.TrimPrefix(constant, prefix))
 }

@@ -28,46 +28,46 @@ import (
 // Explanation is the result of a dry run: how this node would answer a message, and why. Its methods describe
 // it in words.
 type Explanation struct {
-	// Query is the message; zero if it is no DHCP message.
+	// Query is the message. It is zero if the datagram is not a DHCP message.
 	Query   dhcp4.Query
 	Ingress answering.Ingress
 	Outcome outcome.Outcome
-	// Err has details of the outcome, for people; nil if there are none.
+	// Err holds human-readable details of the outcome, or nil.
 	Err error
-	// Trace has the steps of the decision.
+	// Trace records the steps of the decision.
 	Trace dhcp4.Trace
 	// Payload is the reply, and To its destination. Without a reply, Payload is nil.
 	Payload []byte
 	To      answering.Dest
 	// Dropped are the codes of the options for which the reply has no room.
 	Dropped []uint8
-	// Wait is how long this node would wait for other nodes to answer.
+	// Wait is the time that this node would wait for other nodes to answer.
 	Wait time.Duration
-	// Command is what this node would propose to the cluster, nil if nothing; Result is the expected result.
+	// Command is the command that this node would propose to the cluster, or nil. Result is its expected result.
 	Command storage.Command
 	Result  storage.Result
-	// Extends says that the booking would be extended after the reply.
+	// Extends is true if the booking would be extended after the reply.
 	Extends bool
 
 	Self storage.NodeID
 	// Owner is the node that owns the bucket of the client.
 	Owner storage.NodeID
-	// Names are those of the nodes.
+	// Names maps node IDs to node names.
 	Names map[storage.NodeID]string
-	// Clock is the cluster time of the dry run, and Revision that of the configuration.
+	// Clock is the cluster time of the dry run, and Revision is the revision of the configuration.
 	Clock    lease.Instant
 	Revision uint64
 	Config   *config.Compiled
-	// Recovery is when the recovery after a restore ends, as in storage.View; 0: there is none.
+	// Recovery is the end of the recovery after a restore, as in storage.View, or 0 if there is no recovery.
 	Recovery lease.Instant
 	// Leases are the present and former leases of the client's keys on its link.
 	Leases []lease.Lease
-	// Pools are those of the client's link.
+	// Pools lists the pools of the client's link.
 	Pools []PoolUse
-	// Name is which name leads to the client in the DNS once it has its address, or why none does; empty if it
+	// Name describes the DNS name that the client would get, or why it would get none. It is empty if the client
 	// gets no address.
 	Name string
-	// Shortage is which addresses of the link the client can get; nil if there is no link.
+	// Shortage describes the addresses that are available to the client. It is nil if the link is unknown.
 	Shortage *shortage.Shortage
 }
 
@@ -78,7 +78,7 @@ type PoolUse struct {
 	Use  lease.Usage
 }
 
-// Look adds what the state has on the client, its link and the nodes.
+// Look fills in the state's data about the client, its link and the nodes.
 func (x *Explanation) Look(v storage.View, key lease.Key) {
 	x.Clock, x.Revision, x.Config, x.Recovery = v.Clock(), v.Revision(), v.Config(), v.Recovery()
 	x.Owner, _ = v.BucketOwner(key.Bucket())
@@ -116,7 +116,8 @@ func (x *Explanation) Look(v storage.View, key lease.Key) {
 	x.lookAtPools(v, link, classes)
 }
 
-// lookAtPools notes the pools of a link, and how they stand for a client of these classes.
+// lookAtPools records the usage of each pool of a link, and whether the pool is open to a client with the
+// given classes.
 func (x *Explanation) lookAtPools(v storage.View, link *config.Link, classes []string) {
 	for _, sub := range link.Subnets {
 		for _, p := range sub.Pools {
@@ -125,7 +126,7 @@ func (x *Explanation) lookAtPools(v storage.View, link *config.Link, classes []s
 	}
 }
 
-// node returns what people call a node.
+// node returns the name of a node, or its ID if it has no name.
 func (x *Explanation) node(id storage.NodeID) string {
 	if name := x.Names[id]; name != "" {
 		return name
@@ -133,7 +134,7 @@ func (x *Explanation) node(id storage.NodeID) string {
 	return string(id)
 }
 
-// Address returns the address that the client would have by the reply; invalid if none.
+// Address returns the address that the reply assigns to the client, or the zero Addr.
 func (x *Explanation) Address() netip.Addr {
 	m := &x.Trace.Message
 	switch {
@@ -146,10 +147,10 @@ func (x *Explanation) Address() netip.Addr {
 // ClassLine is a class, and whether the client is in it.
 type ClassLine struct {
 	Name string
-	// Verdict is true, false, error (which counts as false), undecided, or unused if nothing in the
-	// configuration depends on the class, so that it is not evaluated.
+	// Verdict is true, false, error (treated as false), undecided or unused. An unused class is not evaluated,
+	// because nothing in the configuration depends on it.
 	Verdict string
-	Why     string // of an error
+	Why     string // the error message, if the test failed
 }
 
 // Classes returns every class of the configuration, and whether the client is in it. It is empty if the
@@ -198,7 +199,7 @@ func testError(errs []error, class string) (string, bool) {
 	return "", false
 }
 
-// Asked returns the address that the client requests or uses; empty if none.
+// Asked returns the address that the client requests or uses, or "".
 func (x *Explanation) Asked() string {
 	if a, ok := x.Query.Options.Get(codeAsked); ok && len(a) == 4 {
 		return netip.AddrFrom4([4]byte(a)).String()

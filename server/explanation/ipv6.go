@@ -11,16 +11,16 @@ import (
 	"port67/storage/lease"
 )
 
-// OfIPv6 is what would come of a DHCPv6 message, and why. Of the Explanation in it there is neither Query nor
-// Trace.
+// OfIPv6 is the result of a dry run for a DHCPv6 message. The fields Query and Trace of the embedded
+// Explanation are not set.
 type OfIPv6 struct {
 	Explanation
 	Query    dhcp6.Query
 	Decision dhcp6.Decision
-	Reply    dhcp6.Message // has no type where the answer is silence
+	Reply    dhcp6.Message // has no type if the node would not reply
 }
 
-// Look notes what stands around the decision.
+// Look fills in the state's data about the client, its link and the nodes.
 func (x *OfIPv6) Look(v storage.View, key lease.Key) {
 	x.Explanation.Look(v, key)
 	link := x.Decision.Link()
@@ -52,7 +52,7 @@ func (x *OfIPv6) Look(v storage.View, key lease.Key) {
 	}
 }
 
-// Message says what the message is.
+// Message returns the message type, followed by the IAs in the message.
 func (x *OfIPv6) Message() string {
 	word := x.Query.Type.Word()
 	for _, ia := range x.Query.IAs {
@@ -68,7 +68,7 @@ func iaWord(kind dhcp6.Kind, iaid uint32) string {
 	return fmt.Sprintf("IA_NA %d", iaid)
 }
 
-// Lines says what led to the outcome, step by step.
+// Lines returns the steps that led to the outcome.
 func (x *OfIPv6) Lines() []Line {
 	var out []Line
 	add := func(topic, text string) {
@@ -113,7 +113,7 @@ func (x *OfIPv6) Lines() []Line {
 func (x *OfIPv6) way() string {
 	text := "from " + x.Ingress.Src.Addr().String()
 	if x.Ingress.Interface != "" {
-		text += " by interface " + x.Ingress.Interface
+		text += " on interface " + x.Ingress.Interface
 	}
 	for i := len(x.Query.Relays) - 1; i >= 0; i-- {
 		text += ", through a relay agent on the link of " + x.Query.Relays[i].Link.String()
@@ -125,10 +125,11 @@ func (x *OfIPv6) turn() string {
 	if x.Owner == "" || x.Owner == x.Self {
 		return ""
 	}
-	return fmt.Sprintf("%s answers this client first; %s does after %v", x.node(x.Owner), x.node(x.Self), x.Wait)
+	return fmt.Sprintf("%s answers this client first; %s answers after %v",
+		x.node(x.Owner), x.node(x.Self), x.Wait)
 }
 
-// reserved says what a reservation promises.
+// reserved describes the address and the prefix of a reservation.
 func reserved(r *config.CompiledReservation) string {
 	var parts []string
 	if r.Address.IsValid() {
@@ -138,13 +139,13 @@ func reserved(r *config.CompiledReservation) string {
 		parts = append(parts, r.Prefix.String())
 	}
 	if len(parts) == 0 {
-		return "settings, and no address"
+		return "settings, but no address"
 	}
 	return strings.Join(parts, " and ")
 }
 
-// Lease returns the first address or prefix that the client would have by the reply, and for how long;
-// empty if none.
+// Lease returns the first address or prefix that the reply assigns, and its valid lifetime. It returns "" if
+// the reply assigns nothing.
 func (x *OfIPv6) Lease() (string, lease.Seconds) {
 	for i := range x.Reply.IAs {
 		for _, l := range x.Reply.IAs[i].Leases {

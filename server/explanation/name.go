@@ -11,8 +11,8 @@ import (
 	"port67/storage/lease"
 )
 
-// nameInDNS says which name leads to client c in the DNS once it has address a, or why none does. keys are
-// those of its leases. It is empty for a client without an address.
+// nameInDNS describes the DNS name that client c gets with address a, or why it gets none. keys are the keys
+// of the client's leases. The result is empty for a client without an address.
 func nameInDNS(v storage.View, c storage.Client, a netip.Addr, keys ...lease.Key) string {
 	conf := v.Config()
 	sub, ok := conf.SubnetOf(a)
@@ -28,7 +28,7 @@ func nameInDNS(v storage.View, c storage.Client, a netip.Addr, keys ...lease.Key
 	return "none in the DNS: " + whyNameless(v, sub, &c, a)
 }
 
-// knownName returns what a client that does not say its name called itself before.
+// knownName returns the most recent host name in the client's leases, for a client that does not send one.
 func knownName(v storage.View, keys []lease.Key) string {
 	var last lease.Lease
 	for _, k := range keys {
@@ -41,7 +41,7 @@ func knownName(v storage.View, keys []lease.Key) string {
 	return last.Hostname
 }
 
-// whyNameless says why no name leads to a client that would have address a of sub, and what to do.
+// whyNameless explains why a client with address a in subnet sub gets no DNS name, and what to do.
 func whyNameless(v storage.View, sub *config.CompiledSubnet, c *storage.Client, a netip.Addr) string {
 	conf, domain, label := v.Config(), sub.Effective.NameDomain, config.FirstLabel(c.Hostname)
 	name := label + "." + domain
@@ -50,16 +50,16 @@ func whyNameless(v storage.View, sub *config.CompiledSubnet, c *storage.Client, 
 		return fmt.Sprintf("subnet %s has no domain for its clients; to give them names, set ddns: {domain: …}",
 			sub.Prefix)
 	case c.Unnamed:
-		return "the client wants none; reserve its address with a hostname to give it one"
+		return "the client asks not to be registered; to give it a name, reserve its address with a hostname"
 	case label == "":
-		return "the client does not say what it is called; reserve its address with a hostname"
+		return "the client sends no host name; reserve its address with a hostname"
 	}
 	if reserved := conf.ReservedName(name); len(reserved) > 0 {
 		return fmt.Sprintf("%s is reserved for %s", name, reserved[0].Address)
 	}
 	if conf.NameOf(a, c.Hostname) == "" {
-		return fmt.Sprintf("no client may call itself %s; if this one is to, reserve its address with that "+
-			"hostname", label)
+		return fmt.Sprintf("clients may not choose the name %s; to give it to this client, reserve its address "+
+			"with that hostname", label)
 	}
 	if slices.ContainsFunc(v.Nodes(), func(n storage.Node) bool {
 		return !n.Removed && config.FirstLabel(n.Name) == label
@@ -68,7 +68,7 @@ func whyNameless(v storage.View, sub *config.CompiledSubnet, c *storage.Client, 
 	}
 	others := slices.DeleteFunc(names.Addresses(v, label, domain), func(o netip.Addr) bool { return o == a })
 	if len(others) > 0 {
-		return fmt.Sprintf("%s leads to %s, whose client came later", name, others[0])
+		return fmt.Sprintf("%s points to %s, whose client claimed the name later", name, others[0])
 	}
 	return "a DNS server refuses " + name + "; see dhcpctl name list --troubled"
 }

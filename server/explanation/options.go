@@ -14,13 +14,13 @@ import (
 // of RFC 2131 §4.3.1.
 type RungLine struct {
 	Rung    string // reserved, own, asked or free
-	Where   string // an address or a pool; empty if there was nothing to look at
+	Where   string // an address or a pool; empty if the rung has no candidate
 	Verdict string // taken, passed over, or nothing there
 	Why     string
 }
 
-// Rungs returns the addresses and pools that were considered. It is empty for a client that names its
-// address.
+// Rungs returns the addresses and pools that were considered. It is empty if the message did not require a
+// search for an address.
 func (x *Explanation) Rungs() []RungLine {
 	search := &x.Trace.Search
 	if search.Searches == 0 {
@@ -50,7 +50,7 @@ func (x *Explanation) Rungs() []RungLine {
 		if len(out) == before {
 			why := nothingThere(rung)
 			if rung == storage.RungFree && x.Recovery != 0 {
-				why = "none is given while the cluster recovers"
+				why = "no free address is assigned while the cluster recovers"
 			}
 			out = append(out, RungLine{Rung: rungWord(rung), Verdict: "nothing there", Why: why})
 		}
@@ -72,22 +72,22 @@ func rungWord(r storage.Rung) string {
 	return "?"
 }
 
-// nothingThere says why a rung had no address to consider.
+// nothingThere explains why a rung had no address to consider.
 func nothingThere(r storage.Rung) string {
 	switch r {
 	case storage.RungReserved:
 		return "no address is reserved for the client on this link"
 	case storage.RungOwn:
-		return "the client never had an address of this link, or others had it since"
+		return "the client has never had an address on this link, or another client has had it since"
 	case storage.RungAsked:
-		return "the client asks for no address, and has none on offer"
+		return "the client requests no address, and has no pending offer"
 	case storage.RungFree:
 		return "the link has no pools"
 	}
 	return ""
 }
 
-// whyTaken says why an address was chosen.
+// whyTaken explains why an address was chosen.
 func (x *Explanation) whyTaken(r storage.Rung, s storage.Step) string {
 	switch r {
 	case storage.RungReserved:
@@ -95,12 +95,12 @@ func (x *Explanation) whyTaken(r storage.Rung, s storage.Step) string {
 	case storage.RungOwn:
 		for i := range x.Leases {
 			if x.Leases[i].Addr == s.Addr && x.Leases[i].StatusAt(x.Clock) != lease.Bound {
-				return "the client had it before, and nobody else since"
+				return "the client had it before, and no other client has had it since"
 			}
 		}
 		return "the client has it"
 	case storage.RungAsked:
-		return "the client asks for it, or has it on offer, and it is free"
+		return "it is free, and the client requests it or was offered it"
 	case storage.RungFree:
 	}
 	part := "free, in this node's part"
@@ -115,7 +115,7 @@ func (x *Explanation) whyTaken(r storage.Rung, s storage.Step) string {
 	return part
 }
 
-// fullness says how full a pool is.
+// fullness describes the usage of a pool.
 func (x *Explanation) fullness(pool *config.CompiledPool) string {
 	for _, p := range x.Pools {
 		if p.Pool.Range == pool.Range {
@@ -129,16 +129,16 @@ func (x *Explanation) fullness(pool *config.CompiledPool) string {
 type OptionLine struct {
 	Code  uint8
 	Name  string
-	Value string // as the configuration file has it; empty if there is none
+	Value string // in the syntax of the configuration file; empty if the option is not set
 	Sent  bool
-	// From is where the value comes from: a level of the configuration, or what makes it.
+	// From is the origin of the value: a level of the configuration, or the rule that generates the value.
 	From string
-	// Why is why it is not sent.
+	// Why is the reason why the option is not sent.
 	Why string
 }
 
-// Options says of every option of the reply where it comes from; then of those that the client asks for, and
-// of those that are configured for it, why they are left out.
+// Options returns each option of the reply with its origin. These are followed by the options that are
+// requested or configured but not sent, each with the reason.
 func (x *Explanation) Options() []OptionLine {
 	if x.Payload == nil || x.Config == nil || !x.Trace.Replied {
 		return nil
@@ -202,7 +202,7 @@ func (x *Explanation) Options() []OptionLine {
 	return out
 }
 
-// The options that can come from elsewhere than from options in the configuration.
+// Codes of options whose values can have a source other than the options in the configuration.
 const (
 	codeMask       = 1
 	codeHostname   = 12
@@ -228,7 +228,7 @@ const (
 	codeMSRoutes   = 249
 )
 
-// whyNot says why an option is not in the reply that the client asks for, or that is set.
+// whyNot explains why a requested or configured option is not in the reply.
 func (x *Explanation) whyNot(levels []config.Level, code uint8, set bool) string {
 	if x.Trace.Effective.NeverSend[code] {
 		return "never-send in " + config.Origin(levels, func(s *config.Settings) bool {
@@ -237,14 +237,14 @@ func (x *Explanation) whyNot(levels []config.Level, code uint8, set bool) string
 	}
 	switch {
 	case config.RefusedOption(code) != "":
-		return "a server sends it by rules of its own, or not at all"
+		return "the server decides whether to send this option; it cannot be configured"
 	case !set:
 		return "asked for, but not set"
 	}
 	return "not for this client or kind of reply"
 }
 
-// optionFrom says where the value of an option that is in the reply, or could be, comes from.
+// optionFrom returns the origin of an option's value, whether or not the option is sent.
 func (x *Explanation) optionFrom(levels []config.Level, code uint8) string {
 	setting := func(word string, set func(*config.Settings) bool) string {
 		return word + " (" + config.Origin(levels, set) + ")"
@@ -282,7 +282,7 @@ func (x *Explanation) optionFrom(levels []config.Level, code uint8) string {
 		return "needed by network boot firmware"
 	}
 	if x.Trace.Effective == nil {
-		return "the settings of the client's link" // Of an OFFER of no address.
+		return "the settings of the client's link" // The reply is an OFFER without an address.
 	}
 	return "computed from the message"
 }

@@ -14,10 +14,10 @@ import (
 	"port67/storage/lease"
 )
 
-// Line is one sentence of an explanation, and what it is about.
+// Line is one step of an explanation, with its topic.
 type Line struct{ Topic, Text string }
 
-// Reason says why the exchange ends as it does, in the terms of this client and its link.
+// Reason explains the outcome for this particular client and link.
 func (x *Explanation) Reason() string {
 	switch {
 	case x.Outcome.LacksAddress() && x.Shortage != nil:
@@ -28,33 +28,34 @@ func (x *Explanation) Reason() string {
 	return x.Outcome.Meaning()
 }
 
-// Remedy says what an operator should do about the outcome.
+// Remedy returns what an operator should do about the outcome.
 func (x *Explanation) Remedy() string {
 	switch {
 	case x.Outcome.LacksAddress() && x.Shortage != nil:
 		return x.Shortage.Remedy()
 	case x.Outcome == outcome.UnknownRelay:
 		if sub, ok := x.Config.SubnetOf(x.Trace.Where); ok {
-			return fmt.Sprintf("Add %v to the relays of subnet %v, or find out who sends in its name.", x.Query.GIAddr,
+			return fmt.Sprintf("Add %v to the relays of subnet %v, or find out which device sends from that address.",
+				x.Query.GIAddr,
 				sub.Prefix)
 		}
 	}
 	return x.Outcome.Remedy()
 }
 
-// Message says what the message is: its type and, of a REQUEST, the state that the client is in.
+// Message returns the message type and, for a REQUEST, the state of the client.
 func (x *Explanation) Message() string {
 	word := x.Query.Type.Word()
 	switch {
 	case x.Outcome == outcome.Malformed:
-		return "no DHCP message"
+		return "not a DHCP message"
 	case x.Query.Type != dhcp4.Request || x.Trace.Mode == 0:
 		return word
 	}
 	return word + " (" + modeWord(x.Trace.Mode) + ")"
 }
 
-// modeWord returns a client's state as RFC 2131 §4.3.2 has it.
+// modeWord returns the name of a client's state as in RFC 2131 §4.3.2.
 func modeWord(m storage.Mode) string {
 	switch m {
 	case storage.Selecting:
@@ -71,7 +72,7 @@ func modeWord(m storage.Mode) string {
 	return "no state"
 }
 
-// Lines says what led to the outcome, step by step.
+// Lines returns the steps that led to the outcome.
 func (x *Explanation) Lines() []Line {
 	var out []Line
 	add := func(topic, text string) {
@@ -91,7 +92,7 @@ func (x *Explanation) Lines() []Line {
 	if x.Trace.Denied {
 		add("denied", "the client is in a class that is not served: "+strings.Join(x.deniedBy(), ", "))
 	}
-	add("reservation", x.promise())
+	add("reservation", x.reservation())
 	if x.Recovery != 0 {
 		add("recovery", "the cluster was restored from a backup: new clients get no address from a pool "+
 			"until the pool has recovered")
@@ -117,7 +118,7 @@ func (x *Explanation) Lines() []Line {
 	return out
 }
 
-// way says how the message arrived.
+// way describes how the message arrived.
 func (x *Explanation) way() string {
 	in := &x.Ingress
 	at := ""
@@ -130,7 +131,7 @@ func (x *Explanation) way() string {
 	return fmt.Sprintf("directly%s, from %v to %v", at, in.Src.Addr(), in.Dst)
 }
 
-// whereAndWhy says on which link the client is, and how that was found.
+// whereAndWhy describes the client's link, and how the link was determined.
 func (x *Explanation) whereAndWhy() string {
 	t := &x.Trace
 	var by string
@@ -177,7 +178,7 @@ func prefixWords(prefixes []netip.Prefix) string {
 	return strings.Join(words, ", ")
 }
 
-// who says how the client is identified.
+// who describes how the client is identified.
 func (x *Explanation) who() string {
 	key, ok := x.Query.ClientKey()
 	hw := lease.HardwareKey(x.Query.HType, x.Query.Hardware()).String()
@@ -201,8 +202,8 @@ func (x *Explanation) deniedBy() []string {
 	return out
 }
 
-// promise describes the reservation of the client.
-func (x *Explanation) promise() string {
+// reservation describes the client's reservation.
+func (x *Explanation) reservation() string {
 	r := x.Trace.Reservation
 	switch {
 	case x.Trace.Subnet == nil:
@@ -218,9 +219,9 @@ func (x *Explanation) promise() string {
 		what += ", host name " + strings.Join(names, " or ")
 	}
 	if r.Subnet == nil {
-		return fmt.Sprintf("%s, global, known by %s", what, x.Trace.ReservedBy)
+		return fmt.Sprintf("%s, global, matched by %s", what, x.Trace.ReservedBy)
 	}
-	return fmt.Sprintf("%s in subnet %v, known by %s", what, r.Subnet.Prefix, x.Trace.ReservedBy)
+	return fmt.Sprintf("%s in subnet %v, matched by %s", what, r.Subnet.Prefix, x.Trace.ReservedBy)
 }
 
 // leaseWords describes a lease of the client.
@@ -229,7 +230,7 @@ func (x *Explanation) leaseWords(l *lease.Lease) string {
 	text := fmt.Sprintf("%v, %s", l.Addr, status)
 	switch {
 	case l.Booked == lease.Never:
-		text += ", booked without end"
+		text += ", booked permanently"
 	case l.Booked > x.Clock:
 		text += fmt.Sprintf(", booked for another %s", config.FormatSeconds(x.Clock.Until(l.Booked)))
 	case l.Withheld > x.Clock:
@@ -245,7 +246,7 @@ func (x *Explanation) leaseWords(l *lease.Lease) string {
 	return text
 }
 
-// turn says which node answers, and how long this one waits for it.
+// turn describes which node answers first, and how long this node waits for it.
 func (x *Explanation) turn() string {
 	t := &x.Trace
 	key, ok := x.Query.ClientKey()
@@ -276,7 +277,7 @@ func (x *Explanation) turn() string {
 		"client's messages", whose, x.node(x.Self))
 }
 
-// cluster says what would be proposed to the cluster, and the result.
+// cluster describes the command that would be proposed to the cluster, and its result.
 func (x *Explanation) cluster() string {
 	ask := ""
 	switch c := x.Command.(type) {
@@ -286,7 +287,8 @@ func (x *Explanation) cluster() string {
 			ask = "to bind " + c.Addr.String()
 		}
 	case storage.Offer:
-		ask = fmt.Sprintf("for any free address, as this node has none left of its own; preferred is %v", c.Wish)
+		ask = fmt.Sprintf("for any free address, because this node's part of the pool is used up; the preferred "+
+			"address is %v", c.Wish)
 	case storage.Release:
 		ask = "to release " + c.Addr.String()
 	case storage.Decline:
@@ -296,11 +298,11 @@ func (x *Explanation) cluster() string {
 	}
 	r := &x.Result
 	if r.Refusal != storage.Granted {
-		return fmt.Sprintf("would be asked %s, and refuse: %s", ask, r.Detail)
+		return fmt.Sprintf("would be asked %s, and would refuse: %s", ask, r.Detail)
 	}
-	text := fmt.Sprintf("would be asked %s, and agree", ask)
+	text := fmt.Sprintf("would be asked %s, and would agree", ask)
 	if r.Lease.Booked == lease.Never {
-		return text + "; booked without end"
+		return text + "; booked permanently"
 	}
 	if r.Lease.Booked > x.Clock {
 		text += "; booked for " + config.FormatSeconds(x.Clock.Until(r.Lease.Booked))
@@ -308,7 +310,7 @@ func (x *Explanation) cluster() string {
 	return text
 }
 
-// unasked says why nothing would be proposed.
+// unasked explains why nothing would be proposed.
 func (x *Explanation) unasked() string {
 	switch {
 	case x.Payload == nil:
@@ -333,7 +335,7 @@ func (x *Explanation) levels() []config.Level {
 	return t.Decision.Config.Levels(g.Subnet, g.Pool, g.Reservation, t.Decision.Classes)
 }
 
-// LeaseTime returns the lease time that the client would be told; false if it is told none.
+// LeaseTime returns the lease time in the reply, or false if the reply has none.
 func (x *Explanation) LeaseTime() (lease.Seconds, bool) {
 	m := &x.Trace.Message
 	if x.Payload == nil || m.Type != dhcp4.ACK && m.Type != dhcp4.OfferMsg || x.Query.Type == dhcp4.Inform ||
@@ -343,7 +345,7 @@ func (x *Explanation) LeaseTime() (lease.Seconds, bool) {
 	return x.Trace.Granted.Told, true
 }
 
-// times says where the lease time and the timers come from.
+// times describes where the lease time and the timers come from.
 func (x *Explanation) times() []Line {
 	told, ok := x.LeaseTime()
 	if !ok {
@@ -362,7 +364,7 @@ func (x *Explanation) times() []Line {
 		from(e.LeaseMin, func(s *config.Settings) bool { return s.Lease.Min != nil }),
 		from(e.LeaseMax, func(s *config.Settings) bool { return s.Lease.Max != nil }))
 	if b, _ := x.Query.Options.Get(codeLease); len(b) != 4 && told != e.LeaseDefault {
-		text += "; this is what remains of the lease, or of its booking"
+		text += "; this is the remaining time of the lease or its booking"
 	}
 	timer := func(share config.Permille, after lease.Seconds) string {
 		if after != 0 {
@@ -407,7 +409,7 @@ func (x *Explanation) bootFields() []Line {
 	return out
 }
 
-// Destination says where the reply goes; empty if there is none.
+// Destination describes where the reply is sent. It is empty if there is no reply.
 func (x *Explanation) Destination() string {
 	to := &x.To
 	switch {
@@ -431,7 +433,7 @@ func orWord(s, otherwise string) string {
 	return s
 }
 
-// ReplyWord returns what the reply is; empty if there is none.
+// ReplyWord returns the type of the reply, or "" if there is no reply.
 func (x *Explanation) ReplyWord() string {
 	switch {
 	case x.Payload == nil:
@@ -450,7 +452,8 @@ func (x *Explanation) ReplyWord() string {
 	return "answer to a leasequery"
 }
 
-// Size returns the octets of the datagram that the reply is, headers included, and how many it may have.
+// Size returns the size of the reply in octets, including the IP and UDP headers, and the maximum size
+// allowed.
 func (x *Explanation) Size() (octets, most int) {
 	if x.Payload == nil {
 		return 0, 0

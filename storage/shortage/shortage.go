@@ -1,6 +1,6 @@
-// Package shortage says what keeps addresses from clients: whether they are in use, or given back, declined
-// or on offer; until when, and what frees them earlier. Logs, explanations, alarms and lists have their words
-// from here.
+// Package shortage explains why clients get no address: how many addresses are in use, released, declined or
+// offered, when they become free, and how to free them sooner. Logs, explanations, alarms and lists all use
+// its texts.
 //
 // This package is pure.
 package shortage
@@ -16,50 +16,50 @@ import (
 	"port67/storage/lease"
 )
 
-// Client is what is known of one who gets no address. The zero Client is anybody new.
+// Client describes a client that gets no address. The zero Client represents any new client.
 type Client struct {
-	// Reservation is the client's on the link; nil if it has none.
+	// Reservation is the client's reservation on the link, or nil.
 	Reservation *config.CompiledReservation
-	// Classes are those that the client is in; nil: every pool counts.
+	// Classes lists the client's classes. If it is nil, all pools are included.
 	Classes []string
-	// Without says that the client gets no address: then whatever holds the reserved one is in its way. Else
-	// only a quarantine is, as the holder may be the client.
+	// Without is true if the client got no address. In that case any lease on the reserved address blocks the
+	// client. Otherwise only a quarantine blocks it, because the lease may be the client's own.
 	Without bool
-	// Prefixes says that the client is a router that wants a prefix, and no address.
+	// Prefixes is true if the client is a router that requests a prefix instead of an address.
 	Prefixes bool
 }
 
-// Shortage is how the addresses of a link stand for a client.
+// Shortage describes the availability of a link's addresses for one client.
 type Shortage struct {
 	Link string
-	// prefixes says that all this is about prefixes, limited that a limit keeps a pool from giving more.
+	// prefixes is true if the counts are of delegated prefixes. limited is true if a pool's size is set by its
+	// limit.
 	prefixes, limited bool
-	// Pools are how many the link has, Open how many of them are open to the client.
+	// Pools is the number of pools on the link, and Open the number of pools that are open to the client.
 	Pools, Open int
-	// Size is how many addresses are in the open ones, Free how many of these somebody new can get.
+	// Size is the number of addresses in the open pools, and Free the number that a new client can get.
 	Size, Free uint64
-	// Bound to Offered are why the others cannot be had: bound; given back; in quarantine; held for a client
-	// that was offered them.
+	// Bound, Released, Declined and Offered count the other addresses by status.
 	Bound, Released, Declined, Offered uint64
-	// Silent are those of Bound whose clients were not heard when their leases ended.
+	// Silent counts the addresses in Bound whose leases have ended without a renewal.
 	Silent uint64
-	// Next is until when each of these keeps its first address, by lease.Status; 0 if there is none.
+	// next holds, for each lease.Status, the time at which the first address with that status becomes free, or 0
+	// if there is none.
 	next [lease.Declined + 1]lease.Instant
 	// early are the subnets in which early-reuse would free addresses.
 	early []netip.Prefix
-	// reserved is what keeps the client from the address that is reserved for it; the zero Lease if nothing
-	// does.
+	// reserved is the lease that blocks the client's reserved address, or the zero Lease.
 	reserved lease.Lease
-	back     lease.Instant // when the client can have it
+	back     lease.Instant // when the reserved address becomes available
 	now      lease.Instant
 	recovers bool
 }
 
-// looked is how many leases of a link are looked at one by one, at most: a millisecond's worth.
-const looked = 4096
+// scanMax is the maximum number of leases of a link that are scanned, which takes about a millisecond.
+const scanMax = 4096
 
-// Of returns how the addresses of a link stand for a client, at the view's clock. Counting them takes no
-// time; if none is free, some thousand leases are looked at.
+// Of returns the availability of a link's addresses for a client, at the view's clock. It normally only reads
+// counters. If no address is free, it also scans up to scanMax leases.
 func Of(v storage.View, link *config.Link, c Client) Shortage {
 	s := Shortage{Link: link.Name, now: v.Clock(), prefixes: c.Prefixes}
 	if r := c.Reservation; r != nil && r.Address.IsValid() {
@@ -86,13 +86,13 @@ func Of(v storage.View, link *config.Link, c Client) Shortage {
 	usable := func(p *config.CompiledPool) bool { return v.ClosedUntil(p) == 0 }
 	s.recovers = len(open) > 0 && !slices.ContainsFunc(open, usable)
 	if s.Free == 0 {
-		s.look(v, open)
+		s.scan(v, open)
 	}
 	return s
 }
 
-// backFrom returns when the client of a reserved address can have it. Its own quarantine is short: nobody
-// else can be given the address instead (level 3).
+// backFrom returns the time at which a reserved address becomes available to its client. From feature level
+// 3, the quarantine of a reserved address is short, because no other client can get the address.
 func backFrom(v storage.View, l *lease.Lease) lease.Instant {
 	if l.Status == lease.Declined && v.Level() >= 3 {
 		return l.Withheld
@@ -100,12 +100,12 @@ func backFrom(v storage.View, l *lease.Lease) lease.Instant {
 	return l.FreeFrom()
 }
 
-// count adds a pool.
+// count adds the usage of a pool to s.
 func (s *Shortage) count(v storage.View, p *config.CompiledPool) {
 	u := v.PoolUsage(p)
 	u.Size = max(u.Size, u.Held) // The limit may have been lowered.
 	s.limited = s.limited || p.Limit > 0 && u.Size >= p.Limit
-	s.Size = max(s.Size, s.Size+u.Size) // Two pools may have more than a number can say.
+	s.Size = max(s.Size, s.Size+u.Size) // The sum of two pools can overflow.
 	s.Free = max(s.Free, s.Free+u.Size-u.Held)
 	s.Bound += u.Bound
 	s.Declined += u.Declined
@@ -116,9 +116,9 @@ func (s *Shortage) count(v storage.View, p *config.CompiledPool) {
 	}
 }
 
-// look finds out until when addresses are kept, and which leases have ended.
-func (s *Shortage) look(v storage.View, pools []*config.CompiledPool) {
-	left := looked
+// scan determines when the first address of each status becomes free, and counts the leases that have ended.
+func (s *Shortage) scan(v storage.View, pools []*config.CompiledPool) {
+	left := scanMax
 	for _, p := range pools {
 		for l := range v.Leases(p.Range.First) {
 			if left--; left < 0 || !p.Range.Contains(l.Addr) {
@@ -139,20 +139,20 @@ func (s *Shortage) look(v storage.View, pools []*config.CompiledPool) {
 	}
 }
 
-// silent says whether the lease of l, which is bound, has ended by all that is known. A node may have
-// answered a renewal without the log, but not when less than one and a half lease times were left of the
-// booking.
+// silent reports whether the bound lease l has ended, as far as the log shows. A node may have answered a
+// renewal without writing to the log, but only while at least one and a half lease times of the booking
+// remained.
 func silent(l *lease.Lease, now lease.Instant) bool {
 	return l.Remaining(now) == 0 && (now >= l.Booked || 2*uint64(now.Until(l.Booked)) < uint64(l.Told))
 }
 
-// Lacks says whether somebody goes without an address for a reason that is here.
+// Lacks reports whether the client's reserved address is blocked or no address is free.
 func (s *Shortage) Lacks() bool { return s.Reserved() || s.Free == 0 }
 
-// Reserved says whether the client cannot have the address that is reserved for it.
+// Reserved reports whether the client's reserved address is blocked.
 func (s *Shortage) Reserved() bool { return s.reserved.Addr.IsValid() }
 
-// one and many are what the client goes without.
+// one returns "address" or "prefix", and many returns the plural.
 func (s *Shortage) one() string {
 	if s.prefixes {
 		return "prefix"
@@ -162,7 +162,7 @@ func (s *Shortage) one() string {
 
 func (s *Shortage) many() string { return s.one() + "es" }
 
-// What says what is the case.
+// What describes the shortage, with counts and times.
 func (s *Shortage) What() string {
 	var parts []string
 	if s.Reserved() {
@@ -188,7 +188,8 @@ func (s *Shortage) What() string {
 	return strings.Join(parts, "; ")
 }
 
-// Brief says the same in words that stay as long as the case does, for alarms.
+// Brief describes the shortage for alarms. It omits counts and times, so the text changes only when the cause
+// does.
 func (s *Shortage) Brief() string {
 	inUse := s.Bound - min(s.Bound, s.Silent)
 	what := "most are in use"
@@ -206,8 +207,8 @@ func (s *Shortage) Brief() string {
 	return "no " + s.one() + " is free: " + what
 }
 
-// OutOfService returns the addresses that are reserved in a subnet and were declined: their clients go
-// without.
+// OutOfService returns the leases of a subnet's reserved addresses that are in quarantine. The clients of
+// these reservations cannot get their addresses.
 func OutOfService(v storage.View, sub *config.CompiledSubnet) (out []lease.Lease) {
 	for l := range v.Declined(sub.Prefix.Addr()) {
 		if !sub.Prefix.Contains(l.Addr) {
@@ -220,13 +221,13 @@ func OutOfService(v storage.View, sub *config.CompiledSubnet) (out []lease.Lease
 	return out
 }
 
-// Quarantine says of one of these what is the case, and what to do.
+// Quarantine returns the description and the remedy for a lease from OutOfService.
 func Quarantine(v storage.View, l *lease.Lease) (what, remedy string) {
 	s := Shortage{now: v.Clock(), reserved: *l, back: backFrom(v, l)}
 	return s.reservedWords(), s.Remedy()
 }
 
-// uses says how the addresses are used, what can be changed first.
+// uses describes how the addresses are used, starting with the uses that an operator can change.
 func (s *Shortage) uses() []string {
 	var out []string
 	add := func(n uint64, what string, next lease.Instant, until string) {
@@ -248,7 +249,7 @@ func (s *Shortage) uses() []string {
 	return out
 }
 
-// reservedWords says what keeps the client from its reserved address.
+// reservedWords describes why the client cannot get its reserved address.
 func (s *Shortage) reservedWords() string {
 	l := &s.reserved
 	text := l.Addr.String() + ", which is reserved for one client, is "
@@ -258,7 +259,7 @@ func (s *Shortage) reservedWords() string {
 	return text + "kept for " + l.Client.String() + " " + s.until(s.back)
 }
 
-// Accuser names who had an address taken out of service.
+// Accuser returns the client that declined the address of l, or "a node" if a probe found the address in use.
 func Accuser(l *lease.Lease) string {
 	if storage.FoundInUse(l) {
 		return "a node"
@@ -266,15 +267,15 @@ func Accuser(l *lease.Lease) string {
 	return l.Client.String()
 }
 
-// until says for how much longer.
+// until describes the time that remains until at.
 func (s *Shortage) until(at lease.Instant) string {
 	if at == lease.Never {
-		return "without end"
+		return "permanently"
 	}
 	return "for another " + Span(s.now.Until(at))
 }
 
-// Span writes a span for people: in hours and minutes where seconds do not matter.
+// Span formats a duration for people. From two minutes on, it rounds up to minutes or hours.
 func Span(d lease.Seconds) string {
 	switch minutes := (uint64(d) + 59) / 60; {
 	case d == lease.Infinite || d < 120:
@@ -288,7 +289,8 @@ func Span(d lease.Seconds) string {
 	}
 }
 
-// Remedy says what to do about it: never to make a pool larger that nobody uses up.
+// Remedy returns what to do about the shortage. It advises a larger pool only if at least half of the
+// addresses are in use.
 func (s *Shortage) Remedy() string {
 	var parts []string
 	add := func(when bool, text string) {
@@ -299,7 +301,8 @@ func (s *Shortage) Remedy() string {
 	if l := &s.reserved; s.Reserved() {
 		add(l.Status == lease.Declined, fmt.Sprintf("find the other device that uses %v, then put the address "+
 			"back into service: dhcpctl lease clear-declined %v", l.Addr, l.Addr))
-		add(l.Status != lease.Declined, fmt.Sprintf("find out who has %v: dhcpctl lease show %v", l.Addr, l.Addr))
+		add(l.Status != lease.Declined, fmt.Sprintf(
+			"find out which client has %v: dhcpctl lease show %v", l.Addr, l.Addr))
 		return sentence(parts)
 	}
 	switch {
@@ -310,15 +313,15 @@ func (s *Shortage) Remedy() string {
 	case s.recovers:
 		return "Wait until the recovery ends, or end it early: see docs/operations/backup.md."
 	case s.Free > 0:
-		return "Nothing, unless it persists: the client asks again."
+		return "Nothing, unless it persists: the client will retry."
 	}
 	add(s.Released > 0, "set early-reuse: on in subnet "+joined(s.early)+", so that other clients get "+
 		"released "+s.many()+" at once")
 	add(s.Declined > 0, "find the devices that use the declined addresses (dhcpctl lease list --status "+
-		"declined), then put these back into service: dhcpctl lease clear-declined --all; decline.quarantine "+
-		"sets how long they are out of service")
+		"declined), then put the addresses back into service: dhcpctl lease clear-declined --all; "+
+		"decline.quarantine sets how long they are out of service")
 	add(2*s.Silent >= s.Size, "shorten lease times, because "+s.many()+" stay booked for clients that have "+
-		"left; dhcpctl lease delete ADDRESS --force frees that of a device that is off")
+		"left; dhcpctl lease delete ADDRESS --force frees the address of a device that is switched off")
 	inUse := s.Bound - min(s.Bound, s.Silent)
 	enlarge := "enlarge the pool"
 	if s.limited {
@@ -337,7 +340,7 @@ func joined(prefixes []netip.Prefix) string {
 	return strings.Join(words, " and ")
 }
 
-// sentence makes one of some remedies.
+// sentence joins remedies into one sentence.
 func sentence(parts []string) string {
 	text := strings.Join(parts, "; ")
 	return strings.ToUpper(text[:1]) + text[1:] + "."

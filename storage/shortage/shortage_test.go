@@ -21,7 +21,7 @@ func client(n byte) storage.Client {
 
 func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{10, 67, 0, 10 + n}) }
 
-// site returns a cluster whose only pool has four addresses. Leases are an hour.
+// site returns a cluster whose only pool has four addresses. The lease time is one hour.
 func site(t *testing.T, change func(*config.Config)) *storagetest.Alone {
 	t.Helper()
 	c := &config.Config{
@@ -61,8 +61,8 @@ func decline(n byte) storage.Command {
 	return storage.Decline{Addr: address(n), Key: c.Key, HType: c.HType, CHAddr: c.CHAddr}
 }
 
-// look returns what is said on that link of a client with these classes and, if reserved is valid, with that
-// address reserved for it.
+// look returns the shortage on the link for a client with the given classes. If reserved is valid, the client
+// has a reservation for that address.
 func look(t *testing.T, a *storagetest.Alone, reserved netip.Addr, classes ...string) (s Shortage) {
 	t.Helper()
 	must(t, a, storage.Tick{})
@@ -80,7 +80,8 @@ func look(t *testing.T, a *storagetest.Alone, reserved netip.Addr, classes ...st
 	return s
 }
 
-// wants checks that texts have some words, and lack those that begin with a minus.
+// wants checks that the description and remedy of s contain each of words. A word that begins with a minus
+// sign must not occur.
 func wants(t *testing.T, s Shortage, words ...string) {
 	t.Helper()
 	text := s.What() + "\n" + s.Remedy()
@@ -91,8 +92,8 @@ func wants(t *testing.T, s Shortage, words ...string) {
 	}
 }
 
-// Four addresses, and nobody uses any: each way in which they are kept has its own words and its own remedy, and
-// nobody is told to make the pool larger.
+// Each reason why the four addresses are unavailable has its own description and remedy. A larger pool is
+// advised only if the addresses are in use.
 func TestOf_NobodyUsesThem(t *testing.T) {
 	for name, test := range map[string]struct {
 		commands []storage.Command
@@ -112,7 +113,7 @@ func TestOf_NobodyUsesThem(t *testing.T) {
 			[]storage.Command{bind(0), decline(0), bind(1), release(1), bind(2), release(2), bind(3), release(3)}, 0,
 			[]string{"3 released", "1 declined and out of service, the first for another 24h", "clear-declined", "-nlarge"},
 		},
-		"gone without a word": {
+		"left without a release": {
 			[]storage.Command{bind(0), bind(1), bind(2), bind(3)}, 61 * time.Minute,
 			[]string{"4 still booked, although their leases have ended", "Shorten lease times", "-nlarge", "-in use"},
 		},
@@ -134,14 +135,14 @@ func TestOf_NobodyUsesThem(t *testing.T) {
 			a.Pass(test.pass)
 			s := look(t, a, netip.Addr{})
 			if !s.Lacks() {
-				t.Errorf("%+v: want that somebody lacks an address", s)
+				t.Errorf("%+v: want a shortage", s)
 			}
 			wants(t, s, test.words...)
 		})
 	}
 }
 
-// With early-reuse what was released is free, and nothing is amiss.
+// With early-reuse, a released address is free, so there is no shortage.
 func TestOf_EarlyReuse(t *testing.T) {
 	a := site(t, func(c *config.Config) { c.Subnets[0].EarlyReuse = true })
 	must(t, a, bind(0), bind(1), bind(2), bind(3), release(3))
@@ -150,7 +151,7 @@ func TestOf_EarlyReuse(t *testing.T) {
 	}
 }
 
-// A client whose reserved address is out of service hears of that, however many others are free.
+// A reserved address that is out of service is reported, regardless of how many other addresses are free.
 func TestOf_ReservedAddressDeclined(t *testing.T) {
 	a := site(t, func(c *config.Config) {
 		c.Subnets[0].Pools = nil
@@ -162,11 +163,11 @@ func TestOf_ReservedAddressDeclined(t *testing.T) {
 	wants(t, s, "10.67.0.10, which is reserved for one client, is out of service for another", "hw:1:02:67:00:00:00:00 found it in use",
 		"clear-declined 10.67.0.10", "-nlarge")
 	if !s.Lacks() {
-		t.Error("nothing lacks")
+		t.Error("got no shortage, want one")
 	}
 }
 
-// Pools that are not open to a client do not count for it.
+// Pools that are not open to a client are not counted for that client.
 func TestOf_ClosedToTheClient(t *testing.T) {
 	a := site(t, func(c *config.Config) {
 		c.Classes = []config.Class{{Name: "phones", Test: "vendor-class == 'phone'"}}
@@ -174,6 +175,6 @@ func TestOf_ClosedToTheClient(t *testing.T) {
 	})
 	wants(t, look(t, a, netip.Addr{}, "unknown"), "no pool of "+prefix+" is open", "dhcpctl explain")
 	if s := look(t, a, netip.Addr{}); s.Free != 4 {
-		t.Errorf("%+v: want four that are free for somebody", s)
+		t.Errorf("%+v: want four free addresses for a client of any class", s)
 	}
 }
