@@ -11,32 +11,33 @@ import (
 	"port67/storage/lease"
 )
 
-// Stats is a node's part in the cluster at one moment.
+// Stats is a snapshot of a node's state in the cluster.
 type Stats struct {
 	Term         uint64
 	CommitIndex  uint64
 	AppliedIndex uint64
-	// LagEntries is how far this node is behind what it knows to be committed; of the leader, how far the
-	// slowest follower is behind.
+	// LagEntries is the number of committed entries that this node has not applied. On the leader, it is the lag
+	// of the slowest follower.
 	LagEntries uint64
-	Leader     bool // this node
-	// LeaderKnown says whether this node knows of a leader.
+	Leader     bool // this node is the leader
+	// LeaderKnown is true if this node knows a leader.
 	LeaderKnown bool
 	Voters      int
 	VotersAlive int
-	// LossesBearable is how many more voters can die before the quorum is gone; −1: it is gone.
+	// LossesBearable is the number of voters that can still fail without losing the quorum, or −1 if the quorum
+	// is lost.
 	LossesBearable int
 	// SnapshotAge is the time since the last snapshot of this node; negative if there is none.
 	SnapshotAge time.Duration
-	// HistoryLost is how many entries this node's journal of leases has not taken.
+	// HistoryLost is the number of log entries that are missing from this node's lease history.
 	HistoryLost uint64
-	// LeaseLogBehind is for how long the lease log has not had all that the node knows; 0 without one.
+	// LeaseLogBehind is the time for which the lease log has been incomplete, or 0 if there is no lease log.
 	LeaseLogBehind time.Duration
-	// LeaseQueries is how many active leasequeries are being answered.
+	// LeaseQueries is the number of active leasequeries that are being answered.
 	LeaseQueries int
-	// DiskFree and DiskSize are those of the data folder's file system, in octets; 0: unknown.
+	// DiskFree and DiskSize are the free and total bytes of the data folder's file system, or 0 if unknown.
 	DiskFree, DiskSize uint64
-	// CertificateLeft is for how long administrators still take this node's certificate.
+	// CertificateLeft is the time until this node's certificate expires.
 	CertificateLeft time.Duration
 }
 
@@ -60,7 +61,7 @@ func (g gauge) send(to chan<- prometheus.Metric, v float64, labels ...string) {
 	to <- prometheus.MustNewConstMetric(g.desc, g.kind, v, labels...)
 }
 
-// collector reads the state and the node's part in the cluster when Prometheus asks.
+// collector reads the replicated state and the node's Stats at each scrape.
 type collector struct {
 	reader server.Reader
 	stats  func() Stats
@@ -81,18 +82,18 @@ func newCollector(reader server.Reader, stats func() Stats) *collector {
 		clock: newGauge("cluster_time_seconds", "Cluster time, by which leases expire; it is unrelated to "+
 			"wall-clock time."),
 		index:    newGauge("state_index", "Index of the last log entry that was applied to the replicated state."),
-		revision: newGauge("config_revision", "Revision of the configuration in force; 0: none."),
+		revision: newGauge("config_revision", "Revision of the active configuration, or 0 if there is none."),
 		nodes:    newGauge("nodes", "Nodes in the cluster, by whether they are drained.", "drained"),
-		buckets:  newGauge("buckets", "Buckets of clients that each node serves, of 256.", "node"),
+		buckets:  newGauge("buckets", "Number of client buckets that each node serves, out of 256.", "node"),
 
 		leases: newGauge("leases", "Leases in the replicated state, including expired ones."),
 		anomalies: newCounter("anomalies_total",
-			"Log entries with invalid commands, which were refused: a bug or a compromised node."),
+			"Log entries with invalid commands, which were refused. The cause is a bug or a compromised node."),
 		diverged: newGauge("state_diverged",
 			"1 if the state of this node has differed from the leader's after the same log entry."),
 
-		recovery: newGauge("recovery_seconds", "Remaining time of the recovery after a restore, in which new "+
-			"clients get no address; 0: no recovery."),
+		recovery: newGauge("recovery_seconds",
+			"Remaining time of the recovery after a restore, or 0. During the recovery, new clients get no address."),
 
 		pools: newPools(),
 
@@ -100,25 +101,27 @@ func newCollector(reader server.Reader, stats func() Stats) *collector {
 		commit: newGauge("raft_commit_index", "Index of the last log entry that is known to be committed."),
 		applied: newGauge("raft_applied_index", "Index of the last log entry that Raft has passed on to be "+
 			"applied."),
-		lag: newGauge("raft_lag_entries", "Log entries that this node is behind; on the leader, that the "+
-			"slowest follower is behind."),
+		lag: newGauge("raft_lag_entries",
+			"Number of log entries by which this node is behind. On the leader, the lag of the slowest follower."),
 		leader:      newGauge("raft_leader", "1 if this node is the leader."),
 		leaderKnown: newGauge("raft_leader_known", "1 if this node knows a leader."),
-		voters:      newGauge("raft_voters", "Nodes with a vote."),
-		alive:       newGauge("raft_voters_alive", "Nodes with a vote that were heard from recently."),
+		voters:      newGauge("raft_voters", "Number of voting nodes."),
+		alive:       newGauge("raft_voters_alive", "Number of voting nodes that were heard from recently."),
 		tolerance: newGauge("raft_failure_tolerance",
-			"How many more voters can fail before the quorum is lost; -1: it is lost."),
+			"Number of voters that can still fail without losing the quorum, or -1 if the quorum is lost."),
 		losses:      newGauge("raft_losses_bearable", "Former name of port67_raft_failure_tolerance."),
 		snapshotAge: newGauge("raft_snapshot_age_seconds", "Time since the last snapshot of this node."),
 		historyLost: newCounter("history_lost_entries_total",
-			"Log entries that are missing in the lease history of this node, because its disk was full or too slow."),
+			"Log entries that are missing from the lease history of this node, because its disk was full or too "+
+				"slow."),
 		leaseLog: newGauge("lease_log_behind_seconds",
-			"How long the lease log has been incomplete; more than a few seconds mean that it cannot be written."),
+			"Time for which the lease log has been incomplete. More than a few seconds means that it cannot be "+
+				"written."),
 		queries:  newGauge("active_leasequeries", "Active leasequeries that this node is answering."),
 		diskFree: newGauge("disk_free_bytes", "Free space on the disk of the data folder."),
 		diskSize: newGauge("disk_size_bytes", "Size of the disk of the data folder."),
-		certificate: newGauge("certificate_left_seconds", "Time until the certificate of this node expires; it "+
-			"is renewed when a third is left."),
+		certificate: newGauge("certificate_left_seconds",
+			"Time until the certificate of this node expires. It is renewed when a third of its lifetime is left."),
 	}
 }
 
@@ -171,7 +174,7 @@ func (c *collector) collectStats(to chan<- prometheus.Metric, s Stats) {
 	}
 }
 
-// state is what is read of the replicated state in one go.
+// state holds the values that are read from the replicated state under one lock.
 type state struct {
 	clock, index, revision float64
 	leases, anomalies      float64
@@ -181,7 +184,8 @@ type state struct {
 	buckets                map[string]int // by the node's name
 }
 
-// read takes what is to be shown out of the state. It holds the state's lock, so it sends nothing.
+// read copies the values for the metrics from the state. It sends no metrics, because it holds the state's
+// lock.
 func (c *collector) read() (s state) {
 	c.reader.Read(func(v storage.View) {
 		s.clock, s.index, s.revision = float64(v.Clock()), float64(v.Index()), float64(v.Revision())

@@ -10,8 +10,8 @@ import (
 	"port67/storage/lease"
 )
 
-// office is the state of a cluster of two nodes with a pool of ten addresses, of which one is bound, one is
-// declined, and one is reserved.
+// office returns the state of a cluster with two nodes and a pool of ten addresses. One address is bound, one
+// is declined, and one is reserved.
 func office(t *testing.T) *storage.State {
 	t.Helper()
 	s := storage.New()

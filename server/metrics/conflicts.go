@@ -8,8 +8,7 @@ import (
 	"port67/server"
 )
 
-// conflicts collects what a node has noticed of those who use addresses, or give them away, beside the
-// cluster.
+// conflicts collects metrics about devices that use addresses without a lease, and about other DHCP servers.
 type conflicts struct {
 	probed  func() server.ProbeStats
 	servers func() []server.ForeignServer

@@ -8,23 +8,23 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/metrics.md anew")
+var update = flag.Bool("update", false, "regenerate docs/metrics.md")
 
-// TestDocument_IsTheTruth holds docs/metrics.md to the metrics that a node has.
-func TestDocument_IsTheTruth(t *testing.T) {
+// docs/metrics.md lists exactly the metrics that a node exports.
+func TestDocument_IsUpToDate(t *testing.T) {
 	families, err := full(t).registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
 	var b strings.Builder
 	b.WriteString("# Metrics\n\n" +
-		"Set `metrics.listen` in the node file, and each node has metrics for Prometheus at `/metrics`: those below,\n" +
+		"If `metrics.listen` is set in its node file, a node serves Prometheus metrics at `/metrics`: the metrics below,\n" +
 		"and the usual `go_*` and `process_*`. Outcomes are explained in [outcomes.md](outcomes.md). Generated from\n" +
 		"`server/metrics` by `make docs`.\n\n" +
-		"For load balancers and supervisors: `/readyz` answers 200 while the node serves all clients, also new ones, and\n" +
+		"For load balancers and supervisors: `/readyz` answers 200 while the node serves all clients, including new ones, and\n" +
 		"is not draining. `/healthz` answers 200 unless the process should be restarted. Otherwise both answer 503 with\n" +
 		"the reason.\n\n" +
-		"Alerts and a dashboard are in `ops/monitor`, see [diagnosis.md](operations/diagnosis.md).\n\n" +
+		"Alerts and a dashboard are in `ops/monitor`: see [diagnosis.md](operations/diagnosis.md).\n\n" +
 		"| metric | kind | labels | meaning |\n| --- | --- | --- | --- |\n")
 	for _, f := range families {
 		if !strings.HasPrefix(f.GetName(), namespace) {

@@ -12,11 +12,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Handler serves /metrics, the same by the names of Kea's exporter at /metrics/kea, /healthz and /readyz, and
-// /debug/pprof if profiles are wanted. Health is answered with 200 "ok", or 503 and why not.
+// Handler serves /metrics, /healthz and /readyz, and /debug/pprof if profiles are enabled. /metrics/kea has
+// the metrics under the names of kea-exporter. The health checks answer 200 "ok", or 503 with the reason.
 //
-// A node is alive while its process need not be restarted, and ready while it serves all clients: new ones
-// too, and it is not about to stop.
+// A node is alive unless its process should be restarted. It is ready if it serves all clients, including new
+// ones, and is not about to stop.
 func (m *Metrics) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{
@@ -45,7 +45,7 @@ func answer(fine func() error) http.Handler {
 	})
 }
 
-// Run serves Handler on l until ctx ends, and closes l.
+// Run serves Handler on l until ctx is done, and then closes l.
 func (m *Metrics) Run(ctx context.Context, l net.Listener) error {
 	s := &http.Server{
 		Handler:           m.Handler(),

@@ -2,17 +2,17 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// impairments collects what clients notice while every node may call itself well.
+// impairments collects the problems that affect clients even though every node may report that it is healthy.
 type impairments struct {
 	count func() map[string]int
 	found gauge
 }
 
 func newImpairments(count func() map[string]int) *impairments {
-	const help = "Problems that clients notice while all nodes may look healthy, by kind: commits (nothing is " +
-		"committed), offers (clients do not accept the offers of this node), subnet (no node serves its link), " +
-		"zone (no names are written into a zone of DNS servers), receiver (one gets no events), log (this node " +
-		"has restarted, and cannot apply its log without a quorum)."
+	const help = "Problems that can affect clients even if all nodes look healthy, by kind: commits (nothing " +
+		"is committed), offers (clients do not accept the offers of this node), subnet (no node serves its " +
+		"link), zone (updates of an external DNS zone fail), receiver (an event receiver gets no events), log " +
+		"(this node has restarted, and cannot apply its log without a quorum)."
 	return &impairments{count, newGauge("impairments", help, "kind")}
 }
 

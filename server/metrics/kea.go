@@ -10,13 +10,13 @@ import (
 	"port67/server/outcome"
 )
 
-// keaFigures are ours under the names of kea-exporter, so that its dashboards go on after a migration. What a
-// label has no counterpart here for is left out; the ID of a subnet is its prefix.
-type keaFigures struct {
+// keaMetrics holds the node's metrics under the names of kea-exporter, so that Kea dashboards keep working
+// after a migration. Labels that have no equivalent in Port67 are omitted. The ID of a subnet is its prefix.
+type keaMetrics struct {
 	received, sent, failed, assigned, declined, total *prometheus.GaugeVec
 }
 
-// serveKea answers a scrape with keaFigures. They are made anew of our own each time.
+// serveKea answers a scrape with keaMetrics, which it derives from the node's own metrics each time.
 func (m *Metrics) serveKea(w http.ResponseWriter, r *http.Request) {
 	registry := prometheus.NewRegistry()
 	named := func(name, help string, labels ...string) *prometheus.GaugeVec {
@@ -24,22 +24,23 @@ func (m *Metrics) serveKea(w http.ResponseWriter, r *http.Request) {
 		registry.MustRegister(v)
 		return v
 	}
-	k := keaFigures{
-		received: named("packets_received_total", "Messages of clients.", "operation"),
+	k := keaMetrics{
+		received: named("packets_received_total", "Messages from clients.", "operation"),
 		sent:     named("packets_sent_total", "Replies.", "operation"),
 		failed:   named("allocations_failed_total", "Clients that got no address.", "context"),
 		assigned: named("addresses_assigned_total", "Addresses bound to a client.", "subnet", "subnet_id", "pool"),
 		declined: named("addresses_declined_total", "Addresses found in use.", "subnet", "subnet_id", "pool"),
-		total:    named("addresses_total", "Addresses of the pool, or of all.", "subnet", "subnet_id", "pool"),
+		total: named("addresses_total",
+			"Addresses in the pool, or in all pools of the subnet.", "subnet", "subnet_id", "pool"),
 	}
-	if err := each(m.registry, k.take); err != nil {
+	if err := each(m.registry, k.add); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 }
 
-// each calls f for every counter and gauge, by its name without our prefix.
+// each calls f for every counter and gauge. The name is passed without the prefix port67_.
 func each(from prometheus.Gatherer, f func(name string, labels map[string]string, value float64)) error {
 	families, err := from.Gather()
 	if err != nil {
@@ -52,17 +53,17 @@ func each(from prometheus.Gatherer, f func(name string, labels map[string]string
 				labels[l.GetName()] = l.GetValue()
 			}
 			f(strings.TrimPrefix(family.GetName(), namespace+"_"), labels,
-				one.GetCounter().GetValue()+one.GetGauge().GetValue()) // It is one of them.
+				one.GetCounter().GetValue()+one.GetGauge().GetValue()) // One of the two is 0.
 		}
 	}
 	return nil
 }
 
-// Packets calls f for each way in which messages of a type have ended, with how many did.
+// Packets calls f with the count of each combination of message type and outcome that has occurred.
 func (m *Metrics) Packets(f func(kind, outcome string, count uint64)) {
 	counted := prometheus.NewRegistry()
 	counted.MustRegister(m.packets)
-	// A single vector of counters can be gathered.
+	// Gathering a single counter vector cannot fail.
 	_ = each(counted, func(_ string, labels map[string]string, value float64) {
 		if value > 0 {
 			f(labels["type"], labels["outcome"], uint64(value))
@@ -70,9 +71,10 @@ func (m *Metrics) Packets(f func(kind, outcome string, count uint64)) {
 	})
 }
 
-// take adds one of our figures to that of Kea. Kea counts each pool, and once more the subnet as a whole,
-// with its reserved addresses and without a pool in the labels: dashboards ask for one or the other.
-func (k *keaFigures) take(name string, labels map[string]string, value float64) {
+// add adds one of the node's samples to the corresponding Kea metric. Kea has a series for each pool, and a
+// series with an empty pool label for the whole subnet, including its reserved addresses. Dashboards use
+// both.
+func (k *keaMetrics) add(name string, labels map[string]string, value float64) {
 	pool := []string{labels["subnet"], labels["subnet"], labels["pool"]}
 	subnet := []string{labels["subnet"], labels["subnet"], ""}
 	switch name {
@@ -87,7 +89,7 @@ func (k *keaFigures) take(name string, labels map[string]string, value float64) 
 	case "allocation_failures_total":
 		k.failed.WithLabelValues("subnet").Add(value)
 	case "subnet_leases":
-		k.total.WithLabelValues(subnet...).Add(0) // Also of a subnet without pools.
+		k.total.WithLabelValues(subnet...).Add(0) // Creates the series even for a subnet without pools.
 		switch labels["status"] {
 		case "bound":
 			k.assigned.WithLabelValues(subnet...).Add(value)

@@ -1,5 +1,6 @@
-// Package metrics counts what a node does and shows it to Prometheus, and says whether the node is alive and
-// ready. Labels are bounded: never an address or a client, only what stands in the configuration.
+// Package metrics exports a node's metrics to Prometheus, and serves its liveness and readiness checks. Label
+// values are bounded: they are keywords or come from the configuration, and never identify a client or its
+// address.
 //
 // This package is a shell.
 package metrics
@@ -20,35 +21,36 @@ import (
 	"port67/server/outcome"
 )
 
-// namespace begins the name of every metric of ours.
+// namespace is the prefix of all Port67 metrics.
 const namespace = "port67"
 
-// Options is what Metrics is made of. Everything may be left out: its metrics are then missing, and the node
-// counts as alive and ready.
+// Options holds the data sources of Metrics. Every field is optional: without a source, its metrics are
+// missing, and without Alive and Ready, the node is reported as alive and ready.
 type Options struct {
-	// Version is that of the software.
+	// Version is the software version.
 	Version string
-	// Reader lends the replicated state, once a scrape.
+	// Reader gives access to the replicated state during a scrape.
 	Reader server.Reader
-	// Stats returns the node's part in the cluster. It must not wait for anything.
+	// Stats returns the node's state in the cluster. It must not block.
 	Stats func() Stats
-	// Probes and Foreign return what was found out about addresses and servers beside the cluster.
+	// Probes returns the results of address probes, and Foreign the DHCP servers outside the cluster.
 	Probes  func() server.ProbeStats
 	Foreign func() []server.ForeignServer
 	// Unserved returns the interfaces on which the node should serve clients and does not, with the reason.
 	Unserved func() map[string]string
-	// Impairments counts what clients notice while every node may call itself well, by its kind.
+	// Impairments counts, by kind, the problems that affect clients even though every node may report that it is
+	// healthy.
 	Impairments func() map[string]int
 	// Alive returns why this process should be restarted, or nil.
 	Alive func() error
 	// Ready returns why this node serves no clients, or nil.
 	Ready func() error
-	// Profiles has the node show where its time and memory go.
+	// Profiles enables CPU and memory profiles at /debug/pprof.
 	Profiles bool
 }
 
-// Metrics is all metrics of a node. It implements server.Observer, and the observers of the listener and of
-// the cluster. Its methods may be called from any number of goroutines; none blocks.
+// Metrics holds all metrics of a node. It implements server.Observer, and the observers of the listener and
+// the cluster. Its methods are safe for concurrent use and never block.
 type Metrics struct {
 	registry *prometheus.Registry
 	alive    func() error
@@ -56,11 +58,11 @@ type Metrics struct {
 	profiles bool
 
 	exchanges   atomic.Uint64
-	answers     atomic.Uint64 // of exchanges, those with an offer, an ACK or a NAK
-	answerTime  atomic.Int64  // of answers, in nanoseconds
+	answers     atomic.Uint64 // exchanges that ended with an offer, an ACK or a NAK
+	answerTime  atomic.Int64  // total duration of those exchanges, in nanoseconds
 	leases      atomic.Uint64 // granted or renewed
 	untaken     atomic.Uint64 // offers since the last ACK
-	untakenFrom atomic.Int64  // when the first of them was made, in nanoseconds
+	untakenFrom atomic.Int64  // time of the first of those offers, in Unix nanoseconds
 	packets     *prometheus.CounterVec
 	seconds     *prometheus.HistogramVec
 	unallocated *prometheus.CounterVec
@@ -71,9 +73,9 @@ type Metrics struct {
 	omitted     prometheus.Counter
 	classErrors prometheus.Counter
 	limited     *prometheus.CounterVec
-	asked       *prometheus.CounterVec
-	transferred *prometheus.CounterVec
-	written     written
+	queries     *prometheus.CounterVec
+	transfers   *prometheus.CounterVec
+	zones       zoneUpdates
 	receivers   receivers
 	denied      prometheus.Counter
 	missed      prometheus.Counter
@@ -88,12 +90,12 @@ type Metrics struct {
 func New(o Options) *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(), alive: orFine(o.Alive), ready: orFine(o.Ready), profiles: o.Profiles,
-		asked: newAsked(), transferred: newTransferred(), written: newWritten(), receivers: newReceivers(),
+		queries: newQueries(), transfers: newTransfers(), zones: newZoneUpdates(), receivers: newReceivers(),
 	}
 	m.packets = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "packets_total",
-		Help: "Messages from clients, by type (DHCP message type, bootp or rarp; over IPv6 with dhcpv6_ before " +
-			"it) and by outcome, see docs/outcomes.md.",
+		Help: "Messages from clients, by type and by outcome (see docs/outcomes.md). The type is a DHCP message " +
+			"type, bootp or rarp. DHCPv6 types have the prefix dhcpv6_.",
 	}, []string{"type", "outcome"})
 	m.seconds = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Namespace: namespace, Name: "exchange_seconds",
@@ -102,7 +104,7 @@ func New(o Options) *Metrics {
 	}, []string{"type"})
 	m.unallocated = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "allocation_failures_total",
-		Help: "Requests for an address that a client did not get, by outcome.",
+		Help: "Requests that left a client without an address, by outcome.",
 	}, []string{"reason"})
 	m.dropped = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "datagrams_dropped_total",
@@ -118,7 +120,7 @@ func New(o Options) *Metrics {
 	})
 	m.irregular = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "irregular_packets_total",
-		Help: "Messages that violate the protocol, but were answered all the same, by kind of violation.",
+		Help: "Messages that violate the protocol, but were answered anyway, by kind of violation.",
 	}, []string{"kind"})
 	m.omitted = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Name: "options_omitted_total",
@@ -126,7 +128,7 @@ func New(o Options) *Metrics {
 	})
 	m.classErrors = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Name: "class_errors_total",
-		Help: "Class tests that failed with an error, and so counted as false; the debug log contains the " +
+		Help: "Class tests that failed with an error, and were treated as false. The debug log contains the " +
 			"errors.",
 	})
 	m.limited = prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -135,18 +137,18 @@ func New(o Options) *Metrics {
 	}, []string{"limit"})
 	m.denied = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Name: "admin_denied_total",
-		Help: "Calls of the admin API that were denied: wrong password or token, or missing rights.",
+		Help: "Admin API calls that were denied: wrong password or token, or missing permissions.",
 	})
 	m.missed = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Name: "admin_events_missed_total",
-		Help: "Event streams that were ended because the client had missed events: it read too slowly, or " +
+		Help: "Event streams that were closed because the client had missed events: it read too slowly, or " +
 			"reconnected too late.",
 	})
 	m.newRaft()
-	m.begin()
+	m.initCounters()
 	m.registry.MustRegister(m.packets, m.seconds, m.unallocated, m.dropped, m.overflows, m.ignored, m.irregular,
-		m.omitted, m.classErrors, m.limited, m.asked, m.transferred, m.denied, m.missed,
-		m.written.updates, m.written.waiting, m.receivers.events, m.receivers.behind,
+		m.omitted, m.classErrors, m.limited, m.queries, m.transfers, m.denied, m.missed,
+		m.zones.updates, m.zones.waiting, m.receivers.events, m.receivers.behind,
 		m.commitSeconds, m.batchCommands, m.fsyncSeconds, m.leaderChanges,
 		newCollector(o.Reader, o.Stats), newConflicts(o.Probes, o.Foreign), newInterfaces(o.Unserved),
 		newImpairments(o.Impairments),
@@ -155,9 +157,9 @@ func New(o Options) *Metrics {
 	return m
 }
 
-// begin has the counters there that alerts look at: one that appears with its first count has not increased
-// in the eyes of Prometheus.
-func (m *Metrics) begin() {
+// initCounters creates, with the value 0, the counters that alerts use. Prometheus sees no increase in a
+// counter whose first sample is already 1.
+func (m *Metrics) initCounters() {
 	for _, i := range outcome.Irregularities() {
 		m.irregular.WithLabelValues(i.String())
 	}
@@ -175,7 +177,7 @@ func (m *Metrics) begin() {
 	m.packets.WithLabelValues("rarp", outcome.Panicked.String())
 }
 
-// newRaft makes the metrics that the cluster fills.
+// newRaft creates the metrics that package cluster updates.
 func (m *Metrics) newRaft() {
 	m.commitSeconds = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: namespace, Subsystem: "raft", Name: "commit_seconds",
@@ -184,21 +186,21 @@ func (m *Metrics) newRaft() {
 	})
 	m.batchCommands = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: namespace, Subsystem: "raft", Name: "batch_commands",
-		Help:    "Commands in one log entry.",
+		Help:    "Number of commands per log entry.",
 		Buckets: prometheus.ExponentialBuckets(1, 2, 10), // 1 … 512
 	})
 	m.fsyncSeconds = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: namespace, Subsystem: "raft", Name: "fsync_seconds",
-		Help:    "Time for writing log entries to disk.",
+		Help:    "Time to write log entries to disk.",
 		Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, 1, 10},
 	})
 	m.leaderChanges = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Subsystem: "raft", Name: "leader_changes_total",
-		Help: "How often this node has lost the leader or seen a new one.",
+		Help: "Number of times that this node has lost the leader or seen a new one.",
 	})
 }
 
-// buildInfo is a constant 1 with what is running in its labels.
+// buildInfo returns a gauge with the constant value 1, whose labels hold the versions of port67d and Go.
 func buildInfo(version string) prometheus.Collector {
 	g := prometheus.NewGauge(prometheus.GaugeOpts{
 		Namespace: namespace, Name: "build_info", Help: "Version of port67d and of Go, as labels; always 1.",
@@ -234,7 +236,7 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 	}
 	m.packets.WithLabelValues(word, o.String()).Inc()
 	dropsEarly := o == outcome.RateLimited || o == outcome.HandledElsewhere || o == outcome.Duplicate
-	if o != outcome.Overloaded && (!dropsEarly || took > 0) { // Otherwise the exchange was never begun.
+	if o != outcome.Overloaded && (!dropsEarly || took > 0) { // Otherwise the exchange never started.
 		m.seconds.WithLabelValues(word).Observe(took.Seconds())
 	}
 	if wantsAddress(kind) && withoutAddress(o) {
@@ -242,8 +244,8 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 	}
 }
 
-// Exchanges returns how many exchanges with clients have ended, RARP aside, how many of them with an offer,
-// an ACK or a NAK, and how long these took together.
+// Exchanges returns the number of finished exchanges except RARP, the number that ended with an offer, an ACK
+// or a NAK, and the total duration of the latter.
 func (m *Metrics) Exchanges() (ended, answers uint64, took time.Duration) {
 	return m.exchanges.Load(), m.answers.Load(), time.Duration(m.answerTime.Load())
 }
@@ -251,8 +253,8 @@ func (m *Metrics) Exchanges() (ended, answers uint64, took time.Duration) {
 // Leases returns the number of replies that have granted or renewed a lease.
 func (m *Metrics) Leases() uint64 { return m.leases.Load() }
 
-// Untaken returns how many offers were made since a client was last given an address or renewed one, and how
-// long ago the first of them was.
+// Untaken returns the number of offers since the last granted or renewed lease, and the age of the first of
+// these offers.
 func (m *Metrics) Untaken() (offers uint64, since time.Duration) {
 	if offers = m.untaken.Load(); offers == 0 {
 		return 0, 0
@@ -260,7 +262,8 @@ func (m *Metrics) Untaken() (offers uint64, since time.Duration) {
 	return offers, time.Since(time.Unix(0, m.untakenFrom.Load()))
 }
 
-// typeWord returns the message type as a label. A message without one is BOOTP, unless it could not be read.
+// typeWord returns the message type as a label. A message without a type is BOOTP, unless it could not be
+// parsed.
 func typeWord(kind answering.Kind, o outcome.Outcome) string {
 	switch kind.Family {
 	case answering.RARP:
@@ -295,10 +298,10 @@ func typeWord(kind answering.Kind, o outcome.Outcome) string {
 	return "other"
 }
 
-// prefix6 tells types of DHCPv6 from those of DHCPv4 with the same names.
+// prefix6 distinguishes DHCPv6 message types from DHCPv4 types with the same names.
 const prefix6 = "dhcpv6_"
 
-// typeWord6 returns a type of DHCPv6 as a label.
+// typeWord6 returns a DHCPv6 message type as a label.
 func typeWord6(t dhcp6.MessageType) string {
 	switch t {
 	case dhcp6.Solicit, dhcp6.Request, dhcp6.Confirm, dhcp6.Renew, dhcp6.Rebind, dhcp6.Release, dhcp6.Decline,
@@ -316,7 +319,7 @@ func wantsAddress(kind answering.Kind) bool {
 	return kind == dhcp4.Discover.Kind() || kind == dhcp4.Request.Kind()
 }
 
-// withoutAddress says whether o leaves a client without an address for a reason that an operator can remove.
+// withoutAddress reports whether o leaves a client without an address for a reason that an operator can fix.
 func withoutAddress(o outcome.Outcome) bool {
 	switch o {
 	case outcome.Exhausted, outcome.ExhaustedTold, outcome.AddressesInUse, outcome.UnknownLink,
@@ -331,40 +334,41 @@ func withoutAddress(o outcome.Outcome) bool {
 // Ignored counts malformed options of a message (server.Observer).
 func (m *Metrics) Ignored(options int) { m.ignored.Add(float64(options)) }
 
-// Irregular counts a message that was treated as if nothing were wrong with it (server.Observer).
+// Irregular counts a message that was served despite a defect (server.Observer).
 func (m *Metrics) Irregular(i outcome.Irregularity) { m.irregular.WithLabelValues(i.String()).Inc() }
 
-// ClassErrors counts tests of classes that failed (server.Observer).
+// ClassErrors counts class tests that failed with an error (server.Observer).
 func (m *Metrics) ClassErrors(tests int) { m.classErrors.Add(float64(tests)) }
 
 // Limited counts a message that was dropped by a limit (server.Observer).
 func (m *Metrics) Limited(l outcome.Limit) { m.limited.WithLabelValues(l.String()).Inc() }
 
-// Denied counts a call of the admin API that was refused for who made it.
+// Denied counts an admin API call that failed authentication or authorisation.
 func (m *Metrics) Denied() { m.denied.Inc() }
 
-// Missed counts a caller of the admin API who has missed events.
+// Missed counts an event stream whose client has missed events.
 func (m *Metrics) Missed() { m.missed.Inc() }
 
-// Omitted counts options that found no room in a reply (server.Observer).
+// Omitted counts options that did not fit in a reply (server.Observer).
 func (m *Metrics) Omitted(options int) { m.omitted.Add(float64(options)) }
 
 // Dropped counts a datagram that the listener dropped; reason is one of its constants.
 func (m *Metrics) Dropped(reason string) { m.dropped.WithLabelValues(reason).Inc() }
 
-// Overflowed counts datagrams that the kernel threw away.
+// Overflowed counts datagrams that the kernel dropped because the receive buffer was full.
 func (m *Metrics) Overflowed(datagrams uint32) { m.overflows.Add(float64(datagrams)) }
 
-// Committed notes that this node, as leader, has had an entry of so many commands committed.
+// Committed records the number of commands and the commit time of an entry that this node proposed as the
+// leader.
 func (m *Metrics) Committed(commands int, took time.Duration) {
 	m.batchCommands.Observe(float64(commands))
 	m.commitSeconds.Observe(took.Seconds())
 }
 
-// Synced notes that the disk has stored entries of the log.
+// Synced records the duration of one durable write of log entries.
 func (m *Metrics) Synced(took time.Duration) { m.fsyncSeconds.Observe(took.Seconds()) }
 
-// LeaderChanged notes that this node has seen another leader, or lost sight of the one it knew.
+// LeaderChanged records that this node has seen a new leader or lost the previous one.
 func (m *Metrics) LeaderChanged() { m.leaderChanges.Inc() }
 
 var _ server.Observer = (*Metrics)(nil)

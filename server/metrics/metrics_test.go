@@ -67,8 +67,8 @@ func full(t *testing.T) *Metrics {
 	return m
 }
 
-// TestConflicts_ForeignServers counts servers of others by interface and evidence: not the known ones, and not
-// those of long ago.
+// Other DHCP servers are counted by interface and evidence. Known servers, and servers that were last seen
+// over an hour ago, are not counted.
 func TestConflicts_ForeignServers(t *testing.T) {
 	want := `
 # HELP port67_foreign_servers Other DHCP servers seen within the last hour that are not in known-servers, by evidence: heard (they sent a reply) or named (only clients mentioned them).
@@ -142,7 +142,7 @@ func TestMetrics_Values(t *testing.T) {
 		`port67_exchange_seconds_count{type="discover"} 3`,
 		`port67_allocation_failures_total{reason="exhausted"} 1`,
 		`port67_allocation_failures_total{reason="overloaded"} 1`,
-		`port67_allocation_failures_total{reason="no_quorum"} 0`, // Alerts want it there before the first.
+		`port67_allocation_failures_total{reason="no_quorum"} 0`, // Alerts need the series before the first failure.
 		`port67_packets_total{outcome="panicked",type="request"} 0`,
 		`port67_socket_overflows_total 7`,
 		`port67_options_ignored_total 2`,
@@ -163,7 +163,7 @@ func TestMetrics_Values(t *testing.T) {
 		"port67_raft_snapshot_age_seconds", "port67_state_index",
 	} {
 		if strings.Contains(got, part) {
-			t.Errorf("scrape has %s, which was never told", part)
+			t.Errorf("scrape has %s, which was never recorded", part)
 		}
 	}
 }

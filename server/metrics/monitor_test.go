@@ -15,8 +15,8 @@ import (
 	"port67/server/outcome"
 )
 
-// Alerts and dashboard of ops/monitor name no metric and no label that a node does not have.
-func TestMonitor_NamesWhatIsThere(t *testing.T) {
+// The alerts and the dashboard in ops/monitor use only metrics and labels that a node exports.
+func TestMonitor_UsesExistingMetrics(t *testing.T) {
 	families, err := full(t).registry.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +41,7 @@ func TestMonitor_NamesWhatIsThere(t *testing.T) {
 		}
 		for _, use := range found {
 			name, matchers, _ := strings.Cut(use, "{")
-			if labels[name] == nil { // A histogram is a family of three.
+			if labels[name] == nil { // A histogram has three series names.
 				name = regexp.MustCompile(`_(bucket|sum|count)$`).ReplaceAllString(name, "")
 			}
 			if labels[name] == nil {
@@ -56,7 +56,7 @@ func TestMonitor_NamesWhatIsThere(t *testing.T) {
 	}
 }
 
-func TestMonitor_DashboardIsOne(t *testing.T) {
+func TestMonitor_DashboardIsValid(t *testing.T) {
 	text, err := os.ReadFile("../../ops/monitor/dashboard.json")
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +76,7 @@ func TestMonitor_DashboardIsOne(t *testing.T) {
 	seen := make(map[int]bool)
 	for _, p := range board.Panels {
 		if seen[p.ID] || p.Title == "" || p.Type != "row" && len(p.Targets) == 0 {
-			t.Errorf("panel %d, %q: no title, nothing to show, or a number that another one has", p.ID, p.Title)
+			t.Errorf("panel %d, %q: no title, no query, or a duplicate ID", p.ID, p.Title)
 		}
 		seen[p.ID] = true
 	}
@@ -98,7 +98,7 @@ func TestPackets(t *testing.T) {
 	}
 }
 
-// How long clients wait for a reply is not made to look better by messages that get none.
+// Messages that get no reply are not included in the response time.
 func TestExchanges_TimeOfAnswers(t *testing.T) {
 	m := New(Options{})
 	m.Ended(dhcp4.Discover.Kind(), outcome.Offered, 3*time.Millisecond)
@@ -109,7 +109,7 @@ func TestExchanges_TimeOfAnswers(t *testing.T) {
 	}
 }
 
-// Who has dashboards for Kea sees the same figures under the names of its exporter.
+// Kea dashboards find the metrics under the names of kea-exporter.
 func TestKeaNames(t *testing.T) {
 	w := httptest.NewRecorder()
 	full(t).Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics/kea", nil))
@@ -126,6 +126,6 @@ func TestKeaNames(t *testing.T) {
 		}
 	}
 	if strings.Contains(w.Body.String(), "port67_") || w.Code != 200 {
-		t.Errorf("%d: our own names are there, too", w.Code)
+		t.Errorf("%d: want status 200, and no port67_ metrics", w.Code)
 	}
 }

@@ -2,54 +2,56 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-func newAsked() *prometheus.CounterVec {
+func newQueries() *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "dns_questions_total",
-		Help: "Questions to the DNS about names of clients, by response code; none: they were no messages of " +
-			"the DNS.",
+		Help: "DNS queries for client names, by response code. The code none means that the datagram was not a " +
+			"DNS message.",
 	}, []string{"rcode"})
 }
 
-func newTransferred() *prometheus.CounterVec {
+func newTransfers() *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "dns_transfers_total",
-		Help: "Zones that secondary servers have asked for, by how the transfer ended: done, slow (the server " +
-			"did not read it in time), broken (it has closed the connection) or busy (others got zones all the time).",
+		Help: "Zone transfers requested by secondary servers, by result: done, slow (the server did not read " +
+			"the zone in time), broken (the server closed the connection) or busy (other transfers were running " +
+			"the whole time).",
 	}, []string{"result"})
 }
 
-// written counts updates of DNS servers.
-type written struct {
+// zoneUpdates holds the metrics for updates of external DNS zones.
+type zoneUpdates struct {
 	updates *prometheus.CounterVec
 	waiting *prometheus.GaugeVec
 }
 
-func newWritten() written {
-	return written{
+func newZoneUpdates() zoneUpdates {
+	return zoneUpdates{
 		prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Name: "dns_updates_total",
-			Help: "Names that this node has written into a zone of DNS servers or taken out (result written), and " +
-				"failures of servers, by their answer; silent: there was none.",
+			Help: "Names that this node has added to or removed from an external DNS zone (result written), and " +
+				"failed updates by the server's response. The result silent means that the server did not respond.",
 		}, []string{"zone", "result"}),
 		prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Namespace: namespace, Name: "dns_names_waiting",
-			Help: "Names that have to be written into a zone of DNS servers, or taken out. The leader has them.",
+			Help: "Names that are waiting to be added to or removed from an external DNS zone. Reported by the " +
+				"leader.",
 		}, []string{"zone"}),
 	}
 }
 
 // NamesWritten counts updates of a zone by their result.
 func (m *Metrics) NamesWritten(zone, result string, count int) {
-	m.written.updates.WithLabelValues(zone, result).Add(float64(count))
+	m.zones.updates.WithLabelValues(zone, result).Add(float64(count))
 }
 
-// NamesWaiting says how many names wait for a zone.
+// NamesWaiting sets the number of names that are waiting to be written to a zone.
 func (m *Metrics) NamesWaiting(zone string, count int) {
-	m.written.waiting.WithLabelValues(zone).Set(float64(count))
+	m.zones.waiting.WithLabelValues(zone).Set(float64(count))
 }
 
-// Asked counts a question to the DNS by the response code of its answer.
-func (m *Metrics) Asked(rcode string) { m.asked.WithLabelValues(rcode).Inc() }
+// Asked counts a DNS query by its response code.
+func (m *Metrics) Asked(rcode string) { m.queries.WithLabelValues(rcode).Inc() }
 
-// Transferred counts the transfer of a zone to a secondary server by how it ended.
-func (m *Metrics) Transferred(result string) { m.transferred.WithLabelValues(result).Inc() }
+// Transferred counts a zone transfer to a secondary server by its result.
+func (m *Metrics) Transferred(result string) { m.transfers.WithLabelValues(result).Inc() }

@@ -9,8 +9,8 @@ import (
 	"port67/storage/lease"
 )
 
-// pools are the metrics of the subnets and pools of the configuration. What is free is the size less what is
-// held.
+// pools holds the metrics of the configured subnets and pools. The number of free addresses is size minus
+// used.
 type pools struct{ leases, size, used, held, bound, randomMAC, declined, factor gauge }
 
 func newPools() pools {
@@ -18,18 +18,18 @@ func newPools() pools {
 	return pools{
 		leases: newGauge("subnet_leases", "Leases in the subnet, by status: bound, declined, or resting "+
 			"(offered, released or expired).", "subnet", "status"),
-		size: of("addresses", "Addresses in the pool, or prefixes that it delegates, without reserved and "+
-			"excluded ones; at most the limit of the pool."),
+		size: of("addresses", "Addresses in the pool, or prefixes that it delegates, not counting reserved and "+
+			"excluded ones. The value is capped at the pool's limit."),
 		used: of("used_addresses", "Addresses of the pool that no other client can get now."),
 		held: of("held_addresses", "Former name of port67_pool_used_addresses."),
-		bound: of("bound_addresses", "Addresses of the pool that are bound to a client, including the grace "+
-			"after the booking."),
+		bound: of("bound_addresses",
+			"Addresses of the pool that are bound to a client, including the grace period after the booking."),
 		randomMAC: of("random_mac_addresses",
 			"Addresses of the pool that are bound to clients with random hardware addresses."),
 		declined: of("declined_addresses",
 			"Addresses of the pool that are out of service because another device uses them."),
 		factor: of("booking_factor_ratio",
-			"How much longer new bookings are than the lease time; 1 when the pool is nearly full."),
+			"Length of new bookings as a multiple of the lease time. It is 1 when the pool is nearly full."),
 	}
 }
 
@@ -37,8 +37,8 @@ func (p *pools) all() []gauge {
 	return []gauge{p.leases, p.size, p.used, p.held, p.bound, p.randomMAC, p.declined, p.factor}
 }
 
-// collect counts subnet by subnet, pool by pool, and lets go of the state's lock after each: the more there
-// are to count, the longer packets would wait otherwise. Two figures may so be from different moments.
+// collect releases the state's lock after each subnet and each pool, so that a large configuration does not
+// delay packets. Two values may therefore be from different moments.
 func (p *pools) collect(to chan<- prometheus.Metric, reader server.Reader) {
 	var c *config.Compiled
 	reader.Read(func(v storage.View) { c = v.Config() })

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// receivers counts events for receivers of the configuration.
+// receivers holds the metrics of the configured event receivers.
 type receivers struct {
 	events *prometheus.CounterVec
 	behind *prometheus.GaugeVec
@@ -16,23 +16,23 @@ func newReceivers() receivers {
 	return receivers{
 		prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Name: "receiver_events_total",
-			Help: "Events that this node has sent to a receiver (result told), attempts that went wrong (failed), " +
-				"and events that it does not get: refused by it, or lost because no history has them any more.",
+			Help: "Events for a receiver, by result: told (delivered by this node), failed (a failed attempt), " +
+				"refused (rejected by the receiver) or lost (no longer in any node's history).",
 		}, []string{"receiver", "result"}),
 		prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Namespace: namespace, Name: "receiver_behind_seconds",
-			Help: "How long the oldest event has been waiting for a receiver. The leader has them.",
+			Help: "Age of the oldest event that has not been delivered to a receiver. Reported by the leader.",
 		}, []string{"receiver"}),
 	}
 }
 
-// EventsTold counts events for a receiver by what came of them.
+// EventsTold counts events for a receiver by the result of their delivery.
 func (m *Metrics) EventsTold(receiver, result string, count int) {
 	m.receivers.events.WithLabelValues(receiver, result).Add(float64(count))
 }
 
-// EventsBehind says for how long the oldest event has been waiting for a receiver; gone: this node does not
-// tell it any more.
+// EventsBehind sets the age of the oldest undelivered event of a receiver. If gone is true, this node has
+// stopped sending to the receiver, and the series is removed.
 func (m *Metrics) EventsBehind(receiver string, behind time.Duration, gone bool) {
 	if gone {
 		m.receivers.behind.DeleteLabelValues(receiver)
