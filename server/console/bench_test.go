@@ -8,7 +8,7 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// What each page asks for, with 50,000 leases: all of it should take less than a second.
+// Measures the requests of each page with 50,000 leases. Together they should take less than a second.
 func BenchmarkPages(b *testing.B) {
 	cluster, err := admintest.Crowd(50_000)
 	if err != nil {

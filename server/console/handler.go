@@ -1,5 +1,5 @@
-// Package console is what a node answers to HTTP on its admin port: the admin API as REST under /v1, its
-// description, openapi.json, and the web console, whose pages use nothing but these.
+// Package console serves HTTP on a node's admin port: the admin API as REST under /v1, its description in
+// openapi.json, and the web console, which is a client of that API.
 //
 // This package is a shell.
 package console
@@ -17,12 +17,12 @@ import (
 //go:embed static
 var static embed.FS
 
-// policy lets the pages load and ask nothing but what this node serves, run no script that stands in a page,
-// and be shown in no frame.
+// policy is the Content-Security-Policy. It allows requests only to this node, and forbids inline scripts and
+// framing.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
 	"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// New returns the handler. Its calls on api carry on the context of the request, which names the caller.
+// New returns the handler. It calls api with the context of the HTTP request, which identifies the caller.
 func New(api *grpc.ClientConn) (http.Handler, error) {
 	rest, err := newREST(api)
 	if err != nil {
@@ -43,8 +43,8 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	return guarded(mux), nil
 }
 
-// guarded adds the headers that every answer has. The pages are those of this release, so none is kept for
-// later.
+// guarded adds the security headers to every response. It also disables caching, because the pages change
+// with each release.
 func guarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()

@@ -10,11 +10,11 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// livePause is how often a browser that looks hears of the cluster.
+// livePause is the interval between status updates to a browser.
 const livePause = time.Second
 
-// live sends what this node knows of the cluster as server-sent events, until the browser goes away, its
-// login ends or the node stops.
+// live streams this node's view of the cluster as server-sent events, until the browser disconnects, the
+// login expires or the node stops.
 type live struct{ cluster adminv1.ClusterServiceClient }
 
 func (l live) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -47,5 +47,6 @@ func (l live) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// marshal writes messages with the names of the .proto files and every field there, as dhcpctl does.
+// marshal encodes messages as dhcpctl does: with the field names of the .proto files, and including fields
+// that have default values.
 var marshal = protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}

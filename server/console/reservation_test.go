@@ -8,7 +8,7 @@ import (
 	"port67/storage"
 )
 
-// What the forms for reservations send: a new one, a change of its words, its end, and the way back.
+// The API accepts the requests of the reservation forms: create, change the description, delete, and undo.
 func TestReservationForms(t *testing.T) {
 	n := serve(t)
 	for _, name := range []string{"n1", "n2", "n3"} {

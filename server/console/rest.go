@@ -13,8 +13,8 @@ import (
 	"port67/proto/admin/v1/rest"
 )
 
-// newREST returns what answers /v1: calls on api, with the names of the .proto files and all fields there,
-// as dhcpctl writes them. Of the headers only Authorization is passed on.
+// newREST returns the handler for /v1, which translates requests into calls on api. It writes the same JSON
+// as dhcpctl. Authorization is the only header that it forwards.
 func newREST(api *grpc.ClientConn) (http.Handler, error) {
 	json := &runtime.JSONPb{MarshalOptions: marshal}
 	mux := runtime.NewServeMux(
@@ -23,14 +23,14 @@ func newREST(api *grpc.ClientConn) (http.Handler, error) {
 		runtime.WithIncomingHeaderMatcher(func(string) (string, bool) { return "", false }),
 		runtime.WithOutgoingHeaderMatcher(func(string) (string, bool) { return "", false }),
 	)
-	return goOn(mux), rest.Register(context.Background(), mux, api)
+	return withResume(mux), rest.Register(context.Background(), mux, api)
 }
 
-// eventStream is what a browser accepts that wants server-sent events.
+// eventStream is the media type of server-sent events.
 const eventStream = "text/event-stream"
 
-// goOn lets a browser whose connection was interrupted go on behind the last event that it has.
-func goOn(next http.Handler) http.Handler {
+// withResume lets a browser that reconnects resume after the last event that it received.
+func withResume(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if last := r.Header.Get("Last-Event-ID"); last != "" && r.URL.Path == "/v1/events" {
 			r = r.Clone(r.Context())
@@ -42,11 +42,12 @@ func goOn(next http.Handler) http.Handler {
 	})
 }
 
-// eventWriter writes the messages of a stream as server-sent events; those of the cluster have their
-// position as ID.
+// eventWriter writes the messages of a stream as server-sent events. A cluster event has its position as the
+// ID.
 type eventWriter struct{ *runtime.JSONPb }
 
-// Marshal implements runtime.Marshaler. What is in a map is a message of a stream, or its last word.
+// Marshal implements runtime.Marshaler. The gateway wraps each message of a stream, and the final error, in a
+// map.
 func (e *eventWriter) Marshal(v any) ([]byte, error) {
 	text, err := e.JSONPb.Marshal(v)
 	switch chunk := v.(type) {
@@ -70,5 +71,5 @@ func (*eventWriter) StreamContentType(any) string { return eventStream }
 // openAPI serves the description of the API.
 func openAPI(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(rest.OpenAPI) // Who has gone needs no answer.
+	_, _ = w.Write(rest.OpenAPI) // A write fails only if the client has disconnected.
 }

@@ -20,7 +20,7 @@ import (
 	"port67/storage"
 )
 
-// node is a server of the sample cluster with the console, and the authority of its certificates.
+// node is a server of the sample cluster with the console, and its certificate authority.
 type node struct {
 	cluster   *admintest.Cluster
 	authority *admintest.Authority
@@ -36,7 +36,7 @@ func serve(t *testing.T) *node {
 	return serveCluster(t, cluster)
 }
 
-// serveCluster does the same for another cluster.
+// serveCluster starts a node with the console for the given cluster.
 func serveCluster(t testing.TB, cluster *admintest.Cluster) *node {
 	t.Helper()
 	n := &node{cluster: cluster, authority: admintest.NewAuthority(t)}
@@ -133,7 +133,8 @@ func TestREST(t *testing.T) {
 	}
 }
 
-// The answer begins with the first change after the watch has, and nobody is told when that is.
+// The response starts with the first change after the watch is set up, and the test cannot observe that
+// moment.
 func TestREST_Watch(t *testing.T) {
 	n := serve(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -163,7 +164,7 @@ func TestREST_Watch(t *testing.T) {
 	}
 }
 
-// A browser hears server-sent events, and goes on behind the last one by itself.
+// A browser receives server-sent events, and resumes after the last event when it reconnects.
 func TestREST_Events(t *testing.T) {
 	n := serve(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -205,11 +206,11 @@ func TestREST_Events(t *testing.T) {
 	}
 	code, text := n.ask(t, n.client(t, "ada"), "GET", "/v1/events?after=x", "", "Accept", "text/event-stream")
 	if code != http.StatusBadRequest || !strings.Contains(text, "not the position") {
-		t.Errorf("got %d %s, want 400 and why", code, text)
+		t.Errorf("got %d %s, want 400 with a reason", code, text)
 	}
 }
 
-// Who calls is told by the connection, or by a token, and by nothing else that a request says.
+// Only the connection or a token identifies the caller. Other headers are ignored.
 func TestREST_Strangers(t *testing.T) {
 	n := serve(t)
 	stranger := n.client(t, "")
@@ -220,28 +221,28 @@ func TestREST_Strangers(t *testing.T) {
 	} {
 		code, text := n.ask(t, stranger, "GET", "/v1/leases", "", headers...)
 		if code != http.StatusForbidden && code != http.StatusUnauthorized {
-			t.Errorf("a stranger who says %v: got %d %s, want 401 or 403", headers, code, text)
+			t.Errorf("unauthenticated request with the headers %v: got %d %s, want 401 or 403", headers, code, text)
 		}
 	}
 	if code, _ := n.ask(t, stranger, "POST", "/v1/config:apply",
 		`{"source":"`+strings.Repeat("#", 1<<20)+`"}`); code == http.StatusOK {
-		t.Errorf("a stranger's configuration: got %d", code)
+		t.Errorf("unauthenticated request for the configuration: got %d", code)
 	}
 }
 
-// Who has not said who it is cannot have a node remember much of it.
+// An unauthenticated caller cannot make a node store a large request.
 func TestREST_LongHeaders(t *testing.T) {
 	n := serve(t)
 	old := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	t.Cleanup(old.CloseIdleConnections)
 	for length, want := range map[int]int{8 << 10: http.StatusUnauthorized, 64 << 10: http.StatusRequestHeaderFieldsTooLarge} {
 		if code, text := n.ask(t, old, "GET", "/v1/whoami", "", "X-Filler", strings.Repeat("x", length)); code != want {
-			t.Errorf("%d octets: got %d %.99s, want %d", length, code, text, want)
+			t.Errorf("%d bytes: got %d %.99s, want %d", length, code, text, want)
 		}
 	}
 }
 
-// A page of another site cannot use the certificate of an administrator who looks at it.
+// A page of another site cannot use the certificate of an administrator who visits it.
 func TestREST_OtherSites(t *testing.T) {
 	n := serve(t)
 	code, text := n.ask(t, n.client(t, "ada"), "POST", "/v1/leases/10.67.1.5:release", "{}",
@@ -255,11 +256,11 @@ func TestOpenAPI(t *testing.T) {
 	n := serve(t)
 	code, text := n.ask(t, n.client(t, ""), "GET", "/openapi.json", "")
 	if code != http.StatusOK || !json.Valid([]byte(text)) || text != string(rest.OpenAPI) {
-		t.Errorf("got %d and %d octets, want the description", code, len(text))
+		t.Errorf("got %d and %d bytes, want the description", code, len(text))
 	}
 }
 
-// TestREST_DelegatedPrefix: a prefix has a slash, which browsers write as %2F.
+// A delegated prefix contains a slash, which browsers encode as %2F.
 func TestREST_DelegatedPrefix(t *testing.T) {
 	n := serve(t)
 	if err := n.cluster.AddIPv6(); err != nil {

@@ -13,19 +13,19 @@ import (
 	"port67/server/admin"
 )
 
-// session logs browsers in and out. The token of a login goes into a cookie that no script can read and no
-// page of another site can use.
+// session logs browsers in and out. The login token is stored in a cookie that scripts cannot read and other
+// sites cannot use.
 type session struct{ access adminv1.AccessServiceClient }
 
-// begin answers a name and a password, or a link that logs in once, with the cookie.
+// begin logs in with a name and a password, or with a one-time link, and sets the cookie.
 func (s session) begin(w http.ResponseWriter, r *http.Request) {
-	var said struct{ Name, Password, Link string }
-	if err := json.NewDecoder(r.Body).Decode(&said); err != nil {
-		http.Error(w, "name and password, or a link, are needed, as JSON", http.StatusBadRequest)
+	var body struct{ Name, Password, Link string }
+	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
+		http.Error(w, "the request must be JSON with a name and a password, or with a link", http.StatusBadRequest)
 		return
 	}
 	resp, err := s.access.Login(r.Context(), &adminv1.LoginRequest{
-		Name: said.Name, Password: said.Password, Link: said.Link,
+		Name: body.Name, Password: body.Password, Link: body.Link,
 	})
 	if err != nil {
 		refuse(w, err)
@@ -34,15 +34,15 @@ func (s session) begin(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, admin.LoginCookie(resp.GetToken(), 0))
 }
 
-// end ends the login and forgets the cookie, even if the login had ended already.
+// end logs out and deletes the cookie, even if the login has already expired.
 func (s session) end(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, admin.LoginCookie("", -1))
 	if r.Header.Get("Authorization") != "" {
-		_, _ = s.access.Logout(callOf(r), &adminv1.LogoutRequest{}) // A token that is unknown has ended.
+		_, _ = s.access.Logout(callOf(r), &adminv1.LogoutRequest{}) // An unknown token is already logged out.
 	}
 }
 
-// callOf returns the context of a call that is made for a request, with its token.
+// callOf returns the context for an API call on behalf of request r, with the request's token.
 func callOf(r *http.Request) context.Context {
 	if token := r.Header.Get("Authorization"); token != "" {
 		return metadata.AppendToOutgoingContext(r.Context(), "authorization", token)
@@ -50,10 +50,11 @@ func callOf(r *http.Request) context.Context {
 	return r.Context()
 }
 
-// refuse answers with the error of a call, in the form that REST gives errors.
+// refuse writes the error of an API call in the format of the REST API.
 func refuse(w http.ResponseWriter, err error) {
 	s := status.Convert(err)
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(runtime.HTTPStatusFromCode(s.Code()))
-	_ = json.NewEncoder(w).Encode(map[string]any{"code": s.Code(), "message": s.Message()}) // Gone is gone.
+	// A write fails only if the client has disconnected.
+	_ = json.NewEncoder(w).Encode(map[string]any{"code": s.Code(), "message": s.Message()})
 }

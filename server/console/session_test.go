@@ -12,7 +12,7 @@ import (
 
 const password = "correct horse"
 
-// withAccount gives ada an account with the password.
+// withAccount creates the account ada with the test password.
 func (n *node) withAccount(t *testing.T) {
 	t.Helper()
 	body := `{"account":{"name":"ada","role":"ROLE_ADMINISTRATOR"},"password":"` + password + `"}`
@@ -52,12 +52,12 @@ func TestSession(t *testing.T) {
 	}
 }
 
-// A link logs a browser in once, as the account that it was made for.
+// A link logs a browser in once, with the account for which it was created.
 func TestSession_Link(t *testing.T) {
 	n := serve(t)
 	ada := n.client(t, "ada")
 	if code, text := n.ask(t, ada, "POST", "/v1/login-link", `{"account":"nobody"}`); code != http.StatusNotFound {
-		t.Errorf("for an account that is not there: %d %s", code, text)
+		t.Errorf("for an account that does not exist: %d %s", code, text)
 	}
 	code, text := n.ask(t, ada, "POST", "/v1/login-link", "{}")
 	_, secret, found := strings.Cut(text, "/#/link/")
@@ -88,7 +88,7 @@ func TestSession_Link(t *testing.T) {
 	}
 }
 
-// A token that has ended on the server is of no use, even if the browser still has it.
+// A token that the server has revoked is refused, even if the browser still has it.
 func TestSession_LogoutEndsTheToken(t *testing.T) {
 	n := serve(t)
 	n.withAccount(t)
@@ -105,7 +105,7 @@ func TestSession_LogoutEndsTheToken(t *testing.T) {
 	}
 	c := cookies[0]
 	if !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteStrictMode || c.Path != "/" || c.Domain != "" {
-		t.Errorf("%v: want it out of reach of scripts, of plain HTTP and of other sites", c)
+		t.Errorf("%v: want a cookie that scripts, plain HTTP and other sites cannot use", c)
 	}
 	for _, want := range []int{http.StatusOK, http.StatusUnauthorized} {
 		if code, text := n.ask(t, browser, "GET", "/v1/whoami", "", "Cookie", c.Name+"="+c.Value); code != want {
@@ -135,7 +135,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// What a cluster without a configuration is offered can be applied as it stands.
+// The example that the console shows for an unconfigured cluster is a valid configuration.
 func TestPages_ExampleOfAConfiguration(t *testing.T) {
 	n := serve(t)
 	_, page := n.ask(t, n.client(t, ""), "GET", "/configuration.js", "")
@@ -149,7 +149,7 @@ func TestPages_ExampleOfAConfiguration(t *testing.T) {
 func TestLive(t *testing.T) {
 	n := serve(t)
 	if code, text := n.ask(t, n.client(t, ""), "GET", "/live", ""); code != http.StatusUnauthorized {
-		t.Errorf("a stranger: got %d %s, want 401", code, text)
+		t.Errorf("unauthenticated request: got %d %s, want 401", code, text)
 	}
 	resp, err := n.client(t, "ada").Get(n.url + "/live")
 	if err != nil {

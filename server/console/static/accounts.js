@@ -1,9 +1,9 @@
-// Who may call: accounts, for administrators; and everybody's own password.
+// The accounts page for administrators, and the dialog in which users change their own password.
 import { all, may, patch, post, remove } from "./api.js";
 import { ask, el, field, fill, listed, table, word } from "./dom.js";
 
-const roles = [["VIEWER", "sees everything except accounts"], ["OPERATOR", "also changes leases and nodes"],
-  ["EDITOR", "also changes the configuration and reservations"], ["ADMINISTRATOR", "may do everything"]];
+const roles = [["VIEWER", "can view everything except accounts"], ["OPERATOR", "can also change leases and nodes"],
+  ["EDITOR", "can also change the configuration and reservations"], ["ADMINISTRATOR", "can do everything"]];
 
 export async function accounts(place) {
   const list = el("div", {});
@@ -27,26 +27,26 @@ const rights = (a) => [
     el("option", { value: "ROLE_" + role, selected: a.role === "ROLE_" + role }, `${role.toLowerCase()}: ${what}`)))),
   field("subnets", { value: a.subnets?.join(", "), placeholder: "all" }, "Restrict changes to these subnets"),
 ];
-const saidOf = ({ role, subnets }) => ({ role, subnets: listed(subnets) });
+const rightsOf = ({ role, subnets }) => ({ role, subnets: listed(subnets) });
 const at = (a) => "/v1/accounts/" + encodeURIComponent(a.name);
 
 const add = async (again) => await ask("New account", el("div.list", {}, field("name", { required: true }, "Name"), passwordField("password", "Password"), rights({})),
-  "Create", ({ name, password: secret, ...said }) => post("/v1/accounts", { account: { name, ...saidOf(said) }, password: secret })) && again();
+  "Create", ({ name, password: secret, ...values }) => post("/v1/accounts", { account: { name, ...rightsOf(values) }, password: secret })) && again();
 
 const change = async (a, again) => await ask(`Change the account ${a.name}`, el("div.list", {}, rights(a),
   el("label", {}, el("input.check", { type: "checkbox", name: "disabled", checked: a.disabled }), "Disabled: nobody can log in with this account")),
-"Change", ({ disabled, ...said }) => patch(at(a), { ...saidOf(said), disabled: Boolean(disabled) })) && again();
+"Change", ({ disabled, ...values }) => patch(at(a), { ...rightsOf(values), disabled: Boolean(disabled) })) && again();
 
 const password = async (a, again) => await ask(`New password for ${a.name}`, [passwordField("password", "New password"),
-  el("p.faint", {}, "This ends all logins of the account.")],
+  el("p.faint", {}, "This logs the account out everywhere.")],
 "Set", ({ password: secret }) => post("/v1/password", { name: a.name, password: secret })) && again();
 
 const end = async (a, again) => await ask(`Delete the account ${a.name}?`, [
-  el("p", {}, "Its logins, tokens and certificates end at once."),
-  el("p.warn", {}, "If port67d init made a certificate with this name, its owner has full access from then on. To prevent this, disable the account instead."),
+  el("p", {}, "Its logins, tokens and certificates are revoked at once."),
+  el("p.warn", {}, "If port67d init created a certificate with this name, deleting the account gives the certificate's owner full access. To prevent this, disable the account instead."),
 ], "Delete", () => remove(at(a)), true) && again();
 
-/** ownPassword changes that of who looks, who has to log in again then. */
+/** ownPassword changes the current user's password. The user then has to log in again. */
 export const ownPassword = (again) => ask("Change your password", el("div.list", {},
   !may("ROLE_ADMINISTRATOR") && passwordField("current", "Current password", { minlength: 1, autocomplete: "current-password" }),
   passwordField("password", "New password"), el("p.faint", {}, "Afterwards you must log in again, here and on other devices.")),

@@ -1,13 +1,13 @@
-// Calls to the node that served this page. Who calls is told by a cookie that no script can read.
+// API calls to the node that served this page. A cookie that scripts cannot read identifies the caller.
 
-/** me is who looks at the pages, as the node knows it. */
+/** me is the current user, as reported by the node. */
 export const me = {};
 const roles = ["ROLE_VIEWER", "ROLE_OPERATOR", "ROLE_EDITOR", "ROLE_ADMINISTRATOR"];
 
-/** may says whether a role lets me do what needs another one at least. What needs the whole network is not for who is limited to subnets. */
+/** may reports whether the user has at least the given role. If whole is true, the user must also not be restricted to subnets. */
 export const may = (least, whole = false) => roles.indexOf(me.role) >= roles.indexOf(least) && !(whole && me.subnets.length);
 
-/** Refused is an answer that is an error; fields are those it complains of, as forms name them: hostname for reservation.hostname. */
+/** Refused is an error response. fields lists the invalid fields by their names in forms: hostname for reservation.hostname. */
 export class Refused extends Error {
   constructor(status, answer) {
     super(answer.message || `The node answered ${status}.`);
@@ -18,7 +18,7 @@ export class Refused extends Error {
   }
 }
 
-/** wrong is the same for what a form cannot even send. */
+/** wrong returns a Refused for a field that a form rejects before sending anything. */
 export const wrong = (field, description) => new Refused(0, { message: description, details: [{ field_violations: [{ field, description }] }] });
 
 async function send(method, path, body) {
@@ -42,31 +42,31 @@ function read(text) {
 }
 
 function refusal(path, status, answer) {
-  if (status === 401 && path !== "/session") dispatchEvent(new Event("stranger"));
+  if (status === 401 && path !== "/session") dispatchEvent(new Event("unauthenticated"));
   return new Refused(status, answer);
 }
 
-/** follow yields the messages of a stream until it ends, or until the page is left. After so many ms without a word the node counts as gone. */
+/** follow yields the messages of a stream until the stream ends or the page is left. It aborts if nothing arrives for silence milliseconds. */
 export async function* follow(path, values, left, silence) {
   const gone = new AbortController();
   let timer;
-  const heard = () => {
+  const resetTimer = () => {
     clearTimeout(timer);
     if (silence) timer = setTimeout(() => gone.abort(), silence);
   };
   try {
-    heard();
+    resetTimer();
     const answer = await fetch(path + query(values), { signal: AbortSignal.any([gone.signal, left]) });
     if (!answer.ok) {
       const value = read(await answer.text());
       throw refusal(path, answer.status, value.error ?? value);
     }
     const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
-    let begun = "";
+    let partial = "";
     for (let piece; !(piece = await reader.read()).done;) {
-      heard();
-      const lines = (begun + piece.value).split("\n");
-      begun = lines.pop();
+      resetTimer();
+      const lines = (partial + piece.value).split("\n");
+      partial = lines.pop();
       for (const { result, error } of lines.filter(Boolean).map(read)) {
         if (error) throw refusal(path, 0, error);
         yield result;
@@ -78,7 +78,7 @@ export async function* follow(path, values, left, silence) {
   }
 }
 
-/** query makes parameters of what is not empty. */
+/** query builds a query string from the values that are not empty. */
 export function query(values) {
   const parameters = new URLSearchParams(Object.entries(values).filter(([, v]) => v !== "" && v != null));
   return parameters.size ? "?" + parameters : "";
@@ -86,7 +86,7 @@ export function query(values) {
 
 export const get = (path, values = {}) => send("GET", path + query(values));
 
-/** known gets what the cluster says or, while there is no quorum, what this node knows. */
+/** known gets data from the cluster. Without a quorum, it falls back to this node's own data, which may be stale. */
 export const known = (path, values) => get(path, values).catch((e) => {
   if (e.status !== 503) throw e;
   return get(path, { ...values, stale: true });
@@ -96,7 +96,7 @@ export const post = (path, body) => send("POST", path, body);
 export const patch = (path, body) => send("PATCH", path, body);
 export const remove = (path, values = {}) => send("DELETE", path + query(values));
 
-/** all gets a whole list, page by page; name is that of the list in the answers. */
+/** all gets every page of a list. name is the field of the response that holds the list. */
 export async function all(path, name, values = {}) {
   const items = [];
   let page = {};

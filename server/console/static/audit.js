@@ -1,4 +1,4 @@
-// Who changed what: the records of the cluster, each linked to the one before it.
+// The audit page: the cluster's audit records, each chained to the previous record by a hash.
 import { follow } from "./api.js";
 import { el, field, fill, many, problem, table, when, word } from "./dom.js";
 import { search } from "./search.js";
@@ -33,7 +33,7 @@ function recordsOf(records) {
   ]), "No matching records.");
 }
 
-/** exported hands over all records as dhcpctl audit export writes them. */
+/** exported downloads all records in the format of dhcpctl audit export. */
 async function exported(left) {
   const lines = [];
   for await (const { record } of follow("/v1/audit:export", {}, left)) lines.push(JSON.stringify(record) + "\n");

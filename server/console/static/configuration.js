@@ -1,10 +1,10 @@
-// The replicated configuration: written here, compared with the one in force, applied, and rolled back.
+// The configuration page: edit the configuration, compare it with the active revision, apply it, and roll it back.
 import { known, may, me, post } from "./api.js";
 import { ask, count, el, field, fill, many, problem, table, when, word } from "./dom.js";
 
 export const fileName = "dhcp.yaml";
 
-// What a cluster without a configuration is offered to begin with.
+// The editor starts with this example if the cluster has no configuration.
 const example = `# An example: replace the addresses with those of your network, then apply it.
 subnets:
   - prefix: 192.0.2.0/24
@@ -15,11 +15,11 @@ subnets:
       domain-name-servers: [192.0.2.53]
 `;
 
-// What was written and not applied: it outlives the page, and a login that ends meanwhile. Its first line says from which revision.
+// The edited text that is not applied yet. It is kept if the user leaves the page or the login expires. Its first line names its base revision.
 let draft;
 addEventListener("beforeunload", (event) => draft && event.preventDefault());
 
-/** forget drops what somebody has written who logs out. */
+/** forget discards the draft, for example when the user logs out. */
 export const forget = () => { draft = undefined; };
 
 export async function configuration(place) {
@@ -28,8 +28,8 @@ export async function configuration(place) {
   const editor = newEditor((source) => { draft = { source, from }; });
   const answer = el("div", { "aria-live": "polite" });
   const past = el("div", {});
-  let inForce; // the latest revision that was seen here
-  let from; // the one that the text in the editor was made from
+  let inForce; // the latest revision that this page has seen
+  let from; // the revision on which the text in the editor is based
 
   const load = async (revision) => {
     const { revision: r } = await known("/v1/config", { revision }).catch((e) => {
@@ -57,17 +57,17 @@ export async function configuration(place) {
       fill(answer, complaints(e, editor));
     }
   };
-  const anew = (act) => async (said) => {
+  const anew = (act) => async (values) => {
     try {
-      await act(said);
+      await act(values);
     } catch (e) {
-      if (e.status === 400) list().catch(() => {}); // Somebody else may have been faster.
+      if (e.status === 400) list().catch(() => {}); // Another user may have applied a revision first.
       throw e;
     }
   };
   const finish = async (words) => {
     await load();
-    await list(); // It wants to know what is in force.
+    await list(); // The history marks the active revision.
     fill(answer, el("p.done", {}, words));
   };
   const list = async () => {
@@ -76,7 +76,7 @@ export async function configuration(place) {
     const { records } = await known("/v1/audit", { search: "reservation", page_size: 500 });
     const changed = records.filter((r) => r.outcome === "granted" && subjectOfRecords.test(r.subject));
     fill(past, historyOf(revisions, changed, actions, inForce));
-    known("/v1/config/revisions", { changes: true }).then((told) => { // It may take a moment.
+    known("/v1/config/revisions", { changes: true }).then((told) => { // Computing the changes can be slow.
       if (told.revisions[0]?.revision === inForce) fill(past, historyOf(told.revisions, changed, actions, inForce));
     }, () => {});
   };
@@ -88,12 +88,12 @@ export async function configuration(place) {
         fill(told, undone(diff), losers(diff));
         return diff;
       });
-      compared.catch(() => {}); // It is told when the answer is needed.
+      compared.catch(() => {}); // The error is shown when the result is awaited.
       return ask(`Roll back to revision ${r.revision}?`,
-        [el("p", {}, "It is applied to all nodes at once, as a new revision."), draft && lost(), told], "Roll back", anew(async () => {
+        [el("p", {}, "The old configuration is applied to all nodes at once, as a new revision."), draft && lost(), told], "Roll back", anew(async () => {
           const read = told.hasChildNodes();
           const diff = await compared;
-          if (!read && diff.overwritten.length) throw new Error("Others have changed the configuration in the meantime. Check their changes, then try again.");
+          if (!read && diff.overwritten.length) throw new Error("Other users have changed the configuration in the meantime. Check their changes, then try again.");
           const { revision } = await post("/v1/config:rollback", { revision: r.revision, expected_revision: diff.revision, overwrite: true });
           await finish(`Revision ${r.revision} is in force again, as revision ${revision}.`);
         }));
@@ -112,16 +112,16 @@ export async function configuration(place) {
       el("p", {}, diff.changes.length ? `This applies ${many(diff.changes.length, "change")} to all nodes at once.` : "Nothing would change."),
       undone(diff), losers(diff),
       field("comment", { maxlength: 200 }, "Comment"),
-    ], "Apply", anew(async (said) => {
+    ], "Apply", anew(async (values) => {
       const { revision, unchanged } = await post("/v1/config:apply", {
-        source, name: fileName, expected_revision: diff.revision, overwrite: diff.overwritten.length > 0, ...said });
+        source, name: fileName, expected_revision: diff.revision, overwrite: diff.overwritten.length > 0, ...values });
       await finish(unchanged ? "Nothing was changed." : `Revision ${revision} is in force.`);
     }));
   });
 
   place.append(state, editor.element,
     el("div.row", {}, el("button", { onclick: compare }, "Check and compare"), mayChange && el("button.main", { onclick: apply }, "Apply…"),
-      !mayChange && el("span.faint", {}, `To apply it, you need the role editor, not restricted to subnets. Your role is ${word(me.role, "ROLE_")}.`)),
+      !mayChange && el("span.faint", {}, `To apply a configuration, you need the editor role without a restriction to subnets. Your role is ${word(me.role, "ROLE_")}.`)),
     answer, el("h2", {}, "History"), past);
   const begun = draft;
   await load().finally(() => {
@@ -136,22 +136,22 @@ export async function configuration(place) {
 
 const losers = (diff) => Number(diff.stranded_count) > 0 && el("p.warn", {}, `Clients that lose their address: ${count(diff.stranded_count)}.`);
 
-const named = 8; // of what others have written in a dialog; the comparison has all
+const named = 8; // maximum number of overwritten changes in a dialog; the comparison lists all
 
-/** undone says what others have written since a text was made, and would lose by it. */
+/** undone lists the changes by other users since the base revision that the text would undo. */
 function undone({ overwritten: all, base_revision: base }) {
   if (!all.length) return null;
   return el("div.warn", {},
-    el("p", {}, (Number(base) ? `Others have made changes since revision ${base}` : "This text is not based on a known revision, and others have made changes") +
+    el("p", {}, (Number(base) ? `Other users have made changes since revision ${base}` : "This text is not based on a known revision, and other users have made changes") +
       `. This would undo ${many(all.length, "change")}:`),
-    el("ul", {}, all.slice(0, named).map((o) => el("li", {}, whose(o))), all.length > named && el("li", {}, `and ${count(all.length - named)} more: to see all, cancel, then check and compare`)));
+    el("ul", {}, all.slice(0, named).map((o) => el("li", {}, whose(o))), all.length > named && el("li", {}, `and ${count(all.length - named)} more. To see all, cancel and choose Check and compare`)));
 }
 
 const whose = (o) => `${o.path}: ${o.text}` + (Number(o.revision) ? ` (${o.author || "unknown"}, revision ${o.revision})` : "");
 
 const lost = () => el("p.warn", {}, "Your changes are not applied, and will be lost.");
 
-/** newEditor is a text with numbered lines, of which some can be marked. What is written in it is told. */
+/** newEditor returns a text editor with line numbers that can be highlighted. It calls written with the text after each edit. */
 function newEditor(written) {
   const numbers = el("pre", { "aria-hidden": "true" });
   const area = el("textarea", { "aria-label": "Configuration", spellcheck: "false", wrap: "off", autocapitalize: "off" });
@@ -180,7 +180,7 @@ function newEditor(written) {
   };
 }
 
-/** complaints lists what is wrong; what names a line leads there. */
+/** complaints lists the validation errors. An error with a position links to that position in the editor. */
 function complaints(e, editor) {
   const places = (e.fields ?? []).map((f) => ({ text: f.description, at: f.description.match(/^[^:]*:(\d+):(\d+): (.*)$/s) }));
   editor.mark(places.filter((p) => p.at).map((p) => Number(p.at[1])));
@@ -189,7 +189,7 @@ function complaints(e, editor) {
     ? [el("button.plain", { onclick: () => editor.go(Number(at[1]), Number(at[2])) }, `Line ${at[1]}, column ${at[2]}`), " ", at[3]] : text)))];
 }
 
-/** differences shows what a text would change, and who would lose by it. */
+/** differences shows what a text would change, and which clients would lose their address. */
 export function differences(diff) {
   const kinds = { added: "good", removed: "bad", changed: "warn" };
   return [
@@ -203,32 +203,32 @@ export function differences(diff) {
   ].flat().filter(Boolean);
 }
 
-// What the audit trail says of reservations beside the configuration; those in it make revisions.
+// Matches audit records about reservations outside the configuration file. Changes to reservations in the file create revisions instead.
 const subjectOfRecords = /^(reservation|\d+ reservations) ?/;
 const verbs = { CreateReservation: "added", UpdateReservation: "changed", DeleteReservation: "deleted" };
 
-/** changeOf says what became of a reservation: "reservation 10.67.0.100 for printer-3 changed: hostname …". */
+/** changeOf describes a change to a reservation: "reservation 10.67.0.100 for printer-3 changed: hostname …". */
 function changeOf({ subject, method }) {
   if (/^\d/.test(subject)) return subject; // "9 reservations: 8 new (printer-1, printer-2, printer-3 and 5 more), 1 deleted (fax)"
   const [what, ...more] = subject.split(": ");
   return [[what, verbs[method.split("/")[1]] ?? "changed"].join(" "), ...more].join(": ");
 }
 
-/** others shows all reservations of a change that names a few of them. */
+/** others returns an expandable list of all reservations in a change whose summary names only a few. */
 function others({ number, subject }) {
   if (!/ and \d+ more\)/.test(subject)) return null;
   const list = el("div", {}, "…");
   const look = async () => {
     const { reservations } = await known(`/v1/audit/${number}`);
     fill(list, reservations.length ? reservations.map((r) => el("div", {}, [r.address, r.hostname, word(r.kind, "RESERVATION_EVENT_KIND_")].filter(Boolean).join(" ")))
-      : "The history of this node does not go back so far.");
+      : "The history of this node does not reach back that far.");
   };
   return el("details", { ontoggle: (event) => event.target.open && look().catch((e) => fill(list, problem(e))) }, el("summary", {}, "Show all"), list);
 }
 
-const together = 3; // changes of reservations that stand in a row; more are unfolded
+const together = 3; // reservation changes that a row shows; the rest are collapsed
 
-/** historyOf lists revisions and, between them, what became of reservations meanwhile, the newest first. */
+/** historyOf lists the revisions and the reservation changes between them, newest first. */
 function historyOf(revisions, changed, { show, rollBack }, inForce) {
   const rows = revisions.map((r) => ({ time: r.create_time, cells: [
     r.revision, el("span.tight", {}, when(r.create_time)), r.author,
@@ -238,7 +238,7 @@ function historyOf(revisions, changed, { show, rollBack }, inForce) {
       rollBack && r.revision !== inForce && el("button.plain", { onclick: rollBack(r) }, "Roll back")),
   ] }));
   const times = rows.map((r) => Date.parse(r.time));
-  const meanwhile = Map.groupBy(changed, (c) => times.filter((t) => t > Date.parse(c.time)).length); // by how many revisions are newer
+  const meanwhile = Map.groupBy(changed, (c) => times.filter((t) => t > Date.parse(c.time)).length); // keyed by the number of newer revisions
   return table("History", ["Revision", "Time", "Author", "Changes", "-Comment", ""], [...rows, null].flatMap((row, i) => {
     const list = meanwhile.get(i) ?? [];
     const lines = list.map((c) => el("div", {}, changeOf(c), list.length > 1 && el("span.faint", {}, ` ${c.author}, ${when(c.time)}`), others(c)));

@@ -1,20 +1,20 @@
-// One device: why it has an address or none, what it has and had, and what can be done about it.
+// The device page: whether a device has an address and why, its current and past leases, and the available actions.
 import { all, follow, get, may, me, post, query } from "./api.js";
 import { el, facts, field, fill, many, problem, span, table, when, word } from "./dom.js";
 import { concerning, findingTable } from "./doctor.js";
-import { deeds, pageOf, past, statusOf } from "./leases.js";
+import { leaseActions, pageOf, past, statusOf } from "./leases.js";
 import { reservationTable, reserve } from "./reservations.js";
 import { pageOfSubnet, subnetTable, subnetsWith } from "./subnets.js";
 
-const messagesMost = 200; // that are shown
+const messagesMost = 200; // maximum number of messages shown
 
 export const deviceOf = (what) => "#/device/" + encodeURIComponent(what);
 
-/** device finds what somebody typed, and shows the device or, if there are several, a list to choose from. */
+/** device searches for the text that the user typed. It shows the matching device, or a list if several devices match. */
 export async function device(place, what, _, left) {
   const title = place.querySelector("h1");
   if (!what) {
-    place.append(el("p.faint", {}, "Type a name, an address or an identifier of a device into the field at the top."));
+    place.append(el("p.faint", {}, "Type a name, an address or an identifier of a device in the search field at the top."));
     return;
   }
   fill(title, "Device / ", el("span.mono", {}, what));
@@ -32,10 +32,10 @@ export async function device(place, what, _, left) {
       document.title = `${d.hostname || d.key} · Port67`;
       await pageOfDevice(body, d, show, watching.signal);
     } else if (devices.length) {
-      fill(body, el("p", {}, `${many(devices.length, "device")}${more ? ", and more," : ""} fit. Which one?`), choice(devices));
+      fill(body, el("p", {}, `${many(devices.length, "device")}${more ? " and more" : ""} match. Choose one.`), choice(devices));
     } else {
       const subnets = subnetsWith(await all("/v1/subnets", "subnets", { stale: true }), what);
-      fill(body, nothing(what), subnets.length > 0 && [el("h2", {}, "Subnets that fit"), subnetTable(subnets)]);
+      fill(body, nothing(what), subnets.length > 0 && [el("h2", {}, "Matching subnets"), subnetTable(subnets)]);
     }
   };
   await show();
@@ -46,17 +46,17 @@ const choice = (devices) => table("Devices", ["Device", "Name", "Addresses", "-C
 
 const addressesOf = (d) => [...new Set([...d.leases.map((l) => l.address), ...d.reservations.flatMap((r) => [r.address, r.prefix])])].filter(Boolean);
 
-/** nothing says what was looked for, and what to do next. */
+/** nothing explains that the search found no device, and suggests what to do next. */
 function nothing(what) {
   const address = /^[\d.]+$|:.*:/.test(what);
   return [
-    el("p.problem", { role: "status" }, `No device fits “${what}”.`),
-    el("p", {}, "It is no name, address, hardware address, client identifier, DUID, circuit ID or remote ID of any lease or reservation, and no part of one."),
+    el("p.problem", { role: "status" }, `No device matches “${what}”.`),
+    el("p", {}, "No lease or reservation has a name, address, hardware address, client identifier, DUID, circuit ID or remote ID that contains this text."),
     el("h2", {}, "What to check next"),
     el("ul", {},
-      address && el("li", {}, "Who had this address before: ", el("a.mono", { href: pageOf(what) }, what)),
-      el("li", {}, "Type the hardware address of the device, as on its label: 02:67:00:00:00:01. Then you see whether its messages arrive, and what it would get."),
-      el("li", {}, "Names may have changed: look for the device under ", el("a", { href: "#/events" }, "Events"), " when it is switched on.")),
+      address && el("li", {}, "See which clients had this address before: ", el("a.mono", { href: pageOf(what) }, what)),
+      el("li", {}, "Type the hardware address of the device, as on its label: 02:67:00:00:00:01. The console can then show whether its messages arrive, and what it would get."),
+      el("li", {}, "The name may have changed. Look for the device under ", el("a", { href: "#/events" }, "Events"), " when it is switched on.")),
   ];
 }
 
@@ -75,61 +75,61 @@ async function pageOfDevice(body, d, again, left) {
   el("h2", {}, "Reservations"), reservationTable(d.reservations, again, "Nothing is reserved for this device."),
   d.reservations.length === 0 && (d.hardware_address || d.duid) && may("ROLE_EDITOR") && el("div.row", {}, el("button", { onclick: () => reserve({ hostname: d.hostname,
     hardware: [d.hardware_address].filter(Boolean), client_id: d.hardware_address ? [] : ["duid:" + d.duid] }, again) }, "Reserve an address…")),
-  !may("ROLE_EDITOR") && el("p.faint", {}, `Your role is ${word(me.role, "ROLE_")}. Releasing an address and ending a quarantine need the role operator, reservations the role editor.`),
+  !may("ROLE_EDITOR") && el("p.faint", {}, `Your role is ${word(me.role, "ROLE_")}. You need the operator role to release an address or end a quarantine, and the editor role to change reservations.`),
   el("h2", {}, "What it would get now"), asked, trouble,
-  el("h2", {}, "Its messages, at all nodes"), heard,
+  el("h2", {}, "Messages on all nodes"), heard,
   el("h2", {}, "History"), history);
   fill(answer, verdict(d));
   fill(heard, messages(d, left));
   await Promise.all([
-    concerning([placeOf(d, false), placeOf(d, true)]).then((list) => list.length && fill(trouble, el("h2", {}, "Problems that concern it"), findingTable(list))),
+    concerning([placeOf(d, false), placeOf(d, true)]).then((list) => list.length && fill(trouble, el("h2", {}, "Problems that affect this device"), findingTable(list))),
     forecast(d, asked, (r) => fill(answer, verdict(d, r))),
     d.client || d.last_event || d.hardware_address ? past({ client: d.key }).then((h) => fill(history, h), (e) => fill(history, problem(e)))
-      : fill(history, el("p.faint", {}, "This reservation is for a place or a class, not for one device.")),
+      : fill(history, el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device.")),
   ]);
 }
 
 const isBound = (l) => l.status === "LEASE_STATUS_BOUND";
 const isDeclined = (l) => l.status === "LEASE_STATUS_DECLINED";
 
-/** verdict answers the question why the device has an address or none; r is the explanation, as soon as there is one. */
+/** verdict summarises why the device has an address or not. r is the explanation, if it has been loaded. */
 function verdict(d, r) {
   const bound = d.leases.filter(isBound);
   const declined = d.leases.filter(isDeclined);
   if (bound.length) {
-    return el("p.done", {}, "It has ", bound.map((l, i) => [i ? ", " : "", el("span.mono", {}, l.address), l.permanent ? " for ever" : ` until ${when(l.booked_time)}`]), ".");
+    return el("p.done", {}, "It has ", bound.map((l, i) => [i ? ", " : "", el("span.mono", {}, l.address), l.permanent ? " permanently" : ` until ${when(l.booked_time)}`]), ".");
   }
   const last = d.leases[0];
   return el("div.problem", {},
     el("p", {}, el("strong", {}, "It has no address. "),
       declined.length ? `It declined ${declined.map((l) => l.address).join(", ")}, because another device uses it.`
-        : last ? `It had ${last.address}, last heard ${when(last.last_time)}.`
-          : d.last_event ? `The last event was ${when(d.last_event.time)}.` : "No lease of it is known here."),
-    r && el("p", {}, r.address ? `If it asked now, it would get ${r.address}. So check whether its messages arrive: below, and on its switch, VLAN and relay agent.`
+        : last ? `It had ${last.address}, and was last seen at ${when(last.last_time)}.`
+          : d.last_event ? `The last event was at ${when(d.last_event.time)}.` : "This node knows of no lease for it."),
+    r && el("p", {}, r.address ? `If it asked now, it would get ${r.address}. Check below whether its messages arrive. If they do not, check its switch, VLAN and relay agent.`
       : [`If it asked now: ${r.outcome_meaning} `, r.outcome_remedy && r.outcome_remedy !== "Nothing." && r.outcome_remedy]));
 }
 
 function leasesOf(d, again) {
   return table("Leases", ["Address", "Status", "Subnet", "=Last message", "-Booked until", ""], d.leases.map((l) => [
     el("a.mono", { href: pageOf(l.address) }, l.address), statusOf(l), l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet),
-    el("span.tight", {}, when(l.last_time)), el("span.tight", {}, l.permanent ? "for ever" : when(l.booked_time)),
-    el("div.buttons", {}, deeds(l.address, l, l.reserved, again).filter(([title]) => title !== "Quarantine").map(([title, act]) =>
+    el("span.tight", {}, when(l.last_time)), el("span.tight", {}, l.permanent ? "permanent" : when(l.booked_time)),
+    el("div.buttons", {}, leaseActions(l.address, l, l.reserved, again).filter(([title]) => title !== "Quarantine").map(([title, act]) =>
       el(title === "Delete" ? "button.grave" : "button", { onclick: act, "aria-label": `${title} ${l.address}` }, title))),
-  ]), "This device has no lease, and had none that is still known.");
+  ]), "No current or past lease of this device is known.");
 }
 
-/** placeOf is where a device was seen last by a version of IP, or where its reservation is. */
+/** placeOf returns the IPv4 or IPv6 subnet in which the device was last seen, or else the subnet of its reservation. */
 function placeOf(d, six) {
   const of = (address) => address?.includes(":") === six;
   return d.leases.find((l) => of(l.address) && l.subnet)?.subnet ?? d.reservations.find((r) => r.subnet !== "global" && of(r.subnet))?.subnet ?? "";
 }
 
-/** forecast explains what the device would get, in each version of IP that it speaks. */
+/** forecast explains what the device would get, for each IP version that it uses. */
 async function forecast(d, place, tell) {
   const six = Boolean(d.duid) && !d.hardware_address || d.leases.length > 0 && d.leases.every((l) => l.address.includes(":"));
   const versions = [!six && "IPv4", d.duid && "IPv6"].filter(Boolean);
   if (!d.hardware_address && !d.duid && !d.client) {
-    fill(place, el("p.faint", {}, "This reservation is for a place or a class, not for one device."));
+    fill(place, el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device."));
     return;
   }
   await Promise.all(versions.map(async (version, first) => {
@@ -137,11 +137,11 @@ async function forecast(d, place, tell) {
     const form = el("form.row.low", {}, field("link", { value: placeOf(d, version === "IPv6"), placeholder: version === "IPv6" ? "2001:db8::/64" : "10.67.0.0/16" },
       `Subnet for ${version}`), el("button", {}, "Explain"));
     const look = async () => {
-      const said = messageOf(d, version, form.elements.link.value.trim());
+      const request = messageOf(d, version, form.elements.link.value.trim());
       try {
-        const r = await post("/v1/explain", said);
+        const r = await post("/v1/explain", request);
         if (!first) tell(r);
-        fill(answer, summary(r, said));
+        fill(answer, summary(r, request));
       } catch (e) {
         fill(answer, problem(e));
       }
@@ -155,7 +155,7 @@ async function forecast(d, place, tell) {
   }));
 }
 
-/** messageOf is what the device sends when it asks for an address, as far as that is known. */
+/** messageOf reconstructs, from the known data, the message with which the device asks for an address. */
 function messageOf(d, version, link) {
   const last = d.leases.find((l) => l.address.includes(":") === (version === "IPv6"));
   if (version === "IPv6") return { duid: d.duid, iaid: last?.iaid ?? 0, delegation: Boolean(last?.client.includes("/pd:")), link };
@@ -165,31 +165,31 @@ function messageOf(d, version, link) {
     .filter(([, value]) => value));
 }
 
-const summary = (r, said) => [
+const summary = (r, request) => [
   facts([
     ["Reply", r.reply ? `${r.reply} ${r.address}` : el("span.bad", {}, "none")], ["Outcome", r.outcome_meaning],
     ["Remedy", r.outcome_remedy !== "Nothing." && r.outcome_remedy], ["Lease time", r.lease_time && span(r.lease_time)], ["Assumed", r.assumed], ["Answered by", r.node],
   ]),
   el("details", {}, el("summary", {}, "Step by step"), table("Steps", ["Step", "Result"], r.steps.map((s) => [s.topic, s.text])),
-    said.hardware && el("p", {}, el("a", { href: "#/explain" + query({ hardware: said.hardware, link: said.link }) }, "Explain another message of this device"))),
+    request.hardware && el("p", {}, el("a", { href: "#/explain" + query({ hardware: request.hardware, link: request.link }) }, "Explain another message of this device"))),
 ];
 
-/** messages shows what the device sends and is sent, from when that is wanted on. */
+/** messages shows the messages to and from the device, starting when the user presses the button. */
 function messages(d, left) {
-  if (!may("ROLE_OPERATOR")) return el("p.faint", {}, `To see messages, you need the role operator. Your role is ${word(me.role, "ROLE_")}.`);
+  if (!may("ROLE_OPERATOR")) return el("p.faint", {}, `To see messages, you need the operator role. Your role is ${word(me.role, "ROLE_")}.`);
   const id = d.duid || d.client.match(/^id:(.*)/)?.[1];
-  if (!d.hardware_address && !id) return el("p.faint", {}, "Messages are shown of devices whose hardware address or client identifier is known.");
+  if (!d.hardware_address && !id) return el("p.faint", {}, "Messages can be shown only if the hardware address or client identifier of the device is known.");
   const state = el("p.faint", { role: "status" }, "Shows whether the messages of the device arrive, and what the nodes answer.");
   const found = el("div", {});
   const begin = el("button", { onclick: async () => {
     begin.hidden = true;
     const nodes = new Map();
     const list = [];
-    const tell = () => fill(state, list.length ? "" : "Waiting for a message: restart the device, or its network. ",
-      [...nodes].map(([name, trouble]) => el("span", { class: trouble ? "warn" : "faint" }, trouble ? `${name}: ${trouble}. ` : `${name} listens. `)));
+    const tell = () => fill(state, list.length ? "" : "Waiting for a message: restart the device or its network interface. ",
+      [...nodes].map(([name, trouble]) => el("span", { class: trouble ? "warn" : "faint" }, trouble ? `${name}: ${trouble}. ` : `${name} is listening. `)));
     try {
       for await (const { node_name: node, message: m, trouble } of follow("/v1/devices:messages",
-        { hardware: d.hardware_address, client_id: d.hardware_address ? "" : id }, left)) { // It may say nothing for hours.
+        { hardware: d.hardware_address, client_id: d.hardware_address ? "" : id }, left)) { // No timeout: a device can be silent for hours.
         nodes.set(node, trouble);
         if (m) {
           list.unshift([el("span.tight", {}, when(m.time, true)), node, m.sent ? "sent" : "received", m.type, `${m.source} → ${m.destination}`,

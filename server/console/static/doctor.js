@@ -1,9 +1,9 @@
-// What keeps the cluster from serving clients, and what to do about it.
+// The doctor page: problems that keep the cluster from serving clients, and their remedies.
 import { get, may, me } from "./api.js";
 import { el, fill, many, problem, table, word } from "./dom.js";
 import { pageOfSubnet } from "./subnets.js";
 
-const verdicts = ["PROBLEM", "WARNING", "OK"].map((v) => "VERDICT_" + v); // the worst first
+const verdicts = ["PROBLEM", "WARNING", "OK"].map((v) => "VERDICT_" + v); // most severe first
 const colours = { problem: "bad", warning: "warn", ok: "good" };
 
 export async function doctor(place) {
@@ -12,17 +12,17 @@ export async function doctor(place) {
   place.append(state, list);
   const show = (found, more) => {
     const bad = found.filter((f) => f.verdict !== "VERDICT_OK").length;
-    fill(state, bad ? el("span.warn", {}, `${many(bad, "finding")} to look at.`) : el("span.good", {}, "All is well."), " ", el("span.faint", {}, more));
+    fill(state, bad ? el("span.warn", {}, `${many(bad, "finding")} to look at.`) : el("span.good", {}, "No problems found."), " ", el("span.faint", {}, more));
     fill(list, findingTable(found.toSorted((a, b) => verdicts.indexOf(a.verdict) - verdicts.indexOf(b.verdict))));
   };
   const first = await findings();
   if (!may("ROLE_OPERATOR")) {
-    show(first, `To examine the machines of the nodes, too, you need the role operator. Your role is ${word(me.role, "ROLE_")}.`);
+    show(first, `To examine the nodes' machines as well, you need the operator role. Your role is ${word(me.role, "ROLE_")}.`);
     return;
   }
   show(first, "Examining the machines of the nodes…");
   try {
-    show(await findings(true), "On the machine of a node, dhcpctl doctor also checks the firewall, and who else uses port 67.");
+    show(await findings(true), "On the machine of a node, dhcpctl doctor also checks the firewall, and which other programs use port 67.");
   } catch (e) {
     state.append(problem(e));
   }
@@ -30,7 +30,7 @@ export async function doctor(place) {
 
 const findings = async (nodes) => (await get("/v1/findings", { nodes })).findings;
 
-/** concerning returns what clients of some subnets notice: what is about these, and the problems of the whole cluster. */
+/** concerning returns the findings that affect clients in the given subnets: findings about these subnets, and cluster-wide problems. */
 export const concerning = async (subnets) => (await findings()).filter((f) => f.verdict !== "VERDICT_OK" &&
   (f.subnets.length ? f.subnets.some((s) => subnets.includes(s)) : f.verdict === "VERDICT_PROBLEM"));
 

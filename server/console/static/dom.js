@@ -1,6 +1,6 @@
-// Elements, and how things are written for people. Text only ever becomes text, never markup.
+// Helpers that create elements and format values. Strings are always inserted as text, never as markup.
 
-/** el makes an element: el("a.mono", {href: "#/"}, "text", another). What is null or false is left out. */
+/** el creates an element: el("a.mono", {href: "#/"}, "text", child). Attributes and children that are null or false are omitted. */
 export function el(name, attributes, ...children) {
   const [tag, ...classes] = name.split(".");
   const e = document.createElement(tag);
@@ -14,7 +14,7 @@ export function el(name, attributes, ...children) {
   return e;
 }
 
-/** svg makes an element of a drawing. */
+/** svg creates an SVG element. */
 export function svg(name, attributes, ...children) {
   const e = document.createElementNS("http://www.w3.org/2000/svg", name);
   for (const [key, value] of Object.entries(attributes)) e.setAttribute(key, value);
@@ -25,8 +25,8 @@ export function svg(name, attributes, ...children) {
 const reachable = "a[href], button, input, select, textarea, [tabindex]";
 
 /**
- * fill puts children in the place of what an element had, by the rules of el. Who is in there by keyboard stays at the same link, or at
- * what has its place: some of it is made anew every second.
+ * fill replaces the children of an element, with the same rules as el. It keeps the keyboard focus on the same link, or else at the same position,
+ * because some content is rebuilt every second.
  */
 export function fill(e, ...children) {
   const was = document.activeElement;
@@ -42,8 +42,8 @@ const titleOf = (column) => column.replace(/^[#=-]+/, "");
 const classOf = (column) => [...column.slice(0, column.length - titleOf(column).length)].map((c) => ({ "#": "number", "-": "wide", "=": "desk" })[c]).join(" ");
 
 /**
- * table makes a table that scrolls by itself, and on a phone is a list of cards. Columns are titles; "#title" is of numbers, "-title"
- * is left out on phones, and "=title" on tablets, too. The roles say that it is a table where its looks say otherwise.
+ * table creates a scrollable table, which is shown as a list of cards on a phone. columns holds the titles: "#title" is a numeric column, "-title" is
+ * hidden on phones, and "=title" is also hidden on tablets. The ARIA roles keep it a table for screen readers when it is shown as cards.
  */
 export function table(caption, columns, rows, none = "Nothing here.") {
   if (!rows.length) return el("div.scroll", {}, el("p.empty", {}, none));
@@ -54,33 +54,33 @@ export function table(caption, columns, rows, none = "Nothing here.") {
   ));
 }
 
-/** rowOf makes one row of such a table. */
+/** rowOf creates one table row. */
 export const rowOf = (columns, cells) => el("tr", { role: "row" }, cells.map((c, i) =>
   el("td", { role: "cell", class: classOf(columns[i]), "data-title": titleOf(columns[i]) }, c)));
 
-/** facts lists names and values; a value that is empty is left out with its name. */
+/** facts creates a list of names and values. Pairs with an empty value are omitted. */
 export function facts(pairs) {
   const shown = pairs.filter(([, value]) => value !== "" && value != null && value !== false);
   return el("dl.facts", {}, shown.map(([name, value]) => [el("dt", {}, name), el("dd", {}, value)]));
 }
 
-/** mood is the colour of the quorum: bad without one, warn if no more node may fail. */
-export const mood = (status) => (!status.has_quorum ? "bad" : status.failure_tolerance > 0 ? "good" : "warn");
+/** quorumClass returns the CSS class for the quorum: bad without a quorum, warn if one more failure would lose it, otherwise good. */
+export const quorumClass = (status) => (!status.has_quorum ? "bad" : status.failure_tolerance > 0 ? "good" : "warn");
 
-/** problem shows an error where it happened. */
+/** problem creates an inline error message. */
 export const problem = (e) => el("p.problem", { role: "alert" }, e.message ?? String(e));
 
-/** field is an input with its name above it. */
+/** field creates an input with its label above it. */
 export const field = (name, attributes, title) => el("label", {}, title, el("input", { name, autocomplete: "off", ...attributes }));
 
-/** lines is a field for several lines. */
+/** lines creates a multi-line input with its label. */
 export const lines = (name, value, title) => el("label", {}, title, el("textarea", { name, rows: 2 }, value));
 
-/** listed splits what was written into a field for several things. */
+/** listed splits the text of a field at commas and white space. */
 export const listed = (text) => text.split(/[\s,]+/).filter(Boolean);
 
-/** beside writes what is wrong beside the fields that it is about, and returns what is about none of them. */
-function beside(form, complaints) {
+/** markFields shows each validation error next to its field, and returns the errors that belong to no field of the form. */
+function markFields(form, complaints) {
   for (const old of form.querySelectorAll(".wrong")) old.remove();
   for (const input of form.querySelectorAll("[aria-invalid]")) input.removeAttribute("aria-invalid");
   return complaints.filter(({ field: name, description }) => {
@@ -95,8 +95,8 @@ function beside(form, complaints) {
 }
 
 /**
- * ask shows a question in a dialog. On yes it calls act with the form's data; what goes wrong is shown there, and nothing written is lost.
- * It returns whether act was done.
+ * ask shows a confirmation dialog. If the user confirms, it calls act with the form's data. Errors are shown in the dialog, which keeps the user's
+ * input. ask returns whether act succeeded.
  */
 export function ask(title, content, action, act, grave = false) {
   const answer = el("div", {});
@@ -106,14 +106,14 @@ export function ask(title, content, action, act, grave = false) {
   const form = el("form", { onsubmit: async (event) => {
     event.preventDefault();
     if (yes.disabled) return;
-    const said = Object.fromEntries(new FormData(form));
+    const values = Object.fromEntries(new FormData(form));
     yes.disabled = true;
     try {
-      await act(said);
+      await act(values);
       done = true;
       dialog.close();
     } catch (e) {
-      const others = beside(form, e.fields ?? []);
+      const others = markFields(form, e.fields ?? []);
       fill(answer, (others.length || !e.fields?.length) && problem(e), others.filter((text) => text && !e.message.includes(text)).map((text) => el("p", {}, text)));
       yes.disabled = false;
       (form.querySelector("[aria-invalid]") ?? yes).focus();
@@ -128,7 +128,7 @@ export function ask(title, content, action, act, grave = false) {
   }));
 }
 
-/** span writes seconds, or protobuf's "90s", in one or two units. */
+/** span formats a duration, given in seconds or as protobuf's "90s", with one or two units. */
 export function span(seconds) {
   let s = Math.round(parseFloat(seconds));
   const words = [];
@@ -140,7 +140,7 @@ export function span(seconds) {
   return words.join(" ") || "0 s";
 }
 
-/** when writes an instant as the reader's clock would show it, with seconds if they matter. */
+/** when formats a time in the browser's time zone, optionally with seconds. */
 export function when(text, seconds = false) {
   if (!text) return "";
   const t = new Date(text);
@@ -151,8 +151,8 @@ export function when(text, seconds = false) {
 
 export const count = (n) => Number(n).toLocaleString("en").replaceAll(",", "\u202f");
 
-/** many counts things in words: 1 lease, 2 leases. */
+/** many formats a count with its noun: 1 lease, 2 leases. */
 export const many = (n, thing) => `${count(n)} ${thing}${Number(n) === 1 ? "" : "s"}`;
 
-/** word takes the prefix off a constant: LEASE_STATUS_BOUND is bound. */
+/** word returns an enum name in lower case without its prefix: LEASE_STATUS_BOUND becomes bound. */
 export const word = (constant, prefix) => (constant ?? "").replace(prefix, "").toLowerCase().replaceAll("_", " ");

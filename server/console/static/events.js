@@ -1,12 +1,12 @@
-// What happens, as it happens. Where this node ends, another one can go on.
+// The events page: a live stream of events. If this node fails, the stream can be resumed on another node.
 import { follow, get, query } from "./api.js";
 import { el, fill, problem, rowOf, table, when, word } from "./dom.js";
 
 const kinds = [["", "everything"], ["LEASE", "leases"], ["NODE", "nodes"], ["CONFIG", "configuration"], ["ALARM", "alarms"]];
 const columns = ["Time", "Kind", "Event"];
-const before = 1000; // entries of the log that are told of first
-const most = 500; // events that are shown
-const silence = 25_000; // ms; a node says something every 10 s
+const before = 1000; // number of past log entries whose events are shown first
+const most = 500; // maximum number of events shown
+const silence = 25_000; // ms; a node sends a message at least every 10 s
 const rest = 2000; // ms before the next attempt
 
 export async function events(place, _, parameters, left) {
@@ -14,7 +14,7 @@ export async function events(place, _, parameters, left) {
     el("select", { name: "kind", "aria-label": "Kind" }, kinds.map(([value, title]) =>
       el("option", { value, selected: parameters.get("kind") === value }, title))),
     el("input.grow", { type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
-      "aria-label": "Search events of leases", placeholder: "Search lease events: address, MAC, client ID, name or circuit" }),
+      "aria-label": "Search lease events", placeholder: "Search lease events: address, MAC, client ID, name or circuit" }),
     el("button", { type: "button", "aria-pressed": "false", onclick: ({ target }) => {
       paused = !paused;
       target.ariaPressed = String(paused);
@@ -52,20 +52,20 @@ export async function events(place, _, parameters, left) {
     while (!signal.aborted) {
       const { kind, search } = Object.fromEntries(new FormData(form));
       try {
-        ({ node_name: name } = await get("/v1/cluster")); // Another one may answer at this address now.
+        ({ node_name: name } = await get("/v1/cluster")); // A different node may have taken over this address.
         const live = `Live at ${name}.`;
         for await (const { event } of follow("/v1/events", { after, kinds: kind && "EVENT_KIND_" + kind, search }, signal, silence)) {
           if (state.textContent !== live) state.textContent = live;
           after = event.position;
           if (event.kind !== "EVENT_KIND_POSITION") show([cellsOf(event)]);
-          else if (!found.hasChildNodes()) fill(found, table("Events", columns, [], "No such events lately. New ones appear here as they happen."));
+          else if (!found.hasChildNodes()) fill(found, table("Events", columns, [], "No recent events match. New events appear here as they happen."));
         }
       } catch (e) {
         if (signal.aborted) return;
         const next = e.details?.find((d) => d.reason === "MISSED")?.metadata.position;
         if (next) {
           after = next;
-          show([["", el("span.warn", {}, "gap"), "This node does not know the events before this point."]]);
+          show([["", el("span.warn", {}, "gap"), "This node's history does not contain the events before this point."]]);
           continue;
         }
         fill(state, e.status >= 400 && e.status < 500 ? problem(e) : elsewhere(name, nodes, { after, kind, search }));
@@ -90,7 +90,7 @@ export async function events(place, _, parameters, left) {
   listen();
 }
 
-/** elsewhere leads to the nodes that can go on where this one ended. */
+/** elsewhere returns links to the other nodes, which resume the stream at the same position. */
 function elsewhere(name, nodes, wanted) {
   const others = nodes.filter((n) => !n.self && n.admin_address).map((n, i) =>
     [i ? " or " : "", el("a", { href: `https://${n.admin_address}/#/events${query(wanted)}` }, n.name)]);

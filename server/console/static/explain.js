@@ -1,4 +1,4 @@
-// What a client would get, and why. Nothing is sent and nothing is changed.
+// The explain page: what a client would get, and why. Nothing is sent to clients, and nothing is changed.
 import { post } from "./api.js";
 import { el, facts, field, fill, problem, span, table } from "./dom.js";
 
@@ -14,22 +14,22 @@ export async function explain(place, _, parameters) {
     field("user_class", {}, "User class")), el("div.row", {}, el("button.main", {}, "Explain")));
   const answer = el("div", { "aria-live": "polite" });
   place.append(el("p.faint", {}, "What would this client get, and why? Nothing is sent or changed."), form, answer);
-  const tell = async () => {
-    const said = Object.fromEntries([...new FormData(form)].filter(([, value]) => value));
+  const submit = async () => {
+    const values = Object.fromEntries([...new FormData(form)].filter(([, value]) => value));
     try {
-      fill(answer, told(await post("/v1/explain", said)));
+      fill(answer, resultOf(await post("/v1/explain", values)));
     } catch (e) {
       fill(answer, problem(e));
     }
   };
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    tell();
+    submit();
   });
-  if (parameters.get("hardware")) await tell();
+  if (parameters.get("hardware")) await submit();
 }
 
-function told(r) {
+function resultOf(r) {
   const verdict = { true: "good", error: "bad" };
   return [
     el("h2", {}, r.reply ? `${r.reply} ${r.address}` : "No reply"),

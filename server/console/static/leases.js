@@ -1,4 +1,4 @@
-// Leases: the search, and the page of one address with its history and what can be done about it.
+// The lease search, and the page of one address with its history and actions.
 import { get, known, may, post, remove } from "./api.js";
 import { deviceOf } from "./device.js";
 import { ask, el, facts, fill, many, span, table, when, word } from "./dom.js";
@@ -13,7 +13,7 @@ export async function leases(place, _, parameters, left) {
   const form = el("form.row", { role: "search" },
     el("input.grow", { type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
       "aria-label": "Search leases", placeholder: "Address, MAC, client ID, DUID, name or circuit, or a part of it" }),
-    el("select", { name: "family", "aria-label": "Version of IP" }, el("option", { value: "" }, "IPv4 and IPv6"),
+    el("select", { name: "family", "aria-label": "IP version" }, el("option", { value: "" }, "IPv4 and IPv6"),
       Object.entries(families).map(([value, title]) => el("option", { value, selected: parameters.get("family") === value }, title))),
     el("select", { name: "statuses", "aria-label": "Status" }, el("option", { value: "" }, "any status"),
       statuses.map((s) => el("option", { value: "LEASE_STATUS_" + s, selected: parameters.get("statuses") === "LEASE_STATUS_" + s }, s.toLowerCase()))));
@@ -25,13 +25,13 @@ export async function leases(place, _, parameters, left) {
 function listTable(list, again) {
   return table("Leases", ["Address", "Status", "Name", "Hardware address", "=Circuit", "-Booked until", "="], list.map((l) => [
     el("a.mono", { href: pageOf(l.address) }, l.address), statusOf(l), l.hostname,
-    el("a.mono", { href: deviceOf(l.hardware_address || l.client) }, l.hardware_address || l.client), l.circuit_id, el("span.tight", {}, l.permanent ? "for ever" : when(l.booked_time)),
-    el("span.tight.quiet", {}, deeds(l.address, l, l.reserved, again).filter(([title]) => title !== "Delete").map(([title, act]) =>
+    el("a.mono", { href: deviceOf(l.hardware_address || l.client) }, l.hardware_address || l.client), l.circuit_id, el("span.tight", {}, l.permanent ? "permanent" : when(l.booked_time)),
+    el("span.tight.quiet", {}, leaseActions(l.address, l, l.reserved, again).filter(([title]) => title !== "Delete").map(([title, act]) =>
       el("button.plain", { onclick: act, "aria-label": `${title} ${l.address}` }, title))),
   ]), "No matching leases.");
 }
 
-/** pageOf is the page of an address or, as 2001:db8:1000:ab00::/56, of a delegated prefix. */
+/** pageOf returns the link to the page of an address, or of a delegated prefix such as 2001:db8:1000:ab00::/56. */
 export const pageOf = (address) => "#/leases/" + encodeURIComponent(address);
 
 export function statusOf(l) {
@@ -40,7 +40,7 @@ export function statusOf(l) {
     l.from_backup ? " · from the backup, not renewed yet" : ""];
 }
 
-/** lease is the page of an address. */
+/** lease shows the page of an address. */
 export async function lease(place, what) {
   fill(place.querySelector("h1"), el("a", { href: "#/leases" }, "Leases"), " / ", el("span.mono", {}, what));
   const body = el("div", {});
@@ -68,52 +68,52 @@ function factsOf(what, l, r) {
     ["Client", el("a.mono", { href: deviceOf(l.client) }, l.client)], reserved,
     ["Circuit", l.circuit_id], ["Remote ID", l.remote_id], ["Subnet", l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
     ["Since", when(l.start_time)], ["Last message", when(l.last_time)], ["Lease time", l.lease_time && span(l.lease_time)],
-    ["Booked until", l.permanent ? "for ever" : when(l.booked_time)], ["Reusable from", when(l.reusable_time)],
+    ["Booked until", l.permanent ? "permanent" : when(l.booked_time)], ["Reusable from", when(l.reusable_time)],
   ]);
 }
 
 /**
- * deeds are what can be done with an address, by whoever looks: titles and what they do. Each asks first, and calls again when it is done. l is the
- * lease, if there is one.
+ * leaseActions returns the actions on an address that the user's role allows, as pairs of title and function. Each action asks for confirmation, and
+ * calls again when it is done. l is the lease, if there is one.
  */
-export function deeds(address, l, reserved, again) {
+export function leaseActions(address, l, reserved, again) {
   const at = "/v1/leases/" + encodeURIComponent(address);
   const holder = l && (l.hostname || l.hardware_address || l.client);
   const prefix = address.includes("/");
   const bound = l?.status === "LEASE_STATUS_BOUND";
   const declined = l?.status === "LEASE_STATUS_DECLINED";
-  const rests = l && !bound && !declined && new Date(l.reusable_time) > Date.now(); // for who had it
-  const deed = (title, question, content, call, grave) => [title, async () => await ask(question, content, title, call, grave) && again()];
+  const booked = l && !bound && !declined && new Date(l.reusable_time) > Date.now(); // still booked for its last client
+  const action = (title, question, content, call, grave) => [title, async () => await ask(question, content, title, call, grave) && again()];
   return [
     may("ROLE_EDITOR") && !reserved && !declined && ["Reserve", () =>
       reserve({ ...(prefix ? { prefix: address, subnet: l?.subnet } : { address }), hostname: l?.hostname,
         hardware: [l?.hardware_address].filter(Boolean), client_id: l?.duid && !l.hardware_address ? ["duid:" + l.duid] : [] }, again)],
-    may("ROLE_OPERATOR") && bound && deed("Release", `Release ${address}?`,
-      el("p", {}, `As if ${holder} had released it. A device that is still on keeps using the address until it renews.`),
+    may("ROLE_OPERATOR") && bound && action("Release", `Release ${address}?`,
+      el("p", {}, `This has the same effect as a release by ${holder}. A device that is still on keeps using the address until it renews.`),
       () => post(at + ":release", { expected_client: l.client })),
-    may("ROLE_OPERATOR") && !prefix && !declined && !rests && deed("Quarantine", `Take ${address} out of service?`,
+    may("ROLE_OPERATOR") && !prefix && !declined && !booked && action("Quarantine", `Take ${address} out of service?`,
       el("p", {}, "No client gets it until the quarantine ends." + (bound ? ` ${holder} gets another address when it renews.` : "")),
       () => post(at + ":quarantine", { expected_client: l?.client })),
-    may("ROLE_OPERATOR") && declined && deed("End quarantine", `End the quarantine of ${address}?`,
+    may("ROLE_OPERATOR") && declined && action("End quarantine", `End the quarantine of ${address}?`,
       el("p", {}, "This address was in use by another device. Make sure that the device no longer uses it."),
       () => post("/v1/leases:clearDeclined", { address })),
-    may("ROLE_OPERATOR") && l && !declined && deed("Delete", `Delete the lease of ${address}?`, [
+    may("ROLE_OPERATOR") && l && !declined && action("Delete", `Delete the lease of ${address}?`, [
       el("p", {}, `The cluster forgets that ${holder} had this address. The history is kept.`),
       el("label", {}, el("input.check", { type: "checkbox", name: "force", value: "true" }),
-        "Also if it is still booked. The device must be off, otherwise two devices may use the same address."),
+        "Delete it even if the address is still booked. The device must be switched off, otherwise two devices may use the same address."),
     ], ({ force }) => remove(at, { force, expected_client: l.client }), true),
   ].filter(Boolean);
 }
 
 function actions(address, l, r, show) {
   return el("div.row", {},
-    deeds(address, l, r, show).map(([title, act]) => el(title === "Delete" ? "button.grave" : "button", { onclick: act }, title)),
+    leaseActions(address, l, r, show).map(([title, act]) => el(title === "Delete" ? "button.grave" : "button", { onclick: act }, title)),
     r && may("ROLE_EDITOR") && [el("button", { onclick: () => change(r, show) }, "Change reservation"),
       el("button", { onclick: () => end(r, show) }, "Delete reservation")],
-    l?.client && el("a", { href: deviceOf(l.hardware_address || l.client) }, "All about this device"));
+    l?.client && el("a", { href: deviceOf(l.hardware_address || l.client) }, "Device details"));
 }
 
-/** past is what the answering node's journal says of an address or a client. */
+/** past returns the history of an address or a client, from the answering node's journal. */
 export async function past(whose) {
   const next = (token) => get("/v1/leases:history", { ...whose, page_size: 100, page_token: token });
   const first = await next();
@@ -124,9 +124,9 @@ export async function past(whose) {
         el("span.tight", {}, when(e.time)), word(e.kind, "LEASE_EVENT_KIND_"),
         whose.address ? el("a.mono", { href: deviceOf(e.client) }, e.hardware_address || e.client)
           : el("a.mono", { href: pageOf(e.address) }, e.address),
-        e.hostname, e.permanent ? "for ever" : when(e.booked_time), e.author,
+        e.hostname, e.permanent ? "permanent" : when(e.booked_time), e.author,
       ]), "No events.")),
-    el("p.faint", {}, begin ? `The journal of ${node} begins ${when(begin)}.` : `The journal of ${node} is empty.`,
+    el("p.faint", {}, begin ? `The history of ${node} begins at ${when(begin)}.` : `The history of ${node} is empty.`,
       gaps.length ? ` It has ${many(gaps.length, "gap")} in this period.` : ""),
   ];
 }

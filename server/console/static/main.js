@@ -1,12 +1,12 @@
-// The frame: who is there, which page is shown, and how the cluster is.
+// The application frame: login, routing between pages, and the cluster status.
 import { get, may, me, post, remove } from "./api.js";
-import { el, fill, mood, problem } from "./dom.js";
+import { el, fill, quorumClass, problem } from "./dom.js";
 import { accounts, ownPassword } from "./accounts.js";
 import { audit } from "./audit.js";
 import { configuration, forget } from "./configuration.js";
 import { device, deviceOf } from "./device.js";
 import { doctor } from "./doctor.js";
-import { events as happenings } from "./events.js";
+import { events as eventsPage } from "./events.js";
 import { explain } from "./explain.js";
 import { lease, leases } from "./leases.js";
 import { map } from "./map.js";
@@ -15,30 +15,31 @@ import { overview } from "./overview.js";
 import { reservations } from "./reservations.js";
 import { subnets } from "./subnets.js";
 
-// A page gets the place to fill, what follows its name in the address, the parameters, and a signal that it was left. Some are for a role only.
+// Each entry has a path, a title, a function and, optionally, the required role. The function receives the container to fill, the rest of the path,
+// the query parameters, and a signal that is aborted when the page is left.
 const pages = [
   ["", "Overview", overview],
   ["leases", "Leases", (at, rest, ...more) => (rest ? lease : leases)(at, rest, ...more)],
   ["reservations", "Reservations", reservations],
   ["names", "Names", names],
   ["subnets", "Subnets", subnets],
-  ["events", "Events", happenings],
+  ["events", "Events", eventsPage],
   ["explain", "Explain", explain],
   ["doctor", "Doctor", doctor],
   ["configuration", "Configuration", configuration],
   ["audit", "Audit", audit],
   ["accounts", "Accounts", accounts, "ROLE_ADMINISTRATOR"],
 ];
-const others = [["device", "Device", device], ["map", "Address map", map]]; // that have a way of their own
+const others = [["device", "Device", device], ["map", "Address map", map]]; // not in the navigation bar
 
 const header = document.querySelector("header");
 const main = document.querySelector("main");
-const silence = 5000; // ms; a node says something every second
+const silence = 5000; // ms; a node sends its status every second
 let left = new AbortController();
 let events;
 let watch;
 
-/** leave ends what the page does, and its question if there is one. */
+/** leave aborts the requests of the current page, and closes its dialog. */
 function leave() {
   left.abort();
   document.querySelector("dialog")?.close();
@@ -62,7 +63,7 @@ async function show() {
   }
 }
 
-/** listen follows the cluster; every page hears of it by the event "cluster". */
+/** listen subscribes to the cluster status, and passes it on to the pages as the event "cluster". */
 function listen() {
   events?.close();
   const source = events = new EventSource("/live");
@@ -71,25 +72,26 @@ function listen() {
     margin.className = "bad";
     margin.textContent = "this node does not answer";
   };
-  const heard = () => { // A machine without power says no goodbye, and after an error a browser does not ask again.
+  const resetTimer = () => {
+    // A timer is needed because a node that loses power does not close the connection, and a browser does not reconnect after an error.
     clearTimeout(watch);
     watch = setTimeout(() => {
       lost();
       listen();
     }, silence);
   };
-  heard();
+  resetTimer();
   source.onmessage = ({ data }) => {
-    heard();
+    resetTimer();
     const status = JSON.parse(data);
-    margin.className = mood(status);
+    margin.className = quorumClass(status);
     const [brief] = status.quorum_margin.split(":");
     if (margin.textContent !== brief) margin.textContent = brief;
     dispatchEvent(new CustomEvent("cluster", { detail: status }));
   };
   source.onerror = () => {
     lost();
-    if (source.readyState === EventSource.CLOSED) get("/v1/whoami").catch(() => {}); // The login may have ended.
+    if (source.readyState === EventSource.CLOSED) get("/v1/whoami").catch(() => {}); // The login may have expired.
   };
 }
 
@@ -120,7 +122,7 @@ function login() {
   get("/sign-in/provider").then(({ name, url }) => url && place.before(el("a", { href: url }, `Sign in with ${name}`)), () => {});
 }
 
-/** enter shows the console to whoever the node knows, by login or by certificate. */
+/** enter shows the console to a user who is authenticated by a login or a certificate. */
 async function enter() {
   Object.assign(me, await get("/v1/whoami"));
   fill(document.querySelector("nav"), pages.filter(([, , , role]) => !role || may(role)).map(([name, title]) => el("a", { href: "#/" + name }, title)));
@@ -133,7 +135,7 @@ async function enter() {
   await show();
 }
 
-/** follow logs in by the link in the address, if there is one, and takes it out of there: it works once. */
+/** follow logs in with the one-time link in the URL, if there is one, and removes the link from the URL. */
 async function follow() {
   const link = location.hash.match(/^#\/link\/(.+)/)?.[1];
   if (!link) return;
@@ -155,7 +157,7 @@ document.querySelector("#find").addEventListener("submit", (event) => {
   else location.hash = deviceOf(wanted);
 });
 document.querySelector(".skip").addEventListener("click", (event) => {
-  event.preventDefault(); // What follows # in the address is a page.
+  event.preventDefault(); // The URL fragment selects the page, so it must not change.
   main.focus();
 });
 addEventListener("hashchange", () => {
@@ -163,9 +165,9 @@ addEventListener("hashchange", () => {
   main.focus({ preventScroll: true });
 });
 let forgotten = false;
-addEventListener("stranger", async () => {
+addEventListener("unauthenticated", async () => {
   if (!header.hidden || forgotten) return login();
-  forgotten = true; // A cookie that has ended hides the certificate that the browser may have.
+  forgotten = true; // An expired cookie takes precedence over the browser's client certificate.
   await remove("/session");
   enter().catch(() => {});
 });

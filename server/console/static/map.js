@@ -1,4 +1,4 @@
-// The addresses of a subnet as squares, 256 at a time.
+// The address map: the addresses of a subnet as squares, 256 at a time.
 import { all, get } from "./api.js";
 import { el, fill, table, word } from "./dom.js";
 import { pageOfSubnet } from "./subnets.js";
@@ -15,7 +15,7 @@ export async function map(place, prefix, parameters) {
     place.append(table("Leases", ["Address", "Status", "Name", "Client"], leases.map((l) => [
       el("a.mono", { href: "#/leases/" + encodeURIComponent(l.address) }, l.address), word(l.status, "LEASE_STATUS_"), l.hostname,
       el("span.mono", {}, l.hardware_address || l.client)]), "No leases."));
-    return; // It has too many addresses for squares.
+    return; // An IPv6 subnet has too many addresses for a map.
   }
   const pools = subnet.pools.map((p) => p.range.split("-").map(number)).map(([first, last]) => [first, last ?? first]);
   const begin = number(prefix.split("/")[0]);
@@ -43,7 +43,7 @@ export async function map(place, prefix, parameters) {
       .map(([name, title]) => el("li", {}, el("i." + name, {}), title))));
 }
 
-/** move goes from square to square: with Tab they are one stop. */
+/** move handles the arrow keys. The whole map is a single tab stop. */
 function move(event) {
   const squares = [...event.currentTarget.children];
   const to = squares[squares.indexOf(event.target) + { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -16, ArrowDown: 16 }[event.key]];

@@ -1,11 +1,11 @@
-// How the cluster is, what an operator should look at, and how full the subnets are.
+// The overview page: the cluster status, the active alarms, and the usage of the subnets.
 import { all, get, query } from "./api.js";
-import { count, el, fill, mood, span, svg, table, word } from "./dom.js";
+import { count, el, fill, quorumClass, span, svg, table, word } from "./dom.js";
 import { subnetTable } from "./subnets.js";
 
 const subnetsEvery = 10_000; // ms
-const most = 20; // subnets that are shown
-const rest = 5000; // ms before alarms are asked for again
+const most = 20; // maximum number of subnets shown
+const rest = 5000; // ms before the alarm stream is reopened
 
 export async function overview(place, _, __, left) {
   const figures = el("dl.figures", {});
@@ -14,16 +14,17 @@ export async function overview(place, _, __, left) {
   const subnets = el("div", {});
   place.append(figures, trouble, el("h2", {}, "Nodes"), nodes, el("h2", {}, "Subnets, fullest first"), subnets);
 
-  const seen = []; // the last minute: when, how many exchanges and answers there had been, and how long these took
-  let alarms = new Map(); // texts by what they are about
+  const seen = []; // samples of the last minute: time, exchanges, answers, total answer time
+  let alarms = new Map(); // alarm texts by subject
   let recovery = "";
-  let back = []; // what to type when the quorum is lost
+  let back = []; // commands that rebuild the cluster after the quorum is lost
   const draw = () => fill(trouble, recovery && el("li", {}, recovery), back.length > 0 && el("li", {},
-    "The quorum is lost. Start nodes until a majority runs; then no data is lost. Check the other machines first: if they still serve clients, only this node " +
+    "The quorum is lost. Start nodes until a majority is running; this loses no data. Check the other machines first: if they still serve clients, only this node " +
     "is cut off. Only if the majority is lost permanently, create a new cluster from one surviving node. If several have survived, stop the others, and use the " +
-    "node whose log ends in the highest term, and then with the highest entry. To use this node, run here, as root:", el("pre", {}, back.join("\n")), "Then let new nodes join, with empty data folders. None of the old nodes may run again."), [...alarms].map(([subject, text]) =>
-    subject !== "quorum" && el("li", {}, `${subject}: ${text} `, el("a", { href: "#/doctor", "aria-label": `What to do about ${subject}` }, "What to do")))); // That one stands above.
-  const hear = (status) => {
+    "node whose last log entry has the highest term or, if the terms are equal, the highest index. To use this node, run these commands on it as root:", el("pre", {}, back.join("\n")), "Then join new nodes with empty data folders. None of the old nodes may run again."), [...alarms].map(([subject, text]) =>
+    // The quorum alarm is shown above.
+    subject !== "quorum" && el("li", {}, `${subject}: ${text} `, el("a", { href: "#/doctor", "aria-label": `What to do about ${subject}` }, "What to do"))));
+  const update = (status) => {
     seen.push([performance.now(), Number(status.exchanges), Number(status.answers), parseFloat(status.answer_time ?? 0)]);
     if (seen.length > 61) seen.shift();
     fill(figures, figuresOf(status, seen));
@@ -34,9 +35,9 @@ export async function overview(place, _, __, left) {
       draw();
     }
   };
-  addEventListener("cluster", ({ detail: status }) => hear(status), { signal: left });
-  watchAlarms(left, (standing) => {
-    alarms = standing;
+  addEventListener("cluster", ({ detail: status }) => update(status), { signal: left });
+  watchAlarms(left, (active) => {
+    alarms = active;
     draw();
   });
 
@@ -47,30 +48,30 @@ export async function overview(place, _, __, left) {
   };
   const timer = setInterval(() => look().catch(() => {}), subnetsEvery);
   left.addEventListener("abort", () => clearInterval(timer));
-  await Promise.all([get("/v1/cluster").then(hear), look()]); // The next event may be a second away.
+  await Promise.all([get("/v1/cluster").then(update), look()]); // The next event may be a second away.
 }
 
 const fullness = ({ usage: { used, size } }) => (Number(size) ? used / size : -1);
 
-/** watchAlarms tells all that an operator should look at, whenever it changes: a map of texts by what they are about. */
-function watchAlarms(left, tell) {
-  const standing = new Map();
+/** watchAlarms calls notify with the active alarms whenever they change, as a map from subject to text. */
+function watchAlarms(left, notify) {
+  const active = new Map();
   const source = new EventSource("/v1/events" + query({ kinds: "EVENT_KIND_ALARM" }));
   const end = () => source.close();
   left.addEventListener("abort", end);
-  source.onopen = () => standing.clear(); // Whoever begins hears of all that lasts.
+  source.onopen = () => active.clear(); // A new stream starts with all active alarms.
   source.onmessage = ({ data }) => {
     const { result, error } = JSON.parse(data);
     if (error) return source.onerror();
     const alarm = result.event.alarm;
-    if (alarm?.over) standing.delete(alarm.subject);
-    else if (alarm) standing.set(alarm.subject, alarm.text);
-    tell(standing);
+    if (alarm?.over) active.delete(alarm.subject);
+    else if (alarm) active.set(alarm.subject, alarm.text);
+    notify(active);
   };
-  source.onerror = () => { // Not from where it was, as the browser would by itself: what lasts is told to who begins.
+  source.onerror = () => { // Open a new stream instead of resuming, because only a new stream repeats the active alarms.
     end();
     left.removeEventListener("abort", end);
-    setTimeout(() => left.aborted || watchAlarms(left, tell), rest);
+    setTimeout(() => left.aborted || watchAlarms(left, notify), rest);
   };
 }
 
@@ -81,7 +82,7 @@ function figuresOf(status, seen) {
   const alive = status.nodes.filter((n) => n.alive).length;
   const figure = (name, value, more) => el("div", {}, el("dt", {}, name), el("dd", {}, value, " ", more));
   return [
-    figure("Quorum", el("span", { class: mood(status) }, status.quorum_margin), el("small.line", {}, `${alive} of ${status.nodes.length} nodes alive`)),
+    figure("Quorum", el("span", { class: quorumClass(status) }, status.quorum_margin), el("small.line", {}, `${alive} of ${status.nodes.length} nodes alive`)),
     figure(`Messages to ${status.node_name}`, count(Math.round(rates.at(-1) ?? 0)), [el("small", {}, "per second"), curve(rates)]),
     figure(`Response time of ${status.node_name}`, times.length ? duration(times.at(-1)) : "–",
       [el("small", {}, times.length ? "on average" : "no messages"), curve(times)]),
@@ -91,7 +92,7 @@ function figuresOf(status, seen) {
 
 const duration = (ms) => `${ms < 10 ? ms.toFixed(1) : count(Math.round(ms))} ms`;
 
-/** curve draws the last minute, the present at the right. */
+/** curve draws the values of the last minute, with the newest on the right. */
 function curve(values) {
   const top = Math.max(1, ...values);
   const points = values.map((v, i) => `${60 - values.length + i + 1},${21 - 20 * v / top}`).join(" ");
@@ -101,7 +102,7 @@ function curve(values) {
 function nodesOf(status) {
   const total = status.nodes.reduce((sum, n) => sum + Number(n.answered ?? 0), 0);
   return table("Nodes", ["Node", "Status", "Role", "#Log entries behind", "Last contact", "#-Clients answered, 10 min", "-Version"], status.nodes.map((n) => [
-    [n.name, n.self ? el("span.faint", {}, " this one") : ""],
+    [n.name, n.self ? el("span.faint", {}, " this node") : ""],
     n.trouble ? el("span.bad", {}, n.trouble) : !n.alive ? el("span.bad", {}, "not heard from")
       : n.drained ? el("span.warn", {}, "drained") : el("span.good", {}, "alive"),
     word(n.role, "NODE_ROLE_"),

@@ -1,4 +1,4 @@
-// What is promised to whom: the list, and the dialogs that change it, which the pages of leases use, too.
+// The reservations page, and the dialogs that change reservations. The lease pages also use these dialogs.
 import { get, may, patch, post, query, remove, wrong } from "./api.js";
 import { ask, el, field, lines, listed, problem, table } from "./dom.js";
 import { importTable } from "./reservationtable.js";
@@ -15,7 +15,7 @@ export async function reservations(place, _, parameters, left) {
   await search(place, form, left, { page: "reservations", list: "reservations", show: reservationTable });
 }
 
-/** reservationTable lists reservations; what changes one calls again. */
+/** reservationTable lists reservations. It calls again after a reservation was changed or deleted. */
 export function reservationTable(list, again, none = "No matching reservations.") {
   return table("Reservations", ["Address", "Name", "Client", "-Subnet", ""], list.map((r) => [
     r.address || r.prefix ? [r.address, r.prefix].filter(Boolean).map((a) => el("div", {}, el("a.mono", { href: "#/leases/" + encodeURIComponent(a) }, a)))
@@ -27,13 +27,13 @@ export function reservationTable(list, again, none = "No matching reservations."
   ]), none);
 }
 
-/** clientOf says to whom something is promised. */
+/** clientOf lists the identifiers by which a reservation matches its client. */
 export const clientOf = (r) => [r.hardware, r.client_id.map((id) => (id.startsWith("duid:") ? id : "id:" + id)), r.circuit_id.map((id) => "circuit " + id),
   r.remote_id.map((id) => "remote ID " + id), r.relay_id.map((id) => "relay " + id), r.class.map((name) => "class " + name)].flat().join(", ");
 
 const nameOf = (r) => r.address || r.prefix || r.hostname || clientOf(r);
 
-/** The key of a reservation in the API, and the subnet in which it is meant. */
+/** keyOf returns the API path of a reservation. */
 function keyOf(r) {
   const duid = r.client_id[0]?.startsWith("duid:");
   const [kind, value] = Object.entries({ "": r.address || r.hardware[0], [duid ? "duid:" : "id:"]: r.client_id[0]?.replace("duid:", ""), "circuit-id:": r.circuit_id[0],
@@ -41,7 +41,10 @@ function keyOf(r) {
   return "/v1/reservations/" + encodeURIComponent(kind + value);
 }
 
-/** seen returns at which revision a reservation still is what this page shows of it. Nobody undoes what he has not seen. */
+/**
+ * seen returns the current revision if the reservation is still as this page shows it. Otherwise it throws an error, so that users cannot overwrite a
+ * change that they have not seen.
+ */
 async function seen(r) {
   const search = r.address || [r.hardware, r.client_id, r.circuit_id, r.remote_id, r.relay_id, r.class].flat()[0];
   const { reservations: found, revision } = await get("/v1/reservations", { subnet: r.subnet, search });
@@ -58,32 +61,32 @@ const fieldsOf = (r) => el("div.fields", {},
   field("hostname", { value: r.hostname }, "Host name"),
   field("hardware", { value: r.hardware?.join(", "), placeholder: "02:67:00:00:00:01" }, "Hardware address"),
   field("client_id", { value: r.client_id?.join(", ") }, "Client ID, or duid: and a DUID"),
-  r.number !== "0" && [ // What stands in the configuration has comments there instead.
-    field("name", { value: r.name, placeholder: "Printer, second floor" }, "Name for people"),
+  r.number !== "0" && [ // A reservation in the configuration file has comments instead of these fields.
+    field("name", { value: r.name, placeholder: "Printer, second floor" }, "Display name"),
     field("labels", { value: labelsOf(r), placeholder: "rack=b12, owner=ada" }, "Labels"), lines("note", r.note, "Note")]);
 
 const labelsOf = (r) => Object.entries(r.labels ?? {}).map(([key, value]) => `${key}=${value}`).join(", ");
 
-/** labeled reads what labelsOf writes. A comma begins another label only if there is one behind it: floor=2, left has one. */
+/** labeled parses the format of labelsOf. A comma starts a new label only if key= follows, so "floor=2, left" is one label. */
 function labeled(text) {
   const labels = {};
   for (const label of text.split(/,(?=[^,]*=)/).map((l) => l.trim()).filter(Boolean)) {
     const [key, ...value] = label.split("=").map((part) => part.trim());
-    if (!key || !value.length) throw wrong("labels", `“${label}” is no label: write it as in rack=b12.`);
-    if (key in labels) throw wrong("labels", `There are two labels “${key}”: keep one.`);
+    if (!key || !value.length) throw wrong("labels", `“${label}” is not a label: use the form rack=b12.`);
+    if (key in labels) throw wrong("labels", `The label “${key}” is listed twice: remove one.`);
     labels[key] = value.join("=");
   }
   return labels;
 }
 
-const saidOf = ({ subnet, address, prefix, hostname, hardware, client_id: id, name, note, labels }) => ({ ...(subnet && { subnet }), address, prefix, hostname,
+const bodyOf = ({ subnet, address, prefix, hostname, hardware, client_id: id, name, note, labels }) => ({ ...(subnet && { subnet }), address, prefix, hostname,
   hardware: listed(hardware), client_id: listed(id), ...(name != null && { name, note, labels: labeled(labels) }) });
 
-/** restored is what brings a reservation back that was changed or deleted. */
+/** restored returns the fields that are needed to undo a change or a deletion. */
 const restored = ({ address, hostname, hardware, client_id, circuit_id, remote_id, relay_id, one_device, name, note, labels }) =>
   ({ address, hostname, hardware, client_id, circuit_id, remote_id, relay_id, one_device, name, note, labels });
 
-/** revocable says what was done, with a way back until the page is left. */
+/** revocable shows a confirmation with an Undo button, until the page is left. */
 function revocable(words, undo, again) {
   document.querySelector("#done")?.remove();
   const line = el("p.done", { id: "done", role: "status" }, words, " ", el("button.plain", { onclick: async () => {
@@ -98,25 +101,25 @@ function revocable(words, undo, again) {
   document.querySelector("main h1").after(line);
 }
 
-/** reserve promises an address to a client; r is what is known already. */
+/** reserve shows the dialog for a new reservation. r holds the initial values. */
 export const reserve = async (r, again) => await ask(r.address || r.prefix ? `Reserve ${r.address || r.prefix}` : "New reservation", fieldsOf(r), "Reserve",
-  (said) => post("/v1/reservations", saidOf(said))) && again();
+  (values) => post("/v1/reservations", bodyOf(values))) && again();
 
-const put = async (r, said) => (await patch(keyOf(r) + query({ subnet: r.subnet, expected_revision: await seen(r) }), said)).reservation;
+const put = async (r, values) => (await patch(keyOf(r) + query({ subnet: r.subnet, expected_revision: await seen(r) }), values)).reservation;
 
-/** change changes a reservation. */
+/** change shows the dialog that changes a reservation. */
 export async function change(r, again) {
   let now;
-  const done = await ask(`Change the reservation of ${nameOf(r)}`, fieldsOf(r), "Change", async (said) => { now = await put(r, saidOf({ ...said, subnet: "" })); });
+  const done = await ask(`Change the reservation of ${nameOf(r)}`, fieldsOf(r), "Change", async (values) => { now = await put(r, bodyOf({ ...values, subnet: "" })); });
   if (!done) return;
   again();
   if (r.number !== "0") revocable(`The reservation of ${nameOf(r)} was changed.`, () => put(now, restored(r)), again);
 }
 
-/** end deletes a reservation. */
+/** end deletes a reservation after a confirmation. */
 export async function end(r, again) {
   const done = await ask(`Delete the reservation of ${nameOf(r)}?`, [
-    r.address && el("p", {}, "If the address is in no pool, its client gets another one when it renews."),
+    r.address && el("p", {}, "If the address is not in a pool, its client gets another address when it renews."),
   ], "Delete", async () => remove(keyOf(r), { subnet: r.subnet, expected_revision: await seen(r) }), true);
   if (!done) return;
   again();

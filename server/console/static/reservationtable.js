@@ -1,11 +1,11 @@
-// Reservations from a spreadsheet: a table is pasted or dropped, shown row by row, and imported. The node reads it, not this page.
+// The import of reservations from a spreadsheet: a table is pasted or dropped, previewed row by row, and imported. The node parses the table.
 import { post } from "./api.js";
 import { ask, el, fill, many, problem, table, word } from "./dom.js";
 
-const pause = 300; // ms without a key before the node looks at what was pasted
+const pause = 300; // ms after the last keystroke before the node validates the text
 const rowsShown = 300;
 
-/** base64 returns the octets of a file as the API takes them. */
+/** base64 returns the content of a file in Base64, as the API expects it. */
 const base64 = (file) => new Promise((resolve, reject) => {
   const reader = new FileReader();
   reader.onload = () => resolve(reader.result.slice(reader.result.indexOf(",") + 1));
@@ -13,10 +13,10 @@ const base64 = (file) => new Promise((resolve, reject) => {
   reader.readAsDataURL(file);
 });
 
-/** importTable asks for a table of devices, and calls again when its reservations are made. */
+/** importTable asks for a table of devices, and calls again after the reservations are imported. */
 export async function importTable(again) {
   const answer = el("div.preview", { role: "status" });
-  let looked; // the table, and what the node says would come of it
+  let looked; // the table, and the node's preview of the import
   let latest = 0;
   const look = async (file) => {
     const mine = ++latest;
@@ -25,10 +25,10 @@ export async function importTable(again) {
     if (!file.size) return;
     try {
       const octets = await base64(file);
-      const said = await post("/v1/reservations:import", { table: octets, validate_only: true });
+      const preview = await post("/v1/reservations:import", { table: octets, validate_only: true });
       if (mine !== latest) return;
-      looked = { octets, said };
-      fill(answer, difference(said));
+      looked = { octets, preview };
+      fill(answer, difference(preview));
     } catch (e) {
       if (mine === latest) fill(answer, problem(e));
     }
@@ -44,21 +44,21 @@ export async function importTable(again) {
   const content = el("div.fields", {
     ondragover: (event) => event.preventDefault(),
     ondrop: (event) => {
-      if (!event.dataTransfer.files.length) return; // Text goes where it is dropped.
+      if (!event.dataTransfer.files.length) return; // The browser inserts dropped text itself.
       event.preventDefault();
       choose.files = event.dataTransfer.files;
       look(choose.files[0]);
     },
-  }, el("label", {}, "Cells of a spreadsheet, with their headings", paste), el("label", {}, "Or a CSV file, also dropped here", choose));
+  }, el("label", {}, "Cells of a spreadsheet, with their headings", paste), el("label", {}, "Or choose a CSV file, or drop it here", choose));
   return await ask("Import reservations", [content, answer], "Import", async () => {
-    if (!looked) throw new Error("Paste a table or choose a file, and look at what would change.");
-    const { octets, said } = looked;
-    if (!said.added && !said.changed) throw new Error("The table changes nothing.");
-    await post("/v1/reservations:import", { table: octets, plan: said.plan, leave_refused: said.refused > 0 });
+    if (!looked) throw new Error("Paste a table or choose a file, and review the changes first.");
+    const { octets, preview } = looked;
+    if (!preview.added && !preview.changed) throw new Error("The table changes nothing.");
+    await post("/v1/reservations:import", { table: octets, plan: preview.plan, leave_refused: preview.refused > 0 });
   }) && again();
 }
 
-/** difference says what would come of each row, those that are refused first. */
+/** difference shows the result of each row, with the refused rows first. */
 function difference({ rows, columns, remarks, added, changed, unchanged, refused }) {
   const result = (row) => word(row.result, "IMPORTED_ROW_RESULT_");
   const all = rows.filter((row) => result(row) !== "unchanged").sort((a, b) => (result(b) === "refused") - (result(a) === "refused"));

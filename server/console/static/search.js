@@ -1,13 +1,14 @@
-// Lists that are looked through: by a form, page by page.
+// Lists with a search form and pagination.
 import { get, query } from "./api.js";
 import { el, fill, many, problem } from "./dom.js";
 
 const pageSize = 100;
-const pause = 200; // ms without a key before it is looked anew
+const pause = 200; // ms after the last keystroke before the search runs
 
 /**
- * search shows what fits a form, and looks anew whenever something is written there. page is the name of this page and of the call, list that of
- * the list in its answers. show makes a table of items; it gets, too, what to call when they have changed. ask makes parameters of the form's data.
+ * search shows the items that match a form, and searches again after each input. page is the name of both this page and the API call, and list is the
+ * field of the response that holds the items. show creates a table from the items and from a function that reloads them. ask converts the form's data
+ * into query parameters.
  */
 export async function search(place, form, left, { page, list, show, ask = (wanted) => wanted }) {
   const state = el("p.faint", { role: "status" });
@@ -41,8 +42,8 @@ export async function search(place, form, left, { page, list, show, ask = (wante
 }
 
 /**
- * paged shows a list that comes in pages, of which this is the first: next gets the one after a token, name is that of the list in it, and
- * show makes a table of all items so far.
+ * paged shows a paginated list, starting with the given page. name is the field that holds the items, next fetches the page for a token, and show
+ * creates a table of all items loaded so far.
  */
 export function paged(page, name, next, show) {
   let { [name]: items, next_page_token: token } = page;
@@ -50,7 +51,7 @@ export function paged(page, name, next, show) {
   const rows = el("div", {}, show(items));
   const answer = el("div", {});
   const more = el("button", { hidden: !token, onclick: async () => {
-    if (busy) return; // Else what comes twice is there twice.
+    if (busy) return; // Otherwise a double click would add the page twice.
     busy = true;
     try {
       const { [name]: others, next_page_token: after } = await next(token);

@@ -1,4 +1,4 @@
-// Subnets: all of them, and the page of one with its use over days, its settings and its reservations.
+// The list of subnets, and the page of one subnet with its usage graphs, settings and reservations.
 import { all, get, may } from "./api.js";
 import { count, el, facts, fill, many, span, svg, table, when } from "./dom.js";
 import { reservationTable } from "./reservations.js";
@@ -34,7 +34,7 @@ export async function subnets(place, prefix) {
   await show();
 }
 
-/** subnetsWith returns those in which a text occurs: in what they or their pools are called, too. */
+/** subnetsWith returns the subnets that contain a text in their prefix, shared network, name or note, or in those of their pools. */
 export function subnetsWith(list, text) {
   const words = text.trim().toLowerCase();
   return list.filter((s) => [s.prefix, s.shared_network, s.name, s.note, ...s.pools.flatMap((p) => [p.range, p.name, p.note])].some((t) => t.toLowerCase().includes(words)));
@@ -58,14 +58,14 @@ const poolTable = (s, again) => table("Pools", ["Pool", "In use", "#Free", "#-De
 const optionTable = (list) => table("Options", ["#Code", "Name", "Value", "Set by"], list.map((o) => [o.code, o.name, el("span.mono", {}, o.value), o.source]),
   "No options are set.");
 
-/** settingsOf shows what somebody has set, and what has its default on demand. */
+/** settingsOf shows the configured settings. Settings with default values are collapsed. */
 function settingsOf(values) {
   const rows = (list) => table("Settings", ["Setting", "Value", "Set by"], list.map((v) => [v.key, el("span.mono", {}, v.value), v.source]), "All settings have their defaults.");
   const plain = values.filter((v) => v.source === "default");
   return [rows(values.filter((v) => v.source !== "default")), el("details", {}, el("summary", {}, many(plain.length, "default")), rows(plain))];
 }
 
-/** curves draws how many addresses were in use, of the subnet and of each of its pools. */
+/** curves draws the number of addresses in use over time, for the subnet and for each of its pools. */
 function curves({ series, node_name: node }) {
   const begin = series[0].samples[0].time;
   return [el("div.curves", {}, series.filter((s) => Number(s.size)).map((s) => {
@@ -73,12 +73,12 @@ function curves({ series, node_name: node }) {
     const words = `at most ${count(Math.max(...used))} of ${amount(s.size)}, now ${count(used.at(-1))}`;
     return el("figure", {}, el("figcaption", {}, s.pool ? el("span.mono", {}, s.pool) : "All pools", ": ", words), curve(s, words),
       el("div.ends", {}, el("span", {}, when(s.samples[0].time)), el("span", {}, "now")));
-  })), el("p.faint", {}, `Counted by ${node} since ${when(begin)}, for a week at most. It begins anew when the node is restarted or the pools change.`)];
+  })), el("p.faint", {}, `Recorded by ${node} since ${when(begin)}. The graphs cover at most one week, and start again when the node is restarted or the pools change.`)];
 }
 
 const day = 86_400_000; // ms
 
-/** curve has the size of the pool as its top, and a line at each midnight. */
+/** curve draws one graph. Its top is the size of the pool, and a vertical line marks each midnight. */
 function curve({ samples, size }, words) {
   const [width, height] = [600, 100];
   const times = samples.map((s) => Date.parse(s.time));
@@ -93,7 +93,7 @@ function curve({ samples, size }, words) {
     ...midnights, svg("polygon", { points: `0,${height} ${line.join(" ")} ${width},${height}` }), svg("polyline", { points: line.join(" ") }));
 }
 
-/** subnetTable shows how full subnets are; each leads to its page. */
+/** subnetTable shows the usage of subnets, with a link to the page of each. */
 export function subnetTable(list, none = "No subnet is configured yet.") {
   return table("Subnets", ["Subnet", "In use", "#Free", "#-Declined", "Forecast", "-Pools"], list.map((s) => [
     [el("a.mono", { href: pageOfSubnet(s.prefix) }, s.prefix), s.shared_network ? el("span.faint", {}, ` ${s.shared_network}`) : "", s.name && el("div.faint", { title: s.note }, s.name)],
@@ -102,7 +102,7 @@ export function subnetTable(list, none = "No subnet is configured yet.") {
   ]), none);
 }
 
-/** amount is a number of addresses: of too many the nearest power of two. */
+/** amount formats a number of addresses. From 2^32 on, it shows the nearest power of two. */
 const amount = (n) => (n < 2 ** 32 ? count(n) : `2^${Math.round(Math.log2(n))}`);
 
 function use({ used, size }) {
