@@ -1,11 +1,11 @@
-# Alerts for Prometheus. The job that scrapes the nodes is called port67:
+# Alerts for Prometheus. The job that scrapes the nodes must be named port67:
 #
 #   scrape_configs:
 #     - job_name: port67
 #       static_configs: [{targets: ["n1.example.org:6703", "n2.example.org:6703", "n3.example.org:6703"]}]
 #   rule_files: [alerts.yaml]
 #
-# Critical: clients are not served, or soon will not be. Warning: look at it within a day.
+# Critical: clients are not served, or soon will not be. Warning: investigate within a day.
 groups:
   - name: port67
     rules:
@@ -15,7 +15,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is down or unreachable"
-          description: The other nodes serve its clients. Start port67d there; if it does not start, read its log.
+          description: >-
+            The other nodes serve this node's clients. Start port67d on the node. If it does not start, read its log.
 
       - alert: Port67AllDown
         expr: sum by (job) (up{job="port67"}) == 0
@@ -24,10 +25,10 @@ groups:
         annotations:
           summary: All nodes are down or unreachable
           description: >-
-            No client is served, unless only Prometheus is cut off. Start port67d; if it does not start, read its
-            log.
+            No client is served, unless only Prometheus has lost its connection to the nodes. Start port67d. If it
+            does not start, read its log.
 
-      # One node that sees no quorum is cut off; it is lost when none sees one.
+      # The quorum is lost only if no node sees one. A single node without a quorum fires Port67CutOff.
       - alert: Port67QuorumLost
         expr: max by (job) (port67_raft_failure_tolerance) < 0 or max by (job) (port67_raft_leader_known) == 0
         for: 30s
@@ -35,9 +36,9 @@ groups:
         annotations:
           summary: The cluster has no quorum
           description: >-
-            New clients get no address, and existing leases expire one by one. Start nodes until a majority runs.
+            New clients get no address, and existing leases gradually expire. Start nodes until a majority is running.
 
-      # A quorum is there, or Port67QuorumLost would say it.
+      # Fires only while there is a quorum. Otherwise Port67QuorumLost fires.
       - alert: Port67CommitsNothing
         expr: max by (job) (port67_impairments{kind="commits"}) > 0
         for: 15s
@@ -45,8 +46,8 @@ groups:
         annotations:
           summary: The cluster has a leader, but commits nothing
           description: >-
-            New clients get no address. A leader that cannot commit stops by itself. If this one does not, restart it
-            and read its log.
+            New clients get no address. A leader that cannot commit normally stops by itself. If the leader keeps
+            running, restart it and read its log.
 
       - alert: Port67SubnetDeserted
         expr: max by (job) (port67_impairments{kind="subnet"}) > 0
@@ -55,8 +56,8 @@ groups:
         annotations:
           summary: No node serves the link of a subnet
           description: >-
-            Clients there get no address. dhcpctl cluster status names the subnet and the nodes that served it; check
-            these nodes and their interfaces.
+            Clients on that link get no address. dhcpctl cluster status shows the subnet and the nodes that served it.
+            Check these nodes and their interfaces.
 
       - alert: Port67OffersUntaken
         expr: max by (instance) (port67_impairments{kind="offers"}) > 0
@@ -65,15 +66,17 @@ groups:
         annotations:
           summary: "Clients do not accept the offers of {{ $labels.instance }}"
           description: >-
-            Check with dhcpctl capture whether its replies arrive, and whether another DHCP server answers first.
+            Clients may be left without an address. Use dhcpctl capture to check whether the node's replies arrive,
+            and whether another DHCP server answers first.
 
       - alert: Port67CutOff
         expr: port67_raft_failure_tolerance < 0 unless on (job) max by (job) (port67_raft_failure_tolerance) < 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not hear the other nodes"
-          description: It renews leases, but new clients get no address from it. Check the network between the nodes.
+          summary: "{{ $labels.instance }} cannot reach the other nodes"
+          description: >-
+            The node renews leases, but new clients get no address from it. Check the network between the nodes.
 
       - alert: Port67NoMargin
         expr: max by (job) (port67_raft_failure_tolerance) == 0
@@ -82,8 +85,8 @@ groups:
         annotations:
           summary: If one more node fails, new clients get no address
           description: >-
-            dhcpctl cluster status names the missing node. Start or replace it. A cluster of one or two nodes needs a
-            third.
+            dhcpctl cluster status shows which node is missing. Start or replace that node. If the cluster has only
+            one or two nodes, add nodes until it has three.
 
       - alert: Port67Diverged
         expr: max by (job) (port67_state_diverged) == 1
@@ -91,8 +94,9 @@ groups:
         annotations:
           summary: Replicated state differs between nodes
           description: >-
-            dhcpctl node list names the wrong node; it has stopped serving. Keep its data folder for a bug report,
-            remove the node, and let it join again. Then restart the other nodes one by one, which clears this alarm.
+            The node with the wrong state has stopped serving clients. dhcpctl node list shows which node it is. Keep
+            its data folder for a bug report, remove the node, and join it again. Then restart the other nodes one at
+            a time to clear this alert.
 
       - alert: Port67NoConfig
         expr: port67_config_revision == 0 and on (instance) port67_raft_leader_known == 1
@@ -100,14 +104,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no configuration"
-          description: It answers no client. Apply a configuration with dhcpctl config apply FILE.
+          description: The node answers no clients. Apply a configuration with dhcpctl config apply FILE.
 
       - alert: Port67PoolExhausted
         expr: sum by (job, reason) (increase(port67_allocation_failures_total{reason=~"exhausted|exhausted_told"}[5m])) > 0
         labels: {severity: critical}
         annotations:
           summary: Clients get no address because a pool is exhausted
-          description: dhcpctl subnet list names the pool; dhcpctl doctor says what would free addresses.
+          description: dhcpctl subnet list shows which pool is full, and dhcpctl doctor shows how to free addresses.
 
       - alert: Port67PoolNearlyFull
         expr: >-
@@ -117,7 +121,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Pool {{ $labels.pool }} is {{ $value | humanizePercentage }} full"
-          description: Enlarge the pool, or shorten the lease time. dhcpctl subnet list estimates when it will be full.
+          description: >-
+            New clients will get no address when the pool is full. Enlarge the pool, or shorten the lease time.
+            dhcpctl subnet list estimates when the pool will be full.
 
       - alert: Port67ForeignServer
         expr: sum by (job, interface) (port67_foreign_servers{evidence="heard"}) > 0
@@ -125,16 +131,17 @@ groups:
         annotations:
           summary: "Another DHCP server answers on {{ $labels.interface }}"
           description: >-
-            Clients may get unusable addresses from it. dhcpctl node foreign-servers shows its address. Switch it
-            off, or add it to known-servers.
+            Clients may get unusable addresses from that server. dhcpctl node foreign-servers shows its address. Turn
+            the server off, or add it to known-servers.
 
       - alert: Port67InterfaceUnserved
         expr: port67_interface_unserved > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} serves no client on {{ $labels.interface }}"
-          description: dhcpctl doctor says why. Other nodes on that link serve its clients.
+          summary: "{{ $labels.instance }} serves no clients on {{ $labels.interface }}"
+          description: >-
+            Clients on that link are served only if another node is connected to it. dhcpctl doctor shows the reason.
 
       - alert: Port67NamesNotWritten
         expr: >-
@@ -143,10 +150,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Names of clients are not written into the zone {{ $labels.zone }}"
+          summary: "Client names are not written to the zone {{ $labels.zone }}"
           description: >-
-            dhcpctl zone list says why, and dhcpctl zone check asks the DNS servers. Clients get their addresses all
-            the same.
+            Clients still get addresses, but their DNS records are not updated. dhcpctl zone list shows the reason,
+            and dhcpctl zone check tests the DNS servers.
 
       - alert: Port67EventsNotSent
         expr: max by (job, receiver) (port67_receiver_behind_seconds) > 300
@@ -154,7 +161,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The receiver {{ $labels.receiver }} does not get events"
-          description: dhcpctl receiver list says why, and dhcpctl receiver test sends it one. Clients are served all the same.
+          description: >-
+            DHCP clients are not affected. dhcpctl receiver list shows the reason, and dhcpctl receiver test sends a
+            test event.
 
       - alert: Port67EventsLost
         expr: sum by (job, receiver) (increase(port67_receiver_events_total{result=~"refused|lost"}[15m])) > 0
@@ -162,8 +171,8 @@ groups:
         annotations:
           summary: "Events for the receiver {{ $labels.receiver }} are lost"
           description: >-
-            It refused them, or was away for longer than the history of the nodes reaches back. Have it read the lists of
-            leases and reservations again. The log of the leader has the reason.
+            The receiver refused the events, or was unreachable for longer than the nodes' history reaches back. The
+            leader's log shows the reason. The receiver should list the leases and reservations again.
 
       - alert: Port67Overloaded
         expr: >-
@@ -174,8 +183,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} drops messages from clients"
           description: >-
-            It receives more than it can handle. Find the sender with dhcpctl capture, and restrict it with limits in
-            the configuration.
+            The node receives more messages than it can handle. Find the sender with dhcpctl capture, and set a rate
+            limit for it under limits in the configuration.
 
       - alert: Port67NotSent
         expr: sum by (instance) (rate(port67_packets_total{outcome="send_failed"}[5m])) > 0.1
@@ -183,7 +192,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot send replies"
-          description: Read its log. Check its interfaces, its firewall, and its routes to the relay agents.
+          description: >-
+            Some clients get no reply from this node. Read its log, and check its interfaces, its firewall, and its
+            routes to the relay agents.
 
       - alert: Port67SlowAnswers
         expr: >-
@@ -194,8 +205,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} answers slowly"
           description: >-
-            One client in twenty waits longer than a second. Check the node's disk and load, and the network between
-            the nodes.
+            More than 5 % of the clients wait longer than one second. Check the node's disk and load, and the network
+            between the nodes.
 
       - alert: Port67SlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(port67_raft_fsync_seconds_bucket[10m]))) > 0.1
@@ -204,8 +215,8 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow"
           description: >-
-            Every new lease waits for it, and the cluster may lose its leader. Find out what else writes to that
-            disk.
+            Every new lease waits for this disk, and the cluster may lose its leader. Find out which other programs
+            write to the disk.
 
       - alert: Port67DiskFillsUp
         expr: port67_disk_free_bytes < 16 * 2^30 and port67_disk_free_bytes / port67_disk_size_bytes < 0.15
@@ -213,7 +224,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is filling up"
-          description: Free some space. When most nodes have less than 10 % left, new clients get no address.
+          description: >-
+            New clients will get no address when a majority of the nodes has less than 10 % free. Free some space.
 
       - alert: Port67DiskFull
         expr: >-
@@ -224,8 +236,8 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is almost full"
           description: >-
-            Free some space now. If most nodes are this full, new clients get no address. A node that cannot write
-            stops.
+            If a majority of the nodes is this full, new clients get no address. A node stops when it cannot write.
+            Free some space now.
 
       - alert: Port67CertificateEnds
         expr: port67_certificate_left_seconds < 14 * 86400
@@ -234,16 +246,17 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon"
           description: >-
-            It was not renewed; the node's log says why. After it expires, browsers and dhcpctl refuse the node. DHCP
-            clients are not affected.
+            DHCP clients are not affected, but browsers and dhcpctl will refuse to connect to the node after the
+            certificate expires. The node's log shows why the certificate was not renewed.
 
-      # A change counts twice, as no leader and as the next one, and an upgrade of three nodes may take three.
+      # Each change is counted twice (leader lost, new leader), and an upgrade of three nodes may cause three changes.
       - alert: Port67LeaderUnsteady
         expr: max by (job) (increase(port67_raft_leader_changes_total[15m])) > 8
         labels: {severity: warning}
         annotations:
           summary: The leader changes too often
-          description: Check the network between the nodes, and their disks.
+          description: >-
+            New clients have to wait during each election. Check the network between the nodes, and their disks.
 
       - alert: Port67Behind
         expr: max by (job) (port67_raft_lag_entries) > 8192
@@ -251,7 +264,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A node is far behind the others
-          description: dhcpctl cluster status names it. If it runs, check its disk and network, and restart it.
+          description: >-
+            dhcpctl cluster status shows which node is behind. If that node is running, check its disk and network,
+            and restart it.
 
       - alert: Port67Recovers
         expr: max by (job) (port67_recovery_seconds) > 0
@@ -267,7 +282,7 @@ groups:
         expr: max by (job) (increase(port67_anomalies_total[10m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: The log contains an invalid command
+          summary: The Raft log contains an invalid command
           description: >-
             The command was refused. The cause is a bug or a compromised node. Please report it with the logs of all
             nodes.
@@ -277,7 +292,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} panicked while handling a message"
-          description: The message was dropped, and the node goes on. Its log contains the message; please report it.
+          description: >-
+            The message was dropped, and the node keeps running. Please report the bug with the node's log, which
+            contains the message.
 
       - alert: Port67LeaseLogNotWritten
         expr: port67_lease_log_behind_seconds > 60
@@ -286,5 +303,5 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its lease log"
           description: >-
-            The node's own log says why. Missing entries are written later, as long as the node's history still
-            contains them.
+            DHCP clients are not affected. The node's own log shows the reason. Missing entries are written later,
+            provided that the node's history still contains them.

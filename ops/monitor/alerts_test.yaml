@@ -1,4 +1,4 @@
-# What promtool test rules plays: make alerts.
+# Unit tests for alerts.yaml. make alerts runs them with promtool test rules.
 rule_files: [alerts.yaml]
 evaluation_interval: 30s
 tests:
@@ -33,9 +33,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: port67, instance: n3}
             exp_annotations:
-              summary: n3 does not hear the other nodes
-              description: It renews leases, but new clients get no address from it. Check the network between the nodes.
-  - name: a leader commits nothing, and a link is deserted
+              summary: n3 cannot reach the other nodes
+              description: >-
+                The node renews leases, but new clients get no address from it. Check the network between the nodes.
+  - name: a leader commits nothing, and no node serves a link
     interval: 15s
     input_series:
       - {series: 'port67_impairments{job="port67", instance="n1", kind="commits"}', values: 0x10 1x10}
@@ -51,7 +52,9 @@ tests:
           - exp_labels: {severity: critical, job: port67}
             exp_annotations:
               summary: The cluster has a leader, but commits nothing
-              description: New clients get no address. A leader that cannot commit stops by itself. If this one does not, restart it and read its log.
+              description: >-
+                New clients get no address. A leader that cannot commit normally stops by itself. If the leader keeps
+                running, restart it and read its log.
   - name: all nodes are down
     interval: 30s
     input_series:
@@ -65,7 +68,9 @@ tests:
           - exp_labels: {severity: critical, job: port67}
             exp_annotations:
               summary: All nodes are down or unreachable
-              description: No client is served, unless only Prometheus is cut off. Start port67d; if it does not start, read its log.
+              description: >-
+                No client is served, unless only Prometheus has lost its connection to the nodes. Start port67d. If it
+                does not start, read its log.
   - name: disks, large and small
     interval: 1m
     input_series:
@@ -82,18 +87,22 @@ tests:
           - exp_labels: {severity: warning, job: port67, instance: n2}
             exp_annotations:
               summary: The disk of n2 is filling up
-              description: Free some space. When most nodes have less than 10 % left, new clients get no address.
+              description: >-
+                New clients will get no address when a majority of the nodes has less than 10 % free. Free some space.
           - exp_labels: {severity: warning, job: port67, instance: n3}
             exp_annotations:
               summary: The disk of n3 is filling up
-              description: Free some space. When most nodes have less than 10 % left, new clients get no address.
+              description: >-
+                New clients will get no address when a majority of the nodes has less than 10 % free. Free some space.
       - eval_time: 10m
         alertname: Port67DiskFull
         exp_alerts:
           - exp_labels: {severity: critical, job: port67, instance: n3}
             exp_annotations:
               summary: The disk of n3 is almost full
-              description: Free some space now. If most nodes are this full, new clients get no address. A node that cannot write stops.
+              description: >-
+                If a majority of the nodes is this full, new clients get no address. A node stops when it cannot
+                write. Free some space now.
   - name: nodes are upgraded, one after the other, each while it leads
     interval: 30s
     input_series:
@@ -113,7 +122,9 @@ tests:
           - exp_labels: {severity: warning, job: port67, instance: n2}
             exp_annotations:
               summary: The certificate of n2 expires soon
-              description: It was not renewed; the node's log says why. After it expires, browsers and dhcpctl refuse the node. DHCP clients are not affected.
+              description: >-
+                DHCP clients are not affected, but browsers and dhcpctl will refuse to connect to the node after the
+                certificate expires. The node's log shows why the certificate was not renewed.
   - name: the quorum is lost
     interval: 30s
     input_series:
@@ -126,7 +137,9 @@ tests:
           - exp_labels: {severity: critical, job: port67}
             exp_annotations:
               summary: The cluster has no quorum
-              description: New clients get no address, and existing leases expire one by one. Start nodes until a majority runs.
+              description: >-
+                New clients get no address, and existing leases gradually expire. Start nodes until a majority is
+                running.
   - name: a node without a configuration is reported only if it has a leader
     interval: 1m
     input_series:
@@ -140,7 +153,7 @@ tests:
           - exp_labels: {severity: critical, job: port67, instance: n1}
             exp_annotations:
               summary: n1 has no configuration
-              description: It answers no client. Apply a configuration with dhcpctl config apply FILE.
+              description: The node answers no clients. Apply a configuration with dhcpctl config apply FILE.
   - name: a pool fills up
     interval: 1m
     input_series:
@@ -157,14 +170,16 @@ tests:
           - exp_labels: {severity: warning, job: port67, subnet: 10.67.0.0/16, pool: a}
             exp_annotations:
               summary: Pool a is 95% full
-              description: Enlarge the pool, or shorten the lease time. dhcpctl subnet list estimates when it will be full.
+              description: >-
+                New clients will get no address when the pool is full. Enlarge the pool, or shorten the lease time.
+                dhcpctl subnet list estimates when the pool will be full.
       - eval_time: 25m
         alertname: Port67PoolExhausted
         exp_alerts:
           - exp_labels: {severity: critical, job: port67, reason: exhausted}
             exp_annotations:
               summary: Clients get no address because a pool is exhausted
-              description: dhcpctl subnet list names the pool; dhcpctl doctor says what would free addresses.
+              description: dhcpctl subnet list shows which pool is full, and dhcpctl doctor shows how to free addresses.
   - name: another server
     interval: 1m
     input_series:
@@ -177,7 +192,9 @@ tests:
           - exp_labels: {severity: critical, job: port67, interface: eth0}
             exp_annotations:
               summary: Another DHCP server answers on eth0
-              description: Clients may get unusable addresses from it. dhcpctl node foreign-servers shows its address. Switch it off, or add it to known-servers.
+              description: >-
+                Clients may get unusable addresses from that server. dhcpctl node foreign-servers shows its address.
+                Turn the server off, or add it to known-servers.
   - name: an interface that is missing
     interval: 1m
     input_series:
@@ -188,8 +205,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: port67, instance: n1, interface: eth1}
             exp_annotations:
-              summary: n1 serves no client on eth1
-              description: dhcpctl doctor says why. Other nodes on that link serve its clients.
+              summary: n1 serves no clients on eth1
+              description: >-
+                Clients on that link are served only if another node is connected to it. dhcpctl doctor shows the
+                reason.
   - name: a receiver that gets no events, and one that has lost some
     interval: 1m
     input_series:
@@ -206,7 +225,9 @@ tests:
           - exp_labels: {severity: warning, job: port67, receiver: ipam}
             exp_annotations:
               summary: The receiver ipam does not get events
-              description: dhcpctl receiver list says why, and dhcpctl receiver test sends it one. Clients are served all the same.
+              description: >-
+                DHCP clients are not affected. dhcpctl receiver list shows the reason, and dhcpctl receiver test sends
+                a test event.
       - eval_time: 15m
         alertname: Port67EventsLost
         exp_alerts:
@@ -214,9 +235,9 @@ tests:
             exp_annotations:
               summary: Events for the receiver siem are lost
               description: >-
-                It refused them, or was away for longer than the history of the nodes reaches back. Have it read the lists of
-                leases and reservations again. The log of the leader has the reason.
-  - name: a zone that takes no names
+                The receiver refused the events, or was unreachable for longer than the nodes' history reaches back.
+                The leader's log shows the reason. The receiver should list the leases and reservations again.
+  - name: a zone that accepts no updates
     interval: 1m
     input_series:
       - {series: 'port67_dns_names_waiting{job="port67", instance="n1", zone="example.org"}', values: 7x20}
@@ -231,5 +252,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: port67, zone: example.org}
             exp_annotations:
-              summary: Names of clients are not written into the zone example.org
-              description: dhcpctl zone list says why, and dhcpctl zone check asks the DNS servers. Clients get their addresses all the same.
+              summary: Client names are not written to the zone example.org
+              description: >-
+                Clients still get addresses, but their DNS records are not updated. dhcpctl zone list shows the
+                reason, and dhcpctl zone check tests the DNS servers.
