@@ -124,7 +124,8 @@ func (r *repo) printedAdvice(t *testing.T) map[advice]bool {
 	return found
 }
 
-// messages calls f for each string of a file, with concatenated strings as one. It leaves out the help of commands.
+// messages calls f for each string in a file, and treats concatenated strings as one. It skips the help texts
+// of commands.
 func messages(file *ast.File, f func(string)) {
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {

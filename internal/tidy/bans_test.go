@@ -6,38 +6,39 @@ import (
 	"testing"
 )
 
-// ban is an import that must not be, by whatever detour, and why.
+// ban forbids a direct or indirect import, and gives the reason.
 type ban struct{ from, to, why string }
 
 const (
 	seenFromOutside = "the tool sees the node as any client does, through the admin API"
-	notItself       = "what plays the clients shares no code with what answers them: an error in both would show nowhere"
+	notItself       = "simulated clients share no code with the server, because a bug in shared code would go unnoticed"
 )
 
 var bans = []ban{
-	{"server/classify", "server/dhcp4", "it is asked about a message; what a message means is not its matter"},
+	{"server/classify", "server/dhcp4", "the classifier reads fields of a message, but does not interpret DHCP"},
 	{"server/dhcp4", "server/classify", "decisions do not depend on a library for expressions; classes are a port"},
-	{"server/...", "cluster/...", "speaking DHCP and agreeing meet in cmd only; the spine has the port Proposer"},
-	{"cluster/...", "server/...", "agreeing is not speaking DHCP"},
-	{"storage/...", "server/...", "what the cluster remembers does not know how clients are spoken with"},
-	{"storage/...", "cluster/...", "the state does not know how it is agreed on"},
-	{"storage/lease", "storage/config", "a lease does not know why it was given"},
+	{"server/...", "cluster/...", "DHCP and consensus are connected only in cmd; package server uses the port Proposer"},
+	{"cluster/...", "server/...", "consensus is independent of DHCP"},
+	{"storage/...", "server/...", "the replicated state is independent of the DHCP protocol"},
+	{"storage/...", "cluster/...", "the state is independent of how it is replicated"},
+	{"storage/lease", "storage/config", "a lease does not depend on the configuration that granted it"},
 	{"storage/config", "storage", "the configuration is part of the state, not the other way round"},
 	{"storage/configfile", "storage", "a file becomes a Config and nothing more"},
-	{"storage", "storage/history", "what was is of no matter for what is given"},
-	{"storage", "proto/...", "the form of the log can change without the state"},
-	{"storage/disk", "storage", "it keeps octets, not meaning"},
+	{"storage", "storage/history", "allocation does not depend on the history"},
+	{"storage", "proto/...", "the format of the log can change without changing the state"},
+	{"storage/disk", "storage", "it stores bytes without interpreting them"},
 	{"cluster/logcodec", "github.com/hashicorp/raft", "the codec is needed where Raft is not"},
-	{"server/dhcp4", "server/wire4", "octets are not its matter"},
+	{"server/dhcp4", "server/wire4", "it works on parsed messages, not on the wire format"},
 	{"server", "server/listen", "sockets are the port Sender4"},
-	{"server/leasequery", "server/wire4", "octets are not its matter"},
+	{"server/leasequery", "server/wire4", "it works on parsed messages, not on the wire format"},
 	{"server", "server/metrics", "metrics are the port Observer"},
 	{"server/admin", "server/listen", "the API does not touch sockets"},
-	// cluster/logcodec is open to the tool: it checks backups without a node, and entries of the log are in them.
+	// dhcpctl may import cluster/logcodec, because it verifies backups without a node, and backups contain log
+	// entries.
 	{"cmd/dhcpctl", "cluster", seenFromOutside},
 	{"cmd/dhcpctl", "cluster/journal", seenFromOutside},
 	{"cmd/dhcpctl", "cluster/trust", seenFromOutside},
-	// server/classify is open to the tool: it checks expressions where no node is asked.
+	// dhcpctl may import server/classify, because it validates expressions without a node.
 	{"cmd/dhcpctl", "server", seenFromOutside},
 	{"cmd/dhcpctl", "server/admin/...", seenFromOutside},
 	{"cmd/dhcpctl", "server/clock", seenFromOutside},
@@ -46,7 +47,7 @@ var bans = []ban{
 	{"cmd/dhcpctl", "server/rarp", seenFromOutside},
 	{"cmd/dhcpctl", "server/dhcp4", notItself},
 	{"cmd/dhcpctl", "server/wire4", notItself},
-	{"ops/load", "cluster/...", "the load sees the cluster as its clients do"},
+	{"ops/load", "cluster/...", "the load generator sees the cluster as its clients do"},
 	{"ops/load", "server/...", notItself},
 	{"ops/load", "storage/...", notItself},
 	{"ops/chaos", "server/...", notItself},
@@ -84,7 +85,7 @@ func TestImports_BansHold(t *testing.T) {
 	}
 }
 
-// wayTo returns the imports that lead from one package to another, or nil.
+// wayTo returns the chain of imports from one package to another, or nil.
 func wayTo(from, to string, direct, libraries map[string][]string) []string {
 	seen := map[string]bool{from: true}
 	queue := [][]string{{from}}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// direct returns the modules of others that a go.mod requires directly, in order.
+// direct returns the third-party modules that a go.mod requires directly, in order.
 func direct(mod string) []string {
 	var out []string
 	for _, m := range regexp.MustCompile(`(?m)^(?:require )?\s*(\S+) v\S+$`).FindAllStringSubmatch(mod, -1) {
@@ -20,7 +20,7 @@ func direct(mod string) []string {
 	return out
 }
 
-// Every library has its reason, its licence and somebody who looks after it, in docs/dependencies.md.
+// docs/dependencies.md gives the purpose, the licence and the maintainer of every library.
 func TestDependencies_AreExplained(t *testing.T) {
 	var required []string
 	for _, name := range []string{"../../go.mod", "../../ops/terraform/go.mod"} {
@@ -30,7 +30,7 @@ func TestDependencies_AreExplained(t *testing.T) {
 		}
 		found := direct(string(mod))
 		if len(found) == 0 {
-			t.Errorf("%s requires nothing directly: is it read rightly?", name)
+			t.Errorf("%s has no direct requirements: the parser is probably broken", name)
 		}
 		required = append(required, found...)
 	}
@@ -43,13 +43,13 @@ func TestDependencies_AreExplained(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^\| (\S+\.\S+) \|(.*)\|$`).FindAllStringSubmatch(string(page), -1) {
 		cells := strings.Split(m[2], "|")
 		if len(cells) != 3 || slices.ContainsFunc(cells, func(c string) bool { return strings.TrimSpace(c) == "" }) {
-			t.Errorf("docs/dependencies.md: %s: say why it is there, its licence and who looks after it", m[1])
+			t.Errorf("docs/dependencies.md: %s: give its purpose, its licence and its maintainer", m[1])
 		}
 		explained[m[1]] = true
 	}
 	for _, module := range slices.Compact(required) {
 		if !explained[module] {
-			t.Errorf("docs/dependencies.md: %s of go.mod is missing: say why it is there, or do without it", module)
+			t.Errorf("docs/dependencies.md: %s of go.mod is missing: add a row with its purpose, or remove the dependency", module)
 		}
 		delete(explained, module)
 	}

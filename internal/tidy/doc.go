@@ -1,5 +1,5 @@
-// Package tidy is tests about the repository itself: which package may import which, what a pure package may
-// do, how long things may be, and how comments are written. It has no code of its own.
+// Package tidy contains tests of the repository itself: the allowed imports, the rules for pure packages, the
+// size limits, and the style of comments and texts. It has no code apart from these tests.
 //
 // This package is test machinery.
 package tidy

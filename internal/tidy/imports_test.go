@@ -8,28 +8,28 @@ import (
 	"testing"
 )
 
-// kind is what a package may do at all. It is the last sentence of its package comment.
+// kind determines what a package is allowed to do. It is the last sentence of the package comment.
 type kind string
 
 const (
-	pure      kind = "This package is pure."              // a short list of imports; no clock, goroutine, chance, file
-	codec     kind = "This package is a codec."           // pure, and one library for one format
-	spine     kind = "This package is a spine."           // joins pure packages and ports; no goroutine, socket or file
-	shell     kind = "This package is a shell."           // meets the world; decides nothing about addresses
-	machinery kind = "This package is test machinery."    // anything; no product imports it
-	generated kind = "generated from the files in proto/" // has no comment of ours
+	pure      kind = "This package is pure."              // few imports; no clock, goroutines, randomness or files
+	codec     kind = "This package is a codec."           // pure, plus one library for one format
+	spine     kind = "This package is a spine."           // connects pure packages to ports; no goroutines, sockets or files
+	shell     kind = "This package is a shell."           // does I/O; makes no decisions about addresses
+	machinery kind = "This package is test machinery."    // unrestricted; not imported by the product
+	generated kind = "generated from the files in proto/" // has no handwritten package comment
 )
 
-// row is a package with its kind and all that it may import.
+// row gives the kind of a package and its allowed imports.
 type row struct {
 	dir     string
 	kind    kind
 	ours    []string // folders; /... means all below
-	foreign []string // modules and packages of others; /... means all below
-	why     string   // why a library, or what deviates from the kind
+	foreign []string // third-party modules and packages; /... means all below
+	why     string   // the reason for a library, or for a deviation from the kind
 }
 
-// table is the whole house. A package that is not here does not belong to it.
+// table lists every package of the repository.
 var table = []row{
 	{"proto/admin/v1", generated, nil, []string{"google.golang.org/..."}, "the admin API"},
 	{
@@ -37,12 +37,12 @@ var table = []row{
 		[]string{"github.com/grpc-ecosystem/grpc-gateway/v2/...", "google.golang.org/..."}, "HTTP ⇄ calls of the API",
 	},
 	{"proto/peer/v1", generated, nil, []string{"google.golang.org/..."}, "node to node"},
-	{"proto/raftlog/v1", generated, nil, []string{"google.golang.org/..."}, "what a log entry looks like"},
+	{"proto/raftlog/v1", generated, nil, []string{"google.golang.org/..."}, "the format of log entries"},
 
 	{"storage/lease", pure, nil, []string{"github.com/tidwall/btree"}, "tables that can be copied in O(1)"},
 	{"storage/option", pure, nil, nil, ""},
 	{"storage/option6", pure, []string{"storage/option"}, nil, ""},
-	{"storage/text", codec, nil, nil, "files as people save them"},
+	{"storage/text", codec, nil, nil, "text files in the encodings that editors use"},
 	{"storage/table", codec, []string{"storage/text"}, []string{"golang.org/x/text/encoding/charmap"}, "the code page of Windows"},
 	{"storage/config", pure, []string{"storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
 	{"storage/reservation", pure, []string{"storage/lease"}, []string{"github.com/tidwall/btree"}, "a table that can be copied in O(1)"},
@@ -63,7 +63,7 @@ var table = []row{
 		[]string{
 			"github.com/hashicorp/raft/...", "github.com/hashicorp/raft-boltdb/v2", "github.com/hashicorp/go-hclog",
 			"github.com/hashicorp/raft-wal/...", "go.etcd.io/bbolt/...", "golang.org/x/sys/unix",
-		}, "the library's log and snapshots on a disk that may fail",
+		}, "storage for the Raft log and snapshots that survives disk errors",
 	},
 	{"storage/backup", shell, []string{"storage", "storage/text"}, []string{"filippo.io/age"}, "encryption"},
 
@@ -74,7 +74,7 @@ var table = []row{
 	},
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
 	{"cluster/policy", pure, []string{"storage", "storage/lease"}, nil, ""},
-	{"cluster/trust", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; knows no cluster"},
+	{"cluster/trust", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
 	{"cluster/health", spine, []string{"cluster/policy", "storage"}, nil, ""},
 	{
 		"cluster/members", shell, []string{"cluster/trust", "proto/peer/v1", "storage"},
@@ -86,7 +86,7 @@ var table = []row{
 		"cluster/salvage", shell, []string{"cluster/logcodec", "storage", "storage/disk", "storage/lease"},
 		[]string{"github.com/hashicorp/raft"}, "reads Raft's log",
 	},
-	{"cluster/feed", shell, nil, nil, "a ring under a mutex; it starts nothing and waits for nobody"},
+	{"cluster/feed", shell, nil, nil, "a ring buffer under a mutex; starts no goroutines and never blocks"},
 	{"cluster/journal", shell, []string{"internal/beat", "storage", "storage/disk", "storage/history", "storage/lease"}, nil, ""},
 	{
 		"cluster/leaselog", shell,
@@ -119,12 +119,12 @@ var table = []row{
 	},
 	{"server/hostname", pure, nil, nil, ""},
 	{"server/names", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
-	{"server/names/zones", codec, []string{"server/names", "storage", "storage/config"}, []string{"golang.org/x/net/dns/dnsmessage"}, "messages of the DNS"},
+	{"server/names/zones", codec, []string{"server/names", "storage", "storage/config"}, []string{"golang.org/x/net/dns/dnsmessage"}, "DNS messages"},
 	{"server/dnsupdate", pure, []string{"storage/config", "storage/lease", "storage/zone"}, nil, ""},
 	{"server/dnsupdate/zonetest", machinery, []string{"server/dnsupdate"}, nil, ""},
 	{
 		"server/dnsupdate/client", shell, []string{"server/dnsupdate", "storage/config", "storage/zone"},
-		[]string{"github.com/miekg/dns"}, "messages of the DNS, and their signatures",
+		[]string{"github.com/miekg/dns"}, "DNS messages and their signatures",
 	},
 	{
 		"server/dnsupdate/writer", shell,
@@ -136,7 +136,7 @@ var table = []row{
 	{
 		"server/notify", shell,
 		[]string{"internal/apijson", "internal/beat", "proto/admin/v1", "storage", "storage/config", "storage/history", "storage/lease", "storage/receiver"},
-		[]string{"golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "events are those of the API; what TCP has confirmed",
+		[]string{"golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "events are API messages; reads from the kernel which TCP data is acknowledged",
 	},
 	{"server/timers", pure, []string{"storage/config", "storage/lease"}, nil, ""},
 	{
@@ -147,7 +147,7 @@ var table = []row{
 	{"server/wire4", codec, []string{"server/answering", "server/dhcp4", "storage/lease"}, nil, "our own parser and encoder"},
 	{
 		"server/classify", codec, []string{"storage/config", "storage/option", "storage/option6"}, []string{"cel.dev/cel-go/..."},
-		"expressions; reflect only names a type of theirs",
+		"expressions; reflect is used only to name a CEL type",
 	},
 	{
 		"server", spine,
@@ -158,8 +158,8 @@ var table = []row{
 		"keeps tables under a mutex; time is a port",
 	},
 	{"server/clock", shell, nil, nil, "the real clock behind the spine's ports"},
-	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each who captures; it starts nothing and waits for nobody"},
-	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads what the kernel says of processes"},
+	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each capture; starts no goroutines and never blocks"},
+	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
 	{
 		"server/listen", shell,
 		[]string{"internal/beat", "internal/recent", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
@@ -170,13 +170,13 @@ var table = []row{
 		"server/listen/bulk", shell, []string{"internal/beat", "internal/warnings", "server", "server/dhcp4", "server/outcome", "server/wire4"},
 		[]string{"golang.org/x/sys/unix"}, "connections for bulk and active leasequery",
 	},
-	{"server/listen/dns", shell, []string{"internal/beat", "internal/warnings"}, nil, "sockets for questions about names"},
+	{"server/listen/dns", shell, []string{"internal/beat", "internal/warnings"}, nil, "sockets for DNS queries"},
 	{
 		"server/dnsupdate/gss", shell, []string{"storage/config", "storage/zone"},
 		[]string{"github.com/jcmturner/gokrb5/v8/...", "github.com/miekg/dns", "golang.org/x/sync/singleflight"}, "Kerberos",
 	},
-	{"server/findings", shell, []string{"proto/admin/v1"}, nil, "judges what the API says of nodes"},
-	{"server/admin/gate", shell, []string{"internal/recent", "proto/admin/v1", "storage/access"}, []string{"golang.org/x/crypto/argon2"}, "hashes of passwords"},
+	{"server/findings", shell, []string{"proto/admin/v1"}, nil, "evaluates the data that nodes report through the API"},
+	{"server/admin/gate", shell, []string{"internal/recent", "proto/admin/v1", "storage/access"}, []string{"golang.org/x/crypto/argon2"}, "password hashing"},
 	{
 		"server/admin", shell,
 		[]string{
@@ -202,7 +202,7 @@ var table = []row{
 			"internal/recent", "ops/importer", "ops/importer/kea", "proto/admin/v1", "server/outcome", "storage/config",
 			"storage/configfile",
 		},
-		[]string{"google.golang.org/..."}, "gRPC; new reservations are read as those of an imported configuration",
+		[]string{"google.golang.org/..."}, "gRPC; new reservations are parsed by the Kea importer",
 	},
 	{
 		"server/admin/admintest", machinery,
@@ -220,7 +220,7 @@ var table = []row{
 		[]string{"go.opentelemetry.io/...", "google.golang.org/grpc/..."}, "wraps ports of the spine",
 	},
 
-	{"client", shell, nil, []string{"google.golang.org/..."}, "for Go programs of others"},
+	{"client", shell, nil, []string{"google.golang.org/..."}, "for third-party Go programs"},
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{
 		"cmd/port67d", shell,
@@ -228,7 +228,7 @@ var table = []row{
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
-		}, "joins everything; the node file is YAML, too, but not replicated",
+		}, "connects all components; the node file is YAML, but is not replicated",
 	},
 	{
 		"cmd/dhcpctl", shell,
@@ -241,7 +241,7 @@ var table = []row{
 		[]string{
 			"github.com/goccy/go-yaml", "github.com/jedib0t/go-pretty/v6/...", "github.com/spf13/cobra/...",
 			"github.com/spf13/pflag", "golang.org/x/sys/unix", "golang.org/x/term", "google.golang.org/...",
-		}, "speaks to the admin API; asks for passwords; reads configuration files to point at their problems",
+		}, "calls the admin API, prompts for passwords, and parses configuration files to locate their errors",
 	},
 
 	{"ops/importer", codec, nil, nil, "the report of every importer"},
@@ -258,13 +258,13 @@ var table = []row{
 		}, nil,
 		"Kea's JSON and CSV are read here: no library gives positions, comments and includes",
 	},
-	{"ops/importer/kea/expression", codec, nil, nil, "Kea's tests of classes, in our words"},
+	{"ops/importer/kea/expression", codec, nil, nil, "translates Kea's class expressions"},
 	{
 		"ops/importer/isc", codec,
 		[]string{
 			"ops/importer", "ops/importer/kea", "storage/config", "storage/lease", "storage/option", "storage/text",
 		}, nil,
-		"what dhcpd's files mean is said in Kea's words: there is one way from these to our configuration",
+		"translates dhcpd's files into Kea's model, so that one converter produces the configuration",
 	},
 	{
 		"ops/importer/dnsmasq", codec,
@@ -288,7 +288,7 @@ var table = []row{
 	{
 		"ops/load", shell, []string{"internal/ippacket"},
 		[]string{"github.com/mdlayher/packet", "golang.org/x/net/...", "golang.org/x/sys/unix", "github.com/insomniacslk/dhcp/..."},
-		"clients by the thousand; they read and write through another codec than the servers",
+		"simulates thousands of clients, with a different codec than the servers use",
 	},
 	{
 		"ops/sandbox", shell, []string{"ops/load", "server/..."},
@@ -305,9 +305,9 @@ var table = []row{
 		[]string{
 			"ops/lab", "server", "server/answering", "server/dhcp4", "server/explanation", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/lease",
 			"storage/storagetest",
-		}, []string{"golang.org/x/sys/unix"}, "frames in and out; plays to the core and over the lab's wire",
+		}, []string{"golang.org/x/sys/unix"}, "sends and receives frames, against the core and over the lab's network",
 	},
-	{"ops/conformance/table6", machinery, []string{"ops/conformance", "ops/lab", "server", "server/answering", "storage/config", "storage/configfile"}, []string{"github.com/insomniacslk/dhcp/...", "github.com/gopacket/gopacket/..."}, "the same for DHCPv6, through another codec than the servers'"},
+	{"ops/conformance/table6", machinery, []string{"ops/conformance", "ops/lab", "server", "server/answering", "storage/config", "storage/configfile"}, []string{"github.com/insomniacslk/dhcp/...", "github.com/gopacket/gopacket/..."}, "the same for DHCPv6, with a different codec than the servers use"},
 	{
 		"ops/takeover", machinery,
 		[]string{
@@ -320,7 +320,7 @@ var table = []row{
 			"github.com/compose-spec/compose-go/v2/cli", "github.com/google/go-containerregistry/...", "k8s.io/...",
 			"sigs.k8s.io/kustomize/...",
 		},
-		"the image, and a look at the manifests; their modules are those of .ci/deploy.mod",
+		"builds the image and validates the manifests, with the modules in .ci/deploy.mod",
 	},
 	{
 		"ops/terraform", shell, []string{"client", "client/contexts", "proto/admin/v1", "storage/config", "storage/text"},
@@ -336,31 +336,31 @@ var table = []row{
 	{
 		"ops/chaos", machinery, []string{"ops/lab", "ops/load", "proto/admin/v1"},
 		[]string{"github.com/anishathalye/porcupine", "google.golang.org/...", "github.com/insomniacslk/dhcp/..."},
-		"is what administrators were told linearizable; calls to the admin API; messages of clients",
+		"checks that admin API results are linearizable; calls the admin API; sends client messages",
 	},
 	{
 		"internal/sim", machinery,
 		[]string{
 			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
-		}, []string{"github.com/insomniacslk/dhcp/..."}, "the product over virtual time; it brings its own log",
+		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",
 	},
 	{"internal/sim/play", machinery, []string{"internal/sim"}, nil, "make sim"},
 	{
 		"internal/book", machinery, nil, []string{"github.com/spf13/cobra", "mvdan.cc/sh/v3/syntax"},
-		"shell in the operator's pages, held against the trees of commands",
+		"checks the shell commands in the operator's pages against the command trees",
 	},
-	{"internal/origin", codec, nil, nil, "both programs tell what they were built from"},
-	{"internal/ippacket", codec, nil, nil, "packets of the tools that send or show them"},
-	{"internal/synopsis", codec, nil, []string{"github.com/spf13/cobra"}, "both programs say how they are used"},
+	{"internal/origin", codec, nil, nil, "build information for both programs"},
+	{"internal/ippacket", codec, nil, nil, "IP packets for the tools that send or display them"},
+	{"internal/synopsis", codec, nil, []string{"github.com/spf13/cobra"}, "usage texts for both programs"},
 	{"internal/apijson", codec, nil, []string{"google.golang.org/protobuf/..."}, "messages of the API as JSON"},
-	{"internal/progress", shell, nil, []string{"golang.org/x/term"}, "both programs show it, on terminals only"},
+	{"internal/progress", shell, nil, []string{"golang.org/x/term"}, "progress display for both programs, on terminals only"},
 	{"internal/beat", shell, nil, nil, "timers on the wall clock"},
 	{"internal/recent", pure, nil, nil, ""},
-	{"internal/warnings", spine, []string{"internal/recent"}, nil, "when something was told last, under a mutex"},
+	{"internal/warnings", spine, []string{"internal/recent"}, nil, "the time of each last warning, under a mutex"},
 	{"internal/mutants", machinery, []string{"internal/sim"}, nil, ""},
 	{"internal/inputs", machinery, nil, nil, ""},
-	{"internal/suite", machinery, nil, []string{"golang.org/x/sync/semaphore"}, "a limit for the tests that run at a time"},
+	{"internal/suite", machinery, nil, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
 	{"internal/bubble", machinery, nil, nil, ""},
 	{"internal/tidy", machinery, nil, nil, ""},
 }
@@ -370,21 +370,21 @@ func TestImports_EveryPackageHasItsRow(t *testing.T) {
 	var rows []string
 	for _, row := range table {
 		if slices.Contains(rows, row.dir) {
-			t.Errorf("%s stands twice in the table", row.dir)
+			t.Errorf("%s is listed twice in the table", row.dir)
 		}
 		rows = append(rows, row.dir)
 		if len(r.in(row.dir)) == 0 {
-			t.Errorf("%s stands in the table, but there is no such package: remove its row", row.dir)
+			t.Errorf("%s is in the table, but there is no such package: remove its row", row.dir)
 		}
 	}
 	for _, dir := range r.packages() {
 		if !slices.Contains(rows, dir) {
-			t.Errorf("%s has no row in the table: say what kind it is and what it may import", dir)
+			t.Errorf("%s has no row in the table: add one with its kind and its allowed imports", dir)
 		}
 	}
 }
 
-// The map for newcomers shows every package with its kind, and names no file that is not there.
+// docs/ARCHITECTURE.md lists every package with its kind, and names only files that exist.
 func TestImports_ArchitectureIsTheTable(t *testing.T) {
 	page, err := os.ReadFile("../../docs/ARCHITECTURE.md")
 	if err != nil {

@@ -24,7 +24,7 @@ func TestInstall_PagesThatMessagesName(t *testing.T) {
 		for _, name := range page.FindAllString(text, -1) {
 			named++
 			_, err := os.Stat(filepath.Join(installed, name))
-			if err != nil && !strings.HasPrefix(name, "docs/") { // Texts that become pages in docs name their neighbours.
+			if err != nil && !strings.HasPrefix(name, "docs/") { // Texts that are copied into docs use relative links.
 				_, err = os.Stat(filepath.Join(installed, "docs", name))
 			}
 			if err != nil {

@@ -7,8 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// What a reader can hold in the head. Files that tools generate are exempt; tests are, from the length of a
-// function (a table is one) and from the number of files.
+// The size limits. Generated files are exempt from all of them. Test files are subject only to fileLinesMax.
 const (
 	functionLinesMax = 70
 	fileLinesMax     = 500
@@ -16,10 +15,10 @@ const (
 	packageFilesMax  = 20
 )
 
-// exceptions are the places that exceed a limit, each with its reason. The list is there to shrink: one that is
-// not needed any more fails the test, too; but nobody is punished for wrapping lines.
+// exceptions lists the code that exceeds a limit, with the reason. An exception that is no longer needed
+// fails the test, so that the list shrinks. Unneeded exceptions for line lengths are only logged.
 var exceptions = map[string]string{
-	"cmd/port67d":    "one file for each part that is joined here",
+	"cmd/port67d":    "one file for each component of the daemon",
 	"cmd/dhcpctl":    "one file for each noun, and there are more than twenty",
 	"server/admin":   "one file for each service of the API or large part of one",
 	"storage":        "one file for each group of commands, and for each thing that decides about addresses",
@@ -33,9 +32,9 @@ var exceptions = map[string]string{
 	"proto/admin/v1 columns": wrapped,
 }
 
-const wrapped = "lines of up to 117 columns from before the limit was watched"
+const wrapped = "lines of up to 117 columns that predate the check"
 
-// excused says whether a place is in the list, and notes that it was needed.
+// excused reports whether place has an exception, and records that the exception was needed.
 func excused(used map[string]bool, place string) bool {
 	used[place] = true
 	return exceptions[place] != ""
@@ -74,19 +73,19 @@ func TestNames_Lengths(t *testing.T) {
 	}
 	for _, dir := range r.packages() {
 		if count[dir] > packageFilesMax && !excused(used, dir) {
-			t.Errorf("%s: %d files beside tests, at most %d", dir, count[dir], packageFilesMax)
+			t.Errorf("%s: %d files without tests, at most %d", dir, count[dir], packageFilesMax)
 		}
 	}
 	for place, why := range exceptions {
 		if !used[place] && why == wrapped {
-			t.Logf("%s keeps the limit now: remove the exception", place)
+			t.Logf("%s is within the limit: remove the exception", place)
 		} else if !used[place] {
-			t.Errorf("%s is excepted, but keeps the limits: remove the exception", place)
+			t.Errorf("%s has an exception, but is within the limits: remove the exception", place)
 		}
 	}
 }
 
-// Nothing happens because a package was imported.
+// Importing a package has no side effects.
 func TestNames_NoInit(t *testing.T) {
 	r := load(t)
 	for _, f := range r.files {
@@ -95,13 +94,13 @@ func TestNames_NoInit(t *testing.T) {
 		}
 		for _, d := range f.ast.Decls {
 			if fn, ok := d.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == "init" {
-				t.Errorf("%s: init: build things by hand, where they are used", r.fset.Position(fn.Pos()))
+				t.Errorf("%s: init: initialise values explicitly where they are used", r.fset.Position(fn.Pos()))
 			}
 		}
 	}
 }
 
-// Folders for what had no better place attract more of it.
+// Packages for miscellaneous code are forbidden, because they keep growing.
 func TestNames_NoPlacesForAnything(t *testing.T) {
 	r := load(t)
 	for _, dir := range r.packages() {
@@ -114,7 +113,7 @@ func TestNames_NoPlacesForAnything(t *testing.T) {
 	}
 }
 
-// A file has an underscore only before test or the name of a system.
+// File names are in lower case. An underscore is used only before test or the name of an operating system.
 func TestNames_Files(t *testing.T) {
 	r := load(t)
 	for _, f := range r.files {
@@ -129,7 +128,7 @@ func TestNames_Files(t *testing.T) {
 	}
 }
 
-// Words that mean another thing in this field, or nothing (docs/STYLE.md): in the names that packages show.
+// Exported names avoid words that are vague or have another meaning in networking (docs/STYLE.md).
 func TestNames_Vocabulary(t *testing.T) {
 	banned := map[string]string{
 		"Superscope": "SharedNetwork", "TransactionID": "XID", "GatewayIP": "GIAddr", "Helper": "the thing itself",
@@ -150,7 +149,7 @@ func TestNames_Vocabulary(t *testing.T) {
 		ast.Inspect(f.ast, func(n ast.Node) bool {
 			if d, ok := n.(*ast.Ident); ok && d.Obj != nil {
 				if better := banned[d.Name]; better != "" {
-					t.Errorf("%s: %s: say %s", r.fset.Position(d.Pos()), d.Name, better)
+					t.Errorf("%s: %s: use %s", r.fset.Position(d.Pos()), d.Name, better)
 				}
 			}
 			return true

@@ -50,7 +50,7 @@ func hasAnchor(text, anchor string) bool {
 	return false
 }
 
-// Where a link of a document leads, there is a file, and in it such a heading.
+// Every link in a document points to an existing file and heading.
 func TestPages_LinksLeadSomewhere(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)\s#]*)(?:#([^)\s]*))?\)`)
 	all := pages(t)
@@ -121,7 +121,8 @@ func TestPages_DesignReferencesExist(t *testing.T) {
 	}
 }
 
-// Release notes are read before an upgrade. What explains a change belongs on the page of its subject.
+// Release notes are short, because people read them before an upgrade. Explanations belong on the page of
+// their subject.
 func TestPages_ReleaseNotesAreShort(t *testing.T) {
 	const most = 25
 	releases := strings.Split(pages(t)[filepath.Join("..", "..", "CHANGELOG.md")], "\n## ")

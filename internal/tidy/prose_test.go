@@ -10,7 +10,7 @@ import (
 	"port67/storage/configfile"
 )
 
-// comments calls f for every line of every comment in files that no tool made.
+// comments calls f for every line of every comment, except in generated files.
 func (r *repo) comments(f func(file *file, line int, text string)) {
 	for _, file := range r.files {
 		if file.generated() {
@@ -50,8 +50,9 @@ func TestProse_Comments(t *testing.T) {
 	})
 }
 
-// A file that a comment names is there. A package comment that says what is in which file says it of all.
-func TestProse_FilesAreThere(t *testing.T) {
+// Every file that a comment names exists. If a package comment lists the package's files, the list is
+// complete.
+func TestProse_NamedFilesExist(t *testing.T) {
 	name := regexp.MustCompile(`(?:^|[^\w*/.])((?:[a-z0-9_]+/)*[a-z0-9_]+\.go)\b`)
 	line := regexp.MustCompile(`(?m)^\t[a-z0-9_]+\.go `)
 	r := load(t)
@@ -70,19 +71,19 @@ func TestProse_FilesAreThere(t *testing.T) {
 		if f.ast.Doc == nil || f.test() || !line.MatchString(f.ast.Doc.Text()) {
 			continue
 		}
-		said := map[string]bool{"doc.go": true}
+		listed := map[string]bool{"doc.go": true}
 		for _, m := range name.FindAllStringSubmatch(f.ast.Doc.Text(), -1) {
-			said[m[1]] = true
+			listed[m[1]] = true
 		}
 		for _, other := range r.in(f.dir()) {
-			if base := strings.TrimPrefix(other.path, f.dir()+"/"); !said[base] {
-				t.Errorf("%s: the package comment says what is in which file, but nothing of %s", f.path, base)
+			if base := strings.TrimPrefix(other.path, f.dir()+"/"); !listed[base] {
+				t.Errorf("%s: the package comment lists the files of the package, but not %s", f.path, base)
 			}
 		}
 	}
 }
 
-// What is exported has a comment that begins with its name, or with a word that leads to it.
+// Every exported function and type has a comment.
 func TestProse_ExportedNamesHaveComments(t *testing.T) {
 	r := load(t)
 	for _, f := range r.files {
@@ -106,7 +107,7 @@ func TestProse_ExportedNamesHaveComments(t *testing.T) {
 	}
 }
 
-// exported says whether the type of a receiver is.
+// exported reports whether the type of a receiver is exported.
 func exported(recv *ast.FieldList) bool {
 	typ := recv.List[0].Type
 	if p, ok := typ.(*ast.StarExpr); ok {
@@ -119,7 +120,7 @@ func exported(recv *ast.FieldList) bool {
 	return ok && id.IsExported()
 }
 
-// A test that waits for a while is wrong twice: when the machine is slow, and when it is fast.
+// A fixed sleep is too short on a slow machine, and wastes time on a fast one.
 func TestProse_NoSleepInTests(t *testing.T) {
 	r := load(t)
 	for _, f := range r.files {
@@ -129,7 +130,7 @@ func TestProse_NoSleepInTests(t *testing.T) {
 		ast.Inspect(f.ast, func(n ast.Node) bool {
 			if s, ok := n.(*ast.SelectorExpr); ok && s.Sel.Name == "Sleep" {
 				if x, ok := s.X.(*ast.Ident); ok && x.Name == "time" {
-					t.Errorf("%s: time.Sleep: wait for what you are waiting for", r.fset.Position(s.Pos()))
+					t.Errorf("%s: time.Sleep: wait for the condition instead", r.fset.Position(s.Pos()))
 				}
 			}
 			return true
@@ -137,7 +138,7 @@ func TestProse_NoSleepInTests(t *testing.T) {
 	}
 }
 
-// Every configuration that the documents show is one.
+// Every configuration example in the documents is valid.
 func TestProse_ExamplesDecode(t *testing.T) {
 	block := regexp.MustCompile("(?ms)^```yaml\n(.*?)^```")
 	replicated := regexp.MustCompile(`(?m)^(subnets|options|lease|shared-networks|booking|option-definitions):`)
@@ -154,17 +155,17 @@ func TestProse_ExamplesDecode(t *testing.T) {
 		}
 	}
 	if found == 0 {
-		t.Error("no example found: is the README without one?")
+		t.Error("no example found: the README should have one")
 	}
 }
 
-// Documents show names and addresses that belong to nobody, and no place on the machine they were written on.
+// Host names in comments are in example.org.
 func TestProse_ExampleNames(t *testing.T) {
 	names := regexp.MustCompile(`\b[a-z0-9-]+\.(example\.(com|net)|mycompany\.com|foo\.com)\b`)
 	r := load(t)
 	r.comments(func(f *file, line int, text string) {
 		if n := names.FindString(text); n != "" {
-			t.Errorf("%s:%d: %s: examples are in example.org", f.path, line, n)
+			t.Errorf("%s:%d: %s: use a name in example.org", f.path, line, n)
 		}
 	})
 }

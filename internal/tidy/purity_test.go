@@ -14,15 +14,15 @@ import (
 	"testing"
 )
 
-// pureStd is what a pure package may import of the standard library: nothing in it depends on time, chance,
-// scheduling or the machine.
+// pureStd lists the standard packages that a pure package may import. None of them depends on time,
+// randomness, scheduling or the machine.
 var pureStd = []string{
 	"bytes", "cmp", "container/heap", "crypto/hmac", "crypto/sha256", "encoding/binary", "encoding/hex", "errors", "fmt",
 	"hash/crc32", "hash/fnv", "io", "iter", "maps", "math", "math/bits", "net/netip", "slices", "sort", "strconv", "strings",
 	"unicode", "unicode/utf8",
 }
 
-// pureMore is what single pure packages may import beyond that.
+// pureMore lists additional imports that are allowed for individual pure packages.
 var pureMore = []struct{ dir, path, why string }{
 	{"storage/config", "encoding/json", "the form of a Config in log and snapshots; depends on its input alone (design/configuration.md#stored-form)"},
 	{"storage/lease", "hash/maphash", "where an index keeps a value, as in a map; it is looked up and never walked"},
@@ -49,7 +49,7 @@ func TestPurity_Imports(t *testing.T) {
 					allowed = allowed || m.dir == row.dir && m.path == p
 				}
 				if !allowed {
-					t.Errorf("%s imports %s: a pure package may not", f.path, p)
+					t.Errorf("%s imports %s, which is not allowed in a pure package", f.path, p)
 				}
 			}
 		}
@@ -101,7 +101,7 @@ func TestPurity_NoWordsOfConcurrency(t *testing.T) {
 	}
 }
 
-// The spine starts no goroutine and opens nothing, and holds its locks in one package.
+// Spine and codec packages do not start goroutines, and do not open files or sockets.
 func TestPurity_SpineStartsNothing(t *testing.T) {
 	r := load(t)
 	banned := []string{"net", "net/http", "os", "math/rand", "math/rand/v2", "crypto/rand", "syscall", "runtime", "unsafe"}
@@ -112,12 +112,12 @@ func TestPurity_SpineStartsNothing(t *testing.T) {
 		for _, f := range r.in(row.dir) {
 			for _, p := range f.imports() {
 				if slices.Contains(banned, p) {
-					t.Errorf("%s imports %s: neither a spine nor a codec may", f.path, p)
+					t.Errorf("%s imports %s, which is not allowed in a spine or a codec", f.path, p)
 				}
 			}
 			ast.Inspect(f.ast, func(n ast.Node) bool {
 				if _, ok := n.(*ast.GoStmt); ok {
-					t.Errorf("%s: go in a %s", r.fset.Position(n.Pos()), row.dir)
+					t.Errorf("%s: a go statement is not allowed in %s", r.fset.Position(n.Pos()), row.dir)
 				}
 				return true
 			})
@@ -125,7 +125,8 @@ func TestPurity_SpineStartsNothing(t *testing.T) {
 	}
 }
 
-// TestPurity_Types finds what needs the types: floats, the order of a map, package variables that change.
+// TestPurity_Types runs the checks that need type information: floats, iteration over maps, and assignments
+// to package variables.
 func TestPurity_Types(t *testing.T) {
 	r := load(t)
 	imports := exportData(t)
@@ -156,7 +157,7 @@ func TestPurity_Types(t *testing.T) {
 	}
 }
 
-// exportData returns a maker of importers that read what the compiler wrote about the packages.
+// exportData returns a function that creates importers for the compiler's export data.
 func exportData(t *testing.T) func(*token.FileSet) types.Importer {
 	t.Helper()
 	args := []string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}
@@ -187,8 +188,8 @@ func exportData(t *testing.T) func(*token.FileSet) types.Importer {
 	}
 }
 
-// mark is the comment that excuses a range over a map: //tidy:sorted and the reason why the order does not
-// matter, on the line before or at the end of the line.
+// mark is the comment that allows a range over a map. It is followed by the reason why the order does not
+// matter, and is on the same line or the line before.
 const mark = "//tidy:sorted "
 
 func marksOf(fset *token.FileSet, f *ast.File) map[int]bool {
@@ -204,14 +205,14 @@ func marksOf(fset *token.FileSet, f *ast.File) map[int]bool {
 	return out
 }
 
-// checker looks at one package with its types.
+// checker checks one type-checked package.
 type checker struct {
 	t     *testing.T
 	repo  *repo
 	info  *types.Info
 	pkg   *types.Package
 	marks map[int]bool
-	// sorted are the calls whose result goes straight into a sort.
+	// sorted holds the calls whose result is passed directly to a sort function.
 	sorted []ast.Node
 }
 
@@ -246,7 +247,7 @@ func (c *checker) node(n ast.Node) bool {
 	return true
 }
 
-// call finds iterators over maps that do not go straight into a sort.
+// call reports iterators over maps that are not passed directly to a sort function.
 func (c *checker) call(n *ast.CallExpr) {
 	switch name := c.callee(n); name {
 	case "slices.Sorted", "slices.SortedFunc", "slices.SortedStableFunc":
@@ -272,7 +273,7 @@ func (c *checker) callee(n *ast.CallExpr) string {
 	return f.Pkg().Path() + "." + f.Name()
 }
 
-// assigned finds changes of package-level variables: tables are made once and never touched.
+// assigned reports assignments to package-level variables, which must not change after their initialisation.
 func (c *checker) assigned(e ast.Expr) {
 	for {
 		switch x := e.(type) {

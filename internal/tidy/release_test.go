@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// make release tags a commit that has all a release needs, and says of another what it lacks.
+// make release tags a commit that is ready for a release. For any other commit, it reports what is missing.
 func TestRelease(t *testing.T) {
 	dir := t.TempDir()
 	environ := append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_AUTHOR_NAME=ada", "GIT_AUTHOR_EMAIL=ada@example.org",
@@ -59,7 +59,7 @@ func TestRelease(t *testing.T) {
 	refused("0.1.1", "no notes")
 	refused("0.0.9", "make golden")
 	if tags := must("git", "tag"); tags != "" {
-		t.Errorf("what was refused left tags: %s", tags)
+		t.Errorf("refused releases left tags: %s", tags)
 	}
 	must(".ci/tag", "0.1.0")
 	got := must("git", "cat-file", "tag", "v0.1.0")

@@ -13,10 +13,10 @@ import (
 	"testing"
 )
 
-// module is the path that begins the import paths of our own packages.
+// module is the prefix of the import paths of this repository's packages.
 const module = "port67"
 
-// repo is every Go file of the repository.
+// repo holds all Go files of the repository.
 type repo struct {
 	root  string
 	fset  *token.FileSet
@@ -45,7 +45,7 @@ func (f *file) imports() []string {
 	return out
 }
 
-// load parses every Go file of the repository, whatever its build tags.
+// load parses every Go file of the repository, regardless of its build tags.
 func load(t *testing.T) *repo {
 	t.Helper()
 	r := &repo{root: filepath.Join("..", ".."), fset: token.NewFileSet()}
@@ -87,7 +87,7 @@ func load(t *testing.T) *repo {
 	return r
 }
 
-// packages returns the folders that hold product or test machinery, not only tests, in order.
+// packages returns, sorted, the folders that contain Go files other than tests.
 func (r *repo) packages() []string {
 	var out []string
 	for _, f := range r.files {
@@ -110,7 +110,8 @@ func (r *repo) in(dir string) []*file {
 	return out
 }
 
-// ours returns what of ours the files import, as folders, in order and each once.
+// ours returns the folders of this repository's packages that the files import, sorted and without
+// duplicates.
 func ours(files []*file) []string {
 	var out []string
 	for _, f := range files {
@@ -124,13 +125,13 @@ func ours(files []*file) []string {
 	return out
 }
 
-// foreign says whether an import path is neither ours nor the standard library's.
+// foreign reports whether an import path belongs to a third-party module.
 func foreign(path string) bool {
 	first, _, _ := strings.Cut(path, "/")
 	return strings.Contains(first, ".")
 }
 
-// covered says whether path is one of patterns, or below one that ends in /...
+// covered reports whether path equals one of patterns, or is below a pattern that ends in /...
 func covered(path string, patterns []string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		if tree, ok := strings.CutSuffix(p, "/..."); ok {
@@ -140,13 +141,14 @@ func covered(path string, patterns []string) bool {
 	})
 }
 
-// made says whether name, below root, is a folder of what make and others made: it is no part of the source.
+// made reports whether name is a hidden folder or a folder of build output below root. Such folders are not
+// part of the source.
 func made(root, name string, d fs.DirEntry) bool {
 	base := d.Name()
 	return d.IsDir() && name != root && (strings.HasPrefix(base, ".") || base == "bin" || base == "build")
 }
 
-// Programs that were built belong into bin, or they end up in everybody's clone.
+// Built programs belong in bin, where they are not committed by accident.
 func TestRepo_HoldsNoPrograms(t *testing.T) {
 	root := filepath.Join("..", "..")
 	entries, err := os.ReadDir(root)

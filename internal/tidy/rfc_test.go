@@ -28,7 +28,7 @@ var (
 	named = regexp.MustCompile(`RFC(\d+)((?:_\d+)+)`)
 )
 
-// mention is what cites something: declarations of the product, and tests.
+// mention lists the product declarations and the tests that cite a clause or a row.
 type mention struct{ code, tests []string }
 
 func (m *mention) add(test bool, place string) {
@@ -41,7 +41,7 @@ func (m *mention) add(test bool, place string) {
 	}
 }
 
-// cited is what is cited, by RFC and clause or by row.
+// cited maps an RFC clause or a row ID to its mentions.
 type cited map[string]*mention
 
 func (c cited) note(key string, test bool, place string) {
@@ -66,8 +66,8 @@ func clausesIn(text string) []string {
 	return keys
 }
 
-// places calls f for every declaration of a file with its name and its text, comments included. What stands in no
-// declaration has the name of the file alone.
+// places calls f with the name and the text, including comments, of every declaration in a file. Text outside
+// any declaration is passed under the name of the file.
 func (r *repo) places(f *file, each func(name, text string)) {
 	at := func(p token.Pos) int { return r.fset.Position(p).Offset }
 	end := 0
@@ -95,7 +95,7 @@ func (r *repo) places(f *file, each func(name, text string)) {
 	each("", f.src[end:])
 }
 
-// citations reads the repository.
+// citations returns the RFC clauses and the rows that the repository cites.
 func citations(t *testing.T) (clauses, rows cited) {
 	t.Helper()
 	clauses, rows = make(cited), make(cited)
@@ -128,7 +128,7 @@ func citations(t *testing.T) (clauses, rows cited) {
 	return clauses, rows
 }
 
-// order compares "2131 §4.3.2" by the numbers in it.
+// order compares two clauses such as "2131 §4.3.2" numerically.
 func order(a, b string) int {
 	parts := func(s string) []string {
 		return strings.FieldsFunc(s, func(c rune) bool { return c == ' ' || c == '§' || c == '.' || c == '-' })
@@ -159,7 +159,7 @@ func clauseIndex(clauses cited) string {
 	return b.String()
 }
 
-// places joins places of the same file.
+// places merges the mentions that are in the same file.
 func places(list []string) string {
 	slices.Sort(list)
 	var out []string
@@ -177,11 +177,11 @@ func places(list []string) string {
 	return strings.Join(out, "<br>")
 }
 
-// make clauses writes the index. It is not kept: it changes with every test.
+// make clauses writes the index. It is not committed, because it changes with every new test.
 func TestRFC_Index(t *testing.T) {
 	found, _ := citations(t)
 	index := clauseIndex(found)
-	// DHCP is RFC 2131: if code and tests are not found there, citations are not read.
+	// Both code and tests cite this central clause, so a missing citation means that the search is broken.
 	if c := found["2131 §4.3.2"]; c == nil || len(c.code) == 0 || len(c.tests) == 0 {
 		t.Errorf("RFC 2131 §4.3.2 is cited by %v, want code and tests", c)
 	}

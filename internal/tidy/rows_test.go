@@ -10,12 +10,12 @@ import (
 	"testing"
 )
 
-// rowID finds the rows of the conformance table in a text. An underscore is a letter to \b, but parts the words in
-// the name of a test.
+// rowID matches the ID of a row of the conformance table. It accepts underscores as boundaries, because they
+// separate the words in test names but \b treats them as letters.
 var rowID = regexp.MustCompile(`(?:\b|_)(V4|BP|RP|V6|LQ|DD|HA|W)[-_]([0-9]{3})(?:\b|_)`)
 
-// rowsIn returns the rows that a text names, in its order. Neighbours share an underscore, so that the search begins
-// anew behind each number.
+// rowsIn returns the row IDs in a text, in order. The search restarts after each number, because adjacent IDs
+// share an underscore.
 func rowsIn(text string) []string {
 	var ids []string
 	for {
@@ -28,13 +28,14 @@ func rowsIn(text string) []string {
 	}
 }
 
-// protocolPage is the page with the rows: each is a line of a table, with its id first and its tests last.
+// protocolPage is the page that lists the rows. Each row is a table line with the ID in the first column and
+// the tests in the last.
 var (
 	protocolPage = filepath.Join("..", "..", "docs", "protocol.md")
 	protocolRow  = regexp.MustCompile(`(?m)^(\| ([A-Z0-9]+-[0-9]{3}) \|.*\| )([^|\n]*) \|$`)
 )
 
-// rowsOnPage returns the rows of docs/protocol.md, in its order, and its text.
+// rowsOnPage returns the row IDs of docs/protocol.md in order, and the text of the page.
 func rowsOnPage(t *testing.T) (ids []string, text string) {
 	t.Helper()
 	src, err := os.ReadFile(protocolPage)
@@ -47,7 +48,7 @@ func rowsOnPage(t *testing.T) (ids []string, text string) {
 	return ids, string(src)
 }
 
-// scripts calls f for every script of the repository with its path and its text.
+// scripts calls f with the path and the text of every txtar script in the repository.
 func scripts(t *testing.T, f func(name, text string)) {
 	t.Helper()
 	root := filepath.Join("..", "..")
@@ -73,7 +74,7 @@ func scripts(t *testing.T, f func(name, text string)) {
 	}
 }
 
-// testsOf returns the files of the tests that cite a row, for its last column.
+// testsOf returns the last column of a row: the files of the tests that cite the row.
 func testsOf(c *mention) string {
 	if c == nil || len(c.tests) == 0 {
 		return "none"
@@ -87,7 +88,7 @@ func testsOf(c *mention) string {
 	return strings.Join(slices.Compact(files), "<br>")
 }
 
-// withTests returns the text of the page with the tests of today in the last column.
+// withTests returns the page with the current tests in the last column.
 func withTests(page string, rows cited) string {
 	return protocolRow.ReplaceAllStringFunc(page, func(line string) string {
 		m := protocolRow.FindStringSubmatch(line)
@@ -95,8 +96,8 @@ func withTests(page string, rows cited) string {
 	})
 }
 
-// Whoever meets the id of a row in a comment, a test or a page finds the row in docs/protocol.md, and there the
-// tests that show it. A row without a test is not shown to hold.
+// Every row ID in a comment, a test or a page is in docs/protocol.md, and the page lists the tests of each
+// row. Every row has at least one test.
 func TestRows_Page(t *testing.T) {
 	ids, page := rowsOnPage(t)
 	_, rows := citations(t)
@@ -106,11 +107,11 @@ func TestRows_Page(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if want != page {
-		t.Error("docs/protocol.md: not the tests that cite its rows: run make docs")
+		t.Error("docs/protocol.md: the column of tests is out of date: run make docs")
 	}
 	for i, id := range ids {
 		if slices.Contains(ids[:i], id) {
-			t.Errorf("docs/protocol.md: %s stands twice", id)
+			t.Errorf("docs/protocol.md: %s is listed twice", id)
 		}
 		if rows[id] == nil || len(rows[id].tests) == 0 {
 			t.Errorf("docs/protocol.md: no test names %s", id)
