@@ -7,13 +7,39 @@
 // This package is a shell.
 package doctor
 
-import "port67/server/findings"
+import (
+	"slices"
+
+	"port67/server/findings"
+)
 
 // Facts is the input of the checks.
 type Facts struct {
 	findings.Facts
 	// Machine describes the local machine. It is nil if no node is expected here.
 	Machine *Machine
+}
+
+// notOnThisMachine is the finding of a check that is skipped because of servesElsewhere.
+const notOnThisMachine = "not checked: the node serves a virtual link, or another network namespace"
+
+// servesElsewhere reports whether the nodes serve clients, but only on interfaces that this machine does not
+// have, such as the virtual link of port67d dev. The local ports and firewall then do not affect the clients.
+// f.Machine must not be nil.
+func (f *Facts) servesElsewhere() bool {
+	if len(f.Machine.Interfaces) == 0 || f.Machine.Serves() {
+		return false
+	}
+	serves := false
+	for _, n := range f.Nodes {
+		for _, i := range n.GetInterfaces() {
+			if i.GetTrouble() != "" || slices.Contains(f.Machine.Interfaces, i.GetName()) {
+				return false
+			}
+			serves = true
+		}
+	}
+	return serves
 }
 
 // Examine runs all checks. A check that finds no problem reports that it passed or was skipped.

@@ -22,7 +22,7 @@ func held(process, iface string) []holder.Holder {
 func healthy() *Facts {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	f := &Facts{Machine: &Machine{
-		Holders: held("port67d (pid 7)", "eth0"), Ruleset: []byte(`{"nftables":[]}`),
+		Holders: held("port67d (pid 7)", "eth0"), Ruleset: []byte(`{"nftables":[]}`), Interfaces: []string{"lo", "eth0"},
 		Local: findings.Local{ClockSynchronised: true}, Ping: func(string) string { return "" },
 	}}
 	f.Facts = findings.Facts{
@@ -174,6 +174,33 @@ func TestExamine_HalfOfTheFacts(t *testing.T) {
 	f.Machine = nil
 	if worst := findings.Worst(Examine(f)); worst != findings.OK {
 		t.Errorf("from a remote host: %v", Examine(f))
+	}
+}
+
+// A node on the virtual link of port67d dev has no socket, so the port and the firewall are not its problem.
+func TestExamine_VirtualLink(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Facts)
+		want   findings.Verdict
+	}{
+		"port free":           {func(*Facts) {}, findings.OK},
+		"another DHCP server": {func(f *Facts) { f.Machine.Holders = held("dnsmasq (pid 9)", "") }, findings.OK},
+		"closed firewall":     {func(f *Facts) { f.Machine.Ruleset = []byte(strings.ReplaceAll(firewalld, "eth0", "eth9")) }, findings.OK},
+		"real interface":      {func(f *Facts) { f.Nodes[0].Interfaces[0].Name = "eth0" }, findings.Problem},
+		"missing interface":   {func(f *Facts) { f.Nodes[0].Interfaces[0].Trouble = "missing" }, findings.Problem},
+		"no interface":        {func(f *Facts) { f.Nodes[0].Interfaces = nil }, findings.Problem},
+		"interfaces unknown":  {func(f *Facts) { f.Machine.Interfaces = nil }, findings.Problem},
+	} {
+		f := healthy()
+		f.Nodes, f.Machine.Holders = f.Nodes[:1], nil
+		f.Nodes[0].Interfaces[0].Name = "virtual0"
+		c.change(f)
+		local := slices.DeleteFunc(Examine(f), func(f findings.Finding) bool {
+			return f.Check != "port" && f.Check != "firewall"
+		})
+		if got := findings.Worst(local); got != c.want {
+			t.Errorf("%s: got %+v, want %v", name, local, c.want)
+		}
 	}
 }
 

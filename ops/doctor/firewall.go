@@ -16,6 +16,10 @@ func checkFirewall(f *Facts, r *findings.Report) {
 		r.Fine("not checked: no node is expected on this machine")
 		return
 	}
+	if f.servesElsewhere() {
+		r.Fine(notOnThisMachine)
+		return
+	}
 	if f.Machine.RulesetError != "" {
 		r.Add(findings.Warning, "run dhcpctl doctor as root, with nft installed", "not checked: %s",
 			f.Machine.RulesetError)

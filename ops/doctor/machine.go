@@ -30,6 +30,8 @@ type Machine struct {
 	// Iptables is the output of iptables-save, if there are iptables rules that nft cannot list. IP6tables is
 	// the same for IPv6.
 	Iptables, IP6tables string
+	// Interfaces lists the names of the machine's network interfaces. It is empty if they could not be read.
+	Interfaces []string
 	findings.Local
 	// Ping returns the reason why an address does not answer, or "" if it answers. Ping is nil if this process
 	// is not allowed to send ICMP messages.
@@ -68,6 +70,7 @@ func LookAround(ctx context.Context) *Machine {
 	m.IP6tables = saved(ctx, dhcp6.tool, "/proc/net/ip6_tables_names", listed)
 	interfaces, _ := net.Interfaces() // After an error, no interface is reported as down.
 	for _, i := range interfaces {
+		m.Interfaces = append(m.Interfaces, i.Name)
 		if i.Flags&net.FlagRunning == 0 {
 			m.Down = append(m.Down, i.Name)
 		}

@@ -65,6 +65,10 @@ func checkPort(f *Facts, r *findings.Report) {
 		r.Fine("not checked: no node is expected on this machine")
 		return
 	}
+	if f.servesElsewhere() {
+		r.Fine(notOnThisMachine)
+		return
+	}
 	four, six := occupantsOf(f.Machine.Holders), occupantsOf(f.Machine.Holders6)
 	port6 := ""
 	if f.WantsIPv6() { // A node uses port 547 only on some interfaces, so a free port is not reported.
