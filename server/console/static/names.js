@@ -9,7 +9,7 @@ export async function names(place, _, parameters, left) {
   const form = el("form.row", { role: "search" }, el("input.grow", {
     type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
     "aria-label": "Search names", placeholder: "Name, address or client, or a part of it",
-  }), el("label", {}, el("input.check", { type: "checkbox", name: "troubled", value: "true", checked: parameters.get("troubled") === "true" }), "only with errors"));
+  }), el("label", {}, el("input.check", { type: "checkbox", name: "troubled", value: "true", checked: parameters.get("troubled") === "true" }), "with errors"));
   const again = () => form.dispatchEvent(new Event("input"));
   if (may("ROLE_OPERATOR", true) && zones.length) form.append(el("button", { type: "button", onclick: () => retry(again) }, "Try refused names again…"));
   await search(place, form, left, { page: "names", list: "names", show: listTable });
