@@ -24,8 +24,8 @@ func checkCluster(f *Facts, r *Report) {
 		if remedy == "" {
 			remedy = "start nodes until a majority is running"
 		}
-		r.Add(Problem, remedy, "the quorum is lost: new clients get no address, and existing leases gradually "+
-			"expire")
+		r.Add(Problem, remedy,
+			"the quorum is lost: new clients get no address, and existing leases gradually expire")
 	case s.GetLossesBearable() == 0:
 		r.Add(Warning, "start the nodes that are down, or add nodes (dhcpctl cluster token), so that there are "+
 			"three voters",
@@ -91,8 +91,8 @@ func checkVersions(f *Facts, r *Report) {
 		r.Add(Warning, "finish the upgrade: install the same release on every node", "the nodes run %s",
 			strings.Join(versions, ", "))
 	case common > level:
-		r.Add(Warning, "when you no longer need to roll back to the previous release, run dhcpctl cluster "+
-			"upgrade finalize",
+		r.Add(Warning,
+			"when you no longer need to roll back to the previous release, run dhcpctl cluster upgrade finalize",
 			"all nodes support feature level %d, but the cluster is at %d", common, level)
 	}
 	r.Fine("all nodes run %s at feature level %d", strings.Join(versions, ""), level)

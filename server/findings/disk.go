@@ -28,9 +28,7 @@ func checkDisk(f *Facts, r *Report) {
 		}
 		if verdict != OK {
 			r.Add(verdict, "free some space: with less than 10 % free, new clients get no address",
-				"%s of node %s has %d MiB "+
-					"free, %d %%",
-				n.GetDataFolder(), n.GetNodeName(), n.GetFreeBytes()>>20, free)
+				"%s of node %s has %d MiB free, %d %%", n.GetDataFolder(), n.GetNodeName(), n.GetFreeBytes()>>20, free)
 		}
 		if took := n.GetSyncTime().AsDuration(); took > syncSlow {
 			r.Add(Warning, "use a faster disk, or find out what else writes to it: iostat -x 1",
