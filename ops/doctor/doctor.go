@@ -1,22 +1,48 @@
-// Package doctor looks for what keeps a cluster from serving clients, and says what to do about it: by what
-// the nodes say, as package findings judges it, and by what this machine shows.
+// Package doctor finds problems that keep a cluster from serving clients, and gives a remedy for each. It
+// runs the checks of package findings, and adds checks of the local machine.
 //
-// Facts are collected first: by machine.go on this machine, by the caller from the nodes. Each check looks at
-// them alone, and has a file of its own.
+// The facts are collected first: machine.go examines the local machine, and the caller queries the nodes.
+// Each check reads only these facts, and has its own file.
 //
 // This package is a shell.
 package doctor
 
-import "port67/server/findings"
+import (
+	"slices"
 
-// Facts are what the checks look at.
+	"port67/server/findings"
+)
+
+// Facts is the input of the checks.
 type Facts struct {
 	findings.Facts
-	// Machine is this one; nil if no node is expected here.
+	// Machine describes the local machine. It is nil if no node is expected here.
 	Machine *Machine
 }
 
-// Examine runs all checks. Each says at least that all is well, or that it could not look.
+// notOnThisMachine is the finding of a check that is skipped because of servesElsewhere.
+const notOnThisMachine = "not checked: the node serves a virtual link, or another network namespace"
+
+// servesElsewhere reports whether the nodes serve clients, but only on interfaces that this machine does not
+// have, such as the virtual link of port67d dev. The local ports and firewall then do not affect the clients.
+// f.Machine must not be nil.
+func (f *Facts) servesElsewhere() bool {
+	if len(f.Machine.Interfaces) == 0 || f.Machine.Serves() {
+		return false
+	}
+	serves := false
+	for _, n := range f.Nodes {
+		for _, i := range n.GetInterfaces() {
+			if i.GetTrouble() != "" || slices.Contains(f.Machine.Interfaces, i.GetName()) {
+				return false
+			}
+			serves = true
+		}
+	}
+	return serves
+}
+
+// Examine runs all checks. A check that finds no problem reports that it passed or was skipped.
 func Examine(f *Facts) (all []findings.Finding) {
 	if f.Machine != nil {
 		f.Local = &f.Machine.Local
