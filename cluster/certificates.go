@@ -68,9 +68,9 @@ func (c *certificates) keepRenewed(ctx context.Context) error {
 			err = c.renew(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			c.perMinute.Warn("certificate of this node not renewed; after its end dhcpctl and browsers refuse the "+
-				"node, and clients are still served", "left", left.Round(time.Hour), "error", err,
-				"remedy", "port67d tries again; it needs a leader, see dhcpctl cluster status")
+			c.perMinute.Warn("the certificate of this node could not be renewed; when it expires, dhcpctl and "+
+				"browsers refuse the node, but clients are still served", "left", left.Round(time.Hour), "error", err,
+				"remedy", "port67d tries again; the renewal needs a leader, so check dhcpctl cluster status")
 		}
 		if !sleep(ctx, min(time.Minute, c.timing.CertificateLife/12)) {
 			return ctx.Err()
@@ -174,7 +174,7 @@ func (tlsDone) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, erro
 
 // ClientHandshake is part of credentials.TransportCredentials.
 func (tlsDone) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nil, nil, errors.New("for servers only")
+	return nil, nil, errors.New("these credentials are for servers only")
 }
 
 // Info is part of credentials.TransportCredentials.

@@ -26,11 +26,11 @@ const (
 	reserveSize  = 4 << 20
 	spaceEvery   = 500 * time.Millisecond
 	trimEvery    = time.Second
-	bindsStopped = "the disk of the leader, or of most nodes, is nearly full (%d MiB free here): no new " +
-		"bindings until there is room; renewals go on"
-	configStopped = "the configuration takes %d KiB of the log, and the disk of the leader, or of most nodes, " +
-		"has room for %d KiB: nothing was changed; free some space and apply it again"
-	allStopped = "the disk of the leader is full (%d KiB free): nothing is written until there is room"
+	bindsStopped = "the disk of the leader, or of most nodes, is nearly full (%d MiB free here): new leases " +
+		"are refused until there is space; renewals continue"
+	configStopped = "the configuration needs %d KiB in the log, but the disk of the leader, or of most nodes, " +
+		"has space for only %d KiB: nothing was changed; free some space and apply it again"
+	allStopped = "the disk of the leader is full (%d KiB free): nothing is written until there is space"
 )
 
 // ExamineDisk returns the free space on the file system of the data folder, and the time that a small write
@@ -73,10 +73,11 @@ func (d *dataFolder) measureDisk(allowed bool) error {
 	proven := d.folder.Has(fileFastDisk)
 	if limit := d.timing.ElectionTimeout / 3; took.P99 > limit {
 		if !allowed && !proven {
-			return fmt.Errorf("data folder %s: one sync in a hundred takes %v, more than %v: the cluster would lose "+
-				"its leader over it; use a faster disk, or allow a slow one", d.folder.Dir(), took.P99, limit)
+			return fmt.Errorf("data folder %s: the 99th percentile of the sync time is %v, above the limit of %v, "+
+				"so the cluster would lose its leader; use a faster disk, or set allow-slow-disk in the node file",
+				d.folder.Dir(), took.P99, limit)
 		}
-		d.logger.Warn("disk slow: it can cause elections, and clients wait during these", "folder", d.folder.Dir(),
+		d.logger.Warn("disk slow: it can cause elections, during which clients wait", "folder", d.folder.Dir(),
 			"sync_p99", took.P99, "limit", limit,
 			"remedy", "stop other programs that write to the disk, or move the folder to a faster one")
 	} else if !proven {
@@ -102,7 +103,8 @@ func (d *dataFolder) watch(ctx context.Context) error {
 			return fmt.Errorf("data folder %s: %w: a write has been hanging for %v", d.folder.Dir(), errDiskHung,
 				stuck.Round(time.Second))
 		} else if stuck > d.timing.DiskSlow {
-			d.perMinute.Warn("disk does not answer; this node is silent until it does, so that others can lead",
+			d.perMinute.Warn("disk does not answer; this node stays silent until it does, so that another "+
+				"node can lead",
 				"folder", d.folder.Dir(), "for", stuck, "ends_after", d.timing.DiskHung,
 				"remedy", "check the disk, for instance with dmesg, and stop other programs that use it")
 		}
@@ -178,8 +180,8 @@ func (s *space) tell(got disk.Space) {
 	remedy := "free some space, enlarge the disk, or set a smaller history.size in the node file"
 	switch {
 	case got.NoFiles:
-		say = "disk has no inodes left: as leader, this node writes nothing but what operators do"
-		remedy = "delete files that nobody needs on this file system: df -i shows its inodes"
+		say = "disk has no inodes left: as leader, this node writes only changes made by operators"
+		remedy = "delete unneeded files on this file system; df -i shows its inodes"
 	case s.isLow():
 		say = "disk nearly full: as leader, this node only renews leases"
 	case s.below(warnPercent):
@@ -190,7 +192,7 @@ func (s *space) tell(got disk.Space) {
 			"remedy", remedy)
 	}
 	if say == "" && s.said != "" {
-		s.logger.Info("disk has room again", "free_mib", got.Free>>20)
+		s.logger.Info("disk has enough space again", "free_mib", got.Free>>20)
 	}
 	s.said = say
 }

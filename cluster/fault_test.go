@@ -185,7 +185,7 @@ func TestG4_AFullDiskStopsNewBindingsNotRenewals(t *testing.T) {
 		{"a tenth and more", 300 << 20, true, true},
 		{"less than a tenth", 100 << 20, false, true},
 		{"next to nothing", 1 << 20, false, false},
-		{"room again", 1 << 30, true, true},
+		{"enough space again", 1 << 30, true, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			room.Store(c.free)
@@ -215,7 +215,7 @@ func TestG4_AConfigurationThatDoesNotFitIsRefusedBeforeItEndsTheNode(t *testing.
 		short   bool
 		refused bool
 	}{
-		{"there is room", big, 1 << 30, false, false},
+		{"there is space", big, 1 << 30, false, false},
 		{"just enough room", big, 3<<20 + 64<<10, false, false},
 		{"it would fill the disk", big, 3 << 20, false, true},
 		{"it is larger than the disk", big, 1 << 19, false, true},

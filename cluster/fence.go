@@ -85,8 +85,9 @@ func (s *startupCheck) confirm(ctx context.Context) error {
 		return err
 	}
 	here, seen := lost.Here, lost.Remembered
-	s.rejoiner.request(fmt.Errorf("data folder %s: it ends at log index %d of term %d, last vote in term %d, "+
-		"but node %s remembers index %d of term %d and a vote in term %d: %w", s.data.folder.Dir(), here.Index,
+	s.rejoiner.request(fmt.Errorf("data folder %s: the log ends at index %d of term %d, with the last vote in "+
+		"term %d, but node %s remembers index %d of term %d and a vote in term %d: %w",
+		s.data.folder.Dir(), here.Index,
 		here.Term, here.Voted, s.members.Name(lost.Member), seen.Index, seen.Term, seen.Voted, errWentBack))
 	return nil
 }
@@ -138,7 +139,7 @@ func (f fencedNode) AskMember(ctx context.Context, id storage.NodeID) (fence.Ans
 
 // Opened is part of fence.Node.
 func (f fencedNode) Opened(answered, silent int) {
-	f.logger.Info("nothing lost, as far as the others remember", "asked", answered, "silent", silent)
+	f.logger.Info("the other nodes confirm that no data is lost", "asked", answered, "silent", silent)
 	f.electAlone()
 }
 
@@ -170,7 +171,7 @@ func (s *startupCheck) electAlone() {
 	longer.ElectionTimeout++
 	for _, c := range []raft.ReloadableConfig{longer, settings} {
 		if err := s.raft.ReloadConfig(c); err != nil {
-			s.logger.Info("the election starts some seconds late", "error", err)
+			s.logger.Info("the election starts a few seconds late", "error", err)
 		}
 	}
 }
@@ -182,7 +183,7 @@ func (s *startupCheck) electAlone() {
 func (s *startupCheck) unknownMember(id storage.NodeID) {
 	voters := s.members.Voters()
 	if len(voters) == 1 && voters[s.id] && s.leader.current().ready {
-		s.halt(fmt.Errorf("data folder %s: knows of no other node, but node %s has called, which is a member: %w; "+
-			"stop this node, empty the folder and join again", s.data.folder.Dir(), id, errWentBack))
+		s.halt(fmt.Errorf("data folder %s: lists no other node, but the member %s has connected: %w; stop this "+
+			"node, empty the folder and join again", s.data.folder.Dir(), id, errWentBack))
 	}
 }

@@ -238,7 +238,7 @@ func TestRollback_EndsWithAClearTextWhereItIsNotTakenBack_P15(t *testing.T) {
 		t.Fatalf("goes on: %s", victim.trouble())
 	}
 	victim.stop = nil
-	for _, want := range []string{"gone back in time", "one node after the other", "empty the folder"} {
+	for _, want := range []string{"rolled back to an earlier state", "nodes are replaced one at a time", "empty the folder"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Run = %v, want %q", err, want)
 		}
@@ -261,7 +261,7 @@ func TestRollback_ToWhenItWasAloneIsNoticedWhenAnotherCalls_P15(t *testing.T) {
 	case <-patient(t).Done():
 		t.Fatal("a cluster of its own, and serving")
 	}
-	if why := first.trouble(); !strings.Contains(why, string(second.id)) || !strings.Contains(why, "gone back in time") {
+	if why := first.trouble(); !strings.Contains(why, string(second.id)) || !strings.Contains(why, "rolled back to an earlier state") {
 		t.Errorf("stopped because of %q", why)
 	}
 	if !second.Serving() {

@@ -122,17 +122,18 @@ func ValidName(name string) bool {
 // it, and so does the cluster that the node wants to join.
 func checkMember(name, peer string) error {
 	if !ValidName(name) {
-		return fmt.Errorf("node name %q: a name is 1 to 63 letters, digits, hyphens and dots, and unique in the "+
-			"cluster", name)
+		return fmt.Errorf("node name %q: use 1 to 63 letters, digits, hyphens and dots, and a name that is "+
+			"unique in the cluster", name)
 	}
 	host, port, err := net.SplitHostPort(peer)
 	if err != nil {
-		return fmt.Errorf("peer address %q: wants HOST:PORT", peer)
+		return fmt.Errorf("peer address %q: use the form HOST:PORT", peer)
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	ip := net.ParseIP(host)
 	if err != nil || number == 0 || host == "" || len(host) > 255 || (ip != nil && ip.IsUnspecified()) {
-		return fmt.Errorf("peer address %q: the other nodes cannot call this; name one address of this machine",
+		return fmt.Errorf("peer address %q: the other nodes cannot connect to it; use a specific address of "+
+			"this machine",
 			peer)
 	}
 	return nil

@@ -89,7 +89,8 @@ func callJoin(ctx context.Context, addr string, t trust.Token, in *peerv1.JoinRe
 ) (*peerv1.JoinReply, error) {
 	first, err := trust.DialToJoin(ctx, addr, t) // Dial first: gRPC hides why a connection failed.
 	if err != nil {
-		return nil, fmt.Errorf("%w; check the address (a member's peer port) and that the token is of this cluster",
+		return nil, fmt.Errorf("%w; check that the address is the peer port of a member, and that the token "+
+			"belongs to this cluster",
 			err)
 	}
 	conns := make(chan net.Conn, 1)
@@ -114,7 +115,7 @@ func callJoin(ctx context.Context, addr string, t trust.Token, in *peerv1.JoinRe
 		return nil, fmt.Errorf("join: %s: %s", addr, status.Convert(err).Message())
 	}
 	if sha256.Sum256(reply.GetCa()) != t.Pin || reply.GetClusterId() != t.Cluster {
-		return nil, fmt.Errorf("join: %s: answered for another cluster than the token's", addr)
+		return nil, fmt.Errorf("join: %s: the answer is from a different cluster than the token", addr)
 	}
 	return reply, nil
 }
@@ -155,7 +156,8 @@ func (s *service) Admit(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.Jo
 }
 
 // errToken is the only answer to a node without a valid token. It does not reveal why the token is invalid.
-var errToken = fmt.Errorf("%w: token: unknown, spent or too old; make a new one with `dhcpctl cluster token`",
+var errToken = fmt.Errorf("%w: the token is unknown, already used or expired; create a new one with "+
+	"`dhcpctl cluster token`",
 	storage.ErrRefused)
 
 // admit adds a new member, and runs on the leader. It first commits the node's record together with the use
@@ -187,7 +189,7 @@ func (c *memberChanges) admit(ctx context.Context, in *peerv1.JoinRequest) (*pee
 		return nil, errToken
 	}
 	if err := c.addLearner(ctx, node); err != nil {
-		return nil, fmt.Errorf("%w; its token is spent: remove the node, and let it join with a new one", err)
+		return nil, fmt.Errorf("%w; the token is used up: remove the node, and join again with a new token", err)
 	}
 	c.logger.Info("new member", "node", node.ID, "name", node.Name, "peer", node.PeerAddr)
 	reply := &peerv1.JoinReply{Certificate: cert, ClusterId: c.cluster}
@@ -207,7 +209,7 @@ func (c *memberChanges) addLearner(ctx context.Context, node storage.Node) error
 		return errNotLeader
 	}
 	if err != nil {
-		return fmt.Errorf("node %s: the list of members is not changed: %w", node.Name, err)
+		return fmt.Errorf("node %s: the list of members was not changed: %w", node.Name, err)
 	}
 	return nil
 }
@@ -232,7 +234,7 @@ func (c *memberChanges) checkToken(hash [sha256.Size]byte, id storage.NodeID) er
 // checkJoiner returns an error if node must not join, regardless of its token.
 func (c *memberChanges) checkJoiner(node storage.Node) error {
 	if _, err := uuid.Parse(string(node.ID)); err != nil {
-		return fmt.Errorf("node ID %q: wants a UUID", node.ID)
+		return fmt.Errorf("node ID %q: not a UUID", node.ID)
 	}
 	if err := checkMember(node.Name, node.PeerAddr); err != nil {
 		return err

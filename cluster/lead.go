@@ -90,7 +90,7 @@ func (n *Node) lead(ctx context.Context) {
 		l.round(ctx)
 	}
 	n.data.space.setShort(false)
-	n.logger.Info("leading no more")
+	n.logger.Info("no longer the leader")
 }
 
 // startTerm commits the first entry of a term of leadership. It reports whether this node applied the entry
@@ -185,7 +185,7 @@ func (l *leaderLoop) shareBuckets(ctx context.Context) {
 		for _, id := range next {
 			nodes[id] = true
 		}
-		l.n.logger.Info("buckets shared out", "epoch", epoch+1, "nodes", len(nodes))
+		l.n.logger.Info("buckets assigned", "epoch", epoch+1, "nodes", len(nodes))
 	}
 }
 
@@ -261,8 +261,8 @@ func (l *leaderLoop) watchLag(c *policy.Cluster, at int64) {
 		case entries == 0:
 			n.health.SetKeepingUp(m.ID, m.Applied)
 		case n.health.SetLagging(m.ID, text):
-			n.logger.Error("a node falls behind", "peer", n.members.Name(m.ID), "entries_behind", entries,
-				"remedy", "restart port67d there; if this repeats, check its disk and network")
+			n.logger.Error("a node is falling behind", "peer", n.members.Name(m.ID), "entries_behind", entries,
+				"remedy", "restart port67d on that node; if this repeats, check its disk and network")
 		}
 	}
 }

@@ -52,7 +52,7 @@ func TestLevel_RisesByHandWhenAllHaveSaidThatTheyReadIt_P16(t *testing.T) {
 	first.again(nextLevel)
 	second.saysLevel(first.id, nextLevel)
 	r := second.mustPropose(storage.SetLevel{Level: nextLevel})
-	if r.Refusal != storage.WrongLevel || !strings.Contains(r.Detail, fmt.Sprint("node n2 reads no more than feature level ", thisLevel)) {
+	if r.Refusal != storage.WrongLevel || !strings.Contains(r.Detail, fmt.Sprint("node n2 supports only feature level ", thisLevel)) {
 		t.Errorf("raised over a member's head: (%d) %s", r.Refusal, r.Detail)
 	}
 	second.again(nextLevel)
@@ -77,7 +77,7 @@ func TestLevel_RisesByHandWhenAllHaveSaidThatTheyReadIt_P16(t *testing.T) {
 	}
 	_ = second.kill()
 	_, err := Open(Options{Dir: second.dir, Node: NodeInfo{Name: "n2", Level: thisLevel}})
-	if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("format %d, this release reads up to %d", nextLevel, thisLevel)) {
+	if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("format %d, but this release reads only formats up to %d", nextLevel, thisLevel)) {
 		t.Errorf("Open with the release before: %v", err)
 	}
 	second.again(nextLevel)

@@ -57,7 +57,7 @@ func (l *localNode) readIdentity(folder *disk.Folder) (*trust.NodeIdentity, erro
 	if err != nil {
 		return nil, err
 	}
-	const remedy = "put this file back from a copy, or go on as after damage of the log; see " +
+	const remedy = "restore this file from a copy, or proceed as for a damaged log; see " +
 		"docs/operations/backup.md"
 	ca, err := trust.ParseCertPEM(caPEM)
 	if err != nil {

@@ -101,12 +101,12 @@ func TestJoin_BadTokensChangeNothing(t *testing.T) {
 		info              NodeInfo
 	}{
 		{"mistyped", good[:30] + "xx" + good[32:], "token: mistyped", n2.info},
-		{"of another cluster", foreign, "not of the cluster", n2.info},
-		{"a guess", made.String(), "token: unknown, spent or too old", n2.info},
-		{"too old", short, "token: unknown, spent or too old", n2.info},
-		{"a guess with a name that is taken", made.String(), "token: unknown, spent or too old", taken},
-		{"too old, with a name that is taken", short, "token: unknown, spent or too old", taken},
-		{"a name that is taken", good, "node name n1: taken", taken},
+		{"of another cluster", foreign, "does not belong to the cluster", n2.info},
+		{"a guess", made.String(), "the token is unknown, already used or expired", n2.info},
+		{"too old", short, "the token is unknown, already used or expired", n2.info},
+		{"a guess with a name that is taken", made.String(), "the token is unknown, already used or expired", taken},
+		{"too old, with a name that is taken", short, "the token is unknown, already used or expired", taken},
+		{"a name that is taken", good, "node name n1: already used", taken},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir() + "/data"
@@ -134,7 +134,7 @@ func spent(t *testing.T, m, n2 *member, token string) {
 	t.Run("spent", func(t *testing.T) {
 		info := NodeInfo{Name: "n3", PeerListen: "127.0.0.1:1"}
 		err := Join(ctx, t.TempDir()+"/data", info, m.info.PeerListen, token)
-		if err == nil || !strings.Contains(err.Error(), "token: unknown, spent or too old") {
+		if err == nil || !strings.Contains(err.Error(), "the token is unknown, already used or expired") {
 			t.Errorf("Join with a spent token: %v", err)
 		}
 	})
@@ -178,15 +178,15 @@ func TestAdmit_TheTokenFirstAndNobodysWord(t *testing.T) {
 		change func(*storage.Node)
 		want   string // of who has a token
 	}{
-		{"no UUID", func(n *storage.Node) { n.ID = "n2" }, "wants a UUID"},
-		{"a node that is a member", func(n *storage.Node) { n.ID = m.id }, "a member already"},
+		{"no UUID", func(n *storage.Node) { n.ID = "n2" }, "not a UUID"},
+		{"a node that is a member", func(n *storage.Node) { n.ID = m.id }, "already a member"},
 		{"no name", func(n *storage.Node) { n.Name = "" }, `node name ""`},
 		{"a name with a line break", func(n *storage.Node) { n.Name = "n2\nlevel=ERROR" }, "letters, digits"},
-		{"a name that is taken", func(n *storage.Node) { n.Name = m.info.Name }, "taken by a member"},
-		{"no peer port", func(n *storage.Node) { n.PeerAddr = "10.67.0.3" }, "wants HOST:PORT"},
-		{"a peer port that is none", func(n *storage.Node) { n.PeerAddr = "10.67.0.3:x" }, "cannot call this"},
-		{"nobody's peer address", func(n *storage.Node) { n.PeerAddr = "0.0.0.0:6701" }, "cannot call this"},
-		{"the peer address of another", func(n *storage.Node) { n.PeerAddr = m.info.advertise() }, "that of member"},
+		{"a name that is taken", func(n *storage.Node) { n.Name = m.info.Name }, "already used by a member"},
+		{"no peer port", func(n *storage.Node) { n.PeerAddr = "10.67.0.3" }, "use the form HOST:PORT"},
+		{"a peer port that is none", func(n *storage.Node) { n.PeerAddr = "10.67.0.3:x" }, "cannot connect to it"},
+		{"nobody's peer address", func(n *storage.Node) { n.PeerAddr = "0.0.0.0:6701" }, "cannot connect to it"},
+		{"the peer address of another", func(n *storage.Node) { n.PeerAddr = m.info.advertise() }, "already used by member"},
 		{"an old release", func(n *storage.Node) { n.Level = 0 }, "install a newer release"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -22,13 +22,13 @@ import (
 )
 
 // errNotLeader means that another node leads now, so the call must be sent to that node.
-var errNotLeader = errors.New("another node leads")
+var errNotLeader = errors.New("another node is the leader")
 
 // CreateToken returns a single-use token with which one new node can join within validFor. The cluster stores
 // only the token's hash.
 func (n *Node) CreateToken(ctx context.Context, validFor time.Duration) (string, error) {
 	if validFor <= 0 || validFor > 30*24*time.Hour {
-		return "", fmt.Errorf("%w: a join token cannot be valid for %v: use a duration between 1s and 168h",
+		return "", fmt.Errorf("%w: a join token cannot be valid for %v: use a duration between 1s and 720h",
 			storage.ErrRefused, validFor)
 	}
 	var ca []byte
@@ -196,7 +196,7 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 	}
 	if id == c.id {
 		if err := c.leadership.transfer(""); err != nil {
-			return fmt.Errorf("%w: node %s leads and cannot hand over: %w", storage.ErrRefused, id, err)
+			return fmt.Errorf("%w: node %s is the leader and cannot hand over: %w", storage.ErrRefused, id, err)
 		}
 		return errNotLeader
 	}
@@ -316,7 +316,7 @@ func (n *Node) raiseFormat() {
 	var level uint32
 	n.Read(func(v storage.View) { level = v.Level() })
 	if err := n.data.folder.Raise(level); err != nil {
-		n.logger.Warn("the feature level could not be stored; start no older release on this folder",
+		n.logger.Warn("the feature level could not be stored; do not start an older release on this folder",
 			"folder", n.data.folder.Dir(), "feature_level", level, "error", err,
 			"remedy", "free some space, then restart port67d")
 	}

@@ -149,7 +149,8 @@ func Open(o Options) (n *Node, err error) {
 	if listener == nil {
 		listener, err = o.listen("tcp", o.Node.PeerListen)
 		if err != nil {
-			return nil, fmt.Errorf("peer port: %w; give another address in peer.listen, or end who uses it", err)
+			return nil, fmt.Errorf("peer port: %w; set another address in peer.listen, or stop the program "+
+				"that uses it", err)
 		}
 	}
 	undo = append(undo, listener.Close)
@@ -271,8 +272,8 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 // membership. It returns an error if no other member is known.
 func (n *Node) withoutLog(damage error) error {
 	if len(n.members.Others()) == 0 {
-		return fmt.Errorf("%w; no other node is known that could help: restore a backup, or go on with what can "+
-			"be read, as docs/operations/backup.md says under \"A damaged disk\"", damage)
+		return fmt.Errorf("%w; no other node is known that could supply the data: restore a backup, or continue "+
+			"with the readable data, as described under \"A damaged disk\" in docs/operations/backup.md", damage)
 	}
 	n.data.damaged, n.data.store = damage, disk.NoLog()
 	return nil
@@ -305,7 +306,7 @@ func (n *Node) Run(ctx context.Context) error {
 	close(n.done)
 	if errors.Is(err, ErrRemoved) {
 		if err := n.data.folder.WriteFile(fileRemoved, nil); err != nil {
-			n.logger.Warn("this node was removed from the cluster, but cannot write that down",
+			n.logger.Warn("this node was removed from the cluster, but cannot record the removal on its disk",
 				"file", n.data.folder.Path(fileRemoved), "error", err,
 				"remedy", "empty the data folder before the next start")
 		}
@@ -357,7 +358,7 @@ func (n *Node) close(hung bool) {
 		_ = shutdown.Error()
 		_ = n.fence.saveMarks()
 		if err := n.journal.Close(); err != nil {
-			n.logger.Warn("the newest history of leases could not be written, and dhcpctl history lacks it",
+			n.logger.Warn("the newest lease history could not be written, so it is missing from dhcpctl history",
 				"folder", n.data.folder.Dir(), "error", err)
 		}
 		_ = n.data.store.Close()
@@ -386,7 +387,7 @@ func (n *Node) Entries(after, last uint64, f func(index uint64, entry []byte) er
 	for index := after + 1; index <= last; index++ {
 		var l raft.Log
 		if err := n.data.store.GetLog(index, &l); err != nil {
-			return fmt.Errorf("%w: entry %d is not in this node's log any more: make a whole backup",
+			return fmt.Errorf("%w: entry %d is no longer in this node's log: make a full backup",
 				storage.ErrRefused, index)
 		}
 		if l.Type != raft.LogCommand {

@@ -77,7 +77,7 @@ func newPeers(self storage.NodeID, dial transport.Dialer, addr func(storage.Node
 // link returns the link to a node. Its connection may not be established yet.
 func (p *peers) link(id storage.NodeID) (*link, error) {
 	if id == p.self {
-		return nil, errors.New("a node calls itself")
+		return nil, errors.New("a node cannot call itself")
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -441,7 +441,7 @@ func (p *peers) heard(ctx context.Context, id storage.NodeID, h Handled) bool {
 func (s *service) Heard(ctx context.Context, in *peerv1.HeardRequest) (*peerv1.HeardReply, error) {
 	has := s.n.peers.hasHeard
 	if has == nil || in.GetExchange() == nil {
-		return nil, status.Error(codes.Unimplemented, "this node does not say")
+		return nil, status.Error(codes.Unimplemented, "this node does not report which messages it has received")
 	}
 	h := handledOf(in.GetExchange())
 	heard := has(h) || sleep(ctx, hearingMax) && has(h)

@@ -353,7 +353,7 @@ func (pr *proposer) admitted(batch []*proposal) []*proposal {
 		}
 		err := pr.space.admit(p.command)
 		if need := storage.MinLevel(p.command); err == nil && need > level && level > 0 {
-			err = fmt.Errorf("%w: %T needs feature level %d, the cluster is at %d; upgrade all nodes first",
+			err = fmt.Errorf("%w: %T needs feature level %d, but the cluster is at %d; upgrade all nodes first",
 				storage.ErrOverloaded, p.command, need, level)
 		}
 		if err != nil {
@@ -400,7 +400,7 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 }
 
 // errTimedOut means that a Raft future has no result yet. Its operation may still succeed.
-var errTimedOut = errors.New("not settled in time")
+var errTimedOut = errors.New("no result in time")
 
 // waitFuture waits until a Raft future has a result, ctx is done, or commitMax has passed. The library's own
 // timeouts limit only the wait for its queues (G7), so a future never gets a result when the disk hangs.

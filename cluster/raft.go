@@ -171,7 +171,7 @@ func (s *snapshotter) run(ctx context.Context) error {
 			s.replica.saved(octets)
 			s.logger.Debug("snapshot taken", "entries", applied-newest, "octets", octets)
 		case !errors.Is(err, raft.ErrNothingNewToSnapshot):
-			s.logger.Info("no snapshot now; trying again", "error", err)
+			s.logger.Info("cannot take a snapshot now; trying again later", "error", err)
 			wait = max(trimEvery, 10*time.Since(began)) // The failed attempt may have written a lot.
 		}
 	}

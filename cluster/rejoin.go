@@ -22,16 +22,17 @@ import (
 
 // ErrReplaced means that this node's membership has ended. From the next Open on, the node is a new member
 // with the same name and address.
-var ErrReplaced = errors.New("this node goes on as a new member; what it was is set aside in its data folder")
+var ErrReplaced = errors.New("this node continues as a new member; its old data is set aside in " +
+	"its data folder")
 
 // errWentBack marks an error about a disk that was rolled back to an older state. If the node cannot become a
 // new member, it must exit.
-var errWentBack = errors.New("the disk has gone back in time")
+var errWentBack = errors.New("the disk was rolled back to an earlier state")
 
 // errCopied means that a clone of a node was refused as a new member, because the original would lose its
 // membership.
-var errCopied = errors.New("it is a copy of that of a node which runs on another machine: empty the folder " +
-	"here, and join as a node of its own")
+var errCopied = errors.New("it is a copy of the folder of a node that runs on another machine: empty the " +
+	"folder here, and join as a separate node")
 
 const (
 	// replaceEvery is the interval at which a node asks for a new membership while there is no leader.
@@ -78,8 +79,8 @@ func (r *rejoiner) membershipEnded() {
 // exits, the node asks again with the same ID, and the leader recognises the request.
 func (r *rejoiner) run(ctx context.Context) error {
 	if r.underway.Load() {
-		r.request(errors.New("this node was giving up its membership when it was stopped, and asks for " +
-			"the next; if it gets none, remove it, empty its data folder and join again"))
+		r.request(errors.New("this node was stopped while it gave up its membership, and is asking for a new " +
+			"one; if that fails, remove the node, empty its data folder and join again"))
 	}
 	var why error
 	select {
@@ -107,13 +108,13 @@ func (r *rejoiner) run(ctx context.Context) error {
 		case errors.Is(err, errCopied):
 			return fmt.Errorf("data folder %s: %w", r.data.folder.Dir(), err)
 		case errors.Is(err, storage.ErrRefused) && (errors.Is(why, errWentBack) || r.data.damaged != nil):
-			return fmt.Errorf("%w; not taken back as a new member by itself: %w; remove this node, empty the folder "+
-				"and join again", why, err)
+			return fmt.Errorf("%w; the automatic rejoin as a new member failed: %w; remove this node, empty the "+
+				"folder and join again", why, err)
 		case errors.Is(err, storage.ErrRefused):
 			r.perMinute.Error("this node serves no clients: the cluster does not accept it as a new member yet",
 				"error", err, "why", why, "next_try", replaceAgain,
-				"remedy", "follow the error text; if this lasts, remove the node with dhcpctl cluster remove, empty its "+
-					"data folder and join again")
+				"remedy", "follow the error text; if this persists, remove the node with dhcpctl cluster remove, empty "+
+					"its data folder and join again")
 			wait = replaceAgain
 		}
 		if !sleep(ctx, wait) {
@@ -274,7 +275,7 @@ func (c *memberChanges) replaceMember(ctx context.Context, old, next storage.Nod
 // mayReplace returns an error if next must not replace old now.
 func (c *memberChanges) mayReplace(old, next storage.Node) error {
 	if _, err := uuid.Parse(string(next.ID)); err != nil {
-		return fmt.Errorf("%w: node ID %q: wants a UUID", storage.ErrRefused, next.ID)
+		return fmt.Errorf("%w: node ID %q: not a UUID", storage.ErrRefused, next.ID)
 	}
 	var clock lease.Instant
 	var level uint32

@@ -112,7 +112,7 @@ func TestG5_ANodeThatCannotTakeItsSnapshotBecomesAnother(t *testing.T) {
 	strand(t, victim, healthy)
 	leader, _ = leaderOf(t, healthy)
 	eventually(t, "the alarm", func() bool {
-		return strings.Contains(troubleOf(leader, again), "do not fit together")
+		return strings.Contains(troubleOf(leader, again), "does not match the snapshot")
 	})
 	eventually(t, "asked", func() bool { return victim.data.folder.Has(fileSuccessor) })
 	if victim.Serving() || !leader.members.Voters()[again] {
@@ -204,8 +204,8 @@ func TestReplace_WhatTheLeaderRefuses(t *testing.T) {
 		}
 	}
 	refused("nobody", request(uuid.NewString()), "not a member")
-	refused(others[0].id, request("n9"), "wants a UUID")
-	refused(others[0].id, request(string(others[1].id)), "that of a member")
+	refused(others[0].id, request("n9"), "not a UUID")
+	refused(others[0].id, request(string(others[1].id)), "already used by a member")
 	refused(others[0].id, &peerv1.ReplaceRequest{Csr: []byte("x"), Node: request(uuid.NewString()).Node}, "certificate request")
 	old := request(uuid.NewString())
 	old.Node.Level = 0
@@ -215,7 +215,7 @@ func TestReplace_WhatTheLeaderRefuses(t *testing.T) {
 		err := leader.memberChanges.checkRemoval(others[0].id)
 		return err != nil
 	})
-	refused(others[0].id, request(uuid.NewString()), "which is no majority")
+	refused(others[0].id, request(uuid.NewString()), "which is not a majority")
 }
 
 // TestReplace_ACloneDoesNotTakeThePlaceOfItsOriginal: whoever clones a virtual machine to make another node

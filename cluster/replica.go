@@ -370,8 +370,8 @@ func (c *stateComparison) compare(ctx context.Context, index uint64) {
 	}
 	c.perMinute.Error("the states of the nodes differ; nodes in the minority stop serving", "index", index,
 		"states", verdict.States, "nodes_like_this", verdict.Alike,
-		"remedy", "find the node that stops with dhcpctl cluster status, copy its data folder and report the "+
-			"fault; then remove the node, empty the folder and join again")
+		"remedy", "find the stopped node with dhcpctl cluster status, copy its data folder and report the fault; "+
+			"then remove the node, empty the folder and join again")
 	if verdict.Wrong {
 		c.diverged(index)
 	}
@@ -414,8 +414,9 @@ func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
 
 // diverged stops this node from serving permanently, because its state differs from the cluster's.
 func (c *stateComparison) diverged(index uint64) {
-	c.halt(fmt.Errorf("this node's state differs from the others' at log index %d; it serves no more. Remove "+
-		"it, empty its data folder %s and join again; keep the folder, it is evidence", index, c.folder.Dir()))
+	c.halt(fmt.Errorf("this node's state differs from the others' at log index %d, so it has stopped serving. "+
+		"Keep a copy of its data folder %s as evidence; then remove the node, empty the folder and join again",
+		index, c.folder.Dir()))
 	if c.leader.current().ready {
 		_ = c.leadership.transfer("")
 	}

@@ -191,19 +191,19 @@ func (r *reporter) learnFromLeader(leader storage.NodeID, reply *peerv1.HealthRe
 		}
 	}
 	if at := reply.GetUnusableSnapshot(); at > 0 && r.replica.restoredOften(at) {
-		r.rejoiner.request(fmt.Errorf("data folder %s: its log and the snapshot of index %d do not fit together, "+
-			"which the consensus library cannot mend; if this node does not become a new member by itself, remove "+
-			"it, empty the folder and join again", r.data.folder.Dir(), at))
+		r.rejoiner.request(fmt.Errorf("data folder %s: its log does not match the snapshot of index %d, and the "+
+			"Raft library cannot repair that; if this node does not rejoin automatically, remove it, empty the "+
+			"folder and join again", r.data.folder.Dir(), at))
 	}
 }
 
 // repeatedInstall is called when the same snapshot was sent to a node too often (G5). That node is notified
 // in the reply to its next health report.
 func (r *reporter) repeatedInstall(id raft.ServerID, index uint64) {
-	r.perMinute.Error("a node cannot use the snapshot that it gets repeatedly",
+	r.perMinute.Error("a node repeatedly fails to install the same snapshot",
 		"peer", r.members.Name(storage.NodeID(id)), "snapshot_index", index,
-		"remedy", "the node rejoins by itself; if it does not within some minutes, remove it with dhcpctl cluster "+
-			"remove, empty its data folder and join again")
+		"remedy", "the node rejoins automatically; if it does not within a few minutes, remove it with dhcpctl "+
+			"cluster remove, empty its data folder and join again")
 	r.health.SetStuck(storage.NodeID(id), index)
 }
 
@@ -311,7 +311,7 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 ) (*peerv1.HealthReportReply, error) {
 	n, caller := s.n, callerOf(ctx)
 	if in.GetSelf().GetId() != string(caller) {
-		return nil, status.Error(codes.InvalidArgument, "a node reports its own health only")
+		return nil, status.Error(codes.InvalidArgument, "a node may report only its own health")
 	}
 	n.health.Report(health.Report{
 		ID: caller, Process: in.GetProcessId(), Applied: in.GetApplied(), Trouble: in.GetTrouble(),

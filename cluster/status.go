@@ -186,9 +186,9 @@ func (n *Node) openJournal(most int64) {
 		},
 	})
 	if err != nil {
-		n.logger.Warn("this node keeps no history of leases, and dhcpctl history shows none",
+		n.logger.Warn("this node cannot keep a lease history, so dhcpctl history shows nothing",
 			"folder", n.data.folder.Dir(), "error", err,
-			"remedy", "check free space and owner of the folder, then restart port67d")
+			"remedy", "check the free space and the owner of the folder, then restart port67d")
 	}
 	n.replica.journal = n.journal
 }
@@ -281,7 +281,7 @@ func (s *service) History(_ context.Context, in *peerv1.HistoryRequest) (*peerv1
 	var applied uint64
 	s.n.replica.read(func(v storage.View) { applied = v.Index() })
 	if applied < in.GetUntil() {
-		return nil, status.Errorf(codes.OutOfRange, "this node has applied the log up to entry %d only", applied)
+		return nil, status.Errorf(codes.OutOfRange, "this node has applied the log only up to entry %d", applied)
 	}
 	var list []history.Entry
 	next, err := s.n.journal.Follow(history.Position{Index: in.GetIndex(), Ordinal: in.GetOrdinal()})

@@ -82,9 +82,9 @@ func (l *leadership) transferHere(id storage.NodeID) error {
 	voters := l.members.Voters()
 	switch {
 	case id != "" && !voters[id]:
-		return fmt.Errorf("%w: node %s does not vote, so it cannot lead", storage.ErrRefused, id)
+		return fmt.Errorf("%w: node %s is not a voter, so it cannot lead", storage.ErrRefused, id)
 	case len(voters) < 2:
-		return fmt.Errorf("%w: no other node votes", storage.ErrRefused)
+		return fmt.Errorf("%w: there is no other voter", storage.ErrRefused)
 	}
 	err := l.transfer(id)
 	if err != nil && !errors.Is(err, errNotLeader) {
@@ -111,7 +111,7 @@ func (l *leadership) transfer(id storage.NodeID) error {
 		}
 	}
 	if id == "" || len(unfit) > 0 {
-		return errors.New(cmp.Or(strings.Join(unfit, ", "), "no other node votes"))
+		return errors.New(cmp.Or(strings.Join(unfit, ", "), "there is no other voter"))
 	}
 	addr, err := l.members.ServerAddr(raft.ServerID(id))
 	if err != nil {
@@ -134,9 +134,9 @@ func (l *leadership) silence(s policy.Successor) string {
 	case s.Answers:
 		return ""
 	case last.IsZero():
-		return ", and has not since this node was started"
+		return ", and has not answered since this node started"
 	}
-	return fmt.Sprintf(": last heard %v ago", time.Since(last).Round(100*time.Millisecond))
+	return fmt.Sprintf(": last contact %v ago", time.Since(last).Round(100*time.Millisecond))
 }
 
 // transferTargets returns the status of the other voters. It first waits, for at most an election timeout,
@@ -162,7 +162,7 @@ func (l *leadership) transferTargets() (all []policy.Successor) {
 }
 
 // errStalled is the error with which a leader exits if a majority follows it but it commits nothing.
-var errStalled = errors.New("this node leads, but commits nothing")
+var errStalled = errors.New("this node is the leader, but commits nothing")
 
 // commitProgress measures how long proposals have been waiting without any commit.
 type commitProgress struct {
@@ -218,8 +218,8 @@ func (l *leadership) watchCommits(ctx context.Context) error {
 		sending := l.raft.transport.LongestTransfer(l.members.Voters()).Milliseconds()
 		lasts := s.Observe(l.observe(time.Since(began))) - sending
 		if policy.StallIsFinal(lasts, l.timing.ElectionTimeout.Milliseconds(), l.replica.progress.proven.Load()) {
-			return fmt.Errorf("%w: nothing for %v, though a majority follows it; it ends, so that another leads and "+
-				"this one starts anew", errStalled, time.Duration(lasts)*time.Millisecond)
+			return fmt.Errorf("%w: no commit for %v, although a majority follows it; the process exits, so that "+
+				"another node takes over and this node restarts", errStalled, time.Duration(lasts)*time.Millisecond)
 		}
 	}
 	return ctx.Err()

@@ -49,7 +49,8 @@ func (c *classes) compile(conf *config.Compiled) {
 	}
 	set, problems := classify.New(conf)
 	for _, p := range problems {
-		c.log.Error("class not compiled: nobody is in it, and guards that exclude it are shut", "path", p.Path,
+		c.log.Error("class test cannot be compiled: no client is in the class, and whatever excludes the class "+
+			"(not-NAME) is closed to all clients", "path", p.Path,
 			"problem", p.Text)
 	}
 	c.now.Store(&classSet{config: conf, set: set, clock: c.clock})

@@ -249,7 +249,7 @@ func TestExplanation_Words(t *testing.T) {
 			"denied: the client is in a class that is not served: odd", "outcome filtered",
 		}},
 		{"DISCOVER client=3 ip=10.67.0.102", []string{
-			"reservation: settings, but no address", "rung reserved  passed over: it promises no address",
+			"reservation: settings, but no address", "rung reserved  passed over: the reservation has no address",
 			"rung asked 10.67.0.102 passed over: booked for, or offered to, hw:1:02:67:00:00:00:07",
 			"file: three.img (reservation of hardware 02:67:00:00:00:03)",
 		}},
@@ -290,7 +290,7 @@ func TestExplanation_Recovery(t *testing.T) {
 	x := s.server.Explain4(t.Context(), Datagram{Payload: payload, Ingress: in})
 	got := inWords(x) + x.Remedy()
 	for _, want := range []string{
-		"outcome exhausted", "recovery: the cluster was restored", "none is given while the pool recovers", "backup.md",
+		"outcome exhausted", "recovery: the cluster was restored", "no new addresses are assigned while the pool recovers", "backup.md",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)

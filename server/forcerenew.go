@@ -115,7 +115,7 @@ func (s *Server) askAgain(ctx context.Context, w *asked, room *int) outcome.Outc
 	*room--
 	to := answering.Dest{Kind: answering.DestRouted, Addr: w.lease.Addr, Port: dhcp4.ClientPort, Source: id}
 	if err := s.sender.Send4(ctx, secret.Message(&w.lease, id, upper), to); err != nil {
-		s.log.Debug("client not told to renew", "address", w.lease.Addr, "error", err)
+		s.log.Debug("cannot tell the client to renew", "address", w.lease.Addr, "error", err)
 		return outcome.SendFailed
 	}
 	w.next, w.tries = now.Add(askAgain<<w.tries), w.tries+1

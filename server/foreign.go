@@ -207,16 +207,16 @@ func (s *Server) tellForeign(f *ForeignServer, known bool) {
 	attrs := []any{slog.String("server", f.Addr.String()), slog.String("interface", f.Interface)}
 	switch {
 	case known:
-		s.log.Debug("known DHCP server noticed", attrs...)
+		s.log.Debug("known DHCP server detected", attrs...)
 	case f.Heard == 0:
-		s.log.Info("a client speaks with a DHCP server that is not ours", attrs...)
+		s.log.Info("a client talks to a foreign DHCP server", attrs...)
 	default:
-		s.log.Warn("DHCP server that is not ours", append(attrs,
+		s.log.Warn("foreign DHCP server detected", append(attrs,
 			slog.String("source", f.Source.String()),
 			slog.String("hardware", config.FormatHardware([]byte(f.Hardware))),
 			slog.String("said", f.Word()), slog.String("offered", f.Offered.String()),
-			slog.String("remedy", "find it by its hardware address at the switch; if it is meant to be there, name "+
-				"it in known-servers"))...)
+			slog.String("remedy", "look up its hardware address on the switch; if the server is legitimate, add it "+
+				"to known-servers"))...)
 	}
 }
 

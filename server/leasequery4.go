@@ -30,7 +30,7 @@ type LeaseQuery4 interface {
 	Close()
 }
 
-var errNotForTCP = errors.New("message of a type that no connection is for")
+var errNotForTCP = errors.New("this message type is not allowed over TCP")
 
 // StartTLS4 reports whether the first message of a connection switches the connection to TLS, and returns the
 // frame to send before the handshake.

@@ -120,7 +120,7 @@ func (s *Server) reportClone(client lease.Key, in *Datagram, where ...slog.Attr)
 	where = append([]slog.Attr{
 		slog.Uint64("left_out", leftOut), slog.String("client", client.String()),
 	}, where...)
-	s.log.LogAttrs(context.Background(), level, "several machines show one client identifier: give each its "+
-		"own, or set identity.match to distinct-by-mac",
+	s.log.LogAttrs(context.Background(), level, "several machines use the same client identifier: give each "+
+		"its own, or set identity.match to distinct-by-mac",
 		append(where, slog.String("interface", in.Ingress.Interface))...)
 }

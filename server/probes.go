@@ -261,7 +261,8 @@ func (s *Server) ask(ctx context.Context, targets []dhcp4.Probe) []ProbeAnswer {
 	answers, err := s.probes.port.Probe(ctx, targets)
 	if err != nil {
 		if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "unprobed"}, s.clock.Now()); due {
-			s.log.Warn("addresses are offered unprobed: give port67d CAP_NET_RAW, or turn probe off", "error", err,
+			s.log.Warn("addresses are offered without a probe: give port67d CAP_NET_RAW, or turn probe off",
+				"error", err,
 				"left_out", leftOut)
 		}
 	}
@@ -294,9 +295,10 @@ func (s *Server) found(ctx context.Context, a netip.Addr, answer *ProbeAnswer, o
 	switch {
 	case !believed:
 		if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "not believed", Place: who}, s.clock.Now()); due {
-			s.log.Warn("a device answers for too many addresses and is not believed", "address", a.String(),
+			s.log.Warn("a device answers probes for too many addresses, so its answers are ignored",
+				"address", a.String(),
 				"subnet", subnet, "hardware", who, "by", answer.By,
-				"remedy", "find it by its hardware address: it may be a router that answers for others (proxy ARP)",
+				"remedy", "find the device by its hardware address: it may be a router with proxy ARP",
 				"left_out", leftOut)
 		}
 		return false
@@ -325,7 +327,8 @@ func (s *Server) warnInUse(a netip.Addr, subnet, who, by string) {
 	c := warnings.Cause{Trouble: outcome.AddressesInUse.String(), Place: subnet + " " + who}
 	if leftOut, due := s.warnings.Due(c, s.clock.Now()); due {
 		s.log.Warn("address in use: out of service", "address", a.String(), "subnet", subnet, "hardware", who,
-			"by", by, "remedy", "find the device, then dhcpctl lease clear-declined "+a.String(), "left_out", leftOut)
+			"by", by, "remedy",
+			"find the device, then run dhcpctl lease clear-declined "+a.String(), "left_out", leftOut)
 	}
 }
 

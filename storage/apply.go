@@ -30,7 +30,7 @@ func (s *State) Apply(index uint64, e Entry) []Result {
 	results := make([]Result, len(e.Commands))
 	if index <= s.index {
 		for i := range results {
-			results[i] = Result{Refusal: Internal, Detail: "entry was applied before", Revision: s.revision}
+			results[i] = Result{Refusal: Internal, Detail: "the entry has already been applied", Revision: s.revision}
 		}
 		return results
 	}
@@ -106,7 +106,7 @@ func (s *State) dispatch(c Command) Result {
 		return s.found(found)
 	}
 	if !s.founded() {
-		return refuse(Unfounded, "the first command of a log founds the cluster")
+		return refuse(Unfounded, "the first command of a log must create the cluster")
 	}
 	switch c := c.(type) {
 	case Offer:
@@ -174,7 +174,7 @@ func (s *State) dispatchCluster(c Command) Result {
 		s.noteWall(c.Wall)
 		return Result{}
 	}
-	return refuse(Internal, "command of an unknown kind")
+	return refuse(Internal, "unknown kind of command")
 }
 
 func refuse(r Refusal, detail string) Result { return Result{Refusal: r, Detail: detail} }
@@ -207,7 +207,7 @@ func (s *State) prune() {
 // advanceTime advances the clock because an operator states that all devices were off for c.By.
 func (s *State) advanceTime(c AdvanceTime) Result {
 	if c.By == lease.Infinite {
-		return refuse(Internal, "cluster time cannot advance without end")
+		return refuse(Internal, "cluster time cannot advance by an infinite duration")
 	}
 	s.clock = min(s.clock.Add(c.By), clockMax)
 	s.dated.advance(c.By)

@@ -92,9 +92,9 @@ const tokensMax = 1024
 func (s *State) found(c Found) Result {
 	switch {
 	case s.founded():
-		return refuse(AlreadyFounded, "the cluster is "+s.identity.clusterID)
+		return refuse(AlreadyFounded, "the cluster already exists, with the ID "+s.identity.clusterID)
 	case c.ClusterID == "" || c.Node.ID == "" || c.Node.Removed:
-		return refuse(Internal, "founding wants a cluster and a living first node")
+		return refuse(Internal, "a new cluster needs an ID and a first node that is not removed")
 	}
 	s.identity = identity{clusterID: c.ClusterID, caCert: bytes.Clone(c.CACert), caKey: bytes.Clone(c.CAKey)}
 	s.noteIdentity()
@@ -108,11 +108,12 @@ func (s *State) putNode(n Node) Result {
 	i, known := s.findNode(n.ID)
 	switch {
 	case n.ID == "" || n.Removed:
-		return refuse(Internal, "a member has an ID, and is removed by RemoveNode")
+		return refuse(Internal, "a member needs an ID, and only RemoveNode can remove it")
 	case known && s.nodes[i].Removed:
-		return refuse(NoSuchNode, "the node was removed; it joins again under a new ID, with an empty data folder")
+		return refuse(NoSuchNode,
+			"the node was removed; empty its data folder and join again, so that it gets a new ID")
 	case n.Level < s.level:
-		return refuse(WrongLevel, fmt.Sprintf("the node reads feature level %d, the cluster is at %d",
+		return refuse(WrongLevel, fmt.Sprintf("the node supports only feature level %d, but the cluster is at %d",
 			n.Level, s.level))
 	}
 	n.Addresses = slices.Clone(n.Addresses)
@@ -163,15 +164,15 @@ func (s *State) replaceNode(c ReplaceNode) Result {
 		if s.nodes[i].Was == c.Old && !s.nodes[i].Removed {
 			return Result{}
 		}
-		return refuse(Internal, "the ID of a new membership is that of an old one")
+		return refuse(Internal, "the ID of the new member is already in use")
 	}
 	if s.nodes[old].Removed {
-		return refuse(NoSuchNode, "the node was removed; it joins again with a token")
+		return refuse(NoSuchNode, "the node was removed; join again with a token")
 	}
 	for _, n := range s.nodes {
 		if n.Name == c.Node.Name && n.Was != "" && s.clock < n.Replaced.Add(ReplaceWait) {
-			return refuse(TooSoon, fmt.Sprintf("node %s was replaced %d s ago, and is not replaced again within "+
-				"%d s", n.Name, s.clock-n.Replaced, ReplaceWait))
+			return refuse(TooSoon, fmt.Sprintf("node %s was replaced %d s ago, and can be replaced only once in %d s",
+				n.Name, s.clock-n.Replaced, ReplaceWait))
 		}
 	}
 	if r := s.putNode(c.Node); r.Refusal != Granted {
@@ -198,7 +199,7 @@ func (s *State) drainNode(c DrainNode) Result {
 // setBuckets assigns clients and free addresses to nodes.
 func (s *State) setBuckets(c SetBuckets) Result {
 	if c.Epoch != s.epoch+1 {
-		return refuse(WrongEpoch, fmt.Sprintf("the table is at epoch %d", s.epoch))
+		return refuse(WrongEpoch, fmt.Sprintf("the bucket table is at epoch %d", s.epoch))
 	}
 	for _, owner := range c.Owners {
 		if owner == "" {
@@ -227,11 +228,11 @@ func (s *State) addToken(c AddToken) Result {
 	case known && s.tokens[i].Expires == c.Expires && s.tokens[i].UsedBy == "":
 		return Result{}
 	case known:
-		return refuse(BadToken, "the token is known already")
+		return refuse(BadToken, "the token already exists")
 	case c.Expires <= s.clock || c.Expires == lease.Never:
-		return refuse(BadToken, "the token has expired, or never would")
+		return refuse(BadToken, "the token has already expired, or has no expiry time")
 	case len(s.tokens) >= tokensMax:
-		return refuse(BadToken, "too many tokens are out; wait until some expire")
+		return refuse(BadToken, "too many tokens are valid; wait until some expire")
 	}
 	s.tokens = slices.Insert(s.tokens, i, Token{Hash: c.Hash, Expires: c.Expires})
 	s.settled.changed()
@@ -245,7 +246,7 @@ func (s *State) useToken(c UseToken) Result {
 	case !known:
 		return refuse(BadToken, "the token is unknown, or has expired")
 	case s.tokens[i].UsedBy != "" && s.tokens[i].UsedBy != c.Node.ID:
-		return refuse(BadToken, "the token is spent")
+		return refuse(BadToken, "the token has already been used")
 	}
 	if r := s.putNode(c.Node); r.Refusal != Granted {
 		return r
@@ -289,13 +290,14 @@ func (s *State) changeAccess(c Command) Result {
 func (s *State) setLevel(level uint32) Result {
 	switch {
 	case level == 0:
-		return refuse(WrongLevel, "feature levels begin with 1")
+		return refuse(WrongLevel, "the lowest feature level is 1")
 	case level < s.level:
-		return refuse(WrongLevel, fmt.Sprintf("the cluster is at feature level %d, which is for good", s.level))
+		return refuse(WrongLevel, fmt.Sprintf("the cluster is at feature level %d, which cannot be lowered",
+			s.level))
 	}
 	for _, n := range s.nodes {
 		if !n.Removed && n.Level < level {
-			return refuse(WrongLevel, fmt.Sprintf("node %s reads no more than feature level %d",
+			return refuse(WrongLevel, fmt.Sprintf("node %s supports only feature level %d",
 				cmp.Or(n.Name, string(n.ID)), n.Level))
 		}
 	}

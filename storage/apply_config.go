@@ -26,7 +26,7 @@ const (
 // Hopeless returns the Result of c if c is refused in every state, so that it need not be written to the log.
 func (c SetConfig) Hopeless() (r Result, yes bool) {
 	if len(c.Source) > SourceLenMax {
-		return refuse(InvalidConfig, fmt.Sprintf("text longer than %d MiB", SourceLenMax>>20)), true
+		return refuse(InvalidConfig, fmt.Sprintf("the text is longer than %d MiB", SourceLenMax>>20)), true
 	}
 	return Result{}, false
 }
@@ -46,7 +46,7 @@ type Revision struct {
 func (s *State) setConfig(c SetConfig) Result {
 	switch {
 	case c.Expected != s.revision:
-		return refuse(WrongRevision, "another configuration came into force meanwhile")
+		return refuse(WrongRevision, "the configuration has been changed in the meantime")
 	case c.Config == nil:
 		return refuse(InvalidConfig, "no configuration given")
 	}
@@ -151,7 +151,7 @@ func (c SetConfig) level() (level uint32, what string) {
 		return 1, ""
 	}
 	if slices.ContainsFunc(c.Config.Subnets, func(n config.Subnet) bool { return n.Prefix.Addr().Is6() }) {
-		return ipv6Level, "a subnet of IPv6"
+		return ipv6Level, "an IPv6 subnet"
 	}
 	return c.Config.Level()
 }
@@ -163,8 +163,8 @@ func (c SetConfig) Beyond(level uint32) (r Result, yes bool) {
 	if needs <= max(level, 1) {
 		return Result{}, false
 	}
-	return refuse(WrongLevel, fmt.Sprintf("%s needs feature level %d, and the cluster is at %d: when all nodes "+
-		"run this release, dhcpctl cluster upgrade finalize raises it", what, needs, level)), true
+	return refuse(WrongLevel, fmt.Sprintf("%s needs feature level %d, but the cluster is at %d: upgrade all "+
+		"nodes to this release, then run dhcpctl cluster upgrade finalize", what, needs, level)), true
 }
 
 // problemsError lists the problems of a configuration.
@@ -192,8 +192,8 @@ const (
 // changeZones applies the commands for the zones of DNS servers.
 func (s *State) changeZones(c Command) Result {
 	if s.level < zonesLevel {
-		return refuse(WrongLevel, fmt.Sprintf("names in zones of DNS servers need feature level %d, and the "+
-			"cluster is at %d", zonesLevel, s.level))
+		return refuse(WrongLevel, fmt.Sprintf("DNS updates need feature level %d, but the cluster is at %d",
+			zonesLevel, s.level))
 	}
 	r := Result{}
 	switch c := c.(type) {
@@ -217,7 +217,7 @@ func (s *State) changeZones(c Command) Result {
 
 func (s *State) noteRecords(c NoteRecords) Result {
 	if c.Term != s.zones.Term {
-		return refuse(WrongEpoch, "another node writes names since then")
+		return refuse(WrongEpoch, "another node has taken over the DNS updates")
 	}
 	if len(c.Records) > NoteRecordsMax {
 		return refuse(Internal, "too many records at once")

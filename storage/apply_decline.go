@@ -47,7 +47,7 @@ const foundInUse = "c\x00found in use"
 func (s *State) decline(c Decline) Result {
 	client := Client{Key: c.Key, HType: c.HType, CHAddr: c.CHAddr}
 	if _, ok := checkClient(&client); !ok || !c.Addr.IsValid() || !s.fits(c.Key, c.Addr, 0) || s.config == nil {
-		return refuse(NotHolder, "the address is not the client's")
+		return refuse(NotHolder, "the address does not belong to the client")
 	}
 	l, has := s.leases.At(c.Addr, 0, s.clock)
 	held := has && l.FreeFrom() > s.clock
@@ -71,7 +71,7 @@ func (s *State) decline(c Decline) Result {
 	}
 	believed := s.mayDecline(c.Addr, c.Key)
 	if !believed && (s.level < 3 || s.spent(&l, &client)) {
-		return refuse(RateLimited, "more declines within an hour than are believed")
+		return refuse(RateLimited, "too many declines within one hour")
 	}
 	s.noteDecline(c.Addr, c.Key)
 	l.Status, l.Last = lease.Declined, s.clock
@@ -203,7 +203,7 @@ func (c *linkClient) declinedFirst(held []lease.Lease, taken *lease.Space) (a ne
 // from its client (P6).
 func (s *State) conflict(c Conflict) Result {
 	if !c.Addr.Is4() || len(c.CHAddr) > chaddrLenMax || s.config == nil || !s.mayHold(c.Addr) {
-		return refuse(NotInPool, "the address can be offered to nobody")
+		return refuse(NotInPool, "the address cannot be offered to any client")
 	}
 	l, has := s.leases.Get(c.Addr)
 	held := has && l.FreeFrom() > s.clock
@@ -214,9 +214,9 @@ func (s *State) conflict(c Conflict) Result {
 	case held && l.Status == lease.Declined:
 		return Result{Lease: l, Known: true}
 	case held:
-		return Result{Refusal: InUse, Lease: l, Detail: "the address is booked or on offer"}
+		return Result{Refusal: InUse, Lease: l, Detail: "the address is booked or offered"}
 	case !s.mayConflict(c.Addr):
-		return refuse(RateLimited, "more conflicts within an hour than are believed")
+		return refuse(RateLimited, "too many conflicts within one hour")
 	}
 	s.noteDecline(c.Addr, foundInUse)
 	l = lease.Lease{

@@ -25,11 +25,11 @@ const (
 func checkClient(c *Client) (Result, bool) {
 	switch {
 	case c.Key == "" || len(c.Key) > keyLenMax:
-		return refuse(Internal, "client: no key, or one that no option can hold"), false
+		return refuse(Internal, "client: the key is missing, or too long for an option"), false
 	case len(c.CHAddr) > chaddrLenMax, len(c.Hostname) > hostnameLenMax, len(c.RelayInfo) > relayInfoLenMax:
 		return refuse(Internal, "client: hardware address, host name or relay information too long"), false
 	case !classesFit(c.Classes):
-		return refuse(Internal, "client: more classes than a configuration has"), false
+		return refuse(Internal, "client: more classes than a configuration can have"), false
 	}
 	return Result{}, true
 }
@@ -66,7 +66,7 @@ func (s *State) offer(c Offer) Result {
 	}
 	a, ok := q.choose([]netip.Addr{c.Wish, c.Asked}, nil, nil)
 	if !ok {
-		return q.refused(leases, entitlement{}, Exhausted, "no address of the link is free for the client")
+		return q.refused(leases, entitlement{}, Exhausted, "no address on the link is free for the client")
 	}
 	sub, _ := q.subnet(a)
 	e := q.entitlementTo(sub, a, 0)
@@ -106,13 +106,14 @@ func (c *linkClient) hold(e entitlement, a netip.Addr, from *Client) lease.Lease
 func (s *State) release(c Release) Result {
 	l, ok := s.leases.Get(c.Addr)
 	if !ok || l.Bits != c.Bits || !s.heldBy(&l, &Client{Key: c.Key, HType: c.HType, CHAddr: c.CHAddr}) {
-		return refuse(NotHolder, "the address is not the client's")
+		return refuse(NotHolder, "the address does not belong to the client")
 	}
 	if c.XID != 0 {
 		// Several nodes may receive the message, and one may propose it late. By then the client may be bound to
 		// the address again, and early-reuse would give the address to another client.
 		if l.Status == lease.Bound && l.ReleaseXID == c.XID {
-			return refuse(NotHolder, "the message was carried out before, and the client has taken the address again")
+			return refuse(NotHolder,
+				"the message was already processed, and the client has bound the address again since")
 		}
 		l.ReleaseXID = c.XID
 	}
@@ -131,7 +132,7 @@ func (s *State) release(c Release) Result {
 // releaseBlur is the maximum time by which Release.Heard can be later than the sending of the message.
 const releaseBlur lease.Seconds = 3
 
-const takenAgain = "the client has taken the address again since it sent the message"
+const takenAgain = "the client has bound the address again since it sent the message"
 
 // overtaken reports whether the client of l was granted the address again after it sent a message that gives
 // the address up. A node that was paused or had no leader proposes such a message late. If heard is less than
@@ -181,7 +182,7 @@ func (s *State) releaseLease(c ReleaseLease) Result {
 
 // anotherHas returns the message for a lease whose client has changed since the operator saw it.
 func anotherHas(l *lease.Lease) string {
-	return "meanwhile the lease is that of " + l.Client.String() + ": look at it and try again"
+	return "the lease now belongs to " + l.Client.String() + ": check it and try again"
 }
 
 // deleteLease deletes a lease. With Force, the operator vouches that no device uses the address. This is the
@@ -194,7 +195,7 @@ func (s *State) deleteLease(c DeleteLease) Result {
 	case c.Client != "" && c.Client != l.Client:
 		return refuse(NotHolder, anotherHas(&l))
 	case l.FreeFrom() > s.clock && !c.Force:
-		return Result{Refusal: StillBooked, Lease: l, Detail: "its client may still use the address"}
+		return Result{Refusal: StillBooked, Lease: l, Detail: "the client may still use the address"}
 	}
 	s.leases.Delete(c.Addr)
 	return Result{Lease: l}
@@ -235,7 +236,7 @@ func (s *State) takeLease(c TakeLease) Result {
 	case held && !own, c.Declined && held && l.Status != lease.Declined:
 		return refuse(InUse, "booked for, or offered to, "+l.Client.String())
 	case has && !own && c.Left == 0:
-		return refuse(InUse, "it has ended, and "+l.Client.String()+" had the address since")
+		return refuse(InUse, "the lease has ended, and "+l.Client.String()+" has had the address since")
 	}
 	return s.take(&c, l, own)
 }

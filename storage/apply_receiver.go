@@ -38,7 +38,7 @@ func (ResumeReceiver) command()    {}
 // changeReceivers applies the commands for event receivers.
 func (s *State) changeReceivers(c Command) Result {
 	if s.level < receiversLevel {
-		return refuse(WrongLevel, fmt.Sprintf("receivers of events need feature level %d, and the cluster is at %d",
+		return refuse(WrongLevel, fmt.Sprintf("event receivers need feature level %d, but the cluster is at %d",
 			receiversLevel, s.level))
 	}
 	switch c := c.(type) {
@@ -57,7 +57,8 @@ func (s *State) changeReceivers(c Command) Result {
 		s.receivers.DeleteKey(c.Receiver)
 	case ResumeReceiver:
 		if !s.receivers.Resume(c.Receiver) {
-			return refuse(NoSuchReceiver, "no receiver "+c.Receiver+" in event-receivers of the configuration")
+			return refuse(NoSuchReceiver,
+				"there is no receiver "+c.Receiver+" under event-receivers in the configuration")
 		}
 	}
 	s.receiversDigest.changed()

@@ -55,11 +55,12 @@ type ReservationProblem struct {
 // changeReservations applies all changes of a ChangeReservations, or none.
 func (s *State) changeReservations(c ChangeReservations) Result {
 	if s.level < reservationsLevel {
-		return refuse(WrongLevel, fmt.Sprintf("reservations beside the configuration need feature level %d, and "+
+		return refuse(WrongLevel, fmt.Sprintf("reservations outside the configuration need feature level %d, but "+
 			"the cluster is at %d", reservationsLevel, s.level))
 	}
 	if n := len(c.Changes); n == 0 || n > ReservationChangesMax {
-		return refuse(BadReservation, fmt.Sprintf("%d reservations at once: 1 to %d", n, ReservationChangesMax))
+		return refuse(BadReservation, fmt.Sprintf("%d reservations in one change: the number must be "+
+			"between 1 and %d", n, ReservationChangesMax))
 	}
 	records, problems := s.planReservations(c.Changes)
 	if len(problems) > 0 {
@@ -176,7 +177,7 @@ func (p *ReservationPlan) Go(v View, n int) (more bool) {
 	p.as.State = v.s
 	defer func() { p.as.State = nil }()
 	if v.s.config == nil {
-		p.stop(ReservationProblem{Why: "no configuration yet: apply one"})
+		p.stop(ReservationProblem{Why: "there is no configuration yet: apply one first"})
 	}
 	if p.passed == 0 {
 		p.as.last = v.s.reservations.Last
@@ -214,19 +215,19 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 		case !ok:
 			return fmt.Sprintf("there is no reservation %d", r.Number), ""
 		case c.Expected != 0 && c.Expected != old.Revision:
-			return "somebody has changed it meanwhile: look at it and try again", ""
+			return "the reservation has been changed in the meantime: check it and try again", ""
 		case c.Delete:
 			return "", ""
 		}
 	} else if c.Delete {
-		return "no number: say which reservation is to be deleted", ""
+		return "the number is missing: specify which reservation to delete", ""
 	} else {
 		p.last++
 		r.Number = p.last
 	}
 	sub, ok := p.config.Subnet(r.Subnet)
 	if !ok {
-		return fmt.Sprintf("%v is no subnet of the configuration: add it there first", r.Subnet),
+		return fmt.Sprintf("%v is not a subnet of the configuration: add it there first", r.Subnet),
 			reservation.FieldSubnet
 	}
 	if why, field := r.Wrong(); why != "" && !(c.Choose && !r.Address.IsValid() && r.Hostname == "") {
@@ -240,7 +241,8 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 	}
 	if c.Choose && !r.Address.IsValid() {
 		if r.Address, ok = p.choose(sub); !ok {
-			return fmt.Sprintf("no address is free in the pools of %v: name one outside of them, or add a pool",
+			return fmt.Sprintf("no address is free in the pools of %v: specify an address outside the pools, "+
+				"or add a pool",
 				sub.Prefix), reservation.FieldSubnet
 		}
 		return r.Wrong()
@@ -251,17 +253,17 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 // clientsFree returns a message if a client of r already has another reservation on the link, otherwise "".
 func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.CompiledSubnet) string {
 	if o := sub.Link.ReservedBesides(r); o != nil {
-		return "its client has another reservation on this link, in the configuration: " + o.Names()[0]
+		return "the client already has a reservation on this link, in the configuration: " + o.Names()[0]
 	}
 	for _, id := range r.Identities() {
 		for _, o := range p.reservations.Having(id) {
 			if in, ok := p.config.Subnet(o.Subnet); ok && in.Link == sub.Link && !p.going[o.Number] {
-				return fmt.Sprintf("its client has another reservation on this link: %s", recordWords(&o))
+				return fmt.Sprintf("the client already has a reservation on this link: %s", recordWords(&o))
 			}
 		}
 		at := linkIdentity{sub.Link, id}
 		if p.clients[at] {
-			return "its client stands twice among these reservations"
+			return "the client is listed twice in these reservations"
 		}
 		p.clients[at] = true
 	}
@@ -284,12 +286,12 @@ func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.Compile
 	o, taken := sub.ReservationAt(a)
 	switch {
 	case p.addresses[a]:
-		return fmt.Sprintf("%v stands twice among these reservations", a)
+		return fmt.Sprintf("%v is listed twice in these reservations", a)
 	case taken && o.Record == 0:
 		return fmt.Sprintf("%v is reserved in the configuration: %s", a, o.Names()[0])
 	case taken && !p.going[o.Record]:
 		of, _ := p.reservations.Get(o.Record)
-		return fmt.Sprintf("%v is reserved already: %s", a, recordWords(&of))
+		return fmt.Sprintf("%v is already reserved: %s", a, recordWords(&of))
 	}
 	p.addresses[a] = true
 	return ""

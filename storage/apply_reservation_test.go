@@ -89,18 +89,18 @@ func TestChangeReservations_AllOrNone(t *testing.T) {
 		why string
 		c   ChangeReservations
 	}{
-		{"10.67.0.50 is reserved already: reservation 1 of 10.67.0.50", change(recordOf(3, "10.67.0.50"))},
-		{"its client has another reservation on this link: reservation 1", change(recordOf(2, "10.67.0.60"))},
+		{"10.67.0.50 is already reserved: reservation 1 of 10.67.0.50", change(recordOf(3, "10.67.0.50"))},
+		{"the client already has a reservation on this link: reservation 1", change(recordOf(2, "10.67.0.60"))},
 		{"10.67.0.100 is reserved in the configuration", change(recordOf(3, "10.67.0.100"))},
-		{"reservation 2 of 2: 10.67.0.61 stands twice", change(recordOf(3, "10.67.0.61"), recordOf(4, "10.67.0.61"))},
-		{"reservation 2 of 2: its client stands twice", change(recordOf(3, "10.67.0.61"), recordOf(3, "10.67.0.62"))},
+		{"reservation 2 of 2: 10.67.0.61 is listed twice", change(recordOf(3, "10.67.0.61"), recordOf(4, "10.67.0.61"))},
+		{"reservation 2 of 2: the client is listed twice", change(recordOf(3, "10.67.0.61"), recordOf(3, "10.67.0.62"))},
 		{"network or broadcast", change(recordOf(3, "10.67.0.255"))},
-		{"10.68.0.1 lies outside", change(recordOf(3, "10.68.0.1"))},
+		{"10.68.0.1 is outside", change(recordOf(3, "10.68.0.1"))},
 		{"hostname: ", change(func() reservation.Record { r := recordOf(3, "10.67.0.61"); r.Hostname = "a b"; return r }())},
-		{"no subnet of the configuration", change(reservation.Record{Subnet: netip.MustParsePrefix("10.99.0.0/24"), Hardware: [][]byte{hw(1)}, Hostname: "x"})},
+		{"not a subnet of the configuration", change(reservation.Record{Subnet: netip.MustParsePrefix("10.99.0.0/24"), Hardware: [][]byte{hw(1)}, Hostname: "x"})},
 		{"there is no reservation 7", change(reservation.Record{Number: 7})},
-		{"a device (hardware, client-id, duid) and a place", change(func() reservation.Record { r := place; r.Hardware = [][]byte{hw(5)}; return r }())},
-		{"changed it meanwhile", ChangeReservations{Changes: []ReservationChange{{Record: reservation.Record{Number: 1}, Delete: true, Expected: 67}}}},
+		{"a device (hardware, client-id, duid) or for a place", change(func() reservation.Record { r := place; r.Hardware = [][]byte{hw(5)}; return r }())},
+		{"changed in the meantime", ChangeReservations{Changes: []ReservationChange{{Record: reservation.Record{Number: 1}, Delete: true, Expected: 67}}}},
 	} {
 		r := w.do(test.c)
 		if r.Refusal != BadReservation || !strings.Contains(r.Detail, test.why) {
@@ -188,7 +188,7 @@ func TestPlanReservations_InParts(t *testing.T) {
 	}{
 		{"nothing happens", Tick{}, "10.67.0.10 10.67.0.12 10.67.0.11 []"},
 		{"the last address is taken", change(recordOf(9, "10.67.0.200")), "10.67.0.10 10.67.0.12 10.67.0.11 " +
-			"[{3 10.67.0.200 is reserved already: reservation 2 of 10.67.0.200 address}]"},
+			"[{3 10.67.0.200 is already reserved: reservation 2 of 10.67.0.200 address}]"},
 	} {
 		p := PlanReservations(change(recordOf(3, ""), moved, recordOf(4, "10.67.0.11"), recordOf(5, "10.67.0.200")).Changes, 9)
 		parts := 1

@@ -28,7 +28,7 @@ func (s *State) bind(b Bind) Result {
 		return r
 	}
 	if b.Mode < Selecting || b.Mode > Rapid {
-		return refuse(Internal, "bind: a mode that cannot be")
+		return refuse(Internal, "bind: invalid mode")
 	}
 	if !s.fits(b.Client.Key, b.Addr, b.Bits) {
 		return s.refusedUnit(b.Client.Key)
@@ -47,7 +47,7 @@ func (s *State) bind(b Bind) Result {
 	c := s.requester(&b, link)
 	c.length = b.Bits
 	if b.Mode == BOOTP && c.key != c.hardware {
-		return refuse(Internal, "bind: a BOOTP client that is not known by its hardware address")
+		return refuse(Internal, "bind: a BOOTP client must be identified by its hardware address")
 	}
 	leases := c.leases()
 	if c.denied() {
@@ -57,9 +57,9 @@ func (s *State) bind(b Bind) Result {
 		// If several nodes received the DISCOVER or BOOTREQUEST, the first Bind decides the client's address (P12).
 		// If each node bound its own choice, the client would get one address per node.
 		if b.Addr, ok = c.choose([]netip.Addr{wish}, nil, nil); !ok {
-			why := "no address of the link is free for the client"
+			why := "no address on the link is free for the client"
 			if b.Mode == BOOTP {
-				why = "no address of the link is reserved or free for the client"
+				why = "no address on the link is reserved or free for the client"
 			}
 			return c.refused(leases, entitlement{}, Exhausted, why)
 		}
@@ -244,7 +244,7 @@ func judge(k *candidate) judgement {
 	case k.mode == InitReboot: // V4-141
 		return judgement{refusal: NotYours, detail: "the client's address on the link is " + k.latest.String()}
 	case renews && !k.adoptable: // V4-151, V4-163
-		return judgement{refusal: UnknownClient, detail: "the client has no lease of the address"}
+		return judgement{refusal: UnknownClient, detail: "the client has no lease for the address"}
 	}
 	switch {
 	case !k.allowed:
@@ -252,14 +252,15 @@ func judge(k *candidate) judgement {
 	case k.reserved.IsValid(): // V4-158
 		return judgement{refusal: Moved, detail: "the client's address is now " + k.reserved.String()}
 	case k.full:
-		return judgement{refusal: Exhausted, detail: "as many addresses of the pool are held as may be"}
+		return judgement{refusal: Exhausted, detail: "the limit of held addresses in the pool is reached"}
 	case k.tooMany:
-		return judgement{refusal: TooMany, detail: "the client holds as many addresses of the link as one may"}
+		return judgement{refusal: TooMany, detail: "the client already has the maximum number of " +
+			"addresses on the link"}
 	}
 	return judgeLimit(k)
 }
 
-const reservedToAnother = "reserved to another client"
+const reservedToAnother = "reserved for another client"
 
 // judgeUnentitledHolder decides about the current or last holder of an address that is no longer entitled to
 // it, because the administrator reserved it for another client or changed pools or classes. The client may
@@ -270,7 +271,7 @@ func judgeUnentitledHolder(k *candidate) judgement {
 	case k.booked >= PromiseMin: // P5, V4-079
 		return judgement{runsOut: true}
 	case k.held:
-		return judgement{refusal: HolderWaits, detail: "no longer the client's to have"} // P13
+		return judgement{refusal: HolderWaits, detail: "the client is no longer entitled to the address"} // P13
 	}
 	if k.reservedToOther {
 		return judgement{refusal: Reserved, detail: reservedToAnother}
@@ -442,7 +443,7 @@ func (c *linkClient) refusedOffLink(leases []lease.Lease, b *Bind) Result {
 			return c.refused(leases, entitlement{}, HolderWaits, "the subnet of the address was removed")
 		}
 		if l.Status == lease.Bound && (b.Mode == Renewing || b.Mode == Rebinding) {
-			why := "the client has the address, on another link than " + c.link.Name
+			why := "the client has the address, but not on link " + c.link.Name
 			return c.refused(leases, entitlement{}, HolderWaits, why)
 		}
 	}

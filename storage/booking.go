@@ -134,7 +134,7 @@ func (s *State) extend(c Extend) Result {
 	case q.denied():
 		return refuse(Filtered, "the client is in a class that is not served")
 	case t.reservedToOther:
-		return refuse(Reserved, "reserved to another client")
+		return refuse(Reserved, "reserved for another client")
 	case !t.allowed:
 		return refuse(NotInPool, s.whyNotOpen(c.Addr))
 	}

@@ -154,7 +154,7 @@ func Check(s *State) []error {
 	for l := range s.leases.All(lease.Lease{}.Addr) {
 		switch {
 		case l.Client == "":
-			report("lease of %v: nobody's", l.Addr)
+			report("lease of %v: no client", l.Addr)
 		case l.Status < lease.Offered || l.Status > lease.Declined || l.Status == lease.Expired:
 			report("lease of %v: status %d cannot be stored", l.Addr, l.Status)
 		case l.Booked > l.Reusable:
@@ -162,7 +162,7 @@ func Check(s *State) []error {
 		case l.Status == lease.Bound && l.Booked == 0:
 			report("lease of %v: bound without a booking", l.Addr)
 		case l.Start > s.clock || l.Last > s.clock:
-			report("lease of %v: from the future", l.Addr)
+			report("lease of %v: its time is in the future", l.Addr)
 		}
 	}
 	for i := 1; i < len(s.nodes); i++ {
@@ -173,7 +173,7 @@ func Check(s *State) []error {
 	for i := range s.nodes {
 		for _, a := range s.nodes[i].Addresses {
 			if !s.nodes[i].Removed && !s.isOwn(a) {
-				report("node %q: its address %v was not noted", s.nodes[i].ID, a)
+				report("node %q: its address %v is not recorded", s.nodes[i].ID, a)
 			}
 		}
 	}
@@ -191,7 +191,7 @@ func Check(s *State) []error {
 		fresh.accessDigest.changed()
 		fresh.zonesDigest.changed()
 		if fresh.Digest() != s.Digest() {
-			report("digest: a change of nodes, configuration, buckets, accounts or zones was not noted")
+			report("digest: the cache missed a change of nodes, configuration, buckets, accounts or zones")
 		}
 	}
 	return errs

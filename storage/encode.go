@@ -371,7 +371,7 @@ func appendBool(b []byte, v bool) []byte {
 
 var (
 	errCutOff = errors.New("cut off")
-	errNumber = errors.New("number out of its range")
+	errNumber = errors.New("number out of range")
 )
 
 // parser reads fields from the front of rest. It keeps the first error, after which all fields are zero.

@@ -16,8 +16,8 @@ import (
 // ipv6Level is the first feature level with IPv6 leases.
 const ipv6Level = 3
 
-const needsLevel = "IPv6 needs feature level 3: when all nodes run this release, dhcpctl cluster upgrade " +
-	"finalize raises it"
+const needsLevel = "IPv6 needs feature level 3: upgrade all nodes to this release, then run dhcpctl " +
+	"cluster upgrade finalize"
 
 // iasPerMachine is the maximum number of IAs of one machine that have leases on one link. A machine that asks
 // for more is only testing the limit.
@@ -42,7 +42,7 @@ func (s *State) refusedUnit(k lease.Key) Result {
 	if k.IsIA() && s.level < ipv6Level {
 		return refuse(WrongLevel, needsLevel)
 	}
-	return refuse(Internal, "neither an address nor a prefix that the client could have")
+	return refuse(Internal, "not an address or prefix that the client can have")
 }
 
 // levelOf returns the feature level that a member needs to apply a command for client k or for a prefix of

@@ -20,7 +20,8 @@ func (s *State) joint(c Joint) Result {
 	}
 	strange := slices.ContainsFunc(c.Commands, func(part Command) bool { return !joins(part) })
 	if len(c.Commands) == 0 || len(c.Commands) > JointMost || strange {
-		return refuse(Internal, "joint: none or too many commands, or one that no message of a client is")
+		return refuse(Internal,
+			"joint: no commands, too many commands, or a command that does not come from a client's message")
 	}
 	r := Result{Parts: make([]Result, len(c.Commands))}
 	for i, part := range c.Commands {

@@ -127,10 +127,10 @@ func (c *linkClient) quotas(info string) []quota {
 	q := c.s.config.Quotas
 	var out []quota
 	if k, ok := circuitKey(c.link.Name, info); ok && q.PerCircuit > 0 {
-		out = append(out, quota{k, q.PerCircuit, "its circuit"})
+		out = append(out, quota{k, q.PerCircuit, "the client's circuit"})
 	}
 	if k, ok := remoteKey(info); ok && q.PerRemoteID > 0 {
-		out = append(out, quota{k, q.PerRemoteID, "its remote-id"})
+		out = append(out, quota{k, q.PerRemoteID, "the client's remote-id"})
 	}
 	if names := c.limitedClasses(); names != "" {
 		for name := range strings.SplitSeq(names, countedSep) {
@@ -167,7 +167,7 @@ func (c *linkClient) overLimit(e entitlement, l *lease.Lease, has bool) string {
 			n--
 		}
 		if n >= uint64(q.most) {
-			return fmt.Sprintf("%d addresses are held, as many as are allowed to %s", n, q.words)
+			return fmt.Sprintf("%d addresses are held, which is the limit for %s", n, q.words)
 		}
 	}
 	return ""

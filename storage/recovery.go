@@ -61,13 +61,13 @@ func (s *State) Foresee(e Entry) {
 func (s *State) Revive(f Found, wall int64) Result {
 	switch {
 	case !s.founded():
-		return refuse(Unfounded, "the backup is that of no cluster")
+		return refuse(Unfounded, "the backup contains no cluster")
 	case f.ClusterID == "" || f.ClusterID == s.identity.clusterID || f.Node.ID == "" || f.Node.Removed:
-		return refuse(Internal, "reviving wants a cluster of another name and a living first node")
+		return refuse(Internal, "a restore needs a new cluster ID and a first node that is not removed")
 	case f.Node.Level < s.level:
-		return refuse(WrongLevel, "the backup is of a later release")
+		return refuse(WrongLevel, "the backup was made by a later release")
 	case f.Node.Level < restoreLevel:
-		return refuse(WrongLevel, "a restore needs a node that reads feature level 4")
+		return refuse(WrongLevel, "a restore needs a node that supports feature level 4")
 	}
 	s.index, s.digestHistory, s.level = 1, digestHistory{}, f.Node.Level
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.

@@ -165,8 +165,8 @@ func checksum(head, payload []byte) uint32 {
 func Restore(from io.Reader) (*State, error) {
 	header := make([]byte, len(snapshotHeader))
 	if _, err := io.ReadFull(from, header); err != nil || string(header) != snapshotHeader {
-		return nil, fmt.Errorf("snapshot begins with %q, not with %q: not written by this software, or by a "+
-			"release that this one cannot read", header, snapshotHeader)
+		return nil, fmt.Errorf("snapshot begins with %q instead of %q: it was not written by Port67, or this "+
+			"release cannot read its format", header, snapshotHeader)
 	}
 	r := restorer{from: from, state: New()}
 	for !r.ended {
@@ -182,7 +182,8 @@ func Restore(from io.Reader) (*State, error) {
 	s := r.state
 	digest := s.Digest()
 	if digest != r.digest {
-		return nil, fmt.Errorf("snapshot: digest is %x, the state that was written had %x", digest, r.digest)
+		return nil, fmt.Errorf("snapshot: the restored state has digest %x, but the saved state had %x",
+			digest, r.digest)
 	}
 	s.digestHistory.note(s.index, digest)
 	if s.config != nil {
@@ -210,7 +211,7 @@ func (r *restorer) next() (name string, payload []byte, err error) {
 		return "", nil, errors.New("cut off: the last section is missing")
 	}
 	if length[0] > sectionNameMax {
-		return "", nil, fmt.Errorf("name of %d octets: damaged", length[0])
+		return "", nil, fmt.Errorf("damaged: the name has %d bytes", length[0])
 	}
 	head := make([]byte, 1+int(length[0])+8)
 	head[0] = length[0]
@@ -220,16 +221,16 @@ func (r *restorer) next() (name string, payload []byte, err error) {
 	name = string(head[1 : 1+length[0]])
 	size := binary.BigEndian.Uint64(head[1+length[0]:])
 	if size > 1<<40 {
-		return name, nil, fmt.Errorf("length %d: damaged", size)
+		return name, nil, fmt.Errorf("damaged: invalid length %d", size)
 	}
 	r.body.Reset()
 	n, err := io.CopyN(&r.body, r.from, int64(size)+4)
 	if err != nil {
-		return name, nil, fmt.Errorf("cut off: %d of %d octets: %w", n, size+4, err)
+		return name, nil, fmt.Errorf("cut off after %d of %d bytes: %w", n, size+4, err)
 	}
 	payload = r.body.Bytes()[:size]
 	if sum := binary.BigEndian.Uint32(r.body.Bytes()[size:]); sum != checksum(head, payload) {
-		return name, nil, errors.New("damaged: its checksum is wrong")
+		return name, nil, errors.New("damaged: wrong checksum")
 	}
 	return name, payload, nil
 }
@@ -240,7 +241,7 @@ func (r *restorer) take(name string, payload []byte) error {
 	settled := snapshotSections()
 	switch {
 	case (name == clockSection) != (r.sections == 0):
-		return errors.New("in the wrong place")
+		return errors.New("out of order")
 	case name == clockSection:
 		r.state.index = p.uvarint()
 		parseMoving(r.state, &p)
@@ -276,12 +277,12 @@ func (r *restorer) take(name string, payload []byte) error {
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
 		endSection,
 	}, name) || known(name):
-		return errors.New("in the wrong place")
+		return errors.New("out of order")
 	default:
-		return errors.New("unknown: written by a later release")
+		return errors.New("unknown section, written by a later release")
 	}
 	if p.err == nil && len(p.rest) > 0 {
-		p.err = fmt.Errorf("%d octets too many", len(p.rest))
+		p.err = fmt.Errorf("%d extra bytes at the end", len(p.rest))
 	}
 	return p.err
 }

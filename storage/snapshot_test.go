@@ -241,8 +241,8 @@ func TestRestore_SaysWhatIsWrong(t *testing.T) {
 	}{
 		{"empty", nil, "begins with"},
 		{"another format", []byte("port67 state 2\nwhatever follows"), "cannot read"},
-		{"a section of a later release", with("futures", []byte{1}), `"futures"): unknown: written by a later release`},
-		{"a section twice", with("nodes", []byte{0}), `"nodes"): in the wrong place`},
+		{"a section of a later release", with("futures", []byte{1}), `"futures"): unknown section, written by a later release`},
+		{"a section twice", with("nodes", []byte{0}), `"nodes"): out of order`},
 		{"no end", other, "the last section is missing"},
 		{"other leases than under the digest", with("leases", appendText(nil, (&lease.Lease{
 			Addr: addr("10.67.0.13"), Client: "c", Status: lease.Bound,

@@ -251,13 +251,13 @@ func (s *State) isOwn(a netip.Addr) bool { _, ok := s.own[a]; return ok }
 func (s *State) whyNotOpen(a netip.Addr) string {
 	id, ok := s.own[a]
 	if !ok {
-		return "in no pool that is open to the client"
+		return "not in a pool that is open to the client"
 	}
 	name := string(id)
 	if n, known := s.node(id); known && n.Name != "" {
 		name = n.Name
 	}
-	return "the own address of node " + name + ": exclude it from the pools"
+	return "the address of node " + name + ": exclude it from the pools"
 }
 
 // ownerOfAddress returns the member that has or had address a. It prefers a current member, because the

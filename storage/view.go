@@ -332,7 +332,7 @@ func (v View) Outlook(c Command) Result {
 	switch c.(type) {
 	case Offer, Bind, Extend, Release, Decline, Conflict, Joint:
 	default:
-		return refuse(Internal, "no command that comes of a client's message or of a probe")
+		return refuse(Internal, "not a command that results from a client's message or a probe")
 	}
 	s := *v.s
 	s.leases, s.declines = s.leases.Apart(), slices.Clip(s.declines)
@@ -410,13 +410,13 @@ func (c *linkClient) obstacle(sub *config.CompiledSubnet, a netip.Addr) string {
 	e := c.entitlementTo(sub, a, 0)
 	switch {
 	case e.reservedToOther:
-		return "reserved to another client"
+		return "reserved for another client"
 	case !e.allowed && !sub.Open(c.classes):
 		return "subnet " + sub.Prefix.String() + " is not open to the client's classes"
 	case !e.allowed:
 		return c.s.whyNotOpen(a)
 	case c.free(sub, a, e.bits):
-		return "on offer to another client by this node"
+		return "offered to another client by this node"
 	}
 	l, _ := c.s.leases.At(a, e.bits, c.s.clock)
 	if l.FreeFrom() <= c.s.clock || l.Restored != lease.NotRestored && c.holds(sub, &l) {
@@ -440,7 +440,7 @@ func (c *linkClient) passedReserved() {
 		case r.Address.IsValid():
 			c.passed(RungReserved, sub, r.Address)
 		default:
-			c.s.trace.Steps = append(c.s.trace.Steps, Step{Rung: RungReserved, Why: "it promises no address"})
+			c.s.trace.Steps = append(c.s.trace.Steps, Step{Rung: RungReserved, Why: "the reservation has no address"})
 		}
 	}
 }
@@ -451,16 +451,16 @@ func (c *linkClient) passedPool(pool *config.CompiledPool, shut bool) {
 	if t == nil {
 		return
 	}
-	why := "no free address in this node's part of it"
+	why := "no free address in this node's share of the pool"
 	switch {
 	case shut && !pool.Subnet.Open(c.classes):
 		why = "its subnet is not open to the client's classes"
 	case shut && !pool.Open(c.classes):
 		why = "not open to the client's classes"
 	case shut && c.s.isSlow(pool):
-		why = "restored from a backup, and BOOTP clients may use addresses of it"
+		why = "the cluster was restored from a backup, and BOOTP clients may still use addresses of the pool"
 	case shut && c.s.isClosed(pool):
-		why = "none is given while the pool recovers after a restore"
+		why = "no new addresses are assigned while the pool recovers after a restore"
 	case shut:
 		why = "not for BOOTP"
 	case t.Everywhere:

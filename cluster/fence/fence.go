@@ -76,7 +76,8 @@ type LostData struct {
 
 // Error says what is lost.
 func (l *LostData) Error() string {
-	return fmt.Sprintf("node %s has seen %+v of this node, which has %+v", l.Member, l.Remembered, l.Here)
+	return fmt.Sprintf("node %s remembers position %+v of this node, but this node is at %+v",
+		l.Member, l.Remembered, l.Here)
 }
 
 // Confirm asks the other members what they remember of this node, and opens the fence when policy.Startup

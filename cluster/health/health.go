@@ -197,8 +197,8 @@ func (t *Table) Problem(id storage.NodeID) string {
 		return trouble
 	}
 	if index := t.stuckSnapshots[id]; index > 0 {
-		return fmt.Sprintf("does not get on with the snapshot of log index %d; if it does not become a new member "+
-			"by itself, remove it, empty its data folder and join again", index)
+		return fmt.Sprintf("cannot install the snapshot of log index %d; if it does not rejoin automatically, "+
+			"remove it, empty its data folder and join again", index)
 	}
 	return t.lagging[id]
 }

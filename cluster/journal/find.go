@@ -13,7 +13,8 @@ import (
 )
 
 // ErrOff means that a node keeps no journal.
-var ErrOff = fmt.Errorf("this node keeps no history: set history.size in its node file, or ask another: %w",
+var ErrOff = fmt.Errorf("this node keeps no history: set history.size in its node file, or ask "+
+	"another node: %w",
 	storage.ErrRefused)
 
 // Find answers a query from this node's journal, newest event first. It only waits for the disk. The error

@@ -182,7 +182,7 @@ func (j *Journal) flush() {
 	lost := j.store.Lost()
 	switch {
 	case lost > j.lost:
-		j.opt.Logger.Warn("history of leases has a gap, because the disk cannot store it", "lost", lost,
+		j.opt.Logger.Warn("the lease history has a gap, because the disk cannot store it", "lost", lost,
 			"error", err, "remedy", "free some space, or set a smaller history.size in the node file")
 	case err != nil:
 		j.notWritten(err)
@@ -192,7 +192,7 @@ func (j *Journal) flush() {
 
 // notWritten warns that events could not be stored. The next write contains them, too.
 func (j *Journal) notWritten(err error) {
-	j.opt.Logger.Warn("history of leases not written; port67d tries again, and clients are still served",
+	j.opt.Logger.Warn("lease history not written; port67d tries again, and clients are still served",
 		"error", err, "remedy", "free some space, or set a smaller history.size in the node file")
 }
 

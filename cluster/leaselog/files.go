@@ -104,7 +104,7 @@ func lastLine(file *os.File) (last *line, end int64, err error) {
 	text := tail[:max(n, 0)]
 	l, err := parseLine(text[bytes.LastIndexByte(text, '\n')+1:])
 	if err != nil {
-		return nil, 0, fmt.Errorf("%s: its last line is none of a lease log's: move the file away: %w",
+		return nil, 0, fmt.Errorf("%s: the last line is not a lease log line: move the file away: %w",
 			file.Name(), err)
 	}
 	return &l, begin + int64(n) + 1, nil

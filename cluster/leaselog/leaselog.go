@@ -91,8 +91,8 @@ func (l *Log) Run(ctx context.Context) error {
 	select {
 	case <-ended:
 	case <-time.After(endMax):
-		l.opt.Logger.Warn("lease log incomplete at the stop; the next start completes it", "folder", l.opt.Folder,
-			"remedy", "start this node again, or keep its data folder, too")
+		l.opt.Logger.Warn("lease log incomplete at shutdown; the next start completes it", "folder", l.opt.Folder,
+			"remedy", "start this node again, or keep its data folder together with the lease log")
 	}
 	return nil
 }
@@ -102,12 +102,12 @@ func (l *Log) round() {
 	all, err := l.write()
 	switch {
 	case err != nil && err.Error() != l.said:
-		l.opt.Logger.Warn("lease log not written: it is tried again each second, and nothing is lost while the "+
-			"node's history reaches back", "folder", l.opt.Folder, "error", err,
+		l.opt.Logger.Warn("lease log not written; port67d retries every second, and nothing is lost while the "+
+			"node's history still has the events", "folder", l.opt.Folder, "error", err,
 			"remedy", "free some space, or set another lease-log.folder in the node file")
 		l.said = err.Error()
 	case err == nil && l.said != "":
-		l.opt.Logger.Info("lease log is written again")
+		l.opt.Logger.Info("lease log is being written again")
 		l.said = ""
 	}
 	if all {

@@ -82,7 +82,7 @@ func (d *decoder) clientCommand(m *raftlogv1.Command) storage.Command {
 		var bits uint8
 		out.Wish, out.Bits = d.unit(c.Wish)
 		if out.Asked, bits = d.unit(c.Asked); out.Bits != bits {
-			d.corrupt("offer of prefixes of two lengths")
+			d.corrupt("offer with prefixes of two lengths")
 		}
 		return out
 	case *raftlogv1.Command_Bind:
@@ -224,7 +224,7 @@ func (d *decoder) audited(c *raftlogv1.Audited) storage.Command {
 		Method: string(c.Method), Subject: string(c.Subject), Wall: c.Wall,
 	}}
 	if _, nested := c.Command.GetKind().(*raftlogv1.Command_Audited); nested || c.Command == nil {
-		d.corrupt("audited command without a command of its own")
+		d.corrupt("audited command without a valid inner command")
 		return out
 	}
 	out.Command = d.command(c.Command)
@@ -237,7 +237,7 @@ func (d *decoder) joint(c *raftlogv1.Joint) storage.Command {
 	for _, part := range c.Commands {
 		switch part.GetKind().(type) {
 		case *raftlogv1.Command_Joint, *raftlogv1.Command_Audited:
-			d.corrupt("joint command with one that holds others")
+			d.corrupt("joint command that contains a nested command")
 			return out
 		}
 		out.Commands = append(out.Commands, d.command(part))
@@ -377,7 +377,7 @@ func (d *decoder) result(m *raftlogv1.Result) storage.Result {
 	}
 	for _, part := range m.Parts {
 		if len(part.Parts) > 0 {
-			d.corrupt("result of a part with parts")
+			d.corrupt("nested result that has parts")
 			return r
 		}
 		r.Parts = append(r.Parts, d.result(part))
@@ -406,7 +406,7 @@ func (d *decoder) unit(b []byte) (a netip.Addr, bits uint8) {
 
 func (d *decoder) octet(name string, v uint32) uint8 {
 	if v > math.MaxUint8 {
-		d.corrupt("%s %d is more than an octet", name, v)
+		d.corrupt("%s %d does not fit in an octet", name, v)
 	}
 	return uint8(v)
 }

@@ -160,13 +160,13 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 			Index: c.Index, Digest: c.Digest[:], Wall: c.Wall,
 		}}
 	default:
-		e.fail(fmt.Errorf("command %T: has no place in the log", c))
+		e.fail(fmt.Errorf("command %T: cannot be stored in the log", c))
 	}
 }
 
 func (e *encoder) audited(m *raftlogv1.Command, c storage.Audited) {
 	if _, ok := c.Command.(storage.Audited); ok {
-		e.fail(fmt.Errorf("command %T: holds another one", c))
+		e.fail(fmt.Errorf("command %T: must not be nested", c))
 		return
 	}
 	inner, err := encodeCommand(c.Command)
@@ -186,7 +186,7 @@ func (e *encoder) joint(m *raftlogv1.Command, c storage.Joint) {
 	for _, part := range c.Commands {
 		switch part.(type) {
 		case storage.Joint, storage.Audited:
-			e.fail(fmt.Errorf("command %T: holds a %T", c, part))
+			e.fail(fmt.Errorf("command %T: must not contain a %T", c, part))
 			return
 		}
 		inner, err := encodeCommand(part)

@@ -43,7 +43,8 @@ func (e *UnknownKindError) Error() string {
 	if e.Level > storage.Level {
 		need = fmt.Sprintf("a release of feature level %d or higher", e.Level)
 	}
-	return fmt.Sprintf("%s: needs %s, this one reads up to level %d; install the release of the other nodes",
+	return fmt.Sprintf("%s: needs %s, but this release supports only level %d; install the release that the "+
+		"other nodes run",
 		e.What, need, storage.Level)
 }
 
@@ -82,14 +83,14 @@ func sum(b []byte) uint32 {
 func open(b []byte, c content) (payload []byte, level uint32, err error) {
 	switch {
 	case len(b) < headerLen:
-		return nil, 0, fmt.Errorf("%w: %d octets, the header alone has %d", ErrCorrupt, len(b), headerLen)
+		return nil, 0, fmt.Errorf("%w: %d bytes, but the header alone has %d", ErrCorrupt, len(b), headerLen)
 	case !bytes.Equal(b[:3], magic()):
 		return nil, 0, fmt.Errorf("%w: begins with %x, not %x", ErrCorrupt, b[:3], magic())
 	case uint64(binary.BigEndian.Uint32(b[8:])) != uint64(len(b)-headerLen):
-		return nil, 0, fmt.Errorf("%w: payload of %d octets, the header says %d",
+		return nil, 0, fmt.Errorf("%w: payload of %d bytes, but the header says %d",
 			ErrCorrupt, len(b)-headerLen, binary.BigEndian.Uint32(b[8:]))
 	case sum(b) != binary.BigEndian.Uint32(b[12:]):
-		return nil, 0, fmt.Errorf("%w: checksum %08x, the header says %08x",
+		return nil, 0, fmt.Errorf("%w: checksum %08x, but the header says %08x",
 			ErrCorrupt, sum(b), binary.BigEndian.Uint32(b[12:]))
 	}
 	level = uint32(binary.BigEndian.Uint16(b[6:]))
@@ -101,7 +102,7 @@ func open(b []byte, c content) (payload []byte, level uint32, err error) {
 	case level > storage.Level:
 		return nil, level, &UnknownKindError{fmt.Sprintf("entry of feature level %d", level), level}
 	case content(b[3]) != c:
-		return nil, level, fmt.Errorf("%w: holds %q where %q is wanted", ErrCorrupt, b[3], byte(c))
+		return nil, level, fmt.Errorf("%w: contains %q instead of %q", ErrCorrupt, b[3], byte(c))
 	}
 	return b[headerLen:], level, nil
 }

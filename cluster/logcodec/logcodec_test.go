@@ -319,7 +319,7 @@ func TestCodec_P16_NewerReleaseIsTold(t *testing.T) {
 			continue
 		}
 		if unknown.Level != c.level || !strings.Contains(err.Error(), c.want) ||
-			!strings.Contains(err.Error(), "install the release of the other nodes") {
+			!strings.Contains(err.Error(), "install the release that the other nodes run") {
 			t.Errorf("%s: level %d, %v; want level %d, %q", c.name, unknown.Level, err, c.level, c.want)
 		}
 	}

@@ -153,9 +153,9 @@ func (c *Cluster) RemovalRefusal(id storage.NodeID) string {
 	case leaving == nil || left > 0 && alive >= left/2+1:
 		return ""
 	case left == 0:
-		return leaving.title() + " is the last voter of the cluster; to end the cluster, stop its node"
+		return leaving.title() + " is the last voter of the cluster; to shut down the cluster, stop this node"
 	}
-	return fmt.Sprintf("without %s, %d of %d voters would be alive, which is no majority; start or "+
+	return fmt.Sprintf("without %s, only %d of %d voters would be alive, which is not a majority; start or "+
 		"remove %s first",
 		leaving.title(), alive, left, strings.Join(failed, ", "))
 }

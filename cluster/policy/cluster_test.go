@@ -115,7 +115,7 @@ func TestCluster_RemovalRefusal(t *testing.T) {
 		{"one of two", two, "n2", ""},
 		{"the last", alone, "n1", "name-n1 is the last voter"},
 		{"the dead one", leads(silent), "n3", ""},
-		{"one beside a dead one", leads(silent), "n2", "without name-n2, 1 of 2 voters would be alive, which is no majority; start or remove name-n3 first"},
+		{"one beside a dead one", leads(silent), "n2", "without name-n2, only 1 of 2 voters would be alive, which is not a majority; start or remove name-n3 first"},
 		{"a node without a vote", leads(silent, func(c *Cluster) { c.Members[1].Voter = false }), "n2", ""},
 		{"an unknown one", leads(silent), "n9", ""},
 	} {
@@ -139,9 +139,9 @@ func TestCluster_ReplacementRefusal(t *testing.T) {
 		want    string
 	}{
 		{"all are well", leads(), next, 6000, ""},
-		{"by itself", leads(), old, 6000, "that of a member"},
-		{"one is dead", leads(silent), next, 6000, "no majority"},
-		{"by an older release", leads(), storage.Node{ID: "n9", Name: "name-n2", Level: 1}, 6000, "level 1, the cluster is at 2"},
+		{"by itself", leads(), old, 6000, "already used by a member"},
+		{"one is dead", leads(silent), next, 6000, "not a majority"},
+		{"by an older release", leads(), storage.Node{ID: "n9", Name: "name-n2", Level: 1}, 6000, "level 1, but the cluster is at 2"},
 		{"another has no vote yet", leads(learner), next, 6000, "name-n3 has no vote yet"},
 		{"one that was removed never gets a vote", leads(learner, func(c *Cluster) {
 			c.Members[2].Removed, c.Members[2].HasLog = true, false
@@ -169,9 +169,9 @@ func TestJoinRefusal(t *testing.T) {
 	}{
 		{"new", storage.Node{ID: "n3", Name: "three", PeerAddr: "c:1", Level: 2}, ""},
 		{"the same again before it votes", storage.Node{ID: "n2", Name: "two", PeerAddr: "b:1", Level: 2}, ""},
-		{"a voter", storage.Node{ID: "n1", Name: "one", PeerAddr: "a:1", Level: 2}, "a member already"},
+		{"a voter", storage.Node{ID: "n1", Name: "one", PeerAddr: "a:1", Level: 2}, "already a member"},
 		{"with another's name", storage.Node{ID: "n3", Name: "two", PeerAddr: "c:1", Level: 2}, "node name two: taken"},
-		{"with another's address", storage.Node{ID: "n3", Name: "three", PeerAddr: "b:1", Level: 2}, "that of member two"},
+		{"with another's address", storage.Node{ID: "n3", Name: "three", PeerAddr: "b:1", Level: 2}, "already used by member two"},
 		{"of an older release", storage.Node{ID: "n3", Name: "three", PeerAddr: "c:1", Level: 1}, "install a newer release"},
 	} {
 		if got := JoinRefusal(c.node, members, voters, 2); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {

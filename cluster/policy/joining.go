@@ -15,18 +15,20 @@ func JoinRefusal(node storage.Node, members []storage.Node, voters map[storage.N
 		switch {
 		case m.Removed:
 		case m.ID == node.ID && voters[m.ID]:
-			return fmt.Sprintf("node %s: a member already", node.ID)
+			return fmt.Sprintf("node %s: already a member", node.ID)
 		case m.ID == node.ID: // It asked before, and the leader changed. Its token is bound to it.
 		case m.Name == node.Name:
-			return fmt.Sprintf("node name %s: taken by a member; give the new node another one, or remove the old one",
+			return fmt.Sprintf("node name %s: already used by a member; give the new node another name, or remove "+
+				"the old node",
 				node.Name)
 		case m.PeerAddr == node.PeerAddr:
-			return fmt.Sprintf("peer address %s: that of member %s; give the new node another one, or remove "+
-				"the old one", node.PeerAddr, m.Name)
+			return fmt.Sprintf("peer address %s: already used by member %s; give the new node another address, or "+
+				"remove the old node", node.PeerAddr, m.Name)
 		}
 	}
 	if node.Level < level {
-		return fmt.Sprintf("node %s reads feature level %d, the cluster is at %d; install a newer release on it",
+		return fmt.Sprintf("node %s supports only feature level %d, but the cluster is at %d; install a newer "+
+			"release on it",
 			node.Name, node.Level, level)
 	}
 	return ""
@@ -38,22 +40,23 @@ func JoinRefusal(node storage.Node, members []storage.Node, voters map[storage.N
 func (c *Cluster) ReplacementRefusal(old, next storage.Node, clock lease.Instant, level uint32) string {
 	for i := range c.Members {
 		if c.Members[i].ID == next.ID {
-			return fmt.Sprintf("node ID %s: that of a member", next.ID)
+			return fmt.Sprintf("node ID %s: already used by a member", next.ID)
 		}
 	}
 	if why := c.RemovalRefusal(old.ID); why != "" {
 		return why
 	}
 	if next.Level < level {
-		return fmt.Sprintf("node %s reads feature level %d, the cluster is at %d", next.Name, next.Level, level)
+		return fmt.Sprintf("node %s supports only feature level %d, but the cluster is at %d",
+			next.Name, next.Level, level)
 	}
 	for i := range c.Members {
 		m := &c.Members[i]
 		if m.ID != old.ID && !m.Voter && (m.HasLog || !m.Removed) {
-			return fmt.Sprintf("node %s has no vote yet; one node after the other", m.title())
+			return fmt.Sprintf("node %s has no vote yet; nodes are replaced one at a time", m.title())
 		}
 		if m.Name == old.Name && m.Was != "" && clock < m.Replaced.Add(storage.ReplaceWait) {
-			return fmt.Sprintf("node %s was replaced within the last hour; find out why its state does not last",
+			return fmt.Sprintf("node %s was replaced within the last hour; find out why it keeps losing data",
 				old.Name)
 		}
 	}

@@ -74,7 +74,7 @@ func (s *stream) Close() error {
 func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	id, addr, ok := strings.Cut(string(to), "@")
 	if !ok {
-		return nil, fmt.Errorf("peer address %q: wants ID@HOST:PORT", to)
+		return nil, fmt.Errorf("peer address %q: use the form ID@HOST:PORT", to)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

@@ -114,10 +114,11 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // ErrDiskStuck is the result of all calls while the disk hangs (G3). To the other nodes this one then looks
 // dead, and they elect another leader.
-var ErrDiskStuck = errors.New("a write of the log is taking too long; keeping silent so that others can lead")
+var ErrDiskStuck = errors.New("a write to the log is taking too long; staying silent so that another " +
+	"node can lead")
 
 // ErrFenced is the result when the library wants to ask for votes before the fence is open.
-var ErrFenced = errors.New("not proven yet that the disk has lost nothing; not voting")
+var ErrFenced = errors.New("not voting until the other nodes confirm that the disk has lost nothing")
 
 func (t *Transport) checkDisk() error {
 	if t.guards.Stuck() > t.guards.SlowDisk {
@@ -254,7 +255,7 @@ func (t *Transport) noteContact(id raft.ServerID, began time.Time) {
 }
 
 // errNotFollower ends the wait for a node when this one no longer leads, or the other is no longer a member.
-var errNotFollower = errors.New("not waiting for the node any longer")
+var errNotFollower = errors.New("no longer waiting for the node")
 
 // waitReachable delays a call with log entries to a node that did not answer the last one, until it answers
 // heartbeats (G17). Otherwise the library doubles its wait after each failed call, up to ten seconds. If the

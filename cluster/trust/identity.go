@@ -43,7 +43,8 @@ func IdentityOf(c *x509.Certificate) (Identity, error) {
 		}
 		role, name, ok := strings.Cut(strings.TrimPrefix(u.Path, "/"), "/")
 		if !ok || name == "" || u.Host == "" || (Role(role) != RoleNode && Role(role) != RoleAdmin) {
-			return Identity{}, fmt.Errorf("certificate: identity %q: wants port67://CLUSTER/ROLE/NAME", u)
+			return Identity{}, fmt.Errorf("certificate: identity %q does not have the form port67://CLUSTER/ROLE/NAME",
+				u)
 		}
 		return Identity{Cluster: u.Host, Role: Role(role), Name: name}, nil
 	}

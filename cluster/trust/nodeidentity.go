@@ -69,7 +69,7 @@ func ReadIdentity(file string, ca []byte) (Identity, error) {
 		return Identity{}, fmt.Errorf("certificate authority: %w", err)
 	}
 	if err := own.CheckSignatureFrom(authority); err != nil {
-		return Identity{}, fmt.Errorf("not signed by the certificate authority here: %w", err)
+		return Identity{}, fmt.Errorf("not signed by this cluster's certificate authority: %w", err)
 	}
 	return IdentityOf(own)
 }
@@ -119,7 +119,7 @@ func (k *NodeIdentity) Left(now time.Time) (time.Duration, error) {
 // Verify says whom a chain of certificates speaks for, if the cluster's authority vouches for it.
 func (k *NodeIdentity) Verify(chain []*x509.Certificate, use x509.ExtKeyUsage) (Identity, error) {
 	if len(chain) == 0 {
-		return Identity{}, errors.New("no certificate shown")
+		return Identity{}, errors.New("no certificate presented")
 	}
 	if err := checkSignature(chain[0], k.ca, use); err != nil {
 		return Identity{}, err
@@ -129,7 +129,7 @@ func (k *NodeIdentity) Verify(chain []*x509.Certificate, use x509.ExtKeyUsage) (
 		return Identity{}, err
 	}
 	if id.Cluster != k.cluster {
-		return Identity{}, fmt.Errorf("%s: of another cluster, not %s", id, k.cluster)
+		return Identity{}, fmt.Errorf("%s: belongs to another cluster, not to %s", id, k.cluster)
 	}
 	return id, nil
 }
@@ -139,10 +139,11 @@ func (k *NodeIdentity) Verify(chain []*x509.Certificate, use x509.ExtKeyUsage) (
 // without power may split a cluster.
 func checkSignature(cert, ca *x509.Certificate, use x509.ExtKeyUsage) error {
 	if err := cert.CheckSignatureFrom(ca); err != nil {
-		return fmt.Errorf("certificate of %q: not of this cluster's authority: %w", cert.Subject.CommonName, err)
+		return fmt.Errorf("certificate of %q: not signed by this cluster's authority: %w",
+			cert.Subject.CommonName, err)
 	}
 	if !slices.Contains(cert.ExtKeyUsage, use) {
-		return fmt.Errorf("certificate of %q: not made for this use", cert.Subject.CommonName)
+		return fmt.Errorf("certificate of %q: not valid for this use", cert.Subject.CommonName)
 	}
 	return nil
 }
@@ -179,7 +180,7 @@ func (k *NodeIdentity) server(admit func(Identity, string) error) *tls.Config {
 		case slices.Equal(hello.SupportedProtos, []string{ProtoJoin}):
 			return joining, nil
 		case len(hello.SupportedProtos) == 0:
-			return nil, errors.New("no application protocol named")
+			return nil, errors.New("no application protocol specified")
 		}
 		return members, nil
 	}
@@ -203,11 +204,11 @@ func (k *NodeIdentity) client(want, proto string) *tls.Config {
 			case err != nil:
 				return err
 			case id.Role != RoleNode:
-				return fmt.Errorf("%s: role %q is not a node's", id, id.Role)
+				return fmt.Errorf("%s: role %q is not the role of a node", id, id.Role)
 			case want != "" && id.Name != want:
-				return fmt.Errorf("%s answers where node %s should be", id, want)
+				return fmt.Errorf("%s answered instead of node %s", id, want)
 			case s.NegotiatedProtocol != proto:
-				return fmt.Errorf("%s speaks no %s", id, proto)
+				return fmt.Errorf("%s does not support the protocol %s", id, proto)
 			}
 			return nil
 		},
@@ -248,7 +249,7 @@ func (t Token) verify(chain []*x509.Certificate) error {
 		}
 		return nil
 	}
-	return errors.New("the server is not of the cluster that the token was made for")
+	return errors.New("the server does not belong to the cluster that issued the token")
 }
 
 // ParseCertPEM returns the first certificate of a PEM file, as DER.

@@ -48,16 +48,17 @@ func (t Token) String() string {
 func ParseToken(text string) (Token, error) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok {
-		return Token{}, fmt.Errorf("token: begins with %q in what `dhcpctl cluster token` prints; this does not",
+		return Token{}, fmt.Errorf("token: does not begin with %q; use the token that `dhcpctl cluster "+
+			"token` prints",
 			tokenPrefix)
 	}
 	b, err := base64.RawURLEncoding.DecodeString(rest)
 	if err != nil || len(b) < pinLen+secretLen+1+4 {
-		return Token{}, errors.New("token: cut short or mistyped; copy it whole")
+		return Token{}, errors.New("token: cut short or mistyped; copy the whole token")
 	}
 	body, check := b[:len(b)-4], b[len(b)-4:]
 	if sum := sha256.Sum256(body); string(sum[:4]) != string(check) {
-		return Token{}, errors.New("token: mistyped, its check sum is wrong; copy it whole")
+		return Token{}, errors.New("token: mistyped, its checksum is wrong; copy the whole token")
 	}
 	t := Token{Secret: body[pinLen : pinLen+secretLen], Cluster: string(body[pinLen+secretLen:])}
 	copy(t.Pin[:], body)

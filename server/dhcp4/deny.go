@@ -89,7 +89,7 @@ func denial(r storage.Refusal) string {
 	case storage.UnknownClient:
 		return "no lease is known for this client"
 	case storage.OverLimit:
-		return "no more addresses on this line or for such devices"
+		return "address limit reached for this line or device class"
 	case storage.Filtered:
 		return "this client is not served here"
 	}

@@ -39,7 +39,7 @@ func TestOverLimit_P13_SilenceAndDenial(t *testing.T) {
 	if a = w.exchange(select1, in); a.verdict() != nak || a.result.Refusal != storage.OverLimit {
 		t.Errorf("REQUEST: %v, want a committed NAK", a)
 	}
-	wantOption(t, &a.msg, optMessage, []byte("no more addresses on this line or for such devices"))
+	wantOption(t, &a.msg, optMessage, []byte("address limit reached for this line or device class"))
 	offer := Decision{Sender: Sender{query: query(Discover, 2)}, Reply: OfferMsg}
 	if _, why := Reply(&offer, storage.Result{Refusal: storage.OverLimit}, &Room{}); why != outcome.OverLimit {
 		t.Errorf("an Offer that the log refused: %d, want silence", why)

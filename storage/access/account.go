@@ -59,15 +59,15 @@ const (
 func (a *Account) wrong() string {
 	switch {
 	case !ValidName(a.Name):
-		return "a name is 1 to 64 letters, digits and any of . _ @ -, and begins with a letter or digit"
+		return "a name must have 1 to 64 letters, digits or any of . _ @ -, and begin with a letter or digit"
 	case a.Role < Viewer || a.Role > Administrator:
 		return "no such role"
 	case slices.ContainsFunc(a.Subnets, func(p netip.Prefix) bool { return !p.IsValid() || p != p.Masked() }):
-		return "limited to what is no subnet"
+		return "limited to a prefix that is not a subnet"
 	case len(a.Subnets) > subnetsMax:
 		return "limited to more than 256 subnets"
 	case len(a.Password) > passwordMax:
-		return "a password's hash that long is none"
+		return "the password hash is too long"
 	}
 	return ""
 }

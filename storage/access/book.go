@@ -93,11 +93,11 @@ func (b *Book) Put(expected uint64, a Account) string {
 	case wrong != "":
 		return wrong
 	case there && expected == 0:
-		return "there is an account of that name"
+		return "an account with that name already exists"
 	case !there && expected != 0:
-		return "there is no account of that name any more"
+		return "the account no longer exists"
 	case old.Version != expected:
-		return "the account was changed meanwhile: look at it and try again"
+		return "the account has been changed in the meantime: check it and try again"
 	case !there && len(b.accounts) >= accountsMax:
 		return "there are too many accounts: delete some"
 	}
@@ -144,15 +144,15 @@ func (b *Book) Add(now lease.Instant, t Token) string {
 	case known && b.tokens[i].Account == t.Account && b.tokens[i].Expires == t.Expires:
 		return ""
 	case known:
-		return "the token is known already"
+		return "the token already exists"
 	case !there:
 		return "there is no account " + t.Account
 	case t.Role < Viewer || t.Role > Administrator:
 		return "no such role"
 	case len(t.Name) > nameLenMax || strings.ContainsFunc(t.Name, func(r rune) bool { return r < ' ' }):
-		return "the name of a token is at most 64 octets of text"
+		return "the name of a token must be text of at most 64 bytes"
 	case t.Expires <= now || t.Expires == lease.Never:
-		return "the token has expired, or never would"
+		return "the token has already expired, or has no expiry time"
 	case len(b.tokens) >= tokensMax:
 		return "there are too many tokens: revoke some"
 	}

@@ -73,13 +73,13 @@ func (m *Manifest) Fingerprint() string {
 // Recipients reads public keys of age, as in age1….
 func Recipients(texts []string) ([]age.Recipient, error) {
 	if len(texts) == 0 {
-		return nil, errors.New("no recipient: a backup holds the cluster's keys and is never written in clear")
+		return nil, errors.New("no recipient: a backup contains the cluster's keys, so it is always encrypted")
 	}
 	var out []age.Recipient
 	for _, text := range texts {
 		r, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil {
-			return nil, fmt.Errorf("recipient %q: not a public key of age, as in age1…; age-keygen makes one", text)
+			return nil, fmt.Errorf("recipient %q: not an age public key (age1…); create one with age-keygen", text)
 		}
 		out = append(out, r...)
 	}
@@ -111,7 +111,8 @@ func Seal(passphrase string) (recipient string, sealed []byte, err error) {
 // Unseal returns the identity that opens a backup made with a passphrase.
 func (m *Manifest) Unseal(passphrase string) ([]age.Identity, error) {
 	if len(m.Sealed) == 0 {
-		return nil, errors.New("made for the owners of keys, not with a passphrase: give the file of an identity")
+		return nil, errors.New("the backup is encrypted with public keys, not with a passphrase: specify an " +
+			"identity file")
 	}
 	key, err := age.NewScryptIdentity(passphrase)
 	if err != nil {

@@ -49,7 +49,7 @@ func (m *meter) Write(b []byte) (int, error) {
 func readManifest(from io.ReaderAt, size int64) (m Manifest, end int64, err error) {
 	head := make([]byte, len(header)+4)
 	if _, err := from.ReadAt(head, 0); err != nil || string(head[:len(header)]) != header {
-		return m, 0, errors.New("not a backup of Port67, or one of a later release")
+		return m, 0, errors.New("not a Port67 backup, or made by a later release")
 	}
 	length := int64(binary.BigEndian.Uint32(head[len(header):]))
 	end = int64(len(head)) + length
@@ -143,7 +143,7 @@ func (a *Archive) open(identities []age.Identity) (*bufio.Reader, error) {
 	}
 	opened, err := age.Decrypt(bufio.NewReaderSize(io.TeeReader(a.content, a.meter), 1<<16), identities...)
 	if err != nil {
-		return nil, fmt.Errorf("none of these keys opens it: %w", err)
+		return nil, fmt.Errorf("none of these keys can decrypt the backup: %w", err)
 	}
 	unpacked, err := gzip.NewReader(opened)
 	if err != nil {
@@ -155,7 +155,8 @@ func (a *Archive) open(identities []age.Identity) (*bufio.Reader, error) {
 // State decrypts the state and restores it. It has the digest that the manifest names.
 func (a *Archive) State(identities []age.Identity) (*storage.State, error) {
 	if a.After > 0 {
-		return nil, errors.New("holds only changes: name the whole backup before it, and it is read, too")
+		return nil, errors.New("contains only changes: specify the preceding full backup, and this file is " +
+			"read as well")
 	}
 	content, err := a.open(identities)
 	if err != nil {
@@ -171,7 +172,7 @@ func (a *Archive) State(identities []age.Identity) (*storage.State, error) {
 // isOf returns an error if s is not the state that the cluster was in at the end of the backup.
 func (a *Archive) isOf(s *storage.State) error {
 	if digest := s.Digest(); hex.EncodeToString(digest[:]) != a.Digest {
-		return fmt.Errorf("digest of the state is %x, the manifest names %s", digest, a.Digest)
+		return fmt.Errorf("the digest of the state is %x, but the manifest says %s", digest, a.Digest)
 	}
 	return nil
 }

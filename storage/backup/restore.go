@@ -46,7 +46,7 @@ func Restore(path string, w Wish) (*Restored, error) {
 	}
 	defer f.Close()
 	if !w.Until.IsZero() && w.Until.Before(a.Created) {
-		return nil, fmt.Errorf("%s: made at %s, which is later than %s: take an older backup", path,
+		return nil, fmt.Errorf("%s: made at %s, which is later than %s: use an older backup", path,
 			a.Created.Format(time.RFC3339), w.Until.Format(time.RFC3339))
 	}
 	identities, err := a.unlock(w.Keys)
@@ -71,12 +71,12 @@ func (r *Restored) goOn(files []string, w *Wish) error {
 	for _, name := range files {
 		reached := w.reached(r.Reaches)
 		if err := r.take(name, w); err != nil && !reached {
-			return fmt.Errorf("%w; what comes before it is restored with --until %s", err,
+			return fmt.Errorf("%w; to restore everything before this file, use --until %s", err,
 				r.Reaches.Format(time.RFC3339))
 		}
 	}
 	if !w.Until.IsZero() && !w.reached(r.Reaches) {
-		return fmt.Errorf("no changes are known after %s: leave --until out to restore up to then",
+		return fmt.Errorf("no changes are known after %s: omit --until to restore up to that time",
 			r.Reaches.Format(time.RFC3339))
 	}
 	return nil
@@ -100,9 +100,9 @@ func (r *Restored) join(a *Archive, w *Wish) error {
 	index := storage.ViewOf(r.State).Index()
 	switch {
 	case !bytes.Equal(a.Authority, r.Authority):
-		return errors.New("signed by another authority than the backup")
+		return errors.New("signed by a different authority than the backup")
 	case a.After > index && !w.reached(r.Reaches):
-		return fmt.Errorf("begins after entry %d of the log, what comes before it ends with %d: a file is missing",
+		return fmt.Errorf("begins after log entry %d, but the preceding file ends with entry %d: a file is missing",
 			a.After, index)
 	}
 	identities, err := a.unlock(w.Keys)

@@ -64,7 +64,7 @@ func signerOf(key []byte) (crypto.Signer, error) {
 	}
 	signer, ok := parsed.(crypto.Signer)
 	if !ok {
-		return nil, errors.New("key of the cluster's authority: it cannot sign")
+		return nil, errors.New("key of the cluster's authority: cannot be used for signing")
 	}
 	return signer, nil
 }

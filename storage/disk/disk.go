@@ -50,9 +50,9 @@ const (
 // The errors of opening a folder, by what the caller should do about them.
 var (
 	// ErrNone means that the folder belongs to no node yet.
-	ErrNone = errors.New("no node lives here")
+	ErrNone = errors.New("contains no node")
 	// ErrTaken means that the folder belongs to a node already.
-	ErrTaken = errors.New("a node lives here already")
+	ErrTaken = errors.New("already contains a node")
 	// ErrInUse means that another process has the folder open.
 	ErrInUse = errors.New("in use by another process")
 )
@@ -155,8 +155,8 @@ func (f *Folder) checkEmpty() error {
 			"no longer needed", f.dir, ErrTaken)
 	}
 	if f.Has(logFile) || f.Has(segmentsDir) {
-		return fmt.Errorf("data folder %s: holds a log but no finished node; the log may contain leases, so "+
-			"move the folder aside, and start again", f.dir)
+		return fmt.Errorf("data folder %s: contains a log, but no complete node; the log may contain leases, so "+
+			"move the folder aside and start again", f.dir)
 	}
 	entries, err := os.ReadDir(f.dir)
 	if err != nil {
@@ -164,7 +164,7 @@ func (f *Folder) checkEmpty() error {
 	}
 	for _, e := range entries {
 		if e.Name() != lockFile && e.Name() != "lost+found" {
-			return fmt.Errorf("data folder %s: is not empty, it holds %s: choose an empty folder", f.dir, e.Name())
+			return fmt.Errorf("data folder %s: is not empty, it contains %s: choose an empty folder", f.dir, e.Name())
 		}
 	}
 	return nil
@@ -179,15 +179,15 @@ func Open(dir string, newest uint32) (*Folder, error) {
 	case errors.Is(err, fs.ErrNotExist) && (f.Has(logFile) || f.Has(segmentsDir)):
 		// The other files show that the format is a later one.
 		return nil, fmt.Errorf("data folder %s: %w, but there is a log, so do not empty the folder; if a node "+
-			"has run here, replace its missing file: echo 'port67 data 1' > %s", dir, ErrNone, f.Path(formatFile))
+			"has run here, recreate the missing file: echo 'port67 data 1' > %s", dir, ErrNone, f.Path(formatFile))
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("data folder %s: %w; if one should, mount its disk first; if not, make one "+
+		return nil, fmt.Errorf("data folder %s: %w; if it should, mount its disk first; otherwise create a node "+
 			"with init or join", dir, ErrNone)
 	case err != nil:
 		return nil, err
 	case format > newest:
-		return nil, fmt.Errorf("data folder %s: format %d, this release reads up to %d; run the release of the "+
-			"other nodes", dir, format, newest)
+		return nil, fmt.Errorf("data folder %s: format %d, but this release reads only formats up to %d; run the "+
+			"same release as the other nodes", dir, format, newest)
 	}
 	if err := f.acquire(); err != nil {
 		return nil, err
@@ -217,8 +217,8 @@ func (f *Folder) format() (format uint32, err error) {
 		}
 	}
 	if format == 0 {
-		return 0, fmt.Errorf("data folder %s: format %q is none of ours; run the release that wrote it, or, if "+
-			"the file %s is damaged, copy that of another node: it is the same",
+		return 0, fmt.Errorf("data folder %s: unknown format %q; run the release that wrote it, or, if the file "+
+			"%s is damaged, copy it from another node, where it is the same",
 			f.dir, strings.TrimSpace(string(text)), formatFile)
 	}
 	switch {
@@ -248,7 +248,7 @@ func (f *Folder) mendFormat(format uint32) error {
 	if err != nil || bytes.Equal(text, want) {
 		return err
 	}
-	f.warn("the file %s was damaged: it was %q, and is %q", formatFile, text, want)
+	f.warn("the file %s was damaged and has been repaired from %q to %q", formatFile, text, want)
 	return f.WriteFile(formatFile, want)
 }
 
@@ -284,7 +284,7 @@ func (f *Folder) shut() error {
 		return nil
 	}
 	if err := os.Chmod(f.dir, 0o700); err != nil {
-		return fmt.Errorf("data folder %s: mode %#o, must be 0700, as the cluster's keys are in it: %w",
+		return fmt.Errorf("data folder %s: mode %#o, must be 0700 because it contains the cluster's keys: %w",
 			f.dir, mode, err)
 	}
 	const put = "mode was %#o, set to 0700"
@@ -310,8 +310,8 @@ func (f *Folder) acquire() error {
 		file, err = os.OpenFile(f.Path(lockFile), os.O_RDWR|unix.O_NOFOLLOW, 0)
 	}
 	if errors.Is(err, unix.EROFS) {
-		return fmt.Errorf("data folder %s: %w; mount it writable. If it was before, the kernel's log "+
-			"(dmesg) says what is wrong with the disk", f.dir, err)
+		return fmt.Errorf("data folder %s: %w; mount it writable. If it was writable before, check the kernel "+
+			"log (dmesg) for disk errors", f.dir, err)
 	}
 	if err != nil {
 		return fmt.Errorf("data folder %s: %w", f.dir, err)
@@ -391,7 +391,7 @@ func (f *Folder) Discard() error {
 		errs = append(errs, f.Close())
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("data folder %s: not all of it taken back: %w", f.dir, err)
+		return fmt.Errorf("data folder %s: cleanup incomplete: %w", f.dir, err)
 	}
 	return nil
 }

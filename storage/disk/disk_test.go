@@ -162,10 +162,10 @@ func TestCreate_ARefusalChangesNothing(t *testing.T) {
 		files []string
 		want  string
 	}{
-		{"somebody's files", []string{"theirs"}, "is not empty, it holds theirs: choose an empty folder"},
+		{"somebody's files", []string{"theirs"}, "is not empty, it contains theirs: choose an empty folder"},
 		{"somebody's files and a lock", []string{"lock", "theirs"}, "is not empty"},
-		{"a node", []string{"format", "lock"}, "a node lives here already"},
-		{"half a node", []string{"log.db"}, "a log but no finished node"},
+		{"a node", []string{"format", "lock"}, "already contains a node"},
+		{"half a node", []string{"log.db"}, "a log, but no complete node"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")

@@ -21,7 +21,7 @@ func TestFolder_FormatsAreRaisedAndRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := tree(t, f.Dir())
-	if _, err := Open(f.Dir(), 2); err == nil || !strings.Contains(err.Error(), "format 3, this release reads up to 2") {
+	if _, err := Open(f.Dir(), 2); err == nil || !strings.Contains(err.Error(), "format 3, but this release reads only formats up to 2") {
 		t.Errorf("Open = %v, want both formats named", err)
 	}
 	if after := tree(t, f.Dir()); before != after {
@@ -36,8 +36,8 @@ func TestFolder_FormatsAreRaisedAndRefused(t *testing.T) {
 		if err := os.WriteFile(f.Path("format"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Open(f.Dir(), 3); err == nil || !strings.Contains(err.Error(), "none of ours") ||
-			!strings.Contains(err.Error(), "copy that of another node") {
+		if _, err := Open(f.Dir(), 3); err == nil || !strings.Contains(err.Error(), "unknown format") ||
+			!strings.Contains(err.Error(), "copy it from another node") {
 			t.Errorf("format %q: %v", text, err)
 		}
 	}

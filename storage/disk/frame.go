@@ -173,7 +173,7 @@ func (s *Segment) Frames(yield func(Frame) bool) error {
 	for len(b) > 0 {
 		f, kind, size, ok := nextFrame(b)
 		if !ok {
-			return fmt.Errorf("journal: %s: %w: %d octets from its end", s.path, ErrDamaged, len(b))
+			return fmt.Errorf("journal: %s: %w: %d bytes before its end", s.path, ErrDamaged, len(b))
 		}
 		if kind != frameMark && !yield(f) {
 			return nil

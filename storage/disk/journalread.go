@@ -11,7 +11,7 @@ import (
 const readLen = 256 << 10
 
 // ErrGone means that a part of the journal which was to be read has been given up.
-var ErrGone = errors.New("given up")
+var ErrGone = errors.New("already deleted")
 
 // Place is how far somebody has read in a journal. The zero Place is its very beginning.
 type Place struct {
@@ -71,7 +71,7 @@ func (j *Journal) Read(from Place, yield func(Frame)) (Place, error) {
 			return from, nil
 		}
 		if size == left || size > frameHead+frameBodyMax {
-			return from, fmt.Errorf("journal: %s: %w: %d octets from its end", segment.path, ErrDamaged, left)
+			return from, fmt.Errorf("journal: %s: %w: %d bytes before its end", segment.path, ErrDamaged, left)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 		return nil, err
 	}
 	for _, id := range snapshot.damaged {
-		f.warn("snapshot %s is damaged: set aside; an older one and the log have everything", id)
+		f.warn("snapshot %s is damaged and was set aside; an older snapshot and the log contain all data", id)
 		if err := f.setAside(snapshotsDir + "/" + id); err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 	if lost != nil {
 		// The others remember a vote, and this node asks them before it takes part (safety.md P15); alone
 		// it needs none.
-		f.warn("%v: the last vote of this node is not known any more", lost)
+		f.warn("%v: the last vote of this node is lost", lost)
 		votes = map[string][]byte{keyTerm: binary.LittleEndian.AppendUint64(nil, max(snapshot.term, found.term()))}
 		p.Kept = votes
 	}
@@ -92,11 +92,11 @@ func (f *Folder) settle(found *survey, votes map[string][]byte, logger hclog.Log
 	if !found.foreign {
 		torn, err := found.cutTorn(f.Path(segmentsDir))
 		if torn {
-			f.warn("the last write of the log was not whole, as after a power cut, and was taken out")
+			f.warn("the last write to the log was incomplete, as after a power cut, and was removed")
 		}
 		return err
 	}
-	f.warn("the log was not in order: made anew; no entry is missing")
+	f.warn("the log was inconsistent and has been rebuilt; no entry is missing")
 	if err := os.RemoveAll(f.Path(segmentsNew)); err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func (f *Folder) replace(old string, files map[string][]byte, aside []string, be
 	lines := append([]string{asidePrefix + old, logFile, segmentsDir, promisesFile, snapshotsDir}, aside...)
 	for name := range files {
 		if slices.Contains(lines, name) || name == asideList {
-			return fmt.Errorf("data folder %s: %s: cannot be set aside and be there", f.dir, name)
+			return fmt.Errorf("data folder %s: %s: cannot be both set aside and written", f.dir, name)
 		}
 	}
 	next := Folder{dir: f.Path(nextNew)}
@@ -125,7 +125,7 @@ func (f *Folder) inSteps(steps []func() error, before func() error) error {
 			err = step()
 		}
 		if err != nil {
-			return fmt.Errorf("data folder %s: another node in its place: %w", f.dir, err)
+			return fmt.Errorf("data folder %s: replacing the node: %w", f.dir, err)
 		}
 	}
 	return nil

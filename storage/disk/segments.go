@@ -159,7 +159,7 @@ func (s *segments) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("%s: %d octets, want a number of 8", key, len(value))
+		return 0, fmt.Errorf("%s: %d bytes, want a number of 8 bytes", key, len(value))
 	}
 	return binary.LittleEndian.Uint64(value), nil
 }

@@ -25,7 +25,7 @@ func (d *Damage) Error() string {
 	if d.From == d.To {
 		entries = fmt.Sprintf("log entry %d", d.From)
 	}
-	return fmt.Sprintf("%s: %v at octet %d: %s cannot be read", d.File, ErrDamaged, d.At, entries)
+	return fmt.Sprintf("%s: %v at byte %d: %s cannot be read", d.File, ErrDamaged, d.At, entries)
 }
 
 // Unwrap is for errors.Is.
@@ -68,7 +68,7 @@ func surveyLog(dir string, list *types.PersistentState, covered uint64) (*survey
 	for _, name := range names {
 		file := segmentFile{name: filepath.Base(name)}
 		if _, err := fmt.Sscanf(file.name, segmentName, &file.base, &file.id); err != nil {
-			return nil, fmt.Errorf("%s: none of ours; remove it", name)
+			return nil, fmt.Errorf("%s: not a segment of the log; remove it", name)
 		}
 		if err := readInto(&content, name); err != nil {
 			return nil, err

@@ -21,7 +21,7 @@ func (p Position) Before(q Position) bool {
 }
 
 // ErrMissed means that what happened after a position is not known here any more, or never was.
-var ErrMissed = errors.New("this node does not know all that happened since")
+var ErrMissed = errors.New("this node does not have all events since that position")
 
 // Query is what is looked for: the events of an address, also as a part of a delegated prefix, or of a
 // client. Of a client Client, CHAddr or both are given; an event of either is the client's. Client may be

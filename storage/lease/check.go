@@ -31,12 +31,12 @@ func (t *Table) Check() []error {
 		count(l.BOOTP, &bootp)
 		count(l.Varies, &varies)
 		if !t.clients.has(clientHash(l.Client), l.Addr) {
-			report("lease of %v: not among those of %v", l.Addr, l.Client)
+			report("lease of %v: missing from the leases of %v", l.Addr, l.Client)
 		}
 		if k, ok := l.second(); ok {
 			twice++
 			if !t.clients.has(clientHash(k), l.Addr) {
-				report("lease of %v: not among those of %v, which had it by BOOTP", l.Addr, k)
+				report("lease of %v: missing from the leases of %v, which got it over BOOTP", l.Addr, k)
 			}
 		}
 		if due := t.due.has(uint64(l.FreeFrom()), l.Addr); due != is.in(held) {
@@ -54,7 +54,7 @@ func (t *Table) Check() []error {
 	}
 	n := uint64(t.Len())
 	equal("leases by client", uint64(t.clients.len()), n+twice)
-	equal("leases got by BOOTP", uint64(t.bootp), bootp)
+	equal("BOOTP leases", uint64(t.bootp), bootp)
 	equal("leases of clients that leave out their identifier", uint64(t.varies), varies)
 	equal("leases due", uint64(t.due.len()), members[held])
 	equal("declined leases", uint64(t.declined.Len()), declined)
@@ -68,7 +68,7 @@ func (t *Table) Check() []error {
 	t.checkHardware(report)
 	t.checkUnits(report)
 	if sum != t.sum {
-		report("sum: not that of the leases")
+		report("sum: does not match the leases")
 	}
 	return append(append(errs, t.checkFacets()...), t.checkCounts()...)
 }
@@ -86,11 +86,11 @@ func (t *Table) checkUnits(report func(format string, args ...any)) {
 			continue
 		}
 		if past++; !t.past.has(uint64(l.FreeFrom()), l.Addr) {
-			report("lease of %v: not among the past ones", l.Addr)
+			report("lease of %v: missing from the past leases", l.Addr)
 		}
 	}
 	if t.past.len() != past || past > t.pastMost {
-		report("past leases of IPv6: %d, want %d, and no more than %d", t.past.len(), past, t.pastMost)
+		report("past IPv6 leases: %d, want %d, and at most %d", t.past.len(), past, t.pastMost)
 	}
 }
 
@@ -105,7 +105,7 @@ func (t *Table) checkFacets() []error {
 		t.facets.each(&l, func(key uint64, a netip.Addr) {
 			entries++
 			if !t.facets.has(key, a) {
-				errs = append(errs, fmt.Errorf("lease of %v: not to be found by a facet of it", a))
+				errs = append(errs, fmt.Errorf("lease of %v: missing from the index of facets", a))
 			}
 		})
 	}

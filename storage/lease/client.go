@@ -156,7 +156,7 @@ func (t *Table) checkHardware(report func(format string, args ...any)) {
 		}
 		n++
 		if !t.hardware.has(h, l.Addr) {
-			report("lease of %v: not to be found by its hardware address", l.Addr)
+			report("lease of %v: missing from the index of hardware addresses", l.Addr)
 		}
 	}
 	if t.hardware.len() != n {

@@ -90,7 +90,7 @@ func ParseLease(record string) (Lease, error) {
 	p := parser{rest: record}
 	l := p.lease()
 	if p.err == nil && len(p.rest) > 0 {
-		p.err = fmt.Errorf("%d octets too many", len(p.rest))
+		p.err = fmt.Errorf("%d extra bytes at the end", len(p.rest))
 	}
 	if p.err != nil {
 		return Lease{}, fmt.Errorf("lease: %w", p.err)
@@ -150,9 +150,9 @@ var (
 	errStatus  = errors.New("status: unknown")
 	errTold    = errors.New("lease time: more than 32 bits")
 	errFlags   = errors.New("flags: unknown")
-	errXID     = errors.New("transaction 0: none would be written so")
-	errPrefix  = errors.New("prefix: none that can be delegated")
-	errNumber  = errors.New("number: not written as short as it can be")
+	errXID     = errors.New("transaction ID: 0 is never encoded")
+	errPrefix  = errors.New("prefix: cannot be delegated")
+	errNumber  = errors.New("number: not in its shortest encoding")
 )
 
 func (p *parser) fail(err error) {

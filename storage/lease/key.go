@@ -189,7 +189,7 @@ func parseDUID(s string) (Key, error) {
 	digits, ia, found := strings.Cut(s, "/")
 	duid, err := hex.DecodeString(digits)
 	if err != nil || len(duid) == 0 {
-		return "", fmt.Errorf("client key %q: duid: wants pairs of hex digits", duidPrefix+s)
+		return "", fmt.Errorf("client key %q: duid: must be followed by pairs of hex digits", duidPrefix+s)
 	}
 	if !found {
 		return DUIDKey(duid), nil
@@ -201,7 +201,7 @@ func parseDUID(s string) (Key, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("client key %q: behind the DUID wants /na:NUMBER or /pd:NUMBER", duidPrefix+s)
+	return "", fmt.Errorf("client key %q: the DUID must be followed by /na:NUMBER or /pd:NUMBER", duidPrefix+s)
 }
 
 // ParseKey parses the output of String.
@@ -212,24 +212,24 @@ func ParseKey(s string) (Key, error) {
 	case strings.HasPrefix(s, "id:"):
 		b, err := hex.DecodeString(strings.TrimPrefix(s, "id:"))
 		if err != nil || len(b) == 0 {
-			return "", fmt.Errorf("client key %q: id: wants pairs of hex digits", s)
+			return "", fmt.Errorf("client key %q: id: must be followed by pairs of hex digits", s)
 		}
 		return ClientIDKey(b), nil
 	case strings.HasPrefix(s, "hw:"):
 		fields := strings.Split(s[3:], ":")
 		htype, err := strconv.ParseUint(fields[0], 10, 8)
 		if err != nil || len(fields) < 2 {
-			return "", fmt.Errorf("client key %q: hw: wants TYPE:XX:XX:…", s)
+			return "", fmt.Errorf("client key %q: hw: must be followed by TYPE:XX:XX:…", s)
 		}
 		addr := make([]byte, 0, len(fields)-1)
 		for _, f := range fields[1:] {
 			o, err := strconv.ParseUint(f, 16, 8)
 			if err != nil {
-				return "", fmt.Errorf("client key %q: %q is no hex octet", s, f)
+				return "", fmt.Errorf("client key %q: %q is not a hex octet", s, f)
 			}
 			addr = append(addr, uint8(o))
 		}
 		return HardwareKey(uint8(htype), addr), nil
 	}
-	return "", fmt.Errorf("client key %q: wants hw:TYPE:XX:… or id:HEX", s)
+	return "", fmt.Errorf("client key %q: use the form hw:TYPE:XX:… or id:HEX", s)
 }

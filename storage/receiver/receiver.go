@@ -78,23 +78,24 @@ const (
 func (k *Key) Wrong() string {
 	switch {
 	case k.Receiver == "":
-		return "no receiver: give its name in event-receivers of the configuration"
+		return "the receiver is missing: specify its name from event-receivers in the configuration"
 	case len(k.Secrets) > secretsMax:
 		return "too many secrets"
 	case len(k.Authorization) > authorizationLenMax:
-		return fmt.Sprintf("authorization of %d octets: at most %d", len(k.Authorization), authorizationLenMax)
+		return fmt.Sprintf("the authorization has %d bytes: at most %d are allowed",
+			len(k.Authorization), authorizationLenMax)
 	case len(k.Authority) > authorityLenMax:
-		return fmt.Sprintf("certificates of %d octets: at most %d; the one that has signed the receiver's is "+
-			"enough", len(k.Authority), authorityLenMax)
+		return fmt.Sprintf("the certificates have %d bytes: at most %d are allowed; only the issuer of the "+
+			"receiver's certificate is needed", len(k.Authority), authorityLenMax)
 	}
 	for _, r := range k.Authorization {
 		if r < ' ' || r > '~' {
-			return "the authorization has a line break or another character that no header can have"
+			return "the authorization contains a line break or another character that is not allowed in a header"
 		}
 	}
 	for _, s := range k.Secrets {
 		if len(s) < SecretLenMin || len(s) > SecretLenMax {
-			return fmt.Sprintf("secret of %d octets: from %d to %d", len(s), SecretLenMin, SecretLenMax)
+			return fmt.Sprintf("the secret has %d bytes: it must have %d to %d", len(s), SecretLenMin, SecretLenMax)
 		}
 	}
 	return ""

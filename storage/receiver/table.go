@@ -112,7 +112,7 @@ func (t *Table) PutKey(k Key) string {
 	}
 	i, there := t.findKey(k.Receiver)
 	if !there && len(t.Keys) >= keysMax {
-		return "there are too many keys: delete those of receivers that are no more"
+		return "there are too many keys: delete the keys of receivers that no longer exist"
 	}
 	keys := slices.Clone(t.Keys)
 	if !there {

@@ -110,18 +110,20 @@ func (r *Record) Wrong() (why string, field Field) {
 	device := len(r.Hardware)+len(r.ClientID)+len(r.DUID) > 0
 	switch {
 	case !r.Subnet.IsValid() || r.Subnet != r.Subnet.Masked():
-		return "no subnet: give the prefix of one that is configured", FieldSubnet
+		return "the subnet is missing: specify the prefix of a configured subnet", FieldSubnet
 	case r.Address.IsValid() && !r.Subnet.Contains(r.Address):
-		return fmt.Sprintf("%v lies outside %v", r.Address, r.Subnet), FieldAddress
+		return fmt.Sprintf("%v is outside %v", r.Address, r.Subnet), FieldAddress
 	case !device && r.Place == Place{}:
-		return "no identifier: give hardware, client-id or duid, or circuit-id, remote-id or relay-id", FieldClient
+		return "the identifier is missing: specify hardware, client-id or duid, or circuit-id, " +
+			"remote-id or relay-id", FieldClient
 	case device && r.Place != Place{}:
-		return "a device (hardware, client-id, duid) and a place (circuit-id, remote-id, relay-id): a " +
-			"reservation is for one of them; make two", FieldClient
+		return "a reservation is either for a device (hardware, client-id, duid) or for a place (circuit-id, " +
+			"remote-id, relay-id): create two reservations", FieldClient
 	case !r.Address.IsValid() && r.Hostname == "":
-		return "neither an address nor a hostname: give one of them", FieldAddress
+		return "the reservation has neither an address nor a hostname: specify at least one", FieldAddress
 	case r.OneDevice && (device || !r.Address.IsValid()):
-		return "one-device hands the address of a place on from device to device: give a place and an address",
+		return "one-device passes the address of a place from one device to the next: specify a place " +
+				"and an address",
 			FieldOneDevice
 	}
 	if why, field = r.wrongValues(); why == "" {
@@ -141,14 +143,14 @@ func (r *Record) wrongValues() (string, Field) {
 		{"duid", FieldClientID, r.DUID, 3, 130},
 	} {
 		if len(of.values) > valuesMax {
-			return fmt.Sprintf("%d values of %s: %d at most", len(of.values), of.kind, valuesMax), of.field
+			return fmt.Sprintf("%d values of %s: at most %d are allowed", len(of.values), of.kind, valuesMax), of.field
 		}
 		for i, v := range of.values {
 			if len(v) < of.min || len(v) > of.max {
-				return fmt.Sprintf("%s of %d octets: %d to %d", of.kind, len(v), of.min, of.max), of.field
+				return fmt.Sprintf("%s has %d octets: it must have %d to %d", of.kind, len(v), of.min, of.max), of.field
 			}
 			if slices.ContainsFunc(of.values[:i], func(o []byte) bool { return string(o) == string(v) }) {
-				return of.kind + " stands twice: keep one", of.field
+				return of.kind + " is listed twice: keep one", of.field
 			}
 		}
 	}
@@ -157,7 +159,7 @@ func (r *Record) wrongValues() (string, Field) {
 		value string
 	}{{FieldCircuitID, r.Place.Circuit}, {FieldRemoteID, r.Place.Remote}, {FieldRelayID, r.Place.Relay}} {
 		if len(v.value) > valueMax {
-			return fmt.Sprintf("a value of a relay agent has %d octets at most", valueMax), v.field
+			return fmt.Sprintf("a relay agent value can have at most %d octets", valueMax), v.field
 		}
 	}
 	return "", ""
@@ -170,21 +172,21 @@ func (r *Record) wrongWords() (string, Field) {
 		max   int
 	}{{FieldName, r.Name, nameMax}, {FieldNote, r.Note, noteMax}} {
 		if n := len(text.words); n > text.max {
-			return fmt.Sprintf("%s of %d octets: %d at most", text.field, n, text.max), text.field
+			return fmt.Sprintf("%s has %d bytes: at most %d are allowed", text.field, n, text.max), text.field
 		}
 		if !isText(text.words) {
 			return whyNoText, text.field
 		}
 	}
 	if n := len(r.Labels); n > labelsMax {
-		return fmt.Sprintf("%d labels: %d at most", n, labelsMax), FieldLabels
+		return fmt.Sprintf("%d labels: at most %d are allowed", n, labelsMax), FieldLabels
 	}
 	for i, l := range r.Labels {
 		switch {
 		case l.Key == "":
-			return fmt.Sprintf("labels: %q has no key before it, as in rack=b12", "="+l.Value), FieldLabels
+			return fmt.Sprintf("labels: %q has no key: use the form rack=b12", "="+l.Value), FieldLabels
 		case i > 0 && r.Labels[i-1].Key >= l.Key:
-			return fmt.Sprintf("labels: %q stands twice: keep one", l.Key), FieldLabels
+			return fmt.Sprintf("labels: %q is listed twice: keep one", l.Key), FieldLabels
 		}
 		if !isText(l.Key) || !isText(l.Value) {
 			return whyNoText, FieldLabels
@@ -193,7 +195,7 @@ func (r *Record) wrongWords() (string, Field) {
 	return "", ""
 }
 
-const whyNoText = "a text is not UTF-8, or has a NUL in it"
+const whyNoText = "the text is not valid UTF-8, or contains a NUL character"
 
 func isText(words string) bool { return utf8.ValidString(words) && !strings.ContainsRune(words, 0) }
 

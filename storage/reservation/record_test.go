@@ -26,13 +26,13 @@ func TestRecord_Wrong(t *testing.T) {
 		make  func(r *Record)
 	}{
 		{"", "", func(*Record) {}},
-		{FieldSubnet, "give the prefix", func(r *Record) { r.Subnet = netip.Prefix{} }},
-		{FieldAddress, "lies outside", func(r *Record) { r.Address = netip.MustParseAddr("10.68.0.1") }},
+		{FieldSubnet, "specify the prefix", func(r *Record) { r.Subnet = netip.Prefix{} }},
+		{FieldAddress, "is outside", func(r *Record) { r.Address = netip.MustParseAddr("10.68.0.1") }},
 		{FieldAddress, "neither an address nor", func(r *Record) { r.Address = netip.Addr{} }},
-		{FieldClient, "no identifier", func(r *Record) { r.Hardware = nil }},
+		{FieldClient, "the identifier is missing", func(r *Record) { r.Hardware = nil }},
 		{FieldClient, "make two", func(r *Record) { r.Place.Circuit = "ge-0" }},
 		{FieldHardware, "5 octets", func(r *Record) { r.Hardware[0] = r.Hardware[0][:5] }},
-		{FieldHardware, "stands twice", func(r *Record) { r.Hardware = append(r.Hardware, r.Hardware[0]) }},
+		{FieldHardware, "is listed twice", func(r *Record) { r.Hardware = append(r.Hardware, r.Hardware[0]) }},
 		{FieldClientID, "client-id of 1 octets", func(r *Record) { r.ClientID = [][]byte{{1}} }},
 		{FieldClientID, "duid of 1 octets", func(r *Record) { r.DUID = [][]byte{{1}} }},
 		{FieldRemoteID, "255 octets", func(r *Record) { r.Hardware, r.Place.Remote = nil, long[:256] }},
@@ -41,7 +41,7 @@ func TestRecord_Wrong(t *testing.T) {
 		{FieldNote, "4096 at most", func(r *Record) { r.Note = long }},
 		{FieldNote, "NUL", func(r *Record) { r.Note = "a\x00" }},
 		{FieldLabels, `"=b12" has no key`, func(r *Record) { r.Labels = []Label{{"", "b12"}} }},
-		{FieldLabels, `"rack" stands twice`, func(r *Record) { r.Labels = []Label{{"rack", "1"}, {"rack", "2"}} }},
+		{FieldLabels, `"rack" is listed twice`, func(r *Record) { r.Labels = []Label{{"rack", "1"}, {"rack", "2"}} }},
 		{FieldLabels, "UTF-8", func(r *Record) { r.Labels[0].Value = "\xff" }},
 		{FieldLabels, "64 at most", func(r *Record) { r.Labels = slices.Repeat(r.Labels, 33) }},
 	} {

@@ -34,11 +34,11 @@ func Decode(file []byte) (string, error) {
 		if r == utf8.RuneError {
 			if _, size := utf8.DecodeRuneInString(s[i:]); size == 1 {
 				return "", errorAt(s, i,
-					fmt.Sprintf("octet %#02x is no UTF-8%s: save the file as UTF-8", s[i], latin(s[i])))
+					fmt.Sprintf("byte %#02x is not valid UTF-8%s: save the file as UTF-8", s[i], latin(s[i])))
 			}
 		}
 		if r == 0 {
-			return "", errorAt(s, i, "a NUL: this is no text")
+			return "", errorAt(s, i, "NUL character: this is not a text file")
 		}
 	}
 	return s, nil

@@ -25,17 +25,19 @@ func (k *Key) Wrong() string {
 	gss := k.Algorithm == GSSTSIG
 	switch {
 	case !named(k.Name):
-		return fmt.Sprintf("name of the key %q: lower-case letters, digits, hyphens, underscores and dots", k.Name)
+		return fmt.Sprintf("key name %q: use only lower-case letters, digits, hyphens, underscores and dots",
+			k.Name)
 	case k.Algorithm == "hmac-md5" || k.Algorithm == "hmac-md5.sig-alg.reg.int":
-		return "hmac-md5 is broken, and DNS servers no longer take it: make a new key with tsig-keygen " + k.Name
+		return "hmac-md5 is broken, and DNS servers no longer accept it: create a new key with " +
+			"tsig-keygen " + k.Name
 	case !slices.Contains(Algorithms(), k.Algorithm):
-		return fmt.Sprintf("algorithm %q: one of %s", k.Algorithm, strings.Join(Algorithms(), ", "))
+		return fmt.Sprintf("unknown algorithm %q: use one of %s", k.Algorithm, strings.Join(Algorithms(), ", "))
 	case len(k.Secret) == 0 || len(k.Secret) > secretLenMax:
-		return fmt.Sprintf("secret of %d octets: from 1 to %d", len(k.Secret), secretLenMax)
+		return fmt.Sprintf("the secret has %d bytes: it must have 1 to %d", len(k.Secret), secretLenMax)
 	case gss && (!strings.Contains(k.Principal, "@") || k.KDC == ""):
-		return "a key for gss-tsig needs a principal as port67@AD.EXAMPLE.ORG, and the address of a KDC"
+		return "a key for gss-tsig needs a principal such as port67@AD.EXAMPLE.ORG, and the address of a KDC"
 	case !gss && (k.Principal != "" || k.KDC != ""):
-		return "only a key for gss-tsig has a principal and a KDC: leave them out"
+		return "only a key for gss-tsig has a principal and a KDC: omit them"
 	case len(k.Principal) > 1024 || len(k.KDC) > 1024:
 		return "principal or KDC too long"
 	}

@@ -158,7 +158,7 @@ func (r *Record) Wrong() string {
 	case !r.Addr.IsValid() || r.Addr.Zone() != "":
 		return "record without an address"
 	case r.Name == "" || len(r.Name) > nameLenMax || strings.ToLower(r.Name) != r.Name:
-		return "record with a name that is none"
+		return "record with an invalid name"
 	case r.Forward > Standing || r.Reverse > Standing || r.Refused > Denied:
 		return "record with an unknown status"
 	}
@@ -207,7 +207,7 @@ func (m *Matters) PutKey(k Key) string {
 		return why
 	}
 	if !there && len(m.Keys) >= keysMax {
-		return "there are too many keys: delete those that no zone needs"
+		return "there are too many keys: delete the keys that no zone uses"
 	}
 	k.Secret = bytes.Clone(k.Secret)
 	m.Keys = slices.Clone(m.Keys)
