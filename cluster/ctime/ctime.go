@@ -12,25 +12,25 @@ import (
 	"port67/storage/lease"
 )
 
-// Reading is all clocks of a machine at one moment. Only differences between readings of one run mean
-// anything.
+// Reading holds the values of all clocks of a machine at one moment. Only differences between readings of one
+// run are meaningful.
 type Reading struct {
-	Raw  time.Duration // not stepped and not slewed; stands still while the machine sleeps
-	Boot time.Duration // not stepped, but slewed; goes on while the machine sleeps
-	Wall time.Duration // may do anything
+	Raw  time.Duration // neither stepped nor slewed; stops while the machine sleeps
+	Boot time.Duration // slewed, but not stepped; keeps running while the machine sleeps
+	Wall time.Duration // may be set to any value
 }
 
-// Clock is the clocks of a machine.
+// Clock reads the clocks of a machine.
 type Clock interface {
 	Now() Reading
-	// CheapNow returns wall and monotonic time without a system call. It only serves to tell that hardly any
-	// time has passed since an earlier CheapNow: monotonic time stops while the machine sleeps, and wall time
-	// can be set.
+	// CheapNow returns wall and monotonic time without a system call. Use it only to detect that very little
+	// time has passed since an earlier CheapNow, because monotonic time stops while the machine sleeps, and
+	// wall time can be set.
 	CheapNow() time.Time
 }
 
-// Millis is a moment of cluster time in thousandths of a second: finer than lease.Instant, so that rounding
-// is done once, at the edge, and to the safe side.
+// Millis is a cluster time in milliseconds. It is finer than lease.Instant, so that values are rounded only
+// once, at the end, and in the safe direction.
 type Millis int64
 
 // Of returns the moment at which second i begins.
@@ -46,47 +46,51 @@ func (m Millis) Floor() lease.Instant { return lease.Instant(m / 1000) }
 func (m Millis) Ceil() lease.Instant { return lease.Instant((m + 999) / 1000) }
 
 const (
-	// driftPermille is ρ: how wrong a clock's rate may be (safety.md, words).
+	// driftPermille is ρ, the maximum error of a clock's rate (safety.md, words).
 	driftPermille = 5
-	// stepMax is how far wall time may move against the boot clock before an anchor is worthless.
+	// stepMax is the maximum shift of wall time against the boot clock. A larger shift invalidates the
+	// anchor.
 	stepMax = time.Second
-	// contactMax is how old the last exchange with the leader may be for a node to make offers (safety.md §3).
+	// contactMax is the maximum age of the last exchange with the leader at which a node still makes offers
+	// (safety.md §3).
 	contactMax = 3 * time.Second
-	// cacheMax is how long a computed bound is used again: Now costs three system calls, and each client message
-	// needs the bound several times.
+	// cacheMax is the time for which a computed bound is reused. Now costs three system calls, and each
+	// client message needs the bound several times.
 	cacheMax = 10 * time.Millisecond
-	// cacheError is added to a bound because it may be cacheMax old. It is more than the fastest clock counts
-	// in that time.
+	// cacheError is added to a bound because the bound may be cacheMax old. It exceeds the advance of the
+	// fastest clock in that time.
 	cacheError = 2 * Millis(cacheMax/time.Millisecond)
 )
 
-// leastElapsed is the least time that can have passed from a to b: cluster time moves by no more, and it may
-// run slow but never fast (safety.md §2).
+// leastElapsed returns the minimum time that can have passed from a to b. Cluster time advances by this
+// amount, because it may run slow but never fast (safety.md §2).
 func leastElapsed(a, b Reading) Millis {
 	return Millis(max(0, min(b.Raw-a.Raw, b.Boot-a.Boot)) / time.Millisecond)
 }
 
-// mostElapsed is the most time that can have passed from a to b: the largest difference, and 3ρ on top.
+// mostElapsed returns the maximum time that can have passed from a to b: the largest difference of any clock,
+// plus 3ρ.
 func mostElapsed(a, b Reading) Millis {
 	d := max(0, b.Raw-a.Raw, b.Boot-a.Boot, b.Wall-a.Wall)
 	d += d / 1000 * (3 * driftPermille)
 	return Millis((d+time.Millisecond-1)/time.Millisecond) + 1
 }
 
-// mark connects a moment of cluster time with a reading of this machine's clocks.
+// mark pairs a cluster time with a reading of this machine's clocks.
 type mark struct {
 	set  bool
-	term uint64 // of the leader whose time it is
+	term uint64 // of the leader that reported the time
 	time Millis
 	at   Reading
 }
 
-// ClusterClock is cluster time on one node: exact while this node leads, bounds otherwise.
+// ClusterClock is cluster time on one node. It is exact while this node is the leader; otherwise only bounds
+// are known.
 //
-// The leader's time advances with the slowest of its machine's clocks. From each exchange with a leader a
-// node derives two bounds. The lower one is where its own clock starts if it becomes leader, so that no
-// lease expires early. With the upper one it may answer renewals itself, so that no client is told more than
-// the log has booked.
+// The leader's time advances with the slowest of its machine's clocks. From each exchange with a leader, a
+// node derives two bounds. If the node becomes leader, its clock starts at the lower bound, so that no lease
+// expires early. It uses the upper bound to answer renewals itself, so that no client gets more time than the
+// log has booked.
 type ClusterClock struct {
 	clock Clock
 
@@ -96,8 +100,8 @@ type ClusterClock struct {
 	base mark
 	// heard is the last time received from a leader, at the moment of receipt. Cluster time is not earlier.
 	heard mark
-	// anchor is the same time at the moment when the request was sent. Cluster time is not later than anchor and
-	// the most that can have passed since. Its term is never lower than that of an earlier anchor.
+	// anchor is the same time, at the moment when the request was sent. Cluster time is at most anchor plus
+	// the maximum time that can have passed since. The term of anchor never decreases.
 	anchor mark
 	// peerBound is the highest upper bound that another node reported since anchor.
 	peerBound mark
@@ -105,7 +109,7 @@ type ClusterClock struct {
 	cached answers
 }
 
-// answers holds the results of UpperBound and InTouch, which are used again until cacheMax after at.
+// answers holds the results of UpperBound and InTouch, which are reused until cacheMax after at.
 type answers struct {
 	set     bool
 	at      time.Time
@@ -117,10 +121,10 @@ type answers struct {
 // New returns a ClusterClock without any bound.
 func New(c Clock) *ClusterClock { return &ClusterClock{clock: c} }
 
-// StartLeading starts the leader's clock: last is the clock of the state, lastTerm the term of the entry
-// that set it, 0 if that is not known. What was heard counts only if no entry has been stamped since, by
-// that leader or a later one: the clock may have been slower, or its machine suspended meanwhile, and
-// bookings made by it must not be judged by a faster one.
+// StartLeading starts the leader's clock. last is the clock of the state, and lastTerm is the term of the
+// entry that set it, or 0 if unknown. A time received from a leader is used only if neither that leader nor a
+// later one has stamped an entry since. That leader's clock may have been slower, or its machine suspended,
+// and its bookings must not be judged by a faster clock.
 func (t *ClusterClock) StartLeading(term uint64, last lease.Instant, lastTerm uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -141,8 +145,9 @@ func (t *ClusterClock) StopLeading() {
 	t.leading = false
 }
 
-// LeaderTime returns the leader's time and its term, false if this node does not lead. applied is the clock
-// of the state: if an operator has moved it ahead of ours, ours goes on from there.
+// LeaderTime returns the leader's time and term, or false if this node is not the leader. applied is the
+// clock of the state. If an operator has advanced it beyond the leader's clock, the leader's clock continues
+// from there.
 func (t *ClusterClock) LeaderTime(applied lease.Instant) (now Millis, term uint64, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -157,8 +162,8 @@ func (t *ClusterClock) LeaderTime(applied lease.Instant) (now Millis, term uint6
 	return now, t.base.term, true
 }
 
-// ObserveLeader takes the time that the leader of term had at some moment between sent and now, if its
-// leadership was confirmed after it read that time. What an older leader says is ignored.
+// ObserveLeader records the time that the leader of term had at some moment between sent and now. The leader
+// must have confirmed its leadership after reading that time. Reports from older leaders are ignored.
 func (t *ClusterClock) ObserveLeader(term uint64, at Millis, sent Reading) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -167,11 +172,11 @@ func (t *ClusterClock) ObserveLeader(term uint64, at Millis, sent Reading) {
 	if term < t.heard.term || term < t.anchor.term {
 		return
 	}
-	if !t.heard.set || term > t.heard.term || at >= t.heard.time { // The latest: its clock may be slower.
+	if !t.heard.set || term > t.heard.term || at >= t.heard.time { // The newest leader wins, even if slower.
 		t.heard = mark{set: true, term: term, time: at, at: now}
 	}
 	if t.anchor.set && t.anchor.term == term && sent.Boot < t.anchor.at.Boot {
-		return // An exchange that began later has been taken in already.
+		return // An exchange that began later has already been recorded.
 	}
 	t.anchor = mark{set: true, term: term, time: at, at: sent}
 	if t.peerBound.set && t.peerBound.at.Boot < sent.Boot {
@@ -179,7 +184,7 @@ func (t *ClusterClock) ObserveLeader(term uint64, at Millis, sent Reading) {
 	}
 }
 
-// ObserveBound takes the upper bound of another node.
+// ObserveBound records the upper bound that another node has reported.
 func (t *ClusterClock) ObserveBound(bound Millis) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -190,15 +195,15 @@ func (t *ClusterClock) ObserveBound(bound Millis) {
 	}
 }
 
-// UpperBound returns a moment that cluster time has certainly not passed, false if there is no anchor to
-// reckon from. An anchor is lost when wall time and boot time moved apart: then one of the clocks lies, and
-// nobody can say which.
+// UpperBound returns a moment that cluster time has certainly not passed, or false if there is no anchor. The
+// anchor is lost when wall time and boot time drift apart, because one of the clocks is then wrong and it is
+// unknown which.
 func (t *ClusterClock) UpperBound() (Millis, bool) {
 	m := t.answer()
 	return m.bound, m.ok
 }
 
-// answer returns bounds that hold now and for cacheMax more.
+// answer returns bounds that are valid now and for another cacheMax.
 func (t *ClusterClock) answer() answers {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -241,5 +246,5 @@ func (t *ClusterClock) boundAt(now Reading) (Millis, bool) {
 	return t.anchor.time + mostElapsed(t.anchor.at, now), true
 }
 
-// InTouch says whether the leader was heard from within touchMax.
+// InTouch reports whether the last contact with the leader was within contactMax.
 func (t *ClusterClock) InTouch() bool { return t.answer().inTouch }

@@ -1,4 +1,4 @@
-// Package feed has the recent changes of leases on this node, for active leasequery.
+// Package feed holds the recent lease changes on this node, for active leasequery.
 //
 // It keeps a ring of addresses, not of leases. A reader looks the leases up when it can send them, so that
 // applying an entry never waits for a slow reader. A reader that falls behind by more than the ring holds
@@ -16,23 +16,23 @@ import (
 // Feed is a ring of changes, numbered from 1. Its methods may be called from any number of goroutines, and
 // none of them waits.
 type Feed struct {
-	followers atomic.Int32 // how many readers there are
+	followers atomic.Int32 // number of readers
 
 	mu    sync.Mutex
 	most  int           // length of ring
-	ring  []netip.Addr  // nil while nobody follows
-	first uint64        // the oldest change that can be told
+	ring  []netip.Addr  // nil while there are no readers
+	first uint64        // the number of the oldest available change
 	next  uint64        // the number of the next change
-	grown chan struct{} // nil unless somebody waits for a change
+	grown chan struct{} // nil unless a reader is waiting for a change
 }
 
-// New returns a Feed that holds so many changes while it has readers, and uses no memory otherwise.
+// New returns a Feed that holds up to most changes while it has readers, and uses no memory otherwise.
 func New(most int) *Feed { return &Feed{most: most, first: 1, next: 1} }
 
 // Followed reports whether there are readers. Without them Note need not be called.
 func (f *Feed) Followed() bool { return f.followers.Load() > 0 }
 
-// Followers returns how many readers there are.
+// Followers returns the number of readers.
 func (f *Feed) Followers() int { return int(f.followers.Load()) }
 
 // Follow adds a reader, and returns the number of the next change. Read the state after the call: it then
@@ -47,7 +47,7 @@ func (f *Feed) Follow() (next uint64) {
 	return f.next
 }
 
-// Unfollow ends what Follow began.
+// Unfollow removes a reader that Follow has added.
 func (f *Feed) Unfollow() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -73,7 +73,7 @@ func (f *Feed) Note(addrs []netip.Addr) {
 	f.wake()
 }
 
-// Break notes that the whole state was replaced, so that it is not known what has changed.
+// Break records that the whole state was replaced, so the individual changes are unknown.
 func (f *Feed) Break() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -82,8 +82,8 @@ func (f *Feed) Break() {
 	f.wake()
 }
 
-// After appends to dst the addresses of at most so many changes, from number next on, and returns the number
-// after them. It returns false if some of them are lost.
+// After appends to dst the addresses of up to most changes, starting at number next, and returns the number
+// of the following change. It returns false if some of the changes are lost.
 func (f *Feed) After(dst []netip.Addr, next uint64, most int) ([]netip.Addr, uint64, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -97,7 +97,7 @@ func (f *Feed) After(dst []netip.Addr, next uint64, most int) ([]netip.Addr, uin
 	return dst, next, true
 }
 
-// Grown returns a channel that is closed when there is a change of number next.
+// Grown returns a channel that is closed when the change with number next exists.
 func (f *Feed) Grown(next uint64) <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()

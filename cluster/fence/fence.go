@@ -1,10 +1,10 @@
 // Package fence keeps a node that has just started from voting and serving until the other members confirm
-// that its disk has lost nothing (safety.md P15, §6). A machine that was set back to an old snapshot would
-// otherwise vote a second time in a term, or forget entries that it has acknowledged.
+// that its disk has lost nothing (safety.md P15, §6). A machine that was rolled back to an old snapshot would
+// otherwise vote twice in a term, or forget entries that it has acknowledged.
 //
-// Every node keeps HighWaterMarks: the highest log position that it has seen of each other member. A node
-// that starts asks all members for its own (Fence.Confirm). If one of them is ahead of what the node has,
-// data is lost.
+// Every node keeps HighWaterMarks: the highest log position that it has seen of each other member. A starting
+// node asks all members for their marks of it (Fence.Confirm). If any mark is ahead of the node's own
+// position, data is lost.
 //
 // This package is a shell.
 package fence
@@ -19,7 +19,7 @@ import (
 	"port67/storage"
 )
 
-// askEvery is the pause between two rounds of questions while the fence is closed.
+// askEvery is the pause between two rounds of queries while the fence is closed.
 const askEvery = 20 * time.Millisecond
 
 // Fence is closed from the start of a node until the node is known to have lost nothing, and never closes
@@ -48,19 +48,20 @@ func (f *Fence) IsOpen() bool {
 	}
 }
 
-// Node is what Confirm needs of the node that it checks.
+// Node is the interface of the node that Confirm checks.
 type Node interface {
-	// Position returns how far this node has come.
+	// Position returns this node's log position.
 	Position() policy.LogPosition
 	// Startup returns this node's ID, log end and voters, and the members that it knows now.
 	Startup() policy.Startup
 	// AskMember asks a member for its high-water mark of this node.
 	AskMember(ctx context.Context, id storage.NodeID) (Answer, error)
-	// Opened is called once, when the fence has opened, with the number of members that have answered and not.
+	// Opened is called once when the fence has opened, with the numbers of members that have and have not
+	// answered.
 	Opened(answered, silent int)
 }
 
-// Answer is what a member remembers of the node that asks, and who votes by that member's log.
+// Answer holds a member's high-water mark of the asking node, and the voters according to that member's log.
 type Answer struct {
 	Mark   policy.LogPosition // the high-water mark of the node that asks
 	LogEnd policy.LogPosition // of the member's log
@@ -69,21 +70,20 @@ type Answer struct {
 
 // LostData is the error of a node whose disk has lost data.
 type LostData struct {
-	Member     storage.NodeID     // who knows it
-	Remembered policy.LogPosition // what it has seen of this node
-	Here       policy.LogPosition // what this node has
+	Member     storage.NodeID     // the member that reported the mark
+	Remembered policy.LogPosition // that member's mark of this node
+	Here       policy.LogPosition // this node's own position
 }
 
-// Error says what is lost.
+// Error describes the loss.
 func (l *LostData) Error() string {
 	return fmt.Sprintf("node %s remembers position %+v of this node, but this node is at %+v",
 		l.Member, l.Remembered, l.Here)
 }
 
-// Confirm asks the other members what they remember of this node, and opens the fence when policy.Startup
-// allows it. Members that have not answered within timeout may be dead; Confirm goes on asking them after
-// the fence is open. It returns nil when all have answered, LostData if one of them remembers more than this
-// node has, and the error of ctx.
+// Confirm asks the other members for their marks of this node, and opens the fence when policy.Startup allows
+// it. Members that have not answered within timeout may be dead; Confirm keeps asking them after the fence is
+// open. It returns nil when all have answered, LostData if a mark is ahead of this node, or the error of ctx.
 func (f *Fence) Confirm(ctx context.Context, node Node, timeout time.Duration) error {
 	c := &confirmation{fence: f, node: node, timeout: timeout, answered: map[storage.NodeID]bool{}}
 	began := time.Now()
@@ -109,14 +109,15 @@ func (f *Fence) Confirm(ctx context.Context, node Node, timeout time.Duration) e
 	}
 }
 
-// confirmation is one call of Confirm.
+// confirmation holds the state of one call of Confirm.
 type confirmation struct {
 	fence   *Fence
 	node    Node
 	timeout time.Duration
 
 	answered map[storage.NodeID]bool // members that remember no more than this node has
-	// latest is the answer with the highest log end. Its voters count if that is ahead of this node's log.
+	// latest is the answer with the highest log end. Its voters are used if that log is ahead of this node's
+	// log.
 	latest Answer
 }
 
@@ -132,7 +133,7 @@ func (c *confirmation) openIfConfirmed(late bool) (silent []storage.NodeID) {
 	return silent
 }
 
-// askAll asks members at once, and takes each answer as it comes.
+// askAll asks the members in parallel, and evaluates each answer as it arrives.
 func (c *confirmation) askAll(ctx context.Context, ids []storage.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
@@ -151,7 +152,7 @@ func (c *confirmation) askAll(ctx context.Context, ids []storage.NodeID) error {
 	for range ids {
 		r := <-results
 		if r.err != nil {
-			continue // It is asked again.
+			continue // The member is asked again in the next round.
 		}
 		// Read the position after the answer: the member may just have seen what this node has written meanwhile.
 		if here := c.node.Position(); r.answer.Mark.Ahead(here) {

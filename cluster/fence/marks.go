@@ -34,14 +34,14 @@ func NewHighWaterMarks(content []byte) (*HighWaterMarks, error) {
 	return m, nil
 }
 
-// Get returns the mark of a member, zero if nothing was seen of it.
+// Get returns the mark of a member, or zero if there is none.
 func (m *HighWaterMarks) Get(id storage.NodeID) policy.LogPosition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.marks[id]
 }
 
-// Raise takes a position that a member has reached. A mark never goes back.
+// Raise records a position that a member has reached. A mark never decreases.
 func (m *HighWaterMarks) Raise(id storage.NodeID, seen policy.LogPosition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

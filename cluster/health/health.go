@@ -1,6 +1,6 @@
-// Package health is what one node knows about the health of the other members. Members report to the leader,
-// and to everybody while there is none; the leader's answer says how it sees the others. A Table keeps the
-// latest of that. It decides nothing: cluster/policy does.
+// Package health holds what one node knows about the health of the other members. Members report to the
+// leader, or to all members while there is no leader. The leader's answer contains its view of the others. A
+// Table keeps the latest information. Decisions are made in cluster/policy.
 //
 // Times are arguments, so that the simulator can use a Table, too.
 //
@@ -16,48 +16,52 @@ import (
 	"port67/storage"
 )
 
-// Report is what a member reports about itself.
+// Report is a member's report about itself.
 type Report struct {
 	ID storage.NodeID
-	// Process names the process that sends the report. It is made anew at each start.
+	// Process identifies the process that sends the report. It changes at each start.
 	Process string
 	Applied uint64 // index of the last log entry in its state
 	Trouble string // why it does not serve clients; empty if it does
 	DiskLow bool   // too little free space for new bindings
 }
 
-// Peer is what is known about one member.
+// Peer holds the known health of one member.
 type Peer struct {
-	// LastContact is when the member was last heard from, by this node or by the leader; zero: never.
+	// LastContact is the time of the member's last contact with this node or the leader, or zero if there was
+	// none.
 	LastContact time.Time
-	// StableSince is when the member's process was first heard after its last silence of more than the contact
-	// timeout. It is only known at nodes to which the member reports, and never after LastContact.
+	// StableSince is the time of the first contact with the member's process after its last silence longer
+	// than the contact timeout. Only nodes that receive the member's reports know it. It is never after
+	// LastContact.
 	StableSince time.Time
 	// Applied, Trouble and DiskLow are from its last Report, or from the leader's answer.
 	Applied uint64
 	Trouble string
 	DiskLow bool
-	// Answered is the number of leases that it has granted or renewed within a Window; nil: unknown.
+	// Answered is the number of leases that the member has granted or renewed within a Window, or nil if
+	// unknown.
 	Answered *uint64
 
-	// process sent the last report that was used.
+	// process identifies the sender of the last report that was used.
 	process string
-	// otherProcess is when another process was last heard as the same member: the one before a restart, or one
-	// that runs on a copy of its data folder.
+	// otherProcess is the last time that another process reported as the same member: the process before a
+	// restart, or one that runs on a copy of the data folder.
 	otherProcess time.Time
 }
 
-// Table is what this node knows about all members. A member that was never heard of has the zero Peer.
+// Table holds the known health of all members. An unknown member has the zero Peer.
 type Table struct {
 	// contactTimeout is the silence after which a member counts as failed.
 	contactTimeout time.Duration
 
 	mu    sync.Mutex
 	peers map[storage.NodeID]Peer
-	// lagging says of voters that do not keep up with the log how far they are behind, in words for operators.
+	// lagging holds, for each voter that does not keep up with the log, a text for operators on how far it is
+	// behind.
 	lagging map[storage.NodeID]string
-	// stuckSnapshots has members that were sent the same snapshot over and over, with its log index. A member is
-	// removed from it as soon as it has applied more.
+	// stuckSnapshots holds the members that were repeatedly sent the same snapshot, with the snapshot's log
+	// index. A member is removed as soon as it has applied more.
 	stuckSnapshots map[storage.NodeID]uint64
 }
 
@@ -76,7 +80,7 @@ func (t *Table) Peer(id storage.NodeID) Peer {
 	return t.peers[id]
 }
 
-// Report takes a report that came at now.
+// Report records a report that arrived at now.
 func (t *Table) Report(r Report, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -85,8 +89,8 @@ func (t *Table) Report(r Report, now time.Time) {
 	if p.process != "" && restarted {
 		p.otherProcess = p.LastContact
 		if r.Trouble != "" && now.Sub(p.LastContact) < t.contactTimeout {
-			// Two processes run as one member: a copy of its data folder was started. The copy is in trouble, and
-			// its report must not hide that the original is well.
+			// Two processes run as one member, because a copy of its data folder was started. The copy
+			// reports a problem, which must not hide that the original is healthy.
 			p.otherProcess = now
 			t.peers[r.ID] = p
 			return
@@ -100,7 +104,7 @@ func (t *Table) Report(r Report, now time.Time) {
 	t.peers[r.ID] = p
 }
 
-// Describe fills in what is known about a member at now. Whether it was heard is judged from listening on.
+// Describe fills in the health of a member at now. m.Heard considers only contacts since listening.
 func (t *Table) Describe(m *policy.Member, listening, now time.Time) {
 	p := t.Peer(m.ID)
 	m.Trouble, m.DiskLow, m.Applied, m.Silent = p.Trouble, p.DiskLow, p.Applied, policy.Never
@@ -110,16 +114,16 @@ func (t *Table) Describe(m *policy.Member, listening, now time.Time) {
 	}
 }
 
-// Seen is how the leader sees one member.
+// Seen is the leader's view of one member.
 type Seen struct {
 	ID      storage.NodeID
-	Ago     time.Duration // since the leader last heard from it; negative: it never has
+	Ago     time.Duration // since the leader's last contact with it; negative: never
 	Applied uint64
 	Trouble string
 }
 
-// Answer takes the answer to a report of this node. from has answered and has applied the log up to applied;
-// others is how it sees the other members, if it leads.
+// Answer records the answer to a report of this node. The node from has answered, and has applied the log up
+// to applied. If from is the leader, others is its view of the other members.
 func (t *Table) Answer(from storage.NodeID, applied uint64, others []Seen, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -145,15 +149,15 @@ func (t *Table) SetAnswered(id storage.NodeID, count *uint64) {
 	t.peers[id] = p
 }
 
-// RunsTwice reports whether two processes have reported as one member since a moment: one of them runs on a
-// copy of the other's data folder.
+// RunsTwice reports whether two processes have reported as one member since the given time. One of them then
+// runs on a copy of the other's data folder.
 func (t *Table) RunsTwice(id storage.NodeID, since time.Time) bool {
 	p := t.Peer(id)
 	return p.LastContact.After(since) && p.otherProcess.After(since)
 }
 
-// SetLagging notes that a voter does not keep up with the log, in words for operators. It returns false, and
-// changes nothing, if that or a stuck snapshot is known already.
+// SetLagging records that a voter does not keep up with the log, with a text for operators. It returns false
+// and changes nothing if the lag or a stuck snapshot is already known.
 func (t *Table) SetLagging(id storage.NodeID, text string) (news bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -188,8 +192,8 @@ func (t *Table) StuckSnapshot(id storage.NodeID) uint64 {
 	return t.stuckSnapshots[id]
 }
 
-// Problem returns what is wrong with a member, in words for operators, empty if nothing is known: what it
-// reports itself, or else what this node has found.
+// Problem returns a member's problem as a text for operators, or "" if none is known. The member's own report
+// takes precedence over this node's findings.
 func (t *Table) Problem(id storage.NodeID) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -38,7 +38,7 @@ func (j *Journal) Find(ctx context.Context, q history.Query) (history.Page, erro
 		done, err := s.segment(&segments[i])
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			done = true // It was the oldest, and was given up meanwhile.
+			done = true // The segment was the oldest, and has just been deleted.
 		case err != nil:
 			return history.Page{}, err
 		}
@@ -49,15 +49,15 @@ func (j *Journal) Find(ctx context.Context, q history.Query) (history.Page, erro
 	return s.page, nil
 }
 
-// search is one query being answered.
+// search holds the state of one query.
 type search struct {
 	history.Query
 	page history.Page
 	seen map[netip.Addr]bool
-	next disk.Stamp // of the oldest frame looked at
+	next disk.Stamp // of the oldest frame read so far
 }
 
-// found is an event or a gap of a segment that belongs into the page.
+// found is an event or a gap that belongs in the page.
 type found struct {
 	entry history.Entry
 	gap   *history.Gap
@@ -98,7 +98,7 @@ func (s *search) segment(segment *disk.Segment) (done bool, err error) {
 	return s.Since != 0 && first.Wall < s.Since, nil
 }
 
-// take adds to the page what was found, and reports whether the page is full.
+// take adds a match to the page, and reports whether the page is full.
 func (s *search) take(f found) (enough bool) {
 	if f.gap != nil {
 		s.page.Gaps = append(s.page.Gaps, *f.gap)

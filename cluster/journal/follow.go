@@ -89,7 +89,7 @@ func appendAfter(list []history.Entry, f disk.Frame, after history.Position) []h
 	return list
 }
 
-// entryOf returns an event with its place and times.
+// entryOf returns an event with its position and times.
 func entryOf(raw *history.Raw, at history.Position, s disk.Stamp) history.Entry {
 	return history.Entry{
 		Position: at, Event: raw.Event(), Clock: lease.Instant(s.Clock), Wall: s.Wall, Reckoned: s.Reckoned,

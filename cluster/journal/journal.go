@@ -20,28 +20,28 @@ import (
 )
 
 const (
-	// clockEvery is how often wall time is compared with cluster time, flushEvery how long events wait in
-	// memory before they are written.
+	// clockEvery is the interval for comparing wall time with cluster time. flushEvery is the time for which
+	// events are buffered before they are written.
 	clockEvery = 250 * time.Millisecond
 	flushEvery = time.Second
-	// lateMin is how far the clock of an entry may be behind before its wall time counts as estimated.
+	// lateMin is the age of an entry, in seconds, above which its wall time counts as estimated.
 	lateMin = 10
 )
 
-// Options is what a Journal needs.
+// Options configures a Journal.
 type Options struct {
 	Folder *disk.Folder
-	// Max is how many octets the journal keeps at most.
+	// Max is the maximum size of the journal, in bytes.
 	Max int64
-	// Old is the index of the last entry that was in the log when this node started. It is unknown when the
-	// entries up to there were committed.
+	// Old is the index of the last entry that was in the log when this node started. The commit times of the
+	// entries up to it are unknown.
 	Old uint64
-	// Present returns what cluster time is about now, false if that is not known.
+	// Present returns the approximate current cluster time, or false if it is unknown.
 	Present func() (lease.Instant, bool)
-	// Room says how much may be written.
+	// Room returns how much may be written.
 	Room   func() disk.Room
 	Logger *slog.Logger
-	// Now is wall time; nil: the machine's.
+	// Now returns the wall time. If it is nil, the machine's clock is used.
 	Now func() time.Time
 }
 
@@ -51,9 +51,9 @@ type Journal struct {
 	store *disk.Journal
 	body  []byte     // of the entry being applied
 	last  disk.Stamp // of the entry applied last
-	// present is cluster time as of the last comparison, 0: not known.
+	// present is the cluster time at the last comparison, or 0 if unknown.
 	present atomic.Int64
-	lost    uint64 // as last told to operators
+	lost    uint64 // the count that was last logged
 }
 
 // Open opens the journal of a data folder.
@@ -71,7 +71,7 @@ func Open(o Options) (*Journal, error) {
 // Applied adds the changes that an entry has made to leases. results are those of its commands, clock is
 // cluster time after it. Calls of Applied and Restored must not overlap. It does not wait for the disk.
 func (j *Journal) Applied(index uint64, e storage.Entry, results []storage.Result, clock lease.Instant) {
-	if j == nil || index <= j.last.Index { // A replay is known already.
+	if j == nil || index <= j.last.Index { // Replayed entries are already recorded.
 		return
 	}
 	j.body = history.Append(j.body[:0], clock, e, results)
@@ -110,13 +110,13 @@ func (j *Journal) stamp(index uint64, clock lease.Instant) disk.Stamp {
 	return disk.Stamp{Index: index, Clock: int64(clock), Wall: wall, Reckoned: reckoned}
 }
 
-// wall returns the wall time of an entry. If it was committed a moment ago, its age is the present cluster
-// time less the entry's. An entry that was in the log when this node started may be older than an outage of
-// the whole cluster, during which cluster time stood still. Its wall time is estimated from the last known
-// one, by the difference of the entries' clocks, and may be earlier.
+// wall returns the wall time of an entry. The age of a recently committed entry is the current cluster time
+// minus the entry's time. But an entry that was in the log when this node started may be older than an outage
+// of the whole cluster, during which cluster time stood still. Its wall time is estimated from the last known
+// wall time and the difference of the entries' clocks, and may be too early.
 func (j *Journal) wall(index uint64, clock lease.Instant, last disk.Stamp) (seconds int64, reckoned bool) {
 	now := j.opt.Now().Unix()
-	if j.present.Load() == 0 { // Not known a moment ago; it is well before the first comparison is due.
+	if j.present.Load() == 0 { // The time may be known before the first comparison is due.
 		j.compare()
 	}
 	present := j.present.Load()
@@ -132,13 +132,13 @@ func (j *Journal) wall(index uint64, clock lease.Instant, last disk.Stamp) (seco
 	return now, old
 }
 
-// Run compares the clocks and writes, until ctx ends.
+// Run compares the clocks and writes the events until ctx is done.
 func (j *Journal) Run(ctx context.Context) error {
 	if j == nil {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	writing := make(chan struct{}, 1) // has one while a write is under way: on a disk that hangs it never ends
+	writing := make(chan struct{}, 1) // full during a write, which never ends on a hung disk
 	flushed := j.opt.Now()
 	for {
 		due := false
@@ -166,7 +166,7 @@ func (j *Journal) Run(ctx context.Context) error {
 	}
 }
 
-// compare notes what cluster time is now.
+// compare records the current cluster time.
 func (j *Journal) compare() {
 	present, ok := j.opt.Present()
 	if !ok {
@@ -196,7 +196,7 @@ func (j *Journal) notWritten(err error) {
 		"error", err, "remedy", "free some space, or set a smaller history.size in the node file")
 }
 
-// Lost returns how many entries could not be written since the start.
+// Lost returns the number of entries that could not be written since the start.
 func (j *Journal) Lost() uint64 {
 	if j == nil {
 		return 0

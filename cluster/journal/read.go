@@ -13,16 +13,16 @@ type Place struct {
 	// Last is the position of the event that was read last, or that PlaceAfter was given.
 	Last   history.Position
 	wall   int64
-	found  bool // place says where that is
+	found  bool // place is the location of Last
 	place  disk.Place
-	missed bool // what comes next does not follow Last
+	missed bool // the next record does not directly follow Last
 }
 
 // PlaceAfter returns the place after an event, from its position and its wall time. Another process may have
 // read it.
 func PlaceAfter(last history.Position, wall int64) Place { return Place{Last: last, wall: wall} }
 
-// Record is an event, or a gap in what is known.
+// Record is an event, or a gap in the history.
 type Record = history.Record
 
 // After returns some of the records after a place, oldest first, and the place after them. At the end of the
@@ -71,7 +71,7 @@ func (p *Place) take(records []Record, f disk.Frame) []Record {
 	return records
 }
 
-// gap adds the gap before a frame, or the one that it stands for.
+// gap adds the gap before a frame, or the gap that the frame marks.
 func (p *Place) gap(records []Record, f disk.Frame) []Record {
 	gap := history.Gap{Reason: history.Disk}
 	end := f.Stamp

@@ -14,30 +14,31 @@ import (
 
 const (
 	current = "leases.log"
-	// finished is the name of a finished file by the day of its lines and the time of the last, as in 235959.
+	// finished is the name format of a finished file: the day of its lines, and the time of the last line,
+	// such as 235959.
 	finished = "leases-%s-%06d.log"
-	// tailLen has room for any line: what is in it is bounded by Apply.
+	// tailLen is large enough for any line, because Apply limits the length of the fields.
 	tailLen = 64 << 10
 )
 
-// files is the folder of a lease log: leases.log, which is written to, and finished files, which are only
-// removed when they are old.
+// files is the folder of a lease log. It holds leases.log, which is being written, and finished files, which
+// are removed only when they expire.
 type files struct {
 	dir  string
-	max  int64 // octets of one file
-	keep int   // days; 0: for ever
+	max  int64 // size limit of one file, in bytes
+	keep int   // days; 0: forever
 
 	file *os.File // nil: not open
 	size int64
-	day  string    // of the lines in it, as 2026-12-18
-	end  time.Time // of the last of them
+	day  string    // of the lines in file, such as 2026-12-18
+	end  time.Time // time of the last line
 	done string    // the name of the file that was finished last
 }
 
 func (f *files) isOpen() bool { return f.file != nil }
 
-// open opens leases.log, cuts off a line that a crash has left in part, and returns the last line there is,
-// nil if there is none.
+// open opens leases.log, and cuts off a partial line that a crash has left. It returns the last line, or nil
+// if there is none.
 func (f *files) open() (*line, error) {
 	if err := os.Mkdir(f.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
@@ -86,7 +87,7 @@ func (f *files) list(day string) ([]string, error) {
 	return paths, err
 }
 
-// lastLine returns the last whole line of a file, nil if there is none, and where it ends.
+// lastLine returns the last complete line of a file, or nil if there is none, and its end offset.
 func lastLine(file *os.File) (last *line, end int64, err error) {
 	info, err := file.Stat()
 	if err != nil {
@@ -110,7 +111,8 @@ func lastLine(file *os.File) (last *line, end int64, err error) {
 	return &l, begin + int64(n) + 1, nil
 }
 
-// full says whether a line of time t belongs into the next file, with so many octets still to be written.
+// full reports whether a line with time t belongs in the next file, given that pending bytes are not written
+// yet.
 func (f *files) full(t time.Time, pending int) bool {
 	day := t.Format(time.DateOnly)
 	if f.size+int64(pending) == 0 {
@@ -151,7 +153,7 @@ func (f *files) sync() error { return f.file.Sync() }
 
 func (f *files) close() {
 	if f.file != nil {
-		_ = f.file.Close() // It was synced, or is read again.
+		_ = f.file.Close() // The file is synced, or will be read again.
 		f.file = nil
 	}
 }
@@ -189,7 +191,7 @@ func (f *files) syncDir() error {
 	return dir.Sync()
 }
 
-// expire removes finished files that are older than they are to be kept, also compressed ones.
+// expire removes finished files that are older than the retention period, including compressed ones.
 func (f *files) expire(now time.Time) error {
 	if f.keep == 0 {
 		return nil

@@ -1,8 +1,8 @@
-// Package leaselog writes the history of leases into files for legal retention, as lines of JSON, one for
-// each event.
+// Package leaselog writes the lease history to files for legal retention, as JSON with one event per line.
 //
-// It reads the node's journal, which also serves as a buffer: when the disk of the lease log is full or
-// slow, the events are written later. Nothing waits for it. After a restart it goes on after the last line.
+// It reads the node's journal, which also serves as a buffer: when the disk of the lease log is full or slow,
+// the events are written later. Nothing waits for the lease log. After a restart it continues after the last
+// line.
 //
 // This package is a shell.
 package leaselog
@@ -20,28 +20,28 @@ import (
 )
 
 const (
-	// every is how often what is new is written and synced.
+	// every is the interval at which new events are written and synced.
 	every = time.Second
-	// roundMax is how many pieces of the journal, of about a MiB each, are written before the free space is
-	// checked again.
+	// roundMax is the number of pieces of the journal, of about 1 MiB each, that are written before the free
+	// space is checked again.
 	roundMax = 16
-	// endMax is how long Run waits for a disk that hangs before it returns.
+	// endMax is the maximum time that Run waits for a hung disk before it returns.
 	endMax = 2 * time.Second
 )
 
-// Options is what a Log needs.
+// Options configures a Log.
 type Options struct {
 	Folder string
-	// Size is how many octets a file has at most, about.
+	// Size is the approximate size limit of a file, in bytes.
 	Size int64
-	// Keep is how many days finished files are kept; 0: for ever.
+	// Keep is the number of days for which finished files are kept. 0 means forever.
 	Keep int
-	// Node and Cluster stand in each line.
+	// Node and Cluster are written to each line.
 	Node, Cluster string
 	// After reads the journal (journal.Journal.After).
 	After  func(journal.Place) ([]journal.Record, journal.Place, error)
 	Logger *slog.Logger
-	// Now is wall time; nil: the machine's.
+	// Now returns the wall time. If it is nil, the machine's clock is used.
 	Now func() time.Time
 }
 
@@ -65,12 +65,12 @@ func New(o Options) *Log {
 	return l
 }
 
-// Behind returns for how long the log has been behind the journal. It does not wait.
+// Behind returns how long the log has been behind the journal. It does not block.
 func (l *Log) Behind() time.Duration {
 	return max(0, l.opt.Now().Sub(time.Unix(0, l.done.Load())))
 }
 
-// Run writes until ctx ends, and then once more.
+// Run writes until ctx is done, and then one last time.
 func (l *Log) Run(ctx context.Context) error {
 	ended := make(chan struct{})
 	go func() {
@@ -97,7 +97,7 @@ func (l *Log) Run(ctx context.Context) error {
 	return nil
 }
 
-// round writes the new events, and logs when that begins or ceases to fail.
+// round writes the new events, and logs when writing starts or stops failing.
 func (l *Log) round() {
 	all, err := l.write()
 	switch {
@@ -134,7 +134,7 @@ func (l *Log) write() (all bool, err error) {
 			err = l.append(records)
 		}
 		if err != nil {
-			l.files.close() // What was written in part is cut off, or counted, when they are opened again.
+			l.files.close() // A partial write is cut off, or counted, when the files are reopened.
 			return false, err
 		}
 		l.place = next
@@ -169,8 +169,8 @@ func (l *Log) append(records []journal.Record) error {
 	return l.files.write(l.buf.Bytes())
 }
 
-// placeAfter returns the place after the last line on the disk, or the one that this process has reached if
-// that is later. Lines of another cluster are ignored, because their positions are of another log.
+// placeAfter returns the place after the last line on the disk, or the place that this process has reached if
+// that is later. Lines of another cluster are ignored, because their positions refer to another log.
 func (l *Log) placeAfter(last *line) journal.Place {
 	if last == nil || last.Cluster != l.opt.Cluster {
 		return l.place

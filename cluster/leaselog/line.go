@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// line is what one line says, by the names that the admin API has for it. All times are UTC.
+// line is the content of one line, with the field names of the admin API. All times are UTC.
 type line struct {
 	Time         time.Time  `json:"time"`
 	TimeReckoned bool       `json:"time_reckoned,omitempty"`
@@ -33,10 +33,11 @@ type line struct {
 	Node         string     `json:"node"`
 	Cluster      string     `json:"cluster"`
 	LogIndex     uint64     `json:"log_index"`
-	Ordinal      uint32     `json:"ordinal,omitempty"` // of the events of one entry
+	Ordinal      uint32     `json:"ordinal,omitempty"` // within the events of one entry
 }
 
-// kinds names what is written. Holds are not: an address that is on offer is nobody's.
+// kindOf returns the name under which an event is written. Offers are not written, because an offered address
+// is not assigned yet.
 func kindOf(w history.What) string {
 	switch w {
 	case history.Bound:
@@ -58,7 +59,7 @@ func kindOf(w history.What) string {
 
 func utc(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
-// lineOf translates a record; ok is false for what is not written.
+// lineOf converts a record to a line. ok is false for records that are not written.
 func lineOf(r *journal.Record) (l line, ok bool) {
 	l = line{Time: utc(r.Wall), TimeReckoned: r.Reckoned, LogIndex: r.Index, Ordinal: r.Ordinal}
 	if r.Gap != nil {
@@ -86,7 +87,7 @@ func lineOf(r *journal.Record) (l line, ok bool) {
 	return l, true
 }
 
-// wallOf returns the wall time of a moment of cluster time as seen from an event; nil if there is none.
+// wallOf converts a cluster time to wall time, relative to an event. It returns nil if there is no such time.
 func wallOf(r *journal.Record, i lease.Instant) *time.Time {
 	if i == 0 || i == lease.Never {
 		return nil

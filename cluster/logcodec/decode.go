@@ -18,7 +18,7 @@ import (
 // decoder keeps the first error, so that fields can be read in one expression. After an error its results
 // have no meaning.
 type decoder struct {
-	level uint32 // that the writer asked for
+	level uint32 // the feature level that the writer requires
 	err   error
 }
 
@@ -300,8 +300,8 @@ func (d *decoder) client(m *raftlogv1.Client) storage.Client {
 	}
 }
 
-// config reads a configuration. One that is intact but cannot be read was written by a release that has more
-// settings. A node that does not follow them must not serve.
+// config reads a configuration. If the configuration is intact but cannot be read, a release with more
+// settings wrote it. A node that would ignore these settings must not serve.
 func (d *decoder) config(b []byte) *config.Config {
 	if b == nil {
 		return nil
@@ -393,7 +393,7 @@ func (d *decoder) addr(b []byte) netip.Addr {
 	return a
 }
 
-// unit returns an address and, if a prefix is meant that begins there, its length.
+// unit returns an address and, for a prefix, the prefix length.
 func (d *decoder) unit(b []byte) (a netip.Addr, bits uint8) {
 	if n := len(b) - 1; n >= 0 && n%2 == 0 {
 		if bits = b[n]; bits == 0 {

@@ -8,7 +8,7 @@ import (
 	"port67/storage"
 )
 
-// encodeCommand has one case for each kind; a kind without one cannot be proposed.
+// encodeCommand has one case for each kind of command. A kind without a case cannot be proposed.
 func encodeCommand(c storage.Command) (*raftlogv1.Command, error) {
 	e := &encoder{}
 	m := &raftlogv1.Command{}
@@ -250,7 +250,8 @@ func (e *encoder) node(n storage.Node) *raftlogv1.Node {
 	return m
 }
 
-// addr returns the octets of a, none for the zero Addr. A zone means something on one node only.
+// addr returns the octets of a, or none for the zero Addr. It refuses a zone, which is meaningful on only one
+// node.
 func (e *encoder) addr(a netip.Addr) []byte {
 	if a.Zone() != "" {
 		e.fail(fmt.Errorf("address %s: has a zone", a))

@@ -25,16 +25,16 @@ const (
 	version   = 1
 )
 
-// ErrCorrupt means that octets were truncated or changed, or are something else altogether. A log is not
-// read beyond them; a message of another node is dropped.
+// ErrCorrupt means that data is truncated, altered or in a different format. A log is not read beyond such
+// data, and a message from another node is dropped.
 var ErrCorrupt = errors.New("log entry is corrupt")
 
-// UnknownKindError means that the octets are intact, but were written by a newer release, in a form that
-// this one does not know. A node that finds them in its log stops, because its state would differ from the
+// UnknownKindError means that the data is intact, but a newer release wrote it in a form that this release
+// does not know. A node that finds such data in its log stops, because its state would differ from the
 // others'.
 type UnknownKindError struct {
-	What  string // what is not known, as a noun phrase
-	Level uint32 // the feature level that a reader needs; 0 if the writer did not say
+	What  string // the unknown element, as a noun phrase
+	Level uint32 // the feature level that a reader needs; 0 if not specified
 }
 
 // Error names the remedy: the release to install.
@@ -48,7 +48,7 @@ func (e *UnknownKindError) Error() string {
 		e.What, need, storage.Level)
 }
 
-// content says what is in an envelope.
+// content is the type of an envelope's payload.
 type content byte
 
 const (
@@ -76,10 +76,11 @@ func sum(b []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b[:12], castagnoli()), castagnoli(), b[headerLen:])
 }
 
-// open checks the envelope and returns the payload, a part of b, and the level that its writer asked for.
+// open checks the envelope, and returns the payload, which is a part of b, and the level that its writer
+// requires.
 //
-// The checksum, which has the same place in every version, distinguishes damage from a newer version: if it
-// is right, the error is an *UnknownKindError.
+// The checksum has the same position in every version, so it distinguishes damage from a newer version. If
+// the checksum is correct, the error is an *UnknownKindError.
 func open(b []byte, c content) (payload []byte, level uint32, err error) {
 	switch {
 	case len(b) < headerLen:

@@ -10,9 +10,9 @@ import (
 	"port67/storage/lease"
 )
 
-// Encode returns e as it stands in the log. The same entry always gives the same octets. It fails only on a
-// command of no known kind, on an address with a zone, or on a configuration that cannot be written; what
-// comes from clients never makes it fail.
+// Encode returns e as it is stored in the log. The same entry always gives the same bytes. It fails only for
+// a command of an unknown kind, an address with a zone, or a configuration that cannot be encoded. Input from
+// clients never makes it fail.
 func Encode(e storage.Entry) ([]byte, error) {
 	m := &raftlogv1.Entry{At: int64(e.At)}
 	if len(e.Commands) > 0 {
@@ -27,8 +27,8 @@ func Encode(e storage.Entry) ([]byte, error) {
 	return write(m, entryContent, levelOf(e.Commands...))
 }
 
-// Decode reads what Encode wrote. It keeps no reference to b. Errors are ErrCorrupt and *UnknownKindError;
-// neither leaves anything half read.
+// Decode reads what Encode wrote. It keeps no reference to b. Errors are ErrCorrupt and *UnknownKindError,
+// and come without a partial result.
 func Decode(b []byte) (storage.Entry, error) {
 	m := &raftlogv1.Entry{}
 	level, err := read(b, entryContent, m)

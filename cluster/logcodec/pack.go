@@ -9,16 +9,17 @@ import (
 )
 
 const (
-	// packedLevel is the feature level from which on members read configurations that are packed.
+	// packedLevel is the first feature level at which members can read compressed configurations.
 	packedLevel = 3
-	// packedFrom is the size from which on it is worth it, in octets.
+	// packedFrom is the minimum size for compression, in bytes.
 	packedFrom = 64 << 10
-	// unpackedMax bounds what a part of a configuration may become: far more than what Apply takes.
+	// unpackedMax limits the decompressed size of a part of a configuration. It is far more than Apply
+	// accepts.
 	unpackedMax = 256 << 20
 )
 
-// pack compresses a large configuration. What is in the log of one release is not compared with what another
-// would write, so the octets may differ from release to release.
+// pack compresses a large configuration. The output may differ between releases, because their encodings are
+// never compared.
 func (e *encoder) pack(c *raftlogv1.SetConfig) {
 	if c.Config == nil || len(c.Config)+len(c.Source) < packedFrom {
 		return

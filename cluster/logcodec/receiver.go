@@ -7,7 +7,7 @@ import (
 	"port67/storage/receiver"
 )
 
-// receiverCommand writes what concerns receivers of events.
+// receiverCommand encodes the commands for event receivers.
 func receiverCommand(m *raftlogv1.Command, c storage.Command) {
 	switch c := c.(type) {
 	case storage.NoteReceivers:
@@ -45,7 +45,7 @@ func receiverNote(r *receiver.Receiver) *raftlogv1.Receiver {
 	return out
 }
 
-// receiverCommand reads what concerns receivers of events; nil if m is of another kind.
+// receiverCommand decodes the commands for event receivers. It returns nil if m is of another kind.
 func (d *decoder) receiverCommand(m *raftlogv1.Command) storage.Command {
 	switch k := m.Kind.(type) {
 	case *raftlogv1.Command_NoteReceivers:

@@ -9,7 +9,7 @@ import (
 	"port67/storage/zone"
 )
 
-// zoneCommand writes what concerns the zones of DNS servers.
+// zoneCommand encodes the commands for DNS zones.
 func (e *encoder) zoneCommand(m *raftlogv1.Command, c storage.Command) {
 	switch c := c.(type) {
 	case storage.LeadZones:

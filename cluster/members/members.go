@@ -1,7 +1,7 @@
-// Package members knows who belongs to the cluster, as far as one node can tell: where each member is
-// reached, who votes, and what members report about themselves. The replicated state and Raft's
-// configuration are the sources; a node that has just started, or was away while the cluster changed, also
-// uses what other members have told it.
+// Package members holds one node's view of the cluster's membership: the address of each member, the voters,
+// and the members' reports about themselves. The sources are the replicated state and Raft's configuration. A
+// node that has just started, or was down while the cluster changed, also uses information from other
+// members.
 //
 // This package is a shell.
 package members
@@ -22,33 +22,32 @@ import (
 	"port67/storage"
 )
 
-// Sources is where a Directory gets its knowledge from. All functions must be quick and may be called at any
-// time.
+// Sources are the inputs of a Directory. All functions must be fast, and may be called at any time.
 type Sources struct {
 	// Read lends a view of this node's copy of the state.
 	Read func(func(storage.View))
-	// Servers returns the members by Raft's configuration, none before Raft has started.
+	// Servers returns the members in Raft's configuration, or none before Raft has started.
 	Servers func() []raft.Server
 	// OnUnknown is called for each node that has a certificate of this cluster and is not known as a member.
 	OnUnknown func(id storage.NodeID)
 }
 
-// Directory has the members of the cluster. Where its sources differ, the replicated state counts first,
-// then what other members have told, then Raft's configuration.
+// Directory holds the members of the cluster. If its sources differ, the replicated state takes precedence,
+// then information from other members, then Raft's configuration.
 type Directory struct {
 	self    storage.NodeID
 	sources Sources
 
 	mu sync.Mutex
-	// told are the members, removed ones included, that other nodes have told this one. Without it a node that
-	// was away while the cluster grew would refuse the new leader's connections, and one that has just started
-	// and whose state is still empty those of everybody.
+	// told holds the members, including removed ones, that this node has learned from other nodes. Without
+	// it, a node that was down while the cluster grew would refuse the new leader's connections, and a node
+	// that has just started with an empty state would refuse all connections.
 	told map[storage.NodeID]storage.Node
-	// reported is what members have reported about themselves since ForgetReports.
+	// reported holds the members' reports about themselves since ForgetReports.
 	reported map[storage.NodeID]storage.Node
-	saved    []byte // what Save has written last
+	saved    []byte // the content that Save wrote last
 
-	changed chan struct{} // room for one
+	changed chan struct{} // capacity 1
 }
 
 // New returns the Directory of the node self.
@@ -59,10 +58,10 @@ func New(self storage.NodeID, s Sources) *Directory {
 	}
 }
 
-// Changed has an element when the members, or what the cluster says of them, may have changed.
+// Changed returns a channel that signals when the members or their records may have changed.
 func (d *Directory) Changed() <-chan struct{} { return d.changed }
 
-// NoteChange puts an element into Changed. It does not block.
+// NoteChange signals Changed. It does not block.
 func (d *Directory) NoteChange() {
 	select {
 	case d.changed <- struct{}{}:
@@ -70,7 +69,7 @@ func (d *Directory) NoteChange() {
 	}
 }
 
-// Get returns a member, also a removed one.
+// Get returns a member, even if it was removed.
 func (d *Directory) Get(id storage.NodeID) (node storage.Node, ok bool) {
 	d.sources.Read(func(v storage.View) { node, ok = v.Node(id) })
 	if ok {
@@ -139,7 +138,7 @@ func (d *Directory) Name(id storage.NodeID) string {
 	return string(id)
 }
 
-// Voters returns the members that vote, by Raft's configuration.
+// Voters returns the voters in Raft's configuration.
 func (d *Directory) Voters() map[storage.NodeID]bool {
 	out := map[storage.NodeID]bool{}
 	for _, s := range d.sources.Servers() {
@@ -160,7 +159,7 @@ func (d *Directory) Server(id storage.NodeID) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// Learn takes the members that another member knows, and reports whether that is news.
+// Learn records the members that another member knows, and reports whether anything changed.
 func (d *Directory) Learn(members []*peerv1.Member) (changed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -173,7 +172,7 @@ func (d *Directory) Learn(members []*peerv1.Member) (changed bool) {
 	return changed
 }
 
-// Report takes what a member reports about itself.
+// Report records a member's report about itself.
 func (d *Directory) Report(n storage.Node) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -187,16 +186,16 @@ func (d *Directory) Reports() map[storage.NodeID]storage.Node {
 	return maps.Clone(d.reported)
 }
 
-// ForgetReports drops all reports. A node that becomes leader calls it: what it was told before may be older
-// than what another leader has committed since.
+// ForgetReports drops all reports. A node calls it when it becomes leader, because its reports may be older
+// than the records that another leader has committed since.
 func (d *Directory) ForgetReports() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	clear(d.reported)
 }
 
-// Admit returns why a node with a genuine certificate must not use a protocol of the peer port, nil if it
-// may. A removed node may still call, so that it is told that it was removed; it may not use Raft.
+// Admit returns an error if a node with a genuine certificate must not use a protocol of the peer port. A
+// removed node may still make calls, so that it learns of its removal, but it may not use Raft.
 func (d *Directory) Admit(id trust.Identity, proto string) error {
 	node, ok := d.Get(storage.NodeID(id.Name))
 	switch {
@@ -217,8 +216,8 @@ func (d *Directory) Addr(id storage.NodeID) (string, bool) {
 	return node.PeerAddr, ok && node.PeerAddr != ""
 }
 
-// ServerAddr is part of raft.ServerAddressProvider: the present address of a node, not the one with which it
-// joined.
+// ServerAddr is part of raft.ServerAddressProvider. It returns a node's current address, not the address with
+// which it joined.
 func (d *Directory) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	addr, ok := d.Addr(storage.NodeID(id))
 	if !ok {
@@ -227,13 +226,13 @@ func (d *Directory) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	return RaftAddr(storage.NodeID(id), addr), nil
 }
 
-// RaftAddr returns the form of addresses in Raft's configuration, ID@HOST:PORT. So a call reaches the node
-// that is meant, and no other one that has its address now.
+// RaftAddr returns an address in the form of Raft's configuration, ID@HOST:PORT. The ID ensures that a call
+// reaches the intended node, and not another node that has taken over its address.
 func RaftAddr(id storage.NodeID, addr string) raft.ServerAddress {
 	return raft.ServerAddress(string(id) + "@" + addr)
 }
 
-// Save passes the replicated members to write, if they are not what it wrote last. A node whose log is
+// Save passes the replicated members to write if they have changed since the last call. A node whose log is
 // damaged has no other knowledge of its cluster.
 func (d *Directory) Save(write func(content []byte) error) error {
 	var now peerv1.JoinReply
@@ -257,7 +256,7 @@ func (d *Directory) Save(write func(content []byte) error) error {
 	return err
 }
 
-// Load learns the members that Save has written, or that a node was told when it joined.
+// Load reads the members that Save has written, or that a node received when it joined.
 func (d *Directory) Load(content []byte) error {
 	var saved peerv1.JoinReply
 	if err := protojson.Unmarshal(content, &saved); err != nil {

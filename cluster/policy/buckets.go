@@ -10,13 +10,13 @@ import (
 // Candidate is a member that can own buckets: it votes, and is available.
 type Candidate struct {
 	ID      storage.NodeID
-	Drained bool // an operator wants it to have no work
+	Drained bool // an operator has drained it
 	Fresh   bool // it became available only a moment ago
 }
 
-// Share returns who is to own which bucket. A node loses its buckets as soon as it is no candidate. A node
-// without buckets gets some when it is no longer fresh. Drained nodes only get buckets if there are no
-// others.
+// Share returns the new owner of each bucket. A node loses its buckets as soon as it is not a candidate. A
+// node without buckets gets some when it is no longer fresh. Drained nodes get buckets only if there are no
+// other nodes.
 func Share(owners [lease.Buckets]storage.NodeID, candidates []Candidate) [lease.Buckets]storage.NodeID {
 	var live, drained []storage.NodeID
 	for _, c := range candidates {

@@ -10,46 +10,47 @@ import (
 	"port67/storage/lease"
 )
 
-// Timing is how patient a leader is with the other members, in milliseconds.
+// Timing holds a leader's time limits for the other members, in milliseconds.
 type Timing struct {
 	Contact int64 // silence after which a member counts as failed
-	Stable  int64 // how long a member must be heard without a gap before it gets buckets
+	Stable  int64 // how long a member must stay in contact before it gets buckets
 	Promote int64 // how long a new member must keep up with the log before it gets a vote
 }
 
-// Member is what the leader knows about one member.
+// Member is the leader's view of one member.
 type Member struct {
-	// Node is its replicated record. A member that only Raft's configuration has is an ID and an address.
+	// Node is the replicated record. A member that is only in Raft's configuration has just an ID and an
+	// address.
 	storage.Node
-	Self    bool // it is the leader itself, for which only Trouble, DiskLow and Applied count below
+	Self    bool // it is the leader; only Trouble, DiskLow and Applied apply below
 	HasLog  bool // it is in Raft's configuration, with a vote or without
-	Voter   bool // with one
+	Voter   bool // it has a vote
 	Applied uint64
 	Trouble string // why it does not serve clients; empty if it does
 	DiskLow bool   // too little free space for new bindings
 
-	// Silent is for how many milliseconds it has been silent, Never if it was never heard.
+	// Silent is the time since the last contact, in milliseconds, or Never if there was none.
 	Silent int64
-	// Heard says that it was heard within Cluster.Listening.
+	// Heard is true if there was a contact within Cluster.Listening.
 	Heard bool
-	// Steady is for how many milliseconds it has been heard without a gap.
+	// Steady is the duration of uninterrupted contact, in milliseconds.
 	Steady int64
 }
 
-// Never is more milliseconds than anything lasts.
+// Never is an infinite duration in milliseconds.
 const Never = math.MaxInt64
 
-// Cluster is what the leader knows about all members at one moment, removed ones included.
+// Cluster is the leader's view of all members at one moment, including removed members.
 type Cluster struct {
 	Members []Member
 	Timing  Timing
-	// Listening is for how many milliseconds the leader has been able to hear the others: since its leadership
-	// began, or since its process was stopped last.
+	// Listening is the time for which the leader has been able to receive reports, in milliseconds: since its
+	// leadership began, or since its process was last paused.
 	Listening int64
 }
 
-// Available reports whether a member takes part: it is heard and serves clients. A new leader trusts those
-// that it has not heard yet, for as long as a member may be silent.
+// Available reports whether a member is in contact and serves clients. A new leader assumes that members
+// without a contact are available until the contact timeout has passed.
 func (c *Cluster) Available(m *Member) bool {
 	switch {
 	case m.Trouble != "":
@@ -62,8 +63,8 @@ func (c *Cluster) Available(m *Member) bool {
 	return m.Silent < c.Timing.Contact
 }
 
-// ShareBuckets returns who is to own which bucket. The table changes when a member fails, is drained,
-// returns or has joined.
+// ShareBuckets returns the new owner of each bucket. The table changes when a member fails, is drained,
+// returns or joins.
 func (c *Cluster) ShareBuckets(owners [lease.Buckets]storage.NodeID) [lease.Buckets]storage.NodeID {
 	var candidates []Candidate
 	for i := range c.Members {
@@ -92,9 +93,8 @@ func (c *Cluster) MostDisksLow() bool {
 	return room < voters/2+1
 }
 
-// LeaderWithRoom returns the node that should lead instead of a leader whose disk is nearly full: of the
-// voters with room the one that has applied most. It returns none if the leader has room itself, or nobody
-// else has.
+// LeaderWithRoom returns the node that should replace a leader whose disk is nearly full: the voter with free
+// space that has applied most. It returns none if the leader has enough space, or if no other voter has.
 func (c *Cluster) LeaderWithRoom() (next storage.NodeID) {
 	var applied uint64
 	for i := range c.Members {
@@ -109,8 +109,8 @@ func (c *Cluster) LeaderWithRoom() (next storage.NodeID) {
 	return next
 }
 
-// LeavingRaft returns the members that have been removed and are still in Raft's configuration. The leader
-// removes them from it; itself it leaves to its successor.
+// LeavingRaft returns the removed members that are still in Raft's configuration. The leader removes them
+// from the configuration, but leaves its own removal to its successor.
 func (c *Cluster) LeavingRaft() (ids []storage.NodeID) {
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Removed && m.HasLog && !m.Self {
@@ -120,8 +120,8 @@ func (c *Cluster) LeavingRaft() (ids []storage.NodeID) {
 	return ids
 }
 
-// UpdatedRecord returns the record of a member after its report about itself, and whether that differs from
-// the old one. Whether a member is drained or removed is not for it to say.
+// UpdatedRecord returns the record of a member after its report about itself, and whether the record has
+// changed. A report cannot change whether the member is drained or removed.
 func UpdatedRecord(old, reported storage.Node) (next storage.Node, changed bool) {
 	changed = old.Name != reported.Name || old.PeerAddr != reported.PeerAddr ||
 		old.AdminAddr != reported.AdminAddr || old.Level != reported.Level || old.Version != reported.Version ||
@@ -130,8 +130,8 @@ func UpdatedRecord(old, reported storage.Node) (next storage.Node, changed bool)
 	return reported, changed && !old.Removed
 }
 
-// RemovalRefusal returns why a member must not lose its vote now, nothing if it may. A majority of the
-// voters that are left must be alive.
+// RemovalRefusal returns why a member must not lose its vote now, or "" if it may. A majority of the
+// remaining voters must be alive.
 func (c *Cluster) RemovalRefusal(id storage.NodeID) string {
 	left, alive := 0, 0
 	var leaving *Member

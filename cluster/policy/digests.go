@@ -2,17 +2,17 @@ package policy
 
 import "port67/storage"
 
-// Verdict is what a comparison of digests says about a node's own state.
+// Verdict is the result of a comparison of digests for a node's own state.
 type Verdict struct {
 	Agreed bool // all voters that answered have the same state
-	Wrong  bool // this node's state is not the cluster's: it must stop serving
-	States int  // how many different states there are
-	Alike  int  // how many voters have the same state as this node
+	Wrong  bool // this node's state differs from the cluster's, so it must stop serving
+	States int  // number of different states
+	Alike  int  // number of voters with the same state as this node
 }
 
-// Compare judges the digests of several members after one log entry, self's included. If a majority of the
-// voters has another state than self, self is wrong, whether it leads or not. Without a majority a node that
-// does not lead believes the leader.
+// Compare compares the digests of several members, including self, after one log entry. If a majority of the
+// voters has a different state, self is wrong, even if it is the leader. Without a majority, a follower
+// trusts the leader.
 func Compare(self, leader storage.NodeID, digests map[storage.NodeID][32]byte, voters map[storage.NodeID]bool,
 ) (v Verdict) {
 	own := digests[self]

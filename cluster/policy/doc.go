@@ -1,14 +1,14 @@
-// Package policy is what nodes decide by themselves about the work of the cluster. Package cluster finds out
-// what is the case and carries the decision out; the simulator calls the same functions.
+// Package policy holds the decisions that nodes make automatically about the operation of the cluster.
+// Package cluster collects the facts and carries the decisions out. The simulator calls the same functions.
 //
-//	cluster.go    what the leader knows about the members: who gets buckets, who may lose its vote, full disks
-//	rounds.go     what the leader looks at in every round: ticks, checkpoints, snapshots, promotions, lag
-//	joining.go    who may join, and who may replace a member
-//	leader.go     who leads next, and when a leader that commits nothing gives up
-//	buckets.go    who owns which clients
-//	digests.go    whose state is wrong
-//	startup.go    when a node that has just started may vote; position.go has what it compares
-//	proposals.go  which commands may be repeated, and which a nearly full disk still takes
+//	cluster.go    the leader's view of the members: bucket owners, removal of voters, full disks
+//	rounds.go     the leader's periodic checks: ticks, checkpoints, snapshots, promotions, lag
+//	joining.go    which nodes may join, or replace a member
+//	leader.go     the choice of the next leader, and the detection of a stalled leader
+//	buckets.go    the assignment of buckets to nodes
+//	digests.go    the comparison of the nodes' states
+//	startup.go    when a node that has just started may vote; position.go has the positions that it compares
+//	proposals.go  which commands may be repeated, and which are accepted when a disk is nearly full
 //
 // This package is pure.
 package policy

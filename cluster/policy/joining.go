@@ -7,8 +7,8 @@ import (
 	"port67/storage/lease"
 )
 
-// JoinRefusal returns why a node must not join a cluster with these members and this feature level, whatever
-// its token, nothing if it may.
+// JoinRefusal returns why a node must not join a cluster with these members and this feature level,
+// regardless of its token, or "" if it may.
 func JoinRefusal(node storage.Node, members []storage.Node, voters map[storage.NodeID]bool, level uint32,
 ) string {
 	for _, m := range members {
@@ -16,7 +16,7 @@ func JoinRefusal(node storage.Node, members []storage.Node, voters map[storage.N
 		case m.Removed:
 		case m.ID == node.ID && voters[m.ID]:
 			return fmt.Sprintf("node %s: already a member", node.ID)
-		case m.ID == node.ID: // It asked before, and the leader changed. Its token is bound to it.
+		case m.ID == node.ID: // A retry after a change of leader. The token is bound to this node.
 		case m.Name == node.Name:
 			return fmt.Sprintf("node name %s: already used by a member; give the new node another name, or remove "+
 				"the old node",
@@ -35,8 +35,8 @@ func JoinRefusal(node storage.Node, members []storage.Node, voters map[storage.N
 }
 
 // ReplacementRefusal returns why the member old, which has lost data, must not be replaced by the new member
-// next now, nothing if it may. clock and level are those of the state. Apply refuses some of this, too; but
-// the vote of old is taken away before.
+// next now, or "" if it may. clock and level come from the state. Apply repeats some of these checks, but by
+// then old has already lost its vote.
 func (c *Cluster) ReplacementRefusal(old, next storage.Node, clock lease.Instant, level uint32) string {
 	for i := range c.Members {
 		if c.Members[i].ID == next.ID {

@@ -7,21 +7,21 @@ import (
 	"port67/storage"
 )
 
-// Successor is what a leader knows about another voter to which it may transfer leadership.
+// Successor is a leader's view of another voter to which it may transfer leadership.
 type Successor struct {
 	ID storage.NodeID
-	// Answers says that the node has just acknowledged the leader's log. Its health reports do not count for
-	// this: a node whose disk hangs still reports that it is well.
+	// Answers is true if the node has just acknowledged the leader's log. Health reports are not enough,
+	// because a node whose disk hangs still reports that it is healthy.
 	Answers bool
 	Behind  uint64 // how many entries of the leader's log it has not acknowledged
 	Trouble string // why it does not serve clients; empty if it does
 	Applied uint64 // index of the last entry in its state
 	DiskLow bool   // too little free space for new bindings
-	Drained bool   // an operator wants it to have no work
+	Drained bool   // an operator has drained it
 }
 
-// behindMax is how many entries a successor may be behind. During a transfer nothing is committed until it
-// has all.
+// behindMax is the maximum number of entries that a successor may be behind. During a transfer nothing is
+// committed until the successor has caught up.
 const behindMax = 128
 
 // Unfit returns why leadership must not be transferred to a node, or nothing if it may be (safety.md G15).
@@ -59,12 +59,12 @@ func NextLeader(all []Successor) (next storage.NodeID) {
 	return next
 }
 
-// Leadership is what a node observes of its own leadership at one moment.
+// Leadership is a node's observation of its own leadership at one moment.
 type Leadership struct {
 	At int64 // milliseconds, by a monotonic clock
-	// Followed says that the node leads, and that a majority has just answered as its followers.
+	// Followed is true if the node is the leader, and a majority has just answered as its followers.
 	Followed bool
-	// Wanted says that a proposal waits to be committed.
+	// Wanted is true if a proposal is waiting to be committed.
 	Wanted bool
 	// Progress changes whenever an entry is applied here or acknowledged by another node. So a follower that has
 	// to catch up before anything can be committed counts as progress.
@@ -75,17 +75,17 @@ type Leadership struct {
 // whatever the cause is. A lost quorum, a slow disk, a busy machine and a stopped process are not such a
 // stall.
 type StallDetector struct {
-	begun    int64  // when the present stall began, or the latest observation if there is none
+	begun    int64  // start of the current stall, or the latest observation if there is none
 	last     int64  // when Observe was called last; never before begun
 	seen     bool   // Observe was called
 	progress uint64 // at the latest observation
 }
 
-// gapMax is the longest time between two observations, in milliseconds. After a longer one the process
-// itself was stopped, and a new measurement begins.
+// gapMax is the maximum time between two observations, in milliseconds. A longer gap means that the process
+// was paused, so a new measurement begins.
 const gapMax = 1500
 
-// Observe takes the present observation, and returns for how many milliseconds the leader has been stalled.
+// Observe records an observation, and returns how long the leader has been stalled, in milliseconds.
 func (s *StallDetector) Observe(l Leadership) (lasts int64) {
 	moved := !s.seen || l.At-s.last > gapMax || l.Progress != s.progress || !l.Followed || !l.Wanted
 	if moved {
@@ -95,9 +95,9 @@ func (s *StallDetector) Observe(l Leadership) (lasts int64) {
 	return l.At - s.begun
 }
 
-// StallIsFinal reports whether a stall of so many milliseconds will not end by itself, so that the process
-// should end and start anew. A process that has never committed anything gets ten times as long: the cause
-// is older than the process, and a restart will hardly help.
+// StallIsFinal reports whether a stall of lasts milliseconds will not end by itself, so that the process
+// should restart. A process that has never committed anything gets ten times as long, because the cause is
+// then older than the process, and a restart is unlikely to help.
 func StallIsFinal(lasts, election int64, committed bool) bool {
 	if !committed {
 		election *= 10

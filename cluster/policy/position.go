@@ -1,11 +1,10 @@
 package policy
 
-// LogPosition is how far a member has come: the end of its log, and its last vote. It is also what other
-// members remember as the highest that they have seen of it (its high-water mark).
+// LogPosition is the end of a member's log, and its last vote. The highest position that other members have
+// seen of a member is its high-water mark.
 //
-// A member writes a term down before it acknowledges an entry or votes in it, and within a term its log only
-// grows. So a member whose own position is behind its high-water mark has lost data, and one that has lost
-// nothing is never behind.
+// A member stores a term before it acknowledges an entry or votes in that term, and within a term its log
+// only grows. So a member is behind its high-water mark only if it has lost data.
 type LogPosition struct {
 	// Index is the highest log index that was acknowledged to the leader of Term, the latest such term.
 	Term, Index uint64
@@ -13,7 +12,7 @@ type LogPosition struct {
 	Voted uint64
 }
 
-// Merge returns the higher of two positions of one member, log and vote apart.
+// Merge returns the higher of two positions of one member. The log and the vote are compared separately.
 func (p LogPosition) Merge(o LogPosition) LogPosition {
 	voted := max(p.Voted, o.Voted)
 	if o.Term > p.Term || (o.Term == p.Term && o.Index > p.Index) {
@@ -23,6 +22,6 @@ func (p LogPosition) Merge(o LogPosition) LogPosition {
 	return p
 }
 
-// Ahead reports whether p has anything that of lacks. If p is a member's high-water mark and of its own
-// position, the member has lost data.
+// Ahead reports whether p is ahead of the position of, in the log or in the vote. If p is a member's
+// high-water mark and of is the member's own position, the member has lost data.
 func (p LogPosition) Ahead(of LogPosition) bool { return of.Merge(p) != of }

@@ -2,28 +2,28 @@ package policy
 
 import "port67/storage"
 
-// Startup is what a node that has just started knows about the members that can confirm that its disk has
-// lost nothing (safety.md P15).
+// Startup is a starting node's view of the members that can confirm that its disk has lost nothing (safety.md
+// P15).
 type Startup struct {
 	Self storage.NodeID
 	// Members are the other members as far as this node knows.
 	Members []storage.NodeID
-	// LogEnd is where this node's log ends, Voters the members that vote by that log. A node that has just
-	// joined knows no voters.
+	// LogEnd is the end of this node's log, and Voters are the voters according to that log. A node that has
+	// just joined knows no voters.
 	LogEnd LogPosition
 	Voters map[storage.NodeID]bool
-	// Answered are the members that have said what they remember of this node, and that it is not more than it
-	// has.
+	// Answered holds the members that have answered with a mark that is not ahead of this node.
 	Answered map[storage.NodeID]bool
-	// LatestEnd is the highest log end of those, LatestVoters the members that vote by that log.
+	// LatestEnd is the highest log end among the answers, and LatestVoters are the voters according to that
+	// log.
 	LatestEnd    LogPosition
 	LatestVoters map[storage.NodeID]bool
-	// Late says that members which have not answered yet may well be dead.
+	// Late is true if members that have not answered yet are probably dead.
 	Late bool
 }
 
-// voters returns the members that vote by the latest log that this node knows of. A node that was away while
-// members left and others came would otherwise wait for the dead for ever.
+// voters returns the voters according to the latest log that this node knows of. Otherwise a node that was
+// down while members were replaced would wait for the removed members forever.
 func (s Startup) voters() map[storage.NodeID]bool {
 	if s.LatestEnd.Ahead(s.LogEnd) {
 		return s.LatestVoters
@@ -41,9 +41,9 @@ func (s Startup) Silent() (silent []storage.NodeID) {
 	return silent
 }
 
-// Confirmed reports whether the node may vote and serve: all other voters have answered, or, when it is
-// late, enough of them to make a majority together with it. Members without a vote are not waited for, since
-// the node may know them from long ago only. A node that knows no voters waits for all members.
+// Confirmed reports whether the node may vote and serve. All other voters must have answered or, if Late is
+// set, enough of them to form a majority with this node. It does not wait for members without a vote, because
+// its knowledge of them may be outdated. A node that knows no voters waits for all members.
 func (s Startup) Confirmed() bool {
 	voters := s.voters()
 	known := map[storage.NodeID]bool{s.Self: true}

@@ -15,16 +15,16 @@ const (
 	contactMax = 120 * time.Millisecond
 )
 
-// repeats holds back calls that would tell a follower nothing. The library repeats its last call every 10 to
-// 20 ms, so that followers learn the commit index soon (safety.md G11), and goes on when they know it.
-// Heartbeats are separate calls.
+// repeats holds back calls that contain nothing new for a follower. The library repeats its last call every
+// 10 to 20 ms, so that followers learn the commit index soon (safety.md G11), and keeps doing so after they
+// know it. Heartbeats are separate calls.
 type repeats struct {
 	mu        sync.Mutex
 	newest    uint64    // index of the last entry of this node's log
 	refreshed time.Time // acknowledgements of calls that began earlier are void
 	hurried   time.Time // heartbeats are not delayed until one that began later is answered
 	confirmed map[raft.ServerID]confirmation
-	changed   chan struct{} // closed when a waiting call may have to go on; nil if none waits
+	changed   chan struct{} // closed when a waiting call may have to continue; nil if none waits
 }
 
 // confirmation records that a follower has the log up to index and knows that it is committed.

@@ -14,9 +14,9 @@ import (
 	"port67/cluster/trust"
 )
 
-// Network is the library's transport. It must have pre-vote: without it a node that was cut off deposes the
-// leader when it comes back, and the library only logs that pre-vote is missing (G9). This type makes it a
-// compile error.
+// Network is the library's transport. It must support pre-vote, because otherwise a node that was cut off
+// deposes the leader when it returns, and the library only logs that pre-vote is missing (G9). With this
+// type, missing support is a compile error.
 type Network interface {
 	raft.Transport
 	raft.WithPreVote
@@ -24,7 +24,8 @@ type Network interface {
 }
 
 // NewNetwork returns the library's own transport on the peer port. It accepts no calls before opened is
-// closed. MaxRPCsInFlight 1 turns pipelining off, which can stall for good after one refusal (G2).
+// closed. MaxRPCsInFlight 1 turns pipelining off, because a pipeline can stall permanently after one refusal
+// (G2).
 func NewNetwork(listener net.Listener, dial Dialer, opened <-chan struct{},
 	addresses raft.ServerAddressProvider, logger hclog.Logger,
 ) *raft.NetworkTransport {
@@ -43,8 +44,8 @@ func NewNetwork(listener net.Listener, dial Dialer, opened <-chan struct{},
 // Dialer calls the node want at addr with a protocol of the peer port.
 type Dialer func(ctx context.Context, addr, want, proto string) (net.Conn, error)
 
-// stream is raft.StreamLayer on the peer port. Its addresses are ID@HOST:PORT, so that a call reaches the
-// node that is meant and no other that happens to live at the address.
+// stream implements raft.StreamLayer on the peer port. Its addresses are ID@HOST:PORT, so that a call reaches
+// the intended node and not another node at the same address.
 type stream struct {
 	net.Listener
 	dial   Dialer
@@ -53,8 +54,8 @@ type stream struct {
 	once   sync.Once       // closes closed
 }
 
-// Accept is part of net.Listener. A node that may have lost something hears nothing of Raft: it must neither
-// vote nor acknowledge. Those who call wait, and fare as if the node were dead.
+// Accept is part of net.Listener. A node that may have lost data receives no Raft calls, because it must
+// neither vote nor acknowledge. Callers wait, as if the node were dead.
 func (s *stream) Accept() (net.Conn, error) {
 	select {
 	case <-s.opened:
@@ -85,8 +86,8 @@ func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, e
 	return &deadlineConn{Conn: conn}, nil
 }
 
-// deadlineConn is a connection whose deadline is extended by each write, by the time that its octets need on
-// the slowest supported link. The library sets the same deadline for calls of all sizes. Connections to dead
+// deadlineConn is a connection whose deadline each write extends by the time that the data needs on the
+// slowest supported link. The library sets the same deadline for calls of all sizes. Connections to dead
 // nodes are closed earlier (trust.Port).
 type deadlineConn struct {
 	net.Conn

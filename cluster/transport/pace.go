@@ -12,29 +12,29 @@ import (
 )
 
 const (
-	// CallEntries is how many entries one call has at most.
+	// CallEntries is the maximum number of entries in one call.
 	CallEntries = 32
-	// restMax is how long a follower that is not needed hears of no entries after a call. restStep is how
-	// often it is looked at meanwhile whether it is needed after all.
+	// restMax is the pause after a call to a follower that is not needed for the majority. restStep is the
+	// interval at which the pause checks whether the follower has become needed.
 	restMax, restStep = 6 * time.Millisecond, 3 * time.Millisecond
-	// overdue is when a needed follower takes too long for the others to rest.
+	// overdue is the duration of a call to a needed follower after which the other followers stop pausing.
 	overdue = 2 * time.Millisecond
-	// chooseEvery is how long a follower that answers stays needed. Then another one takes its place only if
-	// that takes less than steady of its time.
+	// chooseEvery is the time for which a responsive follower stays needed. After that, another follower
+	// replaces it only if its calls take less than steady times as long.
 	chooseEvery, steady = time.Second, 0.7
 )
 
-// pace decides which followers hear of entries at once. Each call costs both nodes processor time, and the
-// follower a sync, but an entry is committed as soon as a majority has it. So the quickest followers that
-// make up a majority with the leader are needed. The others hear of several entries at a time, some
-// milliseconds later, unless one that is needed takes too long (design/replication.md#pacing-followers).
+// pace decides which followers receive entries at once. Each call costs both nodes processor time, and the
+// follower a sync, but an entry is committed as soon as a majority has it. So only the fastest followers that
+// form a majority with the leader are needed. The others receive several entries at a time, a few
+// milliseconds later, unless a needed follower takes too long (design/replication.md#pacing-followers).
 type pace struct {
 	voters func() map[storage.NodeID]bool // the leader included
 
 	mu     sync.Mutex
-	took   map[raft.ServerID]time.Duration // how long calls take on average, of those that answered the last
-	began  map[raft.ServerID]time.Time     // when the call began that is not answered yet
-	needed map[raft.ServerID]bool          // empty: all are
+	took   map[raft.ServerID]time.Duration // average call duration, if the last call was answered
+	began  map[raft.ServerID]time.Time     // start of the unanswered call
+	needed map[raft.ServerID]bool          // empty: all followers are needed
 	chosen time.Time
 }
 
@@ -70,7 +70,7 @@ func (p *pace) end(id raft.ServerID, answered bool) {
 	}
 }
 
-// choose returns who is needed. If too few answer, all are. The caller holds mu.
+// choose returns the needed followers. If too few answer, all are needed. The caller holds mu.
 func (p *pace) choose() map[raft.ServerID]bool {
 	voters := p.voters()
 	var known []raft.ServerID
@@ -99,7 +99,7 @@ func (p *pace) choose() map[raft.ServerID]bool {
 	return needed
 }
 
-// rest returns when the follower, which has answered a call, is to hear of the next entries.
+// rest blocks until a follower that has answered a call should receive the next entries.
 func (p *pace) rest(id raft.ServerID) {
 	for end := time.Now().Add(restMax); p.mayRest(id) && time.Now().Before(end); {
 		time.Sleep(restStep)

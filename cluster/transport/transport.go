@@ -1,6 +1,6 @@
-// Package transport carries the calls of the Raft library between nodes. Around the library's own network
-// transport it has the guards of safety.md §5 against what the library does wrong: G1, G2, G3, G5, G9, G11,
-// G17 and G21.
+// Package transport carries the calls of the Raft library between nodes. It wraps the library's network
+// transport in the guards of safety.md §5 against faults of the library: G1, G2, G3, G5, G9, G11, G17 and
+// G21.
 //
 // This package is a shell.
 package transport
@@ -19,23 +19,24 @@ import (
 const (
 	// rpcTimeout is the time limit of a call without log entries.
 	rpcTimeout = 2 * time.Second
-	// CallOctets is how much of the log goes into one call. The library only counts entries, and 32 large
-	// configurations would never arrive within the time limit.
+	// CallOctets is the maximum number of bytes of the log in one call. The library only counts entries, and
+	// 32 large configurations would never arrive within the time limit.
 	CallOctets = 4 << 20
-	// linkOctets is the rate of the slowest supported link between nodes, in octets a second. The time limit of
-	// a call is rpcTimeout and the time that its octets need on such a link (G21).
+	// linkOctets is the rate of the slowest supported link between nodes, in bytes per second. The time limit
+	// of a call is rpcTimeout plus the time that its data needs on such a link (G21).
 	linkOctets = 32 << 10
 	// reachableEvery is the interval between two checks whether a node is reachable again.
 	reachableEvery = 20 * time.Millisecond
-	// snapshotScale sets the time limit for sending a snapshot: rpcTimeout for each so many octets. The limit
-	// includes writing and restoring it there; a node that has not answered by then is sent it again.
-	// Connections to dead nodes are closed earlier (trust.Port).
+	// snapshotScale sets the time limit for sending a snapshot: one rpcTimeout per snapshotScale bytes. The
+	// limit includes writing and restoring the snapshot on the receiver. A node that has not answered by then
+	// is sent the snapshot again. Connections to dead nodes are closed earlier (trust.Port).
 	snapshotScale = 1 << 10
-	// InstallsMax is how often one snapshot may be sent to one node before something is wrong (G5).
+	// InstallsMax is the number of times that one snapshot is sent to one node before this counts as a fault
+	// (G5).
 	InstallsMax = 3
 )
 
-// Guards is what a Transport needs to know about its node, and whom it tells what it observes.
+// Guards holds a Transport's inputs from its node, and the callbacks for its observations.
 type Guards struct {
 	// Stuck returns for how long a write to the log has been in flight. Above SlowDisk this node makes no calls
 	// (G3).
@@ -49,7 +50,7 @@ type Guards struct {
 	Fenced func() bool
 	// StillLeads reports whether this node leads in term, and id is a member.
 	StillLeads func(id raft.ServerID, term uint64) bool
-	// Voters returns who votes, this node included.
+	// Voters returns the voters, including this node.
 	Voters func() map[storage.NodeID]bool
 	// OnInstalls is called when a node was sent the same snapshot InstallsMax times or more (G5).
 	OnInstalls func(id raft.ServerID, index uint64)
@@ -60,8 +61,8 @@ type Guards struct {
 	OnVote func(id storage.NodeID, term uint64) error
 }
 
-// Transport is the transport that the library uses: a Network, with guards around each call to another node.
-// It also knows what the answers prove: who follows this node, and how far.
+// Transport is the transport that the library uses: a Network with guards around each call to another node.
+// From the answers it also tracks which nodes follow this node, and how far.
 type Transport struct {
 	Network
 	guards  Guards
@@ -71,20 +72,20 @@ type Transport struct {
 	mu sync.Mutex // for all below; the maps have an entry for each node that was called since the start
 	// installs counts how often in a row a node was sent the same snapshot.
 	installs map[raft.ServerID]installs
-	// lastContact is when the latest call began that the node answered as a follower of this one. It never goes
-	// back.
+	// lastContact holds the start of the latest call that each node answered as a follower of this node. It
+	// never decreases.
 	lastContact map[raft.ServerID]time.Time
 	// acks are the latest acknowledgements of this node's log.
 	acks map[raft.ServerID]Ack
-	// failed is when the latest call with log entries failed. Success deletes it.
+	// failed holds the time at which the latest call with log entries failed. A success deletes the entry.
 	failed map[raft.ServerID]time.Time
-	// transferTimes is how long the entries of the latest call need on the slowest supported link.
+	// transferTimes holds the time that the entries of the latest call need on the slowest supported link.
 	transferTimes map[raft.ServerID]time.Duration
 }
 
 // Ack is a node's acknowledgement of this node's log.
 type Ack struct {
-	Began time.Time // when the call began that it answers
+	Began time.Time // start of the acknowledged call
 	Index uint64    // of the last entry that the node has
 }
 
@@ -107,13 +108,13 @@ func New(n Network, g Guards) *Transport {
 	}
 }
 
-// SetHeartbeatHandler does nothing, on purpose (G1): the fast path would run heartbeats beside the main loop,
-// where a deposed leader can be made to write entries under the new term. Without a handler heartbeats go the
-// way of all other calls.
+// SetHeartbeatHandler deliberately does nothing (G1). The fast path would run heartbeats concurrently with
+// the main loop, so a deposed leader could write entries under the new term. Without a handler, heartbeats
+// are treated like all other calls.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// ErrDiskStuck is the result of all calls while the disk hangs (G3). To the other nodes this one then looks
-// dead, and they elect another leader.
+// ErrDiskStuck is the result of all calls while the disk hangs (G3). This node then looks dead to the other
+// nodes, and they elect another leader.
 var ErrDiskStuck = errors.New("a write to the log is taking too long; staying silent so that another " +
 	"node can lead")
 
@@ -150,8 +151,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	if err := t.waitReachable(id, args.Term); err != nil {
 		return err
 	}
-	args.Entries = limitBatch(args.Entries) // The library goes on behind the last of them.
-	// What this node has not stored yet may not be committed, whatever the library believes (G22).
+	args.Entries = limitBatch(args.Entries) // The library continues after the last entry sent.
+	// Entries that this node has not stored yet must not count as committed, whatever the library assumes
+	// (G22).
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.guards.Stored())
 	t.noteTransferTime(id, args.Entries)
 	if len(args.Entries) == 0 {
@@ -168,13 +170,13 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	err := t.callNoted(id, to, args, reply)
 	answered := err == nil && reply.Success
 	t.pace.end(id, answered)
-	if answered && len(args.Entries) < CallEntries { // Else it has more to catch up with.
+	if answered && len(args.Entries) < CallEntries { // Otherwise the follower is still catching up.
 		t.pace.rest(id)
 	}
 	return err
 }
 
-// callNoted makes a call that is no heartbeat, and notes whether it failed.
+// callNoted makes a call that is not a heartbeat, and records whether it failed.
 func (t *Transport) callNoted(id raft.ServerID, to raft.ServerAddress,
 	args *raft.AppendEntriesRequest, reply *raft.AppendEntriesResponse,
 ) error {
@@ -183,7 +185,7 @@ func (t *Transport) callNoted(id raft.ServerID, to raft.ServerAddress,
 	return err
 }
 
-// transferTime returns how long so many octets need on the slowest supported link.
+// transferTime returns the time that the given number of bytes needs on the slowest supported link.
 func transferTime(octets int) time.Duration { return time.Duration(octets) * time.Second / linkOctets }
 
 func (t *Transport) noteTransferTime(id raft.ServerID, entries []*raft.Log) {
@@ -207,8 +209,8 @@ func (t *Transport) LongestTransfer(voters map[storage.NodeID]bool) (longest tim
 	return longest
 }
 
-// isHeartbeat reports whether a call has no part of the log. The library makes such calls in a goroutine and
-// on a connection of their own.
+// isHeartbeat reports whether a call carries no part of the log. The library makes such calls in a separate
+// goroutine and on a separate connection.
 func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && len(args.Entries) == 0
 }
@@ -234,8 +236,7 @@ func (t *Transport) append(id raft.ServerID, to raft.ServerAddress,
 	return err
 }
 
-// limitBatch returns the entries that go into one call: the first, and as many more as have CallOctets with
-// it.
+// limitBatch returns the entries for one call: the first entry, and as many more as fit into CallOctets.
 func limitBatch(entries []*raft.Log) []*raft.Log {
 	octets := 0
 	for i, e := range entries {
@@ -307,7 +308,7 @@ func (t *Transport) Acknowledged(since time.Time, voters map[storage.NodeID]bool
 	return true
 }
 
-// Contact returns when the latest call began that the node answered as a follower of this one.
+// Contact returns the start of the latest call that the node answered as a follower of this node.
 func (t *Transport) Contact(id raft.ServerID) time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -362,8 +363,8 @@ func (t *Transport) TimeoutNow(id raft.ServerID, to raft.ServerAddress,
 	return t.Network.TimeoutNow(id, to, args, reply)
 }
 
-// InstallSnapshot is part of raft.Transport. It counts: the same snapshot again and again for the same node
-// means that the node cannot take it (G5).
+// InstallSnapshot is part of raft.Transport. It counts the calls, because sending the same snapshot to a node
+// repeatedly means that the node cannot install it (G5).
 func (t *Transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress,
 	args *raft.InstallSnapshotRequest, reply *raft.InstallSnapshotResponse, data io.Reader,
 ) error {

@@ -16,19 +16,19 @@ import (
 )
 
 const (
-	// LeafValid is how long the certificates of nodes and administrators are valid, if nothing else is said.
+	// LeafValid is the default validity period of the certificates of nodes and administrators.
 	LeafValid = 365 * 24 * time.Hour
 	// backdated tolerates nodes whose wall clocks are behind the signer's.
 	backdated = 24 * time.Hour
 )
 
-// noEnd is how a certificate says that it has no end (RFC 5280 §4.1.2.5). The authority lives as long as its
-// cluster.
+// noEnd is the expiry date of a certificate that never expires (RFC 5280 §4.1.2.5). The authority is valid as
+// long as its cluster exists.
 var noEnd = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 
 // Authority is a cluster's certificate authority: ECDSA on P-256, kept in the replicated state.
 type Authority struct {
-	// Valid is how long the certificates that it signs are valid.
+	// Valid is the validity period of the certificates that the authority signs.
 	Valid time.Duration
 
 	cert *x509.Certificate
@@ -89,8 +89,8 @@ func (a *Authority) CertDER() []byte { return a.cert.Raw }
 // KeyDER returns the authority's private key, PKCS #8.
 func (a *Authority) KeyDER() ([]byte, error) { return x509.MarshalPKCS8PrivateKey(a.key) }
 
-// Sign answers a request for a certificate (DER). Only the public key is taken from the request; the identity
-// and the hosts are the signer's to say.
+// Sign answers a certificate request (DER). Only the public key is taken from the request. The signer sets
+// the identity and the hosts.
 func (a *Authority) Sign(csr []byte, id Identity, hosts []string, now time.Time) ([]byte, error) {
 	request, err := x509.ParseCertificateRequest(csr)
 	if err != nil {
@@ -130,7 +130,7 @@ func (a *Authority) Sign(csr []byte, id Identity, hosts []string, now time.Time)
 	return der, nil
 }
 
-// NewRequest makes a key and a request for a certificate of it, both DER (the key PKCS #8).
+// NewRequest generates a key and a certificate request for it, both in DER (the key as PKCS #8).
 func NewRequest() (csr, key []byte, err error) {
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -1,9 +1,9 @@
-// Package trust is how the nodes of a cluster know each other: its certificate authority, the identities in
-// certificates, the tokens that admit a new node, and the one TLS port behind which Raft, the calls between
-// nodes and joining live.
+// Package trust authenticates the nodes of a cluster to each other. It holds the certificate authority, the
+// identities in certificates, the join tokens, and the single TLS port for Raft, calls between nodes and
+// joining.
 //
-// A certificate of the cluster's authority alone opens nothing: the role in it must fit the port, and the
-// node must be a member now (safety.md §5; CVE-2021-37219 is what happens otherwise).
+// A certificate from the cluster's authority is not enough for access: its role must match the port, and the
+// node must be a current member (safety.md §5; see CVE-2021-37219 for the consequences otherwise).
 //
 // This package is a shell.
 package trust

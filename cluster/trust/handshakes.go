@@ -25,8 +25,8 @@ type handshakeLimiter struct {
 	// bySource counts the handshakes from each source, total those of all. A source without any has no entry.
 	bySource map[netip.Addr]int
 	total    int
-	// unknownBySource and unknownTotal count those that belonged to no member when they began. They are never
-	// more than bySource and total.
+	// unknownBySource and unknownTotal count the handshakes whose source belonged to no member when they
+	// began. They never exceed bySource and total.
 	unknownBySource map[netip.Addr]int
 	unknownTotal    int
 	// memberAddrs are the configured addresses of members, calledFrom those from which a member has connected.
@@ -64,8 +64,8 @@ func source(a netip.Addr) netip.Addr {
 	return p.Addr()
 }
 
-// acquire says whether one more connection may come in from there. If so, leave must be called when it has
-// shown who it is, or has not.
+// acquire reports whether one more handshake from the source is allowed. If so, release must be called when
+// the handshake has succeeded or failed.
 func (d *handshakeLimiter) acquire(from netip.Addr) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -118,7 +118,7 @@ func (d *handshakeLimiter) noteMember(from netip.Addr) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.calledFrom) >= calledFromMax && !d.calledFrom[from] {
-		clear(d.calledFrom) // The present members are in it again as soon as they connect.
+		clear(d.calledFrom) // Current members are added again when they connect.
 	}
 	d.calledFrom[from] = true
 }

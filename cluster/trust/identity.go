@@ -8,18 +8,19 @@ import (
 	"strings"
 )
 
-// Role is what a certificate of the cluster is for.
+// Role is the purpose of a certificate of the cluster.
 type Role string
 
-// The roles. A node's certificate opens the peer port, the others the admin port; never crosswise. The first
-// administrator's counts by itself, that of an account as long as the cluster knows it.
+// The roles. A node's certificate is valid only on the peer port, and the others only on the admin port. The
+// first administrator's certificate is sufficient by itself. An account's certificate is valid only while the
+// cluster knows it.
 const (
 	RoleNode    Role = "node"
 	RoleAdmin   Role = "admin"
 	RoleAccount Role = "account"
 )
 
-// Identity is who a certificate speaks for. It stands in the certificate as a URI:
+// Identity is the subject of a certificate. It is stored in the certificate as a URI:
 // port67://CLUSTER/node/UUID or port67://CLUSTER/admin/NAME.
 type Identity struct {
 	Cluster string
@@ -27,7 +28,7 @@ type Identity struct {
 	Name    string // a node's UUID, or an administrator's name
 }
 
-// URI returns the form that stands in certificates.
+// URI returns the identity as it is stored in certificates.
 func (i Identity) URI() *url.URL {
 	return &url.URL{Scheme: "port67", Host: i.Cluster, Path: "/" + string(i.Role) + "/" + i.Name}
 }
@@ -35,7 +36,7 @@ func (i Identity) URI() *url.URL {
 // String returns the URI as text.
 func (i Identity) String() string { return i.URI().String() }
 
-// IdentityOf returns who c speaks for. It does not say whether c is genuine.
+// IdentityOf returns the identity in c. It does not check whether c is genuine.
 func IdentityOf(c *x509.Certificate) (Identity, error) {
 	for _, u := range c.URIs {
 		if u.Scheme != "port67" {

@@ -46,7 +46,7 @@ func closeUnresponsive(c net.Conn) {
 			return
 		}
 		if s.overdueFor(info, time.Now()) >= ackTimeout {
-			_ = tcp.SetLinger(0) // What was not acknowledged is not sent again.
+			_ = tcp.SetLinger(0) // Unacknowledged data is not sent again.
 			_ = tcp.Close()
 			return
 		}
@@ -57,7 +57,7 @@ func closeUnresponsive(c net.Conn) {
 
 // ackWatch measures for how long the peer of a connection has owed an acknowledgement.
 type ackWatch struct {
-	since time.Time // when the check that first found it owing was made; zero: it owes nothing
+	since time.Time // time of the first check with a missing acknowledgement; zero: none
 }
 
 // overdueFor takes the kernel's state of a connection at now, and returns for how long the peer has owed an

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// The protocols behind the peer port, told apart by ALPN.
+// The protocols of the peer port, distinguished by ALPN.
 const (
 	ProtoRaft = "port67-raft/1"
 	ProtoPeer = "h2"
@@ -53,8 +53,8 @@ func LoadNodeIdentity(cluster, file string, ca []byte) (*NodeIdentity, error) {
 	return k, nil
 }
 
-// ReadIdentity returns who a node is by its certificate in file. An error says that this, or that of the
-// authority ca (DER), is not as it was written.
+// ReadIdentity returns the identity in the node certificate in file. An error means that this certificate, or
+// the authority's certificate ca (DER), is damaged.
 func ReadIdentity(file string, ca []byte) (Identity, error) {
 	pair, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
@@ -77,8 +77,8 @@ func ReadIdentity(file string, ca []byte) (Identity, error) {
 // Pool returns the cluster's authority as the roots to trust.
 func (k *NodeIdentity) Pool() *x509.CertPool { return k.pool }
 
-// Certificate returns the node's certificate with the authority's behind it. If the file has become
-// unreadable, the last good one is returned.
+// Certificate returns the node's certificate, followed by the authority's. If the file has become unreadable,
+// the last good certificate is returned.
 func (k *NodeIdentity) Certificate() (*tls.Certificate, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -107,7 +107,7 @@ func (k *NodeIdentity) errorUnlessCached(err error) error {
 	return fmt.Errorf("node certificate: %w", err)
 }
 
-// Left returns how much of the certificate's life is left at now.
+// Left returns the remaining validity of the certificate at now.
 func (k *NodeIdentity) Left(now time.Time) (time.Duration, error) {
 	cert, err := k.Certificate()
 	if err != nil {
@@ -116,7 +116,7 @@ func (k *NodeIdentity) Left(now time.Time) (time.Duration, error) {
 	return cert.Leaf.NotAfter.Sub(now), nil
 }
 
-// Verify says whom a chain of certificates speaks for, if the cluster's authority vouches for it.
+// Verify returns the identity of a certificate chain, if the cluster's authority has signed it.
 func (k *NodeIdentity) Verify(chain []*x509.Certificate, use x509.ExtKeyUsage) (Identity, error) {
 	if len(chain) == 0 {
 		return Identity{}, errors.New("no certificate presented")
@@ -134,9 +134,9 @@ func (k *NodeIdentity) Verify(chain []*x509.Certificate, use x509.ExtKeyUsage) (
 	return id, nil
 }
 
-// checkSignature says whether ca vouches for a certificate between nodes. Its dates do not matter
-// (design/cluster.md#expired-certificates): the log lists the members, and neither a wrong clock nor a year
-// without power may split a cluster.
+// checkSignature checks that ca has signed a certificate that is used between nodes. The validity dates are
+// ignored (design/cluster.md#expired-certificates), because the log lists the members, and neither a wrong
+// clock nor a year without power may split a cluster.
 func checkSignature(cert, ca *x509.Certificate, use x509.ExtKeyUsage) error {
 	if err := cert.CheckSignatureFrom(ca); err != nil {
 		return fmt.Errorf("certificate of %q: not signed by this cluster's authority: %w",
@@ -148,8 +148,8 @@ func checkSignature(cert, ca *x509.Certificate, use x509.ExtKeyUsage) error {
 	return nil
 }
 
-// server returns the configuration of the listening side. Only a caller that speaks nothing but joining may
-// come without a certificate. admit is asked once the certificate is known to be genuine.
+// server returns the configuration of the listening side. Only a caller that offers just the join protocol
+// may connect without a certificate. admit is called after the certificate has been verified.
 func (k *NodeIdentity) server(admit func(Identity, string) error) *tls.Config {
 	base := func() *tls.Config {
 		return &tls.Config{
@@ -195,8 +195,8 @@ func (k *NodeIdentity) client(want, proto string) *tls.Config {
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return k.Certificate()
 		},
-		// The name to check is the node's identity, not the host it happens to run on; VerifyConnection
-		// does what is skipped here.
+		// The node's identity is checked instead of its host name. VerifyConnection replaces the skipped
+		// verification.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			id, err := k.Verify(s.PeerCertificates, x509.ExtKeyUsageServerAuth)
@@ -215,8 +215,8 @@ func (k *NodeIdentity) client(want, proto string) *tls.Config {
 	}
 }
 
-// DialToJoin calls addr with a token, and without a certificate: the server must show a node's certificate of
-// the token's cluster under the authority that the token pins.
+// DialToJoin connects to addr with a token and without a certificate. The server must present a node
+// certificate of the token's cluster, signed by the authority that the token pins.
 func DialToJoin(ctx context.Context, addr string, t Token) (net.Conn, error) {
 	config := &tls.Config{
 		MinVersion:         tls.VersionTLS13,

@@ -16,17 +16,17 @@ const (
 	handshakeMax = 5 * time.Second
 	// perPeerMax bounds the connections of one peer and protocol.
 	perPeerMax = 32
-	// joinersMax bounds the connections of all who have no certificate, perJoinerMax those of one source, and
-	// joinTime how long they last: to join takes one call of 10 s at most. Anybody can open them.
+	// joinersMax limits all connections without a certificate, and perJoinerMax those from one source,
+	// because anybody can open them. joinTime limits their duration: joining takes one call of at most 10 s.
 	joinersMax   = 128
 	perJoinerMax = 4
 	joinTime     = 30 * time.Second
 )
 
-// Conn is a connection whose other end is known.
+// Conn is a connection whose peer is identified.
 type Conn struct {
 	*tls.Conn
-	// Peer is who called; of a connection for joining it is the zero Identity.
+	// Peer is the identity of the caller. For a join connection it is the zero Identity.
 	Peer    Identity
 	proto   string
 	from    netip.Addr // see sourceOf
@@ -40,11 +40,12 @@ func (c *Conn) Close() error {
 	return c.Conn.Close()
 }
 
-// Port is the one TLS port of a node. What the caller wants is settled by ALPN, who it is by its certificate.
+// Port is the single TLS port of a node. ALPN selects the protocol, and the certificate identifies the
+// caller.
 type Port struct {
 	identity *NodeIdentity
 	listener net.Listener
-	// admit says whether a node may use a protocol now; see NewPort.
+	// admit checks whether a node may use a protocol now; see NewPort.
 	admit func(Identity, string) error
 	// raft, peer and join get the connections of their protocol after the handshake.
 	raft, peer, join *protocolListener
@@ -54,8 +55,8 @@ type Port struct {
 	conns map[*Conn]bool // the open connections, after their handshake
 }
 
-// NewPort serves listener. admit is asked for each caller with a genuine certificate of a node, and again by
-// Recheck; it must not block.
+// NewPort serves listener. admit is called for each caller with a genuine node certificate, and again by
+// Recheck. It must not block.
 func NewPort(identity *NodeIdentity, listener net.Listener, admit func(Identity, string) error) *Port {
 	return &Port{
 		identity: identity,
@@ -73,10 +74,10 @@ func NewPort(identity *NodeIdentity, listener net.Listener, admit func(Identity,
 // join and have no certificate yet. All connections are *Conn.
 func (p *Port) Raft() net.Listener { return p.raft }
 
-// Peer is described at Raft.
+// Peer returns the listener for calls between nodes.
 func (p *Port) Peer() net.Listener { return p.peer }
 
-// Join is described at Raft.
+// Join returns the listener for nodes that join.
 func (p *Port) Join() net.Listener { return p.join }
 
 // Run accepts connections until ctx ends. It returns when its goroutines are gone and all connections closed.
@@ -93,7 +94,7 @@ func (p *Port) Run(ctx context.Context) error {
 			if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return ctx.Err()
 			}
-			select { // Out of file descriptors, perhaps: not for ever.
+			select { // File descriptors may be exhausted temporarily, so retry.
 			case <-ctx.Done():
 				return ctx.Err()
 			case <-time.After(50 * time.Millisecond):
@@ -173,7 +174,7 @@ func (p *Port) addConn(c *Conn) bool {
 	return !full
 }
 
-// notAdmitted says whether the peer of c may no longer use its protocol.
+// notAdmitted reports whether the peer of c may no longer use its protocol.
 func (p *Port) notAdmitted(c *Conn) bool {
 	return c.proto != ProtoJoin && p.admit(c.Peer, c.proto) != nil
 }
@@ -196,7 +197,8 @@ func (p *Port) SetMemberAddrs(members []string) {
 	p.limiter.setMemberAddrs(sources)
 }
 
-// Recheck closes the connections of peers that are admitted no more. It is called when memberships change.
+// Recheck closes the connections of peers that are no longer admitted. It is called when the membership
+// changes.
 func (p *Port) Recheck() {
 	for _, c := range p.openConns() {
 		if p.notAdmitted(c) {

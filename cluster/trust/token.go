@@ -15,8 +15,8 @@ const (
 	pinLen      = sha256.Size
 )
 
-// Token admits one new node: it names the cluster, pins its authority, so that the joining node knows whom it
-// talks to, and holds a secret that only the cluster's operator can have given out.
+// Token admits one new node. It names the cluster, and pins the cluster's authority so that the joining node
+// can verify its peer. It also holds a secret that only the cluster's operator can have issued.
 type Token struct {
 	Cluster string
 	Pin     [pinLen]byte // SHA-256 of the authority's certificate
@@ -32,10 +32,11 @@ func NewToken(cluster string, ca []byte) (Token, error) {
 	return Token{Cluster: cluster, Pin: sha256.Sum256(ca), Secret: secret}, nil
 }
 
-// Hash returns what the cluster remembers of the token: it can recognise it but not use it.
+// Hash returns the hash that the cluster stores. With the hash, the cluster can recognise the token but not
+// use it.
 func (t Token) Hash() [sha256.Size]byte { return sha256.Sum256(t.Secret) }
 
-// String returns the text that an operator carries to the new node.
+// String returns the text that an operator copies to the new node.
 func (t Token) String() string {
 	b := append([]byte{}, t.Pin[:]...)
 	b = append(b, t.Secret...)
@@ -44,7 +45,7 @@ func (t Token) String() string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(b, sum[:4]...))
 }
 
-// ParseToken reads what String wrote. A mistyped token is noticed here, before anybody is asked.
+// ParseToken reads what String wrote. It detects a mistyped token before any node is contacted.
 func ParseToken(text string) (Token, error) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok {

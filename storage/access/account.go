@@ -9,19 +9,19 @@ import (
 	"port67/storage/lease"
 )
 
-// Role is what somebody may do. A higher one may do all that the lower ones may.
+// Role is a set of permissions. A higher role includes all lower roles.
 type Role uint8
 
-// The roles. The numbers stand in the log and are never reused.
+// The roles. The numbers are stored in the log and are never reused.
 const (
 	Nobody        Role = 0
-	Viewer        Role = 1 // reads
-	Operator      Role = 2 // acts on leases and nodes, too
-	Editor        Role = 3 // changes configuration and reservations, too
-	Administrator Role = 4 // everything
+	Viewer        Role = 1 // may read
+	Operator      Role = 2 // may also act on leases and nodes
+	Editor        Role = 3 // may also change the configuration and reservations
+	Administrator Role = 4 // may do everything
 )
 
-// String returns the word of r.
+// String returns the name of r.
 func (r Role) String() string {
 	switch r {
 	case Viewer:
@@ -36,16 +36,18 @@ func (r Role) String() string {
 	return "nobody"
 }
 
-// Account is a person or a program that may call.
+// Account is a person or a program that may call the admin API.
 type Account struct {
 	Name string
 	Role Role
-	// Subnets are where it may change leases and reservations, and nothing else then; empty: no such limit.
+	// Subnets restricts the account to changing leases and reservations in these subnets, and nothing else.
+	// If it is empty, there is no restriction.
 	Subnets []netip.Prefix
-	// Password is what a password is checked against, as its writer encodes it; empty: none opens this account.
+	// Password is the password hash, in the encoding that its writer chose. If it is empty, the account
+	// cannot log in with a password.
 	Password string
 	Disabled bool
-	// Version counts the changes of the account, from 1. The log sets it.
+	// Version counts the changes of the account, starting at 1. The log sets it.
 	Version uint64
 }
 
@@ -55,7 +57,7 @@ const (
 	passwordMax = 512
 )
 
-// wrong says what is wrong with an account, empty if nothing is.
+// wrong returns why the account is invalid, or "" if it is valid.
 func (a *Account) wrong() string {
 	switch {
 	case !ValidName(a.Name):
@@ -72,7 +74,7 @@ func (a *Account) wrong() string {
 	return ""
 }
 
-// ValidName says whether an account can be called that.
+// ValidName reports whether name is a valid account name.
 func ValidName(name string) bool {
 	for i := range len(name) {
 		c := name[i]
@@ -89,20 +91,21 @@ func (a Account) clone() Account {
 	return a
 }
 
-// Token stands for an account until it expires. Who shows the secret whose SHA-256 is Hash is the account.
+// Token authenticates an account until it expires. A caller who presents the secret whose SHA-256 is Hash
+// acts as the account.
 type Token struct {
 	Hash    [32]byte
 	Account string
-	Name    string // what it is for, in its owner's words
-	// Role is the most that the token may do; the account's role counts as well.
+	Name    string // the purpose of the token, as its owner describes it
+	// Role is the highest role that the token grants. The account's role also limits it.
 	Role Role
-	// Session says that a login made it.
+	// Session is true if a login created the token.
 	Session bool
 	Created lease.Instant
 	Expires lease.Instant
 }
 
-// ID is what a token is called where its secret must not be known.
+// ID returns an identifier of the token that does not reveal its secret.
 func (t *Token) ID() string { return hex.EncodeToString(t.Hash[:idLen]) }
 
 const idLen = 6

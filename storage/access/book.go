@@ -12,20 +12,20 @@ import (
 const (
 	accountsMax = 4096
 	tokensMax   = 4096
-	// sessionsMax is how many logins of one account last at a time; the next one ends the oldest.
+	// sessionsMax is the maximum number of sessions per account. A further login ends the oldest session.
 	sessionsMax = 32
 )
 
-// Book is all accounts and tokens. Its slices are never changed in place, so that a copy of a Book stays as
-// it was.
+// Book holds all accounts and tokens. Its slices are never changed in place, so a copy of a Book is not
+// affected by later changes.
 type Book struct {
-	accounts []Account // by Name
-	tokens   []Token   // by Hash
-	// first is when the first token expires, Never without one.
+	accounts []Account // sorted by Name
+	tokens   []Token   // sorted by Hash
+	// first is the earliest expiry of a token, or Never if there are no tokens.
 	first lease.Instant
 }
 
-// NewBook returns a Book of accounts by name and tokens by hash, which it takes over.
+// NewBook returns a Book that takes ownership of accounts, sorted by name, and tokens, sorted by hash.
 func NewBook(accounts []Account, tokens []Token) Book {
 	b := Book{accounts: accounts}
 	b.setTokens(tokens)
@@ -51,7 +51,7 @@ func (b *Book) findToken(hash [32]byte) (int, bool) {
 	})
 }
 
-// Account returns the account of a name.
+// Account returns the account with the given name.
 func (b *Book) Account(name string) (Account, bool) {
 	i, ok := b.find(name)
 	if !ok {
@@ -60,7 +60,7 @@ func (b *Book) Account(name string) (Account, bool) {
 	return b.accounts[i].clone(), true
 }
 
-// Accounts returns all accounts by name.
+// Accounts returns all accounts, sorted by name.
 func (b *Book) Accounts() []Account {
 	out := slices.Clone(b.accounts)
 	for i := range out {
@@ -69,7 +69,7 @@ func (b *Book) Accounts() []Account {
 	return out
 }
 
-// Token returns the token of a secret whose SHA-256 is hash.
+// Token returns the token whose secret has the given SHA-256 hash.
 func (b *Book) Token(hash [32]byte) (Token, bool) {
 	i, ok := b.findToken(hash)
 	if !ok {
@@ -78,11 +78,11 @@ func (b *Book) Token(hash [32]byte) (Token, bool) {
 	return b.tokens[i], true
 }
 
-// Tokens returns all tokens by hash.
+// Tokens returns all tokens, sorted by hash.
 func (b *Book) Tokens() []Token { return slices.Clone(b.tokens) }
 
-// Put makes an account what a says if its version is expected, 0 for one that does not exist. It returns why
-// not, or nothing. A new password ends the account's sessions, and so does disabling it.
+// Put creates or replaces an account if its current version is expected, which is 0 for a new account. It
+// returns the reason for a refusal, or "". Changing the password or disabling the account ends its sessions.
 func (b *Book) Put(expected uint64, a Account) string {
 	i, there := b.find(a.Name)
 	var old Account
@@ -115,7 +115,7 @@ func (b *Book) Put(expected uint64, a Account) string {
 	return ""
 }
 
-// end forgets the tokens that which names.
+// end removes the tokens for which the function returns true.
 func (b *Book) end(which func(*Token) bool) {
 	kept := make([]Token, 0, len(b.tokens))
 	for i := range b.tokens {
@@ -126,7 +126,7 @@ func (b *Book) end(which func(*Token) bool) {
 	b.setTokens(kept)
 }
 
-// Delete forgets an account and its tokens. To delete it twice is to delete it once.
+// Delete removes an account and its tokens. It is idempotent.
 func (b *Book) Delete(name string) {
 	i, there := b.find(name)
 	if !there {
@@ -136,7 +136,7 @@ func (b *Book) Delete(name string) {
 	b.end(func(t *Token) bool { return t.Account == name })
 }
 
-// Add adds a token, which begins now, and returns why not, or nothing. To add it twice is to add it once.
+// Add adds a token that is valid from now on. It returns the reason for a refusal, or "". It is idempotent.
 func (b *Book) Add(now lease.Instant, t Token) string {
 	i, known := b.findToken(t.Hash)
 	t.Created = now
@@ -164,7 +164,7 @@ func (b *Book) Add(now lease.Instant, t Token) string {
 	return ""
 }
 
-// endOldest makes room for one more session of an account.
+// endOldest ends the oldest session of an account that has reached sessionsMax.
 func (b *Book) endOldest(account string) {
 	var oldest *Token
 	n := 0
@@ -184,14 +184,14 @@ func (b *Book) endOldest(account string) {
 	}
 }
 
-// Revoke forgets a token. To revoke it twice is to revoke it once.
+// Revoke removes a token. It is idempotent.
 func (b *Book) Revoke(hash [32]byte) {
 	if _, known := b.findToken(hash); known {
 		b.end(func(t *Token) bool { return t.Hash == hash })
 	}
 }
 
-// Prune forgets the tokens that have expired, and says whether there were any.
+// Prune removes the expired tokens, and reports whether there were any.
 func (b *Book) Prune(now lease.Instant) bool {
 	if b.first > now {
 		return false

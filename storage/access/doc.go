@@ -1,5 +1,5 @@
-// Package access is what the cluster remembers of those who may call the admin API: accounts, the tokens
-// that stand for them, and what they changed. Secrets are not in it, only what they can be checked against.
+// Package access holds the replicated data about users of the admin API: accounts, their tokens, and the
+// audit trail of their changes. It stores only hashes of secrets.
 //
 // This package is pure.
 package access

@@ -10,38 +10,38 @@ import (
 	"port67/storage/lease"
 )
 
-// trailMax is how many records a Trail keeps; older ones are in exports only.
+// trailMax is the number of records that a Trail keeps. Older records exist only in exports.
 const trailMax = 10_000
 
-// textLenMax bounds each text of a record, in octets.
+// textLenMax is the maximum length of each text in a record, in bytes.
 const textLenMax = 256
 
-// Origin is who wants a change, and by which call.
+// Origin identifies the author of a change, and the call that requested it.
 type Origin struct {
 	Author string
 	Role   Role
-	Source string // the address that the call came from, or the word socket
+	Source string // the address that the call came from, or "socket"
 	Method string // Service/Method
-	// Subject is what was to be changed, for people.
+	// Subject describes the object of the change, for people.
 	Subject string
 	Wall    int64 // seconds since 1970, by the clock of the node that was called
 }
 
-// Record is one change through the admin API. It holds the hash of the record before it, so that none can be
-// altered, left out or put in without all that follow.
+// Record is one change through the admin API. It holds the hash of the preceding record, so no record can be
+// altered, removed or inserted without changing all later records.
 type Record struct {
 	Number uint64 // 1, 2, 3 …
 	Origin
-	// Outcome is granted, the word of a refusal, or begun: what was to follow was more than one command.
+	// Outcome is "granted", the name of a refusal, or "begun" for a change that takes more than one command.
 	Outcome  string
-	Revision uint64        // of the configuration after it
+	Revision uint64        // of the configuration after the change
 	At       lease.Instant // cluster time
 	Previous [sha256.Size]byte
 	Hash     [sha256.Size]byte
 }
 
-// Sum returns the hash that r must have: SHA-256 of these, each with a newline after it. Hashes are in hex,
-// all else as people write it.
+// Sum returns the hash that r must have: the SHA-256 of its fields, each followed by a newline. Hashes are
+// written in hex, numbers in decimal, and the role by its name.
 func (r *Record) Sum() [sha256.Size]byte {
 	var b bytes.Buffer
 	for _, text := range []string{
@@ -55,11 +55,12 @@ func (r *Record) Sum() [sha256.Size]byte {
 	return sha256.Sum256(b.Bytes())
 }
 
-// Trail is the newest records, the oldest first. What is in its slice is never changed, so that a copy of a
-// Trail stays as it was.
+// Trail holds the newest records, oldest first. The elements of its slice are never changed, so a copy of a
+// Trail is not affected by later changes.
 type Trail struct{ records []Record }
 
-// NewTrail returns a Trail of records, whose numbers, links and hashes are made anew from the first one's.
+// NewTrail returns a Trail of records. It recomputes their numbers, links and hashes, starting from the first
+// record.
 func NewTrail(records []Record) Trail {
 	for i := range records {
 		r := &records[i]
@@ -71,7 +72,7 @@ func NewTrail(records []Record) Trail {
 	return Trail{records}
 }
 
-// Add adds a record; its number, link and hash are made here.
+// Add adds a record, and sets its number, link and hash.
 func (t *Trail) Add(r Record) {
 	for _, text := range []*string{&r.Author, &r.Source, &r.Method, &r.Subject} {
 		*text = oneLine(*text)
@@ -85,7 +86,7 @@ func (t *Trail) Add(r Record) {
 	}
 }
 
-// oneLine returns a text that ends no line, and not too much of it.
+// oneLine truncates text to textLenMax, and replaces control characters with spaces.
 func oneLine(text string) string {
 	if len(text) > textLenMax {
 		text = text[:textLenMax]
@@ -98,7 +99,7 @@ func oneLine(text string) string {
 	}, strings.ToValidUTF8(text, "?"))
 }
 
-// Last returns the newest record, the zero one if there is none.
+// Last returns the newest record, or the zero Record if there is none.
 func (t *Trail) Last() Record {
 	if len(t.records) == 0 {
 		return Record{}
@@ -106,11 +107,11 @@ func (t *Trail) Last() Record {
 	return t.records[len(t.records)-1]
 }
 
-// Records returns the records that are kept, the oldest first. The caller does not change them.
+// Records returns the stored records, oldest first. The caller must not change them.
 func (t *Trail) Records() []Record { return t.records }
 
-// Verify returns the number of the first record that does not follow from those before it, as if it were
-// altered or one was missing, and 0 if all do. The first one's link is taken as it is.
+// Verify returns the number of the first record that breaks the chain, because it was altered or a record is
+// missing. It returns 0 if the chain is intact. The link of the first record is not checked.
 func Verify(records []Record) uint64 {
 	for i := range records {
 		r := &records[i]

@@ -1,13 +1,13 @@
-// Package backup is a cluster's state in one file, or what changed after another file: who made it in clear,
-// the content encrypted, all of it signed by the cluster's authority.
+// Package backup reads and writes backup files. A file holds a cluster's state, or the changes since another
+// file. The manifest is in clear text, the content is encrypted, and the cluster's authority signs both.
 //
 //	"port67 backup 1\n"
-//	length of the manifest, 4 octets; manifest, JSON
-//	content, compressed with gzip and encrypted with age: a snapshot as package storage writes it, or entries
-//	of the log, each with its index and its length before it
-//	signature; its length, 1 octet
+//	length of the manifest, 4 bytes; manifest, JSON
+//	content, compressed with gzip and encrypted with age: a snapshot as package storage writes it, or log
+//	  entries, each preceded by its index and its length
+//	signature; its length, 1 byte
 //
-// The content is never written in clear: the key of the cluster's authority is in a state.
+// The content is always encrypted, because the state contains the key of the cluster's authority.
 //
 // This package is a shell.
 package backup
@@ -30,29 +30,31 @@ import (
 
 const header = "port67 backup 1\n"
 
-// manifestLenMax bounds what is read before anything is verified.
+// manifestLenMax limits how much is read before anything is verified.
 const manifestLenMax = 1 << 20
 
-// Manifest is what everybody may know of a backup.
+// Manifest is the unencrypted description of a backup.
 type Manifest struct {
 	Cluster string    `json:"cluster"`
-	Node    string    `json:"node"`    // the name of the node that made it
-	Version string    `json:"version"` // of its software
+	Node    string    `json:"node"`    // name of the node that made the backup
+	Version string    `json:"version"` // software version of that node
 	Created time.Time `json:"created"`
-	Index   uint64    `json:"index"`           // of the log, up to which it reaches
-	After   uint64    `json:"after,omitempty"` // index after which changes begin; 0: a whole state is in it
-	// Zero is when cluster time was 0 by the calendar, in seconds since 1970; changes have it.
+	Index   uint64    `json:"index"`           // last log index in the backup
+	After   uint64    `json:"after,omitempty"` // log index before the first change; 0 for a full backup
+	// Zero is the wall time at which cluster time was 0, in seconds since 1970. It is set in files with
+	// changes.
 	Zero     int64  `json:"zero,omitempty"`
 	Revision uint64 `json:"revision"` // of the configuration
-	Leases   int    `json:"leases"`   // living and past
+	Leases   int    `json:"leases"`   // current and past leases
 	Digest   string `json:"digest"`   // of the state, hexadecimal
 	// Authority is the certificate (DER) of the cluster's authority, which has signed the backup.
 	Authority []byte `json:"authority"`
-	// Sealed is the identity that opens the backup, encrypted with a passphrase; empty if there is none.
+	// Sealed is the identity that decrypts the backup, encrypted with a passphrase. It is empty if no
+	// passphrase was used.
 	Sealed []byte `json:"sealed,omitempty"`
 }
 
-// Describe notes what a state says of itself. The rest of the manifest is its maker's to say.
+// Describe fills in the fields that come from the state. The caller sets the other fields.
 func (m *Manifest) Describe(v storage.View) {
 	digest := v.Digest()
 	m.Cluster, m.Index, m.Revision, m.Leases = v.ClusterID(), v.Index(), v.Revision(), v.LeaseCount()
@@ -70,7 +72,7 @@ func (m *Manifest) Fingerprint() string {
 	return strings.Join(parts, ":")
 }
 
-// Recipients reads public keys of age, as in age1….
+// Recipients parses age public keys (age1…).
 func Recipients(texts []string) ([]age.Recipient, error) {
 	if len(texts) == 0 {
 		return nil, errors.New("no recipient: a backup contains the cluster's keys, so it is always encrypted")
@@ -86,8 +88,8 @@ func Recipients(texts []string) ([]age.Recipient, error) {
 	return out, nil
 }
 
-// Seal makes a key pair for one backup: the recipient, and the identity encrypted with a passphrase. So the
-// passphrase stays where it was typed.
+// Seal generates a key pair for one backup. It returns the recipient, and the identity encrypted with the
+// passphrase. So the passphrase never leaves the machine on which it was typed.
 func Seal(passphrase string) (recipient string, sealed []byte, err error) {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -108,7 +110,7 @@ func Seal(passphrase string) (recipient string, sealed []byte, err error) {
 	return identity.Recipient().String(), b.Bytes(), err
 }
 
-// Unseal returns the identity that opens a backup made with a passphrase.
+// Unseal returns the identity that decrypts a backup that was made with a passphrase.
 func (m *Manifest) Unseal(passphrase string) ([]age.Identity, error) {
 	if len(m.Sealed) == 0 {
 		return nil, errors.New("the backup is encrypted with public keys, not with a passphrase: specify an " +

@@ -9,20 +9,20 @@ import (
 	"strings"
 )
 
-// How the names of files in a folder of backups end.
+// The suffixes of the files in a backup folder.
 const (
 	wholeSuffix   = ".backup"
 	changesSuffix = ".changes"
 )
 
-// prefix is how the names of a cluster's backups begin.
+// prefix returns the prefix of the file names of a cluster's backups.
 func prefix(cluster string) string { return "port67-" + cluster[:min(8, len(cluster))] + "-" }
 
-// place is how the names of changes go on that end at an entry of the log.
+// place returns the part of a file name that follows the prefix, for changes that end at the given log index.
 func place(index uint64) string { return fmt.Sprintf("%012d-", index) }
 
-// Name is what a backup is called in a folder: whole ones sort by their age, changes by their place in the
-// log, since clocks of nodes differ.
+// Name returns the file name of a backup. Full backups sort by age. Changes sort by log index, because the
+// clocks of nodes differ.
 func (m *Manifest) Name() string {
 	created := m.Created.Format("20060102T150405Z")
 	if m.After > 0 {
@@ -31,7 +31,7 @@ func (m *Manifest) Name() string {
 	return prefix(m.Cluster) + created + "-" + m.Node + wholeSuffix
 }
 
-// list returns the files of a cluster in a folder whose names end so, sorted.
+// list returns the sorted paths of a cluster's files in dir that have the suffix.
 func list(dir, cluster, suffix string) (paths []string, err error) {
 	all, err := os.ReadDir(dir)
 	for _, f := range all {
@@ -42,15 +42,15 @@ func list(dir, cluster, suffix string) (paths []string, err error) {
 	return paths, err
 }
 
-// changes returns the files with changes in a folder: those that m has already, and those that go on from it.
+// changes returns the files with changes in dir: those that m already contains, and those that follow m.
 func (m *Manifest) changes(dir string) (past, next []string, err error) {
 	all, err := list(dir, m.Cluster, changesSuffix)
 	first, _ := slices.BinarySearch(all, filepath.Join(dir, prefix(m.Cluster)+place(m.Index)))
 	return all[:first], all[first:], err
 }
 
-// Ends returns the manifests, not verified, of the newest changes of a cluster in a folder and of its newest
-// whole backup. There are none where there is no whole one.
+// Ends returns the unverified manifests of a cluster's newest changes and of its newest full backup in dir.
+// It returns none if there is no full backup.
 func Ends(dir, cluster string) ([]Manifest, error) {
 	whole, err := list(dir, cluster, wholeSuffix)
 	if err != nil || len(whole) == 0 {
@@ -71,7 +71,7 @@ func Ends(dir, cluster string) ([]Manifest, error) {
 	return ends, nil
 }
 
-// peek returns what a file says of itself.
+// peek returns the unverified manifest of a file.
 func peek(path string) (Manifest, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -85,8 +85,9 @@ func peek(path string) (Manifest, error) {
 	return m, nil
 }
 
-// Prune removes what lies beside the whole backup called name, which is good, but for as many as are to be
-// kept with it, the newest, and for the changes that the oldest of those does not have.
+// Prune removes old files from the folder of the full backup name, which must be intact. It keeps keep full
+// backups, namely that one and the newest others, and the changes that the oldest kept backup does not
+// contain.
 func Prune(name, cluster string, keep int) error {
 	dir := filepath.Dir(name)
 	others, err := list(dir, cluster, wholeSuffix)
@@ -96,7 +97,7 @@ func Prune(name, cluster string, keep int) error {
 	name = filepath.Clean(name)
 	others = slices.DeleteFunc(others, func(other string) bool { return other == name })
 	first := max(0, len(others)-(keep-1))
-	var past []string // Unless the oldest is damaged: then nobody knows what it has.
+	var past []string // Stays empty if the oldest backup is damaged, because its index is unknown.
 	if oldest, err := peek(append(others[first:], name)[0]); err == nil {
 		if past, _, err = oldest.changes(dir); err != nil {
 			return err

@@ -20,23 +20,23 @@ import (
 	"port67/storage/text"
 )
 
-// Archive is a backup whose signature is good.
+// Archive is a backup with a valid signature.
 type Archive struct {
 	Manifest
 	content *io.SectionReader
 	meter   *meter
 }
 
-// Watch hears how many octets of backups are read, and how many there are to read. Nil hears nothing.
+// Watch receives the number of backup bytes read so far, and the total. It may be nil.
 type Watch func(done, all int64)
 
-// meter counts what is read.
+// meter counts the bytes that are read.
 type meter struct {
 	watch     Watch
 	done, all int64
 }
 
-// Write is part of io.Writer; b was read.
+// Write is part of io.Writer. It counts b as read.
 func (m *meter) Write(b []byte) (int, error) {
 	m.done += int64(len(b))
 	if m.watch != nil {
@@ -45,7 +45,7 @@ func (m *meter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// readManifest returns what a backup says of itself, which nobody has verified, and where that ends.
+// readManifest returns the unverified manifest of a backup, and its end offset.
 func readManifest(from io.ReaderAt, size int64) (m Manifest, end int64, err error) {
 	head := make([]byte, len(header)+4)
 	if _, err := from.ReadAt(head, 0); err != nil || string(head[:len(header)]) != header {
@@ -66,14 +66,14 @@ func readManifest(from io.ReaderAt, size int64) (m Manifest, end int64, err erro
 	return m, end, nil
 }
 
-// Open reads a backup to its end and verifies its signature by the certificate in it: nothing was altered or
-// cut off since the authority with that certificate signed it. Whose certificate that is, the caller decides.
-// The caller closes the file.
+// Open reads a whole backup and verifies its signature with the certificate in the manifest. This proves that
+// nothing was altered or cut off after signing. The caller decides whether to trust the certificate, and
+// closes the file.
 func Open(path string, watch Watch) (*Archive, *os.File, error) {
 	return open(path, &meter{watch: watch, all: sizeOf(path)})
 }
 
-// check is what Open does with what is in a file.
+// check verifies the content of a file for Open.
 func check(from io.ReaderAt, size int64, m *meter) (*Archive, error) {
 	about, begin, err := readManifest(from, size)
 	if err != nil {
@@ -126,7 +126,7 @@ func open(path string, m *meter) (*Archive, *os.File, error) {
 	return nil, nil, errors.Join(fmt.Errorf("%s: %w", path, err), f.Close())
 }
 
-// sizeOf returns how large files are together, for people who wait.
+// sizeOf returns the total size of the files, for progress reports.
 func sizeOf(paths ...string) (size int64) {
 	for _, path := range paths {
 		if info, err := os.Stat(path); err == nil {
@@ -152,7 +152,7 @@ func (a *Archive) open(identities []age.Identity) (*bufio.Reader, error) {
 	return bufio.NewReaderSize(unpacked, 1<<16), nil
 }
 
-// State decrypts the state and restores it. It has the digest that the manifest names.
+// State decrypts and restores the state, and checks its digest against the manifest.
 func (a *Archive) State(identities []age.Identity) (*storage.State, error) {
 	if a.After > 0 {
 		return nil, errors.New("contains only changes: specify the preceding full backup, and this file is " +
@@ -169,7 +169,7 @@ func (a *Archive) State(identities []age.Identity) (*storage.State, error) {
 	return s, a.isOf(s)
 }
 
-// isOf returns an error if s is not the state that the cluster was in at the end of the backup.
+// isOf returns an error if s is not the state that the cluster had at the end of the backup.
 func (a *Archive) isOf(s *storage.State) error {
 	if digest := s.Digest(); hex.EncodeToString(digest[:]) != a.Digest {
 		return fmt.Errorf("the digest of the state is %x, but the manifest says %s", digest, a.Digest)
@@ -177,10 +177,11 @@ func (a *Archive) isOf(s *storage.State) error {
 	return nil
 }
 
-// Keys are the files that open a backup: of identities of age, or of a passphrase. One of them is named.
+// Keys names the file that decrypts a backup: a file with age identities, or with a passphrase. Only one
+// field is set.
 type Keys struct{ Identity, Passphrase string }
 
-// unlock returns the identities that keys name.
+// unlock returns the identities for keys.
 func (a *Archive) unlock(keys Keys) ([]age.Identity, error) {
 	if keys.Identity != "" {
 		b, err := os.ReadFile(keys.Identity)
@@ -198,7 +199,7 @@ func (a *Archive) unlock(keys Keys) ([]age.Identity, error) {
 		return nil, err
 	}
 	ids, err := a.Unseal(passphrase)
-	const mark = "\ufeff" // Earlier releases made a byte-order mark a part of the passphrase.
+	const mark = "\ufeff" // Earlier releases treated a byte-order mark as part of the passphrase.
 	if b, _ := os.ReadFile(keys.Passphrase); err != nil && strings.HasPrefix(string(b), mark) {
 		ids, err = a.Unseal(mark + passphrase)
 	}

@@ -13,31 +13,31 @@ import (
 	"port67/storage"
 )
 
-// Wish says what is to be restored, and by what means.
+// Wish holds the options of Restore.
 type Wish struct {
 	Keys
-	// Until is the moment up to which changes count; zero: all that there are.
+	// Until is the time up to which changes are applied. If it is zero, all changes are applied.
 	Until time.Time
-	// Decode reads an entry of the log.
+	// Decode decodes a log entry.
 	Decode func([]byte) (storage.Entry, error)
 	Watch  Watch
 }
 
-// reached says whether a state of that moment is all that was wished for.
+// reached reports whether a state as of the time at has reached Until.
 func (w *Wish) reached(at time.Time) bool { return !w.Until.IsZero() && !at.Before(w.Until) }
 
-// Restored is the state of a cluster, and where it comes from.
+// Restored is a restored state and its source.
 type Restored struct {
-	*Archive // the whole backup
+	*Archive // the full backup
 	State    *storage.State
-	Reaches  time.Time // everything up to then is in the state
+	Reaches  time.Time // the state contains everything up to this time
 }
 
-// Restore checks a whole backup, restores the state in it and applies the changes that lie beside it, as
-// every node of the cluster has applied them. What it returns has the digest that the cluster had then.
+// Restore verifies a full backup, restores its state, and applies the changes in the same folder as the
+// cluster's nodes applied them. The result has the digest that the cluster had at that time.
 //
-// A file that is missing, damaged or not of this history is an error that names it, unless all that was
-// wished for comes before it. It reads everything twice.
+// If a file is missing, damaged or from another history, the error names it, unless the requested time is
+// before that file. Every file is read twice.
 func Restore(path string, w Wish) (*Restored, error) {
 	m := &meter{watch: w.Watch, all: 2 * sizeOf(path)}
 	a, f, err := open(path, m)
@@ -66,7 +66,7 @@ func Restore(path string, w Wish) (*Restored, error) {
 	return r, r.goOn(changes, &w)
 }
 
-// goOn applies the changes in files, which are in the order of the log.
+// goOn applies the changes in files, which are in log order.
 func (r *Restored) goOn(files []string, w *Wish) error {
 	for _, name := range files {
 		reached := w.reached(r.Reaches)
@@ -82,7 +82,7 @@ func (r *Restored) goOn(files []string, w *Wish) error {
 	return nil
 }
 
-// take applies the changes in one file, as far as they are wished for.
+// take applies the changes in one file, up to the requested time.
 func (r *Restored) take(name string, w *Wish) error {
 	a, f, err := open(name, r.meter)
 	if err != nil {
@@ -95,7 +95,7 @@ func (r *Restored) take(name string, w *Wish) error {
 	return nil
 }
 
-// join opens changes that are to follow on the state.
+// join checks that the changes in a follow the state, and then decrypts and applies them.
 func (r *Restored) join(a *Archive, w *Wish) error {
 	index := storage.ViewOf(r.State).Index()
 	switch {
@@ -116,8 +116,8 @@ func (r *Restored) join(a *Archive, w *Wish) error {
 	return r.replay(a, content, w)
 }
 
-// replay applies entries of the log. Those after the end that is wished for are only looked at: leases that
-// the cluster granted then are out, and a recovery has to outlast them.
+// replay applies log entries. Entries after the requested time are only inspected, because clients hold the
+// leases that these entries granted, and the recovery must outlast them.
 func (r *Restored) replay(a *Archive, content *bufio.Reader, w *Wish) error {
 	over, cut := w.reached(r.Reaches), !w.Until.IsZero() && a.Created.After(w.Until)
 	for {
@@ -136,7 +136,7 @@ func (r *Restored) replay(a *Archive, content *bufio.Reader, w *Wish) error {
 			r.State.Foresee(e)
 			continue
 		}
-		r.State.Apply(index, e) // Those that the state has already change nothing.
+		r.State.Apply(index, e) // Entries that the state already has change nothing.
 	}
 	if over {
 		r.Reaches = w.Until
@@ -149,7 +149,7 @@ func (r *Restored) replay(a *Archive, content *bufio.Reader, w *Wish) error {
 	return nil
 }
 
-// nextEntry reads what Changes has written; io.EOF is the end.
+// nextEntry reads one entry that Changes has written. It returns io.EOF at the end.
 func nextEntry(from *bufio.Reader) (index uint64, entry []byte, err error) {
 	if index, err = binary.ReadUvarint(from); err != nil {
 		return 0, nil, err

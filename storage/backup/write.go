@@ -15,7 +15,7 @@ import (
 	"filippo.io/age"
 )
 
-// Changes calls put with entries of the log, as they are stored, the oldest first.
+// Changes calls put for encoded log entries, oldest first.
 type Changes func(put func(index uint64, entry []byte) error) error
 
 // WriteTo is part of io.WriterTo.
@@ -29,8 +29,8 @@ func (c Changes) WriteTo(to io.Writer) (n int64, err error) {
 	return n, err
 }
 
-// Write writes the backup that m describes, for recipients to open: a frozen state, or Changes. key is that
-// of the cluster's authority, PKCS #8.
+// Write writes the backup that m describes, encrypted for recipients. content is a frozen state or Changes.
+// key is the PKCS #8 key of the cluster's authority.
 func Write(to io.Writer, m *Manifest, content io.WriterTo, key []byte, recipients []age.Recipient) error {
 	signer, err := signerOf(key)
 	if err != nil {
@@ -69,13 +69,13 @@ func signerOf(key []byte) (crypto.Signer, error) {
 	return signer, nil
 }
 
-// writeContent compresses and encrypts.
+// writeContent compresses and encrypts content.
 func writeContent(to io.Writer, content io.WriterTo, recipients []age.Recipient) error {
 	sealed, err := age.Encrypt(to, recipients...)
 	if err != nil {
 		return fmt.Errorf("encryption: %w", err)
 	}
-	packed, err := gzip.NewWriterLevel(sealed, gzip.BestSpeed) // The node has clients to serve.
+	packed, err := gzip.NewWriterLevel(sealed, gzip.BestSpeed) // The node is also serving clients.
 	if err != nil {
 		return err
 	}

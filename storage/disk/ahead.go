@@ -7,24 +7,24 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// aheadMax is how many octets a leader's log may be ahead of its disk. They are in the cache meanwhile, which
-// has room for many times as much.
+// aheadMax is the maximum number of bytes by which a leader's log may be ahead of its disk. These entries are
+// in the cache, which is many times larger.
 const aheadMax = 1 << 20
 
-// ahead has the newest entries of a leader's log, which its disk does not have yet. The library stores an
-// entry before it sends it to the other nodes, so that a client would wait for one sync after the other. Here
-// the entry is stored while it is on its way (safety.md G22).
+// ahead stores the newest entries of a leader's log in the background. The Raft library stores an entry
+// before it sends it to the other nodes, so a client would wait for two syncs in a row. With a background
+// write, the entry is stored while it is being sent (safety.md G22).
 type ahead struct {
 	store func([]*raft.Log) error
 
 	mu      sync.Mutex
 	changed *sync.Cond
-	waiting []*raft.Log // behind those that are being stored
-	octets  int         // of waiting
+	waiting []*raft.Log // queued after the entries that are being stored
+	octets  int         // size of waiting
 	storing bool
-	first   uint64 // the first entry that is not stored yet; 0: all are
+	first   uint64 // the first entry that is not stored yet; 0 if all are stored
 	last    uint64 // the newest entry that was ever added
-	err     error  // why no entry is stored any more
+	err     error  // the write error that stopped all storing
 }
 
 func newAhead(store func([]*raft.Log) error) *ahead {
@@ -33,8 +33,8 @@ func newAhead(store func([]*raft.Log) error) *ahead {
 	return a
 }
 
-// add has entries stored in the background, in the order of the calls. It returns false if it has too many,
-// or if one could not be stored.
+// add queues entries to be stored in the background, in the order of the calls. It returns false if the queue
+// is full, or if an earlier write has failed.
 func (a *ahead) add(entries []*raft.Log) bool {
 	octets := 0
 	for _, e := range entries {
@@ -55,7 +55,7 @@ func (a *ahead) add(entries []*raft.Log) bool {
 	return true
 }
 
-// run stores what is waiting, all of it at once, until there is no more.
+// run stores the waiting entries in batches until the queue is empty.
 func (a *ahead) run() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -76,8 +76,7 @@ func (a *ahead) run() {
 	}
 }
 
-// wait returns when the entry of that index is stored and all before it, or the error because of which it
-// never will be.
+// wait blocks until all entries up to index are stored, or returns the error that prevents it.
 func (a *ahead) wait(index uint64) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -90,7 +89,7 @@ func (a *ahead) wait(index uint64) error {
 	return nil
 }
 
-// settle returns when all entries are stored that were added before the call.
+// settle blocks until all entries that were added before the call are stored.
 func (a *ahead) settle() error {
 	a.mu.Lock()
 	last := a.last
@@ -98,7 +97,7 @@ func (a *ahead) settle() error {
 	return a.wait(last)
 }
 
-// stored returns up to which index all entries are stored; the highest there is if nothing is ahead.
+// stored returns the index up to which all entries are stored, or the maximum index if no write is pending.
 func (a *ahead) stored() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()

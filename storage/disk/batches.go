@@ -7,10 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A segment of the log begins with a header, and then has frames, whose lengths are multiples of
-// batchAlign. What was stored at once is a batch: a frame for each entry, and one that ends the batch with
-// a checksum over it. The first batch has the header in it, the last one of a finished segment the places
-// of all entries.
+// A segment of the log begins with a header, followed by frames whose lengths are multiples of batchAlign.
+// The entries of one write form a batch: one frame per entry, and a final frame with a checksum of the batch.
+// The first batch includes the header. The last batch of a finished segment holds the offsets of all entries.
 const (
 	segmentHead = 32
 	batchAlign  = 8
@@ -20,33 +19,33 @@ const (
 	batchEnd    = 3
 )
 
-// place is where an entry of the log is in a segment.
+// place is the location of a log entry in a segment.
 type place struct {
 	index    uint64
 	term     uint64
 	at, size int
-	sum      uint32 // sumOf the entry
+	sum      uint32 // result of sumOf for the entry
 }
 
-// row is whole batches that follow each other.
+// row is a sequence of intact, consecutive batches.
 type row struct {
-	at, end int // octets
+	at, end int // byte offsets
 	entries []place
-	places  int // where the places of the entries are, 0 if the segment is not finished
+	places  int // offset of the segment's index; 0 if the segment is not finished
 }
 
-// readRows returns the whole batches of a segment, and whether there is something behind the last.
+// readRows returns the intact batches of a segment, and whether any data follows the last batch.
 //
-// The library reads up to the first frame that makes no sense, takes it for the end, and looks at the
-// checksum of the last batch before it. Here all are checked, and reading goes on behind what is broken: a
-// batch is only written when the one before is synced. So a power cut can tear the last one alone, and a
-// whole one behind a broken one proves damage.
+// The WAL library treats the first invalid frame as the end of the log, and checks only the checksum of the
+// last batch before it. This function checks all batches, and continues after a broken one. A batch is
+// written only after the previous batch is synced, so a power cut can tear only the last batch. An intact
+// batch after a broken one therefore proves damage.
 func readRows(b []byte) (rows []row, rest bool) {
 	last := uint64(0)
 	for at := 0; at+batchAlign <= len(b); {
 		one, ok := readBatch(b, at)
 		if ok && len(one.entries) > 0 && one.entries[0].index <= last {
-			ok = false // A client may send anything, also what looks like a batch.
+			ok = false // A client can send data that looks like a batch.
 		}
 		if !ok {
 			at, rest = nextBatch(b, at, rest)
@@ -66,8 +65,8 @@ func readRows(b []byte) (rows []row, rest bool) {
 	return rows, rest
 }
 
-// nextBatch returns the next place behind at where a batch may begin, and whether there is something before
-// it, or was already.
+// nextBatch returns the next offset after at where a batch may begin. something is true if rest is true, or
+// if the skipped bytes are not all zero.
 func nextBatch(b []byte, at int, rest bool) (next int, something bool) {
 	for {
 		rest = rest || binary.LittleEndian.Uint64(b[at:]) != 0
@@ -81,7 +80,7 @@ func nextBatch(b []byte, at int, rest bool) (next int, something bool) {
 	}
 }
 
-// readBatch reads the batch that begins at at. ok is false if there is no whole one.
+// readBatch reads the batch at the offset at. ok is false if there is no intact batch.
 func readBatch(b []byte, at int) (out row, ok bool) {
 	out = row{at: at}
 	next := at
@@ -106,7 +105,8 @@ func readBatch(b []byte, at int) (out row, ok bool) {
 	return out, false
 }
 
-// identify notes which entries those of a batch are. It is false if they do not follow each other.
+// identify fills in the index, term and checksum of the entries of a batch. It returns false if the entries
+// are unreadable or not consecutive.
 func (r *row) identify(b []byte) bool {
 	for i := range r.entries {
 		p := &r.entries[i]
@@ -119,8 +119,8 @@ func (r *row) identify(b []byte) bool {
 	return true
 }
 
-// read returns the entry at p of segment b, as the library encodes it. Its data stay in b: to copy those of
-// all entries takes as long as to check them.
+// read decodes the entry at p of segment b, in the encoding of the WAL library. The entry's data refers to b,
+// because copying all entries would take as long as checking them.
 func (p place) read(b []byte) (entry *raft.Log, ok bool) {
 	rest, ok := b[p.at:p.at+p.size], true
 	number := func() uint64 {
@@ -144,7 +144,7 @@ func (p place) read(b []byte) (entry *raft.Log, ok bool) {
 	return entry, ok && entry.AppendedAt.UnmarshalBinary(rest) == nil
 }
 
-// sumOf is a checksum over what of an entry concerns anybody.
+// sumOf returns a checksum of the relevant fields of an entry.
 func sumOf(e *raft.Log) uint32 {
 	var head [17]byte
 	binary.LittleEndian.PutUint64(head[:], e.Index)

@@ -14,14 +14,15 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// buckets is what a small database holds, by bucket and key.
+// buckets is the content of a small bbolt database, by bucket and key.
 type buckets map[string]map[string][]byte
 
-// errBolt is why a small database cannot be read.
+// errBolt means that a small bbolt database cannot be read.
 var errBolt = fmt.Errorf("database: %w", ErrDamaged)
 
-// readBolt reads a small database that may be damaged anywhere. Its pages have no checksums, and the library
-// follows what stands in them wherever that leads: out of the file, or in a circle until the memory is full.
+// readBolt reads a small database that may be damaged anywhere. It does not use bbolt, because the pages have
+// no checksums and bbolt follows their references blindly: beyond the end of the file, or in a cycle until
+// memory is exhausted.
 func readBolt(path string) (buckets, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -54,12 +55,12 @@ func readBolt(path string) (buckets, error) {
 	return all, nil
 }
 
-// boltReader reads the pages of a database: all numbers are little-endian, a page begins with its number,
-// kind, count of elements and how many pages go on with it.
+// boltReader reads the pages of a database. All numbers are little-endian. A page begins with its number, its
+// kind, its number of elements and its number of overflow pages.
 type boltReader struct {
 	file []byte
-	size uint64 // of a page
-	read int    // pages so far: more than there are is a circle
+	size uint64 // page size
+	read int    // pages read so far; more than the file has means a cycle
 }
 
 const (
@@ -69,11 +70,10 @@ const (
 	boltMagic    = 0xED0CDAED
 )
 
-// begin returns the number of the first page, as the newer of the two first pages says whose checksums are
-// good.
+// begin returns the number of the root page, from the newer of the two meta pages with a valid checksum.
 func (r *boltReader) begin() (root uint64, ok bool) {
 	newest := uint64(0)
-	for _, at := range []int{0, 4 << 10, 8 << 10, 16 << 10, 64 << 10} { // The second, whatever the size is.
+	for _, at := range []int{0, 4 << 10, 8 << 10, 16 << 10, 64 << 10} { // The page size varies.
 		if at+80 > len(r.file) {
 			break
 		}
@@ -103,7 +103,7 @@ func (r *boltReader) page(number uint64, yield func(key string, value []byte, is
 	return r.elements(r.file[from:from+pages*r.size], yield)
 }
 
-// elements is page for one that is in memory.
+// elements is like page, for a page that is already in memory.
 func (r *boltReader) elements(b []byte, yield func(key string, value []byte, isBucket bool) error) error {
 	if len(b) < boltPageHead {
 		return errBolt
@@ -133,7 +133,7 @@ func (r *boltReader) elements(b []byte, yield func(key string, value []byte, isB
 	return nil
 }
 
-// writeBolt makes a small database, or makes it anew: whole or not at all.
+// writeBolt atomically creates or replaces a small database.
 func writeBolt(path string, all buckets) error {
 	temp := path + ".new"
 	if err := os.RemoveAll(temp); err != nil {
@@ -169,9 +169,9 @@ func writeBolt(path string, all buckets) error {
 	return syncDir(filepath.Dir(path))
 }
 
-// readList reads which segments the log in dir has, nil if that is damaged, and what the library keeps
-// beside it. The file is made anew if it is good, so that damage in pages that nobody has read does no harm
-// later.
+// readList returns the list of segments of the log in dir, or nil if the list is damaged, and the other
+// values that the library stores in the same file. An intact file is rewritten, so that damage in unread
+// pages does no harm later.
 func readList(dir string) (list *types.PersistentState, kept map[string][]byte, err error) {
 	path := filepath.Join(dir, metadb.FileName)
 	if _, err := os.Stat(path); err != nil {

@@ -7,24 +7,24 @@ import (
 )
 
 const (
-	// cacheLen is how many of the newest entries are kept in memory at most, so that feeding a follower which
-	// is a little behind reads no disk (safety.md G13).
+	// cacheLen is the maximum number of recent entries in memory. With the cache, catching up a follower that
+	// is slightly behind needs no disk reads (safety.md G13).
 	cacheLen = 4096
-	// cacheBytesMax is how many octets they have at most. Entries with a configuration are large, and a
-	// script can write many of them.
+	// cacheBytesMax is the maximum total size of the cached entries. Entries with a configuration are large,
+	// and a script can write many of them.
 	cacheBytesMax = 32 << 20
 )
 
-// cache is a raft.LogStore that keeps the newest entries of another in memory, bounded by number and by
-// octets. What it does not have is read from the store.
+// cache is a raft.LogStore that keeps the newest entries of another store in memory, limited by number and by
+// size. Other entries are read from the store.
 type cache struct {
 	store raft.LogStore
 
 	mu    sync.Mutex
 	bytes int
 	first uint64 // lowest index that may be in the ring
-	// ring has copies, by index modulo cacheLen; index 0 is none. The library's own entries are parts of what
-	// it waits for, and would keep the outcome of every command in memory.
+	// ring holds copies of the entries, by index modulo cacheLen; index 0 marks an empty slot. The library's
+	// own entries are embedded in futures, which would keep the result of every command in memory.
 	ring [cacheLen]raft.Log
 }
 
@@ -47,8 +47,8 @@ func (c *cache) GetLog(index uint64, into *raft.Log) error {
 		*into = entry
 		return nil
 	}
-	// A database decodes into the octets that are there already, and these may be an entry's of the ring: other
-	// nodes would be sent, and this one would apply, what another entry says.
+	// The database decodes into the existing buffers of into, which may belong to an entry in the ring. That
+	// entry would be overwritten, and wrong data would be sent to other nodes and applied here.
 	*into = raft.Log{}
 	return c.store.GetLog(index, into)
 }
@@ -56,7 +56,7 @@ func (c *cache) GetLog(index uint64, into *raft.Log) error {
 // StoreLog is part of raft.LogStore.
 func (c *cache) StoreLog(entry *raft.Log) error { return c.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs is part of raft.LogStore. Entries are kept only once they are stored.
+// StoreLogs is part of raft.LogStore. Entries are cached only after they are stored.
 func (c *cache) StoreLogs(entries []*raft.Log) error {
 	if err := c.store.StoreLogs(entries); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (c *cache) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// keep takes entries into the ring.
+// keep adds entries to the ring.
 func (c *cache) keep(entries []*raft.Log) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,7 +95,7 @@ func (c *cache) DeleteRange(first, last uint64) error {
 	return c.store.DeleteRange(first, last)
 }
 
-// drop takes whatever is in the place of index out of the ring.
+// drop clears the slot of index in the ring.
 func (c *cache) drop(index uint64) {
 	c.bytes -= len(c.ring[index%cacheLen].Data)
 	c.ring[index%cacheLen] = raft.Log{}

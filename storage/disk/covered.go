@@ -17,24 +17,24 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// metaSum has a checksum of what the library writes about a snapshot, which has none for that.
+// metaSum is the file with a checksum of a snapshot's metadata, for which the library has no checksum.
 const metaSum = "meta.sum"
 
-// covered is up to where the snapshots have everything.
+// covered identifies the newest readable snapshot, and the log position that it covers.
 type covered struct {
 	id          string
 	index, term uint64
 	damaged     []string // snapshots that cannot be read, newest first
 }
 
-// snapshotMeta is what the library writes about a snapshot, in meta.json.
+// snapshotMeta is the metadata that the library writes to meta.json.
 type snapshotMeta struct {
 	raft.SnapshotMeta
 	CRC []byte
 }
 
-// covered returns the newest snapshot that can be read. The library takes what stands in meta.json for true,
-// also that a snapshot has more than it has.
+// covered returns the newest readable snapshot. The check is needed because the library trusts meta.json,
+// even if the file claims a higher index than the snapshot has.
 func (f *Folder) covered() (out covered, err error) {
 	entries, err := os.ReadDir(f.Path(snapshotsDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -66,7 +66,7 @@ func (f *Folder) covered() (out covered, err error) {
 	return out, nil
 }
 
-// readMeta reads what stands about the snapshot of that name. ok is false if it cannot be true.
+// readMeta reads the metadata of the named snapshot. ok is false if the metadata is damaged.
 func (f *Folder) readMeta(named snapshotMeta) (meta snapshotMeta, ok bool) {
 	dir := f.Path(snapshotsDir + "/" + named.ID)
 	text, err := os.ReadFile(filepath.Join(dir, "meta.json"))
@@ -80,7 +80,7 @@ func (f *Folder) readMeta(named snapshotMeta) (meta snapshotMeta, ok bool) {
 	return meta, meta.ID == named.ID && meta.Index == named.Index && meta.Term == named.Term
 }
 
-// stateWhole says whether the state that a snapshot has is as it was written.
+// stateWhole reports whether the state file of a snapshot matches its checksum.
 func (f *Folder) stateWhole(meta snapshotMeta) bool {
 	file, err := os.Open(f.Path(snapshotsDir + "/" + meta.ID + "/state.bin"))
 	if err != nil {
@@ -96,7 +96,7 @@ func sumText(b []byte) string {
 	return fmt.Sprintf("%016x\n", crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)))
 }
 
-// sumMeta writes the checksum of what stands about a new snapshot.
+// sumMeta writes the checksum of a new snapshot's metadata.
 func (f *Folder) sumMeta(id string) error {
 	dir := f.Path(snapshotsDir + "/" + id)
 	text, err := os.ReadFile(filepath.Join(dir, "meta.json"))

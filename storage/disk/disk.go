@@ -1,16 +1,16 @@
-// Package disk is where a node keeps what it remembers: the data folder with its identity, the log, the
-// snapshots and the journal. It keeps bytes, not meaning.
+// Package disk stores a node's persistent data: the data folder with the node's identity, the log, the
+// snapshots and the journal. It stores bytes and does not interpret them.
 //
 //	DIR/           0700
-//	  format       which releases can go on with the folder; written last: one that has it is complete
+//	  format       which releases can use the folder; written last, so it marks a complete folder
 //	  lock         held as long as a process uses the folder
-//	  …            small files: identity, certificates; written whole or not at all, 0600
+//	  …            small files: identity, certificates; written atomically, 0600
 //	  log/         the log and the votes, in segments
-//	  log.db       the same until the cluster is at feature level 2 (bbolt)
-//	  reserve      room set aside for when the disk is full
-//	  set-aside-…/ log and snapshots of the node that this one has replaced; for people to look at
-//	  journal/     what happened to leases, in segments; may be lost without harm to the service
-//	  snapshots/   the newest three; 0700, for the library that writes them leaves them open to read
+//	  log.db       the log and the votes below feature level 2 (bbolt)
+//	  reserve      space that is released when the disk is full
+//	  set-aside-…/ log and snapshots of the node that this node has replaced, for diagnosis
+//	  journal/     the history of leases, in segments; losing it does not affect the service
+//	  snapshots/   the newest three; 0700, because the library makes its files readable by all
 //
 // This package is a shell.
 package disk
@@ -39,15 +39,15 @@ const (
 	promisesFile = "promises.db"
 	formatText   = "port67 data %d\n"
 
-	// segmentsFormat is the first format with the log in segments. Whoever raises a folder to it does not
-	// convert the log, which is in use: the next start does.
+	// segmentsFormat is the first format with the log in segments. Raising a folder to this format does not
+	// convert the log, because the log is in use. The next start converts it.
 	segmentsFormat = 2
-	// promisesFormat is the first format with the votes in a file of their own, and how far the log goes.
-	// The next start makes it.
+	// promisesFormat is the first format with a separate file for the votes and the end of the log. The next
+	// start creates the file.
 	promisesFormat = 3
 )
 
-// The errors of opening a folder, by what the caller should do about them.
+// The errors of opening a folder, grouped by what the caller should do.
 var (
 	// ErrNone means that the folder belongs to no node yet.
 	ErrNone = errors.New("contains no node")
@@ -65,18 +65,18 @@ type Folder struct {
 	fresh    *fresh // from Create to Seal
 }
 
-// fresh is what Create and its followers have made and changed, so that Discard can take exactly that back.
+// fresh records what was created and changed since Create, so that Discard can undo exactly that.
 type fresh struct {
 	format  uint32
-	folders []string // outermost first, the data folder last if it was not there
+	folders []string // outermost first; the data folder is last, if it was created
 	files   map[string]bool
-	mode    fs.FileMode // the folder's own, if remode
+	mode    fs.FileMode // the folder's original mode, if remode is set
 	remode  bool
 }
 
-// Create begins a new data folder at dir, for releases that read format, and locks it. A folder that is
-// there already must be empty. It is a node's only after Seal; until then Discard takes away what was made.
-// Errors may be ErrTaken and ErrInUse; after any error the disk is as it was.
+// Create starts a new data folder of the given format at dir, and locks it. An existing folder must be empty.
+// The folder belongs to a node only after Seal; until then, Discard removes what was created. Errors may be
+// ErrTaken and ErrInUse. After any error the disk is unchanged.
 func Create(dir string, format uint32) (*Folder, error) {
 	f := &Folder{dir: dir, fresh: &fresh{format: format, files: map[string]bool{}}}
 	err := f.makeFolders()
@@ -92,7 +92,7 @@ func Create(dir string, format uint32) (*Folder, error) {
 	return nil, err
 }
 
-// makeFolders makes the data folder, and those above it that are missing.
+// makeFolders creates the data folder and its missing parents.
 func (f *Folder) makeFolders() error {
 	var missing []string
 	for dir := filepath.Clean(f.dir); ; dir = filepath.Dir(dir) {
@@ -106,7 +106,7 @@ func (f *Folder) makeFolders() error {
 	for _, dir := range slices.Backward(missing) {
 		err := os.Mkdir(dir, 0o700)
 		if errors.Is(err, fs.ErrExist) {
-			continue // Somebody else was faster, so it is not for us to remove.
+			continue // Another process has created it, so Discard must not remove it.
 		}
 		if err != nil {
 			return fmt.Errorf("data folder %s: %w", f.dir, err)
@@ -116,9 +116,9 @@ func (f *Folder) makeFolders() error {
 	return nil
 }
 
-// occupy locks the folder, if it is fit for a new node, and closes it to others. It looks before it locks, so
-// that nothing is written to a folder of somebody else, and again behind the lock, because another process
-// may have finished meanwhile.
+// occupy locks the folder if it is suitable for a new node, and restricts access to its owner. It checks the
+// folder before locking, so that nothing is written to a foreign folder. It checks again under the lock,
+// because another process may have finished in the meantime.
 func (f *Folder) occupy() error {
 	switch _, err := os.Lstat(f.Path(lockFile)); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -148,7 +148,7 @@ func (f *Folder) occupy() error {
 	return nil
 }
 
-// checkEmpty says why the folder is not fit for a new node, nil if it is.
+// checkEmpty returns an error if the folder is not suitable for a new node.
 func (f *Folder) checkEmpty() error {
 	if f.Has(formatFile) {
 		return fmt.Errorf("data folder %s: %w; choose another folder, or move this one aside if its node is "+
@@ -170,14 +170,14 @@ func (f *Folder) checkEmpty() error {
 	return nil
 }
 
-// Open opens the data folder of a node and locks it. A folder of a format above newest is refused and left as
-// it is. Errors may be ErrNone and ErrInUse.
+// Open opens the data folder of a node and locks it. A folder with a format above newest is refused and left
+// unchanged. Errors may be ErrNone and ErrInUse.
 func Open(dir string, newest uint32) (*Folder, error) {
 	f := &Folder{dir: dir}
 	format, err := f.format()
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && (f.Has(logFile) || f.Has(segmentsDir)):
-		// The other files show that the format is a later one.
+		// Format 1 is safe to suggest, because the other files reveal a later format.
 		return nil, fmt.Errorf("data folder %s: %w, but there is a log, so do not empty the folder; if a node "+
 			"has run here, recreate the missing file: echo 'port67 data 1' > %s", dir, ErrNone, f.Path(formatFile))
 	case errors.Is(err, fs.ErrNotExist):
@@ -202,8 +202,8 @@ func Open(dir string, newest uint32) (*Folder, error) {
 	return f, nil
 }
 
-// format returns which releases can go on with the folder: those that read this format or a later one. One
-// flipped bit in it does not make an older format of a later one.
+// format returns the format of the folder. Only releases that read this format or a later one can use the
+// folder. A single flipped bit in the file cannot turn a later format into an older one.
 func (f *Folder) format() (format uint32, err error) {
 	text, err := os.ReadFile(f.Path(formatFile))
 	if err != nil {
@@ -241,7 +241,7 @@ func flipped(a, b []byte) (count int) {
 	return count
 }
 
-// mendFormat writes the format anew if it does not stand there as it was written.
+// mendFormat rewrites the format file if it is damaged.
 func (f *Folder) mendFormat(format uint32) error {
 	text, err := os.ReadFile(f.Path(formatFile))
 	want := fmt.Appendf(nil, formatText, format)
@@ -252,7 +252,7 @@ func (f *Folder) mendFormat(format uint32) error {
 	return f.WriteFile(formatFile, want)
 }
 
-// formatNow is format, also for a folder that is not complete yet.
+// formatNow is like format, but also works for a folder that is not sealed yet.
 func (f *Folder) formatNow() (uint32, error) {
 	if f.fresh != nil {
 		return f.fresh.format, nil
@@ -260,7 +260,8 @@ func (f *Folder) formatNow() (uint32, error) {
 	return f.format()
 }
 
-// Raise keeps releases that do not read format from going on with the folder. It never lowers the format.
+// Raise raises the format of the folder, which locks out releases that cannot read it. It never lowers the
+// format.
 func (f *Folder) Raise(format uint32) error {
 	present, err := f.formatNow()
 	if err != nil || format <= present {
@@ -273,7 +274,7 @@ func (f *Folder) Raise(format uint32) error {
 	return f.WriteFile(formatFile, fmt.Appendf(nil, formatText, format))
 }
 
-// shut closes the folder to everybody but its owner: the cluster's keys are in it.
+// shut restricts the folder to its owner, because it contains the cluster's keys.
 func (f *Folder) shut() error {
 	info, err := os.Stat(f.dir)
 	if err != nil {
@@ -300,7 +301,7 @@ func (f *Folder) warn(format string, args ...any) {
 	f.warnings = append(f.warnings, fmt.Sprintf("data folder %s: "+format, append([]any{f.dir}, args...)...))
 }
 
-// Warnings returns what Open and Log had to put right and operators should know of.
+// Warnings returns the repairs by Open and Log that operators should know about.
 func (f *Folder) Warnings() []string { return f.warnings }
 
 func (f *Folder) acquire() error {
@@ -318,7 +319,7 @@ func (f *Folder) acquire() error {
 	}
 	err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if err == nil && !f.isLock(file) {
-		err = unix.EWOULDBLOCK // Whoever had it has just removed it; what is locked is no lock any more.
+		err = unix.EWOULDBLOCK // The previous holder has just removed the file, so this lock is void.
 	}
 	if err != nil {
 		_ = file.Close()
@@ -334,7 +335,7 @@ func (f *Folder) acquire() error {
 	return nil
 }
 
-// isLock says whether file is still the folder's lock file.
+// isLock reports whether file is still the folder's lock file.
 func (f *Folder) isLock(file *os.File) bool {
 	opened, err := file.Stat()
 	if err != nil {
@@ -344,14 +345,14 @@ func (f *Folder) isLock(file *os.File) bool {
 	return err == nil && os.SameFile(opened, named)
 }
 
-// made notes that entry name of the folder is ours, for Discard.
+// made records that the named entry of the folder was created here, for Discard.
 func (f *Folder) made(name string) {
 	if f.fresh != nil {
 		f.fresh.files[name] = true
 	}
 }
 
-// Seal makes the folder a node's: everything written so far is durable before it returns.
+// Seal completes the folder as the folder of a node. Everything written so far is durable when it returns.
 func (f *Folder) Seal() error {
 	for _, dir := range f.fresh.folders {
 		if err := syncDir(filepath.Dir(dir)); err != nil {
@@ -365,8 +366,8 @@ func (f *Folder) Seal() error {
 	return nil
 }
 
-// Discard takes back what was made and changed since Create, and nothing else, and closes the folder. It must
-// not be called after Seal has returned nil. The lock goes last, so that nobody else begins in between.
+// Discard undoes exactly the changes since Create, and closes the folder. It must not be called after Seal
+// has returned nil. The lock is removed last, so that no other process starts in between.
 func (f *Folder) Discard() error {
 	var errs []error
 	for name := range f.fresh.files {
@@ -383,7 +384,7 @@ func (f *Folder) Discard() error {
 	for _, dir := range slices.Backward(f.fresh.folders) {
 		err := os.Remove(dir)
 		if errors.Is(err, unix.ENOTEMPTY) {
-			break // Somebody else uses it by now.
+			break // Another process is using it.
 		}
 		errs = append(errs, err)
 	}
@@ -396,13 +397,13 @@ func (f *Folder) Discard() error {
 	return nil
 }
 
-// Close unlocks the folder. The log must be closed before.
+// Close unlocks the folder. The log must be closed first.
 func (f *Folder) Close() error { return f.lock.Close() }
 
-// Dir returns where the folder is.
+// Dir returns the path of the folder.
 func (f *Folder) Dir() string { return f.dir }
 
-// Path returns where file name of the folder is.
+// Path returns the path of the named file in the folder.
 func (f *Folder) Path(name string) string { return filepath.Join(f.dir, name) }
 
 // ReadFile reads one of the small files.
@@ -414,8 +415,8 @@ func (f *Folder) ReadFile(name string) ([]byte, error) {
 	return b, nil
 }
 
-// WriteFile writes one of the small files, whole or not at all, readable by the owner only. The content is
-// durable when WriteFile returns.
+// WriteFile atomically writes one of the small files, readable only by the owner. The content is durable when
+// WriteFile returns.
 func (f *Folder) WriteFile(name string, content []byte) error {
 	f.made(name)
 	temp, err := os.CreateTemp(f.dir, name+".new-*")
@@ -436,7 +437,7 @@ func (f *Folder) WriteFile(name string, content []byte) error {
 	return nil
 }
 
-// Remove removes one of the small files; it is no error if there is none.
+// Remove removes one of the small files. A missing file is not an error.
 func (f *Folder) Remove(name string) error {
 	if err := os.Remove(f.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("data folder: %w", err)
@@ -444,7 +445,7 @@ func (f *Folder) Remove(name string) error {
 	return f.sync()
 }
 
-// Has says whether there is a file name in the folder.
+// Has reports whether the folder contains the named file.
 func (f *Folder) Has(name string) bool {
 	_, err := os.Stat(f.Path(name))
 	return err == nil

@@ -11,12 +11,12 @@ import (
 	"strings"
 )
 
-// A frame of a journal, all numbers big-endian:
+// The layout of a journal frame, with all numbers big-endian:
 //
 //	4 length of what follows the checksum   4 CRC-32C of that
 //	1 kind   1 flags   8 index   8 clock   8 wall   … body
 //
-// A frame is one entry of the log, so that a crash leaves all of an entry or nothing.
+// A frame corresponds to one log entry, so that a crash leaves either the whole entry or nothing.
 const (
 	frameHead    = 8 + frameFixed
 	frameFixed   = 1 + 1 + 8 + 8 + 8
@@ -28,37 +28,36 @@ const (
 
 type frameKind uint8
 
-// The kinds of frames. The numbers stand in files and are never reused.
+// The kinds of frames. The numbers are stored in files and are never reused.
 const (
-	frameEvents frameKind = 1 // body is the caller's
+	frameEvents frameKind = 1 // the caller provides the body
 	frameMark   frameKind = 2 // nothing up to here is missing; no body
-	frameSkip   frameKind = 3 // a gap: the log began here
-	frameLost   frameKind = 4 // a gap: the disk did not take it
+	frameSkip   frameKind = 3 // a gap: this node's log began here
+	frameLost   frameKind = 4 // a gap: the disk could not store the frames
 )
 
-// Stamp is where a frame stands: the index of its entry, and that entry's cluster time and wall time in
-// seconds.
+// Stamp is the position of a frame: the index of its log entry, and that entry's cluster time and wall time
+// in seconds.
 type Stamp struct {
 	Index    uint64
 	Clock    int64
 	Wall     int64
-	Reckoned bool // the wall time was reckoned later
+	Reckoned bool // the wall time was estimated later
 }
 
-// Frame is one frame as it is read. Body borrows the memory of the segment it was read from.
+// Frame is a decoded frame. Body refers to the memory of the segment that it was read from.
 type Frame struct {
 	Stamp
 	Body []byte
-	Gap  *Gap // nil: none
+	Gap  *Gap // nil unless the frame marks a gap
 }
 
-// Gap is what a frame that stands for missing ones says: they came after the entry From, up to the frame's
-// own index.
+// Gap describes missing frames: those after the entry From, up to the index of the frame that holds the Gap.
 type Gap struct {
 	From  uint64
-	Begin int64  // wall time of From in seconds; 0: there was none
-	Lost  uint64 // frames that are known to be missing
-	Disk  bool   // the disk did not take them; else this node never had them
+	Begin int64  // wall time of From in seconds; 0 if there was no earlier frame
+	Lost  uint64 // number of frames that are known to be missing
+	Disk  bool   // the disk could not store them; otherwise this node never had them
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -87,7 +86,8 @@ func appendGap(b []byte, from Stamp, lost uint64) []byte {
 
 func isGap(k frameKind) bool { return k == frameSkip || k == frameLost }
 
-// nextFrame returns the first frame of b, and its length. ok is false at the end and at what is no frame.
+// nextFrame returns the first frame of b, and its length. ok is false at the end of b, and if the data is not
+// a valid frame.
 func nextFrame(b []byte) (f Frame, kind frameKind, size int, ok bool) {
 	if len(b) < frameHead {
 		return Frame{}, 0, 0, false
@@ -147,7 +147,7 @@ func openSegment(path string) (Segment, error) {
 	return s, nil
 }
 
-// end returns where the last good frame ends, and its stamp.
+// end returns the end offset and the stamp of the last valid frame.
 func (s *Segment) end() (end int64, last Stamp, err error) {
 	b, err := os.ReadFile(s.path)
 	if err != nil {
@@ -162,8 +162,8 @@ func (s *Segment) end() (end int64, last Stamp, err error) {
 	}
 }
 
-// Frames calls yield for every frame of the segment, oldest first, until it returns false. The error wraps
-// ErrDamaged if there is more that cannot be read, and fs.ErrNotExist if the segment was given up meanwhile.
+// Frames calls yield for every frame of the segment, oldest first, until yield returns false. The error wraps
+// ErrDamaged if the rest of the segment cannot be read, and fs.ErrNotExist if the segment has been deleted.
 func (s *Segment) Frames(yield func(Frame) bool) error {
 	b, err := os.ReadFile(s.path)
 	if err != nil {

@@ -12,43 +12,44 @@ import (
 
 const (
 	journalDir = "journal"
-	// journalPendingMax is how many octets wait in memory for a slow disk before frames are lost,
-	// journalWake how many are worth waking the writer for.
+	// journalPendingMax is the maximum number of bytes that wait in memory for a slow disk; further frames
+	// are lost. journalWake is the number of waiting bytes at which the writer is woken.
 	journalPendingMax = 8 << 20
 	journalWake       = 64 << 10
-	// journalSpareMax is how much memory is kept for the next frames after a flood.
+	// journalSpareMax is the maximum size of the buffer that is kept for reuse after a burst.
 	journalSpareMax = 1 << 20
-	// A journal has so many segments; the oldest goes when there are too many octets.
+	// journalSegments is the number of segments in a full journal. When the journal exceeds its size limit,
+	// the oldest segment is deleted.
 	journalSegments   = 64
 	journalSegmentMin = 64 << 10
 )
 
-// ErrDamaged means that a segment cannot be read beyond some place.
+// ErrDamaged means that stored data cannot be read beyond some position.
 var ErrDamaged = errors.New("damaged")
 
-// Room is how much a journal may write.
+// Room limits how much a journal may write.
 type Room int32
 
-// How much room there is.
+// The values of Room.
 const (
 	RoomEnough Room = iota // up to the journal's limit
-	RoomTight              // no more than it has by now: what is new displaces what is old
+	RoomTight              // up to its current size: new frames displace old ones
 	RoomNone               // nothing
 )
 
-// Journal is frames of octets by ascending index, in segments of which the oldest is given up when there are
-// too many. It is no second log: it never fails its caller, and writes and syncs when its owner has time.
-// What the disk does not take is counted, and a frame that says so stands in its place.
+// Journal stores frames by ascending index, in segments. When it exceeds its limit, the oldest segment is
+// deleted. Unlike the log, it never fails its caller, and it writes and syncs only when its owner calls
+// Flush. Frames that the disk cannot store are counted, and replaced by a gap frame.
 //
-// Append takes a frame into memory; Flush writes. A frame whose index is not above the last one's is known
-// already and left out, so that a log may be replayed.
+// Append buffers a frame in memory, and Flush writes it. A frame whose index is not above the last index is
+// ignored, so that a log can be replayed.
 type Journal struct {
 	dir   string
 	limit int64
 	wake  chan struct{}
 
 	mu      sync.Mutex
-	last    Stamp // of the last frame taken, lost ones included
+	last    Stamp // of the last frame that was appended or lost
 	pending []byte
 	frames  uint64 // in pending, without marks and gaps
 	gaps    uint64 // frames that gaps in pending count as lost
@@ -56,35 +57,34 @@ type Journal struct {
 	lostAll uint64 // since the journal was opened
 	room    Room
 
-	// What follows belongs to whoever holds writing, which may take as long as the disk does.
+	// writing guards the fields below. It may be held for as long as the disk takes.
 	writing  sync.Mutex
 	spare    []byte
 	file     *os.File
 	size     int64 // of the newest segment
-	written  Stamp // of the last frame in it
+	written  Stamp // of the last frame in that segment
 	segments []Segment
 }
 
-// loss is a row of frames that the disk did not take.
+// loss is a sequence of frames that the disk could not store.
 type loss struct {
 	count uint64
-	from  Stamp // of the last frame before them
-	to    Stamp // of the last of them
+	from  Stamp // of the last frame before the loss
+	to    Stamp // of the last lost frame
 }
 
 // Segment is one file of a journal.
 type Segment struct {
 	First Stamp // of its first frame
-	// Gap says that its first frame stands for missing ones, which may be much older.
+	// Gap is true if the first frame marks a gap. The missing frames may be much older than First.
 	Gap  bool
 	path string
 	seq  uint64
 	size int64
 }
 
-// Journal opens the folder's journal, or begins one. It keeps limit octets at most. A torn end, as a crash
-// leaves it, is cut off: what stood there is in the log still, because a journal is flushed before the log is
-// trimmed.
+// Journal opens or creates the folder's journal, which keeps at most limit bytes. A torn end after a crash is
+// cut off. Its entries are still in the log, because the journal is flushed before the log is trimmed.
 func (f *Folder) Journal(limit int64) (*Journal, error) {
 	f.made(journalDir)
 	j := &Journal{dir: f.Path(journalDir), limit: limit, wake: make(chan struct{}, 1)}
@@ -97,13 +97,13 @@ func (f *Folder) Journal(limit int64) (*Journal, error) {
 	return j, nil
 }
 
-// open finds the segments and the end of the newest.
+// open finds the segments, and the end of the newest segment.
 func (j *Journal) open() error {
 	paths, err := filepath.Glob(filepath.Join(j.dir, "*.seg"))
 	if err != nil {
 		return err
 	}
-	slices.Sort(paths) // Their numbers have all the same length.
+	slices.Sort(paths) // The numbers in the names all have the same length.
 	for _, path := range paths {
 		s, err := openSegment(path)
 		if err != nil {
@@ -134,39 +134,39 @@ func (j *Journal) open() error {
 	return nil
 }
 
-// Last returns the stamp of the last frame taken: the journal has, or has counted as lost, all up to there.
+// Last returns the stamp of the last frame. All frames up to it are in the journal, or are counted as lost.
 func (j *Journal) Last() Stamp {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.last
 }
 
-// Lost returns how many frames the disk has not taken since the journal was opened.
+// Lost returns the number of frames that could not be stored since the journal was opened.
 func (j *Journal) Lost() uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.lostAll
 }
 
-// Size returns how many octets the journal has on the disk.
+// Size returns the size of the journal on the disk, in bytes.
 func (j *Journal) Size() int64 {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	return j.total()
 }
 
-// SetRoom says how much may be written from now on.
+// SetRoom sets how much the journal may write.
 func (j *Journal) SetRoom(r Room) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.room = r
 }
 
-// Waiting has something when enough waits in memory to be worth a Flush.
+// Waiting returns a channel that signals when enough data is buffered for a Flush.
 func (j *Journal) Waiting() <-chan struct{} { return j.wake }
 
-// Append takes a frame with a copy of body. It does not wait for the disk, and allocates only while the
-// journal's memory grows to its usual size.
+// Append buffers a frame with a copy of body. It does not wait for the disk, and allocates only until the
+// buffer has reached its usual size.
 func (j *Journal) Append(s Stamp, body []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -187,7 +187,7 @@ func (j *Journal) Append(s Stamp, body []byte) {
 	}
 }
 
-// Mark says that nothing is missing up to s: what was not appended had nothing to tell.
+// Mark records that nothing is missing up to s: the entries that were not appended had no events.
 func (j *Journal) Mark(s Stamp) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -202,8 +202,8 @@ func (j *Journal) Mark(s Stamp) {
 	}
 }
 
-// Skip says that what came after the last frame, up to s, is not known here and never will be. It does
-// nothing if the journal has come that far by itself.
+// Skip records a permanent gap from the last frame up to s. It does nothing if the journal has already
+// reached s.
 func (j *Journal) Skip(s Stamp) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -216,8 +216,8 @@ func (j *Journal) Skip(s Stamp) {
 	j.last = s
 }
 
-// take puts a frame into memory, and before it the gap that is still to be told of. It says whether there was
-// room.
+// take buffers a frame, preceded by a gap frame if a loss has not been recorded yet. It reports whether the
+// buffer had room.
 func (j *Journal) take(kind frameKind, s Stamp, body []byte) bool {
 	if j.lost.count > 0 {
 		gap := appendGap(nil, j.lost.from, j.lost.count)
@@ -235,8 +235,8 @@ func (j *Journal) take(kind frameKind, s Stamp, body []byte) bool {
 	return true
 }
 
-// lose notes frames that are lost: fresh ones and such as were counted before, after from and up to to.
-// Without any there is a gap still.
+// lose records the loss of the frames after from, up to to. fresh is the number of newly lost frames, and
+// counted the number of frames that were already counted as lost. A gap is recorded even if both are 0.
 func (j *Journal) lose(fresh, counted uint64, from, to Stamp) {
 	if j.lost.count == 0 {
 		j.lost.from = from

@@ -7,23 +7,23 @@ import (
 	"os"
 )
 
-// readLen is how many octets of a journal are read at a time; a frame that is longer is read whole.
+// readLen is the number of bytes that are read from a journal at a time. A longer frame is read whole.
 const readLen = 256 << 10
 
-// ErrGone means that a part of the journal which was to be read has been given up.
+// ErrGone means that the requested part of the journal has been deleted.
 var ErrGone = errors.New("already deleted")
 
-// Place is how far somebody has read in a journal. The zero Place is its very beginning.
+// Place is a reader's position in a journal. The zero Place is the beginning.
 type Place struct {
 	segment uint64
 	offset  int64
 }
 
-// Beyond returns the place behind all of a segment, for who cannot read on in it.
+// Beyond returns the position after the current segment, for a reader that cannot read the rest of it.
 func (p Place) Beyond() Place { return Place{segment: p.segment + 1} }
 
-// Seek returns a place before all frames whose index is above index. It is false if some of them may have
-// been given up.
+// Seek returns a position before all frames with an index above index. It returns false if some of these
+// frames may have been deleted.
 func (j *Journal) Seek(index uint64) (Place, bool) {
 	segments := j.Segments()
 	for i := range segments {
@@ -37,9 +37,9 @@ func (j *Journal) Seek(index uint64) (Place, bool) {
 	return Place{}, true
 }
 
-// Read calls yield for some frames from a place on, marks left out, and returns the place behind them; it
-// is the same if there are no more yet. What waits in memory is not there before Flush. The error wraps
-// ErrGone or ErrDamaged if frames cannot be read any more.
+// Read calls yield for some frames starting at from, except marks, and returns the position after them. If
+// there are no more frames yet, it returns from. Buffered frames are visible only after Flush. The error
+// wraps ErrGone or ErrDamaged if frames can no longer be read.
 func (j *Journal) Read(from Place, yield func(Frame)) (Place, error) {
 	segment, last, ok := j.segment(&from)
 	switch {
@@ -76,8 +76,8 @@ func (j *Journal) Read(from Place, yield func(Frame)) (Place, error) {
 	}
 }
 
-// segment returns the segment of a place, or the oldest if that was given up, and whether it is the newest.
-// There is none if nothing was written yet. The zero Place becomes that of the first segment.
+// segment returns the segment of a position, or the oldest segment if that one was deleted, and whether it is
+// the newest. ok is false if nothing has been written yet. The zero Place is moved to the first segment.
 func (j *Journal) segment(at *Place) (s Segment, last, ok bool) {
 	j.writing.Lock()
 	defer j.writing.Unlock()
@@ -90,7 +90,7 @@ func (j *Journal) segment(at *Place) (s Segment, last, ok bool) {
 	return Segment{}, false, false
 }
 
-// frames calls yield for the whole frames at the beginning of b, and returns how long they are together.
+// frames calls yield for the complete frames at the beginning of b, and returns their total length.
 func frames(b []byte, yield func(Frame)) (length int64) {
 	for {
 		f, kind, size, ok := nextFrame(b[length:])

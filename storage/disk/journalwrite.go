@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errNoRoom is why frames are lost while there is RoomNone.
+// errNoRoom is the error for frames that are lost because of RoomNone.
 var errNoRoom = errors.New("the disk is nearly full")
 
-// Flush writes what waits in memory, and with durable makes everything written so far survive a crash. What
-// cannot be written is lost and counted; the error says why.
+// Flush writes the buffered frames. If durable is true, everything written so far survives a crash. Frames
+// that cannot be written are counted as lost, and the error gives the reason.
 func (j *Journal) Flush(durable bool) error {
 	j.writing.Lock()
 	defer j.writing.Unlock()
@@ -53,19 +53,20 @@ func (j *Journal) sync(durable bool) error {
 	return nil
 }
 
-// forget counts a batch as lost, and with it what came in meanwhile: a gap is told of before what follows it.
-// gaps is what the batch told of as lost before.
+// forget counts a batch as lost, together with the frames that were buffered in the meantime, because a gap
+// must be written before the frames that follow it. gaps is the number of lost frames that the batch itself
+// reported.
 func (j *Journal) forget(frames, gaps uint64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.lose(frames+j.frames, gaps+j.gaps, j.written, j.last)
 	if j.written.Index < j.lost.from.Index {
-		j.lost.from = j.written // A gap that was told of in the batch is part of this one.
+		j.lost.from = j.written // A gap in the batch becomes part of this gap.
 	}
 	j.pending, j.frames, j.gaps = j.pending[:0], 0, 0
 }
 
-// write writes a batch to the newest segment, or to a new one if that is full.
+// write appends a batch to the newest segment, or to a new segment if the newest is full.
 func (j *Journal) write(batch []byte, room Room) error {
 	before := j.total()
 	if j.file == nil || j.size > 0 && j.size+int64(len(batch)) > j.segmentMax() {
@@ -75,7 +76,7 @@ func (j *Journal) write(batch []byte, room Room) error {
 	}
 	n, err := j.file.WriteAt(batch, j.size)
 	if err != nil {
-		// What was written in part would stand behind the next frames.
+		// Otherwise the partial write would remain after the next frames.
 		return errors.Join(err, j.file.Truncate(j.size))
 	}
 	segment := &j.segments[len(j.segments)-1]
@@ -98,7 +99,7 @@ func (j *Journal) write(batch []byte, room Room) error {
 	return nil
 }
 
-// segmentMax is about how many octets a segment has. A larger batch is not cut.
+// segmentMax returns the approximate size limit of a segment, in bytes. A larger batch is not split.
 func (j *Journal) segmentMax() int64 { return max(j.limit/journalSegments, journalSegmentMin) }
 
 func (j *Journal) total() (sum int64) {
@@ -108,8 +109,8 @@ func (j *Journal) total() (sum int64) {
 	return sum
 }
 
-// begin begins a segment. The one before is finished and durable, so
-// that only the newest can have a torn end.
+// begin starts a new segment. The previous segment is synced first, so that only the newest can have a torn
+// end.
 func (j *Journal) begin() error {
 	seq := uint64(1)
 	if n := len(j.segments); n > 0 {
@@ -132,7 +133,7 @@ func (j *Journal) begin() error {
 	return syncDir(j.dir)
 }
 
-// Segments returns what is on the disk, newest first. What waits in memory is not there before Flush.
+// Segments returns the segments on the disk, newest first. Buffered frames are visible only after Flush.
 func (j *Journal) Segments() []Segment {
 	j.writing.Lock()
 	defer j.writing.Unlock()

@@ -14,28 +14,28 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// Fault is called before every write to the log, inside the time that counts as in flight. Returning an error
-// fails the write; not returning is a hung disk. It exists so that tests can break the disk.
+// Fault lets tests break the disk. It is called before every write to the log, while the write counts as in
+// flight. An error fails the write, and blocking simulates a hung disk.
 type Fault func() error
 
-// Store is where a log and its votes are.
+// Store stores a log and its votes.
 type Store interface {
 	raft.LogStore
 	raft.StableStore
 	Close() error
 }
 
-// Log is the node's log and its votes. It watches over its own writes, because a consensus library that never
-// hears back from its disk goes on telling the others that all is well (safety.md G3, G4).
+// Log is the node's log and its votes. It monitors its own writes, because the Raft library keeps reporting
+// to the other nodes that all is well while its disk hangs (safety.md G3, G4).
 type Log struct {
 	store Store
 	cache *cache
 	ahead *ahead
-	leads func() bool // whether this node leads now; nil: it never does
+	leads func() bool // reports whether this node is the leader; nil: never
 	fault Fault
 
 	mu      sync.Mutex
-	writes  map[uint64]time.Time // begun and not ended
+	writes  map[uint64]time.Time // start times of the writes in flight
 	next    uint64
 	err     error
 	failed  chan struct{} // closed at the first error
@@ -48,8 +48,7 @@ var (
 	_ raft.StableStore       = (*Log)(nil)
 )
 
-// Log opens the log. fault may be nil. Folders of format 2 have it in segments, what is before it in a
-// database.
+// Log opens the log. fault may be nil. From format 2 on the log is in segments; older formats use a database.
 func (f *Folder) Log(fault Fault, logger hclog.Logger) (*Log, error) {
 	store, err := f.openStore(logger)
 	if err != nil {
@@ -73,8 +72,8 @@ func NewLog(store Store, fault Fault) *Log {
 	return l
 }
 
-// NoLog returns an empty log in memory, for a node whose own is damaged. What it keeps is forgotten, so the
-// node must neither vote nor acknowledge anything.
+// NoLog returns an empty log in memory, for a node whose log is damaged. Nothing in it is durable, so the
+// node must not vote or acknowledge anything.
 func NoLog() *Log { return NewLog(memory{raft.NewInmemStore()}, nil) }
 
 type memory struct{ *raft.InmemStore }
@@ -99,9 +98,9 @@ func (f *Folder) openStore(logger hclog.Logger) (Store, error) {
 	return f.openChecked(format, logger)
 }
 
-// openBolt opens the log of a folder that release 0.1.0 must be able to go on with. The options are those
-// of safety.md G13: the list of free pages is rebuilt at start and not synced at every commit, and a log
-// that another process holds is an error after one second, not a wait for ever.
+// openBolt opens the log of a folder that must stay usable for release 0.1.0. The options follow safety.md
+// G13: the free list is rebuilt at start instead of being synced at every commit, and if another process
+// holds the log, opening fails after one second.
 func (f *Folder) openBolt() (Store, error) {
 	f.made(logFile)
 	store, err := raftboltdb.New(raftboltdb.Options{
@@ -121,27 +120,28 @@ func (f *Folder) openBolt() (Store, error) {
 	return store, nil
 }
 
-// OnWrite has f told how long each write takes. It must be called before the first, and f must not block.
+// OnWrite registers f to receive the duration of each write. It must be called before the first write, and f
+// must not block.
 func (l *Log) OnWrite(f func(took time.Duration)) { l.onWrite = f }
 
-// SendAhead has commands stored while they are sent to other nodes already, whenever leads says that this
-// node leads others. The library believes them to be stored then. So whoever uses this must heed Stored and
-// WaitStored. leads must not block.
+// SendAhead makes the log store commands in the background, while they are already sent to other nodes,
+// whenever leads reports that this node has followers. The library then assumes that the commands are stored,
+// so the caller must check Stored and WaitStored. leads must not block.
 func (l *Log) SendAhead(leads func() bool) { l.leads = leads }
 
 // Stored returns an index up to which all entries are stored.
 func (l *Log) Stored() uint64 { return l.ahead.stored() }
 
-// WaitStored returns when all entries up to index are stored, or the error because of which they are not.
+// WaitStored blocks until all entries up to index are stored, or returns the error that prevents it.
 func (l *Log) WaitStored(index uint64) error { return l.ahead.wait(index) }
 
 // Close closes the log.
 func (l *Log) Close() error {
-	_ = l.ahead.settle() // An error has ended the node already.
+	_ = l.ahead.settle() // A write error has already stopped the node.
 	return l.store.Close()
 }
 
-// Stuck returns for how long the oldest write in flight has been going on, 0 if there is none.
+// Stuck returns how long the oldest write has been in flight, or 0 if there is none.
 func (l *Log) Stuck() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -152,8 +152,8 @@ func (l *Log) Stuck() time.Duration {
 	return longest
 }
 
-// Failed is closed when a write has failed. From then on the log must not be trusted: what the library
-// believes to be stored may not be.
+// Failed returns a channel that is closed when a write has failed. From then on the log must not be trusted,
+// because entries that the library considers stored may be missing.
 func (l *Log) Failed() <-chan struct{} { return l.failed }
 
 // Err returns the error of the first write that failed.
@@ -163,7 +163,7 @@ func (l *Log) Err() error {
 	return l.err
 }
 
-// watch does one write and keeps its time and its error.
+// watch runs one write, and records its duration and its error.
 func (l *Log) watch(write func() error) error {
 	l.mu.Lock()
 	id := l.next
@@ -193,7 +193,7 @@ func (l *Log) watch(write func() error) error {
 	return err
 }
 
-// fail notes the first error. The caller holds mu.
+// fail records the first error. The caller holds mu.
 func (l *Log) fail(err error) {
 	if l.err == nil {
 		l.err = fmt.Errorf("log: %w", err)
@@ -207,8 +207,8 @@ func (l *Log) FirstIndex() (uint64, error) { return l.cache.FirstIndex() }
 // LastIndex is part of raft.LogStore.
 func (l *Log) LastIndex() (uint64, error) { return l.cache.LastIndex() }
 
-// GetLog is part of raft.LogStore. A damaged entry counts as a write that has failed: the next start says
-// what can be done about it.
+// GetLog is part of raft.LogStore. A damaged entry is treated like a failed write, and the next start reports
+// the remedy.
 func (l *Log) GetLog(index uint64, into *raft.Log) error {
 	err := l.cache.GetLog(index, into)
 	if errors.Is(err, ErrDamaged) {
@@ -219,8 +219,8 @@ func (l *Log) GetLog(index uint64, into *raft.Log) error {
 	return err
 }
 
-// IsMonotonic is part of raft.MonotonicLogStore: segments have no gaps, so that the library removes what is
-// older than a snapshot that comes from another node.
+// IsMonotonic is part of raft.MonotonicLogStore. Segments cannot have gaps, so the library must remove the
+// entries that are older than a snapshot from another node.
 func (l *Log) IsMonotonic() bool {
 	_, is := l.store.(*segments)
 	return is
@@ -234,7 +234,7 @@ func (l *Log) StoreLog(entry *raft.Log) error {
 // StoreLogs is part of raft.LogStore.
 func (l *Log) StoreLogs(entries []*raft.Log) error {
 	if l.mayWait(entries) {
-		l.cache.keep(entries) // It is sent from there.
+		l.cache.keep(entries) // The library sends the entries from the cache.
 		if l.ahead.add(entries) {
 			return nil
 		}
@@ -250,16 +250,16 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	})
 }
 
-// mayWait says whether entries may be stored later than the library believes. Only the main loop of the
-// library stores entries, so what leads says holds until it has. What changes who votes is stored at once.
+// mayWait reports whether entries may be stored in the background. Only the library's main loop stores
+// entries, so the result of leads stays valid during the call. Membership changes are stored at once.
 func (l *Log) mayWait(entries []*raft.Log) bool {
 	return len(entries) > 0 && l.leads != nil && l.leads() &&
 		!slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type != raft.LogCommand })
 }
 
-// clearGap removes what the log has if entries do not follow it, as segments have no gaps. Such entries are
-// behind a snapshot that came from another node: what the log has is older, and the node stopped before the
-// library had removed it.
+// clearGap empties the log if entries do not directly follow it, because segments cannot have gaps. This
+// happens if the node received a snapshot from another node, and stopped before the library had removed the
+// older entries.
 func (l *Log) clearGap(entries []*raft.Log) error {
 	if !l.IsMonotonic() || len(entries) == 0 {
 		return nil
@@ -283,8 +283,9 @@ func (l *Log) DeleteRange(first, last uint64) error {
 	return l.watch(func() error { return l.cache.DeleteRange(first, last) })
 }
 
-// Set is part of raft.StableStore. A node writes down the term before it follows another leader, and its vote
-// before it gives it. What it acknowledges from then on is stored, like the entries of its own term.
+// Set is part of raft.StableStore. It first waits for pending writes. A node records the term before it
+// follows another leader, and its vote before it grants it. So everything that the node acknowledges
+// afterwards is stored, including the entries of its own term.
 func (l *Log) Set(key, value []byte) error {
 	if err := l.ahead.settle(); err != nil {
 		return err

@@ -14,15 +14,14 @@ import (
 )
 
 const (
-	// mendedDir is a log that was made anew and is complete, until it has taken the place of the damaged
-	// one.
+	// mendedDir holds a completely rebuilt log until it replaces the damaged log.
 	mendedDir = "log.mended"
-	// asideDamaged is for what was damaged and is in use no more. People may look at it, and remove it.
+	// asideDamaged holds damaged data that is no longer used. Operators may inspect and remove it.
 	asideDamaged = asidePrefix + "damaged"
 )
 
-// openChecked opens the log in segments if all is there that others may rely on; else the error has a
-// Damage. What else is damaged is made anew, or set aside, with a warning.
+// openChecked opens the segmented log if it has all entries that other nodes may rely on. Otherwise the error
+// wraps a Damage. Other damaged data is rebuilt or set aside, with a warning.
 func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, error) {
 	dir := f.Path(segmentsDir)
 	snapshot, err := f.covered()
@@ -61,8 +60,8 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 	}
 	votes := kept
 	if lost != nil {
-		// The others remember a vote, and this node asks them before it takes part (safety.md P15); alone
-		// it needs none.
+		// The other nodes remember the vote, and this node asks them before it participates (safety.md P15).
+		// A single node does not need its vote.
 		f.warn("%v: the last vote of this node is lost", lost)
 		votes = map[string][]byte{keyTerm: binary.LittleEndian.AppendUint64(nil, max(snapshot.term, found.term()))}
 		p.Kept = votes
@@ -86,8 +85,8 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 	return log, nil
 }
 
-// settle has the library find what was found: it removes what a power cut has torn, or makes the log anew,
-// with the votes that go with it.
+// settle repairs the log so that the library reads the same entries as the survey. It removes a torn write,
+// or rebuilds the log with the given votes.
 func (f *Folder) settle(found *survey, votes map[string][]byte, logger hclog.Logger) error {
 	if !found.foreign {
 		torn, err := found.cutTorn(f.Path(segmentsDir))
@@ -120,12 +119,12 @@ func (f *Folder) settle(found *survey, votes map[string][]byte, logger hclog.Log
 	return f.finishMend()
 }
 
-// finishMend has a log that was made anew take the place of the other. It can be done again.
+// finishMend replaces the log with the rebuilt log. It is idempotent.
 func (f *Folder) finishMend() error {
 	if !f.Has(mendedDir) {
 		return nil
 	}
-	if err := f.sync(); err != nil { // Not before the new name is durable may the old log go.
+	if err := f.sync(); err != nil { // The new name must be durable before the old log is moved.
 		return err
 	}
 	if f.Has(segmentsDir) {
@@ -139,7 +138,7 @@ func (f *Folder) finishMend() error {
 	return f.sync()
 }
 
-// setAside moves what is damaged out of the way. What was set aside under the same name before is removed.
+// setAside moves a damaged file or folder aside. Anything set aside earlier under the same name is removed.
 func (f *Folder) setAside(name string) error {
 	to := f.Path(asideDamaged + "/" + filepath.Base(name))
 	if err := os.RemoveAll(to); err != nil {
@@ -154,7 +153,7 @@ func (f *Folder) setAside(name string) error {
 	return errors.Join(syncDir(filepath.Dir(to)), f.sync())
 }
 
-// copyTo stores the newest entries of the log in dir in another one.
+// copyTo copies the newest consecutive entries of the log in dir to another log.
 func (c *survey) copyTo(to raft.LogStore, dir string) error {
 	var batch []*raft.Log
 	newest := c.newest()
@@ -170,7 +169,7 @@ func (c *survey) copyTo(to raft.LogStore, dir string) error {
 	})
 }
 
-// read calls f with entries of the log in dir, in their order. It reads each file once.
+// read calls f for the given entries of the log in dir, in order. It reads each file once.
 func (c *survey) read(dir string, entries []entryAt, f func(*raft.Log) error) error {
 	file, content := -1, []byte(nil)
 	for _, e := range entries {

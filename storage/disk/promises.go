@@ -17,27 +17,27 @@ import (
 )
 
 const (
-	// markEvery is how old the note may get of how far the log was acknowledged.
+	// markEvery is the interval at which the end of the stored log is recorded.
 	markEvery = time.Second
 
-	// keyPromises names the promises, keyTerm the term among them.
+	// keyPromises is the database key of the hard state, and keyTerm the key of the term within it.
 	keyPromises = "promises"
 	keyTerm     = "CurrentTerm"
-	confBucket  = "conf" // where raft-boltdb has what is not log
+	confBucket  = "conf" // the bucket of raft-boltdb for everything but the log
 )
 
-// promise is what a node has told others and must not forget.
+// promise is the state that a node has reported to other nodes and must not forget.
 type promise struct {
-	Count uint64            `json:"count"` // how often it was written: of two, the greater is the newer one
-	Kept  map[string][]byte `json:"kept"`  // term and votes, as the library names them
-	// Reached is a log entry up to which all were stored for certain, and may have been acknowledged. It
-	// may be late, and is never early.
+	Count uint64            `json:"count"` // number of writes; identifies the newer of two copies
+	Kept  map[string][]byte `json:"kept"`  // term and votes, under the library's keys
+	// Reached is an index up to which all entries are certainly stored, and may have been acknowledged. It
+	// may lag behind the log, but is never ahead of it.
 	Reached uint64 `json:"reached"`
 }
 
-// encode returns the promise with a checksum before it.
+// encode returns the encoding of p, preceded by a checksum.
 func (p promise) encode() []byte {
-	text, _ := json.Marshal(p) // Maps of octets and numbers always can be.
+	text, _ := json.Marshal(p) // Byte slices and numbers can always be marshalled.
 	return append(binary.BigEndian.AppendUint32(nil, crc32.Checksum(text, castagnoli)), text...)
 }
 
@@ -48,23 +48,23 @@ func decodePromise(b []byte) (p promise, ok bool) {
 	return p, json.Unmarshal(b[4:], &p) == nil
 }
 
-// promises keeps a promise beside the log, in a database. What was voted stands a second time in that of
-// the log: one flipped bit can take a database back by one change, and a vote that is forgotten may be
-// given twice.
+// promises keeps the hard state in a separate database. The votes are also stored in the log's database,
+// because one flipped bit can roll a database back by one change, and a node that forgets a vote may vote
+// twice.
 type promises struct {
 	db     *raftboltdb.BoltStore
 	second func(key, value []byte) error
 
-	stored atomic.Uint64 // the newest entry that is stored for certain
+	stored atomic.Uint64 // index of the newest entry that is certainly stored
 
-	mu  sync.Mutex // held while it is written
+	mu  sync.Mutex // held during a write
 	now promise
 
 	end, ended chan struct{}
 }
 
-// loadPromise returns what was promised, of both places the newer one. A folder whose format was just
-// raised has the votes where the list of segments is, whose other values are kept.
+// loadPromise returns the newer of the two copies of the hard state. If the folder's format was just raised,
+// the votes are still in the database with the list of segments, whose values are passed in kept.
 func (f *Folder) loadPromise(kept map[string][]byte) (promise, error) {
 	second, ok := decodePromise(kept[keyPromises])
 	all, err := readBolt(f.Path(promisesFile))
@@ -80,7 +80,7 @@ func (f *Folder) loadPromise(kept map[string][]byte) (promise, error) {
 	return promise{}, fmt.Errorf("%s: %w", promisesFile, ErrDamaged)
 }
 
-// openPromises makes the database anew with p, and begins to note how far the log is acknowledged.
+// openPromises recreates the database with p, and starts to record the end of the stored log.
 func (f *Folder) openPromises(p promise, second func(key, value []byte) error) (*promises, error) {
 	f.made(promisesFile)
 	if p.Kept == nil {
@@ -106,14 +106,14 @@ func (f *Folder) openPromises(p promise, second func(key, value []byte) error) (
 	return out, nil
 }
 
-// get returns what is kept under a name of the library, nil if there is nothing.
+// get returns the value for a key of the library, or nil.
 func (p *promises) get(key []byte) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.now.Kept[string(key)]
 }
 
-// set keeps value, in both places before it returns.
+// set stores value in both databases before it returns.
 func (p *promises) set(key, value []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,7 +126,7 @@ func (p *promises) set(key, value []byte) error {
 	return p.second([]byte(keyPromises), p.now.encode())
 }
 
-// write makes next the promise. The caller holds mu.
+// write stores next as the current state. The caller holds mu.
 func (p *promises) write(next promise) error {
 	next.Count++
 	if err := p.db.Set([]byte(keyPromises), next.encode()); err != nil {
@@ -136,8 +136,7 @@ func (p *promises) write(next promise) error {
 	return nil
 }
 
-// run is the goroutine that notes how far the log is stored. Whoever appends to the log does not wait for
-// it.
+// run periodically records the end of the stored log. Appending to the log does not wait for it.
 func (p *promises) run() {
 	defer close(p.ended)
 	ticker := time.NewTicker(markEvery)
@@ -147,12 +146,12 @@ func (p *promises) run() {
 		case <-p.end:
 			return
 		case <-ticker.C:
-			_ = p.mark() // On a full disk the note gets older, and the log will tell.
+			_ = p.mark() // On a full disk the record gets stale, and the log reports the error.
 		}
 	}
 }
 
-// mark notes how far the log is stored, if it has grown.
+// mark records the end of the stored log, if the log has grown.
 func (p *promises) mark() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -164,8 +163,8 @@ func (p *promises) mark() error {
 	return p.write(next)
 }
 
-// takeBack has the promise end before index. It must be called before entries are removed from there on: a
-// follower takes back what was never committed.
+// takeBack lowers the recorded end of the log to below index. It must be called before the entries from index
+// on are removed, as a follower does with uncommitted entries.
 func (p *promises) takeBack(index uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -181,7 +180,7 @@ func (p *promises) takeBack(index uint64) error {
 	return p.second([]byte(keyPromises), p.now.encode())
 }
 
-// close notes how far the log has come, and closes the database.
+// close records the end of the stored log, and closes the database.
 func (p *promises) close() error {
 	close(p.end)
 	<-p.ended

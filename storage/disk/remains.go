@@ -98,7 +98,7 @@ func (f *Folder) Damage() (*Damage, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, _ := f.loadPromise(nil) // Without this record, only the log itself says where it ends.
+	p, _ := f.loadPromise(nil) // Without this record, only the log itself shows where it ends.
 	var damage *Damage
 	errors.As(found.judge(newest.index, p.Reached), &damage)
 	return damage, nil

@@ -10,25 +10,26 @@ import (
 	"strings"
 )
 
-// How a folder becomes another node's. The new node's small files gather in nextNew, which becomes nextDir
-// in one step: before it the folder is the old node's, after it the new one's, whatever happens. All that is
-// left to do then can be done again from the beginning, and Open does it before anything else.
+// These names are used to hand a folder over to a new node. The new node's small files are collected in
+// nextNew, which is then atomically renamed to nextDir. Before the rename the folder belongs to the old node,
+// and afterwards to the new node. The remaining steps are idempotent, and Open runs them first.
 const (
 	nextNew     = "next.new"
 	nextDir     = "next"
-	asideList   = "aside"      // in nextDir: the name of the folder for what is set aside, then what that is
-	asidePrefix = "set-aside-" // and the old node's name; one is kept, as evidence
+	asideList   = "aside"      // in nextDir: the target folder, then the names to set aside
+	asidePrefix = "set-aside-" // followed by the old node's name; the latest is kept as evidence
 )
 
-// Replace makes the folder that of another node, with these small files beside those it has, at the next
-// Open. The log, the snapshots and what else aside names are set aside in a folder that has old in its name;
-// the one of an earlier Replace is removed. After an error the folder may be either the old node's or the new
-// one's; the next Open tells.
+// Replace hands the folder over to a new node at the next Open, and adds the given small files. The log, the
+// snapshots and the names in aside are moved to a folder whose name contains old. The folder from an earlier
+// Replace is removed. After an error, the data folder may belong to either node, and the next Open shows to
+// which.
 func (f *Folder) Replace(old string, files map[string][]byte, aside ...string) error {
 	return f.replace(old, files, aside, func() error { return nil })
 }
 
-// replace is Replace; before is called before each change on the disk, so that tests can pull the plug.
+// replace implements Replace. before is called before each change on the disk, so that tests can simulate a
+// power cut.
 func (f *Folder) replace(old string, files map[string][]byte, aside []string, before func() error) error {
 	lines := append([]string{asidePrefix + old, logFile, segmentsDir, promisesFile, snapshotsDir}, aside...)
 	for name := range files {
@@ -51,13 +52,13 @@ func (f *Folder) replace(old string, files map[string][]byte, aside []string, be
 	return f.inSteps(steps, before)
 }
 
-// finishReplace does what a Replace has left to do. before is that of replace.
+// finishReplace completes a Replace. before has the same meaning as in replace.
 func (f *Folder) finishReplace(before func() error) error {
 	if !f.Has(nextDir) {
 		return os.RemoveAll(f.Path(nextNew))
 	}
 	list, err := os.ReadFile(f.Path(nextDir + "/" + asideList))
-	if errors.Is(err, fs.ErrNotExist) { // All of it is in place already.
+	if errors.Is(err, fs.ErrNotExist) { // Everything is already in place.
 		return f.inSteps([]func() error{func() error { return os.RemoveAll(f.Path(nextDir)) }, f.sync}, before)
 	}
 	if err != nil {
@@ -88,7 +89,7 @@ func (f *Folder) finishReplace(before func() error) error {
 	return f.inSteps(steps, before)
 }
 
-// clearAside returns the steps that remove what was set aside earlier and make room under name.
+// clearAside returns the steps that remove earlier set-aside folders and create the folder name.
 func (f *Folder) clearAside(name string) ([]func() error, error) {
 	earlier, err := filepath.Glob(f.Path(asidePrefix + "*"))
 	if err != nil {
@@ -109,7 +110,7 @@ func (f *Folder) clearAside(name string) ([]func() error, error) {
 	}), nil
 }
 
-// move renames an entry of the folder, if it is still where it was.
+// move renames an entry of the folder, unless it has already been moved.
 func (f *Folder) move(from, to string) error {
 	err := os.Rename(f.Path(from), f.Path(to))
 	if errors.Is(err, fs.ErrNotExist) {

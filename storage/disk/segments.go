@@ -21,20 +21,20 @@ import (
 )
 
 const (
-	// segmentSize is how many octets of entries one file of the log holds: some seconds of the heaviest load.
+	// segmentSize is the size of one file of the log, in bytes. It holds a few seconds of the heaviest load.
 	segmentSize = 16 << 20
-	// zerosAhead is how many octets are written behind the newest entry. To sync what lies in written parts of
-	// a file is one write, elsewhere the file system also has to note which parts are written now.
+	// zerosAhead is the number of zero bytes that are written after the newest entry. Syncing data in an
+	// already written part of a file takes one write. Elsewhere, the file system must also update its
+	// metadata.
 	zerosAhead = 256 << 10
-	// convertBatch is how many entries are copied at once from the log of an older format.
+	// convertBatch is the number of entries that are copied at once from a log in an older format.
 	convertBatch = 256
 )
 
-// segments is a log of files that are only appended to: one write and one sync for whatever is stored at
-// once.
+// segments is a log in append-only files. Each batch of entries takes one write and one sync.
 type segments struct {
 	*wal.WAL
-	meta     *metadb.BoltMetaDB // which segments there are, and the votes before promisesFormat
+	meta     *metadb.BoltMetaDB // the list of segments; before promisesFormat also the votes
 	sums     sums
 	promises *promises // nil before promisesFormat
 }
@@ -46,7 +46,7 @@ func openSegments(dir string, logger hclog.Logger) (*segments, error) {
 		wal.WithSegmentFiler(segment.NewFiler(dir, files{})),
 		wal.WithMetaStore(meta),
 		wal.WithLogger(logger))
-	if err == nil { // The library leaves it open to read.
+	if err == nil { // The library makes the file readable by all.
 		err = os.Chmod(filepath.Join(dir, metadb.FileName), 0o600)
 	}
 	if err != nil {
@@ -55,12 +55,12 @@ func openSegments(dir string, logger hclog.Logger) (*segments, error) {
 	return &segments{WAL: w, meta: meta}, nil
 }
 
-// Close closes the files, too, that the library leaves open. When a segment is full, the library begins the
-// next one in the background, and takes no entry after the next start if it is closed meanwhile. So this
-// waits for it, as every removal of entries does; there is none with index 0.
+// Close also closes the files that the library leaves open. When a segment is full, the library starts the
+// next one in the background. If it is closed during that time, it refuses all entries after the next start.
+// So Close waits for the rotation by deleting index 0, which does not exist: every deletion waits.
 func (s *segments) Close() error {
 	var err error
-	if last, _ := s.LastIndex(); last > 0 { // An error is that it is closed already.
+	if last, _ := s.LastIndex(); last > 0 { // An error means that the log is already closed.
 		err = s.WAL.DeleteRange(0, 0)
 	}
 	if s.promises != nil {
@@ -69,8 +69,8 @@ func (s *segments) Close() error {
 	return errors.Join(err, s.WAL.Close(), s.meta.Close())
 }
 
-// GetLog is part of raft.LogStore. The library still finds what was removed from a segment that others are
-// in, and believes what it reads, whatever has become of it since it was written.
+// GetLog is part of raft.LogStore. It adds two checks, because the library still returns deleted entries of a
+// segment that is in use, and does not verify the data that it reads.
 func (s *segments) GetLog(index uint64, into *raft.Log) (err error) {
 	first, err := s.FirstIndex()
 	if err != nil {
@@ -133,7 +133,7 @@ func (s *segments) DeleteRange(from, to uint64) error {
 
 // Set is part of raft.StableStore.
 func (s *segments) Set(key, value []byte) error {
-	if s.promises == nil { // One flipped bit can take the database back by one change, so there are two.
+	if s.promises == nil { // One flipped bit can roll the database back by one change, so write twice.
 		return errors.Join(s.WAL.Set(key, value), s.WAL.Set(key, value))
 	}
 	return s.promises.set(key, value)
@@ -164,8 +164,8 @@ func (s *segments) GetUint64(key []byte) (uint64, error) {
 	return binary.LittleEndian.Uint64(value), nil
 }
 
-// convert makes the log of segments, of what an older format has if there is any. It can be done again from
-// the beginning until the folder has its name.
+// convert creates the segmented log, from the log in the older format if there is one. It can restart from
+// the beginning until the new folder has its final name.
 func (f *Folder) convert(logger hclog.Logger) error {
 	if f.Has(segmentsDir) {
 		return f.Remove(logFile)
@@ -186,7 +186,7 @@ func (f *Folder) convert(logger hclog.Logger) error {
 	if err := os.Rename(f.Path(segmentsNew), f.Path(segmentsDir)); err != nil {
 		return err
 	}
-	if err := f.sync(); err != nil { // Not before the new name is durable may the old log go.
+	if err := f.sync(); err != nil { // The new name must be durable before the old log is removed.
 		return err
 	}
 	return f.Remove(logFile)
@@ -218,7 +218,7 @@ func (f *Folder) copyLog(logger hclog.Logger) (err error) {
 	return nil
 }
 
-// copyVotes copies what the library keeps beside the log, under its names.
+// copyVotes copies the term and the last vote, under the library's keys.
 func copyVotes(from, to raft.StableStore) error {
 	for _, name := range []string{"CurrentTerm", "LastVoteTerm"} {
 		n, err := from.GetUint64([]byte(name))
@@ -243,7 +243,8 @@ func copyVotes(from, to raft.StableStore) error {
 	return err
 }
 
-// lastRun returns the entries at the end of a log, back to the first gap. Gaps are behind a snapshot.
+// lastRun returns the consecutive entries at the end of a log. Entries before a gap are covered by a
+// snapshot.
 func lastRun(from raft.LogStore) ([]*raft.Log, error) {
 	first, err := from.FirstIndex()
 	if err != nil {
@@ -269,7 +270,8 @@ func lastRun(from raft.LogStore) ([]*raft.Log, error) {
 	return run, nil
 }
 
-// files is where segments are: readable by their owner only, and little larger than what they hold.
+// files is the file system for segments. Its files are readable only by their owner, and only slightly larger
+// than their content.
 type files struct{}
 
 // ListDir is part of types.VFS.
@@ -319,19 +321,19 @@ func (files) OpenWriter(dir, name string) (types.WritableFile, error) {
 	return &writable{File: file, dir: dir, written: s.Size()}, nil
 }
 
-// writable is the segment that is appended to. Its name is durable when its first entries are.
+// writable is the segment that is being appended to. Its name becomes durable with its first entries.
 type writable struct {
 	*os.File
 	dir     string
 	named   atomic.Bool
-	written int64 // so far reach entries and zeros
+	written int64 // end of the entries and the zeros after them
 }
 
-// WriteAt is part of types.WritableFile. Zeros behind the entries are what the library expects of a file.
+// WriteAt is part of types.WritableFile. The library expects zeros after the entries.
 func (w *writable) WriteAt(b []byte, at int64) (int, error) {
 	n, err := w.File.WriteAt(b, at)
 	if end := at + int64(n); err == nil && end > w.written {
-		ahead, _ := w.File.WriteAt(make([]byte, zerosAhead), end) // It only makes syncs faster.
+		ahead, _ := w.File.WriteAt(make([]byte, zerosAhead), end) // The zeros only speed up syncs.
 		w.written = end + int64(ahead)
 	}
 	return n, err

@@ -16,17 +16,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// snapshotsKept is more than one, so that one unreadable snapshot is not the end (safety.md G6).
+// snapshotsKept is more than one, so that a node survives an unreadable snapshot (safety.md G6).
 const snapshotsKept = 3
 
-// snapshotsDir is where the library puts them.
+// snapshotsDir is the folder in which the library stores snapshots.
 const snapshotsDir = "snapshots"
 
-// Snapshots opens the store of snapshots. A snapshot is synced, then read back and checked before it counts:
-// the log behind it is only cut when it can be read (safety.md G6).
+// Snapshots opens the store of snapshots. A new snapshot is synced, read back and checked, so the log is
+// trimmed only if the snapshot is readable (safety.md G6).
 func (f *Folder) Snapshots(logger hclog.Logger) (*Snapshots, error) {
 	f.made(snapshotsDir)
-	// The library would make it 0755, with files that everybody may read, and the cluster's keys are in them.
+	// The library would create the folder with mode 0755 and world-readable files, which contain the
+	// cluster's keys.
 	if err := os.Mkdir(f.Path(snapshotsDir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("data folder %s: snapshots: %w", f.dir, err)
 	}
@@ -53,14 +54,14 @@ func (f *Folder) Snapshots(logger hclog.Logger) (*Snapshots, error) {
 type Snapshots struct {
 	raft.SnapshotStore
 	folder *Folder
-	newest atomic.Int64 // Unix milliseconds; 0: there is none
+	newest atomic.Int64 // Unix milliseconds; 0 if there is no snapshot
 	index  atomic.Uint64
 }
 
 // NewestIndex returns the log index of the newest snapshot, 0 if there is none. It does not touch the disk.
 func (s *Snapshots) NewestIndex() uint64 { return s.index.Load() }
 
-// Newest returns when the newest snapshot was begun, by the clock of this machine; the zero time if there is
+// Newest returns when the newest snapshot was started, by this machine's clock, or the zero time if there is
 // none. It does not touch the disk.
 func (s *Snapshots) Newest() time.Time {
 	if at := s.newest.Load(); at > 0 {
@@ -69,7 +70,7 @@ func (s *Snapshots) Newest() time.Time {
 	return time.Time{}
 }
 
-// note remembers the newest snapshot: the library names it TERM-INDEX-MILLISECONDS.
+// note records the newest snapshot. The library names snapshots TERM-INDEX-MILLISECONDS.
 func (s *Snapshots) note(id string) {
 	parts := strings.Split(id, "-")
 	if len(parts) != 3 {
@@ -99,33 +100,33 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, mem
 	return &checkedSink{SnapshotSink: sink, store: s, file: file}, nil
 }
 
-// sweep removes the unfinished snapshots whose names begin with prefix. The library leaves them there for
-// ever when the process ends in the middle of one, and when the disk is full, which it then stays.
+// sweep removes the unfinished snapshots whose names begin with prefix. The library leaves them behind if the
+// process stops or the disk fills up during a snapshot, and a full disk would then stay full.
 func (s *Snapshots) sweep(prefix string) {
 	dir := s.folder.Path(snapshotsDir)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return // The next snapshot, or the next start, will tell.
+		return // The next snapshot or the next start reports the error.
 	}
 	for _, e := range entries {
 		if name := e.Name(); strings.HasPrefix(name, prefix) && strings.HasSuffix(name, ".tmp") {
-			// The library may still have the file open, and with it its room on the disk.
+			// The library may still have the file open, so removing it alone would not free its space.
 			_ = os.Truncate(filepath.Join(dir, name, "state.bin"), 0)
 			_ = os.RemoveAll(filepath.Join(dir, name))
 		}
 	}
 }
 
-// syncEvery is after how many octets of a snapshot the disk begins to write them. If all were written in the
-// end, the log would have to wait for them.
+// syncEvery is the number of bytes of a snapshot after which writeback is started. If the whole snapshot were
+// synced at the end, writes to the log would have to wait for it.
 const syncEvery = 1 << 20
 
-// checkedSink reads back what was written, and leaves nothing of what was not.
+// checkedSink reads a finished snapshot back, and removes an unfinished one.
 type checkedSink struct {
 	raft.SnapshotSink
 	store   *Snapshots
-	file    *os.File // what the sink writes
-	written int      // since the disk was told to write
+	file    *os.File // the file that the sink writes
+	written int      // bytes since the last writeback
 }
 
 // Write is part of io.Writer.
@@ -133,14 +134,14 @@ func (c *checkedSink) Write(b []byte) (int, error) {
 	n, err := c.SnapshotSink.Write(b)
 	if c.written += n; c.written >= syncEvery && err == nil {
 		c.written = 0
-		// It waits for what it was told the last time. Close syncs everything, whatever comes of this.
+		// This also waits for the previous writeback. Errors are ignored, because Close syncs everything.
 		_ = unix.SyncFileRange(int(c.file.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE)
 	}
 	return n, err
 }
 
-// Close finishes the snapshot and checks it. One that cannot be read back is removed, so that it cannot
-// displace an older one that can.
+// Close finishes the snapshot and checks it. An unreadable snapshot is removed, so that it cannot displace an
+// older, readable one.
 func (c *checkedSink) Close() error {
 	defer c.file.Close()
 	if err := c.SnapshotSink.Close(); err != nil {

@@ -9,18 +9,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Space is how much room a file system has for a process that is not root.
+// Space is the space of a file system that is available to an unprivileged process.
 type Space struct {
-	Free, Total uint64 // octets
-	// NoFiles says that nearly no further file can be created, however many octets are free.
+	Free, Total uint64 // bytes
+	// NoFiles is true if the file system has almost no inodes left, however many bytes are free.
 	NoFiles bool
 }
 
-// filesMin is how many files a node must be able to create: its log begins a new one now and then, and so
-// does each snapshot. File systems that make room for files as they need it say that they have 0 in all.
+// filesMin is the number of files that a node must be able to create, for new log segments and snapshots.
+// File systems that allocate inodes dynamically report a total of 0.
 const filesMin = 16
 
-// Space asks the file system that the folder is on.
+// Space returns the space of the folder's file system.
 func (f *Folder) Space() (Space, error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(f.dir, &s); err != nil {
@@ -32,8 +32,8 @@ func (f *Folder) Space() (Space, error) {
 	}, nil
 }
 
-// Reserve sets size octets of the file system aside, so that they can be given back, with size 0, when the
-// log needs them most. It does nothing if as much is set aside already.
+// Reserve sets size bytes of the file system aside. A call with size 0 releases them when the log needs them
+// most. It does nothing if the reserve already has that size.
 func (f *Folder) Reserve(size int64) error {
 	if size == 0 {
 		return f.Remove(reserveFile)
@@ -54,7 +54,7 @@ func (f *Folder) Reserve(size int64) error {
 	return nil
 }
 
-// SyncTime is how long the disk takes to make a small write durable.
+// SyncTime is the time that the disk takes to make a small write durable.
 type SyncTime struct {
 	Median, P99 time.Duration
 }

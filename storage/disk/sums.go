@@ -6,15 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// sums are checksums of the entries of a log in memory: a disk may give back something else than what was
-// written to it, or read from it when the node started.
+// sums holds the checksums of the log's entries in memory, because a disk may return other data than was
+// written to it, or read from it at startup.
 type sums struct {
 	mu    sync.Mutex
-	first uint64 // the entry that the first of them is for
+	first uint64 // index of the entry with the first checksum
 	of    []uint32
 }
 
-// put notes the checksum of an entry. What came behind it is forgotten, and all if it does not follow.
+// put records the checksum of an entry, and drops those of later entries. If the entry does not follow the
+// known ones, all checksums are dropped.
 func (s *sums) put(index uint64, sum uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -24,7 +25,7 @@ func (s *sums) put(index uint64, sum uint32) {
 	s.of = append(s.of[:index-s.first], sum)
 }
 
-// fit says whether an entry is what was written, as far as that is known.
+// fit reports whether an entry matches its checksum. An entry without a known checksum matches.
 func (s *sums) fit(e *raft.Log) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -32,7 +33,7 @@ func (s *sums) fit(e *raft.Log) bool {
 	return at >= uint64(len(s.of)) || s.of[at] == sumOf(e)
 }
 
-// drop forgets entries before index.
+// drop drops the checksums of the entries before index.
 func (s *sums) drop(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

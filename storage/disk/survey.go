@@ -11,10 +11,11 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// Damage is log entries that others may rely on and that cannot be read any more. It wraps ErrDamaged.
+// Damage is a range of log entries that other nodes may rely on, but that cannot be read. It wraps
+// ErrDamaged.
 type Damage struct {
 	From, To uint64
-	// File and At are where the damage begins, as far as it is known.
+	// File and At give the position where the damage begins, if it is known.
 	File string
 	At   int
 }
@@ -28,43 +29,43 @@ func (d *Damage) Error() string {
 	return fmt.Sprintf("%s: %v at byte %d: %s cannot be read", d.File, ErrDamaged, d.At, entries)
 }
 
-// Unwrap is for errors.Is.
+// Unwrap returns ErrDamaged.
 func (d *Damage) Unwrap() error { return ErrDamaged }
 
-// segmentName has the first entry that a file of the log is for, and the number of the file.
+// segmentName is the format of a log file's name: the index of its first entry, and the number of the file.
 const segmentName = "%020d-%016x.wal"
 
-// segmentFile is one file of the log and what it holds.
+// segmentFile describes one file of the log and its content.
 type segmentFile struct {
 	name     string
 	id, base uint64
 	rows     []row
-	rest     bool // there is something behind the last row
+	rest     bool // data follows the last intact batch
 }
 
-// entryAt is where an entry is.
+// entryAt is the location of an entry in the log's files.
 type entryAt struct {
 	place
-	file int // in survey.files
+	file int // index in survey.files
 }
 
-// survey is what the files of a log hold, read without trusting any of them.
+// survey is the verified content of a log's files.
 type survey struct {
-	files   []segmentFile // in the order in which they were begun
-	entries []entryAt     // by index, with gaps where they cannot be read
-	end     uint64        // the log ends here at least, by where its newest file begins
-	// foreign says that the library would find something else: it must get a log that is made anew.
+	files   []segmentFile // in order of creation
+	entries []entryAt     // by index; unreadable entries are missing
+	end     uint64        // the log reaches at least this index, judging by its newest file
+	// foreign is true if the library would read different entries, so the log must be rebuilt.
 	foreign bool
 }
 
-// surveyLog reads the log in dir. list is which of its files count, nil if that cannot be read; covered is
-// the entry of the newest snapshot.
+// surveyLog reads the log in dir. list names the files that belong to the log, and is nil if it is
+// unreadable. covered is the index of the newest snapshot.
 func surveyLog(dir string, list *types.PersistentState, covered uint64) (*survey, error) {
 	names, err := filepath.Glob(filepath.Join(dir, "*.wal"))
 	if err != nil {
 		return nil, err
 	}
-	c, content := &survey{}, bytes.Buffer{} // The same memory for each file.
+	c, content := &survey{}, bytes.Buffer{} // The buffer is reused for each file.
 	for _, name := range names {
 		file := segmentFile{name: filepath.Base(name)}
 		if _, err := fmt.Sscanf(file.name, segmentName, &file.base, &file.id); err != nil {
@@ -83,13 +84,13 @@ func surveyLog(dir string, list *types.PersistentState, covered uint64) (*survey
 	}
 	c.join()
 	if ok && len(c.files) == 1 && len(c.entries) == 0 {
-		c.end = 0 // All was removed for a snapshot from another node, which may end earlier than the log did.
+		c.end = 0 // The log was emptied for a received snapshot, which may end before the old log did.
 	}
 	c.foreign = !ok || !c.whole()
 	return c, nil
 }
 
-// readInto has b hold what the file has.
+// readInto replaces the content of b with the content of the file.
 func readInto(b *bytes.Buffer, name string) error {
 	b.Reset()
 	file, err := os.Open(name)
@@ -103,8 +104,8 @@ func readInto(b *bytes.Buffer, name string) error {
 	return errors.Join(err, file.Close())
 }
 
-// listed returns the files that a list names; what it does not name was taken out of the log, and only not
-// removed yet. ok is false if the list does not fit the files: it is damaged, or older than they are.
+// listed returns the files that are in list. Other files were deleted from the log, but not yet from the
+// disk. ok is false if the list does not match the files, because it is damaged or outdated.
 func (c *survey) listed(list *types.PersistentState, covered uint64) (files []segmentFile, ok bool) {
 	if list == nil || len(list.Segments) == 0 {
 		return nil, list != nil && len(c.files) == 0 && list.NextSegmentID == 0
@@ -121,7 +122,7 @@ func (c *survey) listed(list *types.PersistentState, covered uint64) (files []se
 			return nil, false
 		}
 		at := slices.IndexFunc(c.files, func(f segmentFile) bool { return f.id == s.ID })
-		if at < 0 && newest { // It is made after it is listed.
+		if at < 0 && newest { // The library lists a file before it creates it.
 			name := fmt.Sprintf(segmentName, s.BaseIndex, s.ID)
 			files = append(files, segmentFile{name: name, id: s.ID, base: s.BaseIndex})
 			continue
@@ -136,7 +137,7 @@ func (c *survey) listed(list *types.PersistentState, covered uint64) (files []se
 	return files, first.MinIndex >= first.BaseIndex && (first.MinIndex <= covered+1 || empty)
 }
 
-// finish returns where a finished segment has the places of its entries, 0 if it is not finished.
+// finish returns the offset of a finished segment's index, or 0 if the segment is not finished.
 func (f *segmentFile) finish() int {
 	if len(f.rows) == 0 {
 		return 0
@@ -144,8 +145,8 @@ func (f *segmentFile) finish() int {
 	return f.rows[len(f.rows)-1].places
 }
 
-// join puts together what the files hold. A segment begins where the log ended at that time: what an earlier
-// one has from there on was taken back.
+// join merges the entries of the files. A segment begins where the log ended when it was created, so entries
+// of an earlier segment from that index on had been truncated.
 func (c *survey) join() {
 	for i, f := range c.files {
 		for n := len(c.entries); n > 0 && c.entries[n-1].index >= f.base; n-- {
@@ -163,7 +164,7 @@ func (c *survey) join() {
 	}
 }
 
-// whole says whether nothing is missing between the first entry and the end.
+// whole reports whether nothing is missing between the first entry and the end.
 func (c *survey) whole() bool {
 	for _, f := range c.files {
 		if len(f.rows) > 1 || len(f.rows) == 1 && f.rows[0].at > 0 {
@@ -173,8 +174,8 @@ func (c *survey) whole() bool {
 	return len(c.entries) == 0 || c.entries[0].index+uint64(len(c.entries)) == c.end+1
 }
 
-// judge returns what is missing of all that others may rely on: what was there before the end of the log, or
-// before reached if that is later, and is not in the snapshot of entry covered either.
+// judge returns a Damage if entries are missing that other nodes may rely on. These are the entries after the
+// snapshot at index covered, up to the end of the log or up to reached, whichever is later.
 func (c *survey) judge(covered, reached uint64) error {
 	next := covered + 1
 	before := -1 // the last entry before next
@@ -193,7 +194,8 @@ func (c *survey) judge(covered, reached uint64) error {
 	return nil
 }
 
-// damage says where entries are missing: behind the entry before, or in the file where the next ones are.
+// damage locates missing entries: after the preceding entry if there is one, otherwise in the file with the
+// following entries.
 func (c *survey) damage(from, to uint64, before, file int) *Damage {
 	d := &Damage{From: from, To: to, File: c.files[file].name}
 	if before < 0 {
@@ -208,7 +210,7 @@ func (c *survey) damage(from, to uint64, before, file int) *Damage {
 	return d
 }
 
-// newest returns the newest entries without a gap between them.
+// newest returns the consecutive entries at the end of the log.
 func (c *survey) newest() []entryAt {
 	first := len(c.entries)
 	for first > 0 && (first == len(c.entries) || c.entries[first-1].index+1 == c.entries[first].index) {
@@ -217,8 +219,8 @@ func (c *survey) newest() []entryAt {
 	return c.entries[first:]
 }
 
-// cutTorn removes what a power cut has left behind the newest entry, so that it can never be taken for
-// something that was there.
+// cutTorn removes the remains of a torn write after the newest entry, so that they are never mistaken for
+// stored data.
 func (c *survey) cutTorn(dir string) (torn bool, err error) {
 	if len(c.files) == 0 || !c.files[len(c.files)-1].rest {
 		return false, nil
@@ -235,7 +237,7 @@ func (c *survey) cutTorn(dir string) (torn bool, err error) {
 	return true, errors.Join(file.Truncate(end), file.Sync(), file.Close())
 }
 
-// term returns that of the newest entry.
+// term returns the term of the newest entry.
 func (c *survey) term() uint64 {
 	if len(c.entries) == 0 {
 		return 0

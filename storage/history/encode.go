@@ -8,24 +8,25 @@ import (
 	"port67/storage/lease"
 )
 
-// An encoded event, all numbers big-endian:
+// The layout of an encoded event, with all numbers big-endian:
 //
 //	2 length of what follows
 //	1 what   1 hardware type   4 told   8 start   8 booked
 //	1 length and address       2 length and client        1 length and hardware address
 //	1 length and host name     2 length and relay agent information    1 length and author
 //
-// The address of a delegated prefix is followed by the length of that. Apply bounds every field but the
-// author. What happens to no lease has no address; a node's ID stands as client, a revision as start and its
-// comment as host name. Of a reservation the address stands as client, and the number as start.
+// The address of a delegated prefix is followed by the prefix length. Apply limits the length of every field
+// except the author. Events that are not about a lease have no address, and reuse other fields: a node's ID
+// is stored as the client, a revision as start, and the revision's comment as the host name. A reservation's
+// address is stored as the client, and its number as start.
 const (
 	fixedLen     = 1 + 1 + 4 + 8 + 8
 	authorLenMax = 255
-	// commentLenMax is how much of a comment is kept.
+	// commentLenMax is the length to which a comment is truncated.
 	commentLenMax = 255
 )
 
-// appendEvent appends the event that l has come to.
+// appendEvent appends an event, given the lease l after the event.
 func appendEvent(b []byte, what What, l *lease.Lease, told lease.Seconds, author string) []byte {
 	author = author[:min(len(author), authorLenMax)]
 	from := len(b)
@@ -57,7 +58,7 @@ func appendEvent(b []byte, what What, l *lease.Lease, told lease.Seconds, author
 	return b
 }
 
-// Encode returns an event as it stands in a journal: Next reads it.
+// Encode returns the event as it is stored in a journal. Next decodes it.
 func (e *Event) Encode() []byte {
 	l := lease.Lease{
 		Addr: e.Addr, Bits: e.Bits, Client: e.Client, HType: e.HType, CHAddr: e.CHAddr, Hostname: e.Hostname,
@@ -75,14 +76,14 @@ func (e *Event) Encode() []byte {
 	return appendEvent(nil, e.What, &l, e.Told, e.Author)
 }
 
-// Raw is an encoded event. It borrows the octets it was read from.
+// Raw is an encoded event. It refers to the bytes that it was read from.
 type Raw struct {
 	fixed                                         []byte
 	addr, client, chaddr, host, relayInfo, author []byte
 }
 
-// Next returns the first event of a body, and what follows it. ok is false at the end, and where the octets
-// make no sense.
+// Next returns the first event of a body, and the rest of the body. ok is false at the end, and if the data
+// is invalid.
 func Next(body []byte) (r Raw, rest []byte, ok bool) {
 	event, rest, ok := take(body, 2)
 	if !ok || len(event) < fixedLen {
@@ -101,7 +102,7 @@ func Next(body []byte) (r Raw, rest []byte, ok bool) {
 	return r, rest, true
 }
 
-// take cuts a field off that has its length before it, in size octets.
+// take splits off a field that has a length prefix of size bytes.
 func take(b []byte, size int) (field, rest []byte, ok bool) {
 	if len(b) < size {
 		return nil, nil, false
@@ -116,8 +117,8 @@ func take(b []byte, size int) (field, rest []byte, ok bool) {
 	return b[:n], b[n:], true
 }
 
-// place returns the address of the event and, if it is of a delegated prefix, the length of that. Where there
-// is none the address is not valid.
+// place returns the address of the event and, for a delegated prefix, the prefix length. The address is
+// invalid if the event has none.
 func (r *Raw) place() (a netip.Addr, bits uint8) {
 	octets := r.addr
 	if len(octets) == 17 {
@@ -127,7 +128,7 @@ func (r *Raw) place() (a netip.Addr, bits uint8) {
 	return a, bits
 }
 
-// Event returns the event, which borrows nothing.
+// Event returns the decoded event, which does not refer to r.
 func (r *Raw) Event() Event {
 	what := What(r.fixed[0])
 	if what >= ReservationCreated {

@@ -1,10 +1,10 @@
-// Package history is what happened to leases, and to nodes and the configuration: events made of the
-// entries of the log and of what came of them, so that an operator can ask who had an address at some time
-// in the past, and follow what happens.
+// Package history derives events about leases, nodes and the configuration from log entries and their
+// results. With these events an operator can look up who had an address at a past time, and follow current
+// changes.
 //
-// An event is what the log says. Renewals that a node answers inside a booking are not in the log until the
-// booking is raised, and nothing is when a booking ends; so the moment until which a client held an address
-// is known from above only: it is not after the end of the booking.
+// Events reflect only the log. Renewals that a node answers within a booking reach the log only when the
+// booking is extended, and the end of a booking is not logged. So only an upper bound is known for how long a
+// client held an address: the end of the booking.
 //
 // This package is pure.
 package history
@@ -16,38 +16,39 @@ import (
 	"port67/storage/lease"
 )
 
-// What is what happened.
+// What is the kind of an event.
 type What uint8
 
-// What can happen, to a lease first. The numbers stand in journals and are never reused.
+// The kinds of events, starting with those of leases. The numbers are stored in journals and are never
+// reused.
 const (
-	Offered  What = 1 // held for a client for a short while
+	Offered  What = 1 // briefly held for a client
 	Bound    What = 2 // the client got the address
-	Renewed  What = 3 // the client that has it was heard again, or its booking was raised
-	Released What = 4 // given back, by the client or by an operator
-	Declined What = 5 // the client, or a probe, found it in use: out of service
+	Renewed  What = 3 // the client renewed, or its booking was extended
+	Released What = 4 // released by the client or by an operator
+	Declined What = 5 // out of service, because a client or a probe found it in use
 	Cleared  What = 6 // an operator put it back into service
-	Deleted  What = 7 // an operator had the lease forgotten
-	// Expired says that the booking ended and the client did not come back. It is no entry, and so in no
-	// journal: who looks at the state makes it.
+	Deleted  What = 7 // an operator deleted the lease
+	// Expired means that the booking ended and the client did not return. No log entry causes this event, so
+	// it is not in any journal. Readers derive it from the state.
 	Expired What = 8
 
-	Configured What = 16 // a revision of the configuration came into force
+	Configured What = 16 // a revision of the configuration took effect
 	Joined     What = 17 // a node became a member
 	Altered    What = 18 // a member has another address or runs another release
-	Removed    What = 19 // a membership was ended
-	Drained    What = 20 // a node was left without clients
-	Undrained  What = 21 // it gets clients again
+	Removed    What = 19 // a member was removed
+	Drained    What = 20 // a node was drained of its clients
+	Undrained  What = 21 // a drained node gets clients again
 
-	ReservationCreated What = 22 // beside the configuration, as the next two
+	ReservationCreated What = 22 // these three concern reservations outside the configuration
 	ReservationChanged What = 23
 	ReservationDeleted What = 24
 )
 
-// OfLease says whether w happens to leases.
+// OfLease reports whether w is an event of a lease.
 func (w What) OfLease() bool { return w < Configured }
 
-// Event is one thing that happened to one lease, or to a node or the configuration.
+// Event is one change of a lease, a node or the configuration.
 type Event struct {
 	What   What
 	Addr   netip.Addr
@@ -60,21 +61,21 @@ type Event struct {
 	RelayInfo string
 	Told      lease.Seconds // lease time in the ACK
 	Start     lease.Instant // when the client got the address
-	Booked    lease.Instant // until when the log had promised it to the client after the event
-	Author    string        // the operator whose word it was, else empty
+	Booked    lease.Instant // end of the booking after the event
+	Author    string        // the operator who caused the event, or empty
 
-	// Node is whom Joined to Undrained are about. Revision and Comment are those of Configured. All else but
-	// Author is zero then.
+	// Node is set for the events Joined to Undrained. Revision and Comment are set for Configured. In these
+	// events all other fields except Author are zero.
 	Node     storage.NodeID
 	Revision uint64
 	Comment  string
-	// Number is that of a reservation. Its Addr may be invalid, and its Hostname empty.
+	// Number is the number of a reservation. In such an event Addr may be invalid, and Hostname may be empty.
 	Number uint64
 }
 
-// Append appends the events of an entry to body, encoded, and returns the longer body: the same one if
-// nothing happened to any lease. results are those of e's commands, clock is cluster time after e. It
-// allocates only if body has no room.
+// Append appends the encoded events of an entry to body, and returns the result. body is unchanged if the
+// entry caused no event. results are the results of e's commands, and clock is the cluster time after e. It
+// allocates only if body has too little capacity.
 func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage.Result) []byte {
 	e, results = storage.Flat(e, results)
 	for i := range results {
@@ -96,7 +97,7 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 		case storage.Extend:
 			body = appendEvent(body, Renewed, l, r.Told, "")
 		case storage.Release:
-			if l.Last == clock { // Else it was given back before.
+			if l.Last == clock { // Otherwise it was already released.
 				body = appendEvent(body, Released, l, 0, "")
 			}
 		case storage.ReleaseLease:
@@ -108,7 +109,7 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 				body = appendEvent(body, Declined, l, 0, authorOf(e.Commands[i]))
 			}
 		case storage.Conflict:
-			if !r.Known { // Else it was out of service before.
+			if !r.Known { // Otherwise it was already out of service.
 				body = appendEvent(body, Declined, l, 0, authorOf(e.Commands[i]))
 			}
 		case storage.DeleteLease:
@@ -127,7 +128,7 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 	return body
 }
 
-// authorOf returns the operator whose word a command is that clients and probes give as well.
+// authorOf returns the operator who issued a command, or "" if it came from a client or a probe.
 func authorOf(c storage.Command) string {
 	if a, ok := c.(storage.Audited); ok {
 		return a.Origin.Author
@@ -135,7 +136,7 @@ func authorOf(c storage.Command) string {
 	return ""
 }
 
-// appendOther appends what a command did to a node or the configuration, if it did anything.
+// appendOther appends the events of a command that changed a node or the configuration.
 func appendOther(body []byte, c storage.Command, r *storage.Result) []byte {
 	node := func(what What, id storage.NodeID) {
 		body = appendEvent(body, what, &lease.Lease{Client: lease.Key(id)}, 0, "")
@@ -169,7 +170,7 @@ func appendOther(body []byte, c storage.Command, r *storage.Result) []byte {
 	return body
 }
 
-// appendReservation appends what a change did to a reservation beside the configuration.
+// appendReservation appends the event for a change of a reservation outside the configuration.
 func appendReservation(body []byte, c *storage.ReservationChange, r *storage.ReservationResult, author string,
 ) []byte {
 	what := ReservationChanged
@@ -182,7 +183,7 @@ func appendReservation(body []byte, c *storage.ReservationChange, r *storage.Res
 	host := c.Record.Hostname
 	l := lease.Lease{Start: lease.Instant(r.Number), Hostname: host[:min(len(host), commentLenMax)]}
 	if r.Address.IsValid() {
-		l.Client = lease.Key(r.Address.String()) // No Addr: it would stand in the history of that address.
+		l.Client = lease.Key(r.Address.String()) // Addr would put the event in the address's history.
 	}
 	return appendEvent(body, what, &l, 0, author)
 }
@@ -194,8 +195,8 @@ func boundOrRenewed(l *lease.Lease, clock lease.Instant) What {
 	return Renewed
 }
 
-// Touched appends the addresses whose binding an entry may have changed to dst, and returns the longer
-// list. Holds are none: an address that is on offer is as free as before.
+// Touched appends to dst the addresses whose binding an entry may have changed, and returns the result.
+// Offers are ignored, because an offered address is still unbound.
 func Touched(dst []netip.Addr, e storage.Entry, results []storage.Result) []netip.Addr {
 	e, results = storage.Flat(e, results)
 	for i := range results {

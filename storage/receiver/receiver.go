@@ -1,11 +1,11 @@
-// Package receiver is what the cluster remembers of those to whom it sends events: how far each of them was
-// told, what is wrong with it, and the keys that it shares with the cluster.
+// Package receiver holds the replicated data about event receivers: the delivery position and the current
+// error of each receiver, and the keys that it shares with the cluster.
 //
-// The configuration says which receivers there are. Whoever leads tells them what happens, and notes how far
-// they are in the log, so that the next leader goes on from there.
+// The configuration lists the receivers. The leader sends them the events and records their positions in the
+// log, so that the next leader resumes from there.
 //
-//	receiver.go  what is known of one receiver; its key
-//	table.go     all of them
+//	receiver.go  the state and the key of one receiver
+//	table.go     all receivers
 //
 // This package is pure.
 package receiver
@@ -16,55 +16,57 @@ import (
 	"port67/storage/lease"
 )
 
-// Place is how far a receiver was told what happened. The events of the log have a place there; those that
-// are none of its entries are counted beside it.
+// Place is the delivery position of a receiver. Events from the log have a log position. Other events are
+// tracked in separate fields.
 type Place struct {
-	Index   uint64 // the entry of the log in which the last event is, and which of its events that is
+	Index   uint64 // the log entry of the last event, and the event's ordinal within it
 	Ordinal uint32
-	// Lapsed is up to when leases that expired were told.
+	// Lapsed is the time up to which lease expiries have been delivered.
 	Lapsed lease.Instant
-	// Alarms is how many beginnings and ends of alarms were told.
+	// Alarms is the number of alarm starts and ends that have been delivered.
 	Alarms uint64
 }
 
-// WholeEntry is the Ordinal of a Place behind all events of its entry.
+// WholeEntry is the Ordinal of a Place after all events of its entry.
 const WholeEntry = ^uint32(0)
 
-// before says whether p is before q in the log.
+// before reports whether p is before q in the log.
 func (p Place) before(q Place) bool {
 	return p.Index < q.Index || p.Index == q.Index && p.Ordinal < q.Ordinal
 }
 
-// Alarm is one that a receiver knows of: it is told when it is over, too.
+// Alarm is an alarm that a receiver was notified of. The receiver is also notified when the alarm ends.
 type Alarm struct{ Subject, Text string }
 
-// Receiver is what is known of one receiver.
+// Receiver is the state of one receiver.
 type Receiver struct {
 	Name string // as in the configuration
 	Place
-	Alarms []Alarm // by subject
-	// Why says for people why it does not take events, and Since from when on; empty if it does.
+	Alarms []Alarm // sorted by subject
+	// Why explains to operators why the receiver does not accept events, and Since is when that began. Why is
+	// empty while delivery works.
 	Why   string
 	Since lease.Instant
-	// Stopped says that it wants no events any more. An operator lets it have them again.
+	// Stopped is true if the receiver has asked for no more events. An operator can resume the delivery.
 	Stopped bool
-	// Dropped is how many events it was not told, because it refused them or nobody knew them any more.
+	// Dropped is the number of events that were not delivered, because the receiver refused them or no node
+	// had them any more.
 	Dropped uint64
 }
 
-// Key is what the cluster shares with a receiver. A field that is empty says nothing.
+// Key holds the credentials that the cluster shares with a receiver. Empty fields are unset.
 type Key struct {
-	Receiver string // its name in the configuration
-	// Secrets sign webhooks, the newest first. The one before signs as well, so that a receiver can change to
+	Receiver string // the receiver's name in the configuration
+	// Secrets sign webhooks, newest first. The previous secret also signs, so that a receiver can switch to
 	// the new one at any time.
 	Secrets [][]byte
-	// Authorization is sent in the header of this name.
+	// Authorization is the value of the Authorization header.
 	Authorization string
-	// Authority has the certificates, in PEM, by one of which the receiver's own is signed.
+	// Authority holds PEM certificates, one of which must have signed the receiver's certificate.
 	Authority []byte
 }
 
-// The bounds of a Key. Those of a secret are from the specification Standard Webhooks.
+// The limits of a Key. The limits of a secret come from the Standard Webhooks specification.
 const (
 	SecretLenMin = 24
 	SecretLenMax = 64
@@ -74,7 +76,7 @@ const (
 	authorityLenMax     = 64 << 10
 )
 
-// Wrong says what is wrong with k; empty if nothing is.
+// Wrong returns why k is invalid, or "" if it is valid.
 func (k *Key) Wrong() string {
 	switch {
 	case k.Receiver == "":

@@ -12,14 +12,14 @@ const (
 	textMax   = 1024
 )
 
-// Table is all receivers of the configuration, and the keys. Its slices are never changed in place, so that a
-// copy stays as it is. The zero Table is empty.
+// Table holds all receivers of the configuration, and their keys. Its slices are never changed in place, so a
+// copy is not affected by later changes. The zero Table is empty.
 type Table struct {
-	Receivers []Receiver // by name
-	Keys      []Key      // by receiver; also of those that are not in the configuration now
+	Receivers []Receiver // sorted by name
+	Keys      []Key      // sorted by receiver; includes receivers that are not configured
 }
 
-// Empty says whether there is nothing in t.
+// Empty reports whether t has no receivers and no keys.
 func (t *Table) Empty() bool { return len(t.Receivers) == 0 && len(t.Keys) == 0 }
 
 func (t *Table) find(name string) (int, bool) {
@@ -34,8 +34,8 @@ func (t *Table) findKey(name string) (int, bool) {
 	})
 }
 
-// Follow makes t have the receivers of a new configuration. Those that are new are told what happens after
-// start. Of those in moved, which are somewhere else now, it is forgotten what was wrong with them.
+// Follow updates t to the receivers of a new configuration. New receivers get the events after start. The
+// errors of the receivers in moved are cleared, because their destination has changed.
 func (t *Table) Follow(names, moved []string, start Place) {
 	list := make([]Receiver, 0, len(names))
 	for _, name := range names {
@@ -52,8 +52,8 @@ func (t *Table) Follow(names, moved []string, start Place) {
 	t.Receivers = list
 }
 
-// Restart has all receivers told what happens after start: the log is another one. What they were told before
-// they are not told again.
+// Restart moves all receivers to the position start in a new log. Events that were already delivered are not
+// sent again.
 func (t *Table) Restart(start Place) {
 	t.Receivers = slices.Clone(t.Receivers)
 	for i := range t.Receivers {
@@ -62,8 +62,8 @@ func (t *Table) Restart(start Place) {
 	}
 }
 
-// Note sets what is known of a receiver. Nothing changes if it is gone, or was told more already: a leader of
-// before may note late.
+// Note updates the state of a receiver. It does nothing if the receiver was removed or is already further
+// ahead, because an update from a former leader may arrive late.
 func (t *Table) Note(r Receiver) {
 	i, there := t.find(r.Name)
 	if !there || r.Place.before(t.Receivers[i].Place) {
@@ -84,8 +84,8 @@ func (t *Table) Note(r Receiver) {
 
 func short(s string) string { return strings.ToValidUTF8(s[:min(len(s), textMax)], "") }
 
-// Resume has a receiver that wanted no more events told what happened since. It returns false if there is no
-// such receiver.
+// Resume resumes the delivery to a stopped receiver, from the position where it stopped. It returns false if
+// there is no such receiver.
 func (t *Table) Resume(name string) bool {
 	i, there := t.find(name)
 	if there {
@@ -105,7 +105,8 @@ func (t *Table) Key(name string) (Key, bool) {
 	return t.Keys[i], true
 }
 
-// PutKey sets what k says; what it leaves out stays as it is. It returns why not, or nothing.
+// PutKey stores the fields that are set in k, and keeps the others. It returns the reason for a refusal, or
+// "".
 func (t *Table) PutKey(k Key) string {
 	if why := k.Wrong(); why != "" {
 		return why
@@ -133,7 +134,7 @@ func (t *Table) PutKey(k Key) string {
 	return ""
 }
 
-// DeleteKey forgets the key of a receiver. To delete it twice is to delete it once.
+// DeleteKey removes the key of a receiver. It is idempotent.
 func (t *Table) DeleteKey(name string) {
 	if i, there := t.findKey(name); there {
 		t.Keys = slices.Delete(slices.Clone(t.Keys), i, i+1)

@@ -17,38 +17,39 @@ import (
 	"port67/storage/lease"
 )
 
-// Book is all records. Whoever changes or freezes it has it alone, but for Has, At, Having and NamesPlaces: a
-// configuration looks for reservations also while a reply is made, when the log may go on.
+// Book holds all records. Changing or freezing it requires exclusive access. Only Has, At, Having and
+// NamesPlaces may run concurrently with changes, because a configuration also looks up reservations while a
+// reply is built and the log advances.
 type Book struct {
 	mu      sync.RWMutex
-	size    atomic.Int64         // of records: where there are none, nobody waits
+	size    atomic.Int64         // number of records; readers of an empty book skip the lock
 	records *btree.BTreeG[entry] // by number; copied on write
 	found   *btree.BTreeG[finder]
 	placed  *btree.BTreeG[Spot]
-	taken   lease.Ledger // the addresses
-	places  [8]int       // how many records name a place by these kinds
-	sum     [4]uint64    // of the digests of all records, lane by lane
+	taken   lease.Ledger // the reserved addresses
+	places  [8]int       // number of records by Place.Kinds
+	sum     [4]uint64    // sum of the digests of all records, in four lanes
 	Given
 }
 
-// Given is what was given to records.
+// Given holds the counters from which records get their numbers and revisions.
 type Given struct {
-	Last     uint64 // the greatest number
-	Revision uint64 // how often records were changed
+	Last     uint64 // the highest number assigned
+	Revision uint64 // the number of changes to the records
 }
 
-// entry is a record in the form of Append: that takes less memory than a Record, and is read anew when
-// somebody wants to know.
+// entry is a record in the encoding of Append, which takes less memory than a Record. It is parsed on each
+// access.
 type entry struct {
 	number uint64
 	octets string
 }
 
-// finder leads from the hash of an identity to a record that has it.
+// finder maps the hash of an identity to a record with that identity.
 type finder struct{ hash, number uint64 }
 
-// Spot is where a record stands in the order of addresses. One without an address stands at the beginning of
-// its subnet.
+// Spot is the position of a record in address order. A record without an address sorts at the first address
+// of its subnet.
 type Spot struct {
 	Addr   netip.Addr
 	Number uint64
@@ -61,7 +62,7 @@ func (s Spot) before(o Spot) bool {
 	return s.Number < o.Number
 }
 
-// Spot returns that of r.
+// Spot returns the position of r in address order.
 func (r *Record) Spot() Spot {
 	if r.Address.IsValid() {
 		return Spot{r.Address, r.Number}
@@ -69,8 +70,8 @@ func (r *Record) Spot() Spot {
 	return Spot{r.Subnet.Addr(), r.Number}
 }
 
-// seed is another one in each process, so that nobody finds many identities that share a hash. No outcome
-// depends on it: who is found is looked at.
+// seed differs in each process, so that nobody can construct many identities with the same hash. No result
+// depends on it, because every match is verified.
 var seed = maphash.MakeSeed()
 
 func hashOf(text string) uint64 { return maphash.String(seed, text) }
@@ -90,21 +91,21 @@ func NewBook() *Book {
 // Len returns the number of records.
 func (b *Book) Len() int { return b.records.Len() }
 
-// Any says whether there are records.
+// Any reports whether there are records.
 func (b *Book) Any() bool { return b.size.Load() > 0 }
 
-// Empty says whether there was never any record: then no digest and no snapshot speaks of them.
+// Empty reports whether the book has never had a record. Such a book is omitted from digests and snapshots.
 func (b *Book) Empty() bool { return b.Last == 0 }
 
-// SetGiven says what was given in the book that this one is made from.
+// SetGiven sets the counters to those of the book that is being restored.
 func (b *Book) SetGiven(last, revision uint64) { b.Given = Given{last, revision} }
 
-// AppendGiven appends what SetGiven wants, as uvarints.
+// AppendGiven appends the arguments for SetGiven, as uvarints.
 func (g Given) AppendGiven(b []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, g.Last), g.Revision)
 }
 
-// Put sets r in the place of the record with its number, if there is one.
+// Put adds r, and replaces the record with the same number if there is one.
 func (b *Book) Put(r Record) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -124,7 +125,7 @@ func (b *Book) Put(r Record) {
 	b.size.Add(1)
 }
 
-// Delete forgets the record with that number.
+// Delete removes the record with the given number.
 func (b *Book) Delete(number uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -149,7 +150,7 @@ func (b *Book) remove(number uint64) {
 	b.size.Add(-1)
 }
 
-// count adds the digest of a record to the sum, or takes it out again.
+// count adds the digest of a record to the sum, or subtracts it.
 func (b *Book) count(octets string, times int64) {
 	sum := sha256.Sum256([]byte(octets))
 	for i := range b.sum {
@@ -157,8 +158,7 @@ func (b *Book) count(octets string, times int64) {
 	}
 }
 
-// Sum returns a digest of all records and of the numbers that were given. It costs the same however many
-// there are.
+// Sum returns a digest of all records and of the counters, in constant time.
 func (b *Book) Sum() []byte {
 	out := b.AppendGiven(nil)
 	for _, lane := range b.sum {
@@ -177,18 +177,18 @@ func (b *Book) Get(number uint64) (Record, bool) {
 	return r, err == nil
 }
 
-// Having returns the records for the clients with that identity, by number: of one link there is one at most.
+// Having returns the records with the given identity, sorted by number. Each link has at most one.
 func (b *Book) Having(identity string) []Record {
 	return b.having(identity, func(r *Record) bool { return slices.Contains(r.Identities(), identity) })
 }
 
-// Called returns the records with that host name, by number, as far as its first dot.
+// Called returns the records whose host name matches up to the first dot, sorted by number.
 func (b *Book) Called(hostname string) []Record {
 	id := nameIdentity(hostname)
 	return b.having(id, func(r *Record) bool { return nameIdentity(r.Hostname) == id })
 }
 
-// nameIdentity returns by what a record is found that has a host name.
+// nameIdentity returns the lookup key for a host name.
 func nameIdentity(hostname string) string {
 	label, _, _ := strings.Cut(hostname, ".")
 	return "n" + strings.ToLower(label)
@@ -213,7 +213,7 @@ func (b *Book) having(identity string, has func(*Record) bool) (out []Record) {
 	return out
 }
 
-// Has says whether an address has a record.
+// Has reports whether an address has a record.
 func (b *Book) Has(a netip.Addr) bool {
 	if !b.Any() {
 		return false
@@ -239,7 +239,8 @@ func (b *Book) At(a netip.Addr) (r Record, ok bool) {
 	return r, ok && r.Address == a
 }
 
-// NamesPlaces says whether any record names a place by these kinds; with 0, by any.
+// NamesPlaces reports whether any record identifies a place by exactly these kinds. With 0, it reports
+// whether any record is for a place.
 func (b *Book) NamesPlaces(kinds uint8) bool {
 	if !b.Any() {
 		return false
@@ -252,10 +253,10 @@ func (b *Book) NamesPlaces(kinds uint8) bool {
 	return b.places[kinds] > 0
 }
 
-// Taken returns the addresses that have a record, to be read until the book changes.
+// Taken returns the addresses that have a record. The result is valid until the book changes.
 func (b *Book) Taken() *lease.Space { return b.taken.Now() }
 
-// All returns the records from a number on, ascending.
+// All returns the records in ascending order of numbers, starting at from.
 func (b *Book) All(from uint64) iter.Seq[Record] { return all(b.records, from) }
 
 func all(records *btree.BTreeG[entry], from uint64) iter.Seq[Record] {
@@ -267,7 +268,7 @@ func all(records *btree.BTreeG[entry], from uint64) iter.Seq[Record] {
 	}
 }
 
-// From returns the records from a place on, by address.
+// From returns the records in address order, starting at from.
 func (b *Book) From(from Spot) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		b.placed.Ascend(from, func(s Spot) bool {
@@ -277,13 +278,13 @@ func (b *Book) From(from Spot) iter.Seq[Record] {
 	}
 }
 
-// Spots returns where the records stand from a place on. It takes a tenth of the time of From.
+// Spots returns the positions of the records, starting at from. It is ten times as fast as From.
 func (b *Book) Spots(from Spot) iter.Seq[Spot] {
 	return func(yield func(Spot) bool) { b.placed.Ascend(from, yield) }
 }
 
-// Within returns how many records stand at an address in p, or at its beginning if they have none, in
-// O(log² n).
+// Within returns the number of records whose position is in p, in O(log² n). A record without an address is
+// counted at the first address of its subnet.
 func (b *Book) Within(p netip.Prefix) int {
 	before := func(after func(netip.Addr) bool) int {
 		return sort.Search(b.placed.Len(), func(i int) bool {
@@ -295,21 +296,22 @@ func (b *Book) Within(p netip.Prefix) int {
 	return before(func(a netip.Addr) bool { return a.Compare(p.Addr()) >= 0 && !p.Contains(a) }) - first
 }
 
-// Now returns all records by number, as they are now: unlike All also while the log goes on.
+// Now returns a snapshot of all records, sorted by number. Unlike All, it is safe to use while the log
+// advances.
 func (b *Book) Now() iter.Seq[Record] {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return all(b.records.IsoCopy(), 0)
 }
 
-// Frozen is the records of a Book as they were at one moment.
+// Frozen is a snapshot of the records of a Book.
 type Frozen struct {
 	Given
 	records *btree.BTreeG[entry]
 }
 
-// Copy returns the book as it is now, in O(1), for who reads much of it: the log goes on meanwhile, and
-// copies what it touches.
+// Copy returns a copy of the book in O(1), for long reads. The log can advance in the meantime, because
+// changes are copy-on-write.
 func (b *Book) Copy() *Book {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -321,10 +323,10 @@ func (b *Book) Copy() *Book {
 	return out
 }
 
-// Freeze returns the records as they are now, in O(1): later changes copy what they touch.
+// Freeze returns a snapshot of the records in O(1). Later changes are copy-on-write.
 func (b *Book) Freeze() Frozen { return Frozen{b.Given, b.records.IsoCopy()} }
 
-// Records returns them by number, each as Append writes it.
+// Records returns the records by number, each in the encoding of Append.
 func (f Frozen) Records() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		f.records.Scan(func(e entry) bool { return yield(e.octets) })

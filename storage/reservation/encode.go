@@ -8,10 +8,10 @@ import (
 	"port67/storage/lease"
 )
 
-// errDamaged says that octets are no record.
+// errDamaged means that the data is not a valid record.
 var errDamaged = errors.New("reservation: damaged")
 
-// Append appends r in the one form that Parse reads. It stands in snapshots and under digests.
+// Append appends the canonical encoding of r, which Parse reads. Snapshots and digests use this encoding.
 func (r *Record) Append(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, r.Number), r.Revision)
 	b = append(appendText(b, r.Subnet.Addr().AsSlice()), byte(r.Subnet.Bits()))
@@ -115,7 +115,7 @@ func (p *parser) varint() int64 {
 	return v
 }
 
-// count reads how many things follow, of which each takes an octet or more.
+// count reads the number of elements that follow. Each element takes at least one byte.
 func (p *parser) count() uint64 {
 	n := p.uvarint()
 	if n > uint64(len(p.rest)) {

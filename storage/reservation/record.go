@@ -1,9 +1,10 @@
-// Package reservation is the reservations that stand beside the configuration: records of the replicated
-// state, each changed by itself, so that thousands come and go without a word of policy being written anew.
+// Package reservation holds the reservations that are stored outside the configuration. They are records of
+// the replicated state and are changed individually, so thousands can be added and removed without rewriting
+// the configuration.
 //
-//	record.go  what is known of one
-//	book.go    all of them, found by address and by who they are for
-//	encode.go  a record as octets, in snapshots and under digests
+//	record.go  one reservation and its validation
+//	book.go    all reservations, indexed by address and by client
+//	encode.go  the encoding of a record, for snapshots and digests
 //
 // This package is pure.
 package reservation
@@ -18,64 +19,65 @@ import (
 	"port67/storage/lease"
 )
 
-// Record promises an address or a name to a device, or to whoever is at a place.
+// Record reserves an address or a name for a device, or for any device at a place.
 type Record struct {
-	// Number is given by the log, once and to one record.
+	// Number is assigned by the log, and is never reused.
 	Number uint64
-	Subnet netip.Prefix // on whose link it counts
+	Subnet netip.Prefix // the record applies on this subnet's link
 	// Address is zero if only the name is reserved.
 	Address netip.Addr
 
-	// A device is known by any of these. They are as in config.Reservation.
+	// Any of these identifies the device, as in config.Reservation.
 	Hardware [][]byte
 	ClientID [][]byte
 	DUID     [][]byte
-	Place    Place // or it is for who is there
+	Place    Place // alternative to a device: any client at this place
 
 	OneDevice bool   // as in config.Reservation
-	Hostname  string // what the client is told
+	Hostname  string // sent to the client
 
-	Name   string // this and the next two are for people
+	Name   string // Name, Note and Labels are only for people
 	Note   string
-	Labels []Label // by key
+	Labels []Label // sorted by key
 
 	Created, Changed Stamp
-	// Revision is that of all records when this one was changed last: who changes it says which one was seen.
+	// Revision is the revision of the book at the last change of this record. A change states the revision
+	// that its author has seen.
 	Revision uint64
 }
 
-// Place is what a relay agent says of where a client is; empty values do not matter.
+// Place is a client's location as reported by a relay agent. Empty values are ignored.
 type Place struct{ Circuit, Remote, Relay string }
 
-// Label is a word of an operator's own for something, as in rack=b12.
+// Label is a key and a value that an operator has chosen, such as rack=b12.
 type Label struct{ Key, Value string }
 
-// Stamp is who did something, and when by cluster time.
+// Stamp is the author and the cluster time of a change.
 type Stamp struct {
 	At lease.Instant
 	By string
 }
 
-// The longest texts. What people bring is shorter: Microsoft's descriptions have 255 characters at most.
+// The size limits. Imported texts are shorter: Microsoft's descriptions have at most 255 characters.
 const (
 	nameMax   = 255
 	noteMax   = 4096
 	labelsMax = 64
-	valuesMax = 16  // identifiers of a kind
-	valueMax  = 255 // octets of one (RFC 3046 §2.0, RFC 2132 §2)
+	valuesMax = 16  // identifiers per kind
+	valueMax  = 255 // octets per identifier (RFC 3046 §2.0, RFC 2132 §2)
 )
 
-// Field is a part of a record that something is wrong with, by its name in the API, in forms and in tables.
-// Empty stands for the whole.
+// Field names the invalid part of a record, as the API, forms and tables call it. The empty Field means the
+// whole record.
 type Field string
 
-// The fields that reservations are refused for.
+// The fields that can cause a reservation to be refused.
 const (
 	FieldSubnet    Field = "subnet"
 	FieldAddress   Field = "address"
-	FieldClient    Field = "client" // whatever the client is known by: see KnownBy
+	FieldClient    Field = "client" // the client's identifier, see KnownBy
 	FieldHardware  Field = "hardware"
-	FieldClientID  Field = "client_id" // has DUIDs, too
+	FieldClientID  Field = "client_id" // includes DUIDs
 	FieldCircuitID Field = "circuit_id"
 	FieldRemoteID  Field = "remote_id"
 	FieldRelayID   Field = "relay_id"
@@ -86,8 +88,8 @@ const (
 	FieldLabels    Field = "labels"
 )
 
-// KnownBy returns the first field that says for whom r is. If none does, it is the one to fill in: most
-// clients are known by their hardware address.
+// KnownBy returns the first field that identifies the client of r. If there is none, it returns FieldHardware
+// as the field to fill in, because most clients are identified by their hardware address.
 func (r *Record) KnownBy() Field {
 	switch {
 	case len(r.Hardware) > 0:
@@ -104,8 +106,8 @@ func (r *Record) KnownBy() Field {
 	return FieldHardware
 }
 
-// Wrong says what is wrong with r by itself, with the remedy, and with which field of it. why is empty if
-// nothing is.
+// Wrong validates r on its own. It returns the problem with its remedy, and the field concerned. why is empty
+// if r is valid.
 func (r *Record) Wrong() (why string, field Field) {
 	device := len(r.Hardware)+len(r.ClientID)+len(r.DUID) > 0
 	switch {
@@ -114,7 +116,7 @@ func (r *Record) Wrong() (why string, field Field) {
 	case r.Address.IsValid() && !r.Subnet.Contains(r.Address):
 		return fmt.Sprintf("%v is outside %v", r.Address, r.Subnet), FieldAddress
 	case !device && r.Place == Place{}:
-		return "the identifier is missing: specify hardware, client-id or duid, or circuit-id, " +
+		return "no identifier: specify hardware, client-id or duid, or circuit-id, " +
 			"remote-id or relay-id", FieldClient
 	case device && r.Place != Place{}:
 		return "a reservation is either for a device (hardware, client-id, duid) or for a place (circuit-id, " +
@@ -199,7 +201,7 @@ const whyNoText = "the text is not valid UTF-8, or contains a NUL character"
 
 func isText(words string) bool { return utf8.ValidString(words) && !strings.ContainsRune(words, 0) }
 
-// Identities returns by what the clients of r are known: each alone leads to r.
+// Identities returns the identities of r's clients. Each identity alone is enough to find r.
 func (r *Record) Identities() (out []string) {
 	if r.Place != (Place{}) {
 		return []string{r.Place.Identity()}
@@ -216,18 +218,18 @@ func (r *Record) Identities() (out []string) {
 	return out
 }
 
-// The identities of clients, as Book finds records by them.
+// An identity is the key by which Book finds the records of a client.
 
-// HardwareIdentity returns that of an Ethernet address.
+// HardwareIdentity returns the identity for an Ethernet address.
 func HardwareIdentity[T ~string | ~[]byte](b T) string { return "h" + string(b) }
 
-// ClientIDIdentity returns that of a client identifier.
+// ClientIDIdentity returns the identity for a client identifier.
 func ClientIDIdentity[T ~string | ~[]byte](b T) string { return "c" + string(b) }
 
-// DUIDIdentity returns that of a DUID.
+// DUIDIdentity returns the identity for a DUID.
 func DUIDIdentity[T ~string | ~[]byte](b T) string { return "u" + string(b) }
 
-// Identity returns that of a place.
+// Identity returns the identity for a place.
 func (p Place) Identity() string {
 	var room [64]byte
 	b := append(room[:0], '@')
@@ -237,7 +239,7 @@ func (p Place) Identity() string {
 	return string(b)
 }
 
-// Kinds says which values name the place, a bit for each.
+// Kinds returns a bit mask of the values that are set in p.
 func (p Place) Kinds() (kinds uint8) {
 	for i, v := range [...]string{p.Circuit, p.Remote, p.Relay} {
 		if v != "" {

@@ -29,7 +29,7 @@ func TestRecord_Wrong(t *testing.T) {
 		{FieldSubnet, "specify the prefix", func(r *Record) { r.Subnet = netip.Prefix{} }},
 		{FieldAddress, "is outside", func(r *Record) { r.Address = netip.MustParseAddr("10.68.0.1") }},
 		{FieldAddress, "neither an address nor", func(r *Record) { r.Address = netip.Addr{} }},
-		{FieldClient, "the identifier is missing", func(r *Record) { r.Hardware = nil }},
+		{FieldClient, "no identifier", func(r *Record) { r.Hardware = nil }},
 		{FieldClient, "make two", func(r *Record) { r.Place.Circuit = "ge-0" }},
 		{FieldHardware, "5 octets", func(r *Record) { r.Hardware[0] = r.Hardware[0][:5] }},
 		{FieldHardware, "is listed twice", func(r *Record) { r.Hardware = append(r.Hardware, r.Hardware[0]) }},

@@ -1,5 +1,5 @@
-// Package storagetest has a replicated state without a cluster, for tests of what reads it and proposes to
-// it.
+// Package storagetest provides a replicated state without a cluster, for tests of code that reads the state
+// and proposes commands.
 //
 // This package is test machinery.
 package storagetest
@@ -13,17 +13,17 @@ import (
 	"port67/storage/lease"
 )
 
-// Alone is a replicated state whose commands are applied at once, one an entry.
+// Alone is a replicated state that applies commands immediately, one per entry.
 type Alone struct {
 	State *storage.State
 	Index uint64        // of the last entry
-	At    lease.Instant // cluster time, which the next entry is stamped with
+	At    lease.Instant // cluster time of the next entry
 }
 
 // New returns an empty state.
 func New() *Alone { return &Alone{State: storage.New(), At: lease.Genesis} }
 
-// Member returns a node of this software, with a name like its ID and one address.
+// Member returns a node of this release with one address. Its name equals its ID.
 func Member(id, addr string) storage.Node {
 	return storage.Node{
 		ID: storage.NodeID(id), Name: id, Addresses: []netip.Addr{netip.MustParseAddr(addr)}, Level: storage.Level,
@@ -36,7 +36,7 @@ func (a *Alone) Apply(c storage.Command) storage.Result {
 	return a.State.Apply(a.Index, storage.Entry{At: a.At, Commands: []storage.Command{c}})[0]
 }
 
-// Must applies commands, and returns an error at the first that is refused.
+// Must applies commands, and returns an error at the first refusal.
 func (a *Alone) Must(all ...storage.Command) error {
 	for _, c := range all {
 		if r := a.Apply(c); r.Refusal != storage.Granted {
@@ -46,7 +46,7 @@ func (a *Alone) Must(all ...storage.Command) error {
 	return nil
 }
 
-// Found founds a cluster of these nodes.
+// Found creates a cluster of these nodes.
 func (a *Alone) Found(id string, first storage.Node, more ...storage.Node) error {
 	err := a.Must(storage.Found{ClusterID: id, Node: first})
 	for _, n := range more {
@@ -57,7 +57,7 @@ func (a *Alone) Found(id string, first storage.Node, more ...storage.Node) error
 	return err
 }
 
-// Own gives every bucket to the node that owner names.
+// Own assigns each bucket to the node that owner returns.
 func (a *Alone) Own(owner func(bucket int) storage.NodeID) error {
 	_, epoch := storage.ViewOf(a.State).BucketOwner(0)
 	b := storage.SetBuckets{Epoch: epoch + 1}
@@ -67,8 +67,8 @@ func (a *Alone) Own(owner func(bucket int) storage.NodeID) error {
 	return a.Must(b)
 }
 
-// Pass lets cluster time pass, of which nothing notices anything before the next entry.
+// Pass advances cluster time. The state sees the new time with the next entry.
 func (a *Alone) Pass(d time.Duration) { a.At = a.At.Add(lease.Seconds(d / time.Second)) }
 
-// Read calls f with a view of the state; it is a server's Reader.
+// Read calls f with a view of the state. It implements the Reader of package server.
 func (a *Alone) Read(f func(storage.View)) { f(storage.ViewOf(a.State)) }

@@ -1,9 +1,8 @@
-// Package table reads and writes tables of text as spreadsheets save them: cells with commas, semicolons,
-// tabs or bars between them. It knows how a cell is quoted and in which code page a file is, and nothing of
-// what the cells mean.
+// Package table reads and writes text tables as spreadsheets save them, with cells separated by commas,
+// semicolons, tabs or bars. It deals with quoting and code pages, but does not interpret the cells.
 //
-//	read.go   octets → rows of cells
-//	write.go  rows of cells → octets that are safe to open in a spreadsheet
+//	read.go   bytes → rows of cells
+//	write.go  rows of cells → bytes that are safe to open in a spreadsheet
 //
 // This package is a codec.
 package table
@@ -20,22 +19,22 @@ import (
 
 // Row is a row that is not empty.
 type Row struct {
-	// Number is what a spreadsheet shows beside the row, from 1 on. It counts empty rows.
+	// Number is the row number that a spreadsheet shows, starting at 1. Empty rows are counted.
 	Number int
-	Cells  []string // without the blanks around them
+	Cells  []string // without surrounding white space
 }
 
-// Separators are what may stand between cells. It never changes.
+// Separators are the characters that may separate cells. The array is never modified.
 var Separators = [...]rune{',', ';', '\t', '|'}
 
-// Decode returns the text of a file in UTF-8, UTF-16 or Windows-1252, in which spreadsheets of Windows save
-// CSV. No file says that it is in the last one: then guessed names a word by which a person sees whether
-// it is.
+// Decode returns the text of a file in UTF-8, UTF-16 or Windows-1252, which spreadsheets on Windows use for
+// CSV. Windows-1252 can only be guessed. In that case guessed is a word from the file with which a person can
+// check the guess.
 func Decode(file []byte) (words, guessed string, err error) {
 	words, err = text.Decode(file)
 	lenient := text.Lenient(file)
 	if err == nil || strings.ContainsRune(lenient, 0) || strings.ContainsFunc(lenient, isWide) {
-		return words, "", err // With characters in UTF-8 it is a file in UTF-8 that is damaged.
+		return words, "", err // Valid multi-byte characters indicate a damaged UTF-8 file.
 	}
 	octets, wrong := charmap.Windows1252.NewDecoder().Bytes(file)
 	if wrong != nil || strings.ContainsRune(string(octets), utf8.RuneError) {
@@ -51,11 +50,11 @@ func Decode(file []byte) (words, guessed string, err error) {
 	return words, "", err
 }
 
-// isWide says whether a character is one that UTF-8 writes in several octets.
+// isWide reports whether r takes several bytes in UTF-8.
 func isWide(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError }
 
-// Named returns the separator that the first line names, as in sep=; for Excel, and what comes after that
-// line, which no spreadsheet shows. It is 0 if none is named.
+// Named returns the separator that the first line declares, as in Excel's sep=;, and the text after that
+// line, which spreadsheets hide. The separator is 0 if none is declared.
 func Named(words string) (separator rune, rest string) {
 	line, rest, _ := strings.Cut(words, "\n")
 	name, ok := strings.CutPrefix(strings.ToLower(strings.Trim(line, "\" ")), "sep=")
@@ -65,7 +64,7 @@ func Named(words string) (separator rune, rest string) {
 	return 0, words
 }
 
-// Split returns the rows of a text, most of them at most; 0 means all.
+// Split returns the rows of a text. most limits their number; 0 means no limit.
 func Split(words string, separator rune, most int) (rows []Row) {
 	s := scanner{rest: words, separator: separator}
 	for number := 1; s.rest != "" && (most == 0 || len(rows) < most); number++ {
@@ -84,13 +83,13 @@ func Split(words string, separator rune, most int) (rows []Row) {
 	return rows
 }
 
-// scanner takes cells from the beginning of a text.
+// scanner reads cells from the front of a text.
 type scanner struct {
 	rest      string
 	separator rune
 }
 
-// cell takes the next cell, and says whether another one of the same row follows.
+// cell reads the next cell, and reports whether another cell follows in the same row.
 func (s *scanner) cell() (words string, more bool) {
 	begin := strings.TrimLeft(s.rest, " ")
 	if strings.HasPrefix(begin, `"`) {
@@ -107,16 +106,16 @@ func (s *scanner) cell() (words string, more bool) {
 	return text.Trim(words), s.next()
 }
 
-// next takes what stands behind a cell: a separator, or the end of the row.
+// next consumes the separator or the line end after a cell.
 func (s *scanner) next() (more bool) {
 	r, size := utf8.DecodeRuneInString(s.rest)
 	s.rest = s.rest[size:]
 	return size > 0 && r == s.separator
 }
 
-// quoted returns a cell up to its second quote, and what comes behind it. Two quotes stand for one. If a
-// single one stands anywhere but at the end of the cell, the first was none that begins a cell, as in "A"
-// wing: whoever took it for one would lose all rows up to the next quote.
+// quoted returns a cell up to its closing quote, and the remaining text. Two quotes in a row represent one.
+// If a single quote character is not at the end of the cell, as in "A" wing, the cell is not quoted and ok is
+// false. Otherwise all rows up to the next quote would be lost.
 func (s *scanner) quoted(words string) (cell, rest string, ok bool) {
 	var b strings.Builder
 	for {
@@ -137,7 +136,7 @@ func (s *scanner) quoted(words string) (cell, rest string, ok bool) {
 	return b.String(), words, size == 0 || r == s.separator || r == '\n'
 }
 
-// Letter returns what a spreadsheet calls a column, counted from 0 on: A, B … Z, AA.
+// Letter returns the spreadsheet name of a zero-based column: A, B … Z, AA.
 func Letter(column int) string {
 	name := ""
 	for ; column >= 0; column = column/26 - 1 {

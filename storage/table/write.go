@@ -9,21 +9,21 @@ import (
 	"port67/storage/text"
 )
 
-// formula are the characters that make a spreadsheet calculate a cell that begins with them.
+// formula holds the characters that start a formula in a spreadsheet.
 const formula = "=+-@"
 
-// guard stands before a cell that shall not be calculated. Spreadsheets know it as the mark of a text.
+// guard is the prefix that makes a spreadsheet treat a cell as text.
 const guard = "'"
 
-// Cell returns a text as it is after it was written into a table and read again: without the blanks around
-// it, and with lines that end as on Unix.
+// Cell returns a text as it is after being written to a table and read back: without surrounding white space,
+// and with Unix line ends.
 func Cell(words string) string { return text.Trim(lineEnds.Replace(words)) }
 
-// lineEnds replaces the line ends of others. It never changes.
+// lineEnds converts line ends to Unix line ends. It is never modified.
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-// Guard returns a cell that no spreadsheet takes for a formula: clients choose some of what is written into
-// tables. Unguard returns what it was.
+// Guard escapes a cell so that no spreadsheet treats it as a formula, because clients choose some of the
+// values in tables. Unguard reverses it.
 func Guard(words string) string {
 	if words = Cell(words); isFormula(words) {
 		return guard + words
@@ -31,7 +31,7 @@ func Guard(words string) string {
 	return words
 }
 
-// Unguard takes away what Guard has written before a cell.
+// Unguard removes the prefix that Guard has added.
 func Unguard(cell string) string {
 	if rest, ok := strings.CutPrefix(cell, guard); ok && isFormula(rest) {
 		return rest
@@ -39,14 +39,14 @@ func Unguard(cell string) string {
 	return cell
 }
 
-// isFormula says whether a cell is calculated, or would be without its guards.
+// isFormula reports whether a cell is a formula, or would be one without its guards.
 func isFormula(cell string) bool {
 	cell = strings.TrimLeft(cell, guard)
 	return cell != "" && strings.IndexByte(formula, cell[0]) >= 0
 }
 
-// Write writes rows with commas between their cells. Where a character is not ASCII, the file begins with a
-// byte-order mark: without it Excel shows others.
+// Write writes rows as comma-separated values. If any character is not ASCII, the file begins with a
+// byte-order mark, because Excel would otherwise show wrong characters.
 func Write(w io.Writer, rows [][]string) error {
 	plain := true
 	for _, row := range rows {

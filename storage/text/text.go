@@ -1,6 +1,5 @@
-// Package text reads text files as people and their programs save them: UTF-8 with or without a byte-order
-// mark, as Notepad writes it, UTF-16, as PowerShell does, and any line ends. Whoever reads a file that people
-// write reads it with Decode.
+// Package text reads text files as common programs save them: UTF-8 with or without a byte-order mark
+// (Notepad), UTF-16 (PowerShell), and with any line ends. Use Decode for every file that people write.
 //
 // This package is a codec.
 package text
@@ -14,20 +13,20 @@ import (
 	"unicode/utf8"
 )
 
-// Error is what keeps octets from being text. Line and Column count from 1, Column in characters.
+// Error describes why a file is not valid text. Line and Column start at 1, and Column counts characters.
 type Error struct {
 	Line, Column int
-	Text         string // what is there, and what to do
+	Text         string // the problem and the remedy
 }
 
-// Error returns the problem with its place.
+// Error returns the problem with its position.
 func (e *Error) Error() string {
 	return fmt.Sprintf("line %d, column %d: %s", e.Line, e.Column, e.Text)
 }
 
-// Decode returns the text that a file holds as UTF-8, without a byte-order mark and with lines that end as on
-// Unix. The error is an *Error: nothing is guessed of octets in Latin-1, Windows-1252 and the like, because a
-// wrong guess is a wrong name in a configuration.
+// Decode returns the text of a file as UTF-8, without a byte-order mark and with Unix line ends. The error is
+// an *Error. Encodings such as Latin-1 and Windows-1252 are not guessed, because a wrong guess would put a
+// wrong name into a configuration.
 func Decode(file []byte) (string, error) {
 	s := Lenient(file)
 	for i, r := range s {
@@ -44,8 +43,8 @@ func Decode(file []byte) (string, error) {
 	return s, nil
 }
 
-// Lenient is Decode for files in which programs keep what clients said of themselves: octets that are no
-// UTF-8 stay as they are, for the reader to judge where they stand.
+// Lenient is like Decode, for files in which programs store data from clients. Bytes that are not valid UTF-8
+// are kept, so that the caller can judge them in context.
 func Lenient(file []byte) string {
 	var s string
 	switch order, mark := utf16Order(file); {
@@ -60,15 +59,16 @@ func Lenient(file []byte) string {
 	return s
 }
 
-// Trim removes the blanks around a word that was pasted: also no-break spaces, and those that have no width.
+// Trim removes white space around a pasted word, including no-break and zero-width spaces.
 func Trim(word string) string {
 	return strings.TrimFunc(word, func(r rune) bool {
 		return unicode.IsSpace(r) || r == '\u200b' || r == '\u2060' || r == '\ufeff'
 	})
 }
 
-// utf16Order returns the order of octets of a text in UTF-16, nil if it is none, and how long its mark is.
-// Without a mark its first character tells: whatever we read begins with one of ASCII.
+// utf16Order returns the byte order of a UTF-16 text, or nil if the text is not UTF-16, and the length of its
+// byte-order mark. Without a mark the first character decides, because all supported files begin with an
+// ASCII character.
 func utf16Order(file []byte) (order binary.ByteOrder, mark int) {
 	switch {
 	case len(file) < 2:
@@ -85,8 +85,8 @@ func utf16Order(file []byte) (order binary.ByteOrder, mark int) {
 	return nil, 0
 }
 
-// fromUTF16 returns the text as UTF-8. Half a character at the end, as a file that was cut off has it, stays
-// an octet that Decode refuses.
+// fromUTF16 converts the text to UTF-8. Half a character at the end of a truncated file becomes a byte that
+// Decode refuses.
 func fromUTF16(octets []byte, order binary.ByteOrder) string {
 	units := make([]uint16, len(octets)/2)
 	for i := range units {
@@ -99,7 +99,7 @@ func fromUTF16(octets []byte, order binary.ByteOrder) string {
 	return s
 }
 
-// latin says what an octet is in the character set that it most probably comes from.
+// latin describes a byte as a character in Latin-1, its most likely encoding.
 func latin(octet byte) string {
 	if octet < 0xa0 {
 		return ""
@@ -107,7 +107,7 @@ func latin(octet byte) string {
 	return fmt.Sprintf(" (%c in Latin-1)", rune(octet))
 }
 
-// errorAt returns an Error at the octet i of s.
+// errorAt returns an Error at byte i of s.
 func errorAt(s string, i int, what string) *Error {
 	before := s[:i]
 	line := before[strings.LastIndexByte(before, '\n')+1:]

@@ -37,10 +37,10 @@ func TestDecode(t *testing.T) {
 
 func TestDecode_RefusesWithItsPlace(t *testing.T) {
 	for file, want := range map[string]string{
-		"# a\nä: B\xfcro\n": "line 2, column 5: octet 0xfc is no UTF-8 (ü in Latin-1): save the file as UTF-8",
-		"a: \x93x\x94":      "line 1, column 4: octet 0x93 is no UTF-8: save the file as UTF-8",
+		"# a\nä: B\xfcro\n": "line 2, column 5: byte 0xfc is not valid UTF-8 (ü in Latin-1): save the file as UTF-8",
+		"a: \x93x\x94":      "line 1, column 4: byte 0x93 is not valid UTF-8: save the file as UTF-8",
 		"lease {\x00\x00":   "line 1, column 8: NUL character: this is not a text file",
-		"\xff\xfea\x00b":    "line 1, column 2: octet 0xff is no UTF-8 (ÿ in Latin-1): save the file as UTF-8",
+		"\xff\xfea\x00b":    "line 1, column 2: byte 0xff is not valid UTF-8 (ÿ in Latin-1): save the file as UTF-8",
 	} {
 		if got, err := Decode([]byte(file)); err == nil || err.Error() != want {
 			t.Errorf("%q: got %q, %v, want %q", file, got, err, want)

@@ -9,13 +9,13 @@ import (
 // GSSTSIG is the algorithm of keys for Active Directory (RFC 3645).
 const GSSTSIG = "gss-tsig"
 
-// Algorithms returns the names of the algorithms that keys can have (RFC 8945 §6). HMAC-MD5 is not among
-// them: it is broken, and DNS servers drop it.
+// Algorithms returns the names of the supported key algorithms (RFC 8945 §6). HMAC-MD5 is omitted, because it
+// is broken and DNS servers are dropping it.
 func Algorithms() []string {
 	return []string{"hmac-sha256", "hmac-sha224", "hmac-sha384", "hmac-sha512", "hmac-sha1", GSSTSIG}
 }
 
-// Wrong says what is wrong with k, and what to do; empty if nothing is.
+// Wrong returns why k is invalid, with the remedy, or "" if it is valid.
 func (k *Key) Wrong() string {
 	named := func(s string) bool {
 		return s != "" && len(s) <= nameLenMax && !strings.ContainsFunc(s, func(r rune) bool {

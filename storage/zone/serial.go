@@ -2,12 +2,13 @@ package zone
 
 import "encoding/binary"
 
-// Serials are the serial numbers of the zones for which the nodes answer themselves. They are replicated:
-// all nodes tell the same, they rise whenever a name comes, changes or goes, and a secondary server that
-// asks for a zone in which nothing changed transfers nothing (design/dns.md#serial-numbers).
+// Serials are the serial numbers of the zones that the nodes serve themselves. They are replicated, so all
+// nodes report the same numbers. They increase whenever a name is added, changed or removed, so a secondary
+// server does not transfer an unchanged zone (design/dns.md#serial-numbers).
 //
-// Each subnet has its own, by its number in the configuration; of many subnets some share one. A zone has the
-// highest of its subnets. The zero Serials are those of a cluster whose clients have no names.
+// Each subnet has a serial number, indexed by the subnet's number in the configuration. If there are many
+// subnets, some share one. A zone uses the highest number of its subnets. The zero value means that clients
+// have no names.
 type Serials struct {
 	last uint64
 	of   [serialsMax]uint64
@@ -15,21 +16,21 @@ type Serials struct {
 
 const (
 	serialsMax = 64
-	// perSecond is how many changes a second there can be in the long run before a restore from a backup could
-	// tell a number again.
+	// perSecond is the highest long-term rate of changes per second at which a restore from a backup cannot
+	// repeat a serial number.
 	perSecond = 16
-	// wallMax is far behind every real moment, and no clock that runs wrong gets beyond it.
+	// wallMax caps the wall time from a wrong clock. It is far later than any real time.
 	wallMax = 1 << 40
 )
 
-// Begin raises all numbers above those of every cluster that served the same zones before: wall is wall time
-// in seconds since 1970. It is called with each configuration, and after a restore from a backup.
+// Begin raises all numbers above those of every cluster that served the same zones before. wall is the wall
+// time in seconds since 1970. It is called for each new configuration, and after a restore from a backup.
 func (s *Serials) Begin(wall int64) {
 	s.last = max(s.last, uint64(min(max(wall, 0), wallMax))*perSecond)
 	s.raise()
 }
 
-// Changed notes that names changed in the subnets with these numbers.
+// Changed records that names have changed in the subnets with these numbers.
 func (s *Serials) Changed(subnets ...int) {
 	if s.last == 0 || len(subnets) == 0 {
 		return
@@ -40,7 +41,7 @@ func (s *Serials) Changed(subnets ...int) {
 	}
 }
 
-// ChangedAll notes that names changed in all zones: those of nodes did.
+// ChangedAll records that names have changed in all zones, as happens when the names of nodes change.
 func (s *Serials) ChangedAll() {
 	if s.last != 0 {
 		s.raise()
@@ -54,14 +55,14 @@ func (s *Serials) raise() {
 	}
 }
 
-// Of returns the number of a subnet. Of a zone the highest counts; what goes over the wire is its lower half,
-// which is compared by RFC 1982.
+// Of returns the serial number of a subnet. A zone uses the highest number of its subnets. Only the lower 32
+// bits are sent, and they are compared as in RFC 1982.
 func (s *Serials) Of(subnet int) uint64 { return s.of[subnet%serialsMax] }
 
 // Last returns the number of the last change, 0 if clients have no names.
 func (s *Serials) Last() uint64 { return s.last }
 
-// Append appends s to b: nothing if clients have no names.
+// Append appends the encoding of s to b. It appends nothing if clients have no names.
 func (s *Serials) Append(b []byte) []byte {
 	if s.last == 0 {
 		return b
@@ -73,7 +74,7 @@ func (s *Serials) Append(b []byte) []byte {
 	return b
 }
 
-// ParseSerials reads what Append writes, by a function that reads the next number.
+// ParseSerials reads what Append wrote. next returns the next number.
 func ParseSerials(next func() uint64) (s Serials) {
 	s.last = next()
 	for i := range s.of {

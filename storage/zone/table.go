@@ -19,29 +19,29 @@ const (
 	whyLenMax   = 1024
 	nameLenMax  = 253 // RFC 1035 §2.3.4, as text
 
-	secretLenMax = 65536 // a keytab has a few hundred octets for each key in it
+	secretLenMax = 65536 // a keytab has a few hundred bytes per key
 )
 
-// Table is the records by address and by name; the keys, and what is wrong with zones. Reading is safe beside
-// reading; whoever changes or freezes a Table has it alone.
+// Table holds the records, indexed by address and by name, the keys, and the problems of zones. Concurrent
+// reads are safe. Changing or freezing a Table requires exclusive access.
 type Table struct {
 	records *btree.BTreeG[Record] // by address, then by name; copied on write
 	named   *btree.BTreeG[place]
-	sum     [4]uint64 // of the digests of all records, lane by lane
+	sum     [4]uint64 // sum of the digests of all records, in four lanes
 
-	// Matters are everything else. Its slices are never changed in place.
+	// The slices of Matters are never changed in place.
 	Matters
 }
 
-// Matters are what concerns zones as a whole.
+// Matters holds the data that concerns whole zones.
 type Matters struct {
-	// Term is how often a leader has begun to write names: whoever was it before notes nothing any more.
+	// Term counts how often a leader has started to write names. Updates from an earlier term are refused.
 	Term     uint64
-	Keys     []Key     // by name
-	Troubles []Trouble // by zone
+	Keys     []Key     // sorted by name
+	Troubles []Trouble // sorted by zone
 }
 
-// place finds a record by its name.
+// place indexes a record by its name.
 type place struct {
 	name string
 	addr netip.Addr
@@ -60,7 +60,7 @@ func NewTable() *Table {
 	}
 }
 
-// Empty says whether nobody has ever written names into a zone, or has keys for it.
+// Empty reports whether no names were ever written to a zone, and there are no keys.
 func (t *Table) Empty() bool { return t.records.Len() == 0 && t.Matters.empty() }
 
 func (m *Matters) empty() bool { return m.Term == 0 && len(m.Keys) == 0 && len(m.Troubles) == 0 }
@@ -68,7 +68,7 @@ func (m *Matters) empty() bool { return m.Term == 0 && len(m.Keys) == 0 && len(m
 // Len returns the number of records.
 func (t *Table) Len() int { return t.records.Len() }
 
-// Put sets r. One that says nothing is forgotten: it does not stand, and nothing keeps it from being tried.
+// Put stores r. A record that is absent from the zones and was not refused is removed instead.
 func (t *Table) Put(r Record) {
 	var old Record
 	var there bool
@@ -85,7 +85,7 @@ func (t *Table) Put(r Record) {
 	}
 }
 
-// count notes in the sum that r is there, or that it is gone.
+// count adds the digest of r to the sum, or subtracts it if gone is true.
 func (t *Table) count(r *Record, gone bool) {
 	sum := r.digest()
 	for i := range t.sum {
@@ -97,7 +97,7 @@ func (t *Table) count(r *Record, gone bool) {
 	}
 }
 
-// digest returns a digest that no other Record has.
+// digest returns a digest of all fields of r.
 func (r *Record) digest() [32]byte {
 	var scratch [256]byte
 	b := scratch[:0]
@@ -108,7 +108,7 @@ func (r *Record) digest() [32]byte {
 	return sha256.Sum256(binary.AppendVarint(b, int64(r.Written)))
 }
 
-// Sum returns a digest of all records. It costs the same however many there are.
+// Sum returns a digest of all records, in constant time.
 func (t *Table) Sum() []byte {
 	var out []byte
 	for _, lane := range t.sum {
@@ -117,7 +117,8 @@ func (t *Table) Sum() []byte {
 	return out
 }
 
-// From returns the records of address a and those behind it, by address and name; all if a is the zero Addr.
+// From returns the records in order of address and name, starting at address a. With the zero Addr it returns
+// all records.
 func (t *Table) From(a netip.Addr) iter.Seq[Record] {
 	return func(yield func(Record) bool) { t.records.Ascend(Record{Addr: a}, yield) }
 }
@@ -135,8 +136,8 @@ func (t *Table) Named(name string) (out []Record) {
 	return out
 }
 
-// Retry forgets when the records of a name were refused, or those of all names if it is empty: they are tried
-// again.
+// Retry clears the time of refusal in the records of a name, so that they are tried again. An empty name
+// selects all names.
 func (t *Table) Retry(name string) {
 	var refused []Record
 	if name != "" {
@@ -152,7 +153,7 @@ func (t *Table) Retry(name string) {
 	}
 }
 
-// Wrong says what is wrong with r; empty if nothing is.
+// Wrong returns why r is invalid, or "" if it is valid.
 func (r *Record) Wrong() string {
 	switch {
 	case !r.Addr.IsValid() || r.Addr.Zone() != "":
@@ -165,7 +166,7 @@ func (r *Record) Wrong() string {
 	return ""
 }
 
-// NoteTrouble sets what is wrong with a zone. One without a cause is over.
+// NoteTrouble records the problem of a zone. An empty Why clears the problem.
 func (m *Matters) NoteTrouble(t Trouble) {
 	i, there := slices.BinarySearchFunc(m.Troubles, t.Zone, func(t Trouble, zone string) int {
 		return strings.Compare(t.Zone, zone)
@@ -189,7 +190,7 @@ func (m *Matters) findKey(name string) (int, bool) {
 	})
 }
 
-// Key returns the key of a name.
+// Key returns the key with the given name.
 func (m *Matters) Key(name string) (Key, bool) {
 	i, there := m.findKey(name)
 	if !there {
@@ -200,7 +201,7 @@ func (m *Matters) Key(name string) (Key, bool) {
 	return k, true
 }
 
-// PutKey adds k or sets it in the place of the one of its name. It returns why not, or nothing.
+// PutKey adds k, or replaces the key with the same name. It returns the reason for a refusal, or "".
 func (m *Matters) PutKey(k Key) string {
 	i, there := m.findKey(k.Name)
 	if why := k.Wrong(); why != "" {
@@ -219,23 +220,23 @@ func (m *Matters) PutKey(k Key) string {
 	return ""
 }
 
-// DeleteKey forgets a key. To delete it twice is to delete it once.
+// DeleteKey removes a key. It is idempotent.
 func (m *Matters) DeleteKey(name string) {
 	if i, there := m.findKey(name); there {
 		m.Keys = slices.Delete(slices.Clone(m.Keys), i, i+1)
 	}
 }
 
-// Frozen is a Table as it was at one moment.
+// Frozen is a snapshot of a Table.
 type Frozen struct {
 	Matters
 	records *btree.BTreeG[Record]
 }
 
-// Freeze returns t as it is now, in O(1).
+// Freeze returns a snapshot of t, in O(1).
 func (t *Table) Freeze() Frozen { return Frozen{t.Matters, t.records.IsoCopy()} }
 
-// Empty says whether the Table was empty.
+// Empty reports whether the Table was empty.
 func (f *Frozen) Empty() bool { return f.records.Len() == 0 && f.Matters.empty() }
 
 // Records returns the records by address and name.
