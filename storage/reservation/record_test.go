@@ -37,13 +37,13 @@ func TestRecord_Wrong(t *testing.T) {
 		{FieldClientID, "duid of 1 octets", func(r *Record) { r.DUID = [][]byte{{1}} }},
 		{FieldRemoteID, "255 octets", func(r *Record) { r.Hardware, r.Place.Remote = nil, long[:256] }},
 		{FieldOneDevice, "a place", func(r *Record) { r.OneDevice = true }},
-		{FieldName, "255 at most", func(r *Record) { r.Name = long[:256] }},
-		{FieldNote, "4096 at most", func(r *Record) { r.Note = long }},
+		{FieldName, "at most 255", func(r *Record) { r.Name = long[:256] }},
+		{FieldNote, "at most 4096", func(r *Record) { r.Note = long }},
 		{FieldNote, "NUL", func(r *Record) { r.Note = "a\x00" }},
 		{FieldLabels, `"=b12" has no key`, func(r *Record) { r.Labels = []Label{{"", "b12"}} }},
 		{FieldLabels, `"rack" is listed twice`, func(r *Record) { r.Labels = []Label{{"rack", "1"}, {"rack", "2"}} }},
 		{FieldLabels, "UTF-8", func(r *Record) { r.Labels[0].Value = "\xff" }},
-		{FieldLabels, "64 at most", func(r *Record) { r.Labels = slices.Repeat(r.Labels, 33) }},
+		{FieldLabels, "at most 64", func(r *Record) { r.Labels = slices.Repeat(r.Labels, 33) }},
 	} {
 		r := device()
 		c.make(&r)
