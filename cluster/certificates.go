@@ -160,11 +160,12 @@ type authInfo struct{ id trust.Identity }
 // AuthType is part of credentials.AuthInfo.
 func (authInfo) AuthType() string { return "port67" }
 
-// tlsDone implements gRPC transport credentials for connections that trust.Port has already authenticated.
-type tlsDone struct{}
+// tlsCredentials implements gRPC transport credentials for connections that trust.Port has already
+// authenticated.
+type tlsCredentials struct{}
 
 // ServerHandshake is part of credentials.TransportCredentials.
-func (tlsDone) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (tlsCredentials) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	known, ok := c.(*trust.Conn)
 	if !ok {
 		return nil, nil, errors.New("connection without an identity")
@@ -173,20 +174,21 @@ func (tlsDone) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, erro
 }
 
 // ClientHandshake is part of credentials.TransportCredentials.
-func (tlsDone) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (tlsCredentials) ClientHandshake(context.Context, string, net.Conn,
+) (net.Conn, credentials.AuthInfo, error) {
 	return nil, nil, errors.New("these credentials are for servers only")
 }
 
 // Info is part of credentials.TransportCredentials.
-func (tlsDone) Info() credentials.ProtocolInfo {
+func (tlsCredentials) Info() credentials.ProtocolInfo {
 	return credentials.ProtocolInfo{SecurityProtocol: "port67"}
 }
 
 // Clone is part of credentials.TransportCredentials.
-func (h tlsDone) Clone() credentials.TransportCredentials { return h }
+func (h tlsCredentials) Clone() credentials.TransportCredentials { return h }
 
 // OverrideServerName is part of credentials.TransportCredentials.
-func (tlsDone) OverrideServerName(string) error { return nil }
+func (tlsCredentials) OverrideServerName(string) error { return nil }
 
 // callerOf returns the ID of the calling node, or "" if the caller is not a node.
 func callerOf(ctx context.Context) storage.NodeID {

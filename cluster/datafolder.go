@@ -56,7 +56,7 @@ type dataFolder struct {
 	lastAtStart uint64
 	// snapshotter takes snapshots, and triggers the compaction of the log.
 	snapshotter *snapshotter
-	space       *space // free disk space
+	space       *spaceMonitor // free disk space
 }
 
 // measureDisk returns an error if the disk syncs so slowly that the cluster would lose its leader, unless
@@ -119,10 +119,10 @@ func (d *dataFolder) watch(ctx context.Context) error {
 	}
 }
 
-// space monitors the free space of the data folder, and uses cluster/policy to decide which commands may
-// still be proposed. A node exits when it cannot write its log, so proposals are refused before the disk is
-// full: first commands that assign new addresses to clients, then all commands except those of operators.
-type space struct {
+// spaceMonitor monitors the free space of the data folder, and uses cluster/policy to decide which commands
+// may still be proposed. A node exits when it cannot write its log, so proposals are refused before the disk
+// is full: first commands that assign new addresses to clients, then all commands except those of operators.
+type spaceMonitor struct {
 	ask       func() (disk.Space, error)
 	logger    *slog.Logger
 	perMinute *slog.Logger // for warnings that can repeat
@@ -140,7 +140,7 @@ type space struct {
 
 // update reads the free space, and warns operators when it crosses a threshold. If the disk hangs, update
 // blocks only its caller.
-func (s *space) update() {
+func (s *spaceMonitor) update() {
 	got, err := s.ask()
 	if err != nil {
 		s.perMinute.Warn("the free space of the disk is unknown, and a full disk stops this node", "error", err,
@@ -148,7 +148,8 @@ func (s *space) update() {
 		return
 	}
 	if size, due := s.take(got); due && s.reserve != nil {
-		// Errors in deleting the reserve are ignored: its space may be in use already, and nothing else helps.
+		// Errors in deleting the reserve are ignored: its space may be in use already, and nothing else
+		// helps.
 		if err := s.reserve(size); err != nil && size > 0 {
 			s.perMinute.Warn("too little free space for a reserve; this node stops when the disk is full",
 				"error", err, "mib", size>>20, "remedy", "free some space")
@@ -157,7 +158,7 @@ func (s *space) update() {
 }
 
 // take records a reading of the free space. If the reserve has to change, it returns the new size and true.
-func (s *space) take(got disk.Space) (size int64, due bool) {
+func (s *spaceMonitor) take(got disk.Space) (size int64, due bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if got.NoFiles {
@@ -175,7 +176,7 @@ func (s *space) take(got disk.Space) (size int64, due bool) {
 }
 
 // tell warns operators when the free space has crossed a threshold.
-func (s *space) tell(got disk.Space) {
+func (s *spaceMonitor) tell(got disk.Space) {
 	say := ""
 	remedy := "free some space, enlarge the disk, or set a smaller history.size in the node file"
 	switch {
@@ -198,36 +199,36 @@ func (s *space) tell(got disk.Space) {
 }
 
 // seen returns the free space as last read. It does not wait for the disk.
-func (s *space) seen() disk.Space {
+func (s *spaceMonitor) seen() disk.Space {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.last
 }
 
-func (s *space) below(percent uint64) bool {
+func (s *spaceMonitor) below(percent uint64) bool {
 	return s.known && s.last.Free < plenty && s.last.Free < s.last.Total/100*percent
 }
 
-func (s *space) isLow() bool {
+func (s *spaceMonitor) isLow() bool {
 	return s.known && (s.below(lowPercent) || s.last.Free < lowFloor)
 }
 
 // low reports whether there is too little free space for new bindings.
-func (s *space) low() bool {
+func (s *spaceMonitor) low() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.isLow()
 }
 
 // has reports whether the given number of bytes is free. It returns true if the free space is unknown.
-func (s *space) has(octets uint64) bool {
+func (s *spaceMonitor) has(octets uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.known || s.last.Free >= octets
 }
 
 // room returns the level of free space, which determines how much the lease journal may write.
-func (s *space) room() disk.Room {
+func (s *spaceMonitor) room() disk.Room {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -240,14 +241,14 @@ func (s *space) room() disk.Room {
 }
 
 // setShort sets whether most voters have too little free space for new bindings.
-func (s *space) setShort(short bool) {
+func (s *spaceMonitor) setShort(short bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.short = short
 }
 
 // admit returns an error if there is too little free space to propose c now.
-func (s *space) admit(c storage.Command) error {
+func (s *spaceMonitor) admit(c storage.Command) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c, ok := storage.Bare(c).(storage.SetConfig); ok {
@@ -271,7 +272,7 @@ func (s *space) admit(c storage.Command) error {
 // admitConfig refuses a configuration that does not fit into the free space. SetConfig is the only operator
 // command that can be megabytes long, and an entry that does not fit stops every node that has to store it.
 // If most voters are short of space, their disks are assumed to be nearly full.
-func (s *space) admitConfig(c storage.SetConfig) error {
+func (s *spaceMonitor) admitConfig(c storage.SetConfig) error {
 	if !s.known {
 		return nil
 	}

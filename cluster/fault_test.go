@@ -224,7 +224,7 @@ func TestG4_AConfigurationThatDoesNotFitIsRefusedBeforeItEndsTheNode(t *testing.
 		{"a small one, into nothing", small, 1 << 20, false, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := &space{
+			s := &spaceMonitor{
 				ask:    func() (disk.Space, error) { return disk.Space{Free: c.free, Total: 2 << 30}, nil },
 				logger: slog.New(slog.DiscardHandler),
 			}
@@ -240,7 +240,7 @@ func TestG4_AConfigurationThatDoesNotFitIsRefusedBeforeItEndsTheNode(t *testing.
 		})
 	}
 	t.Run("two within one look", func(t *testing.T) {
-		s := &space{
+		s := &spaceMonitor{
 			ask:    func() (disk.Space, error) { return disk.Space{Free: 4 << 20, Total: 2 << 30}, nil },
 			logger: slog.New(slog.DiscardHandler),
 		}
@@ -267,7 +267,7 @@ func TestSpace_Marks(t *testing.T) {
 		{"a tiny file system, half full", 7 << 20, 14 << 20, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := &space{
+			s := &spaceMonitor{
 				ask:    func() (disk.Space, error) { return disk.Space{Free: c.free, Total: c.total}, nil },
 				logger: slog.New(slog.DiscardHandler),
 			}
@@ -285,7 +285,7 @@ func TestSpace_Marks(t *testing.T) {
 func TestSpace_NoInodes(t *testing.T) {
 	var said strings.Builder
 	got := disk.Space{Free: 20 << 30, Total: 1 << 40, NoFiles: true}
-	s := &space{
+	s := &spaceMonitor{
 		ask: func() (disk.Space, error) { return got, nil }, logger: slog.New(slog.NewTextHandler(&said, nil)),
 	}
 	s.update()

@@ -130,7 +130,7 @@ func fromStatus(err error) error {
 	case codes.FailedPrecondition, codes.Unavailable:
 		return errNotLeader
 	case codes.Aborted:
-		return &refused{storage.ErrRefused, status.Convert(err).Message()}
+		return &remoteError{storage.ErrRefused, status.Convert(err).Message()}
 	case codes.DeadlineExceeded, codes.Canceled:
 		return storage.ErrUnknown
 	}
@@ -223,20 +223,20 @@ func endForwarded(p *proposal, f *peerv1.ForwardedResult) []*proposal {
 	case peerv1.ForwardedStatus_FORWARDED_STATUS_NO_LEADER:
 		return giveBack([]*proposal{p})
 	case peerv1.ForwardedStatus_FORWARDED_STATUS_OVERLOADED:
-		p.end(storage.Result{}, &refused{storage.ErrOverloaded, f.GetDetail()})
+		p.end(storage.Result{}, &remoteError{storage.ErrOverloaded, f.GetDetail()})
 		return nil
 	}
 	return retryUnknown([]*proposal{p})
 }
 
-// refused wraps an error of package storage with the error text from another node.
-type refused struct {
+// remoteError wraps an error of package storage with the error text from another node.
+type remoteError struct {
 	kind error
 	text string
 }
 
-func (r *refused) Error() string { return r.text }
-func (r *refused) Unwrap() error { return r.kind }
+func (r *remoteError) Error() string { return r.text }
+func (r *remoteError) Unwrap() error { return r.kind }
 
 // Forward is part of peerv1.PeerServer: it proposes another node's commands, and waits for all results.
 func (s *service) Forward(ctx context.Context, in *peerv1.ForwardRequest) (*peerv1.ForwardReply, error) {

@@ -288,5 +288,5 @@ func writeFirst(snapshots *disk.Snapshots, terms raft.StableStore, transport raf
 	if err != nil {
 		return err
 	}
-	return frozen{state: old.Freeze()}.Persist(sink)
+	return fsmSnapshot{state: old.Freeze()}.Persist(sink)
 }

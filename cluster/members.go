@@ -140,7 +140,7 @@ type memberChanges struct {
 	clusterClock *ctime.ClusterClock
 	members      *members.Directory
 	health       *health.Table
-	space        *space
+	space        *spaceMonitor
 	peers        *peers
 	proposer     *proposer
 	certificates *certificates

@@ -122,7 +122,7 @@ func Open(o Options) (n *Node, err error) {
 		return nil, err
 	}
 	n.setLogger(n.logger.With("node", n.info.Name))
-	n.data.space = &space{
+	n.data.space = &spaceMonitor{
 		ask: o.Space, logger: n.logger.With("folder", n.data.folder.Dir()),
 		perMinute: n.perMinute.With("folder", n.data.folder.Dir()), reserve: n.data.folder.Reserve,
 	}

@@ -281,8 +281,8 @@ func TestBuckets_AreSharedAndFollowTheLiving(t *testing.T) {
 }
 
 func TestPropose_WhatCannotBeWrittenHurtsNobodyElse(t *testing.T) {
-	good := &proposal{command: bind(1), done: make(chan outcome, 1)}
-	bad := &proposal{command: nil, done: make(chan outcome, 1)}
+	good := &proposal{command: bind(1), done: make(chan proposalResult, 1)}
+	bad := &proposal{command: nil, done: make(chan proposalResult, 1)}
 	good.take()
 	bad.take()
 	again := encodable([]*proposal{bad, good})

@@ -323,7 +323,7 @@ func (s *service) mayCall(ctx context.Context, method string) error {
 func newPeerServer(n *Node) *grpc.Server {
 	s := &service{n: n}
 	server := grpc.NewServer(
-		grpc.Creds(tlsDone{}),
+		grpc.Creds(tlsCredentials{}),
 		grpc.MaxRecvMsgSize(messageMax),
 		grpc.MaxConcurrentStreams(256),
 		grpc.StaticStreamWindowSize(flowWindow), grpc.StaticConnWindowSize(flowWindow),
@@ -350,7 +350,7 @@ func newPeerServer(n *Node) *grpc.Server {
 // newJoinServer returns the server for nodes that want to join with a token.
 func newJoinServer(n *Node) *grpc.Server {
 	s := grpc.NewServer(
-		grpc.Creds(tlsDone{}),
+		grpc.Creds(tlsCredentials{}),
 		grpc.MaxRecvMsgSize(64<<10),
 		grpc.MaxConcurrentStreams(4),
 	)

@@ -44,15 +44,15 @@ type proposal struct {
 	state atomic.Int32
 	// doubtful is true if an earlier attempt may have succeeded. It never becomes false again.
 	doubtful atomic.Bool
-	done     chan outcome // receives at most one outcome; capacity 1
+	done     chan proposalResult // receives at most one outcome; capacity 1
 }
 
-type outcome struct {
+type proposalResult struct {
 	result storage.Result
 	err    error
 }
 
-func (p *proposal) end(r storage.Result, err error) { p.done <- outcome{r, err} }
+func (p *proposal) end(r storage.Result, err error) { p.done <- proposalResult{r, err} }
 
 // take claims p for an attempt. It returns false if the caller has stopped waiting.
 func (p *proposal) take() bool { return p.state.CompareAndSwap(waiting, taken) }
@@ -69,7 +69,7 @@ type proposer struct {
 	leader      *leaderTracker
 	clock       *ctime.ClusterClock // timestamps entries
 	peers       *peers              // forwards proposals
-	space       *space              // refuses some commands when the disk fills up
+	space       *spaceMonitor       // refuses some commands when the disk fills up
 	observer    Observer
 	serving     func() bool     // a node that does not serve proposes nothing
 	busy        func() bool     // Options.Busy
@@ -120,7 +120,7 @@ func (pr *proposer) enqueue(ctx context.Context, c storage.Command, here bool) (
 	if err := ctx.Err(); err != nil {
 		return nil, storage.ErrNoLeader
 	}
-	p := &proposal{command: c, ctx: ctx, forwarded: here, done: make(chan outcome, 1)}
+	p := &proposal{command: c, ctx: ctx, forwarded: here, done: make(chan proposalResult, 1)}
 	select {
 	case pr.queue <- p:
 		return p, nil

@@ -132,7 +132,7 @@ type snapshotter struct {
 	store     *disk.Log
 	snapshots *disk.Snapshots
 	replica   *replica
-	space     *space
+	space     *spaceMonitor
 	limits    LogLimits
 	folder    string // for log messages
 	logger    *slog.Logger
@@ -260,14 +260,14 @@ func (s *snapshotter) keepEntries(count uint64) error {
 // dead node five times per second.
 func raftLogger(to *slog.Logger) hclog.Logger {
 	logger := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Debug})
-	logger.RegisterSink(&sink{to: warnings.Limit(to, slog.LevelInfo)})
+	logger.RegisterSink(&logSink{to: warnings.Limit(to, slog.LevelInfo)})
 	return logger
 }
 
-type sink struct{ to *slog.Logger }
+type logSink struct{ to *slog.Logger }
 
 // Accept is part of hclog.SinkAdapter.
-func (s *sink) Accept(name string, level hclog.Level, text string, args ...any) {
+func (s *logSink) Accept(name string, level hclog.Level, text string, args ...any) {
 	quieter := slog.LevelDebug
 	switch level {
 	case hclog.Error:

@@ -136,7 +136,7 @@ func (r *replica) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, r.halted
 	}
 	v := storage.ViewOf(r.state)
-	return frozen{r.state.Freeze(), v.Index(), v.Clock(), r.journal}, nil
+	return fsmSnapshot{r.state.Freeze(), v.Index(), v.Clock(), r.journal}, nil
 }
 
 // Restore is part of raft.FSM. If it fails while the node starts, the Raft library tries an older snapshot
@@ -199,8 +199,8 @@ func (r *replica) saved(octets uint64) {
 	r.octets -= min(r.octets, octets)
 }
 
-// frozen implements raft.FSMSnapshot for a frozen state.
-type frozen struct {
+// fsmSnapshot implements raft.FSMSnapshot for a frozen state.
+type fsmSnapshot struct {
 	state   storage.Frozen
 	index   uint64
 	clock   lease.Instant
@@ -209,9 +209,9 @@ type frozen struct {
 
 // Persist is part of raft.FSMSnapshot. It writes the lease journal first, because the journal can be rebuilt
 // only from the log, and the log is compacted when the snapshot is complete.
-func (f frozen) Persist(sink raft.SnapshotSink) error {
+func (f fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 	f.journal.Persisting(f.index, f.clock)
-	buffer := bufio.NewWriterSize(&leisurely{Writer: sink, since: time.Now()}, 1<<16)
+	buffer := bufio.NewWriterSize(&throttledWriter{Writer: sink, since: time.Now()}, 1<<16)
 	_, err := f.state.WriteTo(buffer)
 	if err == nil {
 		err = buffer.Flush()
@@ -222,10 +222,10 @@ func (f frozen) Persist(sink raft.SnapshotSink) error {
 	return sink.Close()
 }
 
-// leisurely is a throttled writer that sleeps for as long as it has worked. Nothing waits for a snapshot, but
+// throttledWriter sleeps for as long as it has worked. Nothing waits for a snapshot, but
 // clients wait for the processor that the snapshot uses. The total sleep is limited to restsMax, so that a
 // node can still stop in time.
-type leisurely struct {
+type throttledWriter struct {
 	io.Writer
 	since  time.Time // start of the current period of work
 	rested time.Duration
@@ -237,7 +237,7 @@ const (
 )
 
 // Write is part of io.Writer.
-func (w *leisurely) Write(b []byte) (int, error) {
+func (w *throttledWriter) Write(b []byte) (int, error) {
 	if worked := time.Since(w.since); worked > workMost && w.rested < restsMax {
 		time.Sleep(worked)
 		w.rested += worked
@@ -247,7 +247,7 @@ func (w *leisurely) Write(b []byte) (int, error) {
 }
 
 // Release is part of raft.FSMSnapshot.
-func (f frozen) Release() {}
+func (f fsmSnapshot) Release() {}
 
 // read calls f with a view of the state. f must be short.
 func (r *replica) read(f func(storage.View)) {

@@ -31,7 +31,7 @@ type classSet struct {
 
 // of returns the classes of conf, or nil if no class affects a decision. It returns false if the classes must
 // be compiled first, which is too slow to do under the state's read lock.
-func (c *classes) of(conf *config.Compiled) (classesOfBoth, bool) {
+func (c *classes) of(conf *config.Compiled) (dualClassifier, bool) {
 	if conf == nil || len(conf.Named)+len(conf.ReservingTemplates) == 0 {
 		return nil, true
 	}
@@ -56,8 +56,8 @@ func (c *classes) compile(conf *config.Compiled) {
 	c.now.Store(&classSet{config: conf, set: set, clock: c.clock})
 }
 
-// classesOfBoth finds the classes of clients of either protocol.
-type classesOfBoth interface {
+// dualClassifier finds the classes of clients of either protocol.
+type dualClassifier interface {
 	dhcp4.Classes
 	dhcp6.Classes
 }

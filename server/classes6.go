@@ -15,7 +15,7 @@ func (s *classSet) Of6(q *dhcp6.Query, in *answering.Ingress, hardware, relayInf
 	return s.set.Of(&classify.Packet{
 		Type: q.Type.Word(), HType: 1, HLen: uint8(len(hardware)), XID: q.XID, Source: in.Src.Addr(),
 		Target: in.Dst, CHAddr: []byte(hardware), Interface: in.Interface, Relayed: len(q.Relays) > 0,
-		RelayInfo: []byte(relayInfo), Options: sameInDHCPv4{q}, Now: config.Moment(s.clock.Now().Unix()),
+		RelayInfo: []byte(relayInfo), Options: dhcp4Adapter{q}, Now: config.Moment(s.clock.Now().Unix()),
 		IPv6: func() *classify.Packet6 { return packet6(q) },
 	}, known)
 }
@@ -29,12 +29,12 @@ const (
 	optArchitecture6 = 61
 )
 
-// sameInDHCPv4 presents a DHCPv6 client's firmware, operating system and host name as the equivalent DHCPv4
+// dhcp4Adapter presents a DHCPv6 client's firmware, operating system and host name as the equivalent DHCPv4
 // options, so that one class works for both protocols.
-type sameInDHCPv4 struct{ *dhcp6.Query }
+type dhcp4Adapter struct{ *dhcp6.Query }
 
 // Get implements classify.Options.
-func (q sameInDHCPv4) Get(code uint8) ([]byte, bool) {
+func (q dhcp4Adapter) Get(code uint8) ([]byte, bool) {
 	var data []byte
 	switch code {
 	case 12:

@@ -24,8 +24,8 @@ const (
 	askTries = 4
 )
 
-// asked is a client that was told to renew and has not renewed yet.
-type asked struct {
+// pendingRenewal is a client that was told to renew and has not renewed yet.
+type pendingRenewal struct {
 	lease lease.Lease // as it was before the first attempt
 	at    lease.Instant
 	began time.Time
@@ -46,8 +46,8 @@ func (s *Server) Recall(ctx context.Context, leases iter.Seq[lease.Lease], perSe
 	defer stop()
 	atOnce := (perSecond + looksMost - 1) / looksMost
 	step := time.Second * time.Duration(atOnce) / time.Duration(perSecond)
-	var waiting []asked
-	ended := func(w *asked, o outcome.Outcome) error {
+	var waiting []pendingRenewal
+	ended := func(w *pendingRenewal, o outcome.Outcome) error {
 		s.observer.Ended(dhcp4.ForceRenew.Kind(), o, s.clock.Now().Sub(w.began))
 		return tell(&w.lease, o)
 	}
@@ -65,7 +65,7 @@ func (s *Server) Recall(ctx context.Context, leases iter.Seq[lease.Lease], perSe
 			}
 		}
 		for waiting = still; more && room > 0; {
-			w := asked{began: s.clock.Now()}
+			w := pendingRenewal{began: s.clock.Now()}
 			if w.lease, more = next(); !more {
 				break
 			}
@@ -83,7 +83,7 @@ func (s *Server) Recall(ctx context.Context, leases iter.Seq[lease.Lease], perSe
 
 // askAgain checks whether one client has renewed. If not, it sends a FORCERENEW, provided that the last
 // attempt has timed out and room is above 0. It returns 0 while the outcome is still open.
-func (s *Server) askAgain(ctx context.Context, w *asked, room *int) outcome.Outcome {
+func (s *Server) askAgain(ctx context.Context, w *pendingRenewal, room *int) outcome.Outcome {
 	now := s.clock.Now()
 	var id netip.Addr
 	var secret forcerenew.Secret
@@ -123,13 +123,13 @@ func (s *Server) askAgain(ctx context.Context, w *asked, room *int) outcome.Outc
 }
 
 // heard reports whether the client has sent a message since it was asked: its lease has a different XID.
-func (w *asked) heard(v storage.View) bool {
+func (w *pendingRenewal) heard(v storage.View) bool {
 	l, ok := v.Lease(w.lease.Addr)
 	return ok && l.Client == w.lease.Client && l.XID != w.lease.XID
 }
 
 // moved reports whether the client was denied its address and has since obtained another one.
-func (w *asked) moved(v storage.View) bool {
+func (w *pendingRenewal) moved(v storage.View) bool {
 	return slices.ContainsFunc(v.Held(w.lease.Client), func(l lease.Lease) bool {
 		return l.Addr != w.lease.Addr && l.Status == lease.Bound && l.Start >= w.at
 	})

@@ -58,8 +58,8 @@ type ForeignServer struct {
 // Present reports whether the server was noticed within foreignPresent.
 func (f *ForeignServer) Present(now time.Time) bool { return now.Sub(f.Last) < foreignPresent }
 
-// foreign is a bounded table of foreign servers.
-type foreign struct {
+// foreignTable is a bounded table of foreign servers.
+type foreignTable struct {
 	mu    sync.Mutex
 	found map[foreignKey]*foreignEntry
 }
@@ -75,7 +75,8 @@ type foreignEntry struct {
 }
 
 // notice applies change to the entry of a server. It returns the entry and whether a log line is due.
-func (f *foreign) notice(k foreignKey, now time.Time, change func(*ForeignServer)) (ForeignServer, bool) {
+func (f *foreignTable) notice(k foreignKey, now time.Time, change func(*ForeignServer),
+) (ForeignServer, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.found == nil {
@@ -103,7 +104,7 @@ func (f *foreign) notice(k foreignKey, now time.Time, change func(*ForeignServer
 
 // makeRoom evicts the least recently seen server. Servers that were only named by clients are evicted first,
 // because any client can name many servers.
-func (f *foreign) makeRoom() {
+func (f *foreignTable) makeRoom() {
 	var oldest *foreignEntry
 	for _, e := range f.found { //tidy:sorted the result depends on the entries alone
 		if oldest == nil || less(e, oldest) {

@@ -62,45 +62,45 @@ type ProbeStats struct {
 	Conflicts              uint64 // addresses that were taken out of service
 }
 
-// probes caches the results of this node's probes. Losing a result is harmless, because the address is then
-// probed again. All tables are bounded.
-type probes struct {
+// probeCache caches the results of this node's probes. Losing a result is harmless, because the address is
+// then probed again. All tables are bounded.
+type probeCache struct {
 	clock Clock
 	port  Prober // nil: nothing is probed
 
 	mu      sync.Mutex
-	known   map[netip.Addr]*probed
-	queue   []*probed // in order of expiry
-	answers map[answerer]int
+	known   map[netip.Addr]*probeResult
+	queue   []*probeResult // in order of expiry
+	answers map[probeSource]int
 	spares  map[netip.Addr][]netip.Addr // by the first address of the pool
 	full    time.Time                   // when the token bucket of mayAsk is full again
 	next    int                         // round-robin position of ProbeAhead among the pools
 	stats   ProbeStats
 }
 
-type probed struct {
+type probeResult struct {
 	addr   netip.Addr
 	inUse  bool
-	by     answerer
+	by     probeSource
 	until  time.Time
 	doubts bool // the answer was not trusted
 }
 
-// answerer identifies the source of an answer: one device, or all devices of a pool behind a router.
-type answerer struct {
+// probeSource identifies the source of an answer: one device, or all devices of a pool behind a router.
+type probeSource struct {
 	hardware string
 	pool     netip.Addr
 }
 
-func newProbes(clock Clock, port Prober) *probes {
-	return &probes{
-		clock: clock, port: port, known: make(map[netip.Addr]*probed), answers: make(map[answerer]int),
+func newProbes(clock Clock, port Prober) *probeCache {
+	return &probeCache{
+		clock: clock, port: port, known: make(map[netip.Addr]*probeResult), answers: make(map[probeSource]int),
 		spares: make(map[netip.Addr][]netip.Addr),
 	}
 }
 
 // copied returns an independent copy of the results. The copy uses port, unless this node does not probe.
-func (p *probes) copied(clock Clock, port Prober) *probes {
+func (p *probeCache) copied(clock Clock, port Prober) *probeCache {
 	if p.port == nil {
 		port = nil
 	}
@@ -116,7 +116,7 @@ func (p *probes) copied(clock Clock, port Prober) *probes {
 }
 
 // Of implements dhcp4.Probes.
-func (p *probes) Of(a netip.Addr) (silent, inUse bool, hardware string) {
+func (p *probeCache) Of(a netip.Addr) (silent, inUse bool, hardware string) {
 	now := p.clock.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,7 +128,7 @@ func (p *probes) Of(a netip.Addr) (silent, inUse bool, hardware string) {
 }
 
 // Spare implements dhcp4.Probes.
-func (p *probes) Spare(pool *config.CompiledPool) []netip.Addr {
+func (p *probeCache) Spare(pool *config.CompiledPool) []netip.Addr {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.spares[pool.Range.First]
@@ -136,7 +136,7 @@ func (p *probes) Spare(pool *config.CompiledPool) []netip.Addr {
 
 // note records the result of probing a. pool is the first address of its pool. note returns false if a device
 // answered but is not trusted.
-func (p *probes) note(a, pool netip.Addr, answer *ProbeAnswer) (believed bool) {
+func (p *probeCache) note(a, pool netip.Addr, answer *ProbeAnswer) (believed bool) {
 	now := p.clock.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -151,14 +151,14 @@ func (p *probes) note(a, pool netip.Addr, answer *ProbeAnswer) (believed bool) {
 	if old := p.known[a]; old != nil {
 		p.forget(old)
 	}
-	k := &probed{addr: a, inUse: answer.InUse, until: now.Add(probeMemory)}
+	k := &probeResult{addr: a, inUse: answer.InUse, until: now.Add(probeMemory)}
 	p.known[a] = k
 	p.queue = append(p.queue, k)
 	if !answer.InUse {
 		p.stats.Silent++
 		return true
 	}
-	k.by = answerer{hardware: answer.Hardware}
+	k.by = probeSource{hardware: answer.Hardware}
 	if answer.Hardware == "" {
 		k.by.pool = pool
 	}
@@ -172,7 +172,7 @@ func (p *probes) note(a, pool netip.Addr, answer *ProbeAnswer) (believed bool) {
 }
 
 // forget removes k from all tables except the queue.
-func (p *probes) forget(k *probed) {
+func (p *probeCache) forget(k *probeResult) {
 	if p.known[k.addr] != k {
 		return
 	}
@@ -185,7 +185,7 @@ func (p *probes) forget(k *probed) {
 }
 
 // mayAsk reports whether one more address may be probed while a client waits.
-func (p *probes) mayAsk() bool {
+func (p *probeCache) mayAsk() bool {
 	if p.port == nil {
 		return false
 	}
@@ -205,7 +205,7 @@ func (p *probes) mayAsk() bool {
 	return true
 }
 
-func (p *probes) countConflict() {
+func (p *probeCache) countConflict() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stats.Conflicts++
@@ -411,7 +411,7 @@ func (s *Server) nextOf(v storage.View, p *config.CompiledPool, own *lease.Bucke
 }
 
 // turn advances the round-robin position among n pools and returns it.
-func (p *probes) turn(n int) int {
+func (p *probeCache) turn(n int) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.next = (p.next + 1) % n
@@ -419,7 +419,7 @@ func (p *probes) turn(n int) int {
 }
 
 // keepSpares forgets the spare addresses of pools that are not probed any more.
-func (p *probes) keepSpares(pools []*config.CompiledPool) {
+func (p *probeCache) keepSpares(pools []*config.CompiledPool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.spares) == 0 {
@@ -434,7 +434,7 @@ func (p *probes) keepSpares(pools []*config.CompiledPool) {
 
 // sort stores as spares those free addresses of a pool for which no device answered. It returns up to room
 // addresses that need a probe, including those whose result expires soon.
-func (p *probes) sort(pool *config.CompiledPool, how config.EffectiveProbe, free []netip.Addr, room int,
+func (p *probeCache) sort(pool *config.CompiledPool, how config.EffectiveProbe, free []netip.Addr, room int,
 ) []dhcp4.Probe {
 	now := p.clock.Now()
 	var spare []netip.Addr

@@ -196,8 +196,8 @@ type Server struct {
 	backlog    exchange.Backlog
 	balancer   *exchange.Balancer
 	warnings   warnings.Limiter
-	probes     *probes
-	foreign    foreign
+	probes     *probeCache
+	foreign    foreignTable
 	clones     *exchange.Clones
 
 	canHandOver atomic.Bool // answering.CanHandOver at the last decision

@@ -62,11 +62,11 @@ type RARP struct {
 
 	mu        sync.Mutex
 	memory    *rarp.Memory
-	misplaced *recent.Map[misplaced, struct{}] // devices that were already logged
+	misplaced *recent.Map[misplacedDevice, struct{}] // devices that were already logged
 }
 
-// misplaced is a device that sent a request on a link to which its reserved address does not belong.
-type misplaced struct {
+// misplacedDevice is a device that sent a request on a link to which its reserved address does not belong.
+type misplacedDevice struct {
 	device rarp.MAC
 	addr   netip.Addr
 }
@@ -74,7 +74,7 @@ type misplaced struct {
 // NewRARP returns a RARP that uses the ports in o.
 func NewRARP(o RARPOptions) *RARP {
 	return &RARP{
-		o: o, memory: rarp.NewMemory(devicesMax), misplaced: recent.NewMap[misplaced, struct{}](misplacedMax),
+		o: o, memory: rarp.NewMemory(devicesMax), misplaced: recent.NewMap[misplacedDevice, struct{}](misplacedMax),
 	}
 }
 
@@ -159,7 +159,7 @@ func (r *RARP) ended(x *exchangeByRARP) {
 	r.o.Observer.Ended(byRARP, x.outcome, now.Sub(x.began))
 	level := slog.LevelDebug
 	switch {
-	case x.outcome == outcome.ReservedElsewhere && r.isNews(misplaced{x.frame.THA, x.decision.Reserved}):
+	case x.outcome == outcome.ReservedElsewhere && r.isNews(misplacedDevice{x.frame.THA, x.decision.Reserved}):
 		level = slog.LevelWarn
 	case x.outcome.NeedsAttention():
 		c := warnings.Cause{Trouble: x.outcome.String(), Place: x.in.Ingress.Interface}
@@ -192,7 +192,7 @@ func (r *RARP) ended(x *exchangeByRARP) {
 }
 
 // isNews reports whether m has not been logged yet, and marks it as logged.
-func (r *RARP) isNews(m misplaced) bool {
+func (r *RARP) isNews(m misplacedDevice) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, known := r.misplaced.Get(m)

@@ -259,7 +259,7 @@ func TestRARP_RP_006_WarnsOnceOfEachDeviceOnAnotherLink(t *testing.T) {
 		}
 	}
 	for i := range 2 * misplacedMax {
-		n.rarp.isNews(misplaced{addr: netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)})})
+		n.rarp.isNews(misplacedDevice{addr: netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)})})
 	}
 	if got := n.rarp.misplaced.Len(); got != misplacedMax {
 		t.Errorf("%d devices remembered, want %d", got, misplacedMax)

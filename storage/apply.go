@@ -9,9 +9,9 @@ import (
 // sums do not overflow.
 const clockMax lease.Instant = 1 << 60
 
-// letGoMax is the maximum number of addresses that expire per command, so that a jump of the clock does not
+// expireMax is the maximum number of addresses that expire per command, so that a jump of the clock does not
 // stall the log.
-const letGoMax = 4096
+const expireMax = 4096
 
 // collectMax is the maximum number of leases that one entry indexes after leasequery has been enabled. That
 // takes about 20 ms.
@@ -37,11 +37,11 @@ func (s *State) Apply(index uint64, e Entry) []Result {
 	s.index = index
 	s.clock = min(max(s.clock, e.At), clockMax)
 	s.prune()
-	s.letGo()
+	s.expireLeases()
 	s.leases.Collect(collectMax)
 	for i, c := range e.Commands {
 		if i > 0 {
-			s.letGo() // As often as if each command were an entry by itself.
+			s.expireLeases() // As often as if each command were an entry by itself.
 		}
 		results[i] = s.apply(c)
 		s.noteNames()
@@ -51,9 +51,9 @@ func (s *State) Apply(index uint64, e Entry) []Result {
 	return results
 }
 
-// letGo frees the addresses that have become reusable.
-func (s *State) letGo() {
-	s.leases.Advance(s.clock, letGoMax)
+// expireLeases frees the addresses that have become reusable.
+func (s *State) expireLeases() {
+	s.leases.Advance(s.clock, expireMax)
 	s.noteNames()
 }
 
@@ -212,6 +212,6 @@ func (s *State) advanceTime(c AdvanceTime) Result {
 	s.clock = min(s.clock.Add(c.By), clockMax)
 	s.dated.advance(c.By)
 	s.prune()
-	s.letGo()
+	s.expireLeases()
 	return Result{}
 }

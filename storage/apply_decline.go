@@ -112,7 +112,7 @@ func (s *State) noteDecline(a netip.Addr, k lease.Key) {
 	if len(s.declines) >= declinesMax {
 		s.declines = s.declines[len(s.declines)-declinesMax+1:]
 	}
-	s.declines = append(s.declines, declined{s.clock, a, k})
+	s.declines = append(s.declines, declineRecord{s.clock, a, k})
 }
 
 // spent reports whether the client that declines l is at a place or in a class with a limit, and the
@@ -279,7 +279,7 @@ func (s *State) mayHold(a netip.Addr) bool {
 }
 
 // declinedLately returns the declines within declineWindow.
-func (s *State) declinedLately() []declined {
+func (s *State) declinedLately() []declineRecord {
 	n := 0
 	for n < len(s.declines) && s.declines[n].at.Add(declineWindow) <= s.clock {
 		n++
@@ -290,7 +290,7 @@ func (s *State) declinedLately() []declined {
 // mayDecline reports whether one more decline by client k in the pool of a is trusted. The limits do not
 // apply if another client or a node has found the same address in use.
 func (s *State) mayDecline(a netip.Addr, k lease.Key) bool {
-	another := func(d declined) bool { return d.addr == a && d.key != k }
+	another := func(d declineRecord) bool { return d.addr == a && d.key != k }
 	if s.level >= 3 && slices.ContainsFunc(s.declines, another) {
 		return true
 	}

@@ -131,7 +131,7 @@ func (s *State) appendMoving(b []byte) []byte {
 	return s.serials.Append(b)
 }
 
-func (d *declined) append(b []byte) []byte {
+func (d *declineRecord) append(b []byte) []byte {
 	b = binary.AppendVarint(b, int64(d.at))
 	b = appendText(b, d.addr.AsSlice())
 	return appendText(b, d.key)

@@ -169,7 +169,7 @@ func writeFormers(s *State, b []byte) []byte {
 
 func parseFormers(s *State, p *parser) {
 	for range p.count() {
-		s.formers = append(s.formers, former{p.addr(), lease.Instant(p.varint())})
+		s.formers = append(s.formers, formerIdentifier{p.addr(), lease.Instant(p.varint())})
 	}
 }
 
@@ -350,7 +350,7 @@ func parseMoving(s *State, p *parser) {
 	counted := p.addr()
 	s.leases.SetCounted(counted, p.bool())
 	for range p.count() {
-		s.declines = append(s.declines, declined{lease.Instant(p.varint()), p.addr(), lease.Key(p.text())})
+		s.declines = append(s.declines, declineRecord{lease.Instant(p.varint()), p.addr(), lease.Key(p.text())})
 	}
 	if len(p.rest) > 0 {
 		s.serials = zone.ParseSerials(p.uvarint)

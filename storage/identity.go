@@ -37,11 +37,11 @@ type linkClient struct {
 	ofDUID       []lease.Lease
 	lookedUpDUID bool
 	// last caches the latest result of at, because the lease of a chosen address is read again right away.
-	last place
+	last unitLease
 }
 
-// place is an address or a prefix together with its lease.
-type place struct {
+// unitLease is an address or a prefix together with its lease.
+type unitLease struct {
 	addr  netip.Addr
 	bits  uint8
 	known bool

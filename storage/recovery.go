@@ -85,7 +85,7 @@ func (s *State) Revive(f Found, wall int64) Result {
 			s.serials.Begin(wall)
 		}
 	}
-	s.dated = dated{}
+	s.dated = clockAnchor{}
 	s.noteWall(wall)
 	return s.putNode(f.Node)
 }

@@ -9,9 +9,9 @@ import (
 	"port67/storage/lease"
 )
 
-// dated pairs a cluster time with the wall time at which the cluster had reached it at the earliest. Apply
-// only stores the pair. A restore uses it to bound how far the old cluster's time has come since.
-type dated struct {
+// clockAnchor pairs a cluster time with the wall time at which the cluster had reached it at the earliest.
+// Apply only stores the pair. A restore uses it to bound how far the old cluster's time has come since.
+type clockAnchor struct {
 	at   lease.Instant
 	wall int64 // seconds since 1970; 0 if no pair is known
 }
@@ -19,19 +19,19 @@ type dated struct {
 // noteWall stores the wall time that a command carries, unless it is 0.
 func (s *State) noteWall(wall int64) {
 	if s.level >= restoreLevel && wall > 0 {
-		s.dated = dated{s.clock, wall}
+		s.dated = clockAnchor{s.clock, wall}
 	}
 }
 
 // advance records that an operator has advanced cluster time while wall time passed as usual.
-func (d *dated) advance(by lease.Seconds) {
+func (d *clockAnchor) advance(by lease.Seconds) {
 	if d.wall != 0 {
 		d.at = min(d.at.Add(by), clockMax)
 	}
 }
 
 // append appends d for snapshots and digests; nothing if no pair is known, as below level 4.
-func (d *dated) append(b []byte) []byte {
+func (d *clockAnchor) append(b []byte) []byte {
 	if d.wall == 0 {
 		return b
 	}
@@ -44,7 +44,7 @@ const datedRounding = 3
 // latest returns a cluster time that the old cluster cannot have passed at wall time wall. clock is the time
 // of its last known entry. The bound is clockMax, which only infinite bookings outlast, if no pair is known
 // or if wall is evidently wrong because it lies before that entry.
-func (d *dated) latest(wall int64, clock lease.Instant) lease.Instant {
+func (d *clockAnchor) latest(wall int64, clock lease.Instant) lease.Instant {
 	if d.wall == 0 || wall < d.wall || wall-d.wall > int64(clockMax) {
 		return clockMax
 	}

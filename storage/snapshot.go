@@ -269,7 +269,7 @@ func (r *restorer) take(name string, payload []byte) error {
 	case name == receiversSection && r.settled == len(settled):
 		r.state.receivers = p.receivers()
 	case name == datedSection && r.settled == len(settled):
-		r.state.dated = dated{lease.Instant(p.varint()), p.varint()}
+		r.state.dated = clockAnchor{lease.Instant(p.varint()), p.varint()}
 	case name == endSection && r.settled == len(settled):
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true

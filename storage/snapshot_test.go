@@ -47,7 +47,7 @@ func everything(t testing.TB) *State {
 	fill(t, reflect.ValueOf(&s.identity).Elem())
 	s.clock, s.index, s.anomalies, s.level, s.epoch, s.revision, s.recovery, s.doubt = 2_000_000, 77, 3, Level, 5, 9, 2_000_100, 2_000_200
 	s.slowPools = []SlowPool{{lease.Range{First: addr("10.67.0.30"), Last: addr("10.67.0.39")}, lease.Never}}
-	s.reassigned, s.waits, s.dated = []netip.Addr{addr("10.67.0.30"), addr("2001:db8:67::30")}, waits{{addr("10.67.0.10"), 67}}, dated{67, 68}
+	s.reassigned, s.waits, s.dated = []netip.Addr{addr("10.67.0.30"), addr("2001:db8:67::30")}, recoveryWaits{{addr("10.67.0.10"), 67}}, clockAnchor{67, 68}
 	for i := range s.buckets {
 		s.buckets[i] = NodeID(fmt.Sprint("node ", i%3))
 	}
@@ -55,7 +55,7 @@ func everything(t testing.TB) *State {
 	fill(t, reflect.ValueOf(&s.nodes[0]).Elem())
 	s.tokens = make([]Token, 1)
 	fill(t, reflect.ValueOf(&s.tokens[0]).Elem())
-	s.formers = make([]former, 1)
+	s.formers = make([]formerIdentifier, 1)
 	fill(t, reflect.ValueOf(&s.formers[0]).Elem())
 	s.history = make([]Revision, 1)
 	fill(t, reflect.ValueOf(&s.history[0]).Elem())
@@ -73,7 +73,7 @@ func everything(t testing.TB) *State {
 	s.reservations.SetGiven(9, 7)
 	s.reservations.Put(printerRecord("10.67.0.15"))
 	fill(t, reflect.ValueOf(&s.receivers).Elem())
-	s.declines = make([]declined, 1)
+	s.declines = make([]declineRecord, 1)
 	fill(t, reflect.ValueOf(&s.declines[0]).Elem())
 	s.serials.Begin(1_800_000_000)
 	s.serials.Changed(3)
@@ -137,7 +137,7 @@ func TestEverything_P14(t *testing.T) {
 			}
 			continue
 		}
-		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, declined{}, former{}, wait{}, dated{}, zone.Serials{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
+		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, zone.Serials{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
 		if diff := cmp.Diff(a.Interface(), b.Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}

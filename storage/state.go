@@ -48,11 +48,11 @@ import (
 type State struct {
 	clock     lease.Instant
 	index     uint64
-	anomalies uint64 // number of commands refused as Internal
-	dated     dated  // the wall time of a recent entry, for a restore (level 4)
+	anomalies uint64      // number of commands refused as Internal
+	dated     clockAnchor // the wall time of a recent entry, for a restore (level 4)
 
 	leases   *lease.Table
-	declines []declined // declines of the last day (hour below level 3), oldest first
+	declines []declineRecord // declines of the last day (hour below level 3), oldest first
 
 	// The following fields seldom change. Code that changes them must call settled.changed.
 	identity identity
@@ -63,21 +63,21 @@ type State struct {
 	history  []Revision            // oldest first
 	buckets  [lease.Buckets]NodeID // call noteOwners after a change
 	epoch    uint64
-	nodes    []Node   // sorted by ID; call noteNodes after a change
-	tokens   []Token  // sorted by Hash
-	formers  []former // former server identifiers, oldest first
-	// recovery is the time until which clients may hold addresses that this cluster does not know about. It is 0
-	// if the cluster was never restored from a backup.
+	nodes    []Node             // sorted by ID; call noteNodes after a change
+	tokens   []Token            // sorted by Hash
+	formers  []formerIdentifier // former server identifiers, oldest first
+	// recovery is the time until which clients may hold addresses that this cluster does not know about. It
+	// is 0 if the cluster was never restored from a backup.
 	recovery lease.Instant
 	// waits holds the addresses for which the recovery ends earlier (level 4). It is never changed in place.
-	waits waits
-	// doubt is the time until which unknown clients may hold leases that are longer than any known lease. Until
-	// then, an address is probed before a new client gets it (level 3).
+	waits recoveryWaits
+	// doubt is the time until which unknown clients may hold leases that are longer than any known lease.
+	// Until then, an address is probed before a new client gets it (level 3).
 	doubt lease.Instant
 	// slowPools are the pools in which unknown clients may still use addresses after the recovery (level 3).
 	slowPools []SlowPool
-	// reassigned holds, in order, the addresses and the first addresses of prefixes whose reservations are newer
-	// than the backup. It is kept until the recovery ends (level 3).
+	// reassigned holds, in order, the addresses and the first addresses of prefixes whose reservations are
+	// newer than the backup. It is kept until the recovery ends (level 3).
 	reassigned []netip.Addr
 
 	// own maps each address of a current member to that member. It is derived from nodes.
@@ -85,7 +85,7 @@ type State struct {
 	// ownership is derived from nodes and buckets.
 	ownership ownership
 	// known6 is derived from identity. Call noteIdentity after changing identity.
-	known6 known6
+	known6 identityCache6
 
 	// serials are the serial numbers of the zones that the nodes serve (level 3).
 	serials zone.Serials
@@ -96,8 +96,8 @@ type State struct {
 	// access changes with every login, so it has its own digest.
 	access       access.Book
 	accessDigest cache
-	// zones holds the records that are in the zones of DNS servers. Code that changes anything but a record must
-	// call zonesDigest.changed.
+	// zones holds the records that are in the zones of DNS servers. Code that changes anything but a record
+	// must call zonesDigest.changed.
 	zones       *zone.Table
 	zonesDigest cache
 	// receivers are the event receivers (level 3). Call receiversDigest.changed after a change.
@@ -125,13 +125,13 @@ type identity struct {
 	clusterID string
 	caCert    []byte
 	caKey     []byte
-	// uuid identifies a restored cluster to DHCPv6 clients: it is the UUID of the old cluster. If it is empty,
-	// the UUID is derived from caKey.
+	// uuid identifies a restored cluster to DHCPv6 clients: it is the UUID of the old cluster. If it is
+	// empty, the UUID is derived from caKey.
 	uuid []byte
 }
 
-// known6 caches the values derived from the identity that every DHCPv6 message needs.
-type known6 struct {
+// identityCache6 caches the values derived from the identity that every DHCPv6 message needs.
+type identityCache6 struct {
 	duid   []byte   // View.ServerDUID
 	spread [32]byte // the secret that determines where the search for a client's address begins
 }
@@ -144,7 +144,7 @@ func (s *State) noteIdentity() {
 		u = secret[:16]
 		u[6], u[8] = u[6]&0x0f|0x80, u[8]&0x3f|0x80 // version 8, custom format (RFC 9562 §5.8)
 	}
-	s.known6 = known6{append([]byte{0, 4}, u...), ViewOf(s).Secret("addresses")}
+	s.known6 = identityCache6{append([]byte{0, 4}, u...), ViewOf(s).Secret("addresses")}
 }
 
 // Token admits one new node. A spent token is kept until it expires, so that its node can repeat the request.
@@ -154,8 +154,8 @@ type Token struct {
 	UsedBy  NodeID // empty: not spent
 }
 
-// declined is one DHCPDECLINE that was honoured.
-type declined struct {
+// declineRecord is one DHCPDECLINE that was honoured.
+type declineRecord struct {
 	at   lease.Instant
 	addr netip.Addr
 	key  lease.Key
@@ -282,10 +282,10 @@ const (
 	formerMax                = 1024
 )
 
-// former is an address that used to be a server identifier of the cluster: a member has changed its address,
-// or a service address was removed from the configuration. Clients that were served under the address still
-// use it as server identifier (HA-001).
-type former struct {
+// formerIdentifier is an address that used to be a server identifier of the cluster: a member has changed its
+// address, or a service address was removed from the configuration. Clients that were served under the
+// address still use it as server identifier (HA-001).
+type formerIdentifier struct {
 	addr  netip.Addr
 	until lease.Instant // when it is forgotten, because another server may have it by then
 }
@@ -296,14 +296,14 @@ func (s *State) retire(gone []netip.Addr) {
 		return
 	}
 	gone = gone[max(0, len(gone)-formerMax):]
-	kept := make([]former, 0, len(s.formers)+len(gone))
+	kept := make([]formerIdentifier, 0, len(s.formers)+len(gone))
 	for _, f := range s.formers {
 		if !slices.Contains(gone, f.addr) {
 			kept = append(kept, f)
 		}
 	}
 	for _, a := range gone {
-		kept = append(kept, former{a, s.clock.Add(formerKept)})
+		kept = append(kept, formerIdentifier{a, s.clock.Add(formerKept)})
 	}
 	s.formers = kept[max(0, len(kept)-formerMax):]
 	s.settled.changed()
@@ -348,7 +348,7 @@ func (s *State) pruneFormers() {
 }
 
 func (s *State) isFormer(a netip.Addr) bool {
-	return slices.ContainsFunc(s.formers, func(f former) bool { return f.addr == a })
+	return slices.ContainsFunc(s.formers, func(f formerIdentifier) bool { return f.addr == a })
 }
 
 // ServiceHolder returns the node that should hold service address a, or false if no node can. It is the owner

@@ -10,20 +10,22 @@ import (
 	"port67/storage/lease"
 )
 
-// waits holds, for each address, the time until which clients of the old cluster may use it after a restore.
-// It is a step function over addresses instead of a list of pools, because pools may change during the
-// recovery.
-type waits []wait
+// recoveryWaits holds, for each address, the time until which clients of the old cluster may use it after a
+// restore. It is a step function over addresses instead of a list of pools, because pools may change during
+// the recovery.
+type recoveryWaits []recoveryWait
 
-// wait applies to the addresses from its own up to that of the next wait.
-type wait struct {
+// recoveryWait applies to the addresses from its own up to that of the next wait.
+type recoveryWait struct {
 	from  netip.Addr
 	until lease.Instant
 }
 
 // index returns the index of the wait that applies to a; -1 if a comes before all.
-func (w waits) index(a netip.Addr) int {
-	i, found := slices.BinarySearchFunc(w, a, func(one wait, a netip.Addr) int { return one.from.Compare(a) })
+func (w recoveryWaits) index(a netip.Addr) int {
+	i, found := slices.BinarySearchFunc(w, a, func(one recoveryWait, a netip.Addr) int {
+		return one.from.Compare(a)
+	})
 	if found {
 		return i
 	}
@@ -31,7 +33,7 @@ func (w waits) index(a netip.Addr) int {
 }
 
 // latest returns the latest end of a wait in r. longest applies to addresses before the first wait.
-func (w waits) latest(r lease.Range, longest lease.Instant) (until lease.Instant) {
+func (w recoveryWaits) latest(r lease.Range, longest lease.Instant) (until lease.Instant) {
 	for i, last := w.index(r.First), w.index(r.Last); i <= last; i++ {
 		if i < 0 {
 			return longest
@@ -42,18 +44,18 @@ func (w waits) latest(r lease.Range, longest lease.Instant) (until lease.Instant
 }
 
 // newWaits returns waits that begin at these addresses and last until 0.
-func newWaits(bounds []netip.Addr) waits {
+func newWaits(bounds []netip.Addr) recoveryWaits {
 	slices.SortFunc(bounds, netip.Addr.Compare)
-	w := make(waits, 0, len(bounds))
+	w := make(recoveryWaits, 0, len(bounds))
 	for _, a := range slices.Compact(bounds) {
 		if a.IsValid() { // No address follows the last one.
-			w = append(w, wait{from: a})
+			w = append(w, recoveryWait{from: a})
 		}
 	}
 	return w
 }
 
-func (w waits) append(b []byte) []byte {
+func (w recoveryWaits) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(w)))
 	for _, one := range w {
 		b = binary.AppendVarint(appendText(b, one.from.AsSlice()), int64(one.until))
@@ -61,9 +63,9 @@ func (w waits) append(b []byte) []byte {
 	return b
 }
 
-func parseWaits(p *parser) (w waits) {
+func parseWaits(p *parser) (w recoveryWaits) {
 	for range p.count() {
-		w = append(w, wait{p.addr(), lease.Instant(p.varint())})
+		w = append(w, recoveryWait{p.addr(), lease.Instant(p.varint())})
 	}
 	return w
 }
@@ -102,7 +104,7 @@ func (s *State) awaitLeases(c *config.Compiled) {
 
 // raise makes the waits in each range last at least as long as that of the range. A wait begins at the first
 // address of each range, and another one after its last.
-func (w waits) raise(ranges []rangeWait) {
+func (w recoveryWaits) raise(ranges []rangeWait) {
 	for _, r := range ranges {
 		for i, last := w.index(r.First), w.index(r.Last); i <= last; i++ {
 			w[i].until = max(w[i].until, r.until)

@@ -106,11 +106,11 @@ type ClusterClock struct {
 	// peerBound is the highest upper bound that another node reported since anchor.
 	peerBound mark
 	// cached is the last result of answer. Every new mark clears it.
-	cached answers
+	cached cachedBounds
 }
 
-// answers holds the results of UpperBound and InTouch, which are reused until cacheMax after at.
-type answers struct {
+// cachedBounds holds the results of UpperBound and InTouch, which are reused until cacheMax after at.
+type cachedBounds struct {
 	set     bool
 	at      time.Time
 	bound   Millis
@@ -134,7 +134,7 @@ func (t *ClusterClock) StartLeading(term uint64, last lease.Instant, lastTerm ui
 		passed := leastElapsed(t.heard.at, now)
 		start = max(start, t.heard.time+passed-(passed*driftPermille+999)/1000)
 	}
-	t.leading, t.cached = true, answers{}
+	t.leading, t.cached = true, cachedBounds{}
 	t.base = mark{set: true, term: term, time: start, at: now}
 }
 
@@ -168,7 +168,7 @@ func (t *ClusterClock) ObserveLeader(term uint64, at Millis, sent Reading) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := t.clock.Now()
-	t.cached = answers{}
+	t.cached = cachedBounds{}
 	if term < t.heard.term || term < t.anchor.term {
 		return
 	}
@@ -189,7 +189,7 @@ func (t *ClusterClock) ObserveBound(bound Millis) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := t.clock.Now()
-	t.cached = answers{}
+	t.cached = cachedBounds{}
 	if !t.peerBound.set || bound > t.peerBound.time+mostElapsed(t.peerBound.at, now) {
 		t.peerBound = mark{set: true, time: bound, at: now}
 	}
@@ -204,7 +204,7 @@ func (t *ClusterClock) UpperBound() (Millis, bool) {
 }
 
 // answer returns bounds that are valid now and for another cacheMax.
-func (t *ClusterClock) answer() answers {
+func (t *ClusterClock) answer() cachedBounds {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	cheap := t.clock.CheapNow()
@@ -212,7 +212,7 @@ func (t *ClusterClock) answer() answers {
 		return *m
 	}
 	now := t.clock.Now()
-	m := answers{set: true, at: cheap}
+	m := cachedBounds{set: true, at: cheap}
 	m.bound, m.ok = t.boundAt(now)
 	if m.ok && t.peerBound.set {
 		m.bound = max(m.bound, t.peerBound.time+mostElapsed(t.peerBound.at, now))

@@ -57,8 +57,8 @@ type search struct {
 	next disk.Stamp // of the oldest frame read so far
 }
 
-// found is an event or a gap that belongs in the page.
-type found struct {
+// match is an event or a gap that belongs in the page.
+type match struct {
 	entry history.Entry
 	gap   *history.Gap
 }
@@ -73,7 +73,7 @@ func (s *search) segment(segment *disk.Segment) (done bool, err error) {
 		s.next = first
 		return false, nil
 	}
-	var all []found
+	var all []match
 	var last disk.Stamp
 	err = segment.Frames(func(f disk.Frame) bool {
 		last = f.Stamp
@@ -84,7 +84,7 @@ func (s *search) segment(segment *disk.Segment) (done bool, err error) {
 		gap := &history.Gap{
 			From: last.Index, To: s.next.Index, Begin: last.Wall, End: s.next.Wall, Reason: history.Damage,
 		}
-		all, err = append(all, found{gap: gap}), nil
+		all, err = append(all, match{gap: gap}), nil
 	}
 	if err != nil {
 		return false, err
@@ -99,7 +99,7 @@ func (s *search) segment(segment *disk.Segment) (done bool, err error) {
 }
 
 // take adds a match to the page, and reports whether the page is full.
-func (s *search) take(f found) (enough bool) {
+func (s *search) take(f match) (enough bool) {
 	if f.gap != nil {
 		s.page.Gaps = append(s.page.Gaps, *f.gap)
 		return false
@@ -119,7 +119,7 @@ func (s *search) take(f found) (enough bool) {
 }
 
 // frame adds the events of a frame that match the query.
-func (s *search) frame(all []found, f disk.Frame) []found {
+func (s *search) frame(all []match, f disk.Frame) []match {
 	if s.Until != 0 && f.Wall > s.Until && f.Gap == nil || s.Since != 0 && f.Wall < s.Since {
 		return all
 	}
@@ -131,7 +131,7 @@ func (s *search) frame(all []found, f disk.Frame) []found {
 		if s.Until != 0 && f.Gap.Begin > s.Until {
 			return all
 		}
-		return append(all, found{gap: gapOf(f)})
+		return append(all, match{gap: gapOf(f)})
 	}
 	for body := f.Body; ; at.Ordinal++ {
 		raw, rest, ok := history.Next(body)
@@ -140,7 +140,7 @@ func (s *search) frame(all []found, f disk.Frame) []found {
 		}
 		body = rest
 		if s.Match(&raw) {
-			all = append(all, found{entry: entryOf(&raw, at, f.Stamp)})
+			all = append(all, match{entry: entryOf(&raw, at, f.Stamp)})
 		}
 	}
 }

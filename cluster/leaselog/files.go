@@ -124,9 +124,9 @@ func (f *files) full(t time.Time, pending int) bool {
 	return false
 }
 
-// lasting returns the final name of leases.log. No name is used twice, even if its file was moved away,
+// finalName returns the final name of leases.log. No name is used twice, even if its file was moved away,
 // because both may be moved to the same place.
-func (f *files) lasting() (string, error) {
+func (f *files) finalName() (string, error) {
 	same, err := f.list(f.day)
 	if err != nil {
 		return "", err
@@ -163,7 +163,7 @@ func (f *files) finish(t, now time.Time) error {
 	if err := f.sync(); err != nil {
 		return err
 	}
-	name, err := f.lasting()
+	name, err := f.finalName()
 	if err != nil {
 		return err
 	}

@@ -10,15 +10,15 @@ import (
 const (
 	// holdMax is the longest delay of a repeated call.
 	holdMax = 2 * time.Second
-	// contactMax is how old a follower's last answer may be if a repeated call is left out. The library counts
-	// such a call as a contact, so a leader that is cut off can step down this much later.
+	// contactMax is how old a follower's last answer may be if a repeated call is left out. The library
+	// counts such a call as a contact, so a leader that is cut off can step down this much later.
 	contactMax = 120 * time.Millisecond
 )
 
-// repeats holds back calls that contain nothing new for a follower. The library repeats its last call every
-// 10 to 20 ms, so that followers learn the commit index soon (safety.md G11), and keeps doing so after they
-// know it. Heartbeats are separate calls.
-type repeats struct {
+// repeatFilter holds back calls that contain nothing new for a follower. The library repeats its last call
+// every 10 to 20 ms, so that followers learn the commit index soon (safety.md G11), and keeps doing so after
+// they know it. Heartbeats are separate calls.
+type repeatFilter struct {
 	mu        sync.Mutex
 	newest    uint64    // index of the last entry of this node's log
 	refreshed time.Time // acknowledgements of calls that began earlier are void
@@ -34,7 +34,7 @@ type confirmation struct {
 }
 
 // note records the result of a call that began at began. index is the last entry that it covers.
-func (r *repeats) note(id raft.ServerID, args *raft.AppendEntriesRequest, index uint64, began time.Time,
+func (r *repeatFilter) note(id raft.ServerID, args *raft.AppendEntriesRequest, index uint64, began time.Time,
 	acknowledged bool,
 ) {
 	r.mu.Lock()
@@ -49,7 +49,7 @@ func (r *repeats) note(id raft.ServerID, args *raft.AppendEntriesRequest, index 
 	}
 }
 
-func (r *repeats) wake() {
+func (r *repeatFilter) wake() {
 	if r.changed != nil {
 		close(r.changed)
 		r.changed = nil
@@ -58,7 +58,7 @@ func (r *repeats) wake() {
 
 // state reports whether the follower has acknowledged the same call without entries before. If so, and if the
 // log has not grown since, it also returns a channel that is closed when either may have changed.
-func (r *repeats) state(id raft.ServerID, args *raft.AppendEntriesRequest,
+func (r *repeatFilter) state(id raft.ServerID, args *raft.AppendEntriesRequest,
 ) (repeat bool, changed chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -71,7 +71,7 @@ func (r *repeats) state(id raft.ServerID, args *raft.AppendEntriesRequest,
 }
 
 // changes returns the channel that the next wake closes.
-func (r *repeats) changes() chan struct{} {
+func (r *repeatFilter) changes() chan struct{} {
 	if r.changed == nil {
 		r.changed = make(chan struct{})
 	}
@@ -112,7 +112,7 @@ func (t *Transport) delayHeartbeat(id raft.ServerID, term uint64) {
 }
 
 // idle returns a channel that is closed when the follower needs a heartbeat at once.
-func (r *repeats) idle(id raft.ServerID, term uint64, lastContact time.Time) chan struct{} {
+func (r *repeatFilter) idle(id raft.ServerID, term uint64, lastContact time.Time) chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c := r.confirmed[id]; c.term != term || c.index != r.newest || !lastContact.After(r.hurried) {

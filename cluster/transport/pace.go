@@ -24,11 +24,11 @@ const (
 	chooseEvery, steady = time.Second, 0.7
 )
 
-// pace decides which followers receive entries at once. Each call costs both nodes processor time, and the
+// pacer decides which followers receive entries at once. Each call costs both nodes processor time, and the
 // follower a sync, but an entry is committed as soon as a majority has it. So only the fastest followers that
 // form a majority with the leader are needed. The others receive several entries at a time, a few
 // milliseconds later, unless a needed follower takes too long (design/replication.md#pacing-followers).
-type pace struct {
+type pacer struct {
 	voters func() map[storage.NodeID]bool // the leader included
 
 	mu     sync.Mutex
@@ -38,19 +38,19 @@ type pace struct {
 	chosen time.Time
 }
 
-func newPace(voters func() map[storage.NodeID]bool) *pace {
-	return &pace{voters: voters, took: map[raft.ServerID]time.Duration{}, began: map[raft.ServerID]time.Time{}}
+func newPace(voters func() map[storage.NodeID]bool) *pacer {
+	return &pacer{voters: voters, took: map[raft.ServerID]time.Duration{}, began: map[raft.ServerID]time.Time{}}
 }
 
 // begin notes that a call with entries begins.
-func (p *pace) begin(id raft.ServerID) {
+func (p *pacer) begin(id raft.ServerID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.began[id] = time.Now()
 }
 
 // end notes that the call has ended.
-func (p *pace) end(id raft.ServerID, answered bool) {
+func (p *pacer) end(id raft.ServerID, answered bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
@@ -71,7 +71,7 @@ func (p *pace) end(id raft.ServerID, answered bool) {
 }
 
 // choose returns the needed followers. If too few answer, all are needed. The caller holds mu.
-func (p *pace) choose() map[raft.ServerID]bool {
+func (p *pacer) choose() map[raft.ServerID]bool {
 	voters := p.voters()
 	var known []raft.ServerID
 	for id := range p.took { //tidy:sorted below
@@ -100,13 +100,13 @@ func (p *pace) choose() map[raft.ServerID]bool {
 }
 
 // rest blocks until a follower that has answered a call should receive the next entries.
-func (p *pace) rest(id raft.ServerID) {
+func (p *pacer) rest(id raft.ServerID) {
 	for end := time.Now().Add(restMax); p.mayRest(id) && time.Now().Before(end); {
 		time.Sleep(restStep)
 	}
 }
 
-func (p *pace) mayRest(id raft.ServerID) bool {
+func (p *pacer) mayRest(id raft.ServerID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.needed) == 0 || p.needed[id] {

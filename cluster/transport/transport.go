@@ -66,12 +66,12 @@ type Guards struct {
 type Transport struct {
 	Network
 	guards  Guards
-	pace    *pace
-	repeats repeats
+	pace    *pacer
+	repeats repeatFilter
 
 	mu sync.Mutex // for all below; the maps have an entry for each node that was called since the start
 	// installs counts how often in a row a node was sent the same snapshot.
-	installs map[raft.ServerID]installs
+	installs map[raft.ServerID]installCount
 	// lastContact holds the start of the latest call that each node answered as a follower of this node. It
 	// never decreases.
 	lastContact map[raft.ServerID]time.Time
@@ -89,8 +89,8 @@ type Ack struct {
 	Index uint64    // of the last entry that the node has
 }
 
-// installs counts how often a snapshot was sent to one node.
-type installs struct {
+// installCount counts how often a snapshot was sent to one node.
+type installCount struct {
 	index uint64 // of the snapshot
 	count int
 }
@@ -101,8 +101,8 @@ var _ Network = (*Transport)(nil)
 func New(n Network, g Guards) *Transport {
 	return &Transport{
 		Network: n, guards: g, pace: newPace(g.Voters),
-		repeats:  repeats{confirmed: map[raft.ServerID]confirmation{}},
-		installs: map[raft.ServerID]installs{}, lastContact: map[raft.ServerID]time.Time{},
+		repeats:  repeatFilter{confirmed: map[raft.ServerID]confirmation{}},
+		installs: map[raft.ServerID]installCount{}, lastContact: map[raft.ServerID]time.Time{},
 		acks: map[raft.ServerID]Ack{}, failed: map[raft.ServerID]time.Time{},
 		transferTimes: map[raft.ServerID]time.Duration{},
 	}
@@ -383,7 +383,7 @@ func (t *Transport) countInstall(id raft.ServerID, index uint64) {
 	t.mu.Lock()
 	n := t.installs[id]
 	if n.index != index {
-		n = installs{index: index}
+		n = installCount{index: index}
 	}
 	n.count++
 	t.installs[id] = n

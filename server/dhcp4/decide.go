@@ -159,7 +159,7 @@ func (c *chooser) path(link string) answering.Path {
 
 // classified returns the Sender at p, with its classes. On a link without a subnet, every client is unknown.
 // Class tests see a client as known if it has a reservation that does not match by class.
-func (c *chooser) classified(p place) Sender {
+func (c *chooser) classified(p clientLink) Sender {
 	s := c.Sender
 	s.place = p
 	if c.self.Classes != nil || s.Config.ReservesPlaces() || s.Config.ReservesClasses() {
@@ -228,7 +228,7 @@ func (c *chooser) identify() outcome.Outcome {
 // agent's override (V4-059), the identifier of ours that the client chose, the destination of a direct
 // client's unicast, the link's service address, the destination of a relay agent's unicast, and this node's
 // address on the link (HA-001).
-func identifier(p *place, q *Query, in *answering.Ingress) netip.Addr {
+func identifier(p *clientLink, q *Query, in *answering.Ingress) netip.Addr {
 	if a, ok := q.relayAddr(raiServerID); ok && unicast(a) {
 		return a
 	}

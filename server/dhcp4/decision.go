@@ -98,7 +98,7 @@ type Sender struct {
 	relayInfo []byte
 	class     string
 	relay     *config.Relay // settings for the relay agent; nil for the defaults
-	place     place
+	place     clientLink
 	serverID  netip.Addr      // server identifier of the reply
 	mode      storage.Mode    // the client's state, for a REQUEST or a BOOTREQUEST
 	named     netip.Addr      // the address that the message is about; zero if none

@@ -9,8 +9,8 @@ import (
 	"port67/storage/config"
 )
 
-// place is a client's link, as determined from its message. The zero value is a link without a subnet.
-type place struct {
+// clientLink is a client's link, as determined from its message. The zero value is a link without a subnet.
+type clientLink struct {
 	link   *config.Link
 	subnet *config.CompiledSubnet
 	by     LinkBy
@@ -31,9 +31,9 @@ const (
 // find determines the client's link from the first of these that is present, even if no subnet matches it:
 // the relay agent's link selection (RFC 3527), the client's subnet selection (RFC 3011), giaddr, the address
 // has, and the ingress interface (V4-112). has is valid only if the client's address is known to work.
-func (c *chooser) find(has netip.Addr) (place, outcome.Outcome) {
+func (c *chooser) find(has netip.Addr) (clientLink, outcome.Outcome) {
 	q, compiled := c.query, c.Config
-	var p place
+	var p clientLink
 	var ok bool
 	selection, selected := c.linkSelection()
 	wanted, wants := q.addr(optSubnetSelection)
@@ -55,10 +55,10 @@ func (c *chooser) find(has netip.Addr) (place, outcome.Outcome) {
 		p.by = ByInterface
 	}
 	if !ok {
-		return place{by: p.by}, outcome.UnknownLink
+		return clientLink{by: p.by}, outcome.UnknownLink
 	}
 	if (selected || wants || q.Relayed()) && !mayRelay(p.subnet, q, has) {
-		return place{by: p.by}, outcome.UnknownRelay
+		return clientLink{by: p.by}, outcome.UnknownRelay
 	}
 	p.link = p.subnet.Link
 	return p, 0
@@ -103,7 +103,7 @@ func (c *chooser) among(list []*config.CompiledSubnet, reached bool) (*config.Co
 	}
 	var found *config.CompiledSubnet
 	for _, s := range list {
-		there := c.classified(place{link: s.Link, subnet: s})
+		there := c.classified(clientLink{link: s.Link, subnet: s})
 		open := slices.ContainsFunc(s.Link.Subnets, func(s *config.CompiledSubnet) bool {
 			return s.Open(there.Classes)
 		})
@@ -145,7 +145,7 @@ func mayRelay(s *config.CompiledSubnet, q *Query, has netip.Addr) bool {
 }
 
 // serviceAddress returns the service address of the place's subnet, else of its link.
-func (p *place) serviceAddress() (netip.Addr, bool) {
+func (p *clientLink) serviceAddress() (netip.Addr, bool) {
 	if p.link == nil {
 		return netip.Addr{}, false
 	}

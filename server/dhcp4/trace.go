@@ -70,7 +70,7 @@ func (t *Trace) begin(view storage.View, waited bool) storage.View {
 
 // located records how the client's link was determined. has is the address that the client was assumed to
 // have.
-func (t *Trace) located(p *place, has netip.Addr) {
+func (t *Trace) located(p *clientLink, has netip.Addr) {
 	if t == nil {
 		return
 	}

@@ -39,7 +39,7 @@ func TestTrace_NilCostsNothing(t *testing.T) {
 	c, d := chooser{}, Decision{}
 	if n := testing.AllocsPerRun(100, func() {
 		_ = none.begin(view, false)
-		none.located(&place{}, zero)
+		none.located(&clientLink{}, zero)
 		none.decided(&c, &d)
 		none.granted(&grant{}, nil)
 		none.replied(d.Answer.Result, &m, 0)

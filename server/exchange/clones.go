@@ -20,11 +20,11 @@ const (
 type Clones struct {
 	mu   sync.Mutex
 	seed maphash.Seed // prevents a search for identifiers that collide
-	sets [][4]cloned
+	sets [][4]cloneEntry
 }
 
-// cloned is an identifier and the hardware address it was seen with last.
-type cloned struct {
+// cloneEntry is an identifier and the hardware address it was seen with last.
+type cloneEntry struct {
 	client, hardware uint64
 	heard            int64                // Unix time in nanoseconds, as in changes
 	changes          [clonedChanges]int64 // the latest changes of the hardware address, oldest first
@@ -32,7 +32,7 @@ type cloned struct {
 
 // NewClones returns a Clones that is sized for the given number of clients.
 func NewClones(clients int) *Clones {
-	return &Clones{seed: maphash.MakeSeed(), sets: make([][4]cloned, setsFor(clients/4))}
+	return &Clones{seed: maphash.MakeSeed(), sets: make([][4]cloneEntry, setsFor(clients/4))}
 }
 
 // Note records a message of client k on link from chaddr, which is a hardware address or another value that
@@ -49,7 +49,7 @@ func (c *Clones) Note(k lease.Key, link string, htype uint8, chaddr []byte, at t
 	defer c.mu.Unlock()
 	e := c.place(client)
 	if e.client != client || now < e.heard { // A new client, or the clock was set back.
-		*e = cloned{client: client, hardware: hardware, heard: now}
+		*e = cloneEntry{client: client, hardware: hardware, heard: now}
 		return false
 	}
 	e.heard = now
@@ -91,7 +91,7 @@ func (c *Clones) name(k lease.Key, link string) uint64 {
 }
 
 // place returns the client's entry, or the entry to evict for it.
-func (c *Clones) place(client uint64) *cloned {
+func (c *Clones) place(client uint64) *cloneEntry {
 	set := &c.sets[client%uint64(len(c.sets))]
 	e := &set[0]
 	for i := range set {

@@ -15,15 +15,15 @@ import (
 // Limits enforces the configured rate limits (safety.md §8). It uses the configuration of the latest
 // decision, and the defaults before the first decision.
 type Limits struct {
-	config atomic.Pointer[followed]
+	config atomic.Pointer[limitsConfig]
 	none   config.Limits // the defaults
 	seed   maphash.Seed  // prevents a search for names that share a bucket
 	meters [outcome.LimitsEnd]meter
 }
 
-// followed is a configuration with the values that Limits derives from it. alike is true if all links
+// limitsConfig is a configuration with the values that Limits derives from it. alike is true if all links
 // identify clients by the same rule, which is match.
-type followed struct {
+type limitsConfig struct {
 	*config.Compiled
 	match config.Match
 	alike bool
@@ -58,7 +58,7 @@ func (r *Limits) Follow(c *config.Compiled) {
 	if f := r.config.Load(); c == nil || f != nil && f.Compiled == c {
 		return
 	}
-	f := &followed{Compiled: c, match: c.Global.Identity.Match, alike: true}
+	f := &limitsConfig{Compiled: c, match: c.Global.Identity.Match, alike: true}
 	for i, s := range c.Subnets() {
 		if i == 0 {
 			f.match = s.Link.Identity.Match

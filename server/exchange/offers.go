@@ -21,7 +21,7 @@ type Offers struct {
 	byClient map[Client]offer
 	byAddr   map[netip.Addr]Client
 	held     lease.Ledger // the union of byAddr and others.byAddr, which are disjoint
-	queue    []place      // in the order of the holds
+	queue    []queueEntry // in the order of the holds
 	serial   uint64
 	max      int
 	others   remoteOffers
@@ -49,8 +49,8 @@ type offer struct {
 	serial uint64
 }
 
-// place is an entry in the queue. It is stale if the client's hold now has a different serial.
-type place struct {
+// queueEntry is an entry in the queue. It is stale if the client's hold now has a different serial.
+type queueEntry struct {
 	client Client
 	serial uint64
 }
@@ -100,13 +100,13 @@ func (t *Offers) put(c Client, h answering.Offer, firm bool, now time.Time) bool
 	t.byClient[c] = offer{Offer: h, until: now.Add(holdFor), serial: t.serial}
 	t.byAddr[a] = c
 	t.held.SetPrefix(a, h.Bits, true)
-	t.queue = append(t.queue, place{c, t.serial})
+	t.queue = append(t.queue, queueEntry{c, t.serial})
 	return true
 }
 
 // idle reports whether the hold of queue entry q is stale or expired. A hold that ends too far in the future
 // also counts as expired, because the clock was set back.
-func (t *Offers) idle(q place, now time.Time) bool {
+func (t *Offers) idle(q queueEntry, now time.Time) bool {
 	o := t.byClient[q.client]
 	return o.serial != q.serial || !o.until.After(now) || o.until.After(now.Add(2*holdFor))
 }

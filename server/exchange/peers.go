@@ -45,13 +45,13 @@ type Clock interface {
 // is a heuristic: an error costs at most a duplicate or late answer. All tables are bounded.
 type Peers struct {
 	mu       sync.Mutex
-	messages [][4]message               // a full set evicts its oldest entry
-	waits    map[conversation]*wait     // exchanges that are waiting for other nodes
-	misses   *recent.Map[peerPath, int] // consecutive misses; no entry means that nothing is known
-	gone     map[storage.NodeID]bool    // nodes whose connection to this one has ended
-	pace     map[uint64]pace            // by hash of the node's ID
-	seed     maphash.Seed               // of the hashes in peerPath
-	silences uint64                     // see Silences
+	messages [][4]message                      // a full set evicts its oldest entry
+	waits    map[conversation]*pendingExchange // exchanges that are waiting for other nodes
+	misses   *recent.Map[peerPath, int]        // consecutive misses; no entry means that nothing is known
+	gone     map[storage.NodeID]bool           // nodes whose connection to this one has ended
+	pace     map[uint64]delayStats             // by hash of the node's ID
+	seed     maphash.Seed                      // of the hashes in peerPath
+	silences uint64                            // see Silences
 	clock    Clock
 }
 
@@ -77,8 +77,8 @@ type message struct {
 	by        uint64
 }
 
-// wait is an exchange that is waiting for the nodes ahead.
-type wait struct {
+// pendingExchange is an exchange that is waiting for the nodes ahead.
+type pendingExchange struct {
 	path  uint64
 	ahead []storage.NodeID // without the nodes that turned out to be silent
 	done  chan struct{}    // closed when another node has answered, or no node is ahead any more
@@ -87,17 +87,17 @@ type wait struct {
 // peerPath holds the hashes of a node and of a path by which messages may reach it.
 type peerPath struct{ path, node uint64 }
 
-// pace tracks how long clients wait for a node. All values are nanoseconds.
-type pace struct {
+// delayStats tracks how long clients wait for a node. All values are nanoseconds.
+type delayStats struct {
 	at       int64 // arrival of the node's last notice
 	waited   int64 // the longest recent wait: an OFFER can be prompt while an ACK waits for the log
 	waitedAt int64 // arrival of the notice about that wait
 }
 
 // with returns p after a notice about a client that has waited.
-func (p pace) with(waited, now int64) pace {
+func (p delayStats) with(waited, now int64) delayStats {
 	if waited >= p.waited || now-p.waitedAt > int64(TakeoverStep) {
-		return pace{now, waited, now}
+		return delayStats{now, waited, now}
 	}
 	p.at = now
 	return p
@@ -106,9 +106,9 @@ func (p pace) with(waited, now int64) pace {
 // NewPeers returns a Peers that remembers about limit messages.
 func NewPeers(limit int, clock Clock) *Peers {
 	return &Peers{
-		messages: make([][4]message, setsFor(limit)), waits: map[conversation]*wait{},
+		messages: make([][4]message, setsFor(limit)), waits: map[conversation]*pendingExchange{},
 		misses: recent.NewMap[peerPath, int](peerPathsMax), seed: maphash.MakeSeed(),
-		gone: map[storage.NodeID]bool{}, pace: map[uint64]pace{}, clock: clock,
+		gone: map[storage.NodeID]bool{}, pace: map[uint64]delayStats{}, clock: clock,
 	}
 }
 
@@ -219,7 +219,7 @@ func (n *Peers) HeardBy(id storage.NodeID, x answering.Exchange, heard bool) {
 		return
 	}
 	n.misses.Put(peerPath{m.path, n.node(id)}, silentAfter)
-	n.release(id, func(w *wait) bool { return w.path == m.path })
+	n.release(id, func(w *pendingExchange) bool { return w.path == m.path })
 }
 
 // Connected records that the connection from a node was opened or closed. No exchange waits for a
@@ -232,11 +232,11 @@ func (n *Peers) Connected(id storage.NodeID, is bool) {
 		return
 	}
 	n.gone[id] = true
-	n.release(id, func(*wait) bool { return true })
+	n.release(id, func(*pendingExchange) bool { return true })
 }
 
 // release removes node id from the waits selected by which, and ends those that have no node left.
-func (n *Peers) release(id storage.NodeID, which func(*wait) bool) {
+func (n *Peers) release(id storage.NodeID, which func(*pendingExchange) bool) {
 	n.silences++
 	for t, w := range n.waits { //tidy:sorted each wait by itself
 		if !which(w) {
@@ -285,7 +285,7 @@ func (n *Peers) Await(ctx context.Context, x answering.Exchange, heard time.Time
 func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.Time, p answering.Path,
 	ahead []storage.NodeID, waited time.Duration,
 ) bool {
-	t, w := conversationOf(x), &wait{path: n.path(p), done: make(chan struct{})}
+	t, w := conversationOf(x), &pendingExchange{path: n.path(p), done: make(chan struct{})}
 	n.mu.Lock()
 	if n.reported(x, heard) {
 		n.mu.Unlock()

@@ -18,8 +18,8 @@ type remoteOffers struct {
 	byName map[uint64]remoteOffer // by remoteName
 	byAddr map[[16]byte]uint64    // the values are keys of byName
 	// offered and answered are in order of expiry. An entry is stale if the offer has a different serial.
-	offered  []remotePlace
-	answered []remotePlace
+	offered  []remoteQueueEntry
+	answered []remoteQueueEntry
 	serial   uint64
 	// unread queues the notices that are not in the tables yet. read is the time when the tables were last
 	// used.
@@ -53,7 +53,7 @@ type remoteOffer struct {
 
 func (o *remoteOffer) address() netip.Addr { return netip.AddrFrom16(o.addr).Unmap() }
 
-type remotePlace struct {
+type remoteQueueEntry struct {
 	name, serial uint64
 	// latest is a cluster time by which the address was committed, if it was committed at all.
 	latest lease.Instant
@@ -138,7 +138,7 @@ func (t *Offers) readOffered(n *notice, now time.Time) {
 	t.others.byName[n.name] = remoteOffer{n.addr, n.at + int64(holdFor), t.others.serial}
 	t.others.byAddr[n.addr] = n.name
 	t.held.Set(a, true)
-	t.others.offered = append(t.others.offered, remotePlace{name: n.name, serial: t.others.serial})
+	t.others.offered = append(t.others.offered, remoteQueueEntry{name: n.name, serial: t.others.serial})
 }
 
 func (t *Offers) readAnswered(n *notice) {
@@ -149,14 +149,14 @@ func (t *Offers) readAnswered(n *notice) {
 	t.others.serial++
 	o.serial, o.until = t.others.serial, n.at+int64(answeredFor)
 	t.others.byName[n.name] = o
-	t.others.answered = append(t.others.answered, remotePlace{n.name, o.serial, n.latest})
+	t.others.answered = append(t.others.answered, remoteQueueEntry{n.name, o.serial, n.latest})
 }
 
 // expireRemote removes the expired holds of other nodes' offers. A hold that ends too far in the future also
 // counts as expired, because the clock was set back.
 func (t *Offers) expireRemote(now time.Time) {
 	from, to := now.UnixNano(), now.Add(2*holdFor).UnixNano()
-	over := func(q remotePlace) bool {
+	over := func(q remoteQueueEntry) bool {
 		o := t.others.byName[q.name]
 		return o.serial != q.serial || o.until <= from || o.until > to
 	}

@@ -18,15 +18,16 @@ const (
 // prefix returns the prefix of the file names of a cluster's backups.
 func prefix(cluster string) string { return "port67-" + cluster[:min(8, len(cluster))] + "-" }
 
-// place returns the part of a file name that follows the prefix, for changes that end at the given log index.
-func place(index uint64) string { return fmt.Sprintf("%012d-", index) }
+// indexPart returns the part of a file name that follows the prefix, for changes that end at the given log
+// index.
+func indexPart(index uint64) string { return fmt.Sprintf("%012d-", index) }
 
 // Name returns the file name of a backup. Full backups sort by age. Changes sort by log index, because the
 // clocks of nodes differ.
 func (m *Manifest) Name() string {
 	created := m.Created.Format("20060102T150405Z")
 	if m.After > 0 {
-		return prefix(m.Cluster) + place(m.Index) + created + changesSuffix
+		return prefix(m.Cluster) + indexPart(m.Index) + created + changesSuffix
 	}
 	return prefix(m.Cluster) + created + "-" + m.Node + wholeSuffix
 }
@@ -45,7 +46,7 @@ func list(dir, cluster, suffix string) (paths []string, err error) {
 // changes returns the files with changes in dir: those that m already contains, and those that follow m.
 func (m *Manifest) changes(dir string) (past, next []string, err error) {
 	all, err := list(dir, m.Cluster, changesSuffix)
-	first, _ := slices.BinarySearch(all, filepath.Join(dir, prefix(m.Cluster)+place(m.Index)))
+	first, _ := slices.BinarySearch(all, filepath.Join(dir, prefix(m.Cluster)+indexPart(m.Index)))
 	return all[:first], all[first:], err
 }
 

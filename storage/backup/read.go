@@ -166,11 +166,11 @@ func (a *Archive) State(identities []age.Identity) (*storage.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s, a.isOf(s)
+	return s, a.checkDigest(s)
 }
 
-// isOf returns an error if s is not the state that the cluster had at the end of the backup.
-func (a *Archive) isOf(s *storage.State) error {
+// checkDigest returns an error if s is not the state that the cluster had at the end of the backup.
+func (a *Archive) checkDigest(s *storage.State) error {
 	if digest := s.Digest(); hex.EncodeToString(digest[:]) != a.Digest {
 		return fmt.Errorf("the digest of the state is %x, but the manifest says %s", digest, a.Digest)
 	}

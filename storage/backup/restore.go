@@ -63,11 +63,11 @@ func Restore(path string, w Wish) (*Restored, error) {
 	}
 	m.all += 2 * sizeOf(changes...)
 	r := &Restored{a, s, a.Created}
-	return r, r.goOn(changes, &w)
+	return r, r.applyFiles(changes, &w)
 }
 
-// goOn applies the changes in files, which are in log order.
-func (r *Restored) goOn(files []string, w *Wish) error {
+// applyFiles applies the changes in files, which are in log order.
+func (r *Restored) applyFiles(files []string, w *Wish) error {
 	for _, name := range files {
 		reached := w.reached(r.Reaches)
 		if err := r.take(name, w); err != nil && !reached {
@@ -142,7 +142,7 @@ func (r *Restored) replay(a *Archive, content *bufio.Reader, w *Wish) error {
 		r.Reaches = w.Until
 		return nil
 	}
-	if err := a.isOf(r.State); err != nil {
+	if err := a.checkDigest(r.State); err != nil {
 		return err
 	}
 	r.Reaches = a.Created

@@ -11,10 +11,10 @@ import (
 // in the cache, which is many times larger.
 const aheadMax = 1 << 20
 
-// ahead stores the newest entries of a leader's log in the background. The Raft library stores an entry
+// asyncWriter stores the newest entries of a leader's log in the background. The Raft library stores an entry
 // before it sends it to the other nodes, so a client would wait for two syncs in a row. With a background
 // write, the entry is stored while it is being sent (safety.md G22).
-type ahead struct {
+type asyncWriter struct {
 	store func([]*raft.Log) error
 
 	mu      sync.Mutex
@@ -27,15 +27,15 @@ type ahead struct {
 	err     error  // the write error that stopped all storing
 }
 
-func newAhead(store func([]*raft.Log) error) *ahead {
-	a := &ahead{store: store}
+func newAsyncWriter(store func([]*raft.Log) error) *asyncWriter {
+	a := &asyncWriter{store: store}
 	a.changed = sync.NewCond(&a.mu)
 	return a
 }
 
 // add queues entries to be stored in the background, in the order of the calls. It returns false if the queue
 // is full, or if an earlier write has failed.
-func (a *ahead) add(entries []*raft.Log) bool {
+func (a *asyncWriter) add(entries []*raft.Log) bool {
 	octets := 0
 	for _, e := range entries {
 		octets += len(e.Data)
@@ -56,7 +56,7 @@ func (a *ahead) add(entries []*raft.Log) bool {
 }
 
 // run stores the waiting entries in batches until the queue is empty.
-func (a *ahead) run() {
+func (a *asyncWriter) run() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.waiting) > 0 && a.err == nil {
@@ -77,7 +77,7 @@ func (a *ahead) run() {
 }
 
 // wait blocks until all entries up to index are stored, or returns the error that prevents it.
-func (a *ahead) wait(index uint64) error {
+func (a *asyncWriter) wait(index uint64) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for a.first > 0 && a.first <= index && a.err == nil {
@@ -90,7 +90,7 @@ func (a *ahead) wait(index uint64) error {
 }
 
 // settle blocks until all entries that were added before the call are stored.
-func (a *ahead) settle() error {
+func (a *asyncWriter) settle() error {
 	a.mu.Lock()
 	last := a.last
 	a.mu.Unlock()
@@ -98,7 +98,7 @@ func (a *ahead) settle() error {
 }
 
 // stored returns the index up to which all entries are stored, or the maximum index if no write is pending.
-func (a *ahead) stored() uint64 {
+func (a *asyncWriter) stored() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.first == 0 {

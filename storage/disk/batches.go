@@ -19,28 +19,28 @@ const (
 	batchEnd    = 3
 )
 
-// place is the location of a log entry in a segment.
-type place struct {
+// entryLocation is the location of a log entry in a segment.
+type entryLocation struct {
 	index    uint64
 	term     uint64
 	at, size int
 	sum      uint32 // result of sumOf for the entry
 }
 
-// row is a sequence of intact, consecutive batches.
-type row struct {
+// batchRun is a sequence of intact, consecutive batches.
+type batchRun struct {
 	at, end int // byte offsets
-	entries []place
+	entries []entryLocation
 	places  int // offset of the segment's index; 0 if the segment is not finished
 }
 
-// readRows returns the intact batches of a segment, and whether any data follows the last batch.
+// readBatchRuns returns the intact batches of a segment, and whether any data follows the last batch.
 //
 // The WAL library treats the first invalid frame as the end of the log, and checks only the checksum of the
 // last batch before it. This function checks all batches, and continues after a broken one. A batch is
 // written only after the previous batch is synced, so a power cut can tear only the last batch. An intact
 // batch after a broken one therefore proves damage.
-func readRows(b []byte) (rows []row, rest bool) {
+func readBatchRuns(b []byte) (rows []batchRun, rest bool) {
 	last := uint64(0)
 	for at := 0; at+batchAlign <= len(b); {
 		one, ok := readBatch(b, at)
@@ -81,8 +81,8 @@ func nextBatch(b []byte, at int, rest bool) (next int, something bool) {
 }
 
 // readBatch reads the batch at the offset at. ok is false if there is no intact batch.
-func readBatch(b []byte, at int) (out row, ok bool) {
-	out = row{at: at}
+func readBatch(b []byte, at int) (out batchRun, ok bool) {
+	out = batchRun{at: at}
 	next := at
 	if at == 0 {
 		next = segmentHead
@@ -94,7 +94,7 @@ func readBatch(b []byte, at int) (out row, ok bool) {
 			out.end = next + batchAlign
 			return out, crc32.Checksum(b[at:next], castagnoli) == uint32(size) && out.identify(b)
 		case batchEntry:
-			out.entries = append(out.entries, place{at: next + batchAlign, size: size})
+			out.entries = append(out.entries, entryLocation{at: next + batchAlign, size: size})
 		case batchPlaces:
 			out.places = next + batchAlign
 		default:
@@ -107,7 +107,7 @@ func readBatch(b []byte, at int) (out row, ok bool) {
 
 // identify fills in the index, term and checksum of the entries of a batch. It returns false if the entries
 // are unreadable or not consecutive.
-func (r *row) identify(b []byte) bool {
+func (r *batchRun) identify(b []byte) bool {
 	for i := range r.entries {
 		p := &r.entries[i]
 		entry, ok := p.read(b)
@@ -121,7 +121,7 @@ func (r *row) identify(b []byte) bool {
 
 // read decodes the entry at p of segment b, in the encoding of the WAL library. The entry's data refers to b,
 // because copying all entries would take as long as checking them.
-func (p place) read(b []byte) (entry *raft.Log, ok bool) {
+func (p entryLocation) read(b []byte) (entry *raft.Log, ok bool) {
 	rest, ok := b[p.at:p.at+p.size], true
 	number := func() uint64 {
 		v, n := binary.Uvarint(rest)

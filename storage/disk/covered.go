@@ -20,8 +20,8 @@ import (
 // metaSum is the file with a checksum of a snapshot's metadata, for which the library has no checksum.
 const metaSum = "meta.sum"
 
-// covered identifies the newest readable snapshot, and the log position that it covers.
-type covered struct {
+// snapshotCoverage identifies the newest readable snapshot, and the log position that it covers.
+type snapshotCoverage struct {
 	id          string
 	index, term uint64
 	damaged     []string // snapshots that cannot be read, newest first
@@ -35,7 +35,7 @@ type snapshotMeta struct {
 
 // covered returns the newest readable snapshot. The check is needed because the library trusts meta.json,
 // even if the file claims a higher index than the snapshot has.
-func (f *Folder) covered() (out covered, err error) {
+func (f *Folder) covered() (out snapshotCoverage, err error) {
 	entries, err := os.ReadDir(f.Path(snapshotsDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return out, err
@@ -54,7 +54,7 @@ func (f *Folder) covered() (out covered, err error) {
 	for _, named := range metas {
 		meta, ok := f.readMeta(named)
 		if ok && out.index == 0 {
-			ok = f.stateWhole(meta)
+			ok = f.stateIntact(meta)
 		}
 		switch {
 		case !ok:
@@ -80,8 +80,8 @@ func (f *Folder) readMeta(named snapshotMeta) (meta snapshotMeta, ok bool) {
 	return meta, meta.ID == named.ID && meta.Index == named.Index && meta.Term == named.Term
 }
 
-// stateWhole reports whether the state file of a snapshot matches its checksum.
-func (f *Folder) stateWhole(meta snapshotMeta) bool {
+// stateIntact reports whether the state file of a snapshot matches its checksum.
+func (f *Folder) stateIntact(meta snapshotMeta) bool {
 	file, err := os.Open(f.Path(snapshotsDir + "/" + meta.ID + "/state.bin"))
 	if err != nil {
 		return false

@@ -70,7 +70,7 @@ func TestLog_AFlippedBitInTheMiddle(t *testing.T) {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			f := filled(t, format, 128)
 			path, b := newestSegment(t, f)
-			rows, _ := readRows(b)
+			rows, _ := readBatchRuns(b)
 			b[rows[0].entries[60].at-batchAlign] ^= 4
 			if err := os.WriteFile(path, b, 0o600); err != nil {
 				t.Fatal(err)
@@ -175,7 +175,7 @@ func TestLog_APowerCutIsNoDamage(t *testing.T) {
 			t.Errorf("case %d: %v", n, err)
 		}
 		_, b := newestSegment(t, again)
-		if rows, rest := readRows(b); len(rows) != 1 || rest {
+		if rows, rest := readBatchRuns(b); len(rows) != 1 || rest {
 			t.Errorf("case %d: something is left behind the newest entry", n)
 		}
 	}

@@ -62,11 +62,11 @@ type Folder struct {
 	dir      string
 	lock     *os.File
 	warnings []string
-	fresh    *fresh // from Create to Seal
+	fresh    *undoLog // from Create to Seal
 }
 
-// fresh records what was created and changed since Create, so that Discard can undo exactly that.
-type fresh struct {
+// undoLog records what was created and changed since Create, so that Discard can undo exactly that.
+type undoLog struct {
 	format  uint32
 	folders []string // outermost first; the data folder is last, if it was created
 	files   map[string]bool
@@ -78,7 +78,7 @@ type fresh struct {
 // The folder belongs to a node only after Seal; until then, Discard removes what was created. Errors may be
 // ErrTaken and ErrInUse. After any error the disk is unchanged.
 func Create(dir string, format uint32) (*Folder, error) {
-	f := &Folder{dir: dir, fresh: &fresh{format: format, files: map[string]bool{}}}
+	f := &Folder{dir: dir, fresh: &undoLog{format: format, files: map[string]bool{}}}
 	err := f.makeFolders()
 	if err == nil {
 		err = f.occupy()
@@ -187,12 +187,12 @@ func Open(dir string, newest uint32) (*Folder, error) {
 		return nil, err
 	case format > newest:
 		return nil, fmt.Errorf("data folder %s: format %d, but this release reads only formats up to %d; run the "+
-			"same release as the other nodes", dir, format, newest)
+			"release that the other nodes use", dir, format, newest)
 	}
 	if err := f.acquire(); err != nil {
 		return nil, err
 	}
-	err = errors.Join(f.shut(), f.mendFormat(format))
+	err = errors.Join(f.restrictMode(), f.mendFormat(format))
 	if err == nil {
 		err = f.finishReplace(func() error { return nil })
 	}
@@ -274,8 +274,8 @@ func (f *Folder) Raise(format uint32) error {
 	return f.WriteFile(formatFile, fmt.Appendf(nil, formatText, format))
 }
 
-// shut restricts the folder to its owner, because it contains the cluster's keys.
-func (f *Folder) shut() error {
+// restrictMode restricts the folder to its owner, because it contains the cluster's keys.
+func (f *Folder) restrictMode() error {
 	info, err := os.Stat(f.dir)
 	if err != nil {
 		return fmt.Errorf("data folder %s: %w", f.dir, err)

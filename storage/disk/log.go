@@ -30,7 +30,7 @@ type Store interface {
 type Log struct {
 	store Store
 	cache *cache
-	ahead *ahead
+	ahead *asyncWriter
 	leads func() bool // reports whether this node is the leader; nil: never
 	fault Fault
 
@@ -66,7 +66,7 @@ func NewLog(store Store, fault Fault) *Log {
 		writes: map[uint64]time.Time{},
 		failed: make(chan struct{}),
 	}
-	l.ahead = newAhead(func(entries []*raft.Log) error {
+	l.ahead = newAsyncWriter(func(entries []*raft.Log) error {
 		return l.watch(func() error { return l.store.StoreLogs(entries) })
 	})
 	return l

@@ -39,9 +39,9 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 	if err != nil {
 		return nil, err
 	}
-	p, lost := promise{Kept: kept}, error(nil)
+	p, lost := hardState{Kept: kept}, error(nil)
 	if format >= promisesFormat {
-		p, lost = f.loadPromise(kept)
+		p, lost = f.loadHardState(kept)
 	} else if kept == nil {
 		lost = wrong
 	}
@@ -77,7 +77,7 @@ func (f *Folder) openChecked(format uint32, logger hclog.Logger) (*segments, err
 		log.sums.put(e.index, e.sum)
 	}
 	if format >= promisesFormat {
-		log.promises, err = f.openPromises(p, log.meta.SetStable)
+		log.promises, err = f.openStableStore(p, log.meta.SetStable)
 	}
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
@@ -170,7 +170,7 @@ func (c *survey) copyTo(to raft.LogStore, dir string) error {
 }
 
 // read calls f for the given entries of the log in dir, in order. It reads each file once.
-func (c *survey) read(dir string, entries []entryAt, f func(*raft.Log) error) error {
+func (c *survey) read(dir string, entries []logLocation, f func(*raft.Log) error) error {
 	file, content := -1, []byte(nil)
 	for _, e := range entries {
 		if e.file != file {

@@ -26,8 +26,8 @@ const (
 	confBucket  = "conf" // the bucket of raft-boltdb for everything but the log
 )
 
-// promise is the state that a node has reported to other nodes and must not forget.
-type promise struct {
+// hardState is the state that a node has reported to other nodes and must not forget.
+type hardState struct {
 	Count uint64            `json:"count"` // number of writes; identifies the newer of two copies
 	Kept  map[string][]byte `json:"kept"`  // term and votes, under the library's keys
 	// Reached is an index up to which all entries are certainly stored, and may have been acknowledged. It
@@ -36,52 +36,52 @@ type promise struct {
 }
 
 // encode returns the encoding of p, preceded by a checksum.
-func (p promise) encode() []byte {
+func (p hardState) encode() []byte {
 	text, _ := json.Marshal(p) // Byte slices and numbers can always be marshalled.
 	return append(binary.BigEndian.AppendUint32(nil, crc32.Checksum(text, castagnoli)), text...)
 }
 
-func decodePromise(b []byte) (p promise, ok bool) {
+func decodeHardState(b []byte) (p hardState, ok bool) {
 	if len(b) < 4 || binary.BigEndian.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
-		return promise{}, false
+		return hardState{}, false
 	}
 	return p, json.Unmarshal(b[4:], &p) == nil
 }
 
-// promises keeps the hard state in a separate database. The votes are also stored in the log's database,
+// stableStore keeps the hard state in a separate database. The votes are also stored in the log's database,
 // because one flipped bit can roll a database back by one change, and a node that forgets a vote may vote
 // twice.
-type promises struct {
+type stableStore struct {
 	db     *raftboltdb.BoltStore
 	second func(key, value []byte) error
 
 	stored atomic.Uint64 // index of the newest entry that is certainly stored
 
 	mu  sync.Mutex // held during a write
-	now promise
+	now hardState
 
 	end, ended chan struct{}
 }
 
-// loadPromise returns the newer of the two copies of the hard state. If the folder's format was just raised,
-// the votes are still in the database with the list of segments, whose values are passed in kept.
-func (f *Folder) loadPromise(kept map[string][]byte) (promise, error) {
-	second, ok := decodePromise(kept[keyPromises])
+// loadHardState returns the newer of the two copies of the hard state. If the folder's format was just
+// raised, the votes are still in the database with the list of segments, whose values are passed in kept.
+func (f *Folder) loadHardState(kept map[string][]byte) (hardState, error) {
+	second, ok := decodeHardState(kept[keyPromises])
 	all, err := readBolt(f.Path(promisesFile))
-	first, good := decodePromise(all[confBucket][keyPromises])
+	first, good := decodeHardState(all[confBucket][keyPromises])
 	switch {
 	case good && (!ok || first.Count >= second.Count):
 		return first, nil
 	case ok:
 		return second, nil
 	case errors.Is(err, fs.ErrNotExist) && kept[keyPromises] == nil:
-		return promise{Kept: maps.Clone(kept)}, nil
+		return hardState{Kept: maps.Clone(kept)}, nil
 	}
-	return promise{}, fmt.Errorf("%s: %w", promisesFile, ErrDamaged)
+	return hardState{}, fmt.Errorf("%s: %w", promisesFile, ErrDamaged)
 }
 
-// openPromises recreates the database with p, and starts to record the end of the stored log.
-func (f *Folder) openPromises(p promise, second func(key, value []byte) error) (*promises, error) {
+// openStableStore recreates the database with p, and starts to record the end of the stored log.
+func (f *Folder) openStableStore(p hardState, second func(key, value []byte) error) (*stableStore, error) {
 	f.made(promisesFile)
 	if p.Kept == nil {
 		p.Kept = map[string][]byte{}
@@ -100,21 +100,21 @@ func (f *Folder) openPromises(p promise, second func(key, value []byte) error) (
 	if err := second([]byte(keyPromises), p.encode()); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	out := &promises{db: db, second: second, now: p, end: make(chan struct{}), ended: make(chan struct{})}
+	out := &stableStore{db: db, second: second, now: p, end: make(chan struct{}), ended: make(chan struct{})}
 	out.stored.Store(p.Reached)
 	go out.run()
 	return out, nil
 }
 
 // get returns the value for a key of the library, or nil.
-func (p *promises) get(key []byte) []byte {
+func (p *stableStore) get(key []byte) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.now.Kept[string(key)]
 }
 
 // set stores value in both databases before it returns.
-func (p *promises) set(key, value []byte) error {
+func (p *stableStore) set(key, value []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := p.now
@@ -127,7 +127,7 @@ func (p *promises) set(key, value []byte) error {
 }
 
 // write stores next as the current state. The caller holds mu.
-func (p *promises) write(next promise) error {
+func (p *stableStore) write(next hardState) error {
 	next.Count++
 	if err := p.db.Set([]byte(keyPromises), next.encode()); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (p *promises) write(next promise) error {
 }
 
 // run periodically records the end of the stored log. Appending to the log does not wait for it.
-func (p *promises) run() {
+func (p *stableStore) run() {
 	defer close(p.ended)
 	ticker := time.NewTicker(markEvery)
 	defer ticker.Stop()
@@ -152,7 +152,7 @@ func (p *promises) run() {
 }
 
 // mark records the end of the stored log, if the log has grown.
-func (p *promises) mark() error {
+func (p *stableStore) mark() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := p.now
@@ -163,9 +163,9 @@ func (p *promises) mark() error {
 	return p.write(next)
 }
 
-// takeBack lowers the recorded end of the log to below index. It must be called before the entries from index
-// on are removed, as a follower does with uncommitted entries.
-func (p *promises) takeBack(index uint64) error {
+// lowerReached lowers the recorded end of the log to below index. It must be called before the entries from
+// index on are removed, as a follower does with uncommitted entries.
+func (p *stableStore) lowerReached(index uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stored.Store(min(p.stored.Load(), index-1))
@@ -181,7 +181,7 @@ func (p *promises) takeBack(index uint64) error {
 }
 
 // close records the end of the stored log, and closes the database.
-func (p *promises) close() error {
+func (p *stableStore) close() error {
 	close(p.end)
 	<-p.ended
 	return errors.Join(p.mark(), p.db.Close())

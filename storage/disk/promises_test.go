@@ -28,7 +28,7 @@ func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
 		{"before it stands a second time", func(f *Folder) error {
 			_, kept, err := readList(f.Path(segmentsDir))
 			if err == nil {
-				err = writeBolt(f.Path(promisesFile), buckets{confBucket: {keyPromises: promise{Kept: kept}.encode()}})
+				err = writeBolt(f.Path(promisesFile), buckets{confBucket: {keyPromises: hardState{Kept: kept}.encode()}})
 			}
 			return err
 		}},
@@ -91,16 +91,16 @@ func TestPromises_ALogThatEndsEarlier(t *testing.T) {
 		from, to uint64
 	}{
 		{"the last batch is gone", func(path string, b []byte) error {
-			rows, _ := readRows(b)
+			rows, _ := readBatchRuns(b)
 			return os.Truncate(path, int64(rows[0].entries[19].at-batchAlign))
 		}, 20, 20},
 		{"the end is zeros", func(path string, b []byte) error {
-			rows, _ := readRows(b)
+			rows, _ := readBatchRuns(b)
 			clear(b[rows[0].entries[12].at:])
 			return os.WriteFile(path, b, 0o600)
 		}, 13, 20},
 		{"zeros were added, and the end is gone", func(path string, b []byte) error {
-			rows, _ := readRows(b)
+			rows, _ := readBatchRuns(b)
 			return os.WriteFile(path, append(b[:rows[0].entries[15].at+4], make([]byte, 4<<20)...), 0o600)
 		}, 16, 20},
 		{"the file is empty", func(path string, _ []byte) error { return os.Truncate(path, 0) }, 1, 20},
@@ -238,7 +238,7 @@ func TestLog_AnEntryThatIsDamagedLater(t *testing.T) {
 	log := openLog(t, f)
 	defer log.Close()
 	path, b := newestSegment(t, f)
-	rows, _ := readRows(b)
+	rows, _ := readBatchRuns(b)
 	if err := flip(path, rows[0].entries[9].at+3); err != nil {
 		t.Fatal(err)
 	}

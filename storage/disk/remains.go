@@ -34,7 +34,7 @@ func (f *Folder) Remains() (snapshot io.ReadCloser, entries []*raft.Log, err err
 // continuation returns the entries that follow the snapshot without a gap. It returns none if the log is from
 // another history than the snapshot, which happens if a node crashes after it has received a snapshot and
 // before it has deleted its own log (safety.md G5).
-func continuation(snapshot covered, entries []*raft.Log) (out []*raft.Log) {
+func continuation(snapshot snapshotCoverage, entries []*raft.Log) (out []*raft.Log) {
 	for _, e := range entries {
 		switch {
 		case e.Index == snapshot.index && e.Term != snapshot.term:
@@ -98,7 +98,7 @@ func (f *Folder) Damage() (*Damage, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, _ := f.loadPromise(nil) // Without this record, only the log itself shows where it ends.
+	p, _ := f.loadHardState(nil) // Without this record, only the log itself shows where it ends.
 	var damage *Damage
 	errors.As(found.judge(newest.index, p.Reached), &damage)
 	return damage, nil

@@ -73,7 +73,7 @@ func TestRemains_ADamagedSnapshotIsSkipped(t *testing.T) {
 func TestRemains_DamageIsReported(t *testing.T) {
 	f := filled(t, promisesFormat, 5)
 	path, b := newestSegment(t, f)
-	rows, _ := readRows(b)
+	rows, _ := readBatchRuns(b)
 	b[rows[0].entries[2].at-batchAlign] ^= 4
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func TestRemains_DamageIsReported(t *testing.T) {
 
 // A log that a received snapshot has replaced is not applied to that snapshot.
 func TestRemains_G5_ALogOfAnotherHistory(t *testing.T) {
-	snapshot := covered{index: 5, term: 3}
+	snapshot := snapshotCoverage{index: 5, term: 3}
 	for name, c := range map[string]struct {
 		first uint64
 		terms []uint64

@@ -36,14 +36,14 @@ type segments struct {
 	*wal.WAL
 	meta     *metadb.BoltMetaDB // the list of segments; before promisesFormat also the votes
 	sums     sums
-	promises *promises // nil before promisesFormat
+	promises *stableStore // nil before promisesFormat
 }
 
 func openSegments(dir string, logger hclog.Logger) (*segments, error) {
 	meta := &metadb.BoltMetaDB{}
 	w, err := wal.Open(dir,
 		wal.WithSegmentSize(segmentSize),
-		wal.WithSegmentFiler(segment.NewFiler(dir, files{})),
+		wal.WithSegmentFiler(segment.NewFiler(dir, segmentFS{})),
 		wal.WithMetaStore(meta),
 		wal.WithLogger(logger))
 	if err == nil { // The library makes the file readable by all.
@@ -120,7 +120,7 @@ func (s *segments) DeleteRange(from, to uint64) error {
 		return err
 	}
 	if s.promises != nil && to >= last {
-		if err := s.promises.takeBack(from); err != nil {
+		if err := s.promises.lowerReached(from); err != nil {
 			return err
 		}
 	}
@@ -270,12 +270,12 @@ func lastRun(from raft.LogStore) ([]*raft.Log, error) {
 	return run, nil
 }
 
-// files is the file system for segments. Its files are readable only by their owner, and only slightly larger
-// than their content.
-type files struct{}
+// segmentFS is the file system for segments. Its files are readable only by their owner, and only slightly
+// larger than their content.
+type segmentFS struct{}
 
 // ListDir is part of types.VFS.
-func (files) ListDir(dir string) ([]string, error) {
+func (segmentFS) ListDir(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
@@ -287,16 +287,16 @@ func (files) ListDir(dir string) ([]string, error) {
 }
 
 // Create is part of types.VFS.
-func (files) Create(dir, name string, _ uint64) (types.WritableFile, error) {
+func (segmentFS) Create(dir, name string, _ uint64) (types.WritableFile, error) {
 	file, err := os.OpenFile(filepath.Join(dir, name), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	return &writable{File: file, dir: dir}, nil
+	return &segmentWriter{File: file, dir: dir}, nil
 }
 
 // Delete is part of types.VFS.
-func (files) Delete(dir, name string) error {
+func (segmentFS) Delete(dir, name string) error {
 	if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -304,12 +304,12 @@ func (files) Delete(dir, name string) error {
 }
 
 // OpenReader is part of types.VFS.
-func (files) OpenReader(dir, name string) (types.ReadableFile, error) {
+func (segmentFS) OpenReader(dir, name string) (types.ReadableFile, error) {
 	return os.Open(filepath.Join(dir, name))
 }
 
 // OpenWriter is part of types.VFS.
-func (files) OpenWriter(dir, name string) (types.WritableFile, error) {
+func (segmentFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	file, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
@@ -318,11 +318,11 @@ func (files) OpenWriter(dir, name string) (types.WritableFile, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &writable{File: file, dir: dir, written: s.Size()}, nil
+	return &segmentWriter{File: file, dir: dir, written: s.Size()}, nil
 }
 
-// writable is the segment that is being appended to. Its name becomes durable with its first entries.
-type writable struct {
+// segmentWriter is the segment that is being appended to. Its name becomes durable with its first entries.
+type segmentWriter struct {
 	*os.File
 	dir     string
 	named   atomic.Bool
@@ -330,7 +330,7 @@ type writable struct {
 }
 
 // WriteAt is part of types.WritableFile. The library expects zeros after the entries.
-func (w *writable) WriteAt(b []byte, at int64) (int, error) {
+func (w *segmentWriter) WriteAt(b []byte, at int64) (int, error) {
 	n, err := w.File.WriteAt(b, at)
 	if end := at + int64(n); err == nil && end > w.written {
 		ahead, _ := w.File.WriteAt(make([]byte, zerosAhead), end) // The zeros only speed up syncs.
@@ -340,7 +340,7 @@ func (w *writable) WriteAt(b []byte, at int64) (int, error) {
 }
 
 // Sync is part of types.WritableFile.
-func (w *writable) Sync() error {
+func (w *segmentWriter) Sync() error {
 	err := unix.Fdatasync(int(w.Fd()))
 	for errors.Is(err, unix.EINTR) {
 		err = unix.Fdatasync(int(w.Fd()))

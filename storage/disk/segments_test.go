@@ -180,7 +180,7 @@ func TestLog_ATornWriteIsLeftOut(t *testing.T) {
 	if err := errors.Join(log.StoreLog(entry(1)), log.StoreLog(entry(2)), log.Close()); err != nil {
 		t.Fatal(err)
 	}
-	names, err := files{}.ListDir(f.Path(segmentsDir))
+	names, err := segmentFS{}.ListDir(f.Path(segmentsDir))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +211,7 @@ func TestLog_ATornWriteIsLeftOut(t *testing.T) {
 // Zeros are written behind the entries, once for many of them, and never over one.
 func TestFiles_ZerosBehindTheEntries(t *testing.T) {
 	dir := t.TempDir()
-	file, err := files{}.Create(dir, "segment", segmentSize)
+	file, err := segmentFS{}.Create(dir, "segment", segmentSize)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +236,7 @@ func TestFiles_ZerosBehindTheEntries(t *testing.T) {
 	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if file, err = (files{}).OpenWriter(dir, "segment"); err != nil {
+	if file, err = (segmentFS{}).OpenWriter(dir, "segment"); err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()

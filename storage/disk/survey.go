@@ -39,20 +39,20 @@ const segmentName = "%020d-%016x.wal"
 type segmentFile struct {
 	name     string
 	id, base uint64
-	rows     []row
+	rows     []batchRun
 	rest     bool // data follows the last intact batch
 }
 
-// entryAt is the location of an entry in the log's files.
-type entryAt struct {
-	place
+// logLocation is the location of an entry in the log's files.
+type logLocation struct {
+	entryLocation
 	file int // index in survey.files
 }
 
 // survey is the verified content of a log's files.
 type survey struct {
 	files   []segmentFile // in order of creation
-	entries []entryAt     // by index; unreadable entries are missing
+	entries []logLocation // by index; unreadable entries are missing
 	end     uint64        // the log reaches at least this index, judging by its newest file
 	// foreign is true if the library would read different entries, so the log must be rebuilt.
 	foreign bool
@@ -74,7 +74,7 @@ func surveyLog(dir string, list *types.PersistentState, covered uint64) (*survey
 		if err := readInto(&content, name); err != nil {
 			return nil, err
 		}
-		file.rows, file.rest = readRows(content.Bytes())
+		file.rows, file.rest = readBatchRuns(content.Bytes())
 		c.files = append(c.files, file)
 	}
 	slices.SortFunc(c.files, func(a, b segmentFile) int { return int(a.id) - int(b.id) })
@@ -154,7 +154,7 @@ func (c *survey) join() {
 		}
 		for _, r := range f.rows {
 			for _, p := range r.entries {
-				c.entries = append(c.entries, entryAt{p, i})
+				c.entries = append(c.entries, logLocation{p, i})
 			}
 		}
 		c.end = f.base - 1
@@ -211,7 +211,7 @@ func (c *survey) damage(from, to uint64, before, file int) *Damage {
 }
 
 // newest returns the consecutive entries at the end of the log.
-func (c *survey) newest() []entryAt {
+func (c *survey) newest() []logLocation {
 	first := len(c.entries)
 	for first > 0 && (first == len(c.entries) || c.entries[first-1].index+1 == c.entries[first].index) {
 		first--

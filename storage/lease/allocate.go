@@ -53,7 +53,7 @@ func (t *Table) Free(w Wanted) (netip.Addr, bool) {
 	if w.Early {
 		rest = kept
 	}
-	best := sample{table: t}
+	best := lruSample{table: t}
 	t.first(rest, &w, best.full)
 	if best.seen > 0 {
 		return best.lease.Addr, true
@@ -61,15 +61,15 @@ func (t *Table) Free(w Wanted) (netip.Addr, bool) {
 	return t.leftBehind(&w)
 }
 
-// sample finds the least recently used of a few reusable leases.
-type sample struct {
+// lruSample finds the least recently used of a few reusable leases.
+type lruSample struct {
 	table *Table
 	seen  int
 	lease Lease // the least recently used so far
 }
 
 // full adds the lease of a to the sample, and reports whether the sample is complete.
-func (s *sample) full(a netip.Addr) bool {
+func (s *lruSample) full(a netip.Addr) bool {
 	if l, ok := s.table.Get(a); ok {
 		if s.seen == 0 || l.Last < s.lease.Last {
 			s.lease = l
@@ -189,7 +189,7 @@ func (t *Table) freeUnit(w *Wanted) (netip.Addr, bool) {
 	if w.Early {
 		rest = kept
 	}
-	best := sample{table: t}
+	best := lruSample{table: t}
 	t.firstUnit(rest, &s, best.full)
 	if best.seen > 0 {
 		return best.lease.Addr, true

@@ -83,20 +83,20 @@ func (x *facets) put(old *Lease, had bool, l *Lease) {
 // hasNames reports whether clients have names in the DNS.
 func (t *Table) hasNames() bool { return t.facets != nil && slices.Contains(t.facets.kinds, ByName) }
 
-// named holds the lease fields that determine its DNS name, together with the configuration. The zero value
-// means no name.
-type named struct {
+// nameFields holds the lease fields that determine its DNS name, together with the configuration. The zero
+// value means no name.
+type nameFields struct {
 	hostname string
 	client   Key
 	start    Instant
 }
 
 // named returns the name fields of l. A lease keeps its name until another client can get the address.
-func (t *Table) named(l *Lease) named {
+func (t *Table) named(l *Lease) nameFields {
 	if l.Status != Bound || l.Bits != 0 || l.Hostname == "" || l.Unnamed || !t.sets(l).in(held) {
-		return named{}
+		return nameFields{}
 	}
-	return named{l.Hostname, l.Client, l.Start}
+	return nameFields{l.Hostname, l.Client, l.Start}
 }
 
 // noteName records the address of l if l has a different name than old, the lease that it replaces.

@@ -5,28 +5,28 @@ import (
 	"net/netip"
 )
 
-// names is an unordered index from the hash of a client to the addresses of its leases. It uses maps, because
-// with millions of leases a map needs one memory access where a tree needs twenty scattered ones.
-type names struct {
+// clientIndex is an unordered index from the hash of a client to the addresses of its leases. It uses maps,
+// because with millions of leases a map needs one memory access where a tree needs twenty scattered ones.
+type clientIndex struct {
 	one  map[uint64]uint32   // one IPv4 address for each hash that has any
 	six  map[uint64][16]byte // likewise for IPv6
 	more *index              // all further addresses: few clients have several, and hashes seldom collide
 }
 
-func newNames() names {
-	return names{one: map[uint64]uint32{}, six: map[uint64][16]byte{}, more: newIndex()}
+func newNames() clientIndex {
+	return clientIndex{one: map[uint64]uint32{}, six: map[uint64][16]byte{}, more: newIndex()}
 }
 
-func (x *names) len() int { return len(x.one) + len(x.six) + x.more.len() }
+func (x *clientIndex) len() int { return len(x.one) + len(x.six) + x.more.len() }
 
-func (x *names) add(hash uint64, a netip.Addr) {
+func (x *clientIndex) add(hash uint64, a netip.Addr) {
 	if !x.put(hash, a) {
 		x.more.add(hash, a)
 	}
 }
 
 // put stores a as the first address of its family for hash. It returns false if there already is one.
-func (x *names) put(hash uint64, a netip.Addr) bool {
+func (x *clientIndex) put(hash uint64, a netip.Addr) bool {
 	if n, ok := number(a); ok {
 		if _, taken := x.one[hash]; taken {
 			return false
@@ -41,7 +41,7 @@ func (x *names) put(hash uint64, a netip.Addr) bool {
 	return true
 }
 
-func (x *names) remove(hash uint64, a netip.Addr) {
+func (x *clientIndex) remove(hash uint64, a netip.Addr) {
 	if n, ok := number(a); ok {
 		if one, there := x.one[hash]; !there || one != n {
 			x.more.remove(hash, a)
@@ -72,7 +72,7 @@ func (x *names) remove(hash uint64, a netip.Addr) {
 }
 
 // of returns the addresses with that hash, in no particular order.
-func (x *names) of(hash uint64) iter.Seq[netip.Addr] {
+func (x *clientIndex) of(hash uint64) iter.Seq[netip.Addr] {
 	return func(yield func(netip.Addr) bool) {
 		n, four := x.one[hash]
 		octets, six := x.six[hash]
@@ -88,7 +88,7 @@ func (x *names) of(hash uint64) iter.Seq[netip.Addr] {
 	}
 }
 
-func (x *names) has(hash uint64, a netip.Addr) bool {
+func (x *clientIndex) has(hash uint64, a netip.Addr) bool {
 	for b := range x.of(hash) {
 		if a == b {
 			return true

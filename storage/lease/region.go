@@ -8,24 +8,24 @@ package lease
 // width 0 with no room for others. A thousand scattered addresses in a /64 therefore take little more than a
 // thousand small allocations, and consecutive prefixes take as little memory as IPv4 addresses.
 type region[T tallies] struct {
-	first    unit
-	width    uint8
-	is       membership // of a single unit
-	owner    *owner     // nil: no owner
-	*room[T]            // nil: a single unit
+	first          unit
+	width          uint8
+	is             membership // of a single unit
+	owner          *owner     // nil: no owner
+	*regionNode[T]            // nil: a single unit
 }
 
-// room holds the sets and kids of a region that is larger than a single unit.
-type room[T tallies] struct {
+// regionNode holds the sets and kids of a region that is larger than a single unit.
+type regionNode[T tallies] struct {
 	sets T
 	kids *[fanout]*region[T] // nil: a leaf of 256 units. A kid covers at most a sixteenth of the region.
 }
 
-// ground holds the root region for each length of units. Lengths are as in Lease.Bits.
-type ground[T tallies] map[uint8]*region[T]
+// regionRoots holds the root region for each length of units. Lengths are as in Lease.Bits.
+type regionRoots[T tallies] map[uint8]*region[T]
 
 // set puts a unit into exactly the sets in is, on behalf of who. See block.set.
-func (g ground[T]) set(u unit, bits uint8, is membership, who *owner) {
+func (g regionRoots[T]) set(u unit, bits uint8, is membership, who *owner) {
 	if r, _ := g[bits].set(u, is, who); r != nil {
 		g[bits] = r
 	} else {
@@ -50,7 +50,7 @@ func (r *region[T]) taken(set int) uint32 {
 	switch {
 	case r == nil:
 		return 0
-	case r.room == nil:
+	case r.regionNode == nil:
 		return uint32(r.is >> set & 1)
 	}
 	return r.sets[set].taken
@@ -68,7 +68,7 @@ func (r *region[T]) set(u unit, is membership, who *owner) (_ *region[T], change
 	case who == nil || r.owner != who:
 		r = r.copy(who)
 	}
-	if r.room == nil {
+	if r.regionNode == nil {
 		if changed = r.is ^ is; is == 0 {
 			return nil, changed
 		}
@@ -109,16 +109,16 @@ func newRegion[T tallies](u unit, width uint, who *owner) *region[T] {
 	if width > leafBits {
 		all := new(struct {
 			region[T]
-			own room[T]
+			own regionNode[T]
 			at  [fanout]*region[T]
 		})
-		r, all.room, all.own.kids = &all.region, &all.own, &all.at
+		r, all.regionNode, all.own.kids = &all.region, &all.own, &all.at
 	} else {
 		all := new(struct {
 			region[T]
-			own room[T]
+			own regionNode[T]
 		})
-		r, all.room = &all.region, &all.own
+		r, all.regionNode = &all.region, &all.own
 	}
 	r.first, r.width, r.owner = u.base(width), uint8(width), who
 	for i := range len(r.sets) {
@@ -130,7 +130,7 @@ func newRegion[T tallies](u unit, width uint, who *owner) *region[T] {
 // above returns the smallest region that covers both r and u, which is not in r.
 func (r *region[T]) above(u unit, who *owner) *region[T] {
 	width := uint(leafBits)
-	if r.room != nil {
+	if r.regionNode != nil {
 		width = uint(r.width) + fanoutBits
 	}
 	for u.base(width) != r.first.base(width) {
@@ -171,7 +171,7 @@ func (r *region[T]) folded() *region[T] {
 
 // copy returns a shallow copy of r that who owns.
 func (r *region[T]) copy(who *owner) *region[T] {
-	if r.room == nil {
+	if r.regionNode == nil {
 		c := *r
 		c.owner = who
 		return &c
@@ -207,7 +207,7 @@ func (r *region[T]) leaves(set int, octet uint8) bool {
 func (r *region[T]) in(set int, u unit) bool {
 	for r != nil && r.has(u) {
 		switch {
-		case r.room == nil:
+		case r.regionNode == nil:
 			return r.is.in(set)
 		case r.kids == nil:
 			return !r.sets[set].free.Has(uint8(u.low))
@@ -248,14 +248,14 @@ func (r *region[T]) within(set int, lo, hi unit) (n uint64) {
 	return n
 }
 
-// stretch is the 2^width units starting at first, limited to the range from lo to hi, inclusive.
-type stretch struct {
+// unitSpan is the 2^width units starting at first, limited to the range from lo to hi, inclusive.
+type unitSpan struct {
 	width         uint
 	first, lo, hi unit
 }
 
 // of returns the part of r that is in kid, a kid of s. r lies within s or has the same size.
-func (r *region[T]) of(s, kid *stretch) *region[T] {
+func (r *region[T]) of(s, kid *unitSpan) *region[T] {
 	switch {
 	case r == nil:
 		return nil
@@ -286,13 +286,13 @@ func nextUnit[T tallies](r *region[T], set int, beside *region[[1]tally], lo, hi
 			return u, true
 		}
 	}
-	return nextIn(r, set, beside, stretch{width: wholeBits, lo: lo, hi: hi}, buckets)
+	return nextIn(r, set, beside, unitSpan{width: wholeBits, lo: lo, hi: hi}, buckets)
 }
 
 // leavesAlone reports whether r contains none of the 256 units around u.
 func (r *region[T]) leavesAlone(u unit) bool {
 	for r != nil && r.has(u) {
-		if r.room == nil || r.kids == nil {
+		if r.regionNode == nil || r.kids == nil {
 			return false
 		}
 		r = r.kids[u.kid(uint(r.width)-fanoutBits)]
@@ -301,7 +301,7 @@ func (r *region[T]) leavesAlone(u unit) bool {
 }
 
 // nextIn is nextUnit for the parts of r and c in s. Like block.nextOf, it descends both trees together.
-func nextIn[T tallies](r *region[T], set int, c *region[[1]tally], s stretch, buckets *BucketSet,
+func nextIn[T tallies](r *region[T], set int, c *region[[1]tally], s unitSpan, buckets *BucketSet,
 ) (unit, bool) {
 	if s.lo.compare(s.first) < 0 {
 		s.lo = s.first
@@ -324,7 +324,7 @@ func nextIn[T tallies](r *region[T], set int, c *region[[1]tally], s stretch, bu
 	if s.width == leafBits {
 		return firstUnit(s.lo, s.hi, &free)
 	}
-	kid := stretch{width: s.width - fanoutBits, lo: s.lo, hi: s.hi}
+	kid := unitSpan{width: s.width - fanoutBits, lo: s.lo, hi: s.hi}
 	for i, last := s.lo.kid(kid.width), s.hi.kid(kid.width); i <= last; i++ {
 		kid.first = s.first.or(unit{low: i}.left(kid.width))
 		if u, ok := nextIn(r.of(&s, &kid), set, c.of(&s, &kid), kid, buckets); ok {
@@ -335,10 +335,10 @@ func nextIn[T tallies](r *region[T], set int, c *region[[1]tally], s stretch, bu
 }
 
 // leaveFree removes from free each bucket whose units in s are all in a set of r.
-func (r *region[T]) leaveFree(set int, s *stretch, free *BucketSet) {
+func (r *region[T]) leaveFree(set int, s *unitSpan, free *BucketSet) {
 	switch {
 	case r == nil:
-	case r.room == nil:
+	case r.regionNode == nil:
 		if s.width == leafBits && r.is.in(set) {
 			free.remove(uint8(r.first.low))
 		}

@@ -159,7 +159,7 @@ func compareUnits(t rapid.TB, r *rand.Rand, table *Table, model estate, now Inst
 func TestRegion_AgreesWithNaiveMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := rand.New(rand.NewSource(rapid.Int64().Draw(t, "seed")))
-		g, model := ground[[sets]tally]{}, map[unit]membership{}
+		g, model := regionRoots[[sets]tally]{}, map[unit]membership{}
 		anyUnit := func() unit {
 			u := unit{low: uint64(r.Intn(600))}
 			switch r.Intn(5) {

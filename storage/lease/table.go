@@ -18,14 +18,14 @@ import (
 // on every read, which is faster than accessing more memory.
 type Table struct {
 	leases   records
-	clients  names  // by the Keys of clients
-	hardware names  // see client.go
-	due      *index // the held leases, by the time at which they become free
+	clients  clientIndex // by the Keys of clients
+	hardware clientIndex // see client.go
+	due      *index      // the held leases, by the time at which they become free
 	declined *btree.BTreeG[netip.Addr]
 
-	// The IPv6 indexes: the units in each set, and the past leases by the time at which they became free. Apart
-	// can share them, because only changes to the Table modify them.
-	units    ground[[sets]tally]
+	// The IPv6 indexes: the units in each set, and the past leases by the time at which they became free.
+	// Apart can share them, because only changes to the Table modify them.
+	units    regionRoots[[sets]tally]
 	owner    *owner
 	past     *index
 	pastMost int
@@ -35,7 +35,7 @@ type Table struct {
 	bootp  int // number of leases granted by BOOTP
 	varies int // number of leases whose clients sometimes omit their identifier
 
-	moved mark
+	moved expiryCursor
 	sum   [4]uint64
 
 	apart bool // Put and Delete have no effect
@@ -60,14 +60,15 @@ func (t *Table) sets(l *Lease) membership {
 	return m
 }
 
-// mark is the progress of Advance: exactly the leases that become reusable up to the mark have left the set
-// held. Without an address, the mark includes the whole second at. It is part of the replicated state.
-type mark struct {
+// expiryCursor is the progress of Advance: exactly the leases that become reusable up to the cursor have left
+// the set held. Without an address, the cursor includes the whole second at. It is part of the replicated
+// state.
+type expiryCursor struct {
 	at   Instant
 	addr netip.Addr
 }
 
-func (m mark) before(at Instant, a netip.Addr) bool {
+func (m expiryCursor) before(at Instant, a netip.Addr) bool {
 	if at != m.at || !m.addr.IsValid() {
 		return at > m.at
 	}
@@ -79,7 +80,7 @@ func NewTable() *Table {
 	return &Table{
 		leases: newRecords(), clients: newNames(), hardware: newNames(), due: newIndex(),
 		declined: btree.NewBTreeGOptions(netip.Addr.Less, btree.Options{NoLocks: true}),
-		units:    make(ground[[sets]tally]), owner: new(owner), past: newIndex(), pastMost: pastMost,
+		units:    make(regionRoots[[sets]tally]), owner: new(owner), past: newIndex(), pastMost: pastMost,
 	}
 }
 
@@ -292,7 +293,7 @@ func (t *Table) Advance(now Instant, limit int) {
 		at := Instant(key)
 		if !ok || at > now {
 			if now > t.moved.at {
-				t.moved = mark{at: now}
+				t.moved = expiryCursor{at: now}
 			} else if now == t.moved.at {
 				t.moved.addr = netip.Addr{}
 			}
@@ -307,7 +308,7 @@ func (t *Table) Advance(now Instant, limit int) {
 			t.noteName(&l, &Lease{Addr: a})
 		}
 		t.leases.move(a, 1<<known)
-		t.moved = mark{at, a}
+		t.moved = expiryCursor{at, a}
 		if a.Is6() {
 			l, _ := t.Get(a)
 			t.units.set(unitOf(a, l.Bits), l.Bits, 1<<known, t.owner)
@@ -330,7 +331,7 @@ func (t *Table) Moved() (at Instant, addr netip.Addr) { return t.moved.at, t.mov
 
 // SetMoved restores the progress of Advance from the table of which this one is a copy. It must be called
 // before the first Put.
-func (t *Table) SetMoved(at Instant, addr netip.Addr) { t.moved = mark{at, addr} }
+func (t *Table) SetMoved(at Instant, addr netip.Addr) { t.moved = expiryCursor{at, addr} }
 
 // Frozen holds the leases of a Table as they were at one moment.
 type Frozen struct{ leases records }

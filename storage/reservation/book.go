@@ -24,7 +24,7 @@ type Book struct {
 	mu      sync.RWMutex
 	size    atomic.Int64         // number of records; readers of an empty book skip the lock
 	records *btree.BTreeG[entry] // by number; copied on write
-	found   *btree.BTreeG[finder]
+	found   *btree.BTreeG[indexEntry]
 	placed  *btree.BTreeG[Spot]
 	taken   lease.Ledger // the reserved addresses
 	places  [8]int       // number of records by Place.Kinds
@@ -45,8 +45,8 @@ type entry struct {
 	octets string
 }
 
-// finder maps the hash of an identity to a record with that identity.
-type finder struct{ hash, number uint64 }
+// indexEntry maps the hash of an identity to a record with that identity.
+type indexEntry struct{ hash, number uint64 }
 
 // Spot is the position of a record in address order. A record without an address sorts at the first address
 // of its subnet.
@@ -81,7 +81,7 @@ func NewBook() *Book {
 	alone := btree.Options{NoLocks: true}
 	return &Book{
 		records: btree.NewBTreeGOptions(func(a, b entry) bool { return a.number < b.number }, alone),
-		found: btree.NewBTreeGOptions(func(a, b finder) bool {
+		found: btree.NewBTreeGOptions(func(a, b indexEntry) bool {
 			return a.hash < b.hash || a.hash == b.hash && a.number < b.number
 		}, alone),
 		placed: btree.NewBTreeGOptions(Spot.before, alone),
@@ -115,7 +115,7 @@ func (b *Book) Put(r Record) {
 	b.Last, b.Revision = max(b.Last, r.Number), max(b.Revision, r.Revision)
 	b.count(octets, 1)
 	for _, id := range append(r.Identities(), nameIdentity(r.Hostname)) {
-		b.found.Set(finder{hashOf(id), r.Number})
+		b.found.Set(indexEntry{hashOf(id), r.Number})
 	}
 	b.placed.Set(r.Spot())
 	if r.Address.IsValid() {
@@ -140,7 +140,7 @@ func (b *Book) remove(number uint64) {
 	r, _ := Parse(old.octets)
 	b.count(old.octets, -1)
 	for _, id := range append(r.Identities(), nameIdentity(r.Hostname)) {
-		b.found.Delete(finder{hashOf(id), number})
+		b.found.Delete(indexEntry{hashOf(id), number})
 	}
 	b.placed.Delete(r.Spot())
 	if r.Address.IsValid() {
@@ -201,7 +201,7 @@ func (b *Book) having(identity string, has func(*Record) bool) (out []Record) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	hash := hashOf(identity)
-	b.found.Ascend(finder{hash: hash}, func(f finder) bool {
+	b.found.Ascend(indexEntry{hash: hash}, func(f indexEntry) bool {
 		if f.hash != hash {
 			return false
 		}

@@ -26,7 +26,7 @@ const (
 // reads are safe. Changing or freezing a Table requires exclusive access.
 type Table struct {
 	records *btree.BTreeG[Record] // by address, then by name; copied on write
-	named   *btree.BTreeG[place]
+	named   *btree.BTreeG[nameKey]
 	sum     [4]uint64 // sum of the digests of all records, in four lanes
 
 	// The slices of Matters are never changed in place.
@@ -41,8 +41,8 @@ type Matters struct {
 	Troubles []Trouble // sorted by zone
 }
 
-// place indexes a record by its name.
-type place struct {
+// nameKey indexes a record by its name.
+type nameKey struct {
 	name string
 	addr netip.Addr
 }
@@ -54,7 +54,7 @@ func NewTable() *Table {
 		records: btree.NewBTreeGOptions(func(a, b Record) bool {
 			return cmp.Or(a.Addr.Compare(b.Addr), strings.Compare(a.Name, b.Name)) < 0
 		}, alone),
-		named: btree.NewBTreeGOptions(func(a, b place) bool {
+		named: btree.NewBTreeGOptions(func(a, b nameKey) bool {
 			return cmp.Or(strings.Compare(a.name, b.name), a.addr.Compare(b.addr)) < 0
 		}, alone),
 	}
@@ -74,10 +74,10 @@ func (t *Table) Put(r Record) {
 	var there bool
 	if r.Forward == Absent && r.Reverse == Absent && r.Refused == 0 {
 		old, there = t.records.Delete(r)
-		t.named.Delete(place{r.Name, r.Addr})
+		t.named.Delete(nameKey{r.Name, r.Addr})
 	} else {
 		old, there = t.records.Set(r)
-		t.named.Set(place{r.Name, r.Addr})
+		t.named.Set(nameKey{r.Name, r.Addr})
 		t.count(&r, false)
 	}
 	if there {
@@ -125,7 +125,7 @@ func (t *Table) From(a netip.Addr) iter.Seq[Record] {
 
 // Named returns the records of a name, by address.
 func (t *Table) Named(name string) (out []Record) {
-	t.named.Ascend(place{name: name}, func(p place) bool {
+	t.named.Ascend(nameKey{name: name}, func(p nameKey) bool {
 		if p.name != name {
 			return false
 		}

@@ -21,15 +21,15 @@ func record(last int, name string) Record {
 // What is left after any changes is found by address and by name, and has the sum of a table that never had anything else.
 func TestTable_HasWhatWasPutLast(t *testing.T) {
 	r := rand.New(rand.NewPCG(67, 1))
-	table, model := NewTable(), make(map[place]Record)
+	table, model := NewTable(), make(map[nameKey]Record)
 	for range 5000 {
 		one := record(r.IntN(20), "host-"+strconv.Itoa(r.IntN(10))+".example.org")
 		one.Forward, one.Reverse, one.Refused = Status(r.IntN(3)), Status(r.IntN(3)), Reason(r.IntN(3))
 		table.Put(one)
 		if one.Forward == Absent && one.Reverse == Absent && one.Refused == 0 {
-			delete(model, place{one.Name, one.Addr})
+			delete(model, nameKey{one.Name, one.Addr})
 		} else {
-			model[place{one.Name, one.Addr}] = one
+			model[nameKey{one.Name, one.Addr}] = one
 		}
 	}
 	fresh := NewTable()
