@@ -7,8 +7,8 @@ import (
 	"port67/storage"
 )
 
-// aheadOfItsDisk has the leader propose bind(1) while its disk hangs, until the nodes that hear it have stored
-// that.
+// aheadOfItsDisk makes the leader propose bind(1) while its disk hangs, and waits until the nodes in hear
+// have stored the entry.
 func aheadOfItsDisk(t *testing.T, leader *seat, hear ...*seat) (answered chan error) {
 	t.Helper()
 	leader.logs.close()
@@ -26,7 +26,7 @@ func aheadOfItsDisk(t *testing.T, leader *seat, hear ...*seat) (answered chan er
 		}
 		return leader.logs.waits() > 0
 	})
-	<-time.After(100 * time.Millisecond) // Whoever does not wait goes on meanwhile.
+	<-time.After(100 * time.Millisecond) // Code that wrongly does not wait would proceed during this pause.
 	select {
 	case err := <-answered:
 		t.Errorf("answered with %v before the leader had stored the entry", err)
@@ -35,8 +35,8 @@ func aheadOfItsDisk(t *testing.T, leader *seat, hear ...*seat) (answered chan er
 	return answered
 }
 
-// A leader sends an entry before it has stored it. Until it has, nobody applies the entry, though a majority of
-// the others has it.
+// A leader sends an entry before it has stored it. Until then no node applies the entry, even if a majority
+// of the other nodes has it.
 func TestAhead_CommittedWhenTheLeaderHasStoredIt_G22_P2(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
@@ -60,8 +60,8 @@ func TestAhead_CommittedWhenTheLeaderHasStoredIt_G22_P2(t *testing.T) {
 	})
 }
 
-// The leader dies before it has stored an entry that one follower has. That is no majority: the next leader may
-// not know the entry, and give the address to somebody else.
+// The leader dies before it has stored an entry that one follower has. That is not a majority, so the next
+// leader may lack the entry and give the address to another client.
 func TestAhead_LostWithTheLeader_G22_P1(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()

@@ -88,7 +88,7 @@ func TestRenew_AfterExpiryWithoutAQuorum(t *testing.T) {
 	}
 }
 
-// TestRenew_AfterTheNodeHasMoved: browsers would else refuse its new address for months.
+// TestRenew_AfterTheNodeHasMoved: otherwise browsers would refuse the node's new address for months.
 func TestRenew_AfterTheNodeHasMoved(t *testing.T) {
 	m := found(t)
 	if !m.certificates.upToDate() {
@@ -106,7 +106,7 @@ func TestRenew_AfterTheNodeHasMoved(t *testing.T) {
 	}
 }
 
-// TestSignAccount: what opens the admin port for an account does not open the port of the nodes.
+// TestSignAccount: an account's certificate for the admin port is not valid on the peer port.
 func TestSignAccount(t *testing.T) {
 	m := found(t)
 	csr, _, err := trust.NewRequest()

@@ -16,9 +16,8 @@ import (
 	"port67/storage"
 )
 
-// TestContract_P2 shows that the consensus library does, with this package's settings and guards, what the
-// model of it in internal/sim/raftlog.go may do. TestContract there shows the same of the model, item by
-// item.
+// TestContract_P2 shows that the Raft library, with this package's settings and guards, behaves as its model
+// in internal/sim/raftlog.go may. TestContract in that package checks the same items for the model.
 func TestContract_P2(t *testing.T) {
 	for _, item := range []struct {
 		name string
@@ -70,7 +69,7 @@ func leaderUnknown(t *testing.T, c *trio, leader *seat, others []*seat) {
 }
 
 func enqueueTimedOut(t *testing.T, c *trio, leader *seat, _ []*seat) {
-	leader.logs.close() // The library's loop hangs in the write of what is no command (G22).
+	leader.logs.close() // The library's loop hangs while it writes an entry that is not a command (G22).
 	first := make(chan error, 1)
 	go func() { first <- leader.raft.Barrier(enqueueMax).Error() }()
 	eventually(t, "a write that hangs", func() bool { return leader.logs.waits() > 0 })
@@ -87,7 +86,7 @@ func enqueueTimedOut(t *testing.T, c *trio, leader *seat, _ []*seat) {
 	}
 }
 
-// lostAndCommitted: the entry gets to a follower, and no answer back.
+// lostAndCommitted: the entry reaches a follower, but the answer is lost.
 func lostAndCommitted(t *testing.T, c *trio, leader *seat, others []*seat) {
 	c.sever(leader, others[1], false)
 	c.sever(others[0], leader, true)
@@ -100,7 +99,7 @@ func lostAndCommitted(t *testing.T, c *trio, leader *seat, others []*seat) {
 	}
 }
 
-// lostForGood: the entry gets nowhere, and another takes its place.
+// lostForGood: the entry reaches no follower, and another entry replaces it.
 func lostForGood(t *testing.T, c *trio, leader *seat, others []*seat) {
 	c.sever(leader, others[0], false)
 	c.sever(leader, others[1], false)
@@ -116,7 +115,7 @@ func lostForGood(t *testing.T, c *trio, leader *seat, others []*seat) {
 	}
 }
 
-// answerLost: the others have applied the entry, and who waits for it has gone.
+// answerLost: the other nodes have applied the entry, but its proposer has stopped waiting.
 func answerLost(t *testing.T, _ *trio, leader *seat, others []*seat) {
 	leader.fsm.close()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -130,7 +129,7 @@ func answerLost(t *testing.T, _ *trio, leader *seat, others []*seat) {
 
 func committedTwice(t *testing.T, c *trio, leader *seat, others []*seat) {
 	answerLost(t, c, leader, others)
-	again := leader.must(bind(1)) // As Propose does when the fate of a command is unknown (G8).
+	again := leader.must(bind(1)) // Propose does the same when the result of a command is unknown (G8).
 	if !leader.has(bind(1)) || again.Lease.Addr != bind(1).Addr {
 		t.Errorf("the second time: %+v", again)
 	}
@@ -139,7 +138,7 @@ func committedTwice(t *testing.T, c *trio, leader *seat, others []*seat) {
 	}
 }
 
-// count returns how many commands of the log are such.
+// count returns the number of commands in the log that match such.
 func (s *seat) count(such func(storage.Command) bool) (n int) {
 	last, _ := s.logs.LastIndex()
 	for i := uint64(1); i <= last; i++ {
@@ -160,8 +159,8 @@ func (s *seat) count(such func(storage.Command) bool) (n int) {
 	return n
 }
 
-// twoLeaders: a leader whose disk hangs cannot even notice that it is deposed. It is silent meanwhile (G3),
-// or nobody would depose it.
+// twoLeaders: a leader whose disk hangs cannot even notice that it is deposed. It stays silent in the
+// meantime (G3), because otherwise no node would depose it.
 func twoLeaders(t *testing.T, c *trio, leader *seat, _ []*seat) {
 	leader.logs.close()
 	stale := make(chan error, 1)
@@ -273,7 +272,8 @@ func membersBetween(t *testing.T, _ *trio, leader *seat, others []*seat) {
 	}
 }
 
-// TestAppendEntries_NoMoreThanArrivesInTime: the library does not mind that its calls are made smaller.
+// TestAppendEntries_NoMoreThanArrivesInTime: the library tolerates calls with fewer entries than it asked
+// for.
 func TestAppendEntries_NoMoreThanArrivesInTime(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
@@ -299,14 +299,14 @@ func TestAppendEntries_NoMoreThanArrivesInTime(t *testing.T) {
 	})
 }
 
-// TestAppendEntries_ALargeEntryHasTheTimeThatASlowLinkNeeds_G21: a leader that gave it up after the time for
-// a small one would send it again and again, commit nothing, and end for it (G16).
+// If a leader applied the time limit of a small entry to a large one, it would resend the entry forever,
+// commit nothing, and exit (G21, G16).
 func TestAppendEntries_ALargeEntryHasTheTimeThatASlowLinkNeeds_G21(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, _ := c.lead()
 		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
 		c.alike()
-		c.narrowTo(128 << 10) // It carries the entry in half a minute.
+		c.narrowTo(128 << 10) // At this rate the entry takes half a minute.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		committed := make(chan error, 1)

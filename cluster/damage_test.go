@@ -20,7 +20,7 @@ import (
 	"port67/storage/disk"
 )
 
-// flipInLog flips one bit in the middle of the log in a data folder, in the entry that has text in it.
+// flipInLog flips one bit in the middle of the log in a data folder, in the entry that contains text.
 func flipInLog(t *testing.T, dir, text string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, "log", "*.wal"))
@@ -41,8 +41,8 @@ func flipInLog(t *testing.T, dir, text string) {
 	}
 }
 
-// TestDamage_ANodeWithADamagedLogBecomesAnother: also the one that founded the cluster, whose log alone names
-// the others.
+// TestDamage_ANodeWithADamagedLogBecomesAnother: this includes the node that created the cluster, which knows
+// the other nodes only from its log.
 func TestDamage_ANodeWithADamagedLogBecomesAnother(t *testing.T) {
 	members := three(t)
 	for i := range 20 {
@@ -85,7 +85,8 @@ func TestDamage_ANodeAloneSaysWhatIsMissingAndWhatToDo(t *testing.T) {
 		}
 	}
 
-	// Who accepts the loss goes on from what can be read, and gives no address to two clients for it.
+	// An operator who accepts the loss continues with the readable data, and still no address goes to two
+	// clients.
 	old, err := Salvage(m.dir)
 	if err != nil {
 		t.Fatal(err)
@@ -110,8 +111,8 @@ func TestDamage_ANodeAloneSaysWhatIsMissingAndWhatToDo(t *testing.T) {
 	}
 }
 
-// TestDamage_AnyFlippedBit: whatever bit of whatever file of the data folder is another one at the next
-// start, all leases are there, or the node says what is not. PORT67_FLIPS is how many are tried.
+// TestDamage_AnyFlippedBit: after any bit flip in any file of the data folder, the node has all leases or
+// reports the damage. PORT67_FLIPS sets the number of flips.
 func TestDamage_AnyFlippedBit(t *testing.T) {
 	count, err := strconv.Atoi(cmp.Or(os.Getenv("PORT67_FLIPS"), "8"))
 	if err != nil {
@@ -182,10 +183,10 @@ func (l *transcript) String() string {
 	return l.text.String()
 }
 
-// reserveName is a file of which nothing is ever read.
+// reserveName is a file that is never read.
 const reserveName = "/reserve"
 
-// judge starts a node whose folder has been changed, and wants 20 leases or a word.
+// judge starts a node whose folder has been changed, and expects 20 leases or a report of the damage.
 func judge(t *testing.T, m *member, what string) {
 	t.Helper()
 	var said transcript

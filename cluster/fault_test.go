@@ -62,11 +62,12 @@ func threeOnDisks(t *testing.T) ([]*member, map[*member]*brokenDisk) {
 	return members, disks
 }
 
-// holdSmallFiles has a write of m's high-water marks never end: they are on the same disk as the log.
+// holdSmallFiles blocks a write of m's high-water marks forever, because they are on the same disk as the
+// log.
 func holdSmallFiles(m *member) {
 	held := make(chan struct{})
 	go func() {
-		for term := uint64(1); ; term++ { // Until this is the one who finds something to write.
+		for term := uint64(1); ; term++ { // Repeat until this goroutine is the one that finds something to write.
 			m.fence.marks.Raise("nobody", policy.LogPosition{Term: term})
 			_ = m.fence.marks.Save(func([]byte) error {
 				close(held)
@@ -99,7 +100,7 @@ func TestG3_ALeaderWhoseDiskHangsIsReplacedAndEnds(t *testing.T) {
 	wg.Wait()
 }
 
-// A node that was stopped for longer than a disk may hang, in the middle of a write, goes on.
+// A node continues after it was paused in the middle of a write for longer than a disk may hang.
 func TestG3_TimeThatTheProcessStoodStillIsNotTheDisks(t *testing.T) {
 	v, now := gapDetector{gap: 5 * time.Second}, time.Unix(0, 0)
 	for _, c := range []struct{ passes, want time.Duration }{
@@ -146,7 +147,8 @@ func TestG4_TheFirstStoreErrorEndsTheNode(t *testing.T) {
 	disks[leader].err.Store(&broken)
 	r, err := leader.Propose(patient(t), bind(1))
 	if err == nil && r.Refusal == storage.Granted {
-		// It may have been re-routed to the next leader; what must not be is a lease that nobody knows.
+		// The proposal may have been forwarded to the next leader. But a granted lease must not be unknown to
+		// the cluster.
 		if err := others[0].Barrier(patient(t)); err != nil {
 			t.Fatal(err)
 		}
@@ -281,7 +283,7 @@ func TestSpace_Marks(t *testing.T) {
 	}
 }
 
-// G4: without an inode a node can begin no new file, however much space is free.
+// G4: without inodes a node cannot create a file, however much space is free.
 func TestSpace_NoInodes(t *testing.T) {
 	var said strings.Builder
 	got := disk.Space{Free: 20 << 30, Total: 1 << 40, NoFiles: true}
@@ -314,7 +316,7 @@ func TestG14_TheOneWhoDiffersStopsServing_P9(t *testing.T) {
 			members := three(t)
 			leader, others := leaderOf(t, members)
 			wrong := c.who(leader, others[0])
-			// Something that never stood in the log: what a broken memory or an own bug would do.
+			// Apply an entry that was never in the log, as faulty memory or a bug would.
 			wrong.replica.mu.Lock()
 			index := storage.ViewOf(wrong.replica.state).Index()
 			wrong.replica.state.Apply(index+1, storage.Entry{

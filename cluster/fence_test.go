@@ -30,7 +30,7 @@ func TestFence_NobodyVotesBeforeHeHasAsked_P15(t *testing.T) {
 	victim, absent := others[0], others[1]
 	_ = absent.kill()
 	slow := quick()
-	slow.StartupTimeout = time.Hour // Nobody counts as dead.
+	slow.StartupTimeout = time.Hour // No node counts as dead.
 	victim.options.Timing = slow
 	victim.restart()
 	if victim.fence.IsOpen() || victim.InTouch() {
@@ -69,8 +69,7 @@ func TestFence_WhoLostNothingVotesThoughAMemberIsDead_P15(t *testing.T) {
 	}
 }
 
-// TestFence_WhoWasAwayWhileMembersLeftComesBack: most of those who voted when it was last here are gone for
-// good.
+// Most of the voters that the returning node knows have been removed.
 func TestFence_WhoWasAwayWhileMembersLeftComesBack_P15(t *testing.T) {
 	first := found(t)
 	away, leaves, stays := first.grow("n2"), first.grow("n3"), first.grow("n4")
@@ -92,9 +91,9 @@ func TestFence_WhoWasAwayWhileMembersLeftComesBack_P15(t *testing.T) {
 	eventually(t, "knows who votes", func() bool { return !away.members.Voters()[first.id] })
 }
 
-// setBack copies m's data folder while it is stopped, lets it run on for a while, and puts the copy back.
-// From then on m waits for whoever remembers it: on a busy machine one that lives may need longer than
-// Recall to answer, and what m has lost is not noticed then (safety.md §6).
+// setBack copies m's data folder while m is stopped, lets m run for a while, and puts the copy back. From
+// then on m waits for all members. On a busy machine a live member may need longer than Recall to answer, and
+// m's loss would then go unnoticed (safety.md §6).
 func (m *member) setBack(meanwhile func()) {
 	m.t.Helper()
 	_ = m.kill()
@@ -115,8 +114,8 @@ func (m *member) setBack(meanwhile func()) {
 	m.relisten()
 }
 
-// isRemembered waits until m has everything, and another member has heard so. An acknowledgement that was
-// still under way when m is killed is one that nobody relied on, and its loss is none.
+// isRemembered waits until m has all entries, and another member has received its acknowledgement. If m is
+// killed while an acknowledgement is in flight, no node relied on it, so losing that entry is not a loss.
 func (m *member) isRemembered(members []*member) {
 	m.t.Helper()
 	if err := m.Barrier(patient(m.t)); err != nil {
@@ -129,8 +128,8 @@ func (m *member) isRemembered(members []*member) {
 	})
 }
 
-// becomesAnother waits until a node has ended as what it was, starts it and waits until it votes again, as
-// somebody else and with the state of the others.
+// becomesAnother waits until a node has given up its membership, restarts it, and waits until it votes again,
+// with a new ID and the state of the other nodes.
 func (m *member) becomesAnother(right *member) {
 	m.t.Helper()
 	was := m.id
@@ -226,7 +225,7 @@ func TestRollback_EndsWithAClearTextWhereItIsNotTakenBack_P15(t *testing.T) {
 		victim.mustPropose(bind(1))
 		victim.isRemembered(members)
 	})
-	// Another node is on its way to its vote, and stays there.
+	// Another node is waiting for its vote, and never gets it.
 	if err := leader.raft.AddNonvoter("nobody", "nobody@127.0.0.1:1", 0, enqueueMax).Error(); err != nil {
 		t.Fatal(err)
 	}
@@ -269,8 +268,7 @@ func TestRollback_ToWhenItWasAloneIsNoticedWhenAnotherCalls_P15(t *testing.T) {
 	}
 }
 
-// TestRollback_AnOperatorAcceptsTheLoss: the way out of docs/safety.md §6 when more nodes are recognised
-// than the cluster can spare.
+// This is the procedure of docs/safety.md §6 for more rolled-back nodes than the cluster can spare.
 func TestRollback_AnOperatorAcceptsTheLoss_P15(t *testing.T) {
 	members := three(t)
 	_, others := leaderOf(t, members)

@@ -11,7 +11,7 @@ import (
 	"port67/storage/history"
 )
 
-// past returns what a node knows of an address, oldest first.
+// past returns a node's history of an address, oldest first.
 func (m *member) past(c storage.Bind) []history.Entry {
 	m.t.Helper()
 	page, err := m.History(patient(m.t), history.Query{Addr: c.Addr, Limit: 100})
@@ -28,7 +28,7 @@ func (m *member) past(c storage.Bind) []history.Entry {
 	return out
 }
 
-// what lists what happened, with the index of the entry.
+// what lists the kinds of the events, with the index of their entries.
 func what(events []history.Entry) (out []history.Position) {
 	for _, e := range events {
 		out = append(out, history.Position{Index: e.Index, Ordinal: uint32(e.What)})
@@ -36,8 +36,8 @@ func what(events []history.Entry) (out []history.Position) {
 	return out
 }
 
-// TestHistory_OfEveryNode: each node tells the same, once, after restarts and snapshots too, and when it
-// joined later. What it learned live has the time at which it happened.
+// TestHistory_OfEveryNode: each node reports the same events exactly once, including after restarts and
+// snapshots, and after joining later. Events that a node applied live have their real time.
 func TestHistory_OfEveryNode(t *testing.T) {
 	first := foundWith(t, Options{HistoryMax: 1 << 20})
 	c := bind(1)
@@ -84,14 +84,14 @@ func TestHistory_OfEveryNode(t *testing.T) {
 	if err := second.Barrier(patient(t)); err != nil {
 		t.Fatal(err)
 	}
-	for i, at := range all { // Whoever followed the first goes on at the second.
+	for i, at := range all { // A reader of the first node continues at the second.
 		if diff := cmp.Diff(what(all[i+1:]), what(second.told(at.Position)[:len(all)-i-1])); diff != "" {
 			t.Errorf("after %v at the second node:\n%s", at.Position, diff)
 		}
 	}
 }
 
-// told returns what a node tells after a position.
+// told returns a node's events after a position.
 func (m *member) told(after history.Position) (all []history.Entry) {
 	m.t.Helper()
 	next, err := m.Follow(after)
@@ -108,7 +108,7 @@ func (m *member) told(after history.Position) (all []history.Entry) {
 	return all
 }
 
-// toldFrom returns what a node tells after a position, and how many gaps are in it.
+// toldFrom returns a node's events after a position, and the number of gaps.
 func (m *member) toldFrom(after history.Position) (all []history.Entry, gaps int) {
 	m.t.Helper()
 	for next := m.HistoryFrom(after); ; {
@@ -129,8 +129,8 @@ func (m *member) toldFrom(after history.Position) (all []history.Entry, gaps int
 	}
 }
 
-// A node that has got a snapshot instead of the log asks the others for what is missing in its journal. If none of them answers, it says
-// that something is missing.
+// A node that has received a snapshot instead of the log asks the other nodes for the events that its journal
+// lacks. If no node answers, it reports a gap.
 func TestHistoryFrom_AsksTheOthers(t *testing.T) {
 	first := foundWith(t, Options{HistoryMax: 1 << 20, LogLimits: LogLimits{Octets: 100 << 10, KeepOctets: 50 << 10, KeepLeast: 5}})
 	for i := range 20 {
@@ -156,7 +156,7 @@ func TestHistoryFrom_AsksTheOthers(t *testing.T) {
 	}
 }
 
-// TestChanges_OfEveryNode: each node tells of what it applies, from its own copy of the state.
+// TestChanges_OfEveryNode: each node reports the changes that it applies, from its own copy of the state.
 func TestChanges_OfEveryNode(t *testing.T) {
 	first := foundWith(t, Options{})
 	second := first.grow("n2")

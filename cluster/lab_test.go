@@ -16,10 +16,11 @@ import (
 	"port67/storage/lease"
 )
 
-// patience is how long a test waits for what must happen at last. It is no bound on anything.
+// patience is the time that a test waits for something that must happen eventually. It is not a limit of the
+// product.
 const patience = 30 * time.Second
 
-// quick is a timing with which tests do not take longer than they must.
+// quick returns a timing that keeps tests short.
 func quick() Timing {
 	return Timing{
 		ElectionTimeout: 500 * time.Millisecond, // All nodes share a few busy processors.
@@ -64,7 +65,7 @@ type member struct {
 	heard
 }
 
-// heard collects what other nodes said they handled.
+// heard collects the exchanges that other nodes have reported.
 type heard struct {
 	mu   sync.Mutex
 	list []Handled
@@ -76,7 +77,7 @@ func (h *heard) all() []Handled {
 	return append([]Handled(nil), h.list...)
 }
 
-// newMember makes room for a node: a folder and a port.
+// newMember prepares a folder and a port for a node.
 func newMember(t *testing.T, name string) *member {
 	t.Helper()
 	listen, err := net.Listen("tcp", "127.0.0.1:0")
@@ -93,8 +94,8 @@ func newMember(t *testing.T, name string) *member {
 	}
 }
 
-// testLog writes to the output of a test until the test ends. A goroutine that a hung disk has held up may log later,
-// which the package testing does not allow.
+// testLog writes to the output of a test until the test ends. A goroutine that a hung disk has blocked may
+// log later, which package testing does not allow.
 type testLog struct {
 	mu sync.Mutex
 	to io.Writer
@@ -142,8 +143,8 @@ func (m *member) start() {
 	m.t.Cleanup(func() { m.kill() })
 }
 
-// kill ends the node without a word to the others, as far as that is possible in one process, and returns
-// what Run said.
+// kill stops the node without notifying the others, as far as that is possible in one process, and returns
+// the result of Run.
 func (m *member) kill() error {
 	if m.stop == nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"port67/storage"
 )
 
-// The levels of this release and of one that is to come.
+// The levels of this release and of a future release.
 const (
 	thisLevel = storage.Level
 	nextLevel = thisLevel + 1
@@ -34,7 +34,7 @@ func (m *member) saysLevel(id storage.NodeID, level uint32) {
 	})
 }
 
-// again starts a node anew with another release.
+// again restarts a node with another release.
 func (m *member) again(level uint32) {
 	m.t.Helper()
 	_ = m.kill()
@@ -60,12 +60,12 @@ func TestLevel_RisesByHandWhenAllHaveSaidThatTheyReadIt_P16(t *testing.T) {
 	if level := first.level(); level != thisLevel {
 		t.Errorf("level %d before anybody has raised it, want %d", level, thisLevel)
 	}
-	// Held back, so a node can still go back to the release before.
+	// The level is not raised yet, so a node can still go back to the previous release.
 	second.again(thisLevel)
 	first.saysLevel(second.id, thisLevel)
 	second.again(nextLevel)
 	first.saysLevel(second.id, nextLevel)
-	for _, m := range []*member{second, first} { // From any node, and twice is once.
+	for _, m := range []*member{second, first} { // It works from any node, and is idempotent.
 		if r := m.mustPropose(storage.SetLevel{Level: nextLevel}); r.Refusal != storage.Granted {
 			t.Errorf("%s: refused (%d) %s", m.info.Name, r.Refusal, r.Detail)
 		}
@@ -105,8 +105,8 @@ func TestLevel_ANewClusterIsAtThatOfItsFirstNode(t *testing.T) {
 	}
 }
 
-// TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16: what a node reads by now may stand in the log
-// already, by another leader's hand, and the node may be away.
+// TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16: another leader may already have committed a node's
+// newer level, and the node may be down.
 func TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16(t *testing.T) {
 	members := three(t)
 	leader, others := leaderOf(t, members)

@@ -128,7 +128,7 @@ func TestJoin_BadTokensChangeNothing(t *testing.T) {
 	spent(t, m, n2, good)
 }
 
-// spent tries what must not cost or be worth a token: n2 has joined m with token.
+// spent tries joins that must fail or must not use up a token. n2 has joined m with token.
 func spent(t *testing.T, m, n2 *member, token string) {
 	ctx := patient(t)
 	t.Run("spent", func(t *testing.T) {
@@ -176,7 +176,7 @@ func TestAdmit_TheTokenFirstAndNobodysWord(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*storage.Node)
-		want   string // of who has a token
+		want   string // the error for a caller with a valid token
 	}{
 		{"no UUID", func(n *storage.Node) { n.ID = "n2" }, "not a UUID"},
 		{"a node that is a member", func(n *storage.Node) { n.ID = m.id }, "already a member"},
@@ -226,7 +226,7 @@ func TestRemove_ThreeToOne(t *testing.T) {
 	for i := range 10 {
 		leader.mustPropose(bind(i))
 	}
-	// The leader itself, asked on a follower: it hands over first.
+	// A follower is asked to remove the leader, which hands over first.
 	if err := others[0].RemoveNode(patient(t), leader.id); err != nil {
 		t.Fatal(err)
 	}
@@ -259,7 +259,7 @@ func TestRemove_ThreeToOne(t *testing.T) {
 	if !errors.Is(err, ErrRemoved) {
 		t.Errorf("Open of the removed node: %v, want ErrRemoved", err)
 	}
-	// Even if its folder is put right by hand: its ID and its certificate stay refused.
+	// Even if its folder is repaired by hand, its ID and its certificate are still refused.
 	if err := os.Remove(leader.dir + "/" + fileRemoved); err != nil {
 		t.Fatal(err)
 	}
@@ -308,7 +308,7 @@ func TestTransfer(t *testing.T) {
 	}
 }
 
-// A leader that has to go hands over, though the disks of all others are nearly full.
+// A leader that has to leave hands over, even if the disks of all other nodes are nearly full.
 func TestTransfer_ToAFullDiskRatherThanToNobody(t *testing.T) {
 	var room atomic.Uint64
 	room.Store(1 << 30)
@@ -318,7 +318,7 @@ func TestTransfer_ToAFullDiskRatherThanToNobody(t *testing.T) {
 	members := []*member{first, first.grow("n2"), first.grow("n3")}
 	room.Store(20 << 20)
 	eventually(t, "whoever leads knows of the full disks, and who is to lead after it", func() bool {
-		leader, others := leaderOf(t, members) // It moves while only one of them is known to be full.
+		leader, others := leaderOf(t, members) // Leadership moves while only one disk is known to be full.
 		return leader.health.Peer(others[0].id).DiskLow && leader.health.Peer(others[1].id).DiskLow && policy.NextLeader(leader.leadership.transferTargets()) != ""
 	})
 }

@@ -217,7 +217,7 @@ func TestTell_ReachesTheOthers(t *testing.T) {
 	members := three(t)
 	h := Handled{Client: 1 << 60, XID: 0xdeadbeef, Type: 3, GIAddr: [4]byte{10, 67, 0, 1}}
 	eventually(t, "told", func() bool {
-		members[1].Tell(h) // The stream may not stand yet; telling is lossy.
+		members[1].Tell(h) // The stream may not be open yet, and notices can be lost.
 		a, b := members[0].heard.all(), members[2].heard.all()
 		return len(a) > 0 && len(b) > 0 && a[0] == h && b[0] == h
 	})
@@ -226,7 +226,7 @@ func TestTell_ReachesTheOthers(t *testing.T) {
 	}
 }
 
-// A node that was away learns first what the others have on offer (design/answering.md#offers).
+// A node that was down first learns the open offers of the other nodes (design/answering.md#offers).
 func TestTell_BeginsWithWhatIsOnOffer(t *testing.T) {
 	members := three(t)
 	h := Handled{Client: 1, XID: 2, Type: 1, Offered: [4]byte{10, 67, 1, 9}, Earlier: true}
@@ -294,11 +294,10 @@ func TestPropose_WhatCannotBeWrittenHurtsNobodyElse(t *testing.T) {
 	}
 }
 
-// A cluster of one waits for no heartbeats of anybody else, neither when it is founded nor when it starts
-// again.
+// A single-node cluster does not wait for heartbeats, neither when it is created nor when it restarts.
 func TestNode_AloneItElectsItselfAtOnce(t *testing.T) {
 	timing := quick()
-	timing.ElectionTimeout = 2 * patience // Who waits for it does not lead in time.
+	timing.ElectionTimeout = 2 * patience // A node that waits for this timeout fails the test.
 	m := foundWith(t, Options{Timing: timing})
 	_ = m.kill()
 	m.relisten()

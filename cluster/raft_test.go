@@ -8,7 +8,7 @@ import (
 )
 
 // TestRaftLogger_DeadNode: a node that is dead for hours does not fill the log of the leader, which calls it
-// five times a second; another one that dies meanwhile is told of all the same.
+// five times per second. If another node dies in the meantime, that is still logged.
 func TestRaftLogger_DeadNode(t *testing.T) {
 	var out bytes.Buffer
 	logger := raftLogger(slog.New(slog.NewTextHandler(&out, nil)))

@@ -21,19 +21,19 @@ import (
 	"port67/storage/lease"
 )
 
-// strand makes a follower one that the library cannot help (G5), and starts it: behind what it has in common
-// with the others its log holds entries that were never committed, and it ends beyond the snapshot that the
-// others have instead of the entries that it lacks.
+// strand puts a follower into a state that the library cannot repair (G5), and starts it. After the common
+// prefix, its log holds uncommitted entries. That log ends beyond the snapshot that has replaced the missing
+// entries on the other nodes.
 func strand(t *testing.T, victim *member, others []*member) {
 	t.Helper()
 	leader, followers := leaderOf(t, others)
 	_ = victim.kill()
 	lengthen(t, victim.dir)
-	// Another leader, so that what is committed from now on is of another term.
+	// Change the leader, so that further entries have another term.
 	if err := leader.Transfer(patient(t), followers[0].id); err != nil {
 		t.Fatal(err)
 	}
-	leader = followers[0] // The old one may take itself for the leader for another moment.
+	leader = followers[0] // The old leader may consider itself the leader for another moment.
 	eventually(t, "the new leader", func() bool { return leader.leader.current().ready })
 	for i := range 20 {
 		leader.mustPropose(bind(100 + i))
@@ -49,7 +49,8 @@ func strand(t *testing.T, victim *member, others []*member) {
 			t.Fatal(err)
 		}
 	}
-	// And another one: this one would still send what it had for the victim when that went (G17).
+	// Change the leader again, because this one would still send the entries that it had queued for the
+	// victim (G17).
 	if err := leader.Transfer(patient(t), ""); err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +59,7 @@ func strand(t *testing.T, victim *member, others []*member) {
 	victim.start()
 }
 
-// lengthen appends entries to the log in dir as a leader does that nobody hears.
+// lengthen appends entries to the log in dir, as an isolated leader does.
 func lengthen(t *testing.T, dir string) {
 	t.Helper()
 	f, err := disk.Open(dir, storage.Level)
@@ -107,7 +108,7 @@ func TestG5_ANodeThatCannotTakeItsSnapshotBecomesAnother(t *testing.T) {
 	strand(t, victim, healthy)
 	victim.becomesAnother(leader)
 
-	// Once more within the hour: it stays what it is, serves nobody, and says why.
+	// The second time within an hour, the node keeps its ID, serves no clients, and reports why.
 	again := victim.id
 	strand(t, victim, healthy)
 	leader, _ = leaderOf(t, healthy)
@@ -137,8 +138,8 @@ func TestG5_ANodeThatCannotTakeItsSnapshotBecomesAnother(t *testing.T) {
 	})
 }
 
-// TestG5_OnlyWhatWasRestoredAgainAndAgainCounts: the leader's word alone makes no node give up its
-// membership; it counts what it sent, not what arrived.
+// TestG5_OnlyWhatWasRestoredAgainAndAgainCounts: the leader's report alone does not make a node give up its
+// membership, because the leader counts the snapshots that it sent, not those that arrived.
 func TestG5_OnlyWhatWasRestoredAgainAndAgainCounts(t *testing.T) {
 	snapshot := func(index uint64) io.ReadCloser {
 		s := storage.New()
@@ -180,7 +181,7 @@ func TestG5_OnlyWhatWasRestoredAgainAndAgainCounts(t *testing.T) {
 	}
 }
 
-// TestReplace_WhatTheLeaderRefuses: the mechanism must never hurt more than what it mends.
+// TestReplace_WhatTheLeaderRefuses: a replacement must never do more harm than the fault that it repairs.
 func TestReplace_WhatTheLeaderRefuses(t *testing.T) {
 	all := three(t)
 	leader, others := leaderOf(t, all)
@@ -218,8 +219,8 @@ func TestReplace_WhatTheLeaderRefuses(t *testing.T) {
 	refused(others[0].id, request(uuid.NewString()), "which is not a majority")
 }
 
-// TestReplace_ACloneDoesNotTakeThePlaceOfItsOriginal: whoever clones a virtual machine to make another node
-// of it would else lose the one that there was.
+// TestReplace_ACloneDoesNotTakeThePlaceOfItsOriginal: otherwise an operator who clones a virtual machine to
+// create another node would lose the original node.
 func TestReplace_ACloneDoesNotTakeThePlaceOfItsOriginal(t *testing.T) {
 	members := three(t)
 	leader, others := leaderOf(t, members)
@@ -264,7 +265,8 @@ func TestReplace_AnAnswerThatWasLostIsAskedForAgain(t *testing.T) {
 	if _, err := leader.memberChanges.replaceHere(patient(t), was, &peerv1.ReplaceRequest{Csr: csr, Node: members.ToProto(next)}); err != nil {
 		t.Fatal(err)
 	}
-	// It comes back as what it was and hears that this is over: it must not take that for an operator's word.
+	// The node returns with its old ID and learns that this membership has ended. It must not mistake that
+	// for a removal by an operator.
 	victim.relisten()
 	victim.start()
 	victim.becomesAnother(leader)

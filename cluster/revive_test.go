@@ -9,8 +9,8 @@ import (
 	"port67/storage/lease"
 )
 
-// TestRevive_GoesOnFromABackup: a cluster of one that is made from the state of another has what that had,
-// hands it on to who joins, and after a restart has it still.
+// TestRevive_GoesOnFromABackup: a single-node cluster that is restored from another cluster's state has that
+// state, passes it to joining nodes, and keeps it after a restart.
 func TestRevive_GoesOnFromABackup(t *testing.T) {
 	lost := found(t)
 	lost.mustPropose(bind(1))
@@ -59,7 +59,8 @@ func TestRevive_GoesOnFromABackup(t *testing.T) {
 	}
 }
 
-// TestEntries_MakeTheSameState: what a node hands out of its log brings an older state to where its own is.
+// TestEntries_MakeTheSameState: the entries that a node exports bring an older state up to the node's own
+// state.
 func TestEntries_MakeTheSameState(t *testing.T) {
 	m := found(t)
 	m.mustPropose(bind(1))

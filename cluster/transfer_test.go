@@ -13,15 +13,15 @@ import (
 	"port67/storage"
 )
 
-// A transfer to a node that does not take over, twice, while the leader loses its quorum: when all is well
-// again, the cluster commits again, whoever leads.
+// The leader twice tries to transfer to a node that does not take over, while it loses its quorum. When the
+// faults are over, the cluster commits again, whichever node leads.
 func TestTransfer_ToNodesThatDoNotTakeOver_G15(t *testing.T) {
 	silent := []string{"does not answer", "does not answer"}
 	for _, item := range []struct {
 		name string
-		// befall has something happen to the node that is to lead.
+		// befall injects a fault into the node that is to take over.
 		befall func(t *testing.T, c *trio, leader, target *seat)
-		says   []string // why it is not handed over, the first time and the second; none: it may be
+		says   []string // the errors of the first and the second transfer; none: the transfer may succeed
 	}{
 		{"well", func(*testing.T, *trio, *seat, *seat) {}, nil},
 		{"cut off", func(_ *testing.T, c *trio, leader, target *seat) {
@@ -79,15 +79,15 @@ func TestTransfer_ToNodesThatDoNotTakeOver_G15(t *testing.T) {
 	}
 }
 
-// hangs has a node's disk hang, and something to write to it.
+// hangs makes a node's disk hang, and gives it an entry to write.
 func hangs(t *testing.T, _ *trio, leader, target *seat) {
 	target.logs.close()
 	leader.must(bind(1))
 	eventually(t, "a write that hangs", func() bool { return target.logs.waits() > 0 })
 }
 
-// A node that was away for a minute is fed at once when it is back, not when the library has waited its ten
-// seconds: until then the cluster may have no majority for anything.
+// A node that was down for a minute gets entries as soon as it is back, not after the library's backoff of
+// ten seconds. Until then the cluster may have no majority.
 func TestReturn_IsFedAtOnce_G17(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
@@ -108,8 +108,8 @@ func TestReturn_IsFedAtOnce_G17(t *testing.T) {
 	})
 }
 
-// stuck has the library itself hand over to a node that hangs, twice, while the leader loses its quorum,
-// until it has lost its way over it. Then that node leads again, and refuses all that is to be committed.
+// stuck makes the library itself hand over to a hung node twice while the leader loses its quorum, until the
+// library is stuck. The old leader then leads again, but refuses all proposals.
 func stuck(t *testing.T, c *trio) (leader *seat, others []*seat) {
 	t.Helper()
 	for range 50 {
@@ -125,7 +125,7 @@ func stuck(t *testing.T, c *trio) (leader *seat, others []*seat) {
 		})
 		c.sever(leader, others[1], false)
 		eventually(t, "no leader", func() bool { return leader.raft.State() != raft.Leader })
-		target.logs.open() // The answer finds nobody any more who would go on with the transfer.
+		target.logs.open() // The answer arrives when nothing is waiting to continue the transfer.
 		c.heal()
 		eventually(t, "the same leader", func() bool {
 			for _, s := range others {
@@ -141,7 +141,7 @@ func stuck(t *testing.T, c *trio) (leader *seat, others []*seat) {
 	return nil, nil
 }
 
-// handOver has the library hand leadership over, without any guard.
+// handOver makes the library transfer leadership, without any guard.
 func (s *seat) handOver(to *seat) error {
 	id := raft.ServerID(to.id)
 	return s.raft.LeadershipTransferToServer(id, members.RaftAddr(storage.NodeID(id), string(id))).Error()
@@ -151,7 +151,7 @@ func TestStandstill_ALeaderThatCommitsNothingEnds_G16(t *testing.T) {
 	withTrio(t, func(t *testing.T, c *trio) {
 		leader, others := stuck(t, c)
 		leader.replica.progress.proven.Store(true)
-		leader.timing.ElectionTimeout /= 2 // So is the test.
+		leader.timing.ElectionTimeout /= 2 // This also shortens the test.
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		for _, s := range others {
@@ -172,8 +172,8 @@ func TestStandstill_ALeaderThatCommitsNothingEnds_G16(t *testing.T) {
 	})
 }
 
-// A snapshot that a node takes in slowly is sent once: at the third time the node would count as one that the
-// library cannot help.
+// A snapshot that a node installs slowly is sent only once. After three attempts the node would count as
+// stuck.
 func TestG5_ASlowRestoreIsWaitedFor(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()

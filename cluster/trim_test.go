@@ -12,7 +12,7 @@ import (
 	"port67/storage/disk"
 )
 
-// reconfigure applies a configuration that takes about size octets of the log, count times.
+// reconfigure applies a configuration that takes about size bytes of the log, count times.
 func (m *member) reconfigure(count, size int) {
 	m.t.Helper()
 	for range count {
@@ -38,8 +38,8 @@ func (m *member) logLen() uint64 {
 	return m.raft.LastIndex() - first + 1
 }
 
-// TestTrim_LargeEntriesDoNotMakeTheLogEndless: the log is cut by octets, long before there are many entries,
-// and grows long again when entries are small.
+// TestTrim_LargeEntriesDoNotMakeTheLogEndless: the log is trimmed by size long before it has many entries,
+// and keeps more entries again when they are small.
 func TestTrim_LargeEntriesDoNotMakeTheLogEndless(t *testing.T) {
 	limits := LogLimits{Octets: 200 << 10, KeepOctets: 100 << 10, KeepLeast: 5}
 	first := foundWith(t, Options{LogLimits: limits})
@@ -89,7 +89,7 @@ func TestTrailing_SmallEntriesAreKeptByNumber(t *testing.T) {
 	}
 }
 
-// TestTrim_NoSnapshotThatDoesNotFit_G4: while it is written there would be no room for the log.
+// TestTrim_NoSnapshotThatDoesNotFit_G4: writing such a snapshot would leave no space for the log.
 func TestTrim_NoSnapshotThatDoesNotFit_G4(t *testing.T) {
 	var room atomic.Uint64
 	room.Store(1 << 30)

@@ -26,21 +26,21 @@ import (
 	"port67/storage/lease"
 )
 
-// trio is three nodes of the consensus library in one process and in virtual time: with this package's
-// settings, guards, replica and way to propose, on connections, stores and snapshots in memory. It must be
-// made inside a bubble of testing/synctest, in which the library works as long as no goroutine waits for a
-// socket, a file or a locked mutex: so what a test holds up, it holds up by a channel.
+// trio runs three nodes of the Raft library in one process and in virtual time. It uses this package's
+// settings, guards, replica and proposer, with connections, stores and snapshots in memory. It must be
+// created inside a bubble of testing/synctest. The library works there as long as no goroutine waits for a
+// socket, a file or a locked mutex, so tests must block with channels.
 type trio struct {
 	t     *testing.T
 	seats [3]*seat
 
 	mu   sync.Mutex
-	cut  map[[2]raft.ServerID]bool       // nothing gets from one to the other
+	cut  map[[2]raft.ServerID]bool       // nothing gets from the first node to the second
 	late map[raft.ServerID]time.Duration // how long calls to a node take
-	rate int                             // octets a second that a connection carries; 0: all at once
+	rate int                             // bytes per second on a connection; 0: unlimited
 }
 
-// seat is one node, and what it keeps when it dies.
+// seat is one node, and the data that survives its restart.
 type seat struct {
 	*Node
 	of    *trio
@@ -51,14 +51,14 @@ type seat struct {
 	wire  *wire // below the guards
 }
 
-// inVirtualTime runs f with three nodes of which the first, at first, leads.
+// inVirtualTime runs f with three nodes. The first node is the initial leader.
 func inVirtualTime(t *testing.T, f func(*testing.T, *trio)) {
 	t.Helper()
 	bubble.Test(t, func(t *testing.T) { withTrio(t, f) })
 }
 
-// withTrio runs f with three nodes in the time that there is. Use it for what leaves goroutines behind: a
-// bubble does not bear that.
+// withTrio runs f with three nodes, without starting a bubble. Use it for tests that leave goroutines behind,
+// which a bubble does not allow.
 func withTrio(t *testing.T, f func(*testing.T, *trio)) {
 	t.Helper()
 	c := &trio{t: t, cut: map[[2]raft.ServerID]bool{}, late: map[raft.ServerID]time.Duration{}}
@@ -82,7 +82,7 @@ func withTrio(t *testing.T, f func(*testing.T, *trio)) {
 	f(t, c)
 }
 
-// begin starts the node with what it has kept.
+// begin starts the node with its stored data.
 func (s *seat) begin(id string) {
 	s.Node = newNode(Options{Clock: bubbleClock{}})
 	s.id = storage.NodeID(id)
@@ -110,13 +110,13 @@ func (s *seat) begin(id string) {
 	guards.OnVote = func(storage.NodeID, uint64) error { return nil }
 	s.wire = &wire{Network: transport.NewNetwork(s.lane, s.of.dial, s.fence.Opened(), s.members, logger), seat: s}
 	s.raft.transport = transport.New(s.wire, guards)
-	config := raftConfig(id, s.timing, logger, nil) // Nobody would read who leads, and the library waits for it.
+	config := raftConfig(id, s.timing, logger, nil) // No channel for leadership changes: nothing would read it, and the library would block.
 	if err := s.raft.start(config, s.fsm, watchedLog{s.data.store, s.raft.transport}, s.data.store, s.snaps); err != nil {
 		s.of.t.Fatal(err)
 	}
 }
 
-// end ends the node at once.
+// end stops the node at once.
 func (s *seat) end() {
 	s.logs.gate.open()
 	s.fsm.gate.open()
@@ -128,7 +128,7 @@ func (s *seat) end() {
 	s.lane.hangUp()
 }
 
-// sever has nothing get from a to b any more; nor back, unless it is one way.
+// sever cuts the connection from a to b, and also from b to a unless oneWay is set.
 func (c *trio) sever(a, b *seat, oneWay bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -145,7 +145,7 @@ func (c *trio) heal() {
 	clear(c.late)
 }
 
-// delay has calls to a node take so long.
+// delay sets the duration of calls to a node.
 func (c *trio) delay(to *seat, by time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -158,7 +158,7 @@ func (c *trio) lateness(to raft.ServerID) time.Duration {
 	return c.late[to]
 }
 
-// third returns the node that is neither of two.
+// third returns the node that is neither a nor b.
 func (c *trio) third(a, b *seat) *seat {
 	return c.seats[slices.IndexFunc(c.seats[:], func(s *seat) bool { return s != a && s != b })]
 }
@@ -169,8 +169,7 @@ func (c *trio) severed(from, to raft.ServerID) bool {
 	return c.cut[[2]raft.ServerID{from, to}]
 }
 
-// lead waits until one node leads, other than those left out, and has begun its leadership as the product
-// does.
+// lead waits until a node that is not in except is the leader, and has started its term as the product does.
 func (c *trio) lead(except ...*seat) (leader *seat, others []*seat) {
 	c.t.Helper()
 	eventually(c.t, "a leader", func() bool {
@@ -187,7 +186,7 @@ func (c *trio) lead(except ...*seat) (leader *seat, others []*seat) {
 	return leader, others
 }
 
-// has says whether the node's copy of the state has the lease that c asks for.
+// has reports whether the node's copy of the state has the lease that c asks for.
 func (s *seat) has(c storage.Bind) (yes bool) {
 	s.Read(func(v storage.View) {
 		l, ok := v.Lease(c.Addr)
@@ -201,7 +200,7 @@ func (s *seat) digest() (d [32]byte) {
 	return d
 }
 
-// must has the leader commit c.
+// must makes the leader commit c.
 func (s *seat) must(c storage.Command) storage.Result {
 	s.of.t.Helper()
 	results, err := s.proposer.commitEntry(s.of.t.Context(), []storage.Command{c})
@@ -211,7 +210,7 @@ func (s *seat) must(c storage.Command) storage.Result {
 	return results[0]
 }
 
-// apply asks the library itself.
+// apply proposes c directly to the library.
 func (s *seat) apply(c storage.Command) error {
 	data, err := logcodec.Encode(storage.Entry{At: lease.Genesis, Commands: []storage.Command{c}})
 	if err != nil {
@@ -229,7 +228,7 @@ func (c *trio) alike() {
 	})
 }
 
-// bubbleClock is a machine whose clocks all show the time of the bubble.
+// bubbleClock is a Clock whose readings all show the time of the bubble.
 type bubbleClock struct{}
 
 func (bubbleClock) Now() ctime.Reading {
@@ -239,11 +238,11 @@ func (bubbleClock) Now() ctime.Reading {
 
 func (bubbleClock) CheapNow() time.Time { return time.Now() }
 
-// gate holds up who passes while it is shut.
+// gate blocks its callers while it is shut.
 type gate struct {
 	mu    sync.Mutex
 	shut  chan struct{}
-	since time.Time // of the one who waits; zero: nobody does
+	since time.Time // when the current caller started to wait; zero: none waits
 }
 
 func (g *gate) close() {
@@ -274,7 +273,7 @@ func (g *gate) pass() {
 	g.since = time.Time{}
 }
 
-// waits returns for how long somebody has been waiting.
+// waits returns how long a caller has been waiting.
 func (g *gate) waits() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -284,7 +283,7 @@ func (g *gate) waits() time.Duration {
 	return time.Since(g.since)
 }
 
-// gatedStore is a log on a disk that may hang, and that may lose what it was writing then.
+// gatedStore is a log on a disk that may hang, and may then lose the pending write.
 type gatedStore struct {
 	*raft.InmemStore
 	gate
@@ -303,7 +302,7 @@ func (s *gatedStore) StoreLogs(logs []*raft.Log) error {
 	return s.InmemStore.StoreLogs(logs)
 }
 
-// gatedReplica is a replica that may be late.
+// gatedReplica is a replica that can be delayed.
 type gatedReplica struct {
 	*replica
 	gate
@@ -321,8 +320,7 @@ func (r *gatedReplica) Restore(from io.ReadCloser) error {
 	return r.replica.Restore(from)
 }
 
-// wire is a network that tests cut. What was cut off may have arrived: then it is the
-// answer that is lost.
+// wire is a network that tests can cut. A failed call may have arrived, and only its answer was lost.
 type wire struct {
 	transport.Network
 	appends      atomic.Int64 // how many calls of AppendEntries were made
@@ -419,7 +417,7 @@ func (l *lane) Close() error {
 	return nil
 }
 
-// hangUp ends all connections.
+// hangUp closes all connections.
 func (l *lane) hangUp() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -437,7 +435,7 @@ func (l *lane) Network() string { return "memory" }
 // String is part of net.Addr.
 func (l *lane) String() string { return l.addr }
 
-// dial is a dialer.
+// dial implements transport.Dialer.
 func (c *trio) dial(ctx context.Context, _, want, _ string) (net.Conn, error) {
 	for _, s := range c.seats {
 		if string(s.id) != want {
@@ -457,7 +455,7 @@ func (c *trio) dial(ctx context.Context, _, want, _ string) (net.Conn, error) {
 	return nil, errSevered
 }
 
-// narrow is a connection over a link that carries c.rate octets a second.
+// narrow is a connection over a link that carries c.rate bytes per second.
 type narrow struct {
 	net.Conn
 	c *trio
@@ -473,7 +471,7 @@ func (n *narrow) Write(b []byte) (written int, err error) {
 	}
 	for part := range slices.Chunk(b, max(1, rate/10)) {
 		<-time.After(time.Duration(len(part)) * time.Second / time.Duration(rate))
-		k, err := n.Conn.Write(part) // Too late, it says so.
+		k, err := n.Conn.Write(part) // After the deadline, this returns an error.
 		if written += k; err != nil {
 			return written, err
 		}
@@ -481,7 +479,7 @@ func (n *narrow) Write(b []byte) (written int, err error) {
 	return written, nil
 }
 
-// narrowTo has each connection carry so many octets a second from now on.
+// narrowTo limits each connection to rate bytes per second.
 func (c *trio) narrowTo(rate int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -21,15 +21,15 @@ import (
 	"port67/storage/storagetest"
 )
 
-// behind is a site whose node proposes to a cluster that is ahead of the node's own copy of the state: what is committed
-// is applied here when the test says so.
+// behind is a site whose node proposes to a cluster that is ahead of the node's own copy of the state. The
+// test decides when committed entries are applied to that copy.
 type behind struct {
 	*site
 	ahead   *storagetest.Alone
 	waiting []storage.Entry
 }
 
-// newBehind returns a site with so many addresses, given in order.
+// newBehind returns a site with a pool up to last, whose addresses are assigned in order.
 func newBehind(t *testing.T, last string, change func(*config.Config)) (*behind, *Server) {
 	t.Helper()
 	s, _ := newSiteOf(t, "10.67.0.0/16", last)
@@ -66,7 +66,7 @@ func (b *behind) Propose(_ context.Context, c storage.Command) (storage.Result, 
 func (b *behind) Upper() (lease.Instant, bool) { return b.ahead.At, true }
 func (b *behind) Leader() storage.NodeID       { return "n1" }
 
-// catchUp applies here what was committed.
+// catchUp applies the committed entries to the node's copy.
 func (b *behind) catchUp() {
 	for _, e := range b.waiting {
 		b.alone.At = max(b.alone.At, e.At)
@@ -75,7 +75,7 @@ func (b *behind) catchUp() {
 	b.waiting = nil
 }
 
-// hear returns what is answered to a message of client i.
+// hear returns the answer to a message of client i.
 func (b *behind) hear(t *testing.T, server *Server, i, xid int, line string) (dhcp4.MessageType, netip.Addr) {
 	t.Helper()
 	payload, in := parseScript(t, strings.Fields(fmt.Sprintf("%s xid=%d cid=%08x", line, xid, i)))
@@ -83,8 +83,8 @@ func (b *behind) hear(t *testing.T, server *Server, i, xid int, line string) (dh
 	return b.reply(uint32(xid))
 }
 
-// What the cluster has given to a client is offered to no other while this node's own copy of the state does not show it:
-// who was offered it would hear a NAK.
+// An address that the cluster has given to a client is not offered to another client while this node's copy
+// of the state is behind. That other client would get a NAK.
 func TestServe4_V4_106_OnHoldUntilApplied(t *testing.T) {
 	b, server := newBehind(t, "10.67.1.99", func(*config.Config) {})
 	for i := range 100 {
@@ -113,8 +113,8 @@ func TestServe4_V4_106_OnHoldUntilApplied(t *testing.T) {
 	}
 }
 
-// What another node has on offer is offered to its client only, until that has an address or the hold has ended
-// (design/answering.md#offers).
+// An address that another node has offered is offered only to the same client, until that client has an
+// address or the hold has ended (design/answering.md#offers).
 func TestServe4_V4_106_OnOfferByAnotherNode(t *testing.T) {
 	b, server := newBehind(t, "10.67.1.1", func(*config.Config) {})
 	first, second := netip.MustParseAddr("10.67.1.0"), netip.MustParseAddr("10.67.1.1")
@@ -158,7 +158,7 @@ func TestServe4_V4_106_OnOfferByAnotherNode(t *testing.T) {
 	wants("given back", 2, 2, first)
 }
 
-// Who gives an address back leaves it to the next at once where that is wanted, however few there are.
+// With early reuse, a released address is available to the next client at once, however small the pool is.
 func TestServe4_EarlyReuse_HoldEndsWithTheLease(t *testing.T) {
 	b, server := newBehind(t, "10.67.1.0", func(c *config.Config) { c.Subnets[0].EarlyReuse = true })
 	for i := range 5 {
@@ -167,14 +167,14 @@ func TestServe4_EarlyReuse_HoldEndsWithTheLease(t *testing.T) {
 			t.Fatalf("client %d: %v, want an OFFER of the only address", i, kind)
 		}
 		b.hear(t, server, i, 3*i+2, "REQUEST sid=10.67.0.2 ip="+a.String())
-		b.ahead.Pass(5 * time.Second) // Else nobody could tell which came first.
+		b.ahead.Pass(5 * time.Second) // Otherwise the order of the messages would be unknown.
 		b.hear(t, server, i, 3*i+3, "RELEASE sid=10.67.0.2 ciaddr="+a.String())
 		b.catchUp()
 	}
 }
 
-// Who gives an address back at once, or finds it in use, is believed, though the copy of the state does not show yet that it
-// has the address (V4-170, V4-180).
+// An immediate RELEASE or DECLINE is accepted, although the copy of the state does not show the client's
+// lease yet (V4-170, V4-180).
 func TestServe4_V4_180_LeavesAtOnce(t *testing.T) {
 	for line, want := range map[string]lease.Status{
 		"RELEASE sid=10.67.0.2 ciaddr=": lease.Released,
@@ -192,7 +192,7 @@ func TestServe4_V4_180_LeavesAtOnce(t *testing.T) {
 	}
 }
 
-// A busy node looks at a DECLINE half a second late. The client has sent it right after its ACK, and is believed.
+// A busy node reads a DECLINE half a second late. The client sent it right after its ACK, and it is accepted.
 func TestServe4_V4_170_ABusyNode(t *testing.T) {
 	b, server := newBehind(t, "10.67.1.99", func(*config.Config) {})
 	_, a := b.hear(t, server, 1, 1, "DISCOVER")
@@ -256,7 +256,7 @@ func TestServe4_P8_ReleaseAcrossAnElection(t *testing.T) {
 	}
 }
 
-// behind6 is a site for DHCPv6 whose node reads a copy of the state that no entry reaches.
+// behind6 is a DHCPv6 site whose node reads a copy of the state that is never updated.
 type behind6 struct{ *site6 }
 
 func (b behind6) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {

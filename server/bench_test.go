@@ -19,8 +19,8 @@ import (
 	"port67/storage/lease"
 )
 
-// shop is one client after the other, with the whole of a Server around what costs time and without a network
-// or a log: what an exchange costs the processor by itself.
+// shop serves one client after another with a complete Server, but without a network or a log. It measures
+// the pure processor cost of an exchange.
 type shop struct {
 	*site
 	server   *Server
@@ -46,7 +46,7 @@ func newShop(b *testing.B) *shop {
 	return s
 }
 
-// say has the next client say DISCOVER, or the same say REQUEST for what it was offered.
+// say sends a DISCOVER of the next client, or the same client's REQUEST for the offered address.
 func (s *shop) say(b *testing.B, payload []byte) netip.Addr {
 	binary.BigEndian.PutUint32(payload[4:], s.xid)
 	binary.BigEndian.PutUint32(payload[30:], s.xid)
@@ -75,12 +75,12 @@ func BenchmarkServe4(b *testing.B) {
 	}
 }
 
-// shop6 is a shop for DHCPv6: one router after the other behind a relay agent, each with an IA for an address and one
-// for a prefix.
+// shop6 is a shop for DHCPv6. It serves one router after another behind a relay agent, each with an IA for an
+// address and an IA for a prefix.
 type shop6 struct {
 	*site6
 	solicit, request []byte
-	wishes           [2]int // the places in request of what it names
+	wishes           [2]int // offsets of the requested address and prefix in request
 	client           uint32
 	answer           dhcp6.Query // the last one
 }
@@ -116,15 +116,15 @@ func newShop6(b *testing.B) *shop6 {
 	return s
 }
 
-// Places in a message behind one relay agent, whose own header has 34 octets and whose option 9 another 4. The first
-// option of the client's message is its DUID, with a hardware address of 6 octets at the end.
+// Offsets in a message behind one relay agent, whose header has 34 octets and whose option 9 adds 4. The
+// first option of the client's message is its DUID, which ends with a hardware address of 6 octets.
 const (
 	atPeer6    = 18
 	atXID6     = 34 + 4
 	atClientID = atXID6 + 4 + 4
 )
 
-// ask has the client send a message, and reads the answer.
+// ask sends a message of the client, and reads the answer.
 func (s *shop6) ask(b *testing.B, payload []byte) {
 	binary.BigEndian.PutUint32(payload[atXID6:], uint32(payload[atXID6])<<24|s.client&0xffffff)
 	binary.BigEndian.PutUint32(payload[atClientID+6:], s.client)
@@ -160,7 +160,7 @@ func BenchmarkServe6(b *testing.B) {
 	}
 }
 
-// BenchmarkStage is what the stages of a DISCOVER cost, one by one, and the binding of a new client.
+// BenchmarkStage measures each stage of a DISCOVER, and the binding of a new client.
 func BenchmarkStage(b *testing.B) {
 	s := newShop(b)
 	s.dora(b)
@@ -197,7 +197,8 @@ func BenchmarkStage(b *testing.B) {
 	})
 }
 
-// BenchmarkStage6 is the same for the SOLICIT of a router, and the binding of address and prefix for a new one.
+// BenchmarkStage6 does the same for the SOLICIT of a router, and for binding an address and a prefix to a new
+// router.
 func BenchmarkStage6(b *testing.B) {
 	s := newShop6(b)
 	s.sarr(b)
@@ -248,7 +249,7 @@ func BenchmarkStage6(b *testing.B) {
 	})
 }
 
-// stage is a part of an exchange that can be run again and again.
+// stage is a part of an exchange that can be run repeatedly.
 type stage struct {
 	name string
 	run  func()

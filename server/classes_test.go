@@ -13,7 +13,7 @@ import (
 	"port67/storage/config"
 )
 
-// compiled is a configuration with a class that decides about something.
+// compiled returns a configuration with a class that has an effect.
 func compiled(t *testing.T, test string) *config.Compiled {
 	t.Helper()
 	c, problems := config.Compile(&config.Config{
@@ -50,13 +50,13 @@ func TestClasses_CompiledOnceForEachConfiguration(t *testing.T) {
 	if _, ok := c.of(second); ok || log.Len() > 0 {
 		t.Errorf("another configuration is ready: %v; log %q", ok, log.String())
 	}
-	c.compile(second) // Its test does not compile: an operator has to hear of that.
+	c.compile(second) // Its test does not compile, which must be logged.
 	if _, ok := c.of(second); !ok || !strings.Contains(log.String(), "classes[0].test") {
 		t.Errorf("ready %v, log %q; want it ready, and the class to be told of", ok, log.String())
 	}
 }
 
-// While the configuration changes, every client is judged by the classes of the one that it is served by.
+// While the configuration changes, every client is classified by the same configuration that serves it.
 func TestServe4_ClassesWhileTheConfigurationChanges(t *testing.T) {
 	s, server := newSite(t)
 	set := func(revision uint64) {
@@ -93,7 +93,7 @@ func TestServe4_ClassesWhileTheConfigurationChanges(t *testing.T) {
 	wg.Wait()
 }
 
-// A test that fails is counted by the observer and told to the debug log.
+// A failing class test is counted by the observer and logged at debug level.
 func TestServe4_ClassErrorsAreTold(t *testing.T) {
 	s, server := newSite(t)
 	var log strings.Builder

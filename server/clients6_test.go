@@ -11,10 +11,10 @@ import (
 	"port67/server/outcome"
 )
 
-// What clients in the field send that the RFC does not describe, or not so.
+// Tests for messages of real clients that the RFC does not describe, or describes differently.
 
-// dhclient -N that is started again as dhclient -N -P rebinds its address, and asks for a prefix beside it. Else a
-// host that becomes a router would have no prefix until its address ends.
+// If dhclient -N is restarted as dhclient -N -P, it rebinds its address and also asks for a prefix. Without
+// support for that, a host that becomes a router would have no prefix until its address expires.
 func TestServe6_ANewIAInARebind(t *testing.T) {
 	s := newSite6(t, floor6)
 	got, _ := s.bind(1, na(1))
@@ -27,8 +27,8 @@ func TestServe6_ANewIAInARebind(t *testing.T) {
 	}
 }
 
-// Windows names an address twice in a RENEW after it has got it a second time. Some clients take the address as often
-// as the answer has it, and remove it when the first of these ends.
+// Windows lists an address twice in a RENEW after it has got the address a second time. Some clients add an
+// address once per occurrence in the answer, and remove it when the first one expires.
 func TestServe6_AnAddressNamedTwice(t *testing.T) {
 	s := newSite6(t, floor6)
 	got, server := s.bind(1, na(1))
@@ -43,7 +43,7 @@ func TestServe6_AnAddressNamedTwice(t *testing.T) {
 	}
 }
 
-// A client that wants no address may send a SOLICIT all the same, where a router advertises the M flag: it gets its
+// If a router advertises the M flag, a client may send a SOLICIT although it wants no address. It gets its
 // options.
 func TestServe6_SolicitForOptionsAlone(t *testing.T) {
 	s := newSite6(t, floor6)
@@ -57,7 +57,7 @@ func TestServe6_SolicitForOptionsAlone(t *testing.T) {
 	}
 }
 
-// Routers say in many ways that they would like any prefix, or one of a length that there is not.
+// Routers have many ways to ask for any prefix, or for a length that no pool has.
 func TestServe6_HintsOfPrefixes(t *testing.T) {
 	s := newSite6(t, floor6)
 	want, server := s.bind(1, pd(1))
@@ -81,8 +81,8 @@ func TestServe6_HintsOfPrefixes(t *testing.T) {
 	}
 }
 
-// UEFI that boots by HTTP takes a URL only from a server that shows its class. PXE takes the class for the word of a
-// boot server, and asks that one at port 4011.
+// UEFI HTTP boot accepts a URL only from a server that echoes its class. PXE interprets the echoed class as
+// the sign of a boot server, and asks that server on port 4011.
 func TestServe6_W_022_HTTPBoot(t *testing.T) {
 	url := `options6: {dns-servers: 2001:db8:67::53, bootfile-url: "http://[2001:db8::9]/boot.efi"}`
 	for _, tt := range []struct {

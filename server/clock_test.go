@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// stubClock is a clock that a test moves. Wait passes the time, unless meanwhile does something first.
+// stubClock is a clock that the test controls. Wait advances the time, unless meanwhile does something first.
 type stubClock struct {
 	now       time.Time
 	meanwhile func(d time.Duration)

@@ -14,8 +14,8 @@ import (
 	"port67/server/outcome"
 )
 
-// TestServe4_V4_085_W_040_Alarm: clones are counted and named in the log, once a minute at most; clients that show
-// no identifier are nobody's clones.
+// TestServe4_V4_085_W_040_Alarm: clones are counted, and logged at most once per minute. Clients without an
+// identifier never count as clones.
 func TestServe4_V4_085_W_040_Alarm(t *testing.T) {
 	s, server := newSite(t)
 	var log bytes.Buffer
@@ -58,8 +58,8 @@ func TestServe4_V4_085_AlarmOfDecline(t *testing.T) {
 	}
 }
 
-// Copies of a virtual machine have one DUID and one IAID. A machine with one DUID and several cards has an IA for
-// each, or each on a link of its own.
+// Copies of a virtual machine have the same DUID and IAID. A machine with one DUID and several cards has an
+// IA for each card, or has each card on a separate link.
 func TestServe6_W_040_Alarm(t *testing.T) {
 	for _, tt := range []struct {
 		name   string

@@ -21,7 +21,7 @@ import (
 	"port67/storage/storagetest"
 )
 
-// foretoldOptions says in what the words of an explanation differ from the reply that then was sent: address,
+// foretoldOptions returns the differences between an explanation and the reply that was then sent: address,
 // lease time, and every option with its value.
 func foretoldOptions(x *explanation.Explanation, sent []byte) []string {
 	var wrong []string
@@ -35,7 +35,7 @@ func foretoldOptions(x *explanation.Explanation, sent []byte) []string {
 		return nil // A leasequery.
 	}
 	heard := slices.Clone(sent)
-	heard[0] = 1 // Parse reads requests alone.
+	heard[0] = 1 // Parse reads only requests.
 	m, err := wire4.Parse(heard)
 	if err != nil {
 		return []string{err.Error()}
@@ -60,7 +60,7 @@ func foretoldOptions(x *explanation.Explanation, sent []byte) []string {
 			n++
 			d := x.Config.Config.Definitions()
 			plain := config.ValueWords(d, config.Option{Code: o.Code, Data: data})
-			if o.Value != plain && !strings.Contains(o.Value, ": ") { // Sub-options have words of their own.
+			if o.Value != plain && !strings.Contains(o.Value, ": ") { // Sub-options have their own format.
 				wrong = append(wrong, fmt.Sprintf("option %d: %s, sent %s", o.Code, o.Value, plain))
 			}
 		}
@@ -106,9 +106,9 @@ subnets:
   - {prefix: 10.70.0.0/24, pools: [10.70.0.100-10.70.0.102]}
 `
 
-// TestExplain4_AgreesWithServe4: of clients of all kinds, on all links, in all states and with whatever went
-// before, what is explained is what then comes: outcome, octets and destination (scene.explain), and in words
-// address, lease time and options.
+// TestExplain4_AgreesWithServe4: for all kinds of clients, links, states and histories, the explanation
+// matches the actual result. scene.explain compares outcome, bytes and destination, and this test compares
+// the text for address, lease time and options.
 func TestExplain4_AgreesWithServe4(t *testing.T) {
 	seen := map[outcome.Outcome]int{}
 	for seed := range int64(6) {
@@ -192,7 +192,8 @@ func randomWords(r *rand.Rand) []string {
 	return words
 }
 
-// holderWords returns a renewal or a RELEASE of a client that has a lease, otherwise if there is none.
+// holderWords returns a renewal or a RELEASE of a client with a lease. If there is no such client, it returns
+// the argument otherwise.
 func holderWords(r *rand.Rand, s *scene, otherwise []string) []string {
 	var bound []lease.Lease
 	for l := range storage.ViewOf(s.State).Leases(netip.Addr{}) {
@@ -214,7 +215,7 @@ func holderWords(r *rand.Rand, s *scene, otherwise []string) []string {
 	return words
 }
 
-// TestExplanation_Words pins what operators read.
+// TestExplanation_Words pins the text that operators read.
 func TestExplanation_Words(t *testing.T) {
 	s := newScene(t, "random.yaml", []byte(randomNetwork))
 	words := func(message string) string {
@@ -279,7 +280,8 @@ func TestExplanation_Words(t *testing.T) {
 	}
 }
 
-// TestExplanation_Recovery: after a restore new clients get nothing although the pools are empty; that is said.
+// TestExplanation_Recovery: after a restore, new clients get nothing although the pools are empty, and the
+// explanation says why.
 func TestExplanation_Recovery(t *testing.T) {
 	s := newScene(t, "random.yaml", []byte(randomNetwork))
 	s.State.Revive(storage.Found{
@@ -298,7 +300,7 @@ func TestExplanation_Recovery(t *testing.T) {
 	}
 }
 
-// TestExplanation_NoRoom: what a reply is too small for is told as left out, with the size.
+// Options that do not fit into a reply are reported as omitted, with the size.
 func TestExplanation_NoRoom_V4_037(t *testing.T) {
 	long := strings.Repeat("x", 200)
 	s := newScene(t, "small.yaml", []byte("option-overload: off\noptions: {root-path: "+long+", merit-dump: "+long+
@@ -311,7 +313,7 @@ func TestExplanation_NoRoom_V4_037(t *testing.T) {
 	}
 }
 
-// TestExplanation_OwnRules: of an option that nobody can set it is not said that nobody has.
+// TestExplanation_OwnRules: an option that cannot be configured is not reported as "not configured".
 func TestExplanation_OwnRules(t *testing.T) {
 	s := newScene(t, "small.yaml", []byte("subnets: [{prefix: 10.67.0.0/24, pools: [10.67.0.100-10.67.0.109]}]\n"))
 	payload, in := parseScript(t, strings.Fields("DISCOVER client=1 ask=81,42"))
@@ -322,7 +324,7 @@ func TestExplanation_OwnRules(t *testing.T) {
 	}
 }
 
-// inWords returns all that an explanation says, a line each.
+// inWords returns the whole text of an explanation, one item per line.
 func inWords(x *explanation.Explanation) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "message %s\n", x.Message())
@@ -342,8 +344,8 @@ func inWords(x *explanation.Explanation) string {
 	return b.String()
 }
 
-// TestExplain4_Turn: whose turn it is, and what is on offer by this node, are as they are for a message that
-// comes; and to explain a message is not to hear it.
+// TestExplain4_Turn: an explanation uses the same turn order and the same offers as a real message, but has
+// no side effects.
 func TestExplain4_Turn(t *testing.T) {
 	s := newScene(t, "random.yaml", []byte(randomNetwork))
 	s.buckets([]string{"n2"})

@@ -17,13 +17,14 @@ import (
 	"port67/storage/lease"
 )
 
-// flock is clients that are told to renew: what each does by how often it has been told.
+// flock is a group of clients that are told to renew. Each client's reaction depends on how often it has been
+// told.
 type flock struct {
 	*site
 	clock *stubClock
-	times map[netip.Addr][]time.Duration // when each was told
+	times map[netip.Addr][]time.Duration // when each client was told
 	began time.Time
-	heeds func(a netip.Addr, times int) // nil: nobody does anything
+	heeds func(a netip.Addr, times int) // nil: no client reacts
 }
 
 // Send4 implements Sender4.
@@ -84,7 +85,7 @@ func TestRecall_RFC3203_2_2_UntilEachRenews(t *testing.T) {
 			f.alone.Apply(storage.Extend{Addr: a, Key: lease.HardwareKey(1, []byte{2, 0x67, 0, 0, 0, 1}), XID: 2})
 		case a == addr("10.67.1.2") && times == 3:
 			f.alone.Apply(f.bind(2, 2, 2))
-		case a == addr("10.67.1.3") && times == 1: // Denied: it begins anew, and gets another address.
+		case a == addr("10.67.1.3") && times == 1: // Denied: the client restarts, and gets another address.
 			f.alone.Apply(f.bind(3, 33, 2))
 		}
 	}
@@ -135,7 +136,7 @@ func TestRecall_NotAllAtOnce(t *testing.T) {
 	}
 }
 
-// TestRecall_AnyRate: however few are to be told in a second, all of them are, at that rate.
+// TestRecall_AnyRate: all clients are told to renew at the configured rate, however low the rate is.
 func TestRecall_AnyRate(t *testing.T) {
 	const clients = 12
 	for perSecond := 1; perSecond <= 11; perSecond++ {

@@ -30,8 +30,9 @@ func overheard(t *testing.T, words ...string) OverheardReply {
 	}
 }
 
-// TestOverhear: a reply of another server is remembered and told of once an hour; those of the cluster, of relay
-// agents that pass its replies on, and of relay agents that name themselves as server (RFC 5107) are not.
+// TestOverhear: a reply from another server is recorded, and logged once per hour. That does not apply to
+// replies from the cluster, from relay agents that forward them, or from relay agents that name themselves as
+// the server (RFC 5107).
 func TestOverhear(t *testing.T) {
 	s := newScene(t, "foreign", []byte(foreignConfig))
 	var log bytes.Buffer
@@ -76,8 +77,9 @@ func TestOverhear(t *testing.T) {
 	}
 }
 
-// TestOverhear_Named_W_013: a client that chose another server tells of it; that is news, and no alarm, for some
-// make it up. The table is bounded, and what was heard stays.
+// TestOverhear_Named_W_013: a client that chose another server reveals that server. This is logged but raises
+// no alarm, because some clients invent the identifier. The table is bounded, and servers that were seen
+// directly stay in it.
 func TestOverhear_Named_W_013(t *testing.T) {
 	s := newScene(t, "foreign", []byte(foreignConfig))
 	var log bytes.Buffer

@@ -6,8 +6,8 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 )
 
-// Option 39 says what will stand in the DNS: the name of the client, or none if it is not for the taking (RFC
-// 4704 §6).
+// Option 39 reports what will be in the DNS: the client's name, or no name if that name is not available
+// (RFC 4704 §6).
 func TestServe6_DD_001_FQDNOfTheDNS(t *testing.T) {
 	s := newSite6(t, `
 ddns: {domain: lab.example.org}

@@ -18,8 +18,8 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 )
 
-// Of REQUESTs for addresses that nobody offered to their clients, only so many reach the log; who was offered an
-// address, or holds it, is not held back by them (W-053).
+// Only a limited number of REQUESTs for addresses that were never offered reach the log. These REQUESTs do
+// not delay clients that have an offer or a lease (W-053).
 func TestServe4_W_053_StrangersDoNotFillTheLog(t *testing.T) {
 	s, server := newSite(t)
 	xid := 0
@@ -56,11 +56,11 @@ func TestServe4_W_053_StrangersDoNotFillTheLog(t *testing.T) {
 	}
 }
 
-// DISCOVERs of strangers that only the log could serve, because the part of this node is on offer or used up, and
-// dynamic BOOTP pass the same limit as their REQUESTs (W-053).
+// The limit for REQUESTs of unknown clients also applies to dynamic BOOTP, and to DISCOVERs that need the log
+// because this node's share is offered or used up (W-053).
 func TestServe4_W_053_OffersThroughTheLogAreLimited(t *testing.T) {
 	s, server := newSite(t)
-	others := storage.SetBuckets{Epoch: 2} // All but one bucket are another node's.
+	others := storage.SetBuckets{Epoch: 2} // All buckets except one belong to another node.
 	for i := range others.Owners {
 		others.Owners[i] = "n2"
 	}
@@ -94,7 +94,7 @@ func TestServe4_W_053_OffersThroughTheLogAreLimited(t *testing.T) {
 	}
 }
 
-// The warning says who, in which subnet, and which setting is behind it with its value.
+// The warning names the sender, the subnet, and the responsible setting with its value.
 func TestLimited_NamesSubnetAndSetting(t *testing.T) {
 	s, server := newSite(t)
 	var log strings.Builder
@@ -115,8 +115,8 @@ func TestLimited_NamesSubnetAndSetting(t *testing.T) {
 	}
 }
 
-// Of REQUESTs of made-up machines only so many reach the log, whatever they ask for, and the warning names the relay
-// agent by its address on their link (W-053).
+// Only a limited number of REQUESTs from forged machines reach the log, whatever they ask for. The warning
+// names the relay agent by its address on their link (W-053).
 func TestServe6_W_053_StrangersDoNotFillTheLog(t *testing.T) {
 	s := newSite6(t, "limits: {strangers: 1/s burst 20}\n"+floor6)
 	var log strings.Builder
@@ -141,8 +141,8 @@ func TestServe6_W_053_StrangersDoNotFillTheLog(t *testing.T) {
 	}
 }
 
-// Over IPv6 the same limits hold: of a client by its DUID, of a circuit by the interface-id, and of direct clients by
-// their interface. Renewals pass all but the first (W-053).
+// The same limits apply over IPv6: per client by DUID, per circuit by interface-id, and for direct clients by
+// interface. Only the first limit applies to renewals (W-053).
 func TestAdmit_W_053_IPv6(t *testing.T) {
 	const router = "\x20\x01\x0d\xb8\x00\x67\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01"
 	limits := config.DefaultLimits()

@@ -19,8 +19,8 @@ import (
 	"port67/storage/lease"
 )
 
-// cutOff is a site whose cluster has lost its quorum: proposals wait in vain until their time is over. Nothing
-// is sent for an exchange whose time is over, as in package listen.
+// cutOff is a site whose cluster has lost its quorum, so proposals time out. As in package listen, nothing is
+// sent for an exchange that has timed out.
 type cutOff struct{ *site }
 
 func (s cutOff) WithTimeout(ctx context.Context, _ time.Duration) (context.Context, context.CancelFunc) {
@@ -41,8 +41,8 @@ func (s cutOff) Send4(ctx context.Context, payload []byte, to answering.Dest) er
 	return s.site.Send4(ctx, payload, to)
 }
 
-// A client that renews late, when less than half of its lease is booked still, is told what is left although the
-// cluster was asked in vain (HA-012).
+// A client renews late, when less than half of its lease time is still booked. It gets the remaining time,
+// although the proposal has failed (HA-012).
 func TestServe4_HA_012_RenewalWithoutQuorum(t *testing.T) {
 	s, server := newSite(t)
 	say := func(server *Server, line string) (dhcp4.MessageType, netip.Addr, outcome.Outcome) {
@@ -97,8 +97,8 @@ func TestServe6_P10_CommittedRenewalsNeedAQuorum(t *testing.T) {
 	}
 }
 
-// TestServe6_P13_OnlyTheClusterDenies: without a quorum nobody is told that a lease is unknown, or that an address is of
-// another link. Other nodes may know better.
+// TestServe6_P13_OnlyTheClusterDenies: without a quorum, no client is told that its lease is unknown or that
+// its address belongs to another link, because other nodes may know better.
 func TestServe6_P13_OnlyTheClusterDenies(t *testing.T) {
 	s := newSite6(t, floor6)
 	_, server := s.bind(1, na(1))

@@ -13,7 +13,7 @@ import (
 	"port67/server/outcome"
 )
 
-// through returns m as a relay agent forwards it whose address on the link of the client is link.
+// through returns m as forwarded by a relay agent with the address link on the client's link.
 func through(link string, m dhcpv6.DHCPv6, options ...dhcpv6.Option) dhcpv6.DHCPv6 {
 	r, err := dhcpv6.EncapsulateRelay(m, dhcpv6.MessageTypeRelayForward, net.ParseIP(link), net.ParseIP("fe80::1"))
 	if err != nil {
@@ -29,7 +29,7 @@ func raw(code dhcpv6.OptionCode, data string) dhcpv6.Option {
 	return &dhcpv6.OptionGeneric{OptionCode: code, OptionData: []byte(data)}
 }
 
-// relayed6 has a link behind each of two relay agents, and what every level can say of the options of a class.
+// relayed6 has a link behind each of two relay agents, and options for a class at every level.
 const relayed6 = `
 lease: {default: 1h}
 classes:
@@ -56,7 +56,7 @@ subnets:
 
 var phone = &dhcpv6.OptVendorClass{EnterpriseNumber: 9, Data: [][]byte{[]byte("phone")}}
 
-// told returns the option of that code of a message as text.
+// told returns the option with the given code as text.
 func told(m *dhcpv6.Message, code dhcpv6.OptionCode) string {
 	if m == nil {
 		return "no answer"
@@ -76,7 +76,7 @@ func in(t *testing.T, prefix string, got []string) {
 	}
 }
 
-// Pools and subnets are open to classes, and options have values for them, as for DHCPv4.
+// Pools and subnets can be restricted to classes, and options can have values per class, as in DHCPv4.
 func TestServe6_ClassesAtEveryLevel(t *testing.T) {
 	s := newSite6(t, relayed6)
 	ask := func(n byte, link string, options ...dhcpv6.Option) *dhcpv6.Message {
@@ -112,7 +112,7 @@ func TestServe6_ClassesAtEveryLevel(t *testing.T) {
 	in(t, "2001:db8:2::/64", got)
 }
 
-// A subnet is found by the relay agents that it names, and asked for by no other.
+// A subnet is selected by the relay agents that it lists, and no other agent can request it.
 func TestServe6_RelaysOfASubnet(t *testing.T) {
 	s := newSite6(t, relayed6)
 	got, _ := gets(s.say(through("2001:db8:ffff::1", message(dhcpv6.MessageTypeSolicit, 1, na(1)))))
@@ -125,7 +125,7 @@ func TestServe6_RelaysOfASubnet(t *testing.T) {
 	}
 }
 
-// What stands at a port is known by the port: its address, its prefix, and its options.
+// A device is identified by its port, and gets the port's address, prefix and options.
 func TestServe6_ReservedForAPlace(t *testing.T) {
 	s := newSite6(t, relayed6)
 	port := func(n byte, id string, options ...dhcpv6.Option) *dhcpv6.Message {
@@ -147,7 +147,7 @@ func TestServe6_ReservedForAPlace(t *testing.T) {
 	}
 }
 
-// Agents around agents: each gets its own part back, and what it asked for.
+// With nested relay agents, each agent gets back its own part and the options that it asked for.
 func TestServe6_NestedRelayAgents(t *testing.T) {
 	s := newSite6(t, relayed6)
 	m := through("::", message(dhcpv6.MessageTypeSolicit, 1, na(1)), dhcpv6.OptInterfaceID([]byte("port 7")),
@@ -173,8 +173,8 @@ func TestServe6_NestedRelayAgents(t *testing.T) {
 	}
 }
 
-// What relay agents supply for the client is passed on, if the registry allows that for the option and the
-// configuration has none.
+// An option that relay agents supply for the client is passed on if the registry allows that, and if the
+// configuration does not set the option.
 func TestServe6_V6_095_RelaySupplied(t *testing.T) {
 	const erp, other = "\x00\x41\x00\x05\x03erp\x00", "\x00\x17\x00\x10\x20\x01\x0d\xb8\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x53"
 	supplied := func(s *site6) *dhcpv6.Message {
@@ -191,7 +191,7 @@ func TestServe6_V6_095_RelaySupplied(t *testing.T) {
 	}
 }
 
-// The port that a relay agent sends from is that of the reply, if it says so.
+// The reply goes to the relay agent's source port if the agent asks for that.
 func TestServe6_V6_092_RelayPort(t *testing.T) {
 	s := newSite6(t, relayed6)
 	s.in.Src = netip.MustParseAddrPort("[2001:db8:9::1]:40000")
@@ -204,7 +204,7 @@ func TestServe6_V6_092_RelayPort(t *testing.T) {
 	}
 }
 
-// Who may send to a node itself renews from any link, without its relay agent.
+// A client that may use unicast renews from any link, without its relay agent.
 func TestServe6_UnicastFromAnotherLink(t *testing.T) {
 	s := newSite6(t, "unicast: answer"+relayed6)
 	var got []string
@@ -223,8 +223,8 @@ func TestServe6_UnicastFromAnotherLink(t *testing.T) {
 	}
 }
 
-// What is reserved for a machine: an address and a prefix by its DUID or its hardware address, its name and its
-// options. Its other IAs get something else.
+// A machine gets its reserved address, prefix, name and options by its DUID or its hardware address. Its
+// other IAs get other addresses and prefixes.
 func TestServe6_ReservedForAMachine(t *testing.T) {
 	s := newSite6(t, `
 subnets:
@@ -256,7 +256,7 @@ subnets:
 	if got := told(s.say(message(dhcpv6.MessageTypeSolicit, 5, na(1), name)), 39); got != "\x06\x02pc" {
 		t.Errorf("who has no reservation is called %q", got)
 	}
-	for n := range byte(20) { // All other prefixes are given away.
+	for n := range byte(20) { // All other prefixes are assigned.
 		if got, _ := gets(s.say(message(dhcpv6.MessageTypeRequest, 100+n, dhcpv6.OptServerID(r.Options.ServerID()), pd(1)))); len(got) > 0 &&
 			got[0] == "2001:db8:9900::/56" {
 			t.Errorf("another router gets %v", got)

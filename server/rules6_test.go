@@ -17,7 +17,7 @@ import (
 	"port67/storage/storagetest"
 )
 
-// ends has a client say m, and wants the exchange to end so, without an answer.
+// ends sends m, and expects the given outcome and no answer.
 func (s *site6) ends(rule string, want outcome.Outcome, m dhcpv6.DHCPv6) {
 	s.t.Helper()
 	if r := s.say(m); r != nil || s.ended != want {
@@ -108,7 +108,7 @@ func TestServe6_Rebind(t *testing.T) {
 	}
 }
 
-// A client that has moved without noticing would use its old address until that ends.
+// A client that has moved without noticing would use its old address until the address expires.
 func TestServe6_AClientThatHasMoved(t *testing.T) {
 	s := newSite6(t, strings.TrimSpace(floor6)+"\n  - {prefix: \"2001:db8:68::/64\", pools: [\"2001:db8:68::/64\"]}\n")
 	had, server := s.bind(1, na(1))
@@ -163,8 +163,8 @@ func TestServe6_RelayWithoutLinkAddress(t *testing.T) {
 	}
 }
 
-// Some relay agents only have a link-local address on the link of their clients, and send from another link. Who is
-// among the relays of a subnet speaks for clients there.
+// Some relay agents have only a link-local address on their clients' link, and send from another link. An
+// agent that is listed in the relays of a subnet represents the clients of that subnet.
 func TestServe6_RelayWithLinkLocalAddress(t *testing.T) {
 	s := newSite6(t, `
 subnets:
@@ -203,7 +203,7 @@ func TestServe6_NodesTakeTurns(t *testing.T) {
 			t.Errorf("HA-031: client %d, after three seconds, is offered %v after %d waits", n, got, s.waits)
 		}
 	}
-	if turns[true] == 0 || turns[true] > 5 { // The other never answers: soon it is not waited for any more.
+	if turns[true] == 0 || turns[true] > 5 { // The other node never answers, so this node soon stops waiting for it.
 		t.Errorf("HA-031: this node of two waits for the other with %d of 40 clients", turns[true])
 	}
 }
@@ -217,7 +217,7 @@ func TestServe6_DUIDsOfOthers(t *testing.T) {
 	}
 }
 
-// Firmware that boots over IPv6 is in the same classes as over IPv4, and gets what they have.
+// Firmware that boots over IPv6 is in the same classes as over IPv4, and gets their settings.
 func TestServe6_NetworkBoot(t *testing.T) {
 	s := newSite6(t, strings.TrimSpace(floor6)+`
 by-class:

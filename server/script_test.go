@@ -34,8 +34,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite what the tests compare with")
 
-// TestScripts plays testdata/*.txtar: a configuration, what happens (NAME.do), what node n1 hears (NAME.hear,
-// one message), and what comes of it (NAME.expect). With -update it writes what came of it.
+// TestScripts runs testdata/*.txtar. Each file has a configuration, events (NAME.do), single messages that
+// node n1 receives (NAME.hear), and the expected results (NAME.expect). With -update it writes the actual
+// results.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -84,7 +85,8 @@ func play(t *testing.T, file string) {
 	}
 }
 
-// scene is node n1 of three, with a replicated state but without a cluster. It is all ports of its Server.
+// scene is node n1 of three, with a replicated state but without a cluster. It implements all ports of its
+// Server.
 type scene struct {
 	*storagetest.Alone
 	t      rapid.TB
@@ -92,24 +94,24 @@ type scene struct {
 	clock  *stubClock
 	trace  []string
 
-	quorum   error // what Propose says; nil if there is one
-	late     bool  // then: the command is committed all the same
+	quorum   error // the error of Propose; nil if there is a quorum
+	late     bool  // the command is committed despite the error
 	touch    bool
 	anchor   bool
 	age      time.Duration  // of the next packet
-	answers  storage.NodeID // who answers while n1 waits
+	answers  storage.NodeID // the node that answers while n1 waits, if any
 	onCommit time.Duration  // how long a commit takes
 	onProbe  time.Duration  // how long a probe takes
 	ended    outcome.Outcome
-	served   answering.Exchange // what n1 heard last
+	served   answering.Exchange // the last exchange that n1 received
 	sent     []byte             // the last reply, and where it went
 	sentTo   answering.Dest
 
-	squatters map[netip.Addr]string // who answers for an address: hardware address in hex, or router
-	mute      bool                  // nobody can be asked
-	answered  bool                  // one of these, while the last message was served
+	squatters map[netip.Addr]string // the device that answers probes for an address: hardware address in hex, or "router"
+	mute      bool                  // probing is impossible
+	answered  bool                  // one of these answered while the last message was served
 
-	unexplained bool // messages are not explained before they are heard
+	unexplained bool // messages are not explained before they are served
 }
 
 func newScene(t rapid.TB, file string, yaml []byte) *scene {
@@ -133,7 +135,7 @@ func newScene(t rapid.TB, file string, yaml []byte) *scene {
 	return s
 }
 
-// restart begins anew with a node that remembers nothing but the state.
+// restart replaces the node with one that has only the state.
 func (s *scene) restart() {
 	s.server = New(Options{
 		Self: "n1", Cluster: "test", Reader: s, Proposer: s, Timekeeper: s, Notifier: s, Sender: s, Observer: s,
@@ -142,7 +144,7 @@ func (s *scene) restart() {
 	})
 }
 
-// found founds the cluster of three that these tests have.
+// found creates the cluster of three nodes that these tests use.
 func found(a *storagetest.Alone) error {
 	return a.Found("test", storagetest.Member("n1", "10.67.0.2"), storagetest.Member("n2", "10.67.0.3"),
 		storagetest.Member("n3", "10.67.0.4"))
@@ -154,13 +156,13 @@ func (s *scene) buckets(ids []string) {
 	}
 }
 
-// pass lets time go by on all clocks.
+// pass advances all clocks.
 func (s *scene) pass(d time.Duration) {
 	s.Pass(d)
 	s.clock.now = s.clock.now.Add(d)
 }
 
-// do lets something happen: one line of a .do section.
+// do runs one line of a .do section.
 func (s *scene) do(words []string) {
 	arg := strings.Join(words[1:], " ")
 	switch words[0] {
@@ -171,7 +173,7 @@ func (s *scene) do(words []string) {
 		}
 		s.pass(d)
 		s.Apply(storage.Tick{})
-	case "quorum": // there, lost, unknown, or late: it is there, but its word comes to nobody
+	case "quorum": // there, lost, unknown, or late: commands are committed, but their results are lost
 		s.quorum = map[string]error{"there": nil, "lost": storage.ErrNoLeader, "unknown": storage.ErrUnknown,
 			"late": storage.ErrUnknown}[arg]
 		s.late = arg == "late"
@@ -184,15 +186,15 @@ func (s *scene) do(words []string) {
 		s.anchor = arg == "there"
 	case "buckets": // the nodes that own them
 		s.buckets(words[1:])
-	case "answers": // the node that answers while n1 waits, or nobody
+	case "answers": // the node that answers while n1 waits, if any
 		s.answers = storage.NodeID(strings.TrimPrefix(arg, "nobody"))
-	case "squats": // who answers for an address from now on: ADDRESS HARDWARE, "router" if one stands between
+	case "squats": // a device answers probes from now on: ADDRESS HARDWARE, or "router" if a router is in between
 		s.squatters[netip.MustParseAddr(words[1])] = words[2]
-	case "leaves": // nobody answers for an address any more
+	case "leaves": // no device answers for the address any more
 		delete(s.squatters, netip.MustParseAddr(arg))
-	case "mute": // on, off: whether nobody can be asked
+	case "mute": // on, off: whether probing is impossible
 		s.mute = arg == "on"
-	case "ahead": // n1 probes ahead of need
+	case "ahead": // n1 probes in advance
 		s.server.ProbeAhead(context.Background())
 	case "age", "commit", "probe": // of the next packet; how long the next commit takes, or the next probe
 		d, err := time.ParseDuration(arg)
@@ -205,7 +207,7 @@ func (s *scene) do(words []string) {
 	}
 }
 
-// hear lets n1 hear a message, and returns what came of it.
+// hear delivers a message to n1, and returns the result.
 func (s *scene) hear(words []string) string {
 	s.trace = nil
 	payload, in := parseScript(s.t, words)
@@ -231,9 +233,9 @@ func (s *scene) hear(words []string) string {
 	return strings.Join(append(s.trace, "outcome  "+o.String()), "\n") + "\n"
 }
 
-// explain has d explained, and returns what holds the explanation to what Serve4 then does. Where the cluster
-// cannot be asked, another node answers meanwhile, an address turns out to be used, or the packet is old,
-// nobody can foretell it.
+// explain explains d, and returns a function that compares the explanation with the result of Serve4. The
+// result cannot be predicted if the cluster is unreachable, another node answers first, an address turns out
+// to be in use, or the packet is old.
 func (s *scene) explain(d Datagram) func(outcome.Outcome) {
 	before := storage.ViewOf(s.State).Digest()
 	x := s.server.Explain4(context.Background(), d)
@@ -265,7 +267,7 @@ func replyWords(payload []byte) string {
 
 func (s *scene) say(format string, a ...any) { s.trace = append(s.trace, fmt.Sprintf(format, a...)) }
 
-// wait is what happens while n1 waits for the nodes ahead.
+// wait simulates the time in which n1 waits for the nodes ahead.
 func (s *scene) wait(d time.Duration) {
 	s.say("wait     %v", d)
 	if s.answers != "" {
@@ -331,7 +333,7 @@ func (s *scene) Leader() storage.NodeID { return "" }
 // Handled implements Neighbours.
 func (s *scene) Handled(x answering.Exchange, _ netip.Addr) { s.say("tell     handled xid=%x", x.XID) }
 
-// Ask implements Notifier: the other nodes do not say.
+// Ask implements Notifier. The other nodes do not answer.
 func (s *scene) Ask(answering.Exchange, []storage.NodeID) {}
 
 // Send4 implements Sender4.

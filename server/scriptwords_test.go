@@ -24,8 +24,8 @@ var typeWords = map[string]dhcp4.MessageType{
 	"LEASEUNKNOWN": dhcp4.LeaseUnknown, "LEASEACTIVE": dhcp4.LeaseActive,
 }
 
-// parseScript turns a line like "DISCOVER xid=1 client=1 giaddr=10.68.0.1" into a datagram that n1 hears on
-// eth0, by broadcast unless dst says otherwise. client=N is the hardware address 02:67:00:00:00:N.
+// parseScript turns a line like "DISCOVER xid=1 client=1 giaddr=10.68.0.1" into a datagram that n1 receives
+// on eth0, as a broadcast unless dst is set. client=N is the hardware address 02:67:00:00:00:N.
 func parseScript(t rapid.TB, words []string) ([]byte, answering.Ingress) {
 	t.Helper()
 	b := make([]byte, 240)
@@ -124,7 +124,7 @@ func field(t rapid.TB, b []byte, in *answering.Ingress, name, value string) []by
 	return nil
 }
 
-// describe tells a command in a line.
+// describe formats a command as one line.
 func describe(c storage.Command) string {
 	switch c := c.(type) {
 	case storage.Offer:
@@ -142,7 +142,7 @@ func describe(c storage.Command) string {
 	return fmt.Sprintf("%T", c)
 }
 
-// describeReply tells a reply in a line, from its octets: what is zero is left out, options as they stand.
+// describeReply formats an encoded reply as one line. Zero fields are omitted, and options keep their order.
 func describeReply(b []byte) string {
 	var s strings.Builder
 	options := b[240:]
@@ -169,7 +169,7 @@ func describeReply(b []byte) string {
 	}
 	fmt.Fprintf(&s, " chaddr=%v", net.HardwareAddr(b[28:34]))
 	for options[0] != 255 {
-		if options[0] == 0 { // Pad, behind the names of boot server and boot file
+		if options[0] == 0 { // Pad, after the names of the boot server and the boot file
 			options = options[1:]
 			continue
 		}

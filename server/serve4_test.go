@@ -25,7 +25,8 @@ import (
 	"port67/storage/storagetest"
 )
 
-// site is all ports of a Server at once, for many clients at a time: one state, replies by transaction.
+// site implements all ports of a Server for many concurrent clients. It has one state, and keeps replies by
+// transaction.
 type site struct {
 	mu      sync.RWMutex
 	alone   *storagetest.Alone
@@ -70,7 +71,7 @@ func (s *site) Read(f func(storage.View)) {
 	s.alone.Read(f)
 }
 
-// Propose does what a node that leads does.
+// Propose applies the command as a leader does.
 func (s *site) Propose(_ context.Context, c storage.Command) (storage.Result, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +114,7 @@ func (s *site) Send4(_ context.Context, payload []byte, _ answering.Dest) error 
 	return nil
 }
 
-// reply returns message type and yiaddr of what was sent in answer to xid.
+// reply returns the message type and yiaddr of the reply to xid.
 func (s *site) reply(xid uint32) (dhcp4.MessageType, netip.Addr) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -189,8 +190,8 @@ func TestServe4_V4_107_SameMessageAtOnceIsAnsweredOnce(t *testing.T) {
 	}
 }
 
-// An exchange that waits for nobody needs no timer, and one that no other node can have heard is nothing to remember of
-// them: so it is with most of what comes, renewals.
+// An exchange that waits for no other node needs no timer, and an exchange that no other node can have
+// received is not tracked. Both apply to renewals, which are most of the traffic.
 func TestServe4_WhoWaitsForNobody(t *testing.T) {
 	s, server := newSite(t)
 	for _, c := range []struct {
@@ -213,7 +214,7 @@ func TestServe4_WhoWaitsForNobody(t *testing.T) {
 	}
 }
 
-// Whoever calls Serve4 uses the datagram's buffer again, and Serve4 itself all else that it works on.
+// The caller of Serve4 reuses the datagram's buffer, and Serve4 reuses its own working memory.
 func TestServe4_KeepsNothingOfADatagram(t *testing.T) {
 	s, server := newSite(t)
 	serve := func(line string) {
@@ -238,7 +239,7 @@ func TestServe4_KeepsNothingOfADatagram(t *testing.T) {
 	}
 }
 
-// FuzzServe4 throws any octets at a server: none may make it panic, wait without end or lack an outcome.
+// FuzzServe4 sends arbitrary bytes to a server, which must not panic, hang or return without an outcome.
 func FuzzServe4(f *testing.F) {
 	var t testing.T
 	for _, line := range []string{
@@ -269,8 +270,8 @@ func FuzzServe4(f *testing.F) {
 	})
 }
 
-// Where strangers have used up what they may, a DISCOVER that asks for rapid commit is offered an address like any other:
-// that costs the log nothing (V4-111, W-053).
+// When unknown clients have used up their limit, a DISCOVER with rapid commit gets a normal OFFER, which
+// needs no log entry (V4-111, W-053).
 func TestServe4_V4_111_W_053_RapidCommitBeyondTheLimit(t *testing.T) {
 	s, server := newSite(t)
 	var c config.Config
@@ -307,8 +308,8 @@ func TestServe4_V4_111_W_053_RapidCommitBeyondTheLimit(t *testing.T) {
 	}
 }
 
-// TestServe4_V4_108_FloodIsNoFloodOfProbes: however many clients ask, so many addresses are probed and no more;
-// the others are offered unprobed.
+// TestServe4_V4_108_FloodIsNoFloodOfProbes: the number of probes is limited, however many clients ask.
+// Further addresses are offered without a probe.
 func TestServe4_V4_108_FloodIsNoFloodOfProbes(t *testing.T) {
 	s := newScene(t, "flood", []byte("probe: {icmp: on}\nsubnets:\n  - prefix: 10.67.0.0/16\n"+
 		"    pools: [10.67.1.0-10.67.9.255]\n"))
@@ -337,8 +338,8 @@ func TestServe4_V4_108_FloodIsNoFloodOfProbes(t *testing.T) {
 	}
 }
 
-// TestServe4_V4_108_WhoAnswersForAllIsNotBelieved: a device that answers for every address takes some of them
-// out of service, not the pool.
+// TestServe4_V4_108_WhoAnswersForAllIsNotBelieved: a device that answers for every address takes only some
+// addresses out of service, not the whole pool.
 func TestServe4_V4_108_WhoAnswersForAllIsNotBelieved(t *testing.T) {
 	s := newScene(t, "proxy", []byte("probe: {arp: on}\nsubnets:\n  - prefix: 10.67.0.0/24\n"+
 		"    pools: [10.67.0.100-10.67.0.199]\n"))
@@ -356,7 +357,7 @@ func TestServe4_V4_108_WhoAnswersForAllIsNotBelieved(t *testing.T) {
 	}
 }
 
-// TestServe4_ProbingOff_ProbesNothing: without the setting nobody is asked.
+// TestServe4_ProbingOff_ProbesNothing: without the setting, no address is probed.
 func TestServe4_ProbingOff_ProbesNothing(t *testing.T) {
 	s := newScene(t, "off", []byte("subnets:\n  - prefix: 10.67.0.0/24\n    pools: [10.67.0.100-10.67.0.199]\n"))
 	s.server.ProbeAhead(context.Background())

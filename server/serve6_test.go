@@ -22,7 +22,7 @@ import (
 	"port67/storage/storagetest"
 )
 
-// site6 is a link with a server of DHCPv6, and clients that speak by another codec than ours.
+// site6 is a link with a DHCPv6 server, and clients that use an independent codec.
 type site6 struct {
 	*site
 	t      testing.TB
@@ -85,7 +85,7 @@ func (s *site6) Send6(ctx context.Context, payload []byte, to answering.Dest) er
 	return nil
 }
 
-// say has a client say m, and returns the answer, nil if there is none.
+// say sends m from a client, and returns the answer, or nil if there is none.
 func (s *site6) say(m dhcpv6.DHCPv6) *dhcpv6.Message {
 	s.t.Helper()
 	s.sent = nil
@@ -104,7 +104,7 @@ func (s *site6) say(m dhcpv6.DHCPv6) *dhcpv6.Message {
 	return inner
 }
 
-// duidOf returns the DUID of client n, of its hardware address.
+// duidOf returns the DUID of client n, which is derived from its hardware address.
 func duidOf(n byte) dhcpv6.DUID {
 	return &dhcpv6.DUIDLL{HWType: iana.HWTypeEthernet, LinkLayerAddr: net.HardwareAddr{2, 0x67, 0, 0, 0, n}}
 }
@@ -144,7 +144,7 @@ func pd(iaid byte, prefixes ...string) dhcpv6.Option {
 	return ia
 }
 
-// gets returns the addresses and prefixes that a reply tells with a lifetime, and the status codes in its IAs.
+// gets returns the addresses and prefixes with a lifetime in a reply, and the status codes in its IAs.
 func gets(m *dhcpv6.Message) (out []string, codes []iana.StatusCode) {
 	if m == nil {
 		return nil, nil
@@ -256,8 +256,8 @@ func TestServe6_Router(t *testing.T) {
 	}
 }
 
-// TestServe6_RouterThatRemembersAnotherLength has a router name its prefix with a length that it does not have, or
-// a length alone, when it renews. What it hears is what it has.
+// In this test, a renewing router sends its prefix with a wrong length, or only a length. The reply contains
+// its actual prefix.
 func TestServe6_RouterThatRemembersAnotherLength(t *testing.T) {
 	s := newSite6(t, floor6)
 	got, server := s.bind(1, pd(1))
@@ -288,8 +288,8 @@ func TestServe6_Reserved(t *testing.T) {
 	}
 }
 
-// A virtual machine has a hardware address of local administration, as this client, of which its link-local address
-// is made.
+// Like a virtual machine, this client has a locally administered hardware address, from which its link-local
+// address is derived.
 func TestServe6_ReservedByInterfaceID(t *testing.T) {
 	s := newSite6(t, floor6)
 	s.in.Src = netip.MustParseAddrPort("[fe80::67:ff:fe00:8]:546")

@@ -23,7 +23,7 @@ import (
 	"port67/storage/storagetest"
 )
 
-// rarpConfig promises addresses by RARP to devices 1 and 2, and on another link to device 3.
+// rarpConfig reserves addresses for RARP for devices 1 and 2, and on another link for device 3.
 const rarpConfig = `subnets:
   - prefix: 10.67.0.0/24
     pools: [10.67.0.100-10.67.0.199]
@@ -36,8 +36,8 @@ const rarpConfig = `subnets:
       - {hardware: 02:67:00:00:00:03, address: 10.68.0.9, rarp: on}
 `
 
-// floor is three nodes on one link that hear the same frames and tell each other what they have answered. It
-// is the ports that they share.
+// floor is three nodes on one link that receive the same frames and notify each other of their answers. It
+// implements the ports that they share.
 type floor struct {
 	*storagetest.Alone
 	t     *testing.T
@@ -45,15 +45,15 @@ type floor struct {
 	now   time.Time
 }
 
-// stand is one node of a floor, with the ports that are its own.
+// stand is one node of a floor, with its own ports.
 type stand struct {
 	*floor
 	id      storage.NodeID
 	rarp    *RARP
-	off     bool // it hears nothing
-	deaf    bool // to what the others tell
+	off     bool // the node receives nothing
+	deaf    bool // the node gets no notices from the others
 	touch   bool
-	trouble error // of its sender
+	trouble error // the error of its sender
 	sent    [][]byte
 	ended   outcome.Outcome
 	log     bytes.Buffer
@@ -89,7 +89,8 @@ func (f *floor) must(c storage.Command) {
 	}
 }
 
-// own gives all buckets but one each to the first of ids: all serve, and the first is the owner of each device.
+// own gives one bucket to each of ids, and the rest to the first. So all nodes serve, and the first owns
+// every device.
 func (f *floor) own(ids ...storage.NodeID) {
 	f.t.Helper()
 	devices := make(map[int]bool)
@@ -151,7 +152,7 @@ func request(device byte) rarp.Frame {
 	}
 }
 
-// hear lets the node hear octets and returns how that ended.
+// hear delivers a frame to the node, and returns the outcome.
 func (s *stand) hear(octets []byte) outcome.Outcome {
 	s.t.Helper()
 	o := s.rarp.Serve(s.t.Context(), RARPFrame{
@@ -167,7 +168,7 @@ func (s *stand) hear(octets []byte) outcome.Outcome {
 	return o
 }
 
-// ask lets all nodes hear a request of a device, in their order, and returns who answered.
+// ask delivers a device's request to all nodes in order, and returns the nodes that answered.
 func (f *floor) ask(device byte) (by []string) {
 	f.t.Helper()
 	r := request(device)
@@ -190,7 +191,7 @@ func TestRARP_RP_001_RP_014_ReplyIsUnicastAndAlwaysTheSame(t *testing.T) {
 	f := newFloor(t, rarpConfig)
 	n := f.nodes[0]
 	r := request(1)
-	r.Src = rarp.MAC{2, 0x67, 0, 0, 0, 0x77} // RP-003: one asks for another.
+	r.Src = rarp.MAC{2, 0x67, 0, 0, 0, 0x77} // RP-003: one device asks for another.
 	want := rarp.Frame{
 		Dst: r.Src, Src: n.mac(), Op: rarp.ReplyReverse, SHA: n.mac(), THA: r.THA,
 		SPA: netip.MustParseAddr("10.67.0.2"), TPA: netip.MustParseAddr("10.67.0.101"),
@@ -212,7 +213,7 @@ func TestRARP_RP_001_RP_014_ReplyIsUnicastAndAlwaysTheSame(t *testing.T) {
 	}
 }
 
-// Whatever is not answered is counted, and nothing of it is logged above debug (RP-008).
+// Every unanswered request is counted, and is logged only at debug level (RP-008).
 func TestRARP_SilentAndCounted(t *testing.T) {
 	f := newFloor(t, rarpConfig)
 	n := f.nodes[0]
@@ -269,7 +270,7 @@ func TestRARP_RP_006_WarnsOnceOfEachDeviceOnAnotherLink(t *testing.T) {
 func TestRARP_RP_010_OneReplyByTheOwner(t *testing.T) {
 	f := newFloor(t, rarpConfig)
 	for i := range 8 {
-		// Often enough within three seconds, had nobody answered.
+		// Without answers, this many requests within three seconds would bring in the other nodes.
 		if by := f.ask(1); !slices.Equal(by, []string{"n1"}) {
 			t.Errorf("request %d answered by %v, want the owner alone", i, by)
 		}
@@ -298,7 +299,7 @@ func TestRARP_RP_010_OwnerIsDead(t *testing.T) {
 			t.Errorf("request %d after the second died: answered by %v, want %v", i+1, by, want)
 		}
 	}
-	f.own("n3") // The leader has given away what the dead had.
+	f.own("n3") // The leader has reassigned the buckets of the dead nodes.
 	f.now = f.now.Add(time.Minute)
 	if by := f.ask(1); !slices.Equal(by, []string{"n3"}) {
 		t.Errorf("answered by %v, want n3 at once", by)
@@ -337,7 +338,7 @@ func TestRARP_RP_011_Storm(t *testing.T) {
 	}
 }
 
-// RP-012: when a device was heard last is known, and nothing enters the log of the cluster.
+// RP-012: the time of a device's last request is known, and nothing is written to the cluster's log.
 func TestRARP_RP_012_NoLeaseButLastSeen(t *testing.T) {
 	f := newFloor(t, rarpConfig)
 	before, index := storage.ViewOf(f.State).Digest(), f.Index
@@ -353,7 +354,7 @@ func TestRARP_RP_012_NoLeaseButLastSeen(t *testing.T) {
 	}
 }
 
-// What RARP has told is not taken back: who may not know the latest configuration tells nothing.
+// A RARP answer cannot be revoked, so a node that may lack the latest configuration stays silent.
 func TestRARP_SilentOutOfTouchAndTooLate(t *testing.T) {
 	f := newFloor(t, rarpConfig)
 	n := f.nodes[0]
@@ -390,7 +391,7 @@ func TestRARP_Wanted(t *testing.T) {
 	}
 }
 
-// RP-009: DHCP gives the address to the same device and to nobody else.
+// RP-009: DHCP gives the address to the same device, and to no other.
 func TestRARP_RP_009_DHCPGivesTheSameAddress(t *testing.T) {
 	s := newScene(t, "dhcp.yaml", []byte(rarpConfig))
 	if came := s.hear(strings.Fields("DISCOVER xid=1 client=1")); !strings.Contains(came, "10.67.0.101") {

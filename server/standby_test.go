@@ -148,7 +148,7 @@ func TestStandBy_AnsweredMessagesAreOnlyCounted(t *testing.T) {
 	}
 }
 
-// n3 comes before n1 in the order that begins with n2, so n1 answers after two steps in all.
+// n3 comes before n1 in the order that begins with n2, so n1 answers after two steps in total.
 func TestStandBy_HA_002_TakesOverInItsTurn(t *testing.T) {
 	w := newWatcher(t)
 	for _, in := range []Datagram{w.datagram("DISCOVER xid=2"), w.solicit(2)} {
@@ -241,7 +241,7 @@ func TestServe_BusyClusterShedsNewClientsWhileTheLogIsBehind(t *testing.T) {
 	}
 }
 
-// BenchmarkStandBy is one DISCOVER that the leader answers: the message, the notice and the sweep.
+// BenchmarkStandBy measures one DISCOVER that the leader answers: the message, the notice and the sweep.
 func BenchmarkStandBy(b *testing.B) {
 	w := newWatcher(b)
 	in := w.datagram("DISCOVER xid=2")

@@ -21,11 +21,11 @@ import (
 	"port67/storage/lease"
 )
 
-// FuzzStories makes octets into what several machines, their operator and bad luck do to one node over days, and
-// holds the state to its invariants and the replies to safety.md §1 after every step. The first octet chooses the
-// configuration, three each are a step.
+// FuzzStories turns bytes into a story in which several machines, an operator and faults act on one node over
+// days. After every step it checks the invariants of the state, and the replies against safety.md §1. The
+// first byte chooses the configuration, and each following three bytes are a step.
 func FuzzStories(f *testing.F) {
-	for kind := range storyConfigs() { // A long one of each kind: the fuzzer finds little from nothing.
+	for kind := range storyConfigs() { // One long seed per kind, because the fuzzer finds little from scratch.
 		script := make([]byte, 1+3*storyMax)
 		_, _ = rand.New(rand.NewSource(int64(kind))).Read(script)
 		script[0] = byte(kind)
@@ -34,7 +34,7 @@ func FuzzStories(f *testing.F) {
 	f.Fuzz(func(t *testing.T, script []byte) { tell(t, script) })
 }
 
-// TestStories tells stories made by chance. One that breaks a promise is cut down: a step of 0 is none.
+// TestStories runs random stories. A failing story is shrunk; a step of 0 is a no-op.
 func TestStories(t *testing.T) {
 	rapid.Check(t, func(draw *rapid.T) {
 		script := []byte{rapid.Byte().Draw(draw, "configuration")}
@@ -63,10 +63,11 @@ func tell(t rapid.TB, script []byte) {
 	}
 }
 
-// storyMax is how many steps a story has at most: a longer one shows nothing that a shorter one does not.
+// storyMax is the maximum number of steps in a story. Longer stories find nothing new.
 const storyMax = 120
 
-// storyConfigs are the configurations of stories. All have few addresses, so that they are wanted.
+// storyConfigs returns the configurations for stories. All have few addresses, so that clients compete for
+// them.
 func storyConfigs() []string {
 	const few = "lease: {default: 10m}\nsubnets:\n  - prefix: 10.67.0.0/24\n    pools: [10.67.0.10-10.67.0.12]\n"
 	const reserved = few + "    reservations:\n" +
@@ -83,13 +84,13 @@ func storyConfigs() []string {
 	}
 }
 
-// machine is a client with what it may believe.
+// machine is a client and its own view of its leases.
 type machine struct {
 	shows []string // its identifiers: of its firmware, if it has one, and of its system
-	face  int      // which of them speaks
+	face  int      // index of the active identifier
 	hw    string
 	offer netip.Addr
-	// holds is until when it uses addresses, by a clock that is as slow as it may be.
+	// holds has the time until which the machine uses each address, by the slowest allowed clock.
 	holds map[netip.Addr]lease.Instant
 }
 
@@ -97,7 +98,7 @@ type story struct {
 	*scene
 	machines []*machine
 	xid      uint32
-	trouble  int // for how many messages more the cluster is out of reach
+	trouble  int // number of further messages for which the cluster is unreachable
 	told     []string
 }
 
@@ -117,7 +118,7 @@ func newStory(t rapid.TB, kind byte) *story {
 
 func (s *story) say(format string, a ...any) { s.told = append(s.told, fmt.Sprintf(format, a...)) }
 
-// step lets one thing happen. who chooses a machine and an address.
+// step runs one step. The argument who selects a machine and an address.
 func (s *story) step(what, who, how byte) {
 	n := int(who & 7 % 6)
 	m, a := s.machines[n], netip.AddrFrom4([4]byte{10, 67, 0, 10 + who>>3%5})
@@ -162,7 +163,7 @@ func (s *story) step(what, who, how byte) {
 	s.hears(m, a, fmt.Sprintf("%s client=%d xid=%d%s", line, n+1, s.xid, m.shows[m.face%len(m.shows)]), how)
 }
 
-// happen lets something happen that is no message.
+// happen runs a step that is not a message.
 func (s *story) happen(what, who, how byte, m *machine, a netip.Addr) {
 	before := s.leases()
 	switch what {
@@ -183,18 +184,18 @@ func (s *story) happen(what, who, how byte, m *machine, a netip.Addr) {
 		s.restart()
 		m.face++
 		if len(m.shows) > 1 {
-			clear(m.holds) // What spoke before is gone.
+			clear(m.holds) // The previous boot stage has stopped.
 		}
 	case 15:
 		s.operate(who, how, a)
-		if how%4 < 2 { // The operator's word ends quarantines.
+		if how%4 < 2 { // An operator can end quarantines.
 			return
 		}
 	}
 	s.compare(before)
 }
 
-// operate is what an operator does. Nothing of it vouches for a device.
+// operate runs an operator's command. None of these commands asserts that a device is gone.
 func (s *story) operate(who, how byte, a netip.Addr) {
 	var c storage.Command
 	switch how % 4 {
@@ -216,8 +217,8 @@ func (s *story) operate(who, how byte, a netip.Addr) {
 	s.say("%+v: %d", c, s.Apply(c).Refusal)
 }
 
-// hears has the node hear a message of m that names a, one that knows nothing hear it as well if how says so, and m
-// the answers, unless they are lost.
+// hears delivers a message of m for address a to the node and, depending on how, also to a freshly started
+// node. m receives the answers unless they are lost.
 func (s *story) hears(m *machine, a netip.Addr, line string, how byte) {
 	sent, before, index := s.At, s.leases(), s.Index
 	if how&0x3c == 0x3c {
@@ -245,12 +246,13 @@ func (s *story) hears(m *machine, a netip.Addr, line string, how byte) {
 	if len(given) == 2 && given[0] != given[1] {
 		s.t.Errorf("P12: one message was heard twice, and %v and %v were given", given[0], given[1])
 	}
-	if strings.HasPrefix(line, "RELEASE") && how&2 == 0 || strings.HasPrefix(line, "DECLINE") { // Else it was forged.
+	if strings.HasPrefix(line, "RELEASE") && how&2 == 0 || strings.HasPrefix(line, "DECLINE") { // Otherwise it was forged.
 		delete(m.holds, a)
 	}
 }
 
-// answered4 has m take an answer to a message that it sent at some moment, and returns the address it was given.
+// answered4 delivers to m the answer to a message that it sent at the given time, and returns the address
+// that it got.
 func (s *story) answered4(m *machine, a netip.Addr, q *dhcp4.Query, sent lease.Instant, before map[netip.Addr]lease.Lease,
 	index uint64,
 ) []netip.Addr {
@@ -263,7 +265,7 @@ func (s *story) answered4(m *machine, a netip.Addr, q *dhcp4.Query, sent lease.I
 			s.t.Errorf("P13: %v was denied without a word of the log", a)
 		}
 		why, _ := q.Options.Get(56)
-		moved := strings.Contains(string(why), "new reservation") // V4-158: it is to begin anew and to get that.
+		moved := strings.Contains(string(why), "new reservation") // V4-158: the client must restart to get its reservation.
 		if l := before[a]; !moved && l.CHAddr == m.hw && l.Status == lease.Bound && l.Reusable > s.At && m.holds[a] > s.At {
 			s.t.Errorf("P13: %v was denied to its holder, who has it until %d", a, m.holds[a])
 		}
@@ -300,7 +302,7 @@ func (s *story) leases() map[netip.Addr]lease.Lease {
 	return out
 }
 
-// compare holds what has changed since before to what the log promises.
+// compare checks the changes since before against the guarantees of the log.
 func (s *story) compare(before map[netip.Addr]lease.Lease) {
 	for _, err := range storage.Check(s.State) {
 		s.t.Error(err)

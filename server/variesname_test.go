@@ -28,8 +28,8 @@ func finalized(t *testing.T, a *storagetest.Alone) {
 	}
 }
 
-// Twenty devices share twenty addresses, two nodes and a bad habit: they show an identifier in some of their messages only.
-// All are served, keep their address when they renew, and find it again after a reboot.
+// Twenty devices share twenty addresses and two nodes, and send an identifier in only some of their messages.
+// All devices are served, keep their address when they renew, and get it again after a reboot.
 func TestServe4_IdentifierInSomeMessagesOnly(t *testing.T) {
 	const count = 20
 	for name, shows := range map[string]struct{ discover, request, renew bool }{
@@ -71,7 +71,7 @@ func TestServe4_IdentifierInSomeMessagesOnly(t *testing.T) {
 					}
 					has[i] = a
 				}
-				for _, pause := range []time.Duration{time.Minute, 50 * time.Minute} { // By this node alone, and by the log.
+				for _, pause := range []time.Duration{time.Minute, 50 * time.Minute} { // Renewed locally, and through the log.
 					s.alone.Pass(pause)
 					for i := range count {
 						xid++
@@ -89,7 +89,8 @@ func TestServe4_IdentifierInSomeMessagesOnly(t *testing.T) {
 	}
 }
 
-// What is reserved for a circuit stays its device's when a renewal, which passes no relay agent, leaves out the identifier.
+// A device keeps the address that is reserved for its circuit when a renewal bypasses the relay agent and
+// omits the identifier.
 func TestServe4_IdentifierLeftOutBehindARelay(t *testing.T) {
 	s, server := newSite(t)
 	finalized(t, s.alone)
@@ -118,7 +119,8 @@ func TestServe4_IdentifierLeftOutBehindARelay(t *testing.T) {
 	}
 }
 
-// Two containers share the hardware address of their host, and one shows no identifier: it is another client still.
+// Two containers share the hardware address of their host, and one of them sends no identifier. They are
+// still two clients.
 func TestServe4_NoIdentifierIsAnotherClient(t *testing.T) {
 	s, server := newSite(t)
 	finalized(t, s.alone)
@@ -142,8 +144,8 @@ func TestServe4_NoIdentifierIsAnotherClient(t *testing.T) {
 	}
 }
 
-// A node that has none of its own addresses left offers others' through the log. Who takes such an offer under another
-// identifier than it has shown gets it: nothing was promised yet.
+// A node that has run out of its own addresses offers other nodes' addresses through the log. A machine that
+// accepts such an offer under a different identifier gets the address, because nothing was booked yet.
 func TestBind_OfferToTheSameMachine(t *testing.T) {
 	s, server := newSiteOf(t, "10.67.0.0/16", "10.67.1.0")
 	finalized(t, s.alone)

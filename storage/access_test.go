@@ -28,7 +28,7 @@ func randomAccessCommand(r *rand.Rand, w *world) Command {
 	}}
 }
 
-// Whoever may call is part of the state, until a token expires by the cluster's clock.
+// Accounts and tokens are part of the state, and a token expires by the cluster's clock.
 func TestAccess_TokensEndByTheClock(t *testing.T) {
 	w := newWorld(t, nil)
 	w.must(PutAccount{Account: access.Account{Name: "ada", Role: access.Viewer}})

@@ -15,7 +15,7 @@ import (
 // hw is the hardware address of client n.
 func hw(n byte) []byte { return []byte{2, 0x67, 0, 0, 0, n} }
 
-// recordOf returns a record of the office that promises a to client n.
+// recordOf returns a record in the office subnet that reserves a for client n.
 func recordOf(n byte, a string) reservation.Record {
 	r := reservation.Record{Subnet: netip.MustParsePrefix(link), Hardware: [][]byte{hw(n)}}
 	if a != "" {
@@ -24,7 +24,7 @@ func recordOf(n byte, a string) reservation.Record {
 	return r
 }
 
-// printerRecord has every field of a Record.
+// printerRecord returns a Record with every field set.
 func printerRecord(a string) reservation.Record {
 	r := recordOf(9, a)
 	r.Number, r.Revision, r.Hostname, r.Name, r.Note = 3, 5, "printer", "Printer, 2nd floor", "paper: A3"
@@ -42,8 +42,8 @@ func change(rs ...reservation.Record) ChangeReservations {
 	return c
 }
 
-// TestChangeReservations_P5: what a record promises is its client's and nobody else's, as if it stood in the
-// configuration, from the moment at which its holder has left it.
+// TestChangeReservations_P5: a record reserves its address for its client, like a reservation in the
+// configuration, as soon as the previous holder has left the address.
 func TestChangeReservations_P5(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(selecting(1, "10.67.0.12"))
@@ -51,7 +51,7 @@ func TestChangeReservations_P5(t *testing.T) {
 	if len(r.Reserved) != 2 || r.Reserved[0] != (ReservationResult{1, addr("10.67.0.12")}) {
 		t.Errorf("Reserved = %+v", r.Reserved)
 	}
-	w.must(bindIn(Renewing, 1, "10.67.0.12")) // Who had it is not told to leave before its lease has ended.
+	w.must(bindIn(Renewing, 1, "10.67.0.12")) // The holder is not told to leave before its lease has ended.
 	w.want(InUse, selecting(2, "10.67.0.12"))
 	w.must(selecting(3, "10.67.0.200"))
 	w.want(Reserved, selecting(4, "10.67.0.200"))
@@ -79,7 +79,7 @@ func TestChangeReservations_P5(t *testing.T) {
 	}
 }
 
-// TestChangeReservations_AllOrNone: one change that cannot be keeps all others from being made, and each has its
+// TestChangeReservations_AllOrNone: one invalid change prevents all others, and each invalid change gets its
 // reason.
 func TestChangeReservations_AllOrNone(t *testing.T) {
 	w := newWorld(t, office(printer("10.67.0.100")))
@@ -116,7 +116,7 @@ func TestChangeReservations_AllOrNone(t *testing.T) {
 	if a, _ := w.view().Suitable(c, link, netip.Addr{}, nil, nil); a != addr("10.67.0.51") {
 		t.Errorf("who is at the place is offered %v", a)
 	}
-	// Two that change places are in nobody's way.
+	// Two reservations can swap their addresses.
 	w.must(change(recordOf(3, "10.67.0.52")))
 	one, other := recordOf(2, "10.67.0.52"), recordOf(3, "10.67.0.50")
 	one.Number, other.Number = 1, 3
@@ -126,7 +126,7 @@ func TestChangeReservations_AllOrNone(t *testing.T) {
 	}
 }
 
-// TestChangeReservations_Choose: the log chooses addresses that nobody has, and none twice.
+// TestChangeReservations_Choose: the log chooses free addresses, and never the same address twice.
 func TestChangeReservations_Choose(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(selecting(1, "10.67.0.10"))
@@ -153,8 +153,8 @@ func TestChangeReservations_Choose(t *testing.T) {
 	}
 }
 
-// TestSetConfig_LeavesRecordsAlone: they stay through an apply, also of a text without their subnet; what the
-// configuration promises comes before them.
+// TestSetConfig_LeavesRecordsAlone: records survive a new configuration, even one without their subnet.
+// Reservations in the configuration take precedence over records.
 func TestSetConfig_LeavesRecordsAlone(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(change(recordOf(2, "10.67.0.15")))
@@ -174,8 +174,8 @@ func TestSetConfig_LeavesRecordsAlone(t *testing.T) {
 	old.want(WrongLevel, change(recordOf(2, "10.67.0.15")))
 }
 
-// TestPlanReservations_InParts: a plan that is made one change at a time, while the log goes on, says the same as
-// one that is made at once, but for what the log has done in between.
+// TestPlanReservations_InParts: a plan that is built one change at a time while the log advances equals a
+// plan that is built at once, except for the log's changes in between.
 func TestPlanReservations_InParts(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(change(recordOf(2, "10.67.0.11")))
@@ -205,7 +205,7 @@ func TestPlanReservations_InParts(t *testing.T) {
 	}
 }
 
-// BenchmarkReservations is one more reservation beside 200,000, and what one takes of memory.
+// BenchmarkReservations measures the time to add one reservation to 200,000, and the memory per reservation.
 func BenchmarkReservations(b *testing.B) {
 	c := &config.Config{Subnets: []config.Subnet{{
 		Prefix: netip.MustParsePrefix("10.64.0.0/14"), Pools: []config.Pool{{Range: span("10.64.0.10", "10.67.255.200")}},
@@ -240,8 +240,8 @@ func BenchmarkReservations(b *testing.B) {
 	b.ReportMetric(each, "octets/reservation")
 }
 
-// TestChangeReservations_Names_DD_001: the host name of a record stands in the DNS for its address, and is no other
-// client's for the taking. Its zone changes with it.
+// TestChangeReservations_Names_DD_001: the host name of a record resolves to its address, and no other client
+// can take the name. The zone changes with the record.
 func TestChangeReservations_Names_DD_001(t *testing.T) {
 	domain := "example.org"
 	w := newWorld(t, office(func(c *config.Config) { c.DDNS.Domain = &domain }))
@@ -261,7 +261,7 @@ func TestChangeReservations_Names_DD_001(t *testing.T) {
 	}
 }
 
-// TestBook_AgreesWithAMap does random things to the records and to a plain map.
+// TestBook_AgreesWithAMap applies random operations to the records and to a plain map.
 func TestBook_AgreesWithAMap(t *testing.T) {
 	r := rand.New(rand.NewSource(67))
 	b, model := reservation.NewBook(), map[uint64]reservation.Record{}

@@ -26,7 +26,7 @@ func TestBind_RFC2131_3_1_DORA_V4_070_V4_077_V4_102_V4_120(t *testing.T) {
 	}
 }
 
-// printer has reservation 10.67.0.100 by hardware address 02:67:00:00:00:01 and client identifier.
+// printer adds a reservation of address for hardware address 02:67:00:00:00:01 and a client identifier.
 func printer(address string) func(*config.Config) {
 	return func(c *config.Config) {
 		r := config.Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, ClientID: [][]byte{{0, 'p'}}}
@@ -39,15 +39,15 @@ func printer(address string) func(*config.Config) {
 
 func earlyReuse(c *config.Config) { c.Subnets[0].EarlyReuse = true }
 
-// onlyKnown opens the pool to clients with a reservation alone.
+// onlyKnown restricts the pool to clients with a reservation.
 func onlyKnown(c *config.Config) { c.Subnets[0].Pools[0].Classes = []string{config.Known} }
 
-// admits opens the whole subnet to some clients alone.
+// admits restricts the whole subnet to some classes.
 func admits(classes ...string) func(*config.Config) {
 	return func(c *config.Config) { c.Subnets[0].Classes = classes }
 }
 
-// deny has the clients of a class not served.
+// deny denies service to the clients of a class.
 func deny(class string) func(*config.Config) {
 	return func(c *config.Config) { c.Deny = []string{class} }
 }
@@ -191,8 +191,8 @@ func TestBind_ByModeAndWhatWasBefore(t *testing.T) {
 	}
 }
 
-// TestBind_P5_ReservationMoves: the old holder is told what is left and its booking is raised no more; the
-// new owner has the address at R and a dynamic one until then.
+// TestBind_P5_ReservationMoves: the old holder gets the remaining time, and its booking is no longer
+// extended. The new owner gets the address at R, and a dynamic address until then.
 func TestBind_P5_ReservationMoves_V4_079(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office())
@@ -220,7 +220,8 @@ func TestBind_P5_ReservationMoves_V4_079(t *testing.T) {
 	w.must(selecting(1, a))
 }
 
-// TestBind_P3_NothingLowersABooking: whatever the holder and others say, B and R of the address only grow.
+// TestBind_P3_NothingLowersABooking: B and R of an address only grow, whatever the holder and other clients
+// send.
 func TestBind_P3_NothingLowersABooking(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office(earlyReuse))
@@ -248,8 +249,7 @@ func TestBind_P3_NothingLowersABooking(t *testing.T) {
 	w.must(selecting(4, a))
 }
 
-// TestBind_ToldIsBooked: the lease time told never exceeds what is booked; infinite is told only where B
-// is.
+// TestBind_ToldIsBooked: the granted lease time never exceeds the booking, and is infinite only if B is.
 func TestBind_ToldIsBooked_V4_072_V4_074_V4_075(t *testing.T) {
 	infinite := lease.Infinite
 	forever := func(c *config.Config) { c.Lease.Max = &infinite }
@@ -281,7 +281,7 @@ func TestBind_ToldIsBooked_V4_072_V4_074_V4_075(t *testing.T) {
 	}
 }
 
-// TestBind_V4_124_NamesNoAddress: P12, the client gets what it has.
+// TestBind_V4_124_NamesNoAddress: a client that requests no address gets the address that it has (P12).
 func TestBind_V4_124_P12_NamesNoAddress(t *testing.T) {
 	w := newWorld(t, office())
 	first := w.must(Bind{Client: client(1), Link: link, Mode: Selecting}).Lease.Addr
@@ -295,8 +295,8 @@ func TestBind_V4_124_P12_NamesNoAddress(t *testing.T) {
 	w.must(Bind{Client: client(1), Link: link, Mode: Selecting})
 }
 
-// TestBind_V4_131_OtherOffersAreDropped: its other offer is free at once, its other lease is not, and three
-// are enough.
+// TestBind_V4_131_ManyAddressesOfOneClient: the client's other offer is freed at once, its other lease is
+// not, and it gets at most three addresses.
 func TestBind_V4_131_ManyAddressesOfOneClient(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(Offer{Client: client(1), Link: link, Wish: addr("10.67.0.10")})
@@ -309,8 +309,8 @@ func TestBind_V4_131_ManyAddressesOfOneClient(t *testing.T) {
 	w.must(selecting(1, "10.67.0.12"))
 }
 
-// TestBind_P5_ReservedIsNeverTooMany: an operator corrects a reservation several times, and the client follows each
-// time. Nodes of release 0.1.0 refuse the fourth address, so that all do as long as there may be one.
+// An operator corrects a reservation several times, and the client follows each time. Nodes of release 0.1.0
+// refuse the fourth address, so all nodes refuse it while the cluster may contain such a node.
 func TestBind_P5_P16_ReservedIsNeverTooMany(t *testing.T) {
 	for level, want := range map[uint32]Refusal{1: TooMany, 2: Granted} {
 		w := newWorldAt(t, level, office())
@@ -325,8 +325,7 @@ func TestBind_P5_P16_ReservedIsNeverTooMany(t *testing.T) {
 	}
 }
 
-// TestBind_PastLeasesCountWhenTheyComeBack: an address whose rest is over is one of many again, for its old
-// client too.
+// An address whose grace period is over counts as a new address, even for its former client.
 func TestBind_V4_131_PastLeasesCountWhenTheyComeBack(t *testing.T) {
 	w := newWorld(t, office())
 	past := w.must(selecting(1, "10.67.0.10")).Lease
@@ -338,8 +337,7 @@ func TestBind_V4_131_PastLeasesCountWhenTheyComeBack(t *testing.T) {
 	w.must(selecting(2, "10.67.0.10"))
 }
 
-// TestBind_TwoIdentifiersOfOneReservationAreOneClient: PXE by hardware address, then the system by
-// identifier.
+// PXE uses the hardware address, and then the operating system uses the client identifier.
 func TestBind_TwoIdentifiersOfOneReservationAreOneClient_P12(t *testing.T) {
 	w := newWorld(t, office(printer("10.67.0.100")))
 	byHardware, byID := client(1), client(1)
@@ -364,7 +362,7 @@ func TestBind_RenewingWithoutLink_V4_154(t *testing.T) {
 	w.want(NoSuchLink, Bind{Client: client(1), Addr: addr("10.99.0.12"), Mode: Renewing})
 }
 
-// TestBind_SubnetRemoved_P13: its leases stay until R; their holders are not denied before.
+// The leases of a removed subnet stay until R, and their holders are not denied before that.
 func TestBind_SubnetRemoved_P13_V4_156(t *testing.T) {
 	w := newWorld(t, office(otherSubnet))
 	w.must(Bind{Client: client(1), Link: "10.68.0.0/24", Addr: addr("10.68.0.12"), Mode: Selecting})
@@ -380,7 +378,8 @@ func TestBind_SubnetRemoved_P13_V4_156(t *testing.T) {
 	w.want(NoSuchLink, Bind{Client: client(1), Addr: addr("10.68.0.12"), Mode: Renewing})
 }
 
-// TestBind_BuiltInClassesAreJudgedHere: not those of a proposer with an older configuration.
+// TestBind_BuiltInClassesAreJudgedHere: the built-in classes from a proposer with an older configuration are
+// ignored.
 func TestBind_BuiltInClassesAreJudgedHere(t *testing.T) {
 	w := newWorld(t, office(onlyKnown, printer("")))
 	stale := selecting(2, "10.67.0.12")
@@ -389,7 +388,8 @@ func TestBind_BuiltInClassesAreJudgedHere(t *testing.T) {
 	w.must(selecting(1, "10.67.0.12"))
 }
 
-// TestExtend_V4_088_Denied: what was answered elsewhere meanwhile raises no booking (P3: nor lowers it).
+// TestExtend_V4_088_Denied: a renewal that another node has answered in the meantime neither extends nor
+// shortens the booking of a denied client (P3).
 func TestExtend_V4_088_Denied(t *testing.T) {
 	w := newWorld(t, office())
 	bound(1, "10.67.0.12")(w)
@@ -402,7 +402,7 @@ func TestExtend_V4_088_Denied(t *testing.T) {
 	w.must(Release{Addr: addr("10.67.0.12"), Key: client(1).Key})
 }
 
-// TestBind_D9_MoreClassesThanThereAre: a hostile node fills neither memory nor log.
+// TestBind_D9_MoreClassesThanThereAre: a hostile node can fill neither the memory nor the log.
 func TestBind_D9_MoreClassesThanThereAre(t *testing.T) {
 	w := newWorld(t, office())
 	b := selecting(1, "10.67.0.12")

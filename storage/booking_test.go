@@ -9,7 +9,8 @@ import (
 	"port67/storage/lease"
 )
 
-// TestFactor: 2 while less than 60 % of the pool is in use, 1 from 85 % on, a line between.
+// TestFactor: the factor is 2 while less than 60 % of the pool is in use, 1 at 85 % or more, and linear in
+// between.
 func TestFactor(t *testing.T) {
 	big := func(c *config.Config) { c.Subnets[0].Pools[0].Range = span("10.67.0.10", "10.67.0.209") }
 	w := newWorld(t, office(big))
@@ -38,7 +39,7 @@ func wantFactor(permille int) uint64 {
 	return uint64(200 - 100*(permille-600)/250)
 }
 
-// TestFactor_OneIsCommitBeforeACK: with k = 1 the booking is what is told.
+// TestFactor_OneIsCommitBeforeACK: with k = 1 the booking equals the lease time.
 func TestFactor_OneIsCommitBeforeACK(t *testing.T) {
 	w := newWorld(t, office(func(c *config.Config) { c.Booking.FactorPercent = 100 }))
 	r := w.must(selecting(1, "10.67.0.12"))
@@ -63,8 +64,9 @@ func TestRest(t *testing.T) {
 	}
 }
 
-// TestRest_CoversClockError_P1: with clocks that err by 0.5 % each way, the next client comes after the
-// last has stopped, for every span and without the help of what is fixed in the grace.
+// TestRest_CoversClockError_P1: with clock errors of 0.5 % in each direction, the next client starts after
+// the previous client has stopped. This holds for every duration, even without the fixed part of the grace
+// period.
 func TestRest_CoversClockError_P1(t *testing.T) {
 	b := &config.Booking{GracePermille: 10}
 	for _, span := range []lease.Instant{1, 60, 199, 200, 300, 3600, 86400, 604800, 31536000, 4294967294} {
@@ -114,7 +116,7 @@ func TestExtend(t *testing.T) {
 	}
 }
 
-// TestRenewal_HA_012: what a node may say without asking.
+// TestRenewal_HA_012: which renewals a node may answer without the log.
 func TestRenewal_HA_012(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office())
@@ -165,7 +167,7 @@ func TestRenewal_HA_012(t *testing.T) {
 	}
 }
 
-// TestSuitable_Rungs: RFC 2131 §4.3.1 with the administrator's promise in front.
+// TestSuitable_Rungs: the order of RFC 2131 §4.3.1, with reservations first.
 func TestSuitable_Rungs(t *testing.T) {
 	const a, b, r = "10.67.0.12", "10.67.0.13", "10.67.0.100"
 	for _, c := range []struct {
@@ -211,8 +213,8 @@ func TestSuitable_Rungs(t *testing.T) {
 	}
 }
 
-// TestSuitable_OwnBucketsAndHolds_HA_013: free addresses come from the node's own buckets, and not those it
-// holds.
+// TestSuitable_OwnBucketsAndHolds_HA_013: free addresses come from the node's own buckets, except for
+// addresses that are on hold.
 func TestSuitable_OwnBucketsAndHolds_HA_013(t *testing.T) {
 	w := newWorld(t, office())
 	var own lease.BucketSet
@@ -236,8 +238,8 @@ func TestSuitable_OwnBucketsAndHolds_HA_013(t *testing.T) {
 	}
 }
 
-// TestSuitable_V4_101_V4_103_OwnAddressOnHoldForAnother: what the client had and others may have is passed
-// over while another has it on offer; what is booked for it is not.
+// TestSuitable_V4_101_V4_103_OwnAddressOnHoldForAnother: a client's former address is skipped while it is
+// offered to another client. An address that is booked for the client is not skipped.
 func TestSuitable_V4_101_V4_103_OwnAddressOnHoldForAnother(t *testing.T) {
 	w := newWorld(t, office())
 	const a = "10.67.0.14"
@@ -256,8 +258,8 @@ func TestSuitable_V4_101_V4_103_OwnAddressOnHoldForAnother(t *testing.T) {
 	}
 }
 
-// TestPressure_P3: from that use of the pool on new leases and renewals are told no more than that, by the log
-// and by nodes alike; no booking sinks, and reserved addresses are left alone.
+// Above the pressure threshold, the log and the nodes limit the time of new leases and renewals. No booking
+// is shortened, and reserved addresses are not affected.
 func TestPressure_P3_ToldWithinWhatIsBooked(t *testing.T) {
 	most := lease.Seconds(600)
 	w := newWorld(t, office(printer("10.67.0.100"), func(c *config.Config) { c.Lease.Pressure.Max = &most }))
@@ -296,8 +298,8 @@ func TestPressure_P3_ToldWithinWhatIsBooked(t *testing.T) {
 	}
 }
 
-// TestExtend_V6_AnotherLength_P8: what a node has renewed for a router is not its prefix of today, which begins at the
-// same address.
+// TestExtend_V6_AnotherLength_P8: a node has renewed a router's old prefix. That must not extend the router's
+// current prefix, which begins at the same address.
 func TestExtend_V6_AnotherLength_P8(t *testing.T) {
 	w := new6(t, delegated("2001:db8:1000::/52", 60))
 	at := addr("2001:db8:1000:100::")

@@ -21,14 +21,14 @@ func bootp(d lease.Seconds) func(*config.Config) {
 // booted is a Bind for a BOOTREQUEST of client n.
 func booted(n byte) Bind { return Bind{Client: client(n), Link: link, Mode: BOOTP} }
 
-// showing returns client n with an identifier, as it is in DHCP.
+// showing returns client n with a DHCP client identifier.
 func showing(n byte, id ...byte) Client {
 	c := client(n)
 	c.Key = lease.ClientIDKey(id)
 	return c
 }
 
-// usual is the identifier that most clients make of their hardware address (RFC 2132 §9.14).
+// usual is the identifier that most clients derive from their hardware address (RFC 2132 §9.14).
 func usual(n byte) []byte { return append([]byte{1}, client(n).CHAddr...) }
 
 func TestBindBOOTP_BP_001_Reserved(t *testing.T) {
@@ -40,8 +40,8 @@ func TestBindBOOTP_BP_001_Reserved(t *testing.T) {
 	w.want(Reserved, selecting(2, "10.67.0.100")) // P5
 }
 
-// Without a policy a client that has nothing reserved gets nothing, and what it gets with one is for ever or
-// as long as the administrator says.
+// Without a BOOTP policy, a client without a reservation gets nothing. With a policy, its lease is infinite
+// or has the configured duration.
 func TestBindBOOTP_BP_002_Pools(t *testing.T) {
 	w := newWorld(t, office())
 	w.want(Exhausted, booted(1))
@@ -62,7 +62,7 @@ func TestBindBOOTP_BP_002_Pools(t *testing.T) {
 	}
 }
 
-// BP-021: only the pools that are open to BOOTP count, by policy and by class.
+// BP-021: only pools that are open to BOOTP, by policy and by class, are used.
 func TestBindBOOTP_BP_021_PoolOfItsOwn(t *testing.T) {
 	on := true
 	w := newWorld(t, office(func(c *config.Config) {
@@ -81,7 +81,7 @@ func TestBindBOOTP_BP_021_PoolOfItsOwn(t *testing.T) {
 	w.want(Exhausted, booted(2))
 }
 
-// P12: the same BOOTREQUEST, from whatever node and with whatever wish, makes one binding.
+// P12: the same BOOTREQUEST creates one binding, whichever node proposes it and with whichever address.
 func TestBindBOOTP_P12_AsOftenAsItComes(t *testing.T) {
 	w := newWorld(t, office(bootp(lease.Infinite)))
 	first := w.must(booted(1)).Lease
@@ -92,7 +92,7 @@ func TestBindBOOTP_P12_AsOftenAsItComes(t *testing.T) {
 	}
 }
 
-// The wish of the answering node is taken if it is free, and another address if it is not.
+// The address that the answering node proposes is used if it is free. Otherwise another address is chosen.
 func TestBindBOOTP_Wish(t *testing.T) {
 	w := newWorld(t, office(bootp(lease.Infinite)))
 	for n := byte(1); n <= 2; n++ {
@@ -104,7 +104,7 @@ func TestBindBOOTP_Wish(t *testing.T) {
 	}
 }
 
-// BP-004: one host has one address, whichever protocol it speaks and whatever identifier it shows in DHCP.
+// BP-004: a host has one address, whichever protocol it uses and whichever identifier it sends in DHCP.
 func TestBindBOOTP_BP_004_OneHost(t *testing.T) {
 	for name, dhcp := range map[string]Client{
 		"no identifier":     client(1),
@@ -135,7 +135,8 @@ func TestBindBOOTP_BP_004_OneHost(t *testing.T) {
 	}
 }
 
-// BP-004 the other way: a host that began with DHCP, with its usual identifier or none, keeps its address.
+// BP-004 in the other direction: a host that began with DHCP, with its usual identifier or none, keeps its
+// address.
 func TestBindBOOTP_BP_004_DHCPFirst(t *testing.T) {
 	for name, c := range map[string]Client{"no identifier": client(1), "usual identifier": showing(1, usual(1)...)} {
 		t.Run(name, func(t *testing.T) {
@@ -148,8 +149,8 @@ func TestBindBOOTP_BP_004_DHCPFirst(t *testing.T) {
 	}
 }
 
-// Another client that shows the identifier of a host without its hardware address has no part in what the host
-// got by BOOTP, and a lease by DHCP alone is not shared by hardware address.
+// A client that sends a host's identifier from another hardware address does not share the host's BOOTP
+// lease. A lease from DHCP alone is not shared by hardware address.
 func TestBindBOOTP_OthersHaveNoPart(t *testing.T) {
 	w := newWorld(t, office(bootp(lease.Infinite)))
 	first := w.must(booted(1)).Lease.Addr
@@ -159,8 +160,8 @@ func TestBindBOOTP_OthersHaveNoPart(t *testing.T) {
 	w.want(Internal, Bind{Client: showing(4, usual(4)...), Link: link, Mode: BOOTP})
 }
 
-// BP-003, BP-022: the lease is under the hardware address, replicated like any other, shown as one without end,
-// and gone only on an operator's word.
+// BP-003, BP-022: the lease is keyed by the hardware address, replicated like any other, and shown as
+// infinite. Only an operator can remove it.
 func TestBindBOOTP_BP_022_FreedByAnOperator(t *testing.T) {
 	w := newWorld(t, office(bootp(lease.Infinite)))
 	a := w.must(booted(1)).Lease.Addr
@@ -173,7 +174,7 @@ func TestBindBOOTP_BP_022_FreedByAnOperator(t *testing.T) {
 	w.must(selecting(2, a.String()))
 }
 
-// A node answers again what the log has promised for ever, and nothing else.
+// A node answers by itself only if the log has booked the address permanently.
 func TestSuitableBOOTP_Booked(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before []Command
@@ -210,8 +211,8 @@ func TestSuitableBOOTP_Booked(t *testing.T) {
 	}
 }
 
-// TestPromise_P1_BOOTP is the world of promises with clients that boot now and then, and then use an address
-// as long as they were promised: for ever, or for a day.
+// TestPromise_P1_BOOTP runs the promise model with BOOTP clients that boot occasionally, and then use their
+// address for the granted time: permanently, or for a day.
 func TestPromise_P1_BOOTP(t *testing.T) {
 	for seed := range int64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -237,7 +238,7 @@ func TestPromise_P1_BOOTP(t *testing.T) {
 	}
 }
 
-// boot asks a node, which may be far behind, for an address by BOOTP.
+// boot asks a node, which may be far behind, for an address over BOOTP.
 func (p *promise) boot(n byte) {
 	node := p.s
 	if len(p.stale) > 0 && p.r.Intn(2) > 0 {

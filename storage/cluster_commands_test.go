@@ -110,7 +110,7 @@ func TestTokens(t *testing.T) {
 	w.want(BadToken, UseToken{[32]byte{1}, node(nodeB)})
 }
 
-// TestReplaceNode: a host that has lost its state goes on under another ID, and not twice within an hour.
+// TestReplaceNode: a host that has lost its state continues under a new ID, at most once per hour.
 func TestReplaceNode(t *testing.T) {
 	const nodeC, nodeD = NodeID("node-c"), NodeID("node-d")
 	b := func(id NodeID) Node { return node(id, func(n *Node) { n.Name = "b" }) }
@@ -137,10 +137,10 @@ func TestReplaceNode(t *testing.T) {
 	w.after(100, Tick{})
 	w.must(ReplaceNode{nodeC, b(nodeD)})
 	w.must(PutNode{node("node-e")})
-	w.must(ReplaceNode{"node-e", node("node-f", func(n *Node) { n.Name = "e" })}) // Another name has its own hour.
+	w.must(ReplaceNode{"node-e", node("node-f", func(n *Node) { n.Name = "e" })}) // The limit is per name.
 }
 
-// TestSetLevel_P16: no entry kind before every member can read it.
+// TestSetLevel_P16: no kind of entry is used before every member can read it.
 func TestSetLevel_P16(t *testing.T) {
 	w := newWorld(t, nil)
 	w.must(PutNode{node(nodeA, func(n *Node) { n.Level = Level + 2 })})
@@ -163,8 +163,8 @@ func TestSetLevel_P16(t *testing.T) {
 	}
 }
 
-// A configuration that an older member would refuse is refused by all until the level is raised, and what is said
-// of one value of a template counts from then on.
+// All members refuse a configuration that an older member would refuse, until the level is raised. From then
+// on, settings for a single value of a template apply.
 func TestSetConfig_P16_NeedsItsLevel(t *testing.T) {
 	w := newWorldAt(t, 2, office())
 	later := office(func(c *config.Config) {
@@ -201,8 +201,8 @@ func everyKind() []Command {
 	}
 }
 
-// TestApply_ImpossibleCommands_D9: nothing that can be written down makes Apply panic, before or after
-// founding.
+// TestApply_ImpossibleCommands_D9: no encodable command makes Apply panic, before or after the cluster is
+// created.
 func TestApply_ImpossibleCommands_D9(t *testing.T) {
 	for _, w := range []*world{{t: t, s: New()}, newWorld(t, nil), newWorld(t, office())} {
 		for _, c := range append(everyKind(), nil) {
@@ -256,7 +256,7 @@ func TestSetConfig_RevisionsAndHistory(t *testing.T) {
 	}
 }
 
-// TestCheckpoint_P9: a digest that differs is noticed, one that agrees or is forgotten is not.
+// TestCheckpoint_P9: a different digest is reported, but a matching or forgotten digest is not.
 func TestCheckpoint_P9(t *testing.T) {
 	w := newWorld(t, office())
 	at, digest := w.n, w.s.Digest()
@@ -283,7 +283,7 @@ func TestCheckpoint_P9(t *testing.T) {
 	}
 }
 
-// TestNextDue_HA_016: R is worth a tick, and only what is yet to come.
+// TestNextDue_HA_016: R needs a tick, but only if it is in the future.
 func TestNextDue_HA_016(t *testing.T) {
 	w := newWorld(t, office())
 	if _, ok := w.view().NextDue(); ok {
@@ -302,7 +302,7 @@ func TestNextDue_HA_016(t *testing.T) {
 	}
 }
 
-// TestApply_ClockNeverGoesBack (safety: cluster time).
+// TestApply_ClockNeverGoesBack see "cluster time" in safety.md.
 func TestApply_ClockNeverGoesBack(t *testing.T) {
 	w := newWorld(t, nil)
 	now := w.s.clock
@@ -313,8 +313,8 @@ func TestApply_ClockNeverGoesBack(t *testing.T) {
 	}
 }
 
-// TestServiceHolder_HA_001: a service address is at one node that serves and has an address in the subnet, and moves
-// when that one has no buckets any more.
+// TestServiceHolder_HA_001: a service address is held by one serving node with an address in the subnet, and
+// moves when that node loses its buckets.
 func TestServiceHolder_HA_001(t *testing.T) {
 	const service = "10.67.0.67"
 	w := newWorld(t, office(func(c *config.Config) { c.Subnets[0].ServiceAddress = addr(service) }))
@@ -354,8 +354,8 @@ func TestServiceHolder_HA_001(t *testing.T) {
 	}
 }
 
-// TestFormerIdentifiers_HA_001: what a member or a subnet had as its identifier stays ours for a month, and no more
-// of them are remembered than there is room for.
+// TestFormerIdentifiers_HA_001: the former server identifier of a member or subnet is still recognised for a
+// month, and the number of remembered identifiers is limited.
 func TestFormerIdentifiers_HA_001(t *testing.T) {
 	const had, service = "192.0.2.1", "10.67.0.67"
 	at := func(a string) func(*Node) { return func(n *Node) { n.Addresses = []netip.Addr{addr(a)} } }

@@ -9,8 +9,8 @@ import (
 	"port67/storage/lease"
 )
 
-// The index is made when the configuration first allows somebody to ask, a part with each entry, and counts
-// as due until it is whole; a snapshot restores it, and it is no part of the digest.
+// The index is built when the configuration first allows leasequery, a part with each entry, and counts as
+// due until it is complete. It is restored from a snapshot, and is not part of the digest.
 func TestLeasesHaving_LQ_004_IndexedWhileSomebodyMayAsk(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(selecting(1, "10.67.0.10"))

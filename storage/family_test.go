@@ -8,33 +8,33 @@ import (
 	"port67/storage/lease"
 )
 
-// family is a small world of machines with one hardware address each. They boot by firmware that is gone when
-// their system runs; under some policies their system hosts others with the same hardware address, or its
-// identifier is that of another machine.
+// family is a model of machines with one hardware address each. They boot with firmware that stops when their
+// operating system runs. Under some policies the system hosts other clients with the same hardware address,
+// or uses the identifier of another machine.
 type family struct {
 	*promise
 	policy policy
 	phase  [familySize]int // 0 PXE ROM, 1 iPXE, 2 system
-	face   [familySize]int // of the system
-	handed int             // how often an address went over to another identity before R
+	face   [familySize]int // the identity that the system uses
+	handed int             // how often an address passed to another identity before R
 
 }
 
 const familySize = 4
 
-// policy is a way to match clients, and for what machines it promises P1.
+// policy is a way to match clients, and the kinds of machines for which it guarantees P1.
 type policy struct {
 	name     string
 	matches  []config.Match
-	children bool // hosts with identifiers of their own share the hardware address of a system
-	nameless bool // … also of one that shows no identifier
-	fickle   bool // a system may change between its faces while it runs
-	clones   bool // systems of two machines show one identifier
+	children bool // hosts with their own identifiers share the hardware address of a system
+	nameless bool // … even of a system that sends no identifier
+	fickle   bool // a system may change its identity while it runs
+	clones   bool // systems of two machines send the same identifier
 }
 
 func (f *family) config() *config.Config {
 	c := promiseConfig(f.r)
-	for i := range c.Subnets[0].Reservations { // One by hardware address would be for all who share that.
+	for i := range c.Subnets[0].Reservations { // A reservation by hardware address would match all hosts that share it.
 		r := &c.Subnets[0].Reservations[i]
 		if len(r.Hardware) > 0 {
 			r.ClientID, r.Hardware = [][]byte{system(r.Hardware[0][5] % familySize).Key.Identifier()}, nil
@@ -47,7 +47,7 @@ func (f *family) config() *config.Config {
 	return c
 }
 
-// somebody returns one who speaks now, as the log sees it, and a number for who it is.
+// somebody returns a random active client as the log sees it, and a number that identifies the real host.
 func (f *family) somebody() (user byte, c Client) {
 	m := byte(f.r.Intn(familySize))
 	if f.phase[m] == 2 && f.policy.children && f.r.Intn(2) == 0 {
@@ -77,7 +77,7 @@ func (f *family) somebody() (user byte, c Client) {
 	return m * 4, system(m)
 }
 
-// dress picks a face for a system.
+// dress picks an identity for a system.
 func (f *family) dress(m byte) {
 	f.face[m] = f.r.Intn(3)
 	if f.policy.children && !f.policy.nameless {
@@ -85,7 +85,7 @@ func (f *family) dress(m byte) {
 	}
 }
 
-// moveOn boots machine m, or the next thing in it: what ran there before uses no address any more.
+// moveOn starts the next boot stage of machine m. The previous stage stops using its addresses.
 func (f *family) moveOn(m byte) {
 	f.phase[m] = (f.phase[m] + 1) % 3
 	f.dress(m)
@@ -142,8 +142,8 @@ func (f *family) step() {
 	}
 }
 
-// TestPromise_P1_P3_P5_P6_Identity: under every policy that promises it, no two hosts use one address, whatever
-// they call themselves, and whatever they share.
+// TestPromise_P1_P3_P5_P6_Identity: under every policy that guarantees it, no two hosts use the same address,
+// whatever identifiers they send or share.
 func TestPromise_P1_P3_P5_P6_Identity(t *testing.T) {
 	for _, policy := range []policy{
 		{name: "strict", matches: []config.Match{config.MatchStrict}, children: true, nameless: true},

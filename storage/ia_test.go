@@ -38,7 +38,8 @@ func rapid6(c Client, wish string, bits uint8) Bind {
 	return b
 }
 
-// hosts is a subnet with a pool of addresses, delegated one with prefixes of that length.
+// hosts returns a subnet with a pool of addresses. delegated returns a subnet with prefixes of the given
+// length.
 func hosts(net string) *config.CompiledSubnet {
 	p := netip.MustParsePrefix(net)
 	return &config.CompiledSubnet{Subnet: &config.Subnet{Prefix: p}, Pools: []*config.CompiledPool{{Pool: poolOf(p)}}}
@@ -67,7 +68,7 @@ func promises(s *config.CompiledSubnet, n byte, a, prefix string) *config.Compil
 	return s
 }
 
-// new6 returns a world with the office and these subnets of IPv6.
+// new6 returns a world with the office and these IPv6 subnets.
 func new6(t rapid.TB, subnets ...*config.CompiledSubnet) *world {
 	w := newWorld(t, office())
 	w.serve6(subnets...)
@@ -83,8 +84,8 @@ func (w *world) serve6(subnets ...*config.CompiledSubnet) {
 	w.s.config = c
 }
 
-// TestJoint_EachIAHasAStatusOfItsOwn_P12_P17: a router gets its address though there is no prefix left, and the other
-// way round.
+// TestJoint_EachIAHasAStatusOfItsOwn_P12_P17: a router gets its address even if no prefix is left, and vice
+// versa.
 func TestJoint_EachIAHasAStatusOfItsOwn_P12_P17(t *testing.T) {
 	w := new6(t, hosts("2001:db8:67::/64"), delegated("2001:db8:1000::/55", 56))
 	both := func(n byte) Joint {
@@ -125,7 +126,7 @@ func TestJoint_EachIAHasAStatusOfItsOwn_P12_P17(t *testing.T) {
 	}
 }
 
-// TestJoint_APartSeesWhatTheOneBeforeItDid_P1: two IAs of one message never get the same.
+// TestJoint_APartSeesWhatTheOneBeforeItDid_P1: two IAs of one message never get the same address or prefix.
 func TestJoint_APartSeesWhatTheOneBeforeItDid_P1(t *testing.T) {
 	w := new6(t, hosts("2001:db8:67::/64"), delegated("2001:db8:1000::/52", 56))
 	r := w.must(Joint{Commands: []Command{
@@ -141,8 +142,8 @@ func TestJoint_APartSeesWhatTheOneBeforeItDid_P1(t *testing.T) {
 	}
 }
 
-// TestBind_V6_ChangeOfLength: routers keep prefixes of the old length until their bookings end, and nobody
-// gets what overlaps them until R.
+// Routers keep prefixes of the old length until their bookings end, and no client gets an overlapping prefix
+// before R.
 func TestBind_V6_ChangeOfLength_P1_P3_P6(t *testing.T) {
 	w := new6(t, delegated("2001:db8:1000::/52", 56))
 	old := w.must(rapid6(router(1), "", 0)).Lease
@@ -172,7 +173,7 @@ func TestBind_V6_ChangeOfLength_P1_P3_P6(t *testing.T) {
 	}
 }
 
-// TestBind_V6_OverAnOldOffer: what was on offer to a router before the length was changed does not come back.
+// A prefix that was offered to a router before the length changed does not come back.
 func TestBind_V6_OverAnOldOffer_P3(t *testing.T) {
 	w := new6(t, delegated("2001:db8:1000::/52", 60))
 	inside, over := addr("2001:db8:1000:110::"), addr("2001:db8:1000:100::")
@@ -196,7 +197,8 @@ func plotOf(l *lease.Lease) netip.Prefix {
 	return netip.PrefixFrom(l.Addr, int(l.Bits))
 }
 
-// TestBind_V6_HintOfLength: of the length that a router would like, or else shorter, or else longer.
+// TestBind_V6_HintOfLength: a router gets the length that it prefers, otherwise a shorter prefix, otherwise a
+// longer one.
 func TestBind_V6_HintOfLength(t *testing.T) {
 	w := new6(t, delegated("2001:db8:1000::/52", 64), delegated("2001:db8:2000::/52", 56), delegated("2001:db8:3000::/44", 48),
 		hosts("2001:db8:67::/64"))
@@ -215,8 +217,8 @@ func TestBind_V6_HintOfLength(t *testing.T) {
 	}
 }
 
-// TestBind_V6_Reserved: the first IA of a machine has what is reserved for it, a second one something else;
-// and others get nothing that a reserved prefix touches.
+// The first IA of a machine gets the reservation, and a second IA gets something else. Other clients get
+// nothing that overlaps a reserved prefix.
 func TestBind_V6_Reserved_P5(t *testing.T) {
 	net := promises(hosts("2001:db8:67::/64"), 7, "2001:db8:67::100", "2001:db8:1000:800::/56")
 	w := new6(t, net, delegated("2001:db8:1000::/52", 60))
@@ -234,8 +236,8 @@ func TestBind_V6_Reserved_P5(t *testing.T) {
 	w.want(Reserved, Bind{Client: router(8), Link: floor, Addr: addr("2001:db8:1000:800::"), Bits: 60, Mode: Selecting})
 }
 
-// TestBind_V6_Limits: a pool has as many leases as it may, whatever address is asked for, and a machine so
-// many IAs.
+// TestBind_V6_Limits: the limits of leases per pool and of IAs per machine hold, whichever address is
+// requested.
 func TestBind_V6_Limits(t *testing.T) {
 	net := hosts("2001:db8:67::/64")
 	net.Pools[0].Limit = 20
@@ -259,8 +261,8 @@ func TestBind_V6_Limits(t *testing.T) {
 	}
 }
 
-// TestBind_V6_Refused: nothing of one protocol is given to clients of the other, nothing that is no prefix,
-// and nothing at all below feature level 3.
+// TestBind_V6_Refused: clients get no address of the other protocol, no invalid prefix, and nothing at all
+// below feature level 3.
 func TestBind_V6_Refused(t *testing.T) {
 	subnets := []*config.CompiledSubnet{hosts("2001:db8:67::/64"), delegated("2001:db8:1000::/52", 56)}
 	w := new6(t, subnets...)
@@ -301,8 +303,8 @@ func TestBind_V6_Refused(t *testing.T) {
 	}
 }
 
-// TestBind_V6_Firmware: the loader of a machine makes a new IAID at each start. What it had goes to the
-// system, and only on the same machine (W-024).
+// TestBind_V6_Firmware: a boot loader uses a new IAID at each start. Its lease passes to the operating
+// system, but only on the same machine (W-024).
 func TestBind_V6_Firmware(t *testing.T) {
 	w := new6(t, promises(hosts("2001:db8:67::/64"), 7, "2001:db8:67::100", ""))
 	loader := host(7, 0xdead)
@@ -314,7 +316,7 @@ func TestBind_V6_Firmware(t *testing.T) {
 	}
 }
 
-// TestSnapshot_V6 restores leases of both kinds.
+// TestSnapshot_V6_P14 restores leases of both kinds.
 func TestSnapshot_V6_P14(t *testing.T) {
 	w := new6(t, hosts("2001:db8:67::/64"), delegated("2001:db8:1000::/52", 56))
 	w.must(Joint{Commands: []Command{rapid6(host(1), "", 0), rapid6(router(1), "", 0)}})
@@ -339,8 +341,8 @@ type claim struct {
 	until int64
 }
 
-// routers is a small world of hosts and routers that believe what they are told. It is promise for IPv6: the
-// administrator changes the length of prefixes and moves pools while clients have what they had.
+// routers is the promise model for IPv6, with hosts and routers that trust the server's replies. The
+// administrator changes the prefix length and moves pools while clients keep their leases.
 type routers struct {
 	*world
 	r      *rand.Rand
@@ -349,12 +351,12 @@ type routers struct {
 	claims []claim
 	stale  []*State
 	late   []Command
-	gone   int // prefixes in whose place others were given
+	gone   int // number of prefixes that were replaced by overlapping ones
 }
 
 func (p *routers) clusterTime() lease.Instant { return p.start + lease.Instant(p.now*1005/1000/1000) }
 
-// edit changes what is delegated, and to whom.
+// edit changes the delegated prefixes and their reservations.
 func (p *routers) edit() {
 	length := []uint8{56, 57, 58, 60}[p.r.Intn(4)]
 	pd := delegated([]string{"2001:db8:1000::/53", "2001:db8:1000:400::/54"}[p.r.Intn(2)], length)
@@ -365,7 +367,7 @@ func (p *routers) edit() {
 	p.serve6(na, pd)
 }
 
-// told makes a client believe that it has l, and checks P1: nobody else has anything of it.
+// told records that a client uses l, and checks P1: no other client uses an overlapping lease.
 func (p *routers) told(l *lease.Lease, d lease.Seconds, how string) {
 	p.t.Helper()
 	what := plotOf(l)
@@ -379,7 +381,7 @@ func (p *routers) told(l *lease.Lease, d lease.Seconds, how string) {
 	p.claims = append(p.claims, claim{l.Client, what, p.now + int64(p.r.Intn(2))*int64(p.r.Intn(100_000)) + int64(d)*1005})
 }
 
-// propose applies a command and checks P3 and P6 for all that overlaps.
+// propose applies a command, and checks P3 and P6 for all overlapping leases.
 func (p *routers) propose(c Command) Result {
 	p.t.Helper()
 	before := slices.Collect(p.s.leases.All(netip.Addr{}))
@@ -475,8 +477,8 @@ func (p *routers) renewLocally(c Client, l lease.Lease, asked lease.Seconds) {
 	}
 }
 
-// TestPromise_V6: nobody uses anything of what somebody else was given, whatever lengths prefixes have had.
-// Each number is a step, and 0 is none.
+// No two clients use overlapping leases, however the prefix lengths have changed. Each number is a step, and
+// 0 is a no-op.
 func TestPromise_V6_P1_P3_P6(t *testing.T) {
 	gone := 0
 	rapid.Check(t, func(t *rapid.T) {

@@ -8,13 +8,13 @@ import (
 	"port67/storage/lease"
 )
 
-// matched has clients matched that way.
+// matched sets how clients are matched.
 func matched(m config.Match) func(*config.Config) {
 	return func(c *config.Config) { c.Identity.Match = m }
 }
 
-// The faces of machine n on its way from the switch to its operating system (W-024), one hardware address all
-// along.
+// The identities of machine n from power-on to its operating system (W-024), all with the same hardware
+// address.
 func rom(n byte) Client {
 	c := showing(n, 0, 'u', 'u', 'i', 'd', n)
 	c.Firmware = true
@@ -29,13 +29,13 @@ func ipxe(n byte) Client {
 
 func system(n byte) Client { return showing(n, 255, 0, 0, 0, 1, 'd', 'u', 'i', 'd', n) }
 
-// child is a host that shares the hardware address of machine n and shows an identifier of its own, as an ipvlan
+// child is a host that shares the hardware address of machine n and sends its own identifier, as an ipvlan
 // container does.
 func child(n, k byte) Client { return showing(n, 255, 'c', n, k) }
 
 func withRelay(c Client, info string) Client { c.RelayInfo = info; return c }
 
-// asks is a REQUEST of c for the address that it is offered.
+// asks sends a REQUEST of c for the address that it is offered.
 func (w *world) asks(c Client) Result {
 	w.t.Helper()
 	a, refusal := w.view().Suitable(c, link, netip.Addr{}, nil, nil)
@@ -45,8 +45,9 @@ func (w *world) asks(c Client) Result {
 	return w.must(Bind{Client: c, Link: link, Addr: a, Mode: Selecting})
 }
 
-// TestBind_W_024_Chain: PXE ROM, iPXE, installer and system are four identities with one hardware address. With the
-// defaults they have one address after the other; by the RFC's reading four at once.
+// TestBind_W_024_Chain: PXE ROM, iPXE, installer and operating system are four identities with one hardware
+// address. With the defaults they use one address in turn. Strictly by the RFC they hold four addresses at
+// once.
 func TestBind_W_024_Chain(t *testing.T) {
 	installer := showing(1, 255, 'i')
 	for _, tt := range []struct {
@@ -54,7 +55,7 @@ func TestBind_W_024_Chain(t *testing.T) {
 		change func(*config.Config)
 		leases int
 	}{
-		{"default", func(*config.Config) {}, 2}, // The installer is no firmware: what it boots is told apart.
+		{"default", func(*config.Config) {}, 2}, // The installer is not firmware, so the system is a separate client.
 		{"handover off", func(c *config.Config) { c.Identity.FirmwareHandover = ptrTo(false) }, 4},
 		{"V4-082 cid-then-mac", matched(config.MatchHardwareToo), 2}, // Two identifiers are two clients.
 		{"mac", matched(config.MatchHardware), 1},
@@ -68,7 +69,7 @@ func TestBind_W_024_Chain(t *testing.T) {
 		if w.s.leases.Len() != tt.leases {
 			t.Errorf("%s: %d leases, want %d", tt.name, w.s.leases.Len(), tt.leases)
 		}
-		// Next boot: what the system had is the system's, whatever its firmware has.
+		// At the next boot the system gets its previous address, whatever address its firmware has.
 		w.asks(rom(1))
 		if a := w.asks(system(1)).Lease.Addr; a != last {
 			t.Errorf("%s: the system has %v after the next boot, had %v", tt.name, a, last)
@@ -76,8 +77,9 @@ func TestBind_W_024_Chain(t *testing.T) {
 	}
 }
 
-// TestBind_V4_082_IdentifierAndNone: by the RFC a client that shows an identifier is not the one that shows none;
-// where the administrator says so it is, in every state, and the booking stays what it was.
+// TestBind_V4_082_IdentifierAndNone: by the RFC, a client with an identifier differs from a client without
+// one. If the administrator configures them as one client, that holds in every state, and the booking is
+// unchanged.
 func TestBind_V4_082_IdentifierAndNone(t *testing.T) {
 	for _, tt := range []struct {
 		name        string
@@ -115,8 +117,8 @@ func TestBind_V4_082_IdentifierAndNone(t *testing.T) {
 	}
 }
 
-// TestRenewal_V4_082_V4_085_AsTheLog: what a node answers by itself, Extend and RELEASE go by the same rule as Bind,
-// but for what a Bind has to take over first.
+// TestRenewal_V4_082_V4_085_AsTheLog: local renewals, Extend and RELEASE match clients by the same rule as
+// Bind, except for leases that a Bind must take over first.
 func TestRenewal_V4_082_V4_085_AsTheLog(t *testing.T) {
 	faces := []Client{client(1), system(1), child(1, 1), showing(2, system(1).Key.Identifier()...), client(2)}
 	for _, m := range []config.Match{config.MatchStrict, config.MatchHardwareToo, config.MatchHardware, config.MatchBoth} {
@@ -138,7 +140,7 @@ func TestRenewal_V4_082_V4_085_AsTheLog(t *testing.T) {
 	}
 }
 
-// Hosts that were told apart until the hardware address alone came to count go on with what each of them has.
+// Hosts that were separate clients keep their addresses when matching changes to the hardware address alone.
 func TestBind_V4_085_ToMacWithSeveral_P1(t *testing.T) {
 	w := newWorld(t, office())
 	had := map[lease.Key]netip.Addr{}
@@ -153,7 +155,8 @@ func TestBind_V4_085_ToMacWithSeveral_P1(t *testing.T) {
 	}
 }
 
-// What firmware holds is reserved to another, declined or of another machine: it is not taken over.
+// A firmware's address is not taken over if it is reserved for another client, is declined, or belongs to
+// another machine.
 func TestBind_W_024_NotForAnybody(t *testing.T) {
 	w := newWorld(t, office())
 	a := w.asks(rom(1)).Lease.Addr
@@ -177,9 +180,9 @@ func TestBind_W_024_NotForAnybody(t *testing.T) {
 	w.want(OutOfService, Bind{Client: system(1), Link: link, Addr: a, Mode: Selecting}) // P7
 }
 
-// A system that shows what its firmware showed (01 and the hardware address) makes the lease its own: nobody who
-// shares the hardware address takes it over then. Until the log has heard of it no node answers it, and no lease
-// that was a system's becomes firmware's while a node may still renew it.
+// A system that sends the same identifier as its firmware (01 and the hardware address) makes the lease its
+// own, so no other host with that hardware address can take it over. No node answers the system before the
+// log has recorded this. A system's lease does not become a firmware lease while a node may still renew it.
 func TestBind_W_024_SystemWithFirmwaresIdentifier_P1(t *testing.T) {
 	w := newWorld(t, office())
 	a := w.asks(ipxe(1)).Lease.Addr
@@ -205,8 +208,8 @@ func TestBind_W_024_SystemWithFirmwaresIdentifier_P1(t *testing.T) {
 	}
 }
 
-// W-024: a machine that comes under a new name prefers the address it had last, once anybody could have it, and
-// that costs nobody anything: not before R, not what another has on offer, not what is not for it.
+// W-024: a machine with a new identity prefers its last address, once that address is free for all. So it
+// does not get the address before R, while it is offered to another client, or if it is not entitled to it.
 func TestSuitable_W_024_Affinity(t *testing.T) {
 	w := newWorld(t, office(func(c *config.Config) { c.Identity.FirmwareHandover = ptrTo(false) }))
 	a := w.must(Bind{Client: system(1), Link: link, Addr: addr("10.67.0.17"), Mode: Selecting}).Lease.Addr
@@ -243,7 +246,7 @@ func TestSuitable_W_024_Affinity(t *testing.T) {
 	}
 }
 
-// Early reuse lets a machine have at once what it gave back under another name.
+// With early reuse, a machine immediately gets the address that it released under another identity.
 func TestSuitable_W_024_AffinityAfterRelease(t *testing.T) {
 	w := newWorld(t, office(earlyReuse))
 	a := w.must(Bind{Client: system(1), Link: link, Addr: addr("10.67.0.17"), Mode: Selecting}).Lease.Addr
@@ -253,8 +256,9 @@ func TestSuitable_W_024_AffinityAfterRelease(t *testing.T) {
 	}
 }
 
-// TestBind_V4_085_W_040_Clones: machines with one identifier get an address each; whoever had the one that both
-// used keeps it when the policy is switched on, and nobody loses anything when it is switched off.
+// TestBind_V4_085_W_040_Clones: machines with the same identifier get one address each. When the policy is
+// switched on, the holder of the shared address keeps it. When it is switched off, no machine loses its
+// address.
 func TestBind_V4_085_W_040_Clones(t *testing.T) {
 	clone := func(n byte) Client { return showing(n, 255, 'v', 'm') }
 	w := newWorld(t, office())
@@ -285,7 +289,7 @@ func TestBind_V4_085_W_040_Clones(t *testing.T) {
 	w.must(Bind{Client: clone(1), Link: link, Addr: b, Mode: Renewing})
 }
 
-// A reservation by identifier is for one of the clones at a time.
+// A reservation by identifier applies to one clone at a time.
 func TestBind_V4_085_ReservedByIdentifier_P1(t *testing.T) {
 	clone := func(n byte) Client { return showing(n, 255, 'v', 'm') }
 	for _, m := range []config.Match{config.MatchBoth, config.MatchHardware} {
@@ -304,7 +308,7 @@ func TestBind_V4_085_ReservedByIdentifier_P1(t *testing.T) {
 	}
 }
 
-// TestBind_MatchSwitched: whoever has an address keeps it, however clients are matched from now on.
+// A client keeps its address when the way of matching clients changes.
 func TestBind_V4_085_MatchSwitched_P1(t *testing.T) {
 	ways := []config.Match{config.MatchStrict, config.MatchHardwareToo, config.MatchHardware, config.MatchBoth}
 	for _, from := range ways {
@@ -333,8 +337,8 @@ func twoLinks(change ...func(*config.Config)) *config.Config {
 	})...)
 }
 
-// TestBind_V4_086_OneLease: a client that is bound elsewhere has left where it was, which lowers nothing; without
-// the policy, on one side or the other, nothing happens.
+// When a client is bound on another link, it leaves its old lease, and no booking is shortened. If either
+// link lacks the policy, nothing happens.
 func TestBind_V4_086_OneLease_P8(t *testing.T) {
 	on := func(c *config.Config) { c.Identity.OneLease = ptrTo(true) }
 	for _, tt := range []struct {
@@ -351,7 +355,7 @@ func TestBind_V4_086_OneLease_P8(t *testing.T) {
 	} {
 		w := newWorld(t, twoLinks(tt.with))
 		was := w.must(selecting(1, "10.67.0.12")).Lease
-		near := w.must(selecting(1, "10.67.0.13")).Lease // It moved its mind: not its link.
+		near := w.must(selecting(1, "10.67.0.13")).Lease // Another address on the same link.
 		r := w.must(Bind{Client: tt.who, Link: "10.68.0.0/24", Addr: addr("10.68.0.12"), Mode: Selecting})
 		got := w.lease("10.67.0.12")
 		if got.Status != tt.want || got.Booked != was.Booked || got.Reusable != was.Reusable {
@@ -360,7 +364,7 @@ func TestBind_V4_086_OneLease_P8(t *testing.T) {
 		if left := len(r.Left); (left == 2) != (tt.want == lease.Released) {
 			t.Errorf("%s: %d leases are told as left", tt.name, left)
 		}
-		w.want(InUse, selecting(2, near.Addr.String())) // P6: before R it is nobody else's.
+		w.want(InUse, selecting(2, near.Addr.String())) // P6: no other client gets it before R.
 		if r := w.must(selecting(1, "10.67.0.12")); r.Lease.Status != lease.Bound {
 			t.Errorf("%s: back again: %+v", tt.name, r.Lease)
 		}

@@ -7,7 +7,7 @@ import (
 	"port67/storage/lease"
 )
 
-// TestJudge has a row for each way in which it is decided whether a client gets an address.
+// TestJudge has a row for each way to decide whether a client gets an address.
 func TestJudge(t *testing.T) {
 	another := addr("10.67.0.19")
 	pool := entitlement{allowed: true, pool: new(config.CompiledPool)}
@@ -60,7 +60,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// BenchmarkBind is what a client's request for an address costs the log.
+// BenchmarkBind measures the cost of applying a client's request for an address.
 func BenchmarkBind(b *testing.B) {
 	reserved := client(1)
 	for _, bb := range []struct {

@@ -15,7 +15,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The benchmarks of this file say what a large table costs. docs/performance.md has their figures.
+// The benchmarks in this file measure the cost of a large table. docs/performance.md has the results.
 
 // sizes are the tables that are compared, by their number of leases. The last needs several GiB of memory.
 var sizes = []int{10_000, 1_000_000, 10_000_000}
@@ -26,7 +26,7 @@ const (
 	vastFirst = 10<<24 + 1
 )
 
-// customer returns client n behind a relay agent, as sites with many of them have them.
+// customer returns client n behind a relay agent, as is typical for large sites.
 func customer(n int) Client {
 	hw := binary.BigEndian.AppendUint32([]byte{0, 0x67}, uint32(n))
 	return Client{
@@ -54,7 +54,7 @@ func apply(tb testing.TB, s *State, c Command) Result {
 	return r
 }
 
-// crowd returns a state with that subnet, whose first n addresses are bound to as many customers.
+// crowd returns a state with the subnet, whose first n addresses are bound to n customers.
 func crowd(tb testing.TB, n int, sub config.Subnet) *State {
 	s := New()
 	apply(tb, s, Found{ClusterID: "cluster", CACert: []byte{1}, CAKey: []byte{2}, Node: node(nodeA)})
@@ -70,15 +70,15 @@ func crowd(tb testing.TB, n int, sub config.Subnet) *State {
 	return s
 }
 
-// median returns the median of laps in nanoseconds: other work on the machine hardly changes it.
+// median returns the median of laps in nanoseconds. Other work on the machine hardly affects the median.
 func median(laps []time.Duration) float64 {
 	slices.Sort(laps)
 	return float64(laps[len(laps)/2].Nanoseconds())
 }
 
-// BenchmarkLargeTable is what a client costs beside so many leases: a renewal of any of them; an address that
-// would suit a new client; and all that the log has to do with one, which is the offer, the binding, and the
-// deletion that leaves the table as it was.
+// BenchmarkLargeTable measures the cost of a client in tables of several sizes: renewing any lease, finding
+// an address for a new client, and all log entries of a new client (offer, binding, and a deletion that
+// restores the table).
 func BenchmarkLargeTable(b *testing.B) {
 	for _, n := range sizes {
 		b.Run(fmt.Sprint("leases=", n), func(b *testing.B) {
@@ -116,8 +116,8 @@ func BenchmarkLargeTable(b *testing.B) {
 	}
 }
 
-// BenchmarkLargeSnapshot is how long entries wait because of a snapshot, what they cost while it is written,
-// how long it takes to write and to restore it, and the heap that a lease takes.
+// BenchmarkLargeSnapshot measures how long a snapshot blocks entries, the cost of entries while it is
+// written, the time to write and to restore it, and the heap per lease.
 func BenchmarkLargeSnapshot(b *testing.B) {
 	for _, n := range sizes {
 		b.Run(fmt.Sprint("leases=", n), func(b *testing.B) {
@@ -171,8 +171,8 @@ func heap() uint64 {
 	return m.HeapAlloc
 }
 
-// BenchmarkFilledPool is what the first and the last hundred addresses of a /16 cost, from the offer to the
-// binding.
+// BenchmarkFilledPool measures the cost of the first and the last hundred addresses of a /16, from the offer
+// to the binding.
 func BenchmarkFilledPool(b *testing.B) {
 	for name, allocation := range map[string]config.Allocation{
 		"spread": config.AllocationSpread, "lowest": config.AllocationLowest,

@@ -23,7 +23,7 @@ func TestDecline_P7_V4_170(t *testing.T) {
 		declined.FreeFrom() != w.s.clock+86400 {
 		t.Errorf("declined to %+v", declined)
 	}
-	w.must(Decline{Addr: addr(a), Key: client(1).Key}) // heard by every node
+	w.must(Decline{Addr: addr(a), Key: client(1).Key}) // received by every node
 	if w.lease(a) != declined || len(w.s.declines) != 1 {
 		t.Error("a second DECLINE counted")
 	}
@@ -33,7 +33,7 @@ func TestDecline_P7_V4_170(t *testing.T) {
 	w.must(selecting(2, a)) // V4-177
 }
 
-// TestDecline_LastsUntilR_P7: the quarantine never ends before the booking's grace.
+// TestDecline_LastsUntilR_P7: the quarantine never ends before the booking's grace period.
 func TestDecline_LastsUntilR_P7(t *testing.T) {
 	const a = "10.67.0.12"
 	short := func(c *config.Config) { c.Decline.Quarantine = 60 }
@@ -51,7 +51,7 @@ func TestDecline_OfAnOffer_V4_170_W_054(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(Offer{Client: client(1), Link: link, Wish: addr(a)})
 	w.must(Decline{Addr: addr(a), Key: client(1).Key})
-	w.after(3600, Tick{})                                          // one an hour is believed of so small a pool
+	w.after(3600, Tick{})                                          // a pool this small accepts one decline per hour
 	w.must(Decline{Addr: addr(b), Key: client(2).Key, Held: true}) // only the node knew of the offer
 	w.want(OutOfService, selecting(3, a))
 	w.want(OutOfService, selecting(3, b))
@@ -62,8 +62,8 @@ func TestDecline_OfAnOffer_V4_170_W_054(t *testing.T) {
 	w.must(selecting(3, b))
 }
 
-// TestDecline_Limits_V4_175_HA_018: three of a client and one in a hundred of a pool, but one, are believed within an
-// hour; and a restored state remembers.
+// TestDecline_Limits_V4_175_HA_018: within one hour, three declines per client and one per hundred addresses
+// of a pool (at least one) are accepted. A restored state keeps the counts.
 func TestDecline_Limits_V4_175_HA_018(t *testing.T) {
 	big := func(c *config.Config) { c.Subnets[0].Prefix = netip.MustParsePrefix("10.67.0.0/16") }
 	wide := func(c *config.Config) { c.Subnets[0].Pools[0].Range = span("10.67.1.0", "10.67.2.143") } // 400 addresses
@@ -100,7 +100,7 @@ func TestDecline_Limits_V4_175_HA_018(t *testing.T) {
 	}
 }
 
-// An operator's word counts in full, whatever clients have declined before.
+// An operator's decline always takes full effect, however many addresses clients have declined.
 func TestDecline_ByAnOperator(t *testing.T) {
 	w := newWorld(t, office(printer("10.67.0.100")))
 	w.must(selecting(2, "10.67.0.12"))
@@ -113,7 +113,8 @@ func TestDecline_ByAnOperator(t *testing.T) {
 	}
 }
 
-// take has client n bound to what it is offered, and says what that is; invalid if there is nothing.
+// take binds client n to the address that it is offered, and returns that address. The address is invalid if
+// there is no offer.
 func (w *world) take(n byte) netip.Addr {
 	w.t.Helper()
 	a, refusal := w.view().Suitable(client(n), link, netip.Addr{}, nil, nil)
@@ -124,8 +125,8 @@ func (w *world) take(n byte) netip.Addr {
 	return a
 }
 
-// Nine of ten addresses are in use by machines that nobody knows. Whoever gets one and declines it is offered another
-// each time, and never the same twice (RFC 2131 §4.3.3).
+// Unknown machines use nine of ten addresses. A client that declines an address is offered another each time,
+// and never the same twice (RFC 2131 §4.3.3).
 func TestDecline_V4_170_NeverTheSameAgain(t *testing.T) {
 	wide := func(c *config.Config) { c.Subnets[0].Pools[0].Range = span("10.67.0.10", "10.67.0.109") }
 	w := newWorld(t, office(wide))
@@ -145,8 +146,8 @@ func TestDecline_V4_170_NeverTheSameAgain(t *testing.T) {
 	}
 }
 
-// A host answers every ARP request: all clients decline all that they get. When it is gone they have addresses within
-// minutes, and so has who comes then (V4-175).
+// A host answers every ARP request, so all clients decline every address. When the host is gone, these
+// clients and new ones get addresses within minutes (V4-175).
 func TestDecline_V4_175_WhoAnswersForAll(t *testing.T) {
 	wide := func(c *config.Config) { c.Subnets[0].Pools[0].Range = span("10.67.0.10", "10.67.0.109") }
 	w := newWorld(t, office(wide))
@@ -166,8 +167,8 @@ func TestDecline_V4_175_WhoAnswersForAll(t *testing.T) {
 	}
 }
 
-// One client that declines everything takes so many addresses from the others and no more, whether it waits for offers
-// or not.
+// A client that declines everything takes only a limited number of addresses out of service, whether or not
+// it waits for offers.
 func TestDecline_V4_175_OneClient(t *testing.T) {
 	wide := func(c *config.Config) { c.Subnets[0].Pools[0].Range = span("10.67.0.10", "10.67.0.209") }
 	w := newWorld(t, office(wide))
@@ -196,7 +197,7 @@ func TestDecline_V4_175_OneClient(t *testing.T) {
 	}
 }
 
-// What a second client finds in use is, however many addresses of the pool were declined (V4-175).
+// If a second client declines the same address, the decline is accepted even above the pool's limit (V4-175).
 func TestDecline_V4_175_TwoSayTheSame(t *testing.T) {
 	w := newWorld(t, office())
 	for n := byte(1); n <= 3; n++ {
@@ -206,15 +207,15 @@ func TestDecline_V4_175_TwoSayTheSame(t *testing.T) {
 	}
 	w.after(8000, Tick{})
 	w.must(selecting(4, "10.67.0.15"))
-	w.must(Decline{Addr: addr("10.67.0.15"), Key: client(4).Key}) // The one that is believed this hour.
+	w.must(Decline{Addr: addr("10.67.0.15"), Key: client(4).Key}) // The one decline that is accepted this hour.
 	w.must(selecting(5, "10.67.0.12"))
 	if r := w.must(Decline{Addr: addr("10.67.0.12"), Key: client(5).Key}); r.Lease.Withheld != w.s.clock+86400 {
 		t.Errorf("out of service until %d at %d, want a day", r.Lease.Withheld, w.s.clock)
 	}
 }
 
-// An address that only one client can have is its again after minutes, whoever found it in use; until then the client
-// has another.
+// A declined reserved address returns to its client after a few minutes, whoever declined it. Until then the
+// client has another address.
 func TestDecline_V4_176_Reserved(t *testing.T) {
 	const own = "10.67.0.100"
 	w := newWorld(t, office(printer(own)))
@@ -227,7 +228,7 @@ func TestDecline_V4_176_Reserved(t *testing.T) {
 		t.Errorf("after its DECLINE: %v, want one of the pool", other)
 	}
 	w.after(doubtFor, Tick{})
-	w.must(bindIn(Renewing, 1, other.String())) // It is not moved to what it has just found in use.
+	w.must(bindIn(Renewing, 1, other.String())) // The client is not moved to the address that it has just declined.
 	if a := w.take(1); a != addr(own) {
 		t.Errorf("ten minutes later: %v, want %v", a, own)
 	}
@@ -276,7 +277,7 @@ func TestOffer_Exhausted_V4_105(t *testing.T) {
 	w.must(Offer{Client: client(3), Link: link})
 }
 
-// TestOffer_OfWhatWasReleasedEarly: early reuse does not give away what is on offer again.
+// Early reuse does not give away a released address that has been offered again.
 func TestOffer_OfWhatWasReleasedEarly_P8(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office(earlyReuse))
@@ -329,7 +330,7 @@ func TestOperatorCommands(t *testing.T) {
 	}
 }
 
-// TestClearDeclined_P3: the operator ends a quarantine, not a booking.
+// TestClearDeclined_P3: the operator ends a quarantine, but not a booking.
 func TestClearDeclined_P3(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office())
@@ -342,7 +343,7 @@ func TestClearDeclined_P3(t *testing.T) {
 	w.want(InUse, selecting(2, a))
 }
 
-// conflictOn is what a node reports that has heard hardware address 02:67:00:00:00:n at a.
+// conflictOn is the report of a node that has detected hardware address 02:67:00:00:00:n at a.
 func conflictOn(a string, n byte) Conflict {
 	return Conflict{Addr: addr(a), CHAddr: client(n).CHAddr}
 }
@@ -372,8 +373,8 @@ func TestConflict_V4_108(t *testing.T) {
 	w.want(NotInPool, Conflict{})
 }
 
-// TestConflict_OfAHolder_P1_V4_109: who has an address booked may answer for it; its binding stays whatever a
-// late or forged report says.
+// TestConflict_OfAHolder_P1_V4_109: the holder of a booking may answer probes for its address. Its binding
+// survives any late or forged report.
 func TestConflict_OfAHolder_P1_V4_109(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office())
@@ -386,13 +387,13 @@ func TestConflict_OfAHolder_P1_V4_109(t *testing.T) {
 		t.Errorf("the lease is %+v", l)
 	}
 	w.must(Offer{Client: client(2), Link: link, Wish: addr("10.67.0.13")})
-	w.want(InUse, conflictOn("10.67.0.13", 9)) // P6: what is on offer stays on offer
+	w.want(InUse, conflictOn("10.67.0.13", 9)) // P6: an offer stays valid
 	w.after(120, Tick{})
 	w.must(conflictOn("10.67.0.13", 9))
 	w.want(OutOfService, selecting(2, "10.67.0.13"))
 }
 
-// TestConflict_KeepsBookings_P3: what a booking keeps from others stays kept.
+// TestConflict_KeepsBookings_P3: a conflict does not free a booked address for other clients.
 func TestConflict_KeepsBookings_P3(t *testing.T) {
 	const a = "10.67.0.12"
 	short := func(c *config.Config) { c.Decline.Quarantine, c.Subnets[0].EarlyReuse = 60, true }
@@ -407,8 +408,8 @@ func TestConflict_KeepsBookings_P3(t *testing.T) {
 	w.want(OutOfService, selecting(2, a))
 }
 
-// TestConflict_AndDecline_V4_170: a client declines what a node has found in use, or the other way round: both
-// mean the same, and neither spends what is believed of the other.
+// TestConflict_AndDecline_V4_170: a client declines an address that a node has found in use, or vice versa.
+// Both have the same effect, and neither counts against the other's limit.
 func TestConflict_AndDecline_V4_170(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(conflictOn("10.67.0.12", 9))
@@ -423,7 +424,7 @@ func TestConflict_AndDecline_V4_170(t *testing.T) {
 	for _, a := range []string{"10.67.0.14", "10.67.0.15", "10.67.0.16"} {
 		w.must(conflictOn(a, 9))
 	}
-	w.want(RateLimited, conflictOn("10.67.0.17", 9)) // four an hour are believed of so small a pool
+	w.want(RateLimited, conflictOn("10.67.0.17", 9)) // a pool this small accepts four conflicts per hour
 	w.after(3600, Tick{})
 	w.must(conflictOn("10.67.0.17", 9))
 }

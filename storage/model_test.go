@@ -11,31 +11,31 @@ import (
 	"port67/storage/lease"
 )
 
-// deeds is who may hold what, in the plainest way: one slip of paper for each address. It knows one link with
-// ten addresses, one reservation, and no settings that bend the rules; and it is right about every REQUEST for an
-// address, not only about the dangerous ones.
+// deeds is the simplest model of address ownership, with one record per address. It covers one link with ten
+// addresses, one reservation and default settings. It predicts the result of every REQUEST for an address,
+// not only of the dangerous ones.
 type deeds map[netip.Addr]deed
 
-// deed says whose an address is or was last, and from when on anybody may have it.
+// deed records the current or last client of an address, and when the address becomes free.
 type deed struct {
 	client   byte
-	bound    bool // it was more than an offer
+	bound    bool // the address was bound, not only offered
 	free     lease.Instant
 	declined bool
-	out      lease.Instant // until when it is out of service for who declined it, too
-	since    lease.Instant // when that was
+	out      lease.Instant // end of the quarantine for the client that declined the address
+	since    lease.Instant // time of the decline
 }
 
-// of says whether the address is the client's: what it declined is so again after a while.
+// of reports whether the address belongs to the client. A declined address does so again after a while.
 func (d *deed) of(client byte, now lease.Instant) bool {
 	return d.client == client && (!d.declined || d.out <= now)
 }
 
 const (
 	modelLease = 600
-	modelGrace = 100 + 60 + 7 // fixed, for paused machines, and a hundredth of the lease and a bit (TestRest)
+	modelGrace = 100 + 60 + 7 // fixed grace, pause allowance, and just over 1 % of the lease (TestRest)
 	modelQuiet = 3000         // quarantine
-	modelOwner = 1            // has modelOwned reserved
+	modelOwner = 1            // the client for which modelOwned is reserved
 	modelOwned = "10.67.0.100"
 )
 
@@ -48,7 +48,7 @@ func modelConfig() *config.Config {
 	})
 }
 
-// may says whether the client gets the address that it asks for.
+// may reports whether the client gets the address that it asks for.
 func (d deeds) may(client byte, a netip.Addr, now lease.Instant) bool {
 	held, owned := d[a], addr(modelOwned)
 	mine, reserved := held.of(client, now), d[owned]
@@ -61,7 +61,7 @@ func (d deeds) may(client byte, a netip.Addr, now lease.Instant) bool {
 		return false
 	case client == modelOwner && (reserved.free <= now || reserved.of(client, now)) &&
 		!(reserved.client == client && reserved.declined && reserved.since+modelQuiet > now):
-		return false // It is to take what is reserved for it.
+		return false // The client must take its reserved address.
 	}
 	others := 0
 	for b, x := range d {
@@ -72,7 +72,8 @@ func (d deeds) may(client byte, a netip.Addr, now lease.Instant) bool {
 	return held.free > now && mine && held.bound || others < 3
 }
 
-// TestApply_KnowsWhoMayHoldWhat holds Apply to the plainest model there is. Each number is a command, and 0 is none.
+// TestApply_KnowsWhoMayHoldWhat checks Apply against the simplest model. Each number is a command, and 0 is a
+// no-op.
 func TestApply_KnowsWhoMayHoldWhat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, d, r := newWorld(t, modelConfig()), deeds{}, rand.New(rand.NewSource(0))
@@ -89,7 +90,7 @@ func TestApply_KnowsWhoMayHoldWhat(t *testing.T) {
 	})
 }
 
-// step applies one command some time after the last, and writes down what it must have done.
+// step applies one command some time after the last, and records its expected effect.
 func (d deeds) step(w *world, kind int, n byte, a netip.Addr, later lease.Seconds) {
 	w.t.Helper()
 	now := w.s.clock.Add(later)
@@ -110,7 +111,7 @@ func (d deeds) step(w *world, kind int, n byte, a netip.Addr, later lease.Second
 			d.offered(w, n, r.Lease.Addr, now)
 		}
 	case kind < 8:
-		w.after(later, Release{Addr: a, Key: client(n).Key}) // Changes nothing of who may have it.
+		w.after(later, Release{Addr: a, Key: client(n).Key}) // This does not change which client may have the address.
 	case kind < 9:
 		if r := w.after(later, Decline{Addr: a, Key: client(n).Key}); r.Refusal == Granted {
 			if d[a].client != n || d[a].free <= now && !d[a].bound {
@@ -129,7 +130,7 @@ func (d deeds) step(w *world, kind int, n byte, a netip.Addr, later lease.Second
 	}
 }
 
-// offered takes it that a was offered to a client: one that it may have, and then its own for a while.
+// offered checks that the client may have the offered address a, and records the hold.
 func (d deeds) offered(w *world, n byte, a netip.Addr, now lease.Instant) {
 	held := d[a]
 	mine := held.of(n, now)
@@ -138,12 +139,12 @@ func (d deeds) offered(w *world, n byte, a netip.Addr, now lease.Instant) {
 	}
 	until := now + lease.Instant(OfferHold)
 	if mine && held.free >= until {
-		return // No hold is needed. What the client has declined is declined still.
+		return // No hold is needed, and a declined address stays declined.
 	}
 	d[a] = deed{client: n, bound: mine && held.bound, free: until}
 }
 
-// forgetOffers ends what was on offer to a client that has taken something else.
+// forgetOffers drops the offers to a client that has taken another address.
 func (d deeds) forgetOffers(n byte, taken netip.Addr) {
 	for a, x := range d {
 		if a != taken && x.client == n && !x.bound {

@@ -9,13 +9,13 @@ import (
 	"port67/storage/lease"
 )
 
-// neighbour is member b, which has an address of the pool as its own.
+// neighbour is member b, whose own address is in the pool.
 func neighbour(a string) PutNode {
 	return PutNode{Node: Node{ID: nodeB, Name: "b", Level: Level, Addresses: []netip.Addr{addr(a)}}}
 }
 
-// TestOwnAddresses_NobodyGetsThem: the address of a member is not suitable, not on offer and not bound, for
-// whomever and however it is asked for.
+// TestOwnAddresses_NobodyGetsThem: the address of a member is never chosen, offered or bound, for any client
+// and any request.
 func TestOwnAddresses_NobodyGetsThem(t *testing.T) {
 	const own = "10.67.0.10"
 	w := newWorld(t, office(printer(own)))
@@ -57,8 +57,7 @@ func TestOwnAddresses_NobodyGetsThem(t *testing.T) {
 	w.must(selecting(20, own))
 }
 
-// TestOwnAddresses_ALeaseDrains: a client that has the address when a node comes up with it is told what is
-// left and no more.
+// If a node starts with an address that a client holds, the client gets only the remaining time.
 func TestOwnAddresses_ALeaseDrains_P5_P13(t *testing.T) {
 	const own = "10.67.0.12"
 	w := newWorld(t, office())

@@ -12,20 +12,20 @@ import (
 	"port67/storage/lease"
 )
 
-// promise is a small world in which clients believe what they are told, and count with bad clocks: cluster
-// time runs 0.5 % fast, every client's clock 0.5 % slow, and some clients count from the ACK instead of
-// from their REQUEST. Nodes answer renewals from copies of the state that may be arbitrarily old, RELEASE
-// and DECLINE may be forged, proposals may come late. Real time is in milliseconds.
+// promise is a model in which clients trust the server's replies and have bad clocks. Cluster time runs 0.5 %
+// fast, every client's clock runs 0.5 % slow, and some clients count from the ACK instead of from their
+// REQUEST. Nodes answer renewals from arbitrarily old copies of the state, RELEASE and DECLINE may be forged,
+// and proposals may arrive late. Real time is in milliseconds.
 type promise struct {
 	*world
 	r     *rand.Rand
 	now   int64
 	start lease.Instant
-	// until is when a client stops to use an address, in real time.
+	// until holds the real time at which each client stops using an address.
 	until map[netip.Addr]map[byte]int64
 	stale []*State
 	late  []Command
-	// machines lets an address go over to another client of the same hardware address.
+	// machines allows an address to pass to another client with the same hardware address.
 	machines bool
 }
 
@@ -38,8 +38,8 @@ func newPromise(t rapid.TB, seed int64) *promise {
 	}
 }
 
-// promiseConfig moves a reservation about and takes the pool away now and then. Early reuse stays off: it
-// trusts that every RELEASE is true, and here none is.
+// promiseConfig moves a reservation around, and sometimes removes the pool. Early reuse stays off, because it
+// trusts every RELEASE, and here all of them are forged.
 func promiseConfig(r *rand.Rand) *config.Config {
 	return office(func(c *config.Config) {
 		c.Subnets[0].Pools[0].Range = span("10.67.0.10", "10.67.0.16")
@@ -55,13 +55,13 @@ func promiseConfig(r *rand.Rand) *config.Config {
 	})
 }
 
-// clusterTime is what a leader stamps now; the least that a node may take for an upper bound is one second
-// more.
+// clusterTime returns the time that a leader would stamp now. The lowest valid upper bound of a node is one
+// second later.
 func (p *promise) clusterTime() lease.Instant {
 	return p.start + lease.Instant(p.now*1005/1000/1000)
 }
 
-// told makes a client believe that it has the address, and checks P1: nobody else does.
+// told records that a client uses the address, and checks P1: no other client uses it.
 func (p *promise) told(n byte, a netip.Addr, d lease.Seconds, how string) {
 	p.t.Helper()
 	for other, until := range p.until[a] {
@@ -73,7 +73,7 @@ func (p *promise) told(n byte, a netip.Addr, d lease.Seconds, how string) {
 	if p.until[a] == nil {
 		p.until[a] = map[byte]int64{}
 	}
-	counted := int64(p.r.Intn(2)) * int64(p.r.Intn(100_000)) // from the ACK, and that came late
+	counted := int64(p.r.Intn(2)) * int64(p.r.Intn(100_000)) // counted from a late ACK
 	p.until[a][n] = max(p.until[a][n], p.now+counted+int64(d)*1005)
 }
 
@@ -106,7 +106,7 @@ func (p *promise) propose(c Command) Result {
 	return r
 }
 
-// anAddress is one that the client uses, or any.
+// anAddress returns an address that the client uses, or a random address.
 func (p *promise) anAddress(n byte) netip.Addr {
 	for i := range 8 {
 		a := netip.AddrFrom4([4]byte{10, 67, 0, byte(10 + i)})
@@ -156,7 +156,7 @@ func (p *promise) step() {
 	}
 }
 
-// renewLocally asks a node that may be far behind. Without a quorum it tells what remains.
+// renewLocally asks a node that may be far behind. Without a quorum, the node grants the remaining time.
 func (p *promise) renewLocally(n byte, c Client, a netip.Addr, asked lease.Seconds) {
 	node := p.s
 	if len(p.stale) > 0 && p.r.Intn(3) > 0 {
@@ -174,8 +174,8 @@ func (p *promise) renewLocally(n byte, c Client, a netip.Addr, asked lease.Secon
 	}
 }
 
-// TestPromise_P1_P3_P5_P6: nobody uses what somebody else was given, whatever happens. Each number is a step, and 0 is
-// none.
+// TestPromise_P1_P3_P5_P6: no client ever uses an address that was given to another client. Each number is a
+// step, and 0 is a no-op.
 func TestPromise_P1_P3_P5_P6(t *testing.T) {
 	users, reused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -198,8 +198,7 @@ func TestPromise_P1_P3_P5_P6(t *testing.T) {
 	}
 }
 
-// TestViews_BesideEachOther: readers share a state, also while a frozen one is written. For the race
-// detector.
+// Readers share a state, even while a frozen copy is written. This test is for the race detector.
 func TestViews_BesideEachOther_P14(t *testing.T) {
 	w := newWorld(t, office())
 	for n := byte(1); n < 9; n++ {

@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// onPort returns b as it comes through a relay agent that says circuit and remote.
+// onPort returns b as it arrives through a relay agent that adds circuit and remote.
 func onPort(b Bind, circuit, remote string) Bind {
 	b.Client.RelayInfo = portInfo(circuit, remote)
 	return b
@@ -39,7 +39,8 @@ func limited(class config.Class) func(*config.Config) {
 	return func(c *config.Config) { c.Classes = append(c.Classes, class) }
 }
 
-// W-030: so many addresses behind one cable modem, whose hardware address is the remote-id, and no more.
+// W-030: the number of addresses behind one cable modem is limited. The modem's hardware address is the
+// remote-id.
 func TestBind_W_030_LimitByRemoteID(t *testing.T) {
 	w := newWorld(t, office(perRemote(2)))
 	w.must(onPort(selecting(1, "10.67.0.10"), "cable 1", "modem"))
@@ -53,7 +54,7 @@ func TestBind_W_030_LimitByRemoteID(t *testing.T) {
 	w.want(OverLimit, Offer{Client: onPort(selecting(5, "10.67.0.14"), "", "modem").Client, Link: link})
 }
 
-// Nobody loses what it has: whoever holds an address keeps it, by whatever way it asks and wherever it is.
+// A limit takes no address away: a client keeps its address, however it asks and wherever it is.
 func TestBind_LimitSparesWhatIsHeld(t *testing.T) {
 	w := newWorld(t, office(perCircuit(1)))
 	w.must(onPort(selecting(1, "10.67.0.10"), "port 1", ""))
@@ -68,8 +69,8 @@ func TestBind_LimitSparesWhatIsHeld(t *testing.T) {
 	w.must(onPort(selecting(1, "10.67.0.10"), "port 1", ""))
 }
 
-// A lease counts until its booking ends, given back or not; then its own client has to stand in line, too. It
-// hears nothing before others may have its address (P13).
+// A lease is counted until its booking ends, even if it was released. After that, the limit also applies to
+// its own client, which gets no answer until other clients may have its address (P13).
 func TestBind_LimitCountsUntilTheBookingEnds_P13(t *testing.T) {
 	w := newWorld(t, office(perCircuit(1)))
 	first := onPort(selecting(1, "10.67.0.10"), "port", "")
@@ -79,13 +80,13 @@ func TestBind_LimitCountsUntilTheBookingEnds_P13(t *testing.T) {
 	w.want(OverLimit, second)
 	w.after(w.s.clock.Until(b)-2, Tick{})
 	w.want(OverLimit, second)
-	w.want(Granted, second) // At the second of its end.
+	w.want(Granted, second) // At the second in which the booking ends.
 	w.want(HolderWaits, first)
 	w.after(3600, Tick{})
 	w.want(OverLimit, first)
 }
 
-// Where the administrator says that a release is true, it makes room at once.
+// With early reuse, a release makes room at once.
 func TestBind_LimitAndEarlyReuse(t *testing.T) {
 	w := newWorld(t, office(perCircuit(1), func(c *config.Config) { c.Subnets[0].EarlyReuse = true }))
 	w.must(onPort(selecting(1, "10.67.0.10"), "port", ""))
@@ -95,8 +96,8 @@ func TestBind_LimitAndEarlyReuse(t *testing.T) {
 	w.want(HolderWaits, onPort(selecting(1, "10.67.0.10"), "port", ""))
 }
 
-// W-024: a machine boots over the network behind a port that may have one address. Its system takes over that of the
-// firmware, which makes no second one. Nodes of release 0.1.0 refuse it.
+// W-024: a machine boots over the network behind a port that is limited to one address. Its system takes over
+// the firmware's address, which does not count as a second address. Nodes of release 0.1.0 refuse this.
 func TestBind_W_024_P16_LimitAndTakeover(t *testing.T) {
 	for level, want := range map[uint32]Refusal{1: OverLimit, 2: Granted} {
 		w := newWorldAt(t, level, office(perCircuit(1)))
@@ -110,7 +111,7 @@ func TestBind_W_024_P16_LimitAndTakeover(t *testing.T) {
 	}
 }
 
-// What is reserved is promised: it counts, but is refused to nobody.
+// A reserved address counts towards the limit, but is never refused.
 func TestBind_P5_LimitSparesReservations(t *testing.T) {
 	w := newWorld(t, office(perCircuit(1), func(c *config.Config) {
 		c.Subnets[0].Reservations = []config.Reservation{
@@ -123,8 +124,8 @@ func TestBind_P5_LimitSparesReservations(t *testing.T) {
 	w.want(OverLimit, onPort(selecting(3, "10.67.0.11"), "port", ""))
 }
 
-// W-008: a server for remote access asks for ten leases, each under an identifier of its own; the limit of
-// the class is how many it gets.
+// W-008: a remote access server asks for ten leases, each with its own identifier. It gets as many as the
+// limit of its class allows.
 func TestBind_W_008_LimitOfClass(t *testing.T) {
 	w := newWorld(t, office(limited(config.Class{Name: "ras", Test: "true", Limit: 3})))
 	for n := range byte(10) {
@@ -143,7 +144,7 @@ func TestBind_W_008_LimitOfClass(t *testing.T) {
 	w.must(selecting(1, "10.67.0.19"))
 }
 
-// A BOOTP client counts like any other, for ever; and it is told again what it has.
+// A BOOTP client is counted like any other, permanently, and gets its own address again.
 func TestBindBOOTP_Limit(t *testing.T) {
 	w := newWorld(t, office(bootp(lease.Infinite), perCircuit(1)))
 	first, second := onPort(booted(1), "port", ""), onPort(booted(2), "port", "")
@@ -178,7 +179,7 @@ func TestBind_LimitOfValues(t *testing.T) {
 	w.must(in(4, "10.67.0.13", "port:c"))
 }
 
-// The answering node knows by its own copy, without asking the log.
+// The answering node detects the limit from its own copy, without asking the log.
 func TestSuitable_OverLimit(t *testing.T) {
 	w := newWorld(t, office(perCircuit(1)))
 	w.must(onPort(selecting(1, "10.67.0.10"), "port", ""))
@@ -194,8 +195,8 @@ func TestSuitable_OverLimit(t *testing.T) {
 	}
 }
 
-// Leases that were there before the limit count as soon as they have been looked at: circuits at once in a
-// small table, classes when the client is heard of.
+// Leases that existed before the limit are counted once they have been scanned: by circuit at once in a small
+// table, and by class after the client's next message.
 func TestSetConfig_CountsWhatIsThere(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(onPort(selecting(1, "10.67.0.10"), "port", ""))
@@ -207,8 +208,8 @@ func TestSetConfig_CountsWhatIsThere(t *testing.T) {
 	w.want(OverLimit, member(selecting(2, "10.67.0.11")))
 }
 
-// TestQuota_AgreesWithLookingAtAll does random things and looks at every lease before each new binding. Two
-// states, one of them restored from a snapshot again and again, and one fed with batches, end alike (P9, P14).
+// This test applies random commands, and checks each new binding against a scan of all leases. Two states
+// must end up equal: one is repeatedly restored from a snapshot, and one receives batches (P9, P14).
 func TestQuota_AgreesWithLookingAtAll_P9_P14(t *testing.T) {
 	for seed := range int64(4) {
 		r := rand.New(rand.NewSource(seed))
@@ -311,7 +312,7 @@ func randomQuotaCommand(r *rand.Rand, revision *uint64) Command {
 	return b
 }
 
-// naiveLimit says whether c is a new binding that runs into a limit, by a look at every lease.
+// naiveLimit reports whether c is a new binding that exceeds a limit, by scanning all leases.
 func naiveLimit(s *State, c Command, at lease.Instant) bool {
 	b, ok := c.(Bind)
 	if !ok {
@@ -350,8 +351,8 @@ func naiveLimit(s *State, c Command, at lease.Instant) bool {
 	return perCircuit > 0 && circuit >= perCircuit || remote >= 7 || inClass >= 6 || inValue >= 3
 }
 
-// TestSetConfig_CountsBitByBit_P9_P14: many leases are there when the limit comes. They are looked at with each
-// command, more with a Tick, and a state restored on the way goes on where the other is.
+// TestSetConfig_CountsBitByBit_P9_P14: many leases exist when the limit is set. Each command scans some of
+// them, a Tick scans more, and a state that is restored midway continues at the same position.
 func TestSetConfig_CountsBitByBit_P9_P14(t *testing.T) {
 	wide := func(c *config.Config) {
 		c.Subnets[0].Prefix = netip.MustParsePrefix("10.67.0.0/16")

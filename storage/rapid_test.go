@@ -6,8 +6,9 @@ import (
 	"port67/storage/lease"
 )
 
-// TestBind_V4_111_Rapid: the address of a DISCOVER with rapid commit is a wish: what the client has, or is promised,
-// goes before it, and what somebody else may use is never given (P1, P5, P6, P12).
+// TestBind_V4_111_Rapid: the address in a DISCOVER with rapid commit is only a preference. The client's lease
+// or reservation takes precedence, and an address that another client may use is never given (P1, P5, P6,
+// P12).
 func TestBind_V4_111_Rapid(t *testing.T) {
 	const a, b = "10.67.0.12", "10.67.0.13"
 	rapid := func(n byte, addr string) Bind { return bindIn(Rapid, n, addr) }
@@ -43,8 +44,8 @@ func TestBind_V4_111_Rapid(t *testing.T) {
 	}
 }
 
-// TestBind_V4_155_RelayInformation: what a relay agent said is kept through renewals that do not pass it, and goes with
-// the first binding that begins anew without it.
+// TestBind_V4_155_RelayInformation: relay agent information survives renewals that bypass the agent, and is
+// dropped by the first new binding without it.
 func TestBind_V4_155_RelayInformation(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office())

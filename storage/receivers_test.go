@@ -8,7 +8,7 @@ import (
 	"port67/storage/receiver"
 )
 
-// told is an office that tells somebody what happens.
+// told returns the office configuration with these event receivers.
 func told(names ...string) *config.Config {
 	c := office()
 	for _, name := range names {
@@ -17,7 +17,8 @@ func told(names ...string) *config.Config {
 	return c
 }
 
-// Receivers are told what happens after the configuration that names them, and stay where they are with the next one.
+// Receivers get the events after the configuration that adds them, and keep their positions when the
+// configuration changes.
 func TestReceivers_FollowTheConfiguration(t *testing.T) {
 	w := newWorld(t, office())
 	if len(ViewOf(w.s).Receivers()) != 0 {
@@ -48,7 +49,8 @@ func TestReceivers_FollowTheConfiguration(t *testing.T) {
 	}
 }
 
-// Whoever has no receivers writes what members before feature level 3 can read, and has the same digest as they.
+// A cluster without receivers writes snapshots that members below feature level 3 can read, and has the same
+// digest as these members.
 func TestReceivers_NothingIsWrittenWithoutAny(t *testing.T) {
 	w := newWorld(t, office())
 	before := w.s.Digest()

@@ -13,8 +13,8 @@ import (
 	"port67/storage/lease"
 )
 
-// revived returns a new cluster that is made from a snapshot. later is what the old one is known to have done after
-// it.
+// revived returns a new cluster that is restored from a snapshot. later holds the commands that the old
+// cluster is known to have applied after the snapshot.
 func revived(t rapid.TB, snapshot []byte, later ...Command) *world {
 	t.Helper()
 	return revivedAt(t, 0, snapshot, later...)
@@ -52,11 +52,11 @@ func TestRevive_OnlyWhoUsesAnAddressHasIt(t *testing.T) {
 	}
 	w.want(HolderWaits, selecting(5, "10.67.0.13"))
 	w.want(Exhausted, Offer{Client: client(5), Link: link})
-	w.want(HolderWaits, bindIn(InitReboot, 4, "10.67.0.12")) // Perhaps somebody else has it by now:
+	w.want(HolderWaits, bindIn(InitReboot, 4, "10.67.0.12")) // Another client may have the address by now.
 	w.must(bindIn(Renewing, 3, "10.67.0.12"))
 	w.must(bindIn(Rebinding, 2, "10.67.0.11"))
 	w.want(InUse, bindIn(Renewing, 4, "10.67.0.12"))
-	w.must(bindIn(InitReboot, 2, "10.67.0.11")) // Its booking is of this cluster.
+	w.must(bindIn(InitReboot, 2, "10.67.0.11")) // This cluster made the booking.
 	w.must(selecting(modelOwner, modelOwned))
 	if a, r := w.view().Suitable(client(5), link, netip.Addr{}, nil, nil); r != Exhausted {
 		t.Errorf("a new client would be offered %v", a)
@@ -68,8 +68,9 @@ func TestRevive_OnlyWhoUsesAnAddressHasIt(t *testing.T) {
 	w.must(selecting(5, "10.67.0.13"))
 }
 
-// TestRevive_P1_P5_ReservedWhileInUse: an address was reserved to client 1 while client 3 had it. The backup knows, and
-// who it is reserved for waits as it would have. If it renews, the old cluster has given it the address since.
+// TestRevive_P1_P5_ReservedWhileInUse: an address was reserved for client 1 while client 3 held it. The
+// backup shows this, so client 1 waits as it would have. If client 1 renews the address, the old cluster must
+// have given it the address since.
 func TestRevive_P1_P5_ReservedWhileInUse(t *testing.T) {
 	const a = "10.67.0.12"
 	old := newWorld(t, office())
@@ -86,13 +87,14 @@ func TestRevive_P1_P5_ReservedWhileInUse(t *testing.T) {
 	w.must(selecting(1, a))
 	w = revived(t, old.snapshot())
 	w.must(bindIn(Renewing, 1, a))
-	old.s.level = 1 // Of a release that did not know better.
+	old.s.level = 1 // A release without this check.
 	old.s.settled.changed()
 	revived(t, old.snapshot()).want(HolderWaits, selecting(1, a))
 }
 
-// TestRevive_LastsAsLongAsLeasesThatWereTold: clients may ask for a lease of a hundred times the usual, and none has.
-// New ones wait for the usual, and are then offered what was probed, until the longest may have ended.
+// TestRevive_LastsAsLongAsLeasesThatWereTold: clients may ask for a hundred times the default lease time, but
+// none has. New clients wait for the default time. After that they are offered probed addresses, until the
+// longest possible lease has ended.
 func TestRevive_LastsAsLongAsLeasesThatWereTold(t *testing.T) {
 	conf := modelConfig()
 	conf.Lease.Max = ptrTo(lease.Seconds(100 * modelLease))
@@ -111,7 +113,7 @@ func TestRevive_LastsAsLongAsLeasesThatWereTold(t *testing.T) {
 	}
 	w.must(selecting(5, "10.67.0.13"))
 	asks := selecting(6, "10.67.0.14")
-	asks.AskedLease = 20 * modelLease // Once one was told so, others may have been.
+	asks.AskedLease = 20 * modelLease // If one client got such a lease, others may have, too.
 	old.must(asks)
 	if w = revived(t, old.snapshot()); w.view().Recovery() < w.s.clock+20*modelLease {
 		t.Errorf("recovery for %d s, though a client was told %d", w.view().Recovery()-w.s.clock, 20*modelLease)
@@ -126,7 +128,8 @@ func TestRevive_LastsAsLongAsLeasesThatWereTold(t *testing.T) {
 	}
 }
 
-// TestRevive_Foreseen: what was granted after the moment that is restored to is out as long as it was told.
+// TestRevive_Foreseen: leases that were granted after the restored moment stay valid for their full lease
+// time.
 func TestRevive_Foreseen(t *testing.T) {
 	conf := modelConfig()
 	conf.Lease.Max = ptrTo(lease.Seconds(100 * modelLease))
@@ -139,8 +142,8 @@ func TestRevive_Foreseen(t *testing.T) {
 	}
 }
 
-// TestRevive_PoolsOfBOOTPClients: these may have got an address for ever after the backup. Only their pool waits for
-// an operator.
+// TestRevive_PoolsOfBOOTPClients: BOOTP clients may have got a permanent address after the backup. Only their
+// pool waits for an operator.
 func TestRevive_PoolsOfBOOTPClients(t *testing.T) {
 	on, conf := true, modelConfig()
 	conf.Subnets[0].Pools = append(conf.Subnets[0].Pools, config.Pool{
@@ -184,7 +187,8 @@ func TestRevive_EndsOnAnOperatorsWord(t *testing.T) {
 	w.must(selecting(5, "10.67.0.13"))
 }
 
-// TestRevive_KeepsWhatIsNotOfTheOldCluster: the rest is a stranger's from now on.
+// TestRevive_KeepsWhatIsNotOfTheOldCluster: data that is specific to the old cluster is dropped, and the rest
+// is kept.
 func TestRevive_KeepsWhatIsNotOfTheOldCluster(t *testing.T) {
 	old := newWorld(t, modelConfig())
 	old.must(AddToken{[32]byte{1}, old.s.clock + 100})
@@ -197,7 +201,8 @@ func TestRevive_KeepsWhatIsNotOfTheOldCluster(t *testing.T) {
 	}
 }
 
-// TestRevive_P1_OutlastsWhatIsKnown: a lease that is longer than the configuration allows is out all the same.
+// TestRevive_P1_OutlastsWhatIsKnown: the recovery outlasts a known lease, even one that is longer than the
+// configuration allows.
 func TestRevive_P1_OutlastsWhatIsKnown(t *testing.T) {
 	conf := modelConfig()
 	conf.Lease.Max = conf.Lease.Default
@@ -228,14 +233,15 @@ func TestRevive_P1_OutlastsWhatIsKnown(t *testing.T) {
 	}
 }
 
-// belief is what a client thinks that it has: an address, until when by the true time.
+// belief is the address that a client thinks it has, and its expiry in real time.
 type belief struct {
 	addr  netip.Addr
 	until lease.Instant
 }
 
-// TestRevive_P1: whatever was granted after the backup, and however long everything was down, no two clients
-// believe in one address at one moment. Some ask for more than others were ever told: these are found by a probe.
+// TestRevive_P1: no two clients use the same address at the same time, whatever was granted after the backup
+// and however long the outage was. Some clients ask for longer leases than any client got before; a probe
+// finds these clients.
 func TestRevive_P1(t *testing.T) {
 	t.Run("who asks for no time", func(t *testing.T) { reviveP1(t, 1) })
 	t.Run("who asks for more", func(t *testing.T) { reviveP1(t, 6) })
@@ -275,7 +281,7 @@ func reviveP1(t *testing.T, longest lease.Seconds) {
 	}
 }
 
-// one has one client ask for something, and says whether it was granted.
+// one makes a random client send a request, and reports whether it was granted.
 func one(t *rapid.T, r *rand.Rand, w *world, beliefs []belief, now lease.Instant) bool {
 	n := r.Intn(len(beliefs))
 	b := &beliefs[n]
@@ -289,7 +295,7 @@ func one(t *rapid.T, r *rand.Rand, w *world, beliefs []belief, now lease.Instant
 			told = local
 		}
 	case b.addr.IsValid() && r.Intn(2) == 0:
-		c.Mode, c.Addr = InitReboot, b.addr // It may have no clock, and not know that its lease has ended.
+		c.Mode, c.Addr = InitReboot, b.addr // The client may have no clock, and not know that its lease has ended.
 	case r.Intn(2) == 0:
 		offer := w.after(0, Offer{Client: c.Client, Link: link})
 		if offer.Refusal != Granted {
@@ -301,7 +307,7 @@ func one(t *rapid.T, r *rand.Rand, w *world, beliefs []belief, now lease.Instant
 		inDoubt := w.view().Recovery() == 0 && w.view().Doubt() != 0
 		if inDoubt && slices.ContainsFunc(beliefs, func(b belief) bool { return b.addr == c.Addr && b.until > now }) &&
 			(b.addr != c.Addr || b.until <= now) {
-			return false // Its node would have probed the address, and somebody answers.
+			return false // The node would have probed the address, and got an answer.
 		}
 		result := w.after(0, c)
 		if result.Refusal != Granted {
@@ -319,8 +325,8 @@ func one(t *rapid.T, r *rand.Rand, w *world, beliefs []belief, now lease.Instant
 	return true
 }
 
-// TestRevive_P1_WhoHadAReservedAddress: after the backup the old cluster may have given the address to the client that
-// it was reserved for. Who had it before gets it back by none of its ways to ask.
+// TestRevive_P1_WhoHadAReservedAddress: after the backup, the old cluster may have given the address to the
+// client for which it was reserved. So the previous holder does not get it back, however it asks.
 func TestRevive_P1_WhoHadAReservedAddress(t *testing.T) {
 	const a = "10.67.0.12"
 	old := newWorld(t, office(bootp(86400)))
@@ -335,9 +341,9 @@ func TestRevive_P1_WhoHadAReservedAddress(t *testing.T) {
 	}
 }
 
-// TestRevive_P1_ReservedAfterTheBackup: client 3 was given an address after the backup, or had it before; then it is
-// reserved to client 1. Whom the old cluster has promised it to nobody knows, whether the reservation stands in the
-// configuration or beside it.
+// TestRevive_P1_ReservedAfterTheBackup: client 3 got an address before or after the backup, and then the
+// address is reserved for client 1. It is unknown to which client the old cluster has given it. This holds
+// for reservations inside and outside the configuration.
 func TestRevive_P1_ReservedAfterTheBackup(t *testing.T) {
 	const a = "10.67.0.12"
 	for name, reserve := range map[string]Command{
@@ -368,8 +374,8 @@ func TestRevive_P1_ReservedAfterTheBackup(t *testing.T) {
 	}
 }
 
-// A record promises an address to client 2 that the configuration had promised to client 1, which has it. If the
-// configuration does so no more after a restore, client 1 may use it still.
+// A record reserves an address for client 2, but the configuration had reserved it for client 1, which holds
+// it. If the configuration drops its reservation after a restore, client 1 may still be using the address.
 func TestRevive_P1_NoLongerReservedAfterTheBackup(t *testing.T) {
 	const a = "10.67.0.12"
 	old := newWorld(t, office())

@@ -28,8 +28,8 @@ func TestRelease_P8_V4_180(t *testing.T) {
 	}
 }
 
-// A RELEASE that several nodes heard is carried out once, however late the others are with it: meanwhile the
-// client may have taken the address again.
+// A RELEASE that several nodes received takes effect only once, however late the other nodes propose it,
+// because the client may have bound the address again.
 func TestRelease_HeardTwice_P1(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office(earlyReuse))
@@ -48,17 +48,18 @@ func TestRelease_HeardTwice_P1(t *testing.T) {
 	}
 }
 
-// A RELEASE or a DECLINE waited at a node that was paused, or had no leader, and the client has begun anew meanwhile. What
-// it has now is not taken from it; if nobody can say in which order it spoke, others do not get the address early.
+// A RELEASE or DECLINE waited at a node that was paused or had no leader, and the client has bound the
+// address again in the meantime. The client keeps its new lease. If the order of its messages is unknown,
+// other clients do not get the address early.
 func TestRelease_HeardLate_P1(t *testing.T) {
 	const a = "10.67.0.12"
 	for _, c := range []struct {
 		name  string
-		after lease.Seconds // The message arrived so long after the client was bound first; it was bound again after 7 s.
-		late  lease.Seconds // It is carried out so long after that.
-		knew  bool          // The node knew then that the client had been bound again.
+		after lease.Seconds // Arrival of the message after the first binding; the second binding is after 7 s.
+		late  lease.Seconds // Delay between the arrival and the proposal.
+		knew  bool          // The node already knew about the second binding.
 		want  Refusal
-		early Refusal // What another client is told that wants the address after a RELEASE.
+		early Refusal // The result for another client that requests the address after a RELEASE.
 	}{
 		{"before it was bound again", 0, 5, false, NotHolder, InUse},
 		{"at about the same time", 7, 0, true, Granted, InUse},

@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// at returns client n as the relay agent of a circuit tells of it, in the classes shown.
+// at returns client n behind a relay agent on the given circuit, in the classes shown.
 func at(n byte, circuit string, shown ...string) Client {
 	c := client(n)
 	c.Classes = shown
@@ -42,8 +42,8 @@ func (w *world) choose(c Client) string {
 	return r.Lease.Addr.String()
 }
 
-// A machine shows one DUID behind the number of the interface that asks (RFC 4361 §6.1), and other numbers when
-// its system is installed anew: it is one client.
+// A machine sends its DUID after the number of the requesting interface (RFC 4361 §6.1). The numbers change
+// when its system is reinstalled, but it is still the same client.
 func TestReservation_ByDUID(t *testing.T) {
 	duid := "\x00\x02\x00\x00\xab\x11machine"
 	known := func(n byte, iaid, duid string) Client {
@@ -70,9 +70,9 @@ func TestReservation_ByDUID(t *testing.T) {
 	}
 }
 
-// TestReservation_V4_087_OrderOfIdentifiers: of several reservations that fit, that of the foremost identifier
-// counts: class before circuit, remote and relay, before client identifier, before hardware address, or as
-// configured. A place named by several identifiers comes before the same place named by one.
+// TestReservation_V4_087_OrderOfIdentifiers: if several reservations match, the one with the highest-ranking
+// identifier applies. The default order is class; circuit, remote and relay; client identifier; hardware
+// address. A place with several identifiers takes precedence over the same place with one.
 func TestReservation_V4_087_OrderOfIdentifiers(t *testing.T) {
 	c := at(1, "7", "port:37", "bots")
 	c.Key = lease.ClientIDKey([]byte("\x00one"))
@@ -103,8 +103,8 @@ func TestReservation_V4_087_OrderOfIdentifiers(t *testing.T) {
 	}
 }
 
-// TestReservation_V4_087_OnALink: on a link of two subnets a client has one reservation, that of its foremost
-// identifier, in whichever of them it is.
+// TestReservation_V4_087_OnALink: on a link with two subnets, a client gets the reservation with its
+// highest-ranking identifier, from either subnet.
 func TestReservation_V4_087_OnALink(t *testing.T) {
 	w := newWorld(t, office(reserve(config.Reservation{
 		Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.101"),
@@ -124,8 +124,9 @@ func TestReservation_V4_087_OnALink(t *testing.T) {
 	}
 }
 
-// TestReservation_V4_087_Global: a global reservation counts on every link where it is not switched off, after
-// those of the link's subnets; its address only on its own link, and nobody else gets it anywhere.
+// TestReservation_V4_087_Global: a global reservation applies on every link where it is not switched off,
+// with lower precedence than the reservations of the link's subnets. Its address is used only on its own
+// link, and no other client gets it anywhere.
 func TestReservation_V4_087_Global(t *testing.T) {
 	no := false
 	build := func(change ...func(*config.Config)) *world {
@@ -171,15 +172,15 @@ func TestReservation_TwoInterfacesOfOneHost(t *testing.T) {
 	w.want(Reserved, selecting(3, "10.67.0.101"))
 }
 
-// place is a reservation of 10.67.0.101 for a circuit, or for a value of a template.
+// places holds reservations of 10.67.0.101 for a circuit, and for a value of a template.
 var places = map[string]config.Reservation{
 	"circuit": {CircuitID: texts("7"), Address: addr("10.67.0.101")},
 	"class":   {Class: []string{"port:37"}, Address: addr("10.67.0.101")},
 }
 
-// TestReservation_P1_ASecondDeviceAtAPlace: what is reserved for a place is the first device's until nobody can
-// take it for its own any more; meanwhile a second one has a dynamic address. A device that leaves for another
-// place does not keep it beyond its booking (P5).
+// TestReservation_P1_ASecondDeviceAtAPlace: an address that is reserved for a place stays with the first
+// device for as long as that device may use it. Meanwhile a second device gets a dynamic address. A device
+// that moves to another place does not keep the address beyond its booking (P5).
 func TestReservation_P1_ASecondDeviceAtAPlace(t *testing.T) {
 	for name, r := range places {
 		t.Run(name, func(t *testing.T) {
@@ -205,7 +206,8 @@ func TestReservation_P1_ASecondDeviceAtAPlace(t *testing.T) {
 	}
 }
 
-// TestReservation_V4_155_Renewal: a renewal does not pass the relay agent; the holder is where it was.
+// TestReservation_V4_155_Renewal: a renewal bypasses the relay agent, so the holder is assumed to be at the
+// same place.
 func TestReservation_V4_155_Renewal(t *testing.T) {
 	for name, r := range places {
 		t.Run(name, func(t *testing.T) {
@@ -237,8 +239,8 @@ func TestReservation_V4_155_Renewal(t *testing.T) {
 	}
 }
 
-// TestReservation_OneDevice: where the administrator says that there is only one device, another that shows up
-// is its successor, with the booking as it was (P3); a device that got the address elsewhere is not concerned.
+// TestReservation_OneDevice: with one-device, a new device at the place takes over the address, and the
+// booking is unchanged (P3). A device that got the address elsewhere is not affected.
 func TestReservation_OneDevice(t *testing.T) {
 	for name, r := range places {
 		t.Run(name, func(t *testing.T) {
@@ -257,7 +259,7 @@ func TestReservation_OneDevice(t *testing.T) {
 			w.want(NotHolder, Extend{Addr: r.Address, Key: client(1).Key})
 			w.want(NotHolder, Release{Addr: r.Address, Key: client(1).Key})
 
-			// Who has shown up elsewhere since is not the device that was there.
+			// A device that has since appeared elsewhere no longer counts as the device at this place.
 			w = newWorld(t, office(reserve(r)))
 			w.must(Bind{Client: at(1, "7", "port:37"), Link: link, Mode: Selecting})
 			w.must(Bind{Client: client(1), Link: link, Addr: r.Address, Mode: Selecting})
@@ -271,7 +273,7 @@ func TestReservation_OneDevice(t *testing.T) {
 	}
 }
 
-// TestReservation_BOOTP_ByCircuit: a client that speaks BOOTP is known by its place, too (BP-001).
+// TestReservation_BOOTP_ByCircuit: a BOOTP client is also identified by its place (BP-001).
 func TestReservation_BOOTP_ByCircuit(t *testing.T) {
 	w := newWorld(t, office(reserve(places["circuit"])))
 	if r := w.must(Bind{Client: at(1, "7"), Link: link, Mode: BOOTP}); r.Lease.Addr != addr("10.67.0.101") {
@@ -279,14 +281,15 @@ func TestReservation_BOOTP_ByCircuit(t *testing.T) {
 	}
 }
 
-// TestPromise_P1_P5_ReservedPlaces: devices move about between places whose addresses are reserved, and renew
-// without saying where they are, while reservations come and go. Nobody is told of an address that another
-// believes to have, and a booking of a reserved address is raised only for who has shown up at its place.
+// TestPromise_P1_P5_ReservedPlaces: devices move between places with reserved addresses, and renew without
+// reporting their place, while reservations are added and removed. No device gets an address that another
+// device still uses. The booking of a reserved address is extended only for a device that has appeared at its
+// place.
 func TestPromise_P1_P5_ReservedPlaces(t *testing.T) {
 	for seed := range int64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			p := newPromise(t, seed)
-			shown := map[lease.Lease]int{} // the place that a client showed last with an address
+			shown := map[lease.Lease]int{} // the place that a client last reported with an address
 			p.mustSet(placesConfig(p.r))
 			reserved := 0
 			for range 500 {
@@ -345,7 +348,8 @@ func (p *promise) apply(c Command) Result {
 	return r
 }
 
-// stepAtPlace has client n do something, and returns how many bookings of reserved addresses it raised.
+// stepAtPlace makes client n take a random step, and returns how many bookings of reserved addresses it
+// extended.
 func (p *promise) stepAtPlace(n byte, shown map[lease.Lease]int) int {
 	where := p.r.Intn(6) // 4 and 5 have no reservation
 	relayed := p.r.Intn(3) > 0
@@ -374,7 +378,7 @@ func (p *promise) stepAtPlace(n byte, shown map[lease.Lease]int) int {
 			p.told(n, r.Lease.Addr, r.Told, "committed")
 		}
 	}
-	// Only what is not from the holder's memory moves it.
+	// A renewal that bypasses the relay agent does not move the holder.
 	known := !relayed && mode >= Renewing
 	res, ok := sub.ReservationAt(a)
 	now, _ := p.s.leases.Get(a)

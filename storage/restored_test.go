@@ -47,8 +47,8 @@ func TestRestored_ABootingDeviceGetsItsAddress(t *testing.T) {
 	}
 }
 
-// TestRestored_P1_WhenABookingIsUncertain: in each case the old cluster may have given the address to client 5. So
-// client 4 does not get it by booting, and whichever client renews it has it.
+// TestRestored_P1_WhenABookingIsUncertain: in each case the old cluster may have given the address to client
+// 5. So client 4 does not get it by booting, and the client that renews it keeps it.
 func TestRestored_P1_WhenABookingIsUncertain(t *testing.T) {
 	plain := officeWithClient4(t).backupAtNoon()
 	firmware, booting := newWorld(t, office()), selecting(4, aKnown)
@@ -115,8 +115,8 @@ func TestRestored_ABookingStaysCertainInASecondRestore(t *testing.T) {
 	revivedAt(t, noon+3*hour, backup).want(HolderWaits, selecting(4, aKnown))
 }
 
-// TestRestored_P3_TheEndOfTheRecoveryOpensNoBooking: the backup was taken shortly before the booking ended, and
-// nobody knows how old it is. The client may have renewed at the last moment of the old cluster.
+// TestRestored_P3_TheEndOfTheRecoveryOpensNoBooking: the backup was taken shortly before the booking ended,
+// and its age is unknown. The client may have renewed at the last moment of the old cluster.
 func TestRestored_P3_TheEndOfTheRecoveryOpensNoBooking(t *testing.T) {
 	old := officeWithClient4(t)
 	old.after(2*hour-100, Tick{})
@@ -157,7 +157,7 @@ func TestRestored_P1_InfiniteLeases(t *testing.T) {
 	revived(t, officeWithClient4(t, endless, earlyReuse).snapshot()).want(HolderWaits, selecting(4, aKnown))
 }
 
-// delegating6 adds a subnet of IPv6 with addresses, and with prefixes of that length.
+// delegating6 adds an IPv6 subnet with addresses, and with prefixes of the given length.
 func delegating6(length uint8) func(*config.Config) {
 	return func(c *config.Config) {
 		addresses, prefixes := netip.MustParsePrefix("2001:db8:67::/64"), netip.MustParsePrefix("2001:db8:1000::/46")
@@ -269,8 +269,8 @@ func TestWaits_P1_WhatTheConfigurationGives(t *testing.T) {
 	}
 }
 
-// TestWaits_P1_PoolsThatChange: the wait belongs to the addresses, whatever pool has them later. It also outlasts a
-// second restore.
+// TestWaits_P1_PoolsThatChange: the wait belongs to the addresses, whichever pool has them later. It also
+// survives a second restore.
 func TestWaits_P1_PoolsThatChange(t *testing.T) {
 	w := revived(t, newWorld(t, office(campus)).snapshot())
 	w.must(SetConfig{Expected: 1, Config: office(campus, func(c *config.Config) {
@@ -323,7 +323,8 @@ func TestRestored_P16_Level3IsAsBefore(t *testing.T) {
 	}
 }
 
-// TestRestOfBooking_P1: a node without a quorum tells a client that boots only what no other client can have got.
+// TestRestOfBooking_P1: a node without a quorum gives a booting client only an address that no other client
+// can have got.
 func TestRestOfBooking_P1(t *testing.T) {
 	rest := func(w *world, n byte) lease.Seconds {
 		c := client(n)

@@ -6,8 +6,8 @@ import (
 	"port67/storage/config"
 )
 
-// The serial number of a subnet's names rises when a client with a name comes, gets another one, gives its
-// address back, or was silent until another client may have the address; and for nothing else.
+// A subnet's serial number increases only when a client with a name arrives, changes its name, releases its
+// address, or stays silent until the address is reusable.
 func TestSerial_RisesWithNames(t *testing.T) {
 	domain := "dhcp.example.org"
 	w := newWorld(t, office(func(c *config.Config) { c.DDNS.Domain = &domain }))

@@ -41,7 +41,7 @@ func (w *world) snapshot() []byte {
 	return b.Bytes()
 }
 
-// everything is a state with one of everything, every field set.
+// everything returns a state with one element of each kind, and every field set.
 func everything(t testing.TB) *State {
 	s := New()
 	fill(t, reflect.ValueOf(&s.identity).Elem())
@@ -153,7 +153,7 @@ func TestEverything_P14(t *testing.T) {
 	}
 }
 
-// TestDigest_SeesEveryField_P9: a digest that overlooks a field overlooks divergence.
+// TestDigest_SeesEveryField_P9: a digest that omits a field would miss a divergence.
 func TestDigest_SeesEveryField_P9(t *testing.T) {
 	base := everything(t).Digest()
 	changes := map[string]func(*State){
@@ -203,7 +203,7 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 	}
 }
 
-// TestRestore_RefusesDamage: every octet counts, and so does every missing one.
+// TestRestore_RefusesDamage: every changed or missing byte is detected.
 func TestRestore_RefusesDamage(t *testing.T) {
 	w := world{t: t, s: everything(t)}
 	good := w.snapshot()
@@ -258,7 +258,7 @@ func TestRestore_SaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// FuzzRestore: whatever it takes is a sound state that is written and restored alike.
+// FuzzRestore: any accepted input is a valid state that survives another snapshot and restore.
 func FuzzRestore(f *testing.F) {
 	var b bytes.Buffer
 	_, _ = everything(f).Freeze().WriteTo(&b)
@@ -278,8 +278,8 @@ func FuzzRestore(f *testing.F) {
 	})
 }
 
-// FuzzSections puts any octets into each section of a good snapshot, with a right check sum, without which none would
-// come far: a section is refused, or what it says is written again as it is.
+// FuzzSections puts arbitrary bytes into each section of a good snapshot, with a correct checksum so that
+// they reach the parser. A section must be refused, or be written back unchanged.
 func FuzzSections(f *testing.F) {
 	var b bytes.Buffer
 	_, _ = everything(f).Freeze().WriteTo(&b)
@@ -323,7 +323,7 @@ func sectionsOf(tb testing.TB, snapshot []byte) (parts []part) {
 	return parts
 }
 
-// TestFreeze_KeepsWhatWas_P14: what happens after Freeze is not in the snapshot.
+// TestFreeze_KeepsWhatWas_P14: changes after Freeze are not in the snapshot.
 func TestFreeze_KeepsWhatWas_P14(t *testing.T) {
 	w := newWorld(t, office())
 	w.must(selecting(1, "10.67.0.12"))
@@ -341,7 +341,7 @@ func TestFreeze_KeepsWhatWas_P14(t *testing.T) {
 	}
 }
 
-// randomCommand returns one of what clients, operators and nodes ask for, possible or not.
+// randomCommand returns a random command of a client, operator or node. It may be invalid.
 func randomCommand(r *rand.Rand, w *world) Command {
 	a := netip.AddrFrom4([4]byte{10, 67, 0, byte(8 + r.Intn(14))})
 	n := byte(r.Intn(14))
@@ -387,9 +387,9 @@ func randomCommand(r *rand.Rand, w *world) Command {
 	return Tick{}
 }
 
-// TestApply_AnyHistory_P9_P14_D8: a random history ends in the same state, with the same results on the way, whether its
-// commands come one by one or in batches, and whether or not a node is restored from a snapshot on the way, taken at
-// whatever index and written while the others go on. Each number is an entry, and 0 is none.
+// TestApply_AnyHistory_P9_P14_D8: a random history gives the same results and the same final state, whether
+// its commands come one by one or in batches. The same holds for a node that is restored from a snapshot of
+// any index, written while the log advances. Each number is an entry, and 0 is a no-op.
 func TestApply_AnyHistory_P9_P14_D8(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := rand.New(rand.NewSource(0))
@@ -456,8 +456,8 @@ func TestSnapshot_SameOctets(t *testing.T) {
 	}
 }
 
-// TestApply_JumpOfTheClock_P9: when more is due than one command lets go of, a batch, its commands one by
-// one and a restored state still agree, and what is free is found.
+// If more leases expire than one command frees, a batch, its single commands and a restored state still
+// agree, and free addresses are found.
 func TestApply_JumpOfTheClock_P9_P14(t *testing.T) {
 	jumped := func() *world {
 		w := newWorld(t, office(func(c *config.Config) {

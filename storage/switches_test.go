@@ -11,8 +11,8 @@ func ptrTo[T any](v T) *T { return &v }
 
 func adopting(c *config.Config) { c.AdoptUnknown = ptrTo(true) }
 
-// TestBind_V4_163_AdoptUnknown: a free address that may be given is bound by the log to whoever rebinds it; what
-// another has is denied as ever (P1, P5).
+// TestBind_V4_163_AdoptUnknown: the log binds a free, assignable address to any client that rebinds it.
+// Another client's address is still denied (P1, P5).
 func TestBind_V4_163_AdoptUnknown(t *testing.T) {
 	const a = "10.67.0.12"
 	notOurs := func(c *config.Config) { c.Authoritative = ptrTo(false) }
@@ -61,8 +61,9 @@ func TestBind_V4_163_AdoptUnknown(t *testing.T) {
 	}
 }
 
-// TestBind_V4_071_KeepExpiry: a client that begins anew without asking for a time is told what is left of its lease,
-// and its booking is not raised; whoever asks, or renews, gets a whole lease time (RFC 2131 §4.3.1).
+// TestBind_V4_071_KeepExpiry: a client that restarts without asking for a lease time gets the remaining time,
+// and its booking is not extended. A client that asks for a time, or renews, gets a full lease time
+// (RFC 2131 §4.3.1).
 func TestBind_V4_071_KeepExpiry(t *testing.T) {
 	const a = "10.67.0.12"
 	asking := selecting(1, a)
@@ -104,8 +105,9 @@ func TestBind_V4_071_KeepExpiry(t *testing.T) {
 	}
 }
 
-// TestBind_V4_144_NoLink: a link without a subnet is ours to deny on only if the administrator says so of all such
-// links, and never before R to the holder of an address that is on no link any more (P13).
+// TestBind_V4_144_NoLink: requests from a link without a subnet are denied only if the administrator has
+// configured that for all such links. The holder of an address that is no longer on any link is never denied
+// before R (P13).
 func TestBind_V4_144_NoLink(t *testing.T) {
 	nowhere := func(n byte, a string) Bind {
 		return Bind{Client: client(n), Link: NoLink, Addr: addr(a), Mode: InitReboot}
@@ -131,7 +133,8 @@ func TestBind_V4_144_NoLink(t *testing.T) {
 	w.want(NoSuchLink, nowhere(1, "10.68.0.12"))
 }
 
-// TestBind_V4_064_ReservationOfTheLink: what is said of a client by its reservation holds in all subnets of the link.
+// TestBind_V4_064_ReservationOfTheLink: the settings of a client's reservation apply in all subnets of the
+// link.
 func TestBind_V4_064_ReservationOfTheLink(t *testing.T) {
 	w := newWorld(t, office(otherSubnet, printer(""), func(c *config.Config) {
 		c.SharedNetworks = []config.SharedNetwork{{Name: "floor"}}
@@ -148,7 +151,8 @@ func TestBind_V4_064_ReservationOfTheLink(t *testing.T) {
 	}
 }
 
-// TestBind_V4_142_AuthoritativeAtEveryLevel: the innermost word counts for an address that has a place.
+// TestBind_V4_142_AuthoritativeAtEveryLevel: for an address in the configuration, the innermost setting
+// applies.
 func TestBind_V4_142_AuthoritativeAtEveryLevel(t *testing.T) {
 	w := newWorld(t, office(func(c *config.Config) {
 		c.Authoritative = ptrTo(false)

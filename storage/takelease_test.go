@@ -8,18 +8,19 @@ import (
 	"port67/storage/lease"
 )
 
-// take is a TakeLease of client n with half an hour left of an hour.
+// take is a TakeLease of client n for a lease of one hour with half an hour left.
 func take(n byte, a string) TakeLease {
 	return TakeLease{Client: client(n), Addr: addr(a), Left: 1800, Told: 3600, Age: 1800, Author: "anna"}
 }
 
-// TestTakeLease_P1_P6: what another server granted stays its client's, and for as long as that client may count.
+// TestTakeLease_P1_P6: a lease from another server stays with its client for as long as the client may use
+// it.
 func TestTakeLease_P1_P6(t *testing.T) {
 	const a = "10.67.0.12"
 	w := newWorld(t, office())
 	l := w.must(take(1, a)).Lease
 	now := w.s.clock
-	// The share of the grace is that of the hour that the client counts: 36.2 s, rounded up.
+	// The proportional grace is based on the client's full hour: 36.2 s, rounded up.
 	if l.Status != lease.Bound || l.Booked != now+1800 || l.Reusable != now+1800+120+60+37 || l.Last != now-1800 {
 		t.Errorf("taken in as %+v at %d", l, now)
 	}
@@ -31,7 +32,7 @@ func TestTakeLease_P1_P6(t *testing.T) {
 	w.want(InUse, selecting(2, a))
 }
 
-// TestTakeLease_TwiceIsOnce: an import that is run again changes nothing, and what was heard since counts more.
+// Repeating an import changes nothing, and later messages from the client take precedence.
 func TestTakeLease_TwiceIsOnce_P12(t *testing.T) {
 	const a, b = "10.67.0.12", "10.67.0.13"
 	w := newWorld(t, office())
@@ -55,8 +56,8 @@ func TestTakeLease_TwiceIsOnce_P12(t *testing.T) {
 	}
 }
 
-// TestTakeLease_OfAPair: what has ended in the file of one server keeps out nobody who lives in that of the other,
-// in whatever order they come.
+// TestTakeLease_OfAPair: an expired lease in one server's file does not block an active lease in the other
+// server's file, in either order.
 func TestTakeLease_OfAPair(t *testing.T) {
 	const a = "10.67.0.12"
 	ended := take(1, a)
@@ -73,13 +74,13 @@ func TestTakeLease_OfAPair(t *testing.T) {
 	}
 }
 
-// TestTakeLease_NeverTakesAway_P3_P6: whatever stands in a file, nobody loses what this cluster has promised.
+// TestTakeLease_NeverTakesAway_P3_P6: no import takes away an address that this cluster has booked.
 func TestTakeLease_NeverTakesAway_P3_P6(t *testing.T) {
 	const a, b, c, d = "10.67.0.12", "10.67.0.13", "10.67.0.14", "10.67.0.15"
 	w := newWorld(t, office())
 	w.must(selecting(1, a))
 	w.want(InUse, take(2, a))
-	w.must(Offer{Client: client(1), Link: link, Wish: addr(b)}) // It has a already.
+	w.must(Offer{Client: client(1), Link: link, Wish: addr(b)}) // The client already has address a.
 	w.must(Offer{Client: client(3), Link: link, Wish: addr(b)})
 	w.want(InUse, take(2, b))
 	w.must(Decline{Addr: addr(c), Key: client(4).Key, Held: true})
@@ -112,7 +113,8 @@ func TestTakeLease_ReservedForAnother_P5(t *testing.T) {
 	w.must(selecting(9, a))
 }
 
-// TestTakeLease_Declined_P7: a declined address stays out of service for what is left, whoever declined it.
+// TestTakeLease_Declined_P7: a declined address stays out of service for the remaining time, whoever declined
+// it.
 func TestTakeLease_Declined_P7(t *testing.T) {
 	const a, b = "10.67.0.12", "10.67.0.13"
 	w := newWorld(t, office())

@@ -14,8 +14,8 @@ import (
 	"port67/storage/lease"
 )
 
-// TestOutlook_IsWhatApplySays: whatever happened before, the outlook of a command of a client or a probe is the Result that
-// the log then has, and to ask for it changes nothing.
+// TestOutlook_IsWhatApplySays: after any history, the outlook for a command of a client or a probe equals the
+// Result of applying it, and computing the outlook changes nothing.
 func TestOutlook_IsWhatApplySays(t *testing.T) {
 	for seed := range int64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestOutlook_IsWhatApplySays(t *testing.T) {
 	}
 }
 
-// TestTraced_Rungs: a traced view finds what the view finds, and says what it passed over.
+// TestTraced_Rungs: a traced view finds the same address as a plain view, and reports what it skipped.
 func TestTraced_Rungs(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -124,7 +124,7 @@ func TestTraced_Rungs(t *testing.T) {
 	}
 }
 
-// TestServerDUID_OutlivesARestore: clients that renew name the DUID of the cluster that was.
+// TestServerDUID_OutlivesARestore: renewing clients send the DUID of the old cluster.
 func TestServerDUID_OutlivesARestore(t *testing.T) {
 	w := newWorld(t, modelConfig())
 	was := w.view().ServerDUID()

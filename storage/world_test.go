@@ -13,7 +13,7 @@ import (
 	"port67/storage/lease"
 )
 
-// world is a State with a cursor, for tests.
+// world is a State with a log index and a clock, for tests.
 type world struct {
 	t rapid.TB
 	s *State
@@ -39,7 +39,7 @@ func newWorldAt(t rapid.TB, level uint32, c *config.Config) *world {
 // do applies one command a second after the last.
 func (w *world) do(c Command) Result { w.t.Helper(); return w.after(1, c) }
 
-// after applies one command so many seconds after the last.
+// after applies one command d seconds after the last.
 func (w *world) after(d lease.Seconds, c Command) Result {
 	w.t.Helper()
 	w.n++
@@ -59,7 +59,7 @@ func (w *world) must(c Command) Result {
 	return r
 }
 
-// want applies c and demands that refusal.
+// want applies c and expects the given refusal.
 func (w *world) want(refusal Refusal, c Command) Result {
 	w.t.Helper()
 	r := w.do(c)

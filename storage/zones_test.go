@@ -14,7 +14,7 @@ func standing(a, name string) zone.Record {
 	return zone.Record{Addr: addr(a), Name: name, Client: lease.Key("h" + a), Forward: zone.Standing, Reverse: zone.Standing, Written: 67}
 }
 
-// A leader of yesterday notes nothing: what it has sent is Uncertain until the present one has looked at it.
+// A former leader can record nothing. Its updates stay Uncertain until the current leader has checked them.
 func TestNoteRecords_OnlyInThePresentTerm(t *testing.T) {
 	w := newWorld(t, office())
 	first := w.must(LeadZones{Node: "a"}).Revision
@@ -60,7 +60,8 @@ func TestZoneRecords_ByPage(t *testing.T) {
 	}
 }
 
-// Whoever has no zones writes what members before feature level 3 can read, and has the same digest as they.
+// A cluster without zones writes snapshots that members below feature level 3 can read, and has the same
+// digest as these members.
 func TestZones_NothingIsWrittenWithoutAny(t *testing.T) {
 	w := newWorld(t, office())
 	w.s.level = 2

@@ -7,14 +7,14 @@ import (
 	"port67/storage/lease"
 )
 
-// hands is a Clock that a test moves.
+// hands is a Clock that the test controls.
 type hands struct{ Reading }
 
 func (h *hands) Now() Reading { return h.Reading }
 
 func (h *hands) CheapNow() time.Time { return time.Unix(0, 0).Add(h.Wall) }
 
-// pass lets all clocks go on alike.
+// pass advances all clocks equally.
 func (h *hands) pass(d time.Duration) {
 	h.Raw += d
 	h.Boot += d
@@ -80,7 +80,7 @@ func TestNewLeader_Start(t *testing.T) {
 	heard := Of(lease.Genesis + 1000)
 	for _, c := range []struct {
 		name     string
-		term     uint64 // of the leader that was heard
+		term     uint64 // of the leader that reported the time
 		lastTerm uint64 // of the entry that set the clock of the state
 		passed   time.Duration
 		want     Millis
@@ -122,8 +122,8 @@ func TestNewLeader_Start(t *testing.T) {
 	})
 }
 
-// A leader whose clock is slow has booked by it to the last. Who follows it goes on from what it said last,
-// and not from what it must have come to since its term began, by a clock that is not its own.
+// A leader with a slow clock has made bookings by that clock until the end. Its successor continues from the
+// last reported time, and does not extrapolate from the start of the term with its own clock.
 func TestNewLeader_GoesOnByTheClockOfTheOneBefore_P6(t *testing.T) {
 	h := newHands()
 	k := New(h)

@@ -14,7 +14,7 @@ func note(f *Feed, from, to byte) {
 	}
 }
 
-// after returns the last octets of what changed.
+// after returns the last octets of the changed addresses.
 func after(f *Feed, next uint64, most int) (octets []byte, then uint64, ok bool) {
 	addrs, then, ok := f.After(nil, next, most)
 	for _, a := range addrs {
@@ -25,7 +25,7 @@ func after(f *Feed, next uint64, most int) (octets []byte, then uint64, ok bool)
 
 func TestFeed_TellsInOrderAndInParts(t *testing.T) {
 	f := New(4)
-	note(f, 1, 9) // Nobody follows: nothing is kept.
+	note(f, 1, 9) // Without readers, nothing is kept.
 	if f.Followed() {
 		t.Error("followed by nobody, says it is")
 	}
@@ -95,7 +95,7 @@ func TestFeed_GrownWakes(t *testing.T) {
 	}
 	note(f, 1, 1)
 	<-grown
-	<-f.Grown(next) // What is there already.
+	<-f.Grown(next) // The change already exists.
 	waiting := f.Grown(next + 1)
 	f.Break()
 	<-waiting

@@ -24,7 +24,7 @@ type fake struct {
 	silent  int
 }
 
-// reply is what a member answers, and when it can: so long after the start of the test.
+// reply is a member's answer, and the time after the start of the test from which it can answer.
 type reply struct {
 	after time.Duration
 	Answer
@@ -42,7 +42,7 @@ func (f *fake) AskMember(ctx context.Context, id storage.NodeID) (Answer, error)
 		<-ctx.Done()
 		return Answer{}, ctx.Err()
 	}
-	<-time.After(r.after) // The time of a bubble.
+	<-time.After(r.after) // Virtual time.
 	return r.Answer, nil
 }
 
@@ -56,7 +56,7 @@ func ids(of ...storage.NodeID) map[storage.NodeID]bool {
 	return out
 }
 
-// three is n1 of three members.
+// three returns n1 of a cluster with three members.
 func three(answers map[storage.NodeID]reply) *fake {
 	return &fake{
 		here: policy.LogPosition{Term: 3, Index: 50, Voted: 3}, voters: ids("n1", "n2", "n3"),
@@ -71,7 +71,7 @@ func TestConfirm_WhenItOpens_P15(t *testing.T) {
 		name   string
 		node   *fake
 		opens  time.Duration // after the start, at the latest; 0: never
-		closed time.Duration // it is not open then
+		closed time.Duration // the fence is still closed at this time
 	}{
 		{"alone", &fake{voters: ids("n1")}, time.Millisecond, 0},
 		{"all answer", three(map[storage.NodeID]reply{"n2": {0, seen}, "n3": {100 * time.Millisecond, seen}}), 101 * time.Millisecond, 99 * time.Millisecond},
@@ -84,12 +84,12 @@ func TestConfirm_WhenItOpens_P15(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				f, done := New(), make(chan error, 1)
 				go func() { done <- f.Confirm(ctx, c.node, timeout) }()
-				<-time.After(c.closed) // The time of a bubble.
+				<-time.After(c.closed) // Virtual time.
 				synctest.Wait()
 				if c.closed > 0 && f.IsOpen() {
 					t.Errorf("open after %v", c.closed)
 				}
-				<-time.After(c.opens - min(c.opens, c.closed)) // The time of a bubble.
+				<-time.After(c.opens - min(c.opens, c.closed)) // Virtual time.
 				synctest.Wait()
 				if c.opens > 0 && !f.IsOpen() {
 					t.Errorf("closed after %v", c.opens)
@@ -106,8 +106,7 @@ func TestConfirm_WhenItOpens_P15(t *testing.T) {
 	}
 }
 
-// TestConfirm_LostData has a member remember more than the node has, which it says after the fence has
-// opened.
+// In this test, a member has a higher mark than the node's position, and answers after the fence has opened.
 func TestConfirm_LostData_P15(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		lost := Answer{Mark: policy.LogPosition{Term: 3, Index: 51}}

@@ -12,7 +12,7 @@ import (
 
 const timeout = time.Second
 
-// at is a moment of the tests, so many milliseconds after the first.
+// at returns the time ms milliseconds after the start of the tests.
 func at(ms int) time.Time { return time.Unix(1_000_000, 0).Add(time.Duration(ms) * time.Millisecond) }
 
 func TestTable_Report(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"port67/storage/history"
 )
 
-// follower is somebody who reads on.
+// follower is a reader that follows a journal.
 type follower struct {
 	t    *testing.T
 	next func() ([]history.Entry, error)
@@ -24,7 +24,7 @@ func (w *world) follow(t *testing.T, after history.Position) follower {
 	return follower{t, next}
 }
 
-// positions reads all there is by now.
+// positions reads all available events, and returns their positions.
 func (f follower) positions() (out []history.Position) {
 	f.t.Helper()
 	for {
@@ -41,13 +41,13 @@ func (f follower) positions() (out []history.Position) {
 	}
 }
 
-// TestFollow_FromEveryPosition: whoever goes on after any event gets all later ones, once and in order, also
-// over the ends of segments and while more is written.
+// TestFollow_FromEveryPosition: a reader that continues after any event gets all later events once and in
+// order, including across segments and during writes.
 func TestFollow_FromEveryPosition(t *testing.T) {
 	w := newWorld(t)
 	live := w.follow(t, history.Position{})
 	var all, heard []history.Position
-	for i := uint64(1); i <= 2000; i++ { // Some segments full.
+	for i := uint64(1); i <= 2000; i++ { // Enough to fill several segments.
 		w.bind(2*i, 1000, 1, 2, 3)
 		for n := range uint32(3) {
 			all = append(all, history.Position{Index: 2 * i, Ordinal: n})
@@ -73,12 +73,12 @@ func TestFollow_FromEveryPosition(t *testing.T) {
 	}
 }
 
-// TestFollow_Missed: a gap, and what was given up, end whoever has not got past it, and nobody else.
+// TestFollow_Missed: a gap or a deleted segment stops only the readers that have not passed it yet.
 func TestFollow_Missed(t *testing.T) {
 	w := newWorld(t)
 	w.max = 1
 	_ = w.Close()
-	w.start() // A journal that keeps nothing but its newest segment.
+	w.start() // This journal keeps only its newest segment.
 	w.bind(1, 1000, 1)
 	slow := w.follow(t, history.Position{})
 	slow.positions()
@@ -101,7 +101,7 @@ func TestFollow_Missed(t *testing.T) {
 	up := w.follow(t, history.Position{Index: index, Ordinal: math.MaxUint32})
 	behind := w.follow(t, history.Position{Index: index})
 	behind.positions()
-	w.Restored(index+10, 1001) // The node was brought up by a snapshot.
+	w.Restored(index+10, 1001) // The node caught up from a snapshot.
 	for name, f := range map[string]follower{"up": up, "behind": behind} {
 		if _, err := f.next(); !errors.Is(err, history.ErrMissed) {
 			t.Errorf("%s: %v, want ErrMissed", name, err)

@@ -19,7 +19,7 @@ import (
 	"port67/storage/lease"
 )
 
-// world is a journal with its clocks in the test's hands.
+// world is a journal whose clocks the test controls.
 type world struct {
 	*Journal
 	t       testing.TB
@@ -43,7 +43,7 @@ func newWorld(t testing.TB) *world {
 	return w
 }
 
-// start opens the journal as a node does that starts.
+// start opens the journal as a starting node does.
 func (w *world) start() {
 	w.t.Helper()
 	j, err := Open(Options{
@@ -61,7 +61,7 @@ func (w *world) start() {
 
 func addr(n int) netip.Addr { return netip.AddrFrom4([4]byte{10, 67, 1, byte(n)}) }
 
-// bound is what came of a Bind of address n by client c at clock.
+// bound returns the result of a Bind of address n by client c at clock.
 func bound(n, c int, clock lease.Instant) storage.Result {
 	hw := []byte{2, 0x67, 0, 0, 0, byte(c)}
 	return storage.Result{Lease: lease.Lease{
@@ -81,7 +81,8 @@ func (w *world) bind(index uint64, clock lease.Instant, numbers ...int) {
 	w.Applied(index, e, results, clock)
 }
 
-// find asks and returns events as INDEX.ORDINAL@WALL (with ~ if reckoned), and gaps as (FROM,TO].
+// find runs a query, and returns events as INDEX.ORDINAL@WALL (with ~ if the time is estimated) and gaps as
+// (FROM,TO].
 func (w *world) find(q history.Query) (events, gaps string, page history.Page) {
 	w.t.Helper()
 	if q.Limit == 0 {
@@ -131,7 +132,7 @@ func TestFind_ByAddressAndClient(t *testing.T) {
 	w.want(history.Query{Addr: addr(9)}, "", "")
 }
 
-// TestFind_Gone: after which events nothing may be known of an address, whose ever it was.
+// TestFind_Gone: the query finds the events that may have removed an address from the state, for any client.
 func TestFind_Gone(t *testing.T) {
 	w := newWorld(t)
 	w.bind(10, 1000, 5, 6)
@@ -143,7 +144,7 @@ func TestFind_Gone(t *testing.T) {
 	w.want(history.Query{Gone: true, Since: 50_001}, "", "")
 }
 
-// TestFind_Pages: pages end within an entry, and together they are all there is.
+// TestFind_Pages: a page can end within an entry, and all pages together contain all events.
 func TestFind_Pages(t *testing.T) {
 	w := newWorld(t)
 	w.max = 1 << 16
@@ -164,8 +165,7 @@ func TestFind_Pages(t *testing.T) {
 	}
 }
 
-// TestFind_ManySegments: what is asked for is found however far back it is, and a page stops where it is
-// full.
+// TestFind_ManySegments: matches are found however old they are, and the search stops when the page is full.
 func TestFind_ManySegments(t *testing.T) {
 	w := newWorld(t)
 	for i := range 6000 {
@@ -184,8 +184,8 @@ func TestFind_ManySegments(t *testing.T) {
 	w.want(history.Query{Addr: addr(3), Since: 55_700}, "5804.0@55803", "")
 }
 
-// TestRestart_NothingTwiceAndNothingMissing: the log is applied again from the last snapshot; what the crash
-// has torn off comes back, with the wall time it had.
+// TestRestart_NothingTwiceAndNothingMissing: the log is applied again from the last snapshot, so events that
+// were lost in the crash return with their original wall time.
 func TestRestart_NothingTwiceAndNothingMissing(t *testing.T) {
 	w := newWorld(t)
 	w.bind(10, 1000, 5)
@@ -205,7 +205,7 @@ func TestRestart_NothingTwiceAndNothingMissing(t *testing.T) {
 	w.want(history.Query{Addr: addr(5)}, "23.0@90000 22.0@~50010 21.0@50000 10.0@50000", "")
 }
 
-// TestRestored_LeavesAGap: a node that is brought up by a snapshot does not know what came before.
+// TestRestored_LeavesAGap: a node that catches up from a snapshot lacks the earlier events.
 func TestRestored_LeavesAGap(t *testing.T) {
 	w := newWorld(t)
 	w.bind(10, 1000, 5)
@@ -219,7 +219,8 @@ func TestRestored_LeavesAGap(t *testing.T) {
 	w.want(history.Query{Addr: addr(5), Since: 51_999}, "501.0@52000", "")
 }
 
-// TestFind_AGapThatBeginsASegment: it may be older than all else in its segment, and must not be passed over.
+// TestFind_AGapThatBeginsASegment: such a gap may be older than the rest of its segment, and must not be
+// skipped.
 func TestFind_AGapThatBeginsASegment(t *testing.T) {
 	w := newWorld(t)
 	w.bind(10, 1000, 5)
@@ -238,14 +239,15 @@ func TestFind_AGapThatBeginsASegment(t *testing.T) {
 	w.want(history.Query{Addr: addr(5), Until: 51_000}, "10.0@50000", "(10,500]1")
 }
 
-// TestWall: live, behind, and in the dark.
+// TestWall: the wall time of entries that are applied live, while catching up, and without a known cluster
+// time.
 func TestWall(t *testing.T) {
 	w := newWorld(t)
 	w.bind(10, 1000, 5) // At once.
 	w.bind(11, 400, 5)  // While it catches up.
 	w.present = 0
 	w.compare()
-	w.bind(12, 430, 5) // Nothing heard from the leader yet: as far from the last one as the clocks say.
+	w.bind(12, 430, 5) // No contact with the leader yet: estimated from the difference of the entries' clocks.
 	w.want(history.Query{Addr: addr(5)}, "12.0@~49430 11.0@~49400 10.0@50000", "")
 }
 
@@ -306,7 +308,7 @@ func TestRun_Flushes(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- w.Run(ctx) }()
-	for i := range uint64(5000) { // More than is worth waking the writer for.
+	for i := range uint64(5000) { // Enough to wake the writer.
 		w.bind(i+1, 1000, 5)
 	}
 	for w.store.Size() == 0 {
@@ -320,7 +322,7 @@ func TestRun_Flushes(t *testing.T) {
 	}
 }
 
-// BenchmarkApplied is what the journal adds to an entry of one command.
+// BenchmarkApplied measures the journal's overhead for an entry with one command.
 func BenchmarkApplied(b *testing.B) {
 	w := newWorld(b)
 	w.max = 1 << 28

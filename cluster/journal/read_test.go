@@ -11,7 +11,7 @@ import (
 	"port67/storage/history"
 )
 
-// after reads what is behind a place: INDEX.ORDINAL@WALL, and gaps as (FROM,TO].
+// after reads the records after a place: events as INDEX.ORDINAL@WALL, and gaps as (FROM,TO].
 func (w *world) after(p Place) (string, Place) {
 	w.t.Helper()
 	var out []string
@@ -34,7 +34,8 @@ func (w *world) after(p Place) (string, Place) {
 	}
 }
 
-// TestAfter: from the beginning, as it grows, and after a restart from the middle of an entry.
+// TestAfter: reading from the beginning, while the journal grows, and from the middle of an entry after a
+// restart.
 func TestAfter(t *testing.T) {
 	w := newWorld(t)
 	w.bind(10, 1000, 5, 6, 7)
@@ -68,12 +69,12 @@ func TestAfter(t *testing.T) {
 	}
 }
 
-// TestAfter_WhatWasGivenUpIsAGap: for who was too slow, in this process or in one before.
+// TestAfter_WhatWasGivenUpIsAGap: a reader that was too slow, in this process or an earlier one, gets a gap.
 func TestAfter_WhatWasGivenUpIsAGap(t *testing.T) {
 	w := newWorld(t)
 	w.max = 1
 	_ = w.Close()
-	w.start() // A journal that keeps nothing but its newest segment.
+	w.start() // This journal keeps only its newest segment.
 	w.bind(1, 1000, 1)
 	_, slow := w.after(Place{})
 	index := uint64(1)
@@ -93,7 +94,7 @@ func TestAfter_WhatWasGivenUpIsAGap(t *testing.T) {
 	}
 }
 
-// TestAfter_DamageIsAGap: reading goes on with the next segment.
+// TestAfter_DamageIsAGap: reading continues with the next segment.
 func TestAfter_DamageIsAGap(t *testing.T) {
 	w := newWorld(t)
 	w.bind(10, 1000, 5)

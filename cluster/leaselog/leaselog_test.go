@@ -17,7 +17,7 @@ import (
 	"port67/storage/lease"
 )
 
-// world is a node's history and the folder of its lease log, with the clock in the test's hands.
+// world is a node's history and the folder of its lease log, with a clock that the test controls.
 type world struct {
 	t       *testing.T
 	dir     string
@@ -43,7 +43,7 @@ func (w *world) start() *Log {
 	})
 }
 
-// after gives the history away two records at a time.
+// after returns the history, two records at a time.
 func (w *world) after(p journal.Place) ([]journal.Record, journal.Place, error) {
 	var out []journal.Record
 	for _, r := range w.past {
@@ -68,7 +68,7 @@ func (w *world) happen(index uint64, kinds ...history.What) {
 	}
 }
 
-// files returns what stands in each file as INDEX.ORDINAL.
+// files returns the content of each file as INDEX.ORDINAL.
 func (w *world) files() string {
 	w.t.Helper()
 	paths, err := filepath.Glob(filepath.Join(w.dir, "*"))
@@ -101,7 +101,7 @@ func (w *world) want(want string) {
 	}
 }
 
-// TestRestart: whatever of the end a crash has left, each event stands there once.
+// TestRestart: each event is written exactly once, wherever a crash has cut the file.
 func TestRestart(t *testing.T) {
 	w := newWorld(t)
 	w.happen(7, history.Bound, history.Released, history.Released)
@@ -117,7 +117,7 @@ func TestRestart(t *testing.T) {
 	w.want("leases.log: 7.0 7.1 7.2")
 	w.happen(10, history.Bound)
 	for _, cut := range []int{0, 1, len(whole) / 2, len(whole) - 1, len(whole)} {
-		torn := append(slices.Clone(whole[:cut]), make([]byte, cut%2)...) // A file that grew before its octets came.
+		torn := append(slices.Clone(whole[:cut]), make([]byte, cut%2)...) // A file that was extended before its data was written.
 		if err := os.WriteFile(path, torn, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -158,8 +158,8 @@ func TestFiles_ByDayAndSize(t *testing.T) {
 	w.want("leases-2026-12-19-000100.log: 2.0; leases-2026-12-19-000101.log: 3.0; leases.log: 4.0")
 }
 
-// TestFiles_PutAway: where finished files are put none comes in place of another, and what is compressed
-// where it lies is kept no longer than the rest.
+// TestFiles_PutAway: finished files that are moved elsewhere never replace each other, and files that are
+// compressed in place expire like the others.
 func TestFiles_PutAway(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -204,7 +204,7 @@ func TestFiles_PutAway(t *testing.T) {
 	}
 }
 
-// TestOtherCluster: a restored cluster has a log of its own, which begins anew.
+// TestOtherCluster: a restored cluster has its own log, which starts from the beginning.
 func TestOtherCluster(t *testing.T) {
 	w := newWorld(t)
 	w.happen(7, history.Bound)
@@ -215,7 +215,7 @@ func TestOtherCluster(t *testing.T) {
 	w.want("leases.log: 7.0 3.0")
 }
 
-// TestTrouble: what cannot be written is written when it can, and until then operators can see it.
+// TestTrouble: failed writes are repeated later, and until then operators can see the problem.
 func TestTrouble(t *testing.T) {
 	w := newWorld(t)
 	if err := os.WriteFile(w.dir, nil, 0o600); err != nil {
@@ -237,7 +237,7 @@ func TestTrouble(t *testing.T) {
 	}
 	w.want("leases.log: 7.0")
 
-	// Somebody else's file is left alone.
+	// A foreign file is left alone.
 	path := filepath.Join(w.dir, current)
 	if err := os.WriteFile(path, []byte("dear diary\n"), 0o600); err != nil {
 		t.Fatal(err)

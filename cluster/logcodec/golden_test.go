@@ -31,16 +31,17 @@ var (
 	release = flag.String("release", "", "keep the golden files of the next release as those of this one")
 )
 
-// golden is what a release wrote: its log, one entry a line with its kinds and its octets in hex (.log);
-// what came of each entry, by refusal, and the digest of the state in the end (.state); and a snapshot of
-// that state (.snapshot). Files of releases are never changed, those of the next one grow until it is made:
-// make golden RELEASE=1.2.3. The files named level3 were written by software whose highest level was 3.
+// golden returns the path of a file that a release wrote. The .log file has one entry per line, with its
+// kinds and its bytes in hex. The .state file has the refusals of each entry, and the digest of the final
+// state. The .snapshot file is a snapshot of that state. Files of past releases are never changed. The files
+// of the next release grow until make golden RELEASE=1.2.3 saves them. The files named level3 were written by
+// software whose highest level was 3.
 func golden(name, ext string) string { return "../testdata/releases/" + name + ext }
 
 const next = "next"
 
-// story is the log of a small cluster with every kind of command in it. It may grow at its end; what stands
-// here was written by released software and is never changed.
+// story is the log of a small cluster with every kind of command. Entries may be appended, but existing
+// entries were written by released software and are never changed.
 func story() []storage.Entry {
 	addr := netip.MustParseAddr
 	clients := make([]storage.Client, 3)
@@ -238,8 +239,8 @@ func goldenConfig() *config.Config {
 	}
 }
 
-// TestGolden_OldLogsAreReadForEver holds the writer to the octets it wrote before, and the reader to their
-// meaning. A line that changes is a broken upgrade.
+// TestGolden_OldLogsAreReadForEver checks that the writer still produces the same bytes, and that the reader
+// still decodes them. A changed line means a broken upgrade.
 func TestGolden_OldLogsAreReadForEver(t *testing.T) {
 	if *update {
 		writeGolden(t)
@@ -274,8 +275,8 @@ func TestGolden_OldLogsAreReadForEver(t *testing.T) {
 	}
 }
 
-// TestGolden_P9_P14_MeansForEverWhatItMeant replays the log of every release and restores its snapshot: they
-// end in the state that the release had, and go on alike from there.
+// TestGolden_P9_P14_MeansForEverWhatItMeant replays the log of every release and restores its snapshot. Both
+// must reach the state that the release had, and behave the same from there.
 func TestGolden_P9_P14_MeansForEverWhatItMeant(t *testing.T) {
 	if *update {
 		s, came := replay(t, next)
@@ -314,7 +315,7 @@ func TestGolden_P9_P14_MeansForEverWhatItMeant(t *testing.T) {
 	}
 }
 
-// replay applies the log of a release and says what came of it.
+// replay applies the log of a release, and returns the state and the results.
 func replay(t *testing.T, name string) (*storage.State, string) {
 	t.Helper()
 	var b strings.Builder
@@ -334,8 +335,8 @@ func replay(t *testing.T, name string) (*storage.State, string) {
 	return s, b.String()
 }
 
-// TestGolden_EveryReleaseIsKept: what the changelog says was released has golden files. With -release it
-// keeps those of the next release under that name.
+// TestGolden_EveryReleaseIsKept: every release in the changelog has golden files. With -release, the test
+// saves the files of the next release under that name.
 func TestGolden_EveryReleaseIsKept(t *testing.T) {
 	exts := []string{".log", ".state", ".snapshot"}
 	if *release != "" {

@@ -54,7 +54,7 @@ func filled(t *testing.T) []storage.Command {
 	return out
 }
 
-// fill sets v and everything in it to values that are not zero. Octet strings are no UTF-8 on purpose.
+// fill sets v and everything in it to non-zero values. Octet strings are deliberately not valid UTF-8.
 func fill(t *testing.T, v reflect.Value, seed *int) {
 	t.Helper()
 	*seed++
@@ -109,7 +109,7 @@ func fill(t *testing.T, v reflect.Value, seed *int) {
 
 var sameAddr = cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})
 
-// TestCodec_EveryKindIsKnown holds the list of kinds in this test, in storage and in the contract together.
+// TestCodec_EveryKindIsKnown checks that this test, storage and the contract list the same kinds.
 func TestCodec_EveryKindIsKnown(t *testing.T) {
 	var here, source, contract []string
 	for _, k := range kinds() {
@@ -205,7 +205,7 @@ func TestCodec_ResultTravelsWhole(t *testing.T) {
 	var r storage.Result
 	seed := 1
 	fill(t, reflect.ValueOf(&r).Elem(), &seed)
-	r.Here, r.Cleared, r.Left = false, nil, nil // They stay with the node that applies, for its journal only.
+	r.Here, r.Cleared, r.Left = false, nil, nil // These stay on the applying node, for its journal only.
 	for _, want := range []storage.Result{{}, r} {
 		b, err := logcodec.EncodeResult(want)
 		if err != nil {
@@ -289,7 +289,7 @@ func mustMarshal(t *testing.T, m proto.Message) []byte {
 	return b
 }
 
-// TestCodec_P16_NewerReleaseIsTold shows that what a newer release writes halts a reader with a clear word.
+// TestCodec_P16_NewerReleaseIsTold shows that data from a newer release halts a reader with a clear error.
 func TestCodec_P16_NewerReleaseIsTold(t *testing.T) {
 	kind99 := protowire.AppendBytes(protowire.AppendTag(nil, 99, protowire.BytesType), []byte{8, 1})
 	entry99 := protowire.AppendBytes(protowire.AppendTag(nil, 2, protowire.BytesType), kind99)
@@ -325,7 +325,7 @@ func TestCodec_P16_NewerReleaseIsTold(t *testing.T) {
 	}
 }
 
-// TestCodec_P16_UnknownFieldAnywhere puts a field of tomorrow into every message of the contract.
+// TestCodec_P16_UnknownFieldAnywhere puts an unknown field into every message of the contract.
 func TestCodec_P16_UnknownFieldAnywhere(t *testing.T) {
 	tomorrow := protowire.AppendVarint(protowire.AppendTag(nil, 500, protowire.VarintType), 1)
 	all := filled(t)
@@ -377,7 +377,7 @@ func spoil(m protoreflect.Message, unknown []byte, left *int) string {
 	return where
 }
 
-// TestCodec_ImpossibleValues shows that values a field cannot hold are damage, not wrapped into range.
+// TestCodec_ImpossibleValues shows that out-of-range values are treated as damage, and are not wrapped.
 func TestCodec_ImpossibleValues(t *testing.T) {
 	bind := func(b *raftlogv1.Bind) *raftlogv1.Command {
 		return &raftlogv1.Command{Kind: &raftlogv1.Command_Bind{Bind: b}}
@@ -408,8 +408,7 @@ func TestCodec_ImpossibleValues(t *testing.T) {
 	}
 }
 
-// FuzzDecode shows that no octets make a reader panic, that what it takes it writes again, and that what it
-// writes it takes.
+// FuzzDecode shows that no input makes a reader panic, and that accepted input survives a round trip.
 func FuzzDecode(f *testing.F) {
 	for _, c := range kinds() {
 		if b, err := logcodec.Encode(storage.Entry{At: 67, Commands: []storage.Command{c}}); err == nil {
@@ -439,8 +438,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// TestCodec_P16_EveryKindNamesItsLevel holds storage.MinLevel and the kinds together: what this release
-// writes it also reads.
+// TestCodec_P16_EveryKindNamesItsLevel checks storage.MinLevel for every kind: this release must read
+// everything that it writes.
 func TestCodec_P16_EveryKindNamesItsLevel(t *testing.T) {
 	for _, c := range kinds() {
 		if level := storage.MinLevel(c); level == 0 || level > storage.Level {

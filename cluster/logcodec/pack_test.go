@@ -17,7 +17,7 @@ import (
 	"port67/storage/lease"
 )
 
-// A large configuration that only newer members read is a fraction of itself in the log, and comes out whole.
+// A large configuration that only newer members read is compressed in the log, and is decoded unchanged.
 func TestPack_LargeConfiguration(t *testing.T) {
 	after := lease.Seconds(900)
 	c := &config.Config{Settings: config.Settings{T1After: &after}}

@@ -9,7 +9,7 @@ import (
 	"port67/storage/lease"
 )
 
-// leads is a cluster of three voters that n1 leads. All are well; change says what is not.
+// leads returns a cluster of three healthy voters that n1 leads, modified by change.
 func leads(change ...func(c *Cluster)) *Cluster {
 	member := func(id storage.NodeID) Member {
 		return Member{

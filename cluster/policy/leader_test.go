@@ -60,8 +60,8 @@ func TestStandstill_G16(t *testing.T) {
 	stands := Leadership{Followed: true, Wanted: true, Progress: 7}
 	for _, c := range []struct {
 		name  string
-		at    func(i int64) Leadership // what is the case at the i-th look, 300 ms after the one before
-		ends  int64                    // the look at which the node ends; 0: never
+		at    func(i int64) Leadership // the i-th observation, 300 ms after the previous one
+		ends  int64                    // the observation at which the node exits; 0: never
 		fresh bool                     // the process has never committed anything
 	}{
 		{"followed, and nothing moves", func(int64) Leadership { return stands }, 20, false},

@@ -53,7 +53,7 @@ func TestSnapshotDue(t *testing.T) {
 	}
 }
 
-// Three nodes whose newest snapshots are of the same index take the next ones at different ones.
+// Three nodes whose newest snapshots have the same index take their next snapshots at different indexes.
 func TestSnapshotDue_InTurn(t *testing.T) {
 	newest, taken := [3]uint64{1000, 1000, 1000}, [3][]uint64{}
 	for applied := uint64(1000); applied < 4000; applied++ {
@@ -70,13 +70,13 @@ func TestSnapshotDue_InTurn(t *testing.T) {
 	}
 }
 
-// TestPromotions has n3 without a vote. Each case is looked at once a second, and changes at the fifth time.
+// In this test n3 has no vote. Each case is observed once per second, and changes at the fifth observation.
 func TestPromotions_G10(t *testing.T) {
 	learner := func(c *Cluster) { c.Members[2].Voter = false }
 	for _, c := range []struct {
 		name   string
 		change func(m *Member)
-		want   string // the seconds at which it is to get a vote
+		want   string // the seconds at which n3 should get a vote
 	}{
 		{"it keeps up", func(*Member) {}, "[10 11 12]"},
 		{"it was behind", func(m *Member) { m.Applied -= CaughtUp + 1 }, "[]"},

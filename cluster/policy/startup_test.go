@@ -19,7 +19,7 @@ func TestStartup_P15(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		s         Startup
-		now, late bool // whether it may take part
+		now, late bool // whether the node may vote and serve
 		silent    []storage.NodeID
 	}{
 		{name: "alone", s: Startup{Voters: set("n1")}, now: true, late: true},

@@ -11,7 +11,7 @@ import (
 	"port67/storage/storagetest"
 )
 
-// entryAt returns an entry that was proposed so many seconds after the cluster was created.
+// entryAt returns an entry that was proposed the given number of seconds after the cluster was created.
 func entryAt(index, term uint64, seconds lease.Instant, commands ...storage.Command) entry {
 	return entry{storage.Entry{At: lease.Genesis + seconds, Commands: commands}, index, term}
 }

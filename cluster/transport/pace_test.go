@@ -11,7 +11,7 @@ import (
 	"port67/storage"
 )
 
-// followers answers calls after as long as each of them takes; those of 0 are dead.
+// followers answers each follower's calls after its configured time. Followers with the time 0 are dead.
 type followers struct {
 	Network
 	take map[raft.ServerID]time.Duration
@@ -28,7 +28,7 @@ func (f *followers) AppendEntries(id raft.ServerID, _ raft.ServerAddress,
 	return nil
 }
 
-// feed sends a follower an entry whenever it takes one, for a second, and returns how often that was.
+// feed sends entries to a follower as fast as possible for a second, and returns the number of calls.
 func feed(g *Transport, id raft.ServerID, entries int) (calls int) {
 	for end := time.Now().Add(time.Second); time.Now().Before(end); calls++ {
 		args := &raft.AppendEntriesRequest{PrevLogEntry: 1}
@@ -61,7 +61,7 @@ func TestPace_WhoIsNotNeededHearsOfSeveralEntriesTogether(t *testing.T) {
 		name       string
 		n2, n3     time.Duration
 		entries    int
-		now2, now3 bool // whether each of them hears of entries at once
+		now2, now3 bool // whether each follower receives entries at once
 	}{
 		{"the quicker one of two is needed", quick, slow, 1, true, false},
 		{"the other one", slow, quick, 1, false, true},

@@ -13,7 +13,7 @@ func TestDoorway_StrangersCannotKeepMembersOut(t *testing.T) {
 	d.setMemberAddrs([]netip.Addr{member})
 	d.noteMember(met)
 	in := 0
-	for i := range 200 { // Two hundred strangers, each of whom holds as many as it gets.
+	for i := range 200 { // Two hundred unknown sources each hold as many handshakes as they can.
 		stranger := netip.AddrFrom4([4]byte{192, 0, 2, byte(i)})
 		own := 0
 		for d.acquire(stranger) {

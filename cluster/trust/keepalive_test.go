@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// linked returns a connection between two nodes, by who called and by who was called.
+// linked returns both ends of a connection between two nodes.
 func linked(t *testing.T) (caller net.Conn, called *Conn) {
 	t.Helper()
 	a := newAuthority(t, cluster)
@@ -36,7 +36,7 @@ func linked(t *testing.T) (caller net.Conn, called *Conn) {
 	return caller, accepted.(*Conn)
 }
 
-// A peer that acknowledges nothing is given up, whether there is something to send to it or not.
+// The connection to a peer that acknowledges nothing is closed, whether or not there is data to send.
 func TestSilence_ADeadPeerIsNoticed(t *testing.T) {
 	for name, idle := range map[string]bool{"there is something to send": false, "idle": true} {
 		t.Run(name, func(t *testing.T) {
@@ -60,7 +60,7 @@ func TestSilence_ADeadPeerIsNoticed(t *testing.T) {
 	}
 }
 
-// deafen has the kernel drop whatever arrives at a connection.
+// deafen makes the kernel drop everything that arrives on a connection.
 func deafen(t *testing.T, c *net.TCPConn) {
 	t.Helper()
 	raw, err := c.SyscallConn()
@@ -78,11 +78,11 @@ func deafen(t *testing.T, c *net.TCPConn) {
 	}
 }
 
-// A peer that reads nothing for longer than a dead one is waited for, as while it writes a snapshot to a slow
-// disk, gets everything in the end.
+// A peer that reads nothing for longer than the timeout for dead peers, as while it writes a snapshot to a
+// slow disk, still gets all data.
 func TestSilence_ASlowReaderIsNone(t *testing.T) {
 	conn, reader := linked(t)
-	snapshot := make([]byte, 32<<20) // More than the buffers of the kernel take.
+	snapshot := make([]byte, 32<<20) // More than the kernel's buffers hold.
 	for i := range snapshot {
 		snapshot[i] = byte(i >> 10)
 	}
@@ -112,10 +112,10 @@ func TestSilence_Lasts(t *testing.T) {
 	type look struct {
 		unacked uint32
 		probes  uint8
-		heard   uint32 // so many milliseconds ago
+		heard   uint32 // milliseconds ago
 		want    time.Duration
 	}
-	for name, looks := range map[string][]look{ // A second lies between two of them.
+	for name, looks := range map[string][]look{ // The checks are one second apart.
 		"idle for long":                      {{0, 0, 60_000, 0}, {0, 0, 61_000, 0}},
 		"idle, then sent, and acknowledged":  {{0, 0, 60_000, 0}, {1, 0, 61_000, 0}, {0, 0, 500, 0}},
 		"sent, and nothing comes back":       {{9, 0, 60_000, 0}, {9, 0, 61_000, time.Second}, {9, 0, 62_000, 2 * time.Second}},

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// FuzzParseToken: any text is a token or none, and a token is read as it was written. Octets get a check
-// sum, too, without which none would come far.
+// FuzzParseToken: any text is accepted or refused without a panic, and a token survives a round trip. The
+// input is also tried with a correct checksum, so that it reaches the parser.
 func FuzzParseToken(f *testing.F) {
 	t, err := NewToken("0e67c1de", []byte("certificate"))
 	if err != nil {

@@ -28,7 +28,8 @@ func newAuthority(t *testing.T, name string) *Authority {
 	return a
 }
 
-// newIdentity gives id a certificate of a and makes a NodeIdentity that trusts trusted.
+// newIdentity gives id a certificate from the authority a, and returns a NodeIdentity that trusts the
+// authority trusted.
 func newIdentity(t *testing.T, a *Authority, id Identity, trusted *Authority) *NodeIdentity {
 	t.Helper()
 	return newIdentityAt(t, a, id, trusted, time.Now())
@@ -57,7 +58,7 @@ func newIdentityAt(t *testing.T, a *Authority, id Identity, trusted *Authority, 
 
 func node(name string) Identity { return Identity{Cluster: cluster, Role: RoleNode, Name: name} }
 
-// serve runs a port and echoes what arrives on its lanes, with the lane's name in front.
+// serve runs a port and echoes the data of each protocol, prefixed with the protocol's name.
 func serve(t *testing.T, k *NodeIdentity, admit func(Identity, string) error) *Port {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -83,7 +84,7 @@ func serve(t *testing.T, k *NodeIdentity, admit func(Identity, string) error) *P
 	return p
 }
 
-// read returns what the port says first.
+// read returns the first data from the port.
 func read(c net.Conn) (string, error) {
 	b := make([]byte, 64)
 	_ = c.SetDeadline(time.Now().Add(20 * time.Second))
@@ -133,8 +134,8 @@ func TestPort_RoleAndMembershipNotOnlyTheCA(t *testing.T) {
 	}
 }
 
-// A cluster that was switched off for longer than its certificates last, or whose clocks are wrong, must find
-// together again.
+// The nodes must reconnect even if the cluster was switched off until its certificates expired, or if its
+// clocks are wrong.
 func TestPort_DatesDoNotPartNodes(t *testing.T) {
 	ours := newAuthority(t, cluster)
 	for name, signed := range map[string]time.Time{
@@ -256,8 +257,8 @@ func TestPort_RemovedDuringItsHandshake(t *testing.T) {
 	}
 }
 
-// Whoever reaches the port can join as far as a connection goes, and must not hold more of them than a node
-// bears.
+// Anybody who reaches the port can open a join connection, so the number of these connections must be
+// limited.
 func TestPort_StrangersHoldFewConnections(t *testing.T) {
 	p := NewPort(nil, newProtocolListener(&net.TCPAddr{}), nil)
 	held := 0

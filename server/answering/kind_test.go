@@ -2,7 +2,7 @@ package answering
 
 import "testing"
 
-// Nodes of different releases have to name one message alike.
+// Nodes of different releases must use the same number for a kind of message.
 func TestKind_Number(t *testing.T) {
 	for _, tt := range []struct {
 		kind Kind

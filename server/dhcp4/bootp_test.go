@@ -14,14 +14,14 @@ import (
 	"port67/storage/lease"
 )
 
-// bootrequest is a BOOTREQUEST of client i as large as RFC 951 has it, with the magic cookie.
+// bootrequest is a BOOTREQUEST of client i with the size from RFC 951, and with the magic cookie.
 func bootrequest(i byte, options ...Option) *Query {
 	q := query(0, i, options...)
 	q.Size = bootpSizeMin
 	return q
 }
 
-// bootWorld is a world whose pools are for BOOTP, too, changed by change.
+// bootWorld is a world whose pools also serve BOOTP, modified by change.
 func bootWorld(t *testing.T, change func(*config.Config)) *world {
 	t.Helper()
 	c := testConfig()
@@ -32,7 +32,7 @@ func bootWorld(t *testing.T, change func(*config.Config)) *world {
 	return newWorld(t, c)
 }
 
-// boots sends q and wants a BOOTREPLY.
+// boots sends q and expects a BOOTREPLY.
 func (w *world) boots(q *Query, in *answering.Ingress) answer {
 	w.t.Helper()
 	a := w.exchange(q, in)
@@ -65,7 +65,8 @@ func TestBOOTP_BP_001_Reserved(t *testing.T) {
 	}
 }
 
-// No commit, no answer: what is not in the log is asked for, what is there for ever is told again.
+// There is no answer without a commit. A new binding is proposed first, and a permanent binding is answered
+// locally.
 func TestBOOTP_P2_CommittedFirst(t *testing.T) {
 	w := bootWorld(t, nil)
 	first := w.boots(bootrequest(1), heard("", ""))
@@ -101,7 +102,7 @@ func TestBOOTP_BP_002_Silence(t *testing.T) {
 	}{
 		{"BP-002 unknown", func(c *config.Config) { c.BOOTP.Dynamic = nil }, bootrequest(1), heard("", ""), outcome.BOOTPUnserved},
 		{"BP-002 nothing free", func(c *config.Config) {
-			c.Subnets[0].Pools = []config.Pool{pool("10.67.0.2", "10.67.0.4")} // the nodes' own
+			c.Subnets[0].Pools = []config.Pool{pool("10.67.0.2", "10.67.0.4")} // the nodes' own addresses
 		}, bootrequest(1), heard("", ""), outcome.Exhausted},
 		{"BP-019 unknown link", nil, bootrequest(1).from("10.99.0.1", ""), relayed("10.99.0.1"), outcome.UnknownLink},
 		{"BP-003 no hardware", nil, func() *Query {
@@ -162,13 +163,13 @@ func TestBOOTP_BP_011_BP_012_Files(t *testing.T) {
 	}
 }
 
-// BP-014: a short request is served unless it is not wanted.
+// BP-014: a short request is served unless the configuration refuses it.
 func TestBOOTP_BP_014_Short(t *testing.T) {
 	bootWorld(t, nil).boots(short(bootrequest(1)), heard("", ""))
 }
 
-// BP-003, BP-004: the hardware alone is the client, whatever identifier stands in the vendor area; and the same
-// host speaking DHCP is offered the same address, as it was given one by DHCP and keeps it in BOOTP.
+// BP-003, BP-004: only the hardware address identifies the client, whatever identifier is in the vendor area.
+// The same host is offered the same address over DHCP, and keeps its DHCP address in BOOTP.
 func TestBOOTP_BP_004_OneHost(t *testing.T) {
 	w := bootWorld(t, nil)
 	first := w.boots(bootrequest(1, with(optClientID, "one")), heard("", "")).msg.YIAddr
@@ -188,7 +189,7 @@ func TestBOOTP_BP_004_OneHost(t *testing.T) {
 	}
 }
 
-// BP-005, BP-006: what a BOOTREPLY carries, in its order, and how large it may be.
+// BP-005, BP-006: the options of a BOOTREPLY, their order, and the maximum size.
 func TestBOOTP_BP_005_BP_006_Options(t *testing.T) {
 	change := func(c *config.Config) {
 		c.Options = []config.Option{
@@ -225,7 +226,8 @@ func TestBOOTP_BP_005_BP_006_Options(t *testing.T) {
 	wantOption(t, &m, optRelayInfo, []byte{1, 1, 'a'}) // BP-005: received, so returned.
 }
 
-// BP-007, BP-008: who sends no cookie of ours gets back what it sent, unless options are wanted always.
+// BP-007, BP-008: a client without the magic cookie gets its vendor area back unchanged, unless options are
+// configured to be sent always.
 func TestBOOTP_BP_007_BP_008_NoCookie(t *testing.T) {
 	q := bootrequest(1)
 	q.Cookie, q.Vend = false, []byte("CMU\x00\x01")
@@ -274,7 +276,7 @@ func TestBOOTP_BP_013_Destination(t *testing.T) {
 
 func flagged(q *Query, f uint16) *Query { q.Flags = f; return q }
 
-// BP-009, BP-016, BP-017, BP-018: what is copied, and that nothing is overloaded.
+// BP-009, BP-016, BP-017, BP-018: the copied fields, and no option overload.
 func TestBOOTP_BP_018_Copied(t *testing.T) {
 	q := flagged(bootrequest(1), 0x7fff)
 	q.Hops, q.Secs = 3, 0x0102
@@ -287,8 +289,8 @@ func TestBOOTP_BP_018_Copied(t *testing.T) {
 	}
 }
 
-// BP-020: a client that has an address gets its file, and is told no address (RFC 951 §3); nothing is committed
-// unless that address is to be given.
+// BP-020: a client that has an address gets its boot file, but no address (RFC 951 §3). Nothing is committed
+// unless that address is to be assigned.
 func TestBOOTP_BP_020_KnowsItsAddress(t *testing.T) {
 	for _, tt := range []struct {
 		name, ciaddr, want string
@@ -296,7 +298,7 @@ func TestBOOTP_BP_020_KnowsItsAddress(t *testing.T) {
 		commits            bool
 	}{
 		{"of its own", "10.67.0.9", "10.67.0.9", 1, false},
-		{"of another's", "10.67.0.150", "10.67.0.150", 1, false}, // no check: it is told, not given
+		{"of another's", "10.67.0.150", "10.67.0.150", 1, false}, // not checked, because the address is not assigned
 		{"free in a pool", "10.67.0.160", "10.67.0.160", 1, true},
 		{"reserved is another", "10.67.0.160", "10.67.0.50", 0x51, true},
 	} {
@@ -318,7 +320,7 @@ func TestBOOTP_BP_020_KnowsItsAddress(t *testing.T) {
 	}
 }
 
-// BP-021: pools can be kept for the class bootp, and from it.
+// BP-021: pools can be restricted to the class bootp, or exclude it.
 func TestBOOTP_BP_021_Class(t *testing.T) {
 	w := bootWorld(t, func(c *config.Config) {
 		own := pool("10.67.0.201", "10.67.0.209")
@@ -335,7 +337,7 @@ func TestBOOTP_BP_021_Class(t *testing.T) {
 	}
 }
 
-// bootClass puts who speaks BOOTP into the class of that name.
+// bootClass puts BOOTP clients into the class bootp.
 type bootClass struct{}
 
 func (bootClass) Of(q *Query, _ *answering.Ingress, _ []byte, _ bool) ([]string, []error) {
@@ -345,7 +347,8 @@ func (bootClass) Of(q *Query, _ *answering.Ingress, _ []byte, _ bool) ([]string,
 	return nil, nil
 }
 
-// Who answers is decided as for a DISCOVER: the owner of the bucket first, the others when it stays silent.
+// The responder is chosen as for a DISCOVER: first the owner of the bucket, then the other nodes if the owner
+// stays silent.
 func TestBOOTP_HA_002_WhoAnswers(t *testing.T) {
 	w := bootWorld(t, nil)
 	w.own(func(int) storage.NodeID { return n2 })

@@ -13,7 +13,7 @@ import (
 	"port67/storage/lease"
 )
 
-// classesOf is the classes of clients by the last octet of their hardware address.
+// classesOf maps the last octet of a client's hardware address to its classes.
 type classesOf map[byte][]string
 
 func (c classesOf) Of(q *Query, _ *answering.Ingress, _ []byte, _ bool) ([]string, []error) {
@@ -36,7 +36,8 @@ func classyWorld(t *testing.T, change func(*config.Config)) *world {
 	return w
 }
 
-// In a shared network any subnet will do that is open to the client; so for the network itself.
+// In a shared network, any subnet that is open to the client can be used. The shared network itself can also
+// be restricted.
 func TestDiscover_V4_113_GuardsInASharedNetwork(t *testing.T) {
 	floor := func(i byte) (*Query, *answering.Ingress) {
 		return query(Discover, i).from("10.69.0.1", ""), relayed("10.69.0.1")
@@ -73,7 +74,8 @@ func TestDiscover_V4_113_GuardsInASharedNetwork(t *testing.T) {
 	}
 }
 
-// A reservation in a subnet that is not open to its client does not count, and nobody else gets the address.
+// A reservation in a subnet that is closed to its client does not apply, and no other client gets the
+// address.
 func TestDiscover_GuardBeforeReservation(t *testing.T) {
 	w := classyWorld(t, func(c *config.Config) { c.Subnets[0].Classes = []string{"phones"} })
 	w.self.Classes = classesOf{0x51: {"phones"}}
@@ -103,7 +105,7 @@ func TestDiscover_V4_089_ReservationOnlyPool(t *testing.T) {
 	}
 }
 
-// deny has phones not answered.
+// deny denies service to phones.
 func deny(c *config.Config) { c.Deny = []string{"phones"} }
 
 func TestDecide_V4_088_DeniedClientsHearNothing(t *testing.T) {
@@ -147,8 +149,8 @@ func TestDecide_V4_088_DeniedClientsHearNothing(t *testing.T) {
 	}
 }
 
-// A NAK for denied clients is the log's word, and comes only when the client's last address is not booked for
-// it any more (P13).
+// Only the log can NAK a denied client, and only after the booking of the client's last address has ended
+// (P13).
 func TestRequest_V4_088_NakDenied(t *testing.T) {
 	reboot := query(Request, 7, with(optRequestedAddress, "10.67.0.120"))
 	rebind := query(Request, 7).from("", "10.67.0.120")
@@ -192,8 +194,8 @@ func TestRequest_V4_088_NakDenied(t *testing.T) {
 	}
 }
 
-// The log denies by its own configuration: a node that does not know yet of a class that is denied gives
-// nothing away.
+// The log denies by its own configuration, so a node that does not know about a denied class yet cannot
+// assign an address.
 func TestBind_V4_088_TheLogDeniesToo(t *testing.T) {
 	w := classyWorld(t, nil)
 	q := query(Request, 7, with(optRequestedAddress, "10.67.0.120"), with(optServerID, addrN1))
@@ -217,7 +219,7 @@ func TestBind_V4_088_TheLogDeniesToo(t *testing.T) {
 	}
 }
 
-// A client that a guard shuts out keeps what is left of its booking, then hears nothing, then a NAK.
+// A client that a guard excludes first gets the remaining time of its booking, then no answer, then a NAK.
 func TestRequest_V4_156_P13_GuardAgainstTheHolder(t *testing.T) {
 	renew, in := query(Request, 7).from("", "10.67.0.120"), heard("10.67.0.120", "10.67.0.2")
 	for _, change := range []func(*config.Config){
@@ -252,7 +254,8 @@ func TestRequest_V4_156_P13_GuardAgainstTheHolder(t *testing.T) {
 	}
 }
 
-// What a class sets is told to its clients, in an OFFER and in every ACK, and overruled by a reservation.
+// The settings of a class are sent to its clients in the OFFER and in every ACK. A reservation overrides
+// them.
 func TestReply_V4_064_SettingsOfClasses(t *testing.T) {
 	w := classyWorld(t, func(c *config.Config) {
 		c.Classes[0].Settings = config.Settings{
@@ -278,7 +281,7 @@ func TestReply_V4_064_SettingsOfClasses(t *testing.T) {
 	}
 	a := w.exchange(query(Discover, 7), heard("", ""))
 	check("OFFER", &a.msg, "phone.bin")
-	wantOption(t, &a.msg, 4, []byte{10, 67, 0, 4}) // The second class adds what the first does not say.
+	wantOption(t, &a.msg, 4, []byte{10, 67, 0, 4}) // The second class adds options that the first does not set.
 	got := a.msg.YIAddr
 	a = w.exchange(query(Request, 7, with(optRequestedAddress, got), with(optServerID, addrN1)), heard("", ""))
 	check("ACK", &a.msg, "phone.bin")
@@ -288,7 +291,7 @@ func TestReply_V4_064_SettingsOfClasses(t *testing.T) {
 	if a.msg.File != "pool.bin" || slices.Contains(a.msg.codes(), 7) {
 		t.Errorf("V4-064 another client: file %q, options %v; want the pool's", a.msg.File, a.msg.codes())
 	}
-	// A renewal that this node answers by itself, and what it asks the log for later, are of the same classes.
+	// A local renewal, and the later proposal for it, use the same classes.
 	w.advance(400)
 	renew := query(Request, 7).from("", got.String())
 	a = w.exchange(renew, heard(got.String(), "10.67.0.2"))
@@ -306,7 +309,7 @@ func TestReply_V4_064_SettingsOfClasses(t *testing.T) {
 	}
 }
 
-// An ACK agrees with the OFFER before it, also when the class has gone meanwhile.
+// An ACK agrees with the preceding OFFER, even if the class has been removed in the meantime.
 func TestRequest_V4_067_HA_014_ClassesOfTheOffer(t *testing.T) {
 	w := classyWorld(t, func(c *config.Config) { c.Classes[0].BootFile = "phone.bin" })
 	a := w.exchange(query(Discover, 7), heard("", ""))
@@ -319,7 +322,7 @@ func TestRequest_V4_067_HA_014_ClassesOfTheOffer(t *testing.T) {
 	}
 }
 
-// The errors of tests that failed are handed on, whatever comes of the message.
+// The errors of class tests are passed on, whatever the outcome of the message is.
 func TestDecide_ClassErrors(t *testing.T) {
 	w := classyWorld(t, func(c *config.Config) { c.Subnets[0].Pools[0].Classes = []string{"phones"} })
 	w.self.Classes = classesOf(nil)
@@ -328,7 +331,7 @@ func TestDecide_ClassErrors(t *testing.T) {
 	}
 }
 
-// A configuration that has no classes, or none that decide about anything, costs nothing.
+// A configuration without classes, or with classes that have no effect, costs nothing.
 func TestDecide_NoClassesNoCost(t *testing.T) {
 	q, in := query(Discover, 8), heard("", "")
 	allocations := func(w *world) float64 {
@@ -337,7 +340,7 @@ func TestDecide_NoClassesNoCost(t *testing.T) {
 	}
 	without := newWorld(t, testConfig())
 	idle := classyWorld(t, nil)
-	idle.self.Classes = nil // As the server has it where nothing is named.
+	idle.self.Classes = nil // As in the server when no class is used.
 	if named := idle.view().Config().Named; len(named) > 0 {
 		t.Fatalf("%v decide about something", named)
 	}
@@ -346,7 +349,7 @@ func TestDecide_NoClassesNoCost(t *testing.T) {
 	}
 }
 
-// byCircuit are classes by the circuit that a client is on: option 82 is its only sub-option.
+// byCircuit classifies clients by their circuit, which is the only sub-option of option 82.
 type byCircuit struct{}
 
 func (byCircuit) Of(_ *Query, _ *answering.Ingress, relayInfo []byte, _ bool) ([]string, []error) {
@@ -356,7 +359,7 @@ func (byCircuit) Of(_ *Query, _ *answering.Ingress, relayInfo []byte, _ bool) ([
 	return nil, nil
 }
 
-// A renewal does not pass the relay, but its client is where it was.
+// A renewal bypasses the relay agent, so its client is assumed to be on the same circuit.
 func TestRequest_V4_155_ClassesByTheRelayOfLastTime(t *testing.T) {
 	w := classyWorld(t, func(c *config.Config) {
 		c.Subnets[1].Pools[0].Classes = []string{"phones"}
@@ -380,13 +383,13 @@ func TestRequest_V4_155_ClassesByTheRelayOfLastTime(t *testing.T) {
 			w.must(*a.d.Answer.Extend)
 		}
 	}
-	// Whoever does not hold the address is not on its circuit.
+	// A client that does not hold the address is not on the holder's circuit.
 	if a := w.exchange(query(Request, 2).from("", "10.68.0.120"), in); slices.Contains(a.d.Classes, "phones") {
 		t.Errorf("V4-155 another client: classes %v", a.d.Classes)
 	}
 }
 
-// Where not even the link is known, who is denied is told no more than elsewhere.
+// A denied client gets no more information on an unknown link than on other links.
 func TestRequest_V4_144_V4_088_DeniedOnAnUnknownLink(t *testing.T) {
 	q, in := query(Request, 7, with(optRequestedAddress, "10.99.0.9")).from("10.99.0.1", ""), relayed("10.99.0.1")
 	for _, told := range []bool{false, true} {

@@ -10,7 +10,7 @@ import (
 	"port67/storage/lease"
 )
 
-// as lets another node decide in w.
+// as runs a function with another node as the deciding node of w.
 func (w *world) as(id storage.NodeID, what func()) {
 	before := w.self.Node
 	w.self.Node = id
@@ -105,7 +105,7 @@ func TestDecline_V4_175_NoMoreThanAFew(t *testing.T) {
 			if r.verdict() != silent {
 				t.Errorf("decline %d: got %v, want silence", i, r)
 			}
-			break // What it could not decline it still holds.
+			break // The client still holds the address that it could not decline.
 		}
 	}
 	if refused == 0 {
@@ -178,7 +178,8 @@ func regroup(w *world) {
 	})
 }
 
-// stale decides about q on what n1 knows, lets change happen in the cluster, and replies by its word.
+// stale decides about q with n1's current state, applies change to the cluster, and replies with the
+// cluster's result.
 func (w *world) stale(q *Query, in *answering.Ingress, change func(*world)) answer {
 	a := answer{d: w.decide(q, in)}
 	change(w)

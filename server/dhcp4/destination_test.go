@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// destinationCase is a reply on its way.
+// destinationCase is a test case for the destination of a reply.
 type destinationCase struct {
 	name string
 	q    *Query
@@ -184,7 +184,7 @@ func TestDestination_RFC2131_4_3_5_Inform(t *testing.T) {
 	})
 }
 
-// fill sets the fields that a case does not speak of.
+// fill sets the fields that a case leaves unset.
 func fill(m *Message) {
 	for _, a := range []*netip.Addr{&m.CIAddr, &m.YIAddr, &m.SIAddr, &m.GIAddr} {
 		if !a.IsValid() {
@@ -198,8 +198,8 @@ func fill(m *Message) {
 	copy(m.CHAddr[:], mac(1))
 }
 
-// A relay agent and whatever stands between hear from the address that they sent to, whoever the server is
-// for the client: the agent itself (RFC 5107), or a service address that is here or elsewhere.
+// The reply to a relay agent comes from the address that the agent sent to. That holds whatever the server
+// identifier is: the agent itself (RFC 5107), or a service address on this or another node.
 func TestDestination_V4_029_SourceIsWhatTheRelaySentTo(t *testing.T) {
 	anycast := ip("10.66.0.67") // on the loopback
 	for _, id := range []netip.Addr{anycast, relayG, addrN1, addrN2} {

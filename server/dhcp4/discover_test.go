@@ -13,7 +13,7 @@ import (
 
 const link67 = "10.67.0.0/24"
 
-// wantOffer fails the test unless a is an OFFER of addr that no command was needed for.
+// wantOffer fails the test unless a is an OFFER of addr that needed no command.
 func wantOffer(t *testing.T, a answer, addr string) {
 	t.Helper()
 	if a.why != 0 || a.msg.Type != OfferMsg || a.msg.YIAddr != ip(addr) || a.d.Proposal.Command != nil ||
@@ -22,7 +22,8 @@ func wantOffer(t *testing.T, a answer, addr string) {
 	}
 }
 
-// offerCase is a DISCOVER and the address it is to be offered; empty: any of the pool but 10.67.0.150.
+// offerCase is a DISCOVER and the expected address. An empty address means any address of the pool except
+// 10.67.0.150.
 type offerCase struct {
 	name  string
 	scene func(*world)
@@ -164,13 +165,13 @@ func TestDiscover_OwnPartEmpty_PlentyFree(t *testing.T) {
 	}
 }
 
-// nobodyAnswers is Probes of a node that has probed everything.
+// nobodyAnswers implements Probes for a node that has probed all addresses without an answer.
 type nobodyAnswers struct{}
 
 func (nobodyAnswers) Of(netip.Addr) (silent, inUse bool, hardware string) { return true, false, "" }
 func (nobodyAnswers) Spare(*config.CompiledPool) []netip.Addr             { return nil }
 
-// Another node may be finding out that an address of its part is in use.
+// Another node may be about to find out that an address of its share is in use.
 func TestDiscover_OwnPartEmpty_Probed(t *testing.T) {
 	c := testConfig()
 	c.Subnets = append(c.Subnets, config.Subnet{
@@ -313,8 +314,8 @@ func TestLink_V4_112_Order(t *testing.T) {
 	}
 }
 
-// TestLink_V4_112_Renewal: the address that a client has comes after what a relay or the client itself says of its
-// link, and before the interface.
+// TestLink_V4_112_Renewal: the link named by a relay agent or the client takes precedence over the client's
+// address, and that address over the interface.
 func TestLink_V4_112_Renewal(t *testing.T) {
 	const addr = "10.70.0.120"
 	for _, c := range []struct {
@@ -435,8 +436,8 @@ func TestLink_RelaysOfASubnet_NoWayAround(t *testing.T) {
 	}
 }
 
-// TestDiscover_V4_101_V4_103_OnHoldForAnother: the client always hears an offer, and its own address if
-// nobody else may have that.
+// TestDiscover_V4_101_V4_103_OnHoldForAnother: the client always gets an offer, and gets its own address if
+// no other client may have it.
 func TestDiscover_V4_101_V4_103_OnHoldForAnother(t *testing.T) {
 	other, _ := query(Discover, 9).ClientKey()
 	lapse := func(w *world, a string) {

@@ -14,8 +14,8 @@ func capable(kind MessageType, xid uint32, options ...Option) *Query {
 	return q
 }
 
-// A client that can be told to renew hears from the OFFER that we do that, and gets a nonce with every ACK, for
-// every exchange another; the log knows which exchange was the last.
+// A client that supports FORCERENEW learns from the OFFER that the server does, too. It gets a nonce with
+// every ACK, a different one for each exchange. The log records which exchange was the last.
 func TestReply_RFC6704_3_1_3_Nonce(t *testing.T) {
 	w := newWorld(t, testConfig())
 	secret := forcerenew.Secret(w.view().Secret(forcerenew.Purpose))

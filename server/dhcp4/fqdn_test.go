@@ -8,14 +8,14 @@ import (
 	"port67/storage/config"
 )
 
-// fqdnOf is option 81 with flags, codes of the client's and a name.
+// fqdnOf returns option 81 with the flags, the client's codes and a name.
 func fqdnOf(flags byte, name string) Option {
 	return Option{optFQDN, append([]byte{flags, 1, 2}, name...)}
 }
 
-// TestReply_V4_069_FQDN: option 81 goes to clients that sent it, and says that nothing is updated in the DNS: N is
-// set and S is not, O where that is not what S of the client says; E and the name as they came, both codes 255
-// (RFC 4702 §2, §4).
+// TestReply_V4_069_FQDN: option 81 goes to clients that sent it, and reports that the DNS is not updated. N
+// is set and S is not, and O is set if the client's S differs. E and the name are echoed, and both codes are
+// 255 (RFC 4702 §2, §4).
 func TestReply_V4_069_FQDN(t *testing.T) {
 	const wired = "\x07printer\x07example\x03org\x00"
 	const partial = "\x07printer"
@@ -65,7 +65,7 @@ func TestReply_V4_069_FQDN(t *testing.T) {
 	}
 }
 
-// TestReply_V4_069_V4_190: an INFORM has no lease that a name could belong to, and a NAK says nothing of it (V4-053).
+// An INFORM has no lease that a name could belong to, and a NAK has no option 81 (V4-053).
 func TestReply_V4_069_V4_190_FQDNWithoutALease(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(*config.Config) {})
@@ -78,8 +78,8 @@ func TestReply_V4_069_V4_190_FQDNWithoutALease(t *testing.T) {
 	}
 }
 
-// Where clients have names, option 81 says under which one this client is found, and that the servers see to it; and
-// that they do not if the name is somebody else's (RFC 4702 §4).
+// If clients have names, option 81 reports the client's name, and that the servers update the DNS. If the
+// name belongs to another client, it reports that they do not (RFC 4702 §4).
 func TestReply_DD_001_FQDNOfTheDNS(t *testing.T) {
 	const found = "\x06laptop\x03lab\x07example\x03org\x00"
 	for _, c := range []struct {
@@ -111,7 +111,7 @@ func TestReply_DD_001_FQDNOfTheDNS(t *testing.T) {
 	}
 }
 
-// Of two clients with one name, the one that came first is told at its next renewal that it has none any more.
+// If two clients use the same name, the earlier client learns at its next renewal that it has lost the name.
 func TestReply_DD_001_FQDNOfAnotherClient(t *testing.T) {
 	conf := testConfig()
 	conf.DDNS.Domain = ptr("lab.example.org")

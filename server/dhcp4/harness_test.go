@@ -39,8 +39,8 @@ func pool(first, last string) config.Pool {
 	return config.Pool{Range: config.AddrRange{First: ip(first), Last: ip(last)}}
 }
 
-// testConfig is a subnet of direct clients, one behind a relay, a shared network and a link that is not ours
-// to deny on.
+// testConfig has a subnet of direct clients, a subnet behind a relay agent, a shared network, and a link on
+// which the server is not authoritative.
 func testConfig() *config.Config {
 	c := &config.Config{
 		Booking: config.Booking{FactorPercent: 200, Grace: 120, GracePermille: 10, Pause: 60},
@@ -79,7 +79,7 @@ func testConfig() *config.Config {
 	return c
 }
 
-// world is a replicated state and what n1 knows beside it.
+// world is a replicated state together with n1's local state.
 type world struct {
 	t     *testing.T
 	state *storage.State
@@ -87,7 +87,7 @@ type world struct {
 	now   lease.Instant
 	self  Self
 	held  map[lease.Key]answering.Offer
-	// unanswered and deaf are what Ears answer.
+	// unanswered and deaf are the results of the Ears methods.
 	unanswered bool
 	deaf       map[storage.NodeID]bool
 	busy       storage.NodeID
@@ -113,7 +113,7 @@ func newWorld(t *testing.T, c *config.Config) *world {
 	return w
 }
 
-// raise has all nodes read a feature level, and the cluster use it.
+// raise raises all nodes and the cluster to a feature level.
 func (w *world) raise(level uint32) {
 	w.t.Helper()
 	for _, n := range w.view().Nodes() {
@@ -164,7 +164,7 @@ func (w *world) apply(c storage.Command) storage.Result {
 	return w.state.Apply(w.index, storage.Entry{At: w.now, Commands: []storage.Command{c}})[0]
 }
 
-// must commits a command that is part of the scene.
+// must commits a command that is part of the test setup.
 func (w *world) must(c storage.Command) {
 	w.t.Helper()
 	if r := w.apply(c); r.Refusal != storage.Granted {
@@ -179,7 +179,7 @@ func (w *world) bind(q *Query, link, a string) {
 	w.must(storage.Bind{Client: q.client(k, nil), Link: link, Addr: ip(a), Mode: storage.Selecting})
 }
 
-// reconfigure replaces the configuration by what change makes of it.
+// reconfigure replaces the configuration with the test configuration, modified by change.
 func (w *world) reconfigure(change func(*config.Config)) {
 	w.t.Helper()
 	c := testConfig()
@@ -193,7 +193,7 @@ func (w *world) decide(q *Query, in *answering.Ingress) Decision {
 	return Decide(w.view(), q, in, &w.self)
 }
 
-// answer is what came of an exchange.
+// answer is the result of an exchange.
 type answer struct {
 	d      Decision
 	result storage.Result
@@ -202,7 +202,7 @@ type answer struct {
 	dest   answering.Dest
 }
 
-// exchange decides, commits and replies, and holds what is offered.
+// exchange decides, commits and replies, and holds the offered address.
 func (w *world) exchange(q *Query, in *answering.Ingress) answer {
 	w.self.Waited = true
 	a := answer{d: w.decide(q, in)}
@@ -223,7 +223,7 @@ func (w *world) exchange(q *Query, in *answering.Ingress) answer {
 	return a
 }
 
-// String tells an answer in a line: what was asked of the log, what the client hears.
+// String formats an answer as one line: the proposed command and the reply.
 func (a answer) String() string {
 	s := fmt.Sprintf("%T ", a.d.Proposal.Command)
 	switch {
@@ -297,7 +297,7 @@ func heard(src, dst string) *answering.Ingress {
 	return in
 }
 
-// relayed is an ingress for what a relay sent to n1.
+// relayed is an ingress for a message that a relay agent sent to n1.
 func relayed(src string) *answering.Ingress {
 	in := heard(src, addrN1.String())
 	in.Src = netip.AddrPortFrom(ip(src), ServerPort)

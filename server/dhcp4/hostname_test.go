@@ -36,7 +36,7 @@ func TestQuery_Hostname(t *testing.T) {
 	}
 }
 
-// A message without a name does not take away the one that the lease has, if it comes from the same device.
+// A message without a host name keeps the name of the lease, if it comes from the same device.
 func TestExchange_HostnameStays(t *testing.T) {
 	for _, c := range []struct {
 		name string

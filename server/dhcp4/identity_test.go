@@ -10,7 +10,7 @@ import (
 	"port67/storage/lease"
 )
 
-// TestQuery_W_024_Firmware: what a client says of itself when it is firmware.
+// TestQuery_W_024_Firmware: how firmware identifies itself.
 func TestQuery_W_024_Firmware(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -32,12 +32,13 @@ func TestQuery_W_024_Firmware(t *testing.T) {
 	}
 }
 
-// identified is a client with an identifier of octets id.
+// identified returns a message of a client with the identifier id.
 func identified(kind MessageType, n byte, id ...byte) *Query {
 	return query(kind, n, with(optClientID, id))
 }
 
-// TestExchange_W_024_V4_082: a machine that boots has one address, and under its OFFER stands what its REQUEST gets.
+// TestExchange_W_024_V4_082: a booting machine has one address, and each REQUEST gets the address of its
+// OFFER.
 func TestExchange_W_024_V4_082(t *testing.T) {
 	c := testConfig()
 	c.KeepExpiry = ptr(true)
@@ -60,8 +61,8 @@ func TestExchange_W_024_V4_082(t *testing.T) {
 	}
 }
 
-// TestExchange_V4_085_W_040_Clones: where identifiers are told apart by hardware address, each clone has an offer of
-// its own, may give back what is its own, and is no stranger to it.
+// TestExchange_V4_085_W_040_Clones: if equal identifiers are distinguished by hardware address, each clone
+// gets its own offer, can release its own lease, and is recognised as its holder.
 func TestExchange_V4_085_W_040_Clones(t *testing.T) {
 	c := testConfig()
 	c.Identity.Match = config.MatchBoth
@@ -91,7 +92,7 @@ func TestExchange_V4_085_W_040_Clones(t *testing.T) {
 	}
 }
 
-// TestQuery_V4_085_Holder: whom a node keeps offers for, by how clients are matched.
+// TestQuery_V4_085_Holder: the key under which a node keeps offers depends on how clients are matched.
 func TestQuery_V4_085_Holder(t *testing.T) {
 	q, other := identified(Discover, 1, 1, 2, 3), identified(Discover, 2, 1, 2, 3)
 	k, _ := q.ClientKey()
@@ -113,7 +114,7 @@ func TestQuery_V4_085_Holder(t *testing.T) {
 	}
 }
 
-// Under match mac a client may give back what it got under another identifier.
+// With match mac, a client may release an address that it got under another identifier.
 func TestExchange_V4_082_Mac(t *testing.T) {
 	c := testConfig()
 	c.Identity.Match = config.MatchHardware

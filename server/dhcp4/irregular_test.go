@@ -9,7 +9,7 @@ import (
 
 func prefixOf(s string) netip.Prefix { return netip.MustParsePrefix(s) }
 
-// TestDecide_Irregular: what is wrong is told, and the message is served as if it were not.
+// TestDecide_Irregular: an irregularity is reported, and the message is served as if it were correct.
 func TestDecide_Irregular(t *testing.T) {
 	const addr = "10.67.0.120"
 	renew := func(src, dst string, g string) (*Query, *answering.Ingress) {
@@ -59,7 +59,7 @@ func TestDecide_Irregular(t *testing.T) {
 	}
 }
 
-// TestClient_V4_017_TrailingNULs: they are no part of what a client says, and do not hinder it.
+// TestClient_V4_017_TrailingNULs: trailing NULs are stripped from a client's values, and do no harm.
 func TestClient_V4_017_TrailingNULs(t *testing.T) {
 	w := newWorld(t, testConfig())
 	q := query(Discover, 1, with(optHostname, "laptop\x00\x00"), with(optVendorClass, "PXEClient\x00"))
@@ -72,7 +72,7 @@ func TestClient_V4_017_TrailingNULs(t *testing.T) {
 	}
 }
 
-// TestReply_V4_033_InterfaceMTU: a reply is not larger than the interface takes in one piece.
+// TestReply_V4_033_InterfaceMTU: a reply does not exceed the MTU of the interface.
 func TestReply_V4_033_InterfaceMTU(t *testing.T) {
 	for _, c := range []struct{ mtu, asked, want int }{
 		{0, 1500, 1500}, {1500, 1400, 1400}, {1280, 1500, 1280}, {9000, 9000, 1500}, {400, 1500, 576},
@@ -86,7 +86,8 @@ func TestReply_V4_033_InterfaceMTU(t *testing.T) {
 	}
 }
 
-// TestReply_V4_059_NoServerIdentifierOfTheRelay: an override by an address of nobody is none (V4-016).
+// TestReply_V4_059_NoServerIdentifierOfTheRelay: a server identifier override with the address 0.0.0.0 is
+// ignored (V4-016).
 func TestReply_V4_059_NoServerIdentifierOfTheRelay(t *testing.T) {
 	rai := with(optRelayInfo, []byte{raiServerID, 4, 0, 0, 0, 0})
 	offer, _ := dora(t, newWorld(t, testConfig()), query(Discover, 1, rai).from("10.68.0.1", ""), relayed("10.68.0.1"))

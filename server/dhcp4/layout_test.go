@@ -8,7 +8,7 @@ import (
 	"port67/storage/config"
 )
 
-// offered is the OFFER to client i under a configuration that change has made.
+// offered returns the OFFER to client i under a configuration that is modified by change.
 func offered(t *testing.T, change func(*config.Config), i byte, o ...Option) Message {
 	t.Helper()
 	w := newWorld(t, testConfig())
@@ -31,7 +31,7 @@ func TestLayout_W_007_NULBehindTexts(t *testing.T) {
 		wantOption(t, &m, optHostname, []byte("printer"+end))
 		wantOption(t, &m, optDomainName, []byte("example.org"+end))
 		wantOption(t, &m, optTFTPServer, []byte("boot.example.org"+end))
-		wantOption(t, &m, optBootFile, []byte("menu\x00")) // It has one already.
+		wantOption(t, &m, optBootFile, []byte("menu\x00")) // The value already ends with a NUL.
 		wantOption(t, &m, 17, []byte("/root"))
 	}
 	// The innermost level decides, and the shared value of the configuration stays as it is.
@@ -137,7 +137,7 @@ func TestLayout_W_037_NeverSend(t *testing.T) {
 	}
 }
 
-// Firmware asks for little and reads less: what there is for it goes out unasked.
+// Firmware requests few options, so its options are sent unrequested.
 func TestLayout_W_020_W_021_W_022_Firmware(t *testing.T) {
 	menu := option(optVendorOptions, 6, 1, 8, 255)
 	class := option(optVendorClass, []byte("PXEClient")...)
@@ -181,7 +181,7 @@ func TestLayout_W_020_W_021_W_022_Firmware(t *testing.T) {
 	}
 }
 
-// A vendor's sub-options reach the client as the levels make them together, asked for or by always-send.
+// A vendor's sub-options are merged from all levels, and reach the client on request or through always-send.
 func TestLayout_V4_063_V4_068_VendorSpaces(t *testing.T) {
 	m := offered(t, func(c *config.Config) {
 		c.Options = append(c.Options, config.Option{Code: 43, Data: []byte{1, 1, 10, 2, 1, 20}, Space: "acme"},
@@ -207,7 +207,7 @@ func TestLayout_W_036_OfferOfNoAddress(t *testing.T) {
 	if a.msg.Type != OfferMsg || a.msg.YIAddr != zero || a.msg.MinSize != 1500 {
 		t.Errorf("%v with %d octets at least, want an OFFER of nothing with 1500", a, a.msg.MinSize)
 	}
-	in.MTU = 1400 // V4-033: in one piece.
+	in.MTU = 1400 // V4-033: without fragmentation.
 	if a := w.exchange(query(Discover, 2, with(optAutoConfigure, []byte{1})), in); a.msg.MinSize != 1400 {
 		t.Errorf("%v with %d octets at least by way of an interface of 1400", a, a.msg.MinSize)
 	}

@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// inCIAddr has a client name its address there.
+// inCIAddr puts the client's address into ciaddr.
 func inCIAddr(q *Query) *Query {
 	q.CIAddr = netip.MustParseAddr("10.67.0.120")
 	return q
@@ -118,8 +118,8 @@ func TestRelease_RFC2131_4_3_4(t *testing.T) {
 	}
 }
 
-// TestLeaving_TheLogJudgesWhatThisNodeDoesNotKnow: this node may be behind; only what another client holds for
-// certain is not asked for.
+// TestLeaving_TheLogJudgesWhatThisNodeDoesNotKnow: this node may be behind, so it proposes the command unless
+// another client certainly holds the address.
 func TestLeaving_TheLogJudgesWhatThisNodeDoesNotKnow(t *testing.T) {
 	const a = "10.67.0.120"
 	what := with(optRequestedAddress, a)
@@ -243,7 +243,7 @@ func TestInform_RFC2131_4_3_5(t *testing.T) {
 	}
 }
 
-// A node that is behind still takes the address for that of who had it before: it lets the log judge.
+// A node that is behind still sees the previous holder of the address, so it lets the log decide.
 func TestDecline_V4_172_GivenAnewSince(t *testing.T) {
 	w := newWorld(t, testConfig())
 	bound(9, "10.67.0.120")(w)

@@ -9,7 +9,7 @@ import (
 	"port67/storage/config"
 )
 
-// by returns a subnet of 10.N.0.0/24 with a pool, to be changed by say.
+// subnetOn returns the subnet 10.N.0.0/24 with a pool, modified by say.
 func subnetOn(n byte, say func(*config.Subnet)) config.Subnet {
 	at := func(last byte) netip.Addr { return netip.AddrFrom4([4]byte{10, n, 0, last}) }
 	s := config.Subnet{Prefix: netip.PrefixFrom(at(0), 24), Pools: []config.Pool{{
@@ -21,7 +21,7 @@ func subnetOn(n byte, say func(*config.Subnet)) config.Subnet {
 	return s
 }
 
-// placed is a DISCOVER and where its client should get an address; the zero prefix: nowhere.
+// placed is a DISCOVER and the subnet in which its client should get an address. The zero prefix means none.
 type placed struct {
 	name string
 	q    *Query
@@ -48,8 +48,8 @@ func runPlaced(t *testing.T, subnets []config.Subnet, cases []placed) {
 	}
 }
 
-// A relay agent whose address lies in no subnet, or in one that does not take its messages, has its clients
-// where it is named: of several subnets in the first that is open to them.
+// A relay agent's address may be in no subnet, or in a subnet that does not accept its messages. Its clients
+// then belong to the first subnet that lists the agent and is open to them.
 func TestLink_RelayAgentElsewhere(t *testing.T) {
 	outside, inside := ip("192.0.2.1"), ip("10.90.0.1")
 	runPlaced(t, []config.Subnet{
@@ -73,8 +73,8 @@ func TestLink_RelayAgentElsewhere(t *testing.T) {
 	})
 }
 
-// What a relay agent in a subnet passes on comes from there, as long as that is open to the client, although
-// others name the agent: they do so for link selection.
+// A message from a relay agent in a subnet belongs to that subnet if the subnet is open to the client. Other
+// subnets list the agent only for link selection.
 func TestLink_RelayAgentOfSeveral(t *testing.T) {
 	agent := ip("10.81.0.1")
 	runPlaced(t, []config.Subnet{
@@ -93,8 +93,8 @@ func TestLink_RelayAgentOfSeveral(t *testing.T) {
 	})
 }
 
-// An interface with addresses of several subnets that are in no shared network: a new client is in that of
-// the first address, but for one that is expected in another.
+// An interface has addresses in several subnets that are not in a shared network. A new client belongs to the
+// subnet of the first address, unless another subnet expects it.
 func TestLink_SeveralSubnetsOnOneInterface(t *testing.T) {
 	both := func() *answering.Ingress {
 		return &answering.Ingress{IfIndex: 3, Interface: "eth0", Dst: broadcastAddr, Src: netip.MustParseAddrPort("0.0.0.0:68"),
@@ -120,7 +120,7 @@ func TestLink_SeveralSubnetsOnOneInterface(t *testing.T) {
 	}, []placed{{"the first is not open", query(Discover, 1), both(), "10.82.0.0/24", 0}})
 }
 
-// A subnet that names the interface needs no address of the node in it, nor on the interface at all.
+// If a subnet names the interface, the node needs no address in that subnet, or on the interface at all.
 func TestLink_ByNameOfTheInterface(t *testing.T) {
 	subnets := []config.Subnet{
 		subnetOn(81, nil), subnetOn(82, func(s *config.Subnet) { s.Interfaces = []string{"eth7", "eth1"} }),

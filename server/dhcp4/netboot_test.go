@@ -8,7 +8,7 @@ import (
 	"port67/storage/config"
 )
 
-// netbootWorld says where firmware finds its file by one setting each.
+// netbootWorld configures the boot server and the boot file, with one setting each.
 func netbootWorld(t *testing.T) *world {
 	t.Helper()
 	c := testConfig()
@@ -32,8 +32,8 @@ func TestNetboot_W_020_OneSetting(t *testing.T) {
 	}
 }
 
-// W-025: firmware without a machine identifier is served like any other, and its REQUEST is nobody's business
-// if it goes to a server that is not ours.
+// W-025: firmware without a machine identifier is served like any other client, and its REQUEST to a foreign
+// server is ignored.
 func TestNetboot_W_025_NoMachineIdentifier(t *testing.T) {
 	w := netbootWorld(t)
 	rom := func(kind MessageType, o ...Option) *Query {
@@ -55,8 +55,8 @@ func TestNetboot_W_025_NoMachineIdentifier(t *testing.T) {
 	}
 }
 
-// W-027: the ROM of a Raspberry Pi 3 asks for no option and needs mask and router, next to where its file is. It
-// looks for the words "Raspberry Pi Boot" in option 43, which is sent as it is configured.
+// W-027: the ROM of a Raspberry Pi 3 requests no option, but needs the mask and the router in addition to its
+// boot file. It looks for the words "Raspberry Pi Boot" in option 43, which is sent as configured.
 func TestNetboot_W_027_RaspberryPi(t *testing.T) {
 	w := netbootWorld(t)
 	w.reconfigure(func(c *config.Config) {

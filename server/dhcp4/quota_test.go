@@ -19,15 +19,15 @@ func quotaWorld(t *testing.T) *world {
 	return w
 }
 
-// behind returns q as it comes by circuit "a" of the relay.
+// behind returns q as it arrives through circuit "a" of the relay agent.
 func behind(q *Query) *Query {
 	q.GIAddr = relayG
 	q.Options.Append(optRelayInfo, []byte{1, 1, 'a'})
 	return q
 }
 
-// Who is over the limit is offered nothing, whether this node sees that or the log; a denial comes from the log
-// alone, and none to who may still use its address (P13).
+// A client above the limit gets no offer, whether this node or the log detects the limit. Only the log can
+// deny a client, and never one that may still use its address (P13).
 func TestOverLimit_P13_SilenceAndDenial(t *testing.T) {
 	w := quotaWorld(t)
 	in := relayed(relayG.String())
@@ -48,7 +48,8 @@ func TestOverLimit_P13_SilenceAndDenial(t *testing.T) {
 		t.Errorf("who has the address: %v, want an OFFER of it", a)
 	}
 
-	// The booking ends, another client of the circuit is bound, and the first comes back within its grace.
+	// The booking ends, another client of the circuit is bound, and the first client returns within its grace
+	// period.
 	w.advance(lease.Seconds(w.lease("10.68.0.101").Booked - w.now))
 	w.bind(behind(query(Request, 2)), "10.68.0.0/24", "10.68.0.102")
 	reboots := behind(query(Request, 1, with(optRequestedAddress, "10.68.0.101")))
@@ -61,7 +62,7 @@ func TestOverLimit_P13_SilenceAndDenial(t *testing.T) {
 	}
 }
 
-// A BOOTP client is told nothing; there is no denial.
+// A BOOTP client gets no answer, because BOOTP has no NAK.
 func TestOverLimit_BOOTP(t *testing.T) {
 	w := quotaWorld(t)
 	w.reconfigure(func(c *config.Config) { c.BOOTP.Dynamic, c.Limits.BindingsPerCircuit = ptr(true), 1 })

@@ -9,7 +9,7 @@ import (
 	"port67/storage/lease"
 )
 
-// quick lets clients of 10.67.0.0/24 have their address at once.
+// quick enables rapid commit for 10.67.0.0/24.
 func quick(c *config.Config) { c.Subnets[0].RapidCommit = ptr(true) }
 
 // rapidly is a DISCOVER of client i that asks for rapid commit.
@@ -89,8 +89,8 @@ func TestDiscover_V4_111_RapidCommit(t *testing.T) {
 	}
 }
 
-// TestDiscover_V4_111_OneBinding: only the node whose turn it is answers, and two that took it for theirs bind
-// one address (P12), also if they wished for different ones.
+// TestDiscover_V4_111_OneBinding: only the node whose turn it is answers. If two nodes both answer, they bind
+// the same address (P12), even if they proposed different ones.
 func TestDiscover_V4_111_OneBinding(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(quick)
@@ -113,7 +113,8 @@ func TestDiscover_V4_111_OneBinding(t *testing.T) {
 	}
 }
 
-// TestDiscover_V4_111_Refused: what the log refuses is silence; nothing denies a DISCOVER (V4-104).
+// TestDiscover_V4_111_Refused: if the log refuses, the client gets no answer, because a DISCOVER is never
+// denied (V4-104).
 func TestDiscover_V4_111_Refused(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(quick)
@@ -159,7 +160,7 @@ func TestDiscover_V4_115_MinSecs(t *testing.T) {
 	if a := w.exchange(req, heard("", "")); a.verdict() != ack {
 		t.Errorf("a REQUEST: got %v, want an ACK whatever secs say", a)
 	}
-	// HA-002: that the client had to be patient is no reason for all nodes to answer at once.
+	// HA-002: the wait that min-secs imposes on a client does not make all nodes answer at once.
 	w.own(func(int) storage.NodeID { return n2 })
 	for secs, waits := range map[uint16]bool{5: true, 7: true, 8: false} {
 		q := query(Discover, 1)

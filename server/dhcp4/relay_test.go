@@ -12,12 +12,12 @@ import (
 	"port67/storage/lease"
 )
 
-// circuit is option 82 with a circuit and what else there is.
+// circuit returns option 82 with a circuit ID and further sub-options.
 func circuit(name string, more ...byte) Option {
 	return Option{optRelayInfo, append(append([]byte{1, byte(len(name))}, name...), more...)}
 }
 
-// circuitClass puts clients into the class of their circuit, as the option or what is stored of it says.
+// circuitClass puts clients into the class of their circuit, from the current or the stored option 82.
 type circuitClass struct{}
 
 func (circuitClass) Of(_ *Query, _ *answering.Ingress, relayInfo []byte, _ bool) ([]string, []error) {
@@ -25,7 +25,8 @@ func (circuitClass) Of(_ *Query, _ *answering.Ingress, relayInfo []byte, _ bool)
 	return []string{string(b)}, nil
 }
 
-// TestDecide_RelayTrust_W_045: whose option 82 is believed, ignored as if it were not there, or not answered.
+// TestDecide_RelayTrust_W_045: depending on its sender, option 82 is trusted or ignored, or the message is
+// dropped.
 func TestDecide_RelayTrust_W_045(t *testing.T) {
 	trust := func(rt config.RelayTrust) func(*config.Config) {
 		return func(c *config.Config) { c.RelayTrust = rt }
@@ -92,14 +93,14 @@ func TestDecide_RelayTrust_W_045(t *testing.T) {
 	}
 }
 
-// relayOctets returns option 82 as it stands in the message.
+// relayOctets returns option 82 as it is in the message.
 func (q *Query) relayOctets() []byte {
 	b, _ := q.Options.Get(optRelayInfo)
 	return b
 }
 
-// TestReply_W_046_RelayQuirks: relay agents that are configured so are answered elsewhere, without option 82, or
-// without their link selection.
+// TestReply_W_046_RelayQuirks: per relay agent, the configuration can redirect the reply, omit option 82, or
+// ignore the link selection.
 func TestReply_W_046_RelayQuirks(t *testing.T) {
 	off := ptr(false)
 	at := func(s string) netip.Prefix { return netip.MustParsePrefix(s) }
@@ -108,7 +109,7 @@ func TestReply_W_046_RelayQuirks(t *testing.T) {
 		relay config.Relay
 		want  string // where the reply goes
 		echo  bool
-		pool  byte // third octet's neighbour: 68 or 69
+		pool  byte // second octet of the address: 68 or 69
 	}{
 		{"another agent", config.Relay{Address: at("10.99.0.0/24"), ReplyTo: config.RelaySource}, "10.68.0.1:67", true, 69},
 		{"as usual, by name", config.Relay{Address: at("10.68.0.1/32"), ReplyTo: config.RelayGIAddr, ReplyPort: config.RelayServer},
@@ -147,8 +148,8 @@ func TestReply_W_046_RelayQuirks(t *testing.T) {
 	}
 }
 
-// Cisco's agents send link selection and server identifier override under numbers of their own, unless they are told
-// otherwise; the standard ones count more.
+// By default, Cisco's agents send link selection and server identifier override with their own codes. The
+// standard codes take precedence.
 func TestReply_V4_059_V4_112_SubOptionsOfCisco(t *testing.T) {
 	to69, by69 := []byte{150, 4, 10, 69, 0, 0}, []byte{152, 4, 10, 69, 0, 1}
 	for _, c := range []struct {
@@ -173,7 +174,7 @@ func TestReply_V4_059_V4_112_SubOptionsOfCisco(t *testing.T) {
 	}
 }
 
-// TestReply_W_003_AlwaysBroadcastByARelay: a relay agent goes by the broadcast bit.
+// TestReply_W_003_AlwaysBroadcastByARelay: a relay agent follows the broadcast bit.
 func TestReply_W_003_AlwaysBroadcastByARelay(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.AlwaysBroadcast = ptr(true) })
@@ -186,8 +187,8 @@ func TestReply_W_003_AlwaysBroadcastByARelay(t *testing.T) {
 	}
 }
 
-// TestDecide_V4_155_MovedRelay: what the relay agent said is what counts for a renewal that does not pass it, until
-// the client comes by another, or by none.
+// TestDecide_V4_155_MovedRelay: the stored relay agent information applies to renewals that bypass the agent,
+// until the client comes through another agent, or directly.
 func TestDecide_V4_155_MovedRelay(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.self.Classes = circuitClass{}
@@ -232,8 +233,8 @@ func TestDecide_V4_155_MovedRelay(t *testing.T) {
 	wantClass("bound anew by an agent without option 82", "")
 }
 
-// TestDecide_V4_155_W_045_Switch: so it is with a switch on the servers' link, which adds option 82 to what is broadcast
-// (W-045); in a rebinding it may be missing.
+// TestDecide_V4_155_W_045_Switch: the same holds for a switch on the servers' link that adds option 82 to
+// broadcasts (W-045). The option may be missing in a rebinding.
 func TestDecide_V4_155_W_045_Switch(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.self.Classes = circuitClass{}

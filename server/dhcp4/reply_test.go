@@ -13,7 +13,7 @@ import (
 	"port67/storage/lease"
 )
 
-// dora is the OFFER and the ACK that q, a DISCOVER, leads to.
+// dora returns the OFFER and the ACK that follow from the DISCOVER q.
 func dora(t *testing.T, w *world, q *Query, in *answering.Ingress) (offer, ack Message) {
 	t.Helper()
 	o := w.exchange(q, in)
@@ -36,7 +36,7 @@ func dora(t *testing.T, w *world, q *Query, in *answering.Ingress) (offer, ack M
 	return o.msg, a.msg
 }
 
-// denied is the NAK that client 1 gets for an address of nowhere.
+// denied returns the NAK that client 1 gets for an address outside all subnets.
 func denied(t *testing.T, w *world, in *answering.Ingress, change func(*Query), o ...Option) Message {
 	t.Helper()
 	q := query(Request, 1, append([]Option{with(optServerID, addrN1), with(optRequestedAddress, "10.99.0.9")},
@@ -279,7 +279,7 @@ func TestReply_V4_054_ClientIdentifier(t *testing.T) {
 }
 
 func TestReply_RelayAgentInformation(t *testing.T) {
-	rai := []byte{1, 3, 'a', 'b', 'c', 200, 1, 9} // 200 is no sub-option that anybody knows.
+	rai := []byte{1, 3, 'a', 'b', 'c', 200, 1, 9} // 200 is an unknown sub-option.
 	for _, c := range []struct {
 		name   string
 		giaddr string
@@ -323,10 +323,10 @@ func TestReply_V4_058_SubnetSelectionIsRepeated(t *testing.T) {
 	link := with(optRelayInfo, []byte{raiLinkSelection, 4, 10, 68, 0, 0})
 	m, _ = dora(t, newWorld(t, testConfig()), query(Discover, 1, sel, link).from("10.68.0.1", ""),
 		relayed("10.68.0.1"))
-	wantOption(t, &m, optSubnetSelection, sel.Data) // Though the relay's word was followed.
+	wantOption(t, &m, optSubnetSelection, sel.Data) // Although the relay agent's link selection was used.
 }
 
-// What a client asks for a thousand times is looked up once.
+// An option that a client requests a thousand times is looked up once.
 func TestReply_V4_060_AskedForAThousandTimes(t *testing.T) {
 	cost := func(times int) float64 {
 		w := newWorld(t, testConfig())

@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// verdict is what a client hears.
+// verdict is the answer that a client gets.
 type verdict string
 
 const (
@@ -27,7 +27,7 @@ func (a answer) verdict() verdict {
 	return verdict(kinds[a.msg.Type])
 }
 
-// requestCase is a REQUEST, what was before it, and what is to come of it.
+// requestCase is a REQUEST with its setup and its expected result.
 type requestCase struct {
 	name  string
 	scene func(*world)
@@ -42,7 +42,7 @@ func bound(i byte, a string) func(*world) {
 	return func(w *world) { w.bind(query(Request, i), link67, a) }
 }
 
-// onLoopback is a broadcast to a node that has an address on no link.
+// onLoopback is a broadcast to a node that has the address a on its loopback interface.
 func onLoopback(a string) *answering.Ingress {
 	in := heard("", "")
 	in.Loopback = []netip.Addr{ip(a)}

@@ -21,8 +21,8 @@ func (portClasses) Of(q *Query, _ *answering.Ingress, relayInfo []byte, _ bool) 
 	return nil, nil
 }
 
-// placesWorld reserves an address behind the relay for a circuit, and one for a class that only relayed
-// messages show.
+// placesWorld reserves an address behind the relay agent for a circuit, and another for a class that only
+// relayed messages are in.
 func placesWorld(t *testing.T) *world {
 	t.Helper()
 	c := testConfig()
@@ -43,8 +43,8 @@ func atCircuit(kind MessageType, i byte, circuit string, options ...Option) *Que
 	return q
 }
 
-// A reservation for a circuit or a class holds through the whole life of a lease: it is offered, bound, and
-// renewed by unicast, which passes no relay agent (V4-087, V4-155).
+// A reservation for a circuit or a class applies during the whole life of a lease: offer, binding, and
+// renewal by unicast, which bypasses the relay agent (V4-087, V4-155).
 func TestReservation_V4_087_V4_155_AtACircuit(t *testing.T) {
 	for circuit, want := range map[string]struct{ addr, name string }{
 		"a": {"10.68.0.50", "rack-a"}, "b": {"10.68.0.51", "rack-b"},
@@ -81,8 +81,8 @@ func TestReservation_V4_087_V4_155_AtACircuit(t *testing.T) {
 	}
 }
 
-// At another circuit the holder is no longer told more than was booked (V4-079), and another device at the
-// first gets another address meanwhile.
+// On another circuit, the holder gets no more than its booking (V4-079). Meanwhile another device on the
+// first circuit gets a different address.
 func TestReservation_V4_079_MovedToAnotherCircuit(t *testing.T) {
 	w := placesWorld(t)
 	q := atCircuit(Request, 7, "a", with(optRequestedAddress, "10.68.0.50"), with(optServerID, addrN1))
@@ -103,7 +103,7 @@ func TestReservation_V4_079_MovedToAnotherCircuit(t *testing.T) {
 	}
 }
 
-// The classes of clients are looked for where only reservations name them.
+// Clients are classified even if only reservations use the classes.
 func TestReservation_ClassMakesKnown(t *testing.T) {
 	w := placesWorld(t)
 	w.reconfigure(func(c *config.Config) {

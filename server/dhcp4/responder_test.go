@@ -12,7 +12,7 @@ import (
 
 func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 	third := func(b int) storage.NodeID { return []storage.NodeID{n1, n2, n3}[b%3] }
-	owned := func(by storage.NodeID) byte { // a client of that node's
+	owned := func(by storage.NodeID) byte { // a client that the node owns
 		for i := byte(0); ; i++ {
 			if k, _ := query(Discover, i).ClientKey(); third(int(k.Bucket())) == by {
 				return i
@@ -99,7 +99,7 @@ func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 	}
 }
 
-// orderAfter is who comes before n1 for client i when n1 and n3 share the buckets evenly.
+// orderAfter returns the nodes ahead of n1 for client i when n1 and n3 share the buckets evenly.
 func orderAfter(i byte) []storage.NodeID {
 	if k, _ := query(Discover, i).ClientKey(); k.Bucket()%2 == 0 {
 		return nil

@@ -10,12 +10,12 @@ import (
 	"port67/storage/lease"
 )
 
-// set is a scene with that configuration.
+// set returns a scene that changes the configuration.
 func set(change func(*config.Config)) func(*world) {
 	return func(w *world) { w.reconfigure(change) }
 }
 
-// then is one scene after the other.
+// then runs scenes in sequence.
 func then(scenes ...func(*world)) func(*world) {
 	return func(w *world) {
 		for _, s := range scenes {
@@ -29,7 +29,7 @@ func TestRequest_V4_163_AdoptUnknown(t *testing.T) {
 	adopt := func(c *config.Config) { c.AdoptUnknown = ptr(true) }
 	direct := query(Request, 1).from("", addr)
 	via := func(g, a string) *Query { return query(Request, 1).from(g, a) }
-	elsewhere := heard(addr, "") // n1's eth0 is in no subnet any more: nobody knows where the client is.
+	elsewhere := heard(addr, "") // n1's eth0 is no longer in any subnet, so the client's link is unknown.
 	runRequests(t, []requestCase{
 		{"free", set(adopt), via("10.68.0.1", addr), relayed("10.68.0.1"), ack, addr},
 		{"taken", then(set(adopt), func(w *world) { w.bind(query(Request, 9), "10.68.0.0/24", addr) }),
@@ -82,8 +82,8 @@ func TestRequest_V4_144_UnknownLinks(t *testing.T) {
 	})
 }
 
-// TestRequest_V4_144_HA_015: the denial waits for its turn, says who denies, and is not told if the link has got a
-// subnet meanwhile.
+// TestRequest_V4_144_HA_015: the NAK waits for this node's turn, identifies the server, and is not sent if
+// the link has got a subnet in the meantime.
 func TestRequest_V4_144_HA_015_UnknownLinks(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.NAKUnknownLinks = true })
@@ -131,15 +131,15 @@ func TestReply_V4_071_KeepExpiry(t *testing.T) {
 			bound(1, "10.67.0.120")(w)
 			w.advance(c.passed)
 			offer, ackMsg := dora(t, w, query(Discover, 1, c.o...), heard("", ""))
-			for _, m := range []Message{offer, ackMsg} { // V4-067: the ACK says what the OFFER said.
+			for _, m := range []Message{offer, ackMsg} { // V4-067: the ACK has the same values as the OFFER.
 				wantOption(t, &m, optLeaseTime, seconds(c.want))
 			}
 		})
 	}
 }
 
-// TestTimers_V4_078_Spread: T1 and T2 are moved by a share of the client's own, at most by what is configured, the
-// same in OFFER and ACK and at every time, and stay in order.
+// TestTimers_V4_078_Spread: T1 and T2 are shifted by a fraction that depends on the client, up to the
+// configured maximum. The shift is always the same, in OFFER and ACK, and the timers stay in order.
 func TestTimers_V4_078_Spread(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.Subnets[0].TimerSpread = ptr(config.Permille(100)) })

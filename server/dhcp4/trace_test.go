@@ -6,8 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A decision that nobody asks about is made as if there were no Trace, and one that somebody does ask about is
-// the same.
+// A decision is the same with and without a Trace.
 func TestTrace_DecidesNothing(t *testing.T) {
 	for _, kind := range []MessageType{Discover, Request, Inform, 0} {
 		w := newWorld(t, testConfig())
@@ -30,7 +29,7 @@ func TestTrace_DecidesNothing(t *testing.T) {
 	}
 }
 
-// Without a Trace nothing is allocated for it: what Decide and Reply cost is pinned.
+// Without a Trace, tracing allocates nothing. The test pins the cost of Decide and Reply.
 func TestTrace_NilCostsNothing(t *testing.T) {
 	var none *Trace
 	w := newWorld(t, testConfig())

@@ -37,8 +37,8 @@ func ipv6Only(c *config.Config) {
 	c.Subnets[0].IPv6Only = ptr(true)
 }
 
-// TestDiscover_V4_105_OfferOfNoAddress: such an OFFER names who says so and what to do instead, no address and no
-// time; it holds nothing, asks the log nothing, and reaches a client that has no address.
+// TestDiscover_V4_105_OfferOfNoAddress: such an OFFER has the server identifier and the alternative, but no
+// address and no lease time. It holds nothing, needs no log entry, and reaches a client without an address.
 func TestDiscover_V4_105_OfferOfNoAddress(t *testing.T) {
 	auto := with(optAutoConfigure, []byte{1})
 	asks108 := with(optParameterList, []byte{1, 3, optV6OnlyPreferred})
@@ -47,7 +47,7 @@ func TestDiscover_V4_105_OfferOfNoAddress(t *testing.T) {
 		scene func(*world)
 		q     *Query
 		want  []byte // the options of the OFFER
-		value []byte // of the last of them
+		value []byte // the value of the last option
 	}{
 		{"RFC 2563 §2.3 full, it may not", full(mayConfigure(0)), query(Discover, 1, auto),
 			[]byte{53, 54, 116}, []byte{0}},
@@ -100,7 +100,8 @@ func TestDiscover_V4_105_OfferOfNoAddress(t *testing.T) {
 	}
 }
 
-// TestDiscover_V4_105_ServedAllTheSame: who can be offered an address that it needs, or that is promised to it, is.
+// TestDiscover_V4_105_ServedAllTheSame: a client still gets an offer if it needs an address that is
+// available, or has one booked or reserved.
 func TestDiscover_V4_105_ServedAllTheSame(t *testing.T) {
 	asks108 := with(optParameterList, []byte{1, optV6OnlyPreferred})
 	w := newWorld(t, testConfig())
@@ -120,8 +121,8 @@ func TestDiscover_V4_105_ServedAllTheSame(t *testing.T) {
 	wantOption(t, &a.msg, optV6OnlyPreferred, v6Wait) // RFC 8925 §3.3: it may stop using it.
 }
 
-// TestDiscover_V4_105_HA_002_WhoseTurnItIs: an OFFER of no address waits for the nodes ahead as any other, and is not
-// made out of touch with the leader.
+// TestDiscover_V4_105_HA_002_WhoseTurnItIs: an OFFER without an address waits for the nodes ahead like any
+// other, and is not sent without contact to the leader.
 func TestDiscover_V4_105_HA_002_WhoseTurnItIs(t *testing.T) {
 	w := newWorld(t, testConfig())
 	full(mayConfigure(0))(w)
@@ -136,8 +137,8 @@ func TestDiscover_V4_105_HA_002_WhoseTurnItIs(t *testing.T) {
 	}
 }
 
-// TestRequest_V4_105_AfterAnOfferOfNoAddress: a client that requests what it was offered, which is nothing, gets no
-// address that way; one that names an address gets it if it is free.
+// TestRequest_V4_105_AfterAnOfferOfNoAddress: a client that requests the empty offer gets no address. A
+// client that requests a specific address gets it if it is free.
 func TestRequest_V4_105_AfterAnOfferOfNoAddress(t *testing.T) {
 	asks108, sid := with(optParameterList, []byte{1, optV6OnlyPreferred}), with(optServerID, addrN1)
 	only := func(w *world) { w.reconfigure(ipv6Only) }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// V6-090 … V6-094: each relay agent gets back what is its own, and what it asks for.
+// V6-090 … V6-094: each relay agent gets back its own options, and the options that it asks for.
 func TestQuery_ReplyRelays(t *testing.T) {
 	var q Query
 	if q.ReplyRelays() != nil {
@@ -36,7 +36,7 @@ func TestQuery_ReplyRelays(t *testing.T) {
 	}
 }
 
-// Each IA keeps its own leases while others are added, or taken back.
+// Each IA keeps its own leases while other IAs are added or removed.
 func TestQuery_AddLease(t *testing.T) {
 	var q Query
 	add := func(iaid uint32, leases ...uint32) {

@@ -8,8 +8,8 @@ import (
 	"port67/storage/lease"
 )
 
-// TestClones_V4_085_W_040: three changes within a minute are several machines; fewer or slower ones are a machine
-// that has a new network card, or two.
+// TestClones_V4_085_W_040: three changes of the hardware address within a minute indicate several machines.
+// Fewer or slower changes indicate one machine with a new or a second network card.
 func TestClones_V4_085_W_040(t *testing.T) {
 	const second = time.Second
 	for _, tt := range []struct {
@@ -42,7 +42,7 @@ func TestClones_V4_085_W_040(t *testing.T) {
 	}
 }
 
-// The table does not grow, and a flood of names makes those room that were heard the longest time ago.
+// The table does not grow. A flood of identifiers evicts the least recently seen entries.
 func TestClones_V4_085_Bounded(t *testing.T) {
 	c, at := NewClones(65_536), time.Unix(1_000_000, 0)
 	for i := range 100_000 {
@@ -52,12 +52,12 @@ func TestClones_V4_085_Bounded(t *testing.T) {
 	}
 }
 
-// A clone that starts later finds the address of the first in use, and says so.
+// A clone that starts later finds the address of the first in use, and declines it.
 func TestClones_V4_085_Declined(t *testing.T) {
 	vm, at := lease.ClientIDKey([]byte("vm")), time.Unix(1_000_000, 0)
 	for _, tt := range []struct {
 		name    string
-		heard   string // hardware addresses, one an hour
+		heard   string // hardware addresses, one per hour
 		link    string // where the address is declined
 		decline time.Duration
 		want    bool

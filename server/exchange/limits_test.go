@@ -16,14 +16,14 @@ import (
 	"port67/storage/config"
 )
 
-// datagram is one as a node hears it.
+// datagram is a datagram as a node receives it.
 type datagram struct {
 	Payload []byte
 	Ingress answering.Ingress
 	Heard   time.Time
 }
 
-// knock is a message of the given client by a relay agent, 0 for none, and a circuit.
+// knock returns a message of the given client through a relay agent (0 for none) and a circuit.
 func knock(kind dhcp4.MessageType, client uint32, relay byte, circuit string, at time.Time) datagram {
 	b := make([]byte, 240, 300)
 	b[0], b[1], b[2] = 1, 1, 6
@@ -42,22 +42,22 @@ func knock(kind dhcp4.MessageType, client uint32, relay byte, circuit string, at
 	}}
 }
 
-// limitOf returns the limit that d runs into.
+// limitOf returns the limit that d exceeds.
 func limitOf(r *Limits, d *datagram) outcome.Limit {
 	g := wire4.Look(d.Payload)
 	l, _ := r.Check(&d.Ingress, d.Heard, &g)
 	return l
 }
 
-// A hall that is switched on takes what it is offered, and is served as fast as the node can. A flood is held back,
-// and so is a hall by a rate that somebody has configured.
+// When a whole site is powered on, its clients accept their offers and are served as fast as possible. A
+// flood is limited, and so is a site for which a rate is configured.
 func TestLimits_HallsAndFloods(t *testing.T) {
 	nine := &config.Rate{PerSecond: 9, Burst: 9}
 	began := time.Unix(1_000_000, 0)
 	for name, c := range map[string]struct {
 		limits config.Limits
 		relay  byte
-		takes  bool // what it is offered
+		takes  bool // the clients accept their offers
 		want   int
 	}{
 		"a hall":                         {config.Limits{}, 1, true, 60_000},
@@ -85,7 +85,7 @@ func TestLimits_HallsAndFloods(t *testing.T) {
 	}
 }
 
-// passed sends n messages, counts those that get by, and says what dropped the first that did not.
+// passed sends n messages, and returns how many passed and the limit that dropped the first message.
 func passed(r *Limits, n int, make func(i int) datagram) (got int, first outcome.Limit) {
 	for i := range n {
 		d := make(i)
@@ -110,8 +110,8 @@ func limitedTo(t *testing.T, l config.Limits) *Limits {
 	return r
 }
 
-// A client that renews every few milliseconds is served five times at once, then once a second (W-035); the
-// same client elsewhere, and another one, are not held back by it.
+// A client that renews every few milliseconds is served five times at once, then once per second (W-035). It
+// does not affect the same client on another path, or other clients.
 func TestRates_W_035_OneClient(t *testing.T) {
 	r, began := NewLimits(65_536), time.Unix(1_000_000, 0)
 	at := func(i int) time.Time { return began.Add(time.Duration(i) * 10 * time.Millisecond) }
@@ -131,16 +131,14 @@ func TestRates_W_035_OneClient(t *testing.T) {
 	}
 }
 
-// shows has a message carry a client identifier.
+// shows adds a client identifier to a message.
 func shows(d datagram, id string) datagram {
 	b := append(bytes.Clone(d.Payload[:len(d.Payload)-1]), 61, byte(len(id)))
 	d.Payload = append(append(b, id...), 255)
 	return d
 }
 
-// Thirty copies of a machine are started at once and show one identifier. Where the hardware address counts they are
-// thirty clients for the limit, too, and where it alone counts one that changes its identifier is one.
-// A node that is started may be asked before it has a configuration.
+// A node that has just started may receive messages before it has a configuration.
 func TestRates_NoConfigurationYet(t *testing.T) {
 	r := NewLimits(65_536)
 	r.Follow(nil)
@@ -149,6 +147,9 @@ func TestRates_NoConfigurationYet(t *testing.T) {
 	}
 }
 
+// Thirty copies of a machine start at once with the same identifier. If the hardware address is part of the
+// identity, the limit treats them as thirty clients. If only the hardware address is used, a client that
+// changes its identifier is one client.
 func TestRates_V4_085_WhoIsOneClient(t *testing.T) {
 	at := time.Unix(1_000_000, 0)
 	clones := func(i int) datagram { return shows(knock(dhcp4.Discover, uint32(i)+1, 0, "", at), "copied") }
@@ -205,7 +206,8 @@ func TestRates_V4_085_IdentityOfTheLink(t *testing.T) {
 	}
 }
 
-// Who was made an offer is heard when it takes it, however often it had to ask; and once for each time.
+// A client's REQUEST for an offer always passes, however often the client had to ask. Each DISCOVER allows
+// one REQUEST.
 func TestRates_ADiscoverPaysForItsRequest(t *testing.T) {
 	r, at := limitedTo(t, config.Limits{PerClient: &config.Rate{PerSecond: 1, Burst: 3}}), time.Unix(1_000_000, 0)
 	for _, step := range []struct {
@@ -222,8 +224,9 @@ func TestRates_ADiscoverPaysForItsRequest(t *testing.T) {
 	}
 }
 
-// Random clients at 20,000 packets a second through one relay agent, for two seconds, get what the relay agent
-// may have; those of another relay agent, direct ones, and whoever renews behind the same one lose nothing (W-053).
+// Random clients send 20,000 packets per second through one relay agent for two seconds, and get only that
+// agent's allowance. Clients of another relay agent, direct clients, and renewing clients behind the same
+// agent lose nothing (W-053).
 func TestRates_W_053_FloodThroughOneRelay(t *testing.T) {
 	r := limitedTo(t, config.Limits{DiscoverPerRelay: &config.Rate{PerSecond: 1000, Burst: 2000}})
 	began, flood, dropped, other := time.Unix(1_000_000, 0), 0, 0, 0
@@ -255,7 +258,7 @@ func TestRates_W_053_FloodThroughOneRelay(t *testing.T) {
 	}
 }
 
-// The narrowest limit takes the blame, and what it drops costs the wider ones nothing (W-053).
+// A drop is attributed to the narrowest limit, and does not count against the wider limits (W-053).
 func TestRates_W_053_CircuitBeforeRelay(t *testing.T) {
 	r := limitedTo(t, config.Limits{
 		DiscoverPerCircuit: &config.Rate{PerSecond: 10, Burst: 10}, DiscoverPerRelay: &config.Rate{PerSecond: 20, Burst: 20},
@@ -283,7 +286,7 @@ func TestRates_W_053_CircuitBeforeRelay(t *testing.T) {
 	}
 }
 
-// Who runs into a limit most is named in the log after a second, and once a minute from then on (W-035).
+// The sender that exceeds a limit most is logged after a second, and then once per minute (W-035).
 func TestTalkers_W_035(t *testing.T) {
 	var k TopSenders
 	at := time.Unix(1_000_000, 0)
@@ -325,7 +328,7 @@ func TestTalkers_W_035(t *testing.T) {
 	}
 }
 
-// Requesters may ask about one client as often as they want: they are no clients.
+// Leasequery requesters may ask about one client as often as they want, because they are not clients.
 func TestRates_LeaseQueriesAreNoClients(t *testing.T) {
 	at := time.Unix(1_000_000, 0)
 	got, _ := passed(NewLimits(65_536), 50, func(int) datagram { return knock(dhcp4.LeaseQuery, 1, 1, "", at) })
@@ -334,11 +337,11 @@ func TestRates_LeaseQueriesAreNoClients(t *testing.T) {
 	}
 }
 
-// Messages that are looked at out of order get no more than others.
+// Messages that are checked out of order get no higher rate than others.
 func TestMeter_OutOfOrder(t *testing.T) {
 	m, rate, begin := meter{sets: make([]set, 1)}, config.Rate{PerSecond: 100, Burst: 100}, time.Unix(1_000_000, 0)
 	passed := 0
-	for i := range 10_000 { // In a second, every other one after it has waited.
+	for i := range 10_000 { // Within one second; every other message has waited.
 		at := begin.Add(time.Duration(i) * 100 * time.Microsecond)
 		if i%2 == 0 {
 			at = at.Add(-250 * time.Millisecond)
@@ -352,7 +355,7 @@ func TestMeter_OutOfOrder(t *testing.T) {
 	}
 }
 
-// A clock that is set back locks nobody out.
+// A clock that is set back does not lock any sender out.
 func TestMeter_ClockSetBack(t *testing.T) {
 	r, rate, now := NewLimits(65_536), config.Rate{PerSecond: 1, Burst: 1}, time.Unix(1_000_000, 0)
 	m := &r.meters[outcome.LimitClient]

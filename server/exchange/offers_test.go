@@ -153,7 +153,7 @@ func TestOffers_Held_EndsWithTheHold(t *testing.T) {
 	}
 }
 
-// A node that serves nobody hears of all offers of the others, and forgets them in time.
+// An idle node is notified of all offers of the other nodes, and drops them when they expire.
 func TestOffers_OfOtherNodes_EndWithoutBeingLookedAt(t *testing.T) {
 	now := time.Unix(1_000_000, 0)
 	o := NewOffers(100)
@@ -166,7 +166,7 @@ func TestOffers_OfOtherNodes_EndWithoutBeingLookedAt(t *testing.T) {
 		}
 		now = now.Add(time.Second)
 	}
-	// Half of them wait for clients that never ask, for two minutes.
+	// Half of the offers wait for two minutes for clients that never send a REQUEST.
 	if r := &o.others; len(r.byName) > 65 || len(r.byAddr) != len(r.byName) || len(r.offered)+len(r.answered) > 125 ||
 		len(r.unread) > noticesMost {
 		t.Errorf("%d offers at %d addresses are kept, %d and %d in the queues", len(r.byName), len(r.byAddr),

@@ -13,7 +13,7 @@ import (
 	"port67/storage/lease"
 )
 
-// testClock is a clock that a test moves. Wait passes the time, unless meanwhile does something first.
+// testClock is a clock that the test controls. Wait advances the time, unless meanwhile does something first.
 type testClock struct {
 	now       time.Time
 	meanwhile func(d time.Duration)
@@ -37,7 +37,7 @@ var (
 	directPath = answering.Path{Link: "10.67.0.0/24", Relay: netip.IPv4Unspecified()}
 )
 
-// said is a DISCOVER of a client and the name of the exchange.
+// said returns a client's DISCOVER and the name of the exchange.
 func said(k string, xid uint32) (lease.Key, *dhcp4.Query, answering.Exchange) {
 	q := &dhcp4.Query{XID: xid, Type: dhcp4.Discover, GIAddr: netip.IPv4Unspecified()}
 	key := lease.ClientIDKey([]byte(k))
@@ -88,8 +88,8 @@ func TestNeighbours_Await(t *testing.T) {
 	}
 }
 
-// TestNeighbours_LateWord: one message says once of a node that it kept silent, even if another node answers
-// after this one has stopped waiting.
+// TestNeighbours_LateWord: one message counts at most once as a node's silence, even if another node answers
+// after this node has stopped waiting.
 func TestNeighbours_LateWord(t *testing.T) {
 	n, clock := newTestNeighbours()
 	_, _, x := said("c", 1)
@@ -122,7 +122,7 @@ func TestNeighbours_WordAboutTheMessageBeforeDoesNotCount(t *testing.T) {
 	_, _, x := said("c", 1)
 	n.Note(x, clock.now, directPath)
 	n.AnsweredBy("n2", x)
-	clock.now = clock.now.Add(4 * time.Second) // The client has not heard n2, which is dead by now.
+	clock.now = clock.now.Add(4 * time.Second) // The client has not received the answer of n2, which has since died.
 	n.Note(x, clock.now, directPath)
 	if n.Await(t.Context(), x, clock.now, directPath, []storage.NodeID{"n2"}) {
 		t.Error("a retransmission is taken for answered")
@@ -181,7 +181,7 @@ func TestNeighbours_Retransmissions(t *testing.T) {
 	}
 }
 
-// misses lets client i of a path wait for n2 in vain.
+// waitInVain makes client i of a path wait for n2 without an answer.
 func waitInVain(t *testing.T, n *Peers, clock *testClock, p answering.Path, i string) {
 	t.Helper()
 	_, _, x := said(i, 1)
@@ -217,8 +217,8 @@ func TestNeighbours_WhoHearsWhichRelay(t *testing.T) {
 	}
 }
 
-// Nobody waits longer than an answer from node to node takes for a node that the relay agent does not send to,
-// or that is dead.
+// If a node is dead, or the relay agent does not send to it, other nodes wait for it for at most one round
+// trip.
 func TestPeers_NobodyWaitsForWhoHasNotHeard(t *testing.T) {
 	ahead := []storage.NodeID{"n2", "n3"}
 	for name, c := range map[string]struct {
@@ -263,8 +263,8 @@ func TestPeers_NobodyWaitsForWhoHasNotHeard(t *testing.T) {
 	}
 }
 
-// A node that comes back is waited for again.
-// Who has many to answer is waited for longer, as long as it does answer: others would only do the same again.
+// A node that comes back is waited for again. A busy node is waited for longer as long as it does answer,
+// because other nodes would only repeat its work.
 func TestPeers_WhoIsLate(t *testing.T) {
 	n, c := newTestNeighbours()
 	ahead, ctx := []storage.NodeID{"n2"}, context.Background()
@@ -293,7 +293,7 @@ func TestPeers_WhoIsLate(t *testing.T) {
 		if got := took("b", uint32(i)); got != step.want {
 			t.Errorf("answered after %v: the next waits %v, want %v", step.after, got, step.want)
 		}
-		answer("a", 0) // It hears what comes this way.
+		answer("a", 0) // The node receives messages on this path.
 	}
 	answer("a", 700*time.Millisecond)
 	c.now = c.now.Add(TakeoverStep + 1)
@@ -318,7 +318,7 @@ func TestPeers_Overtaken(t *testing.T) {
 	n.AnsweredBy("n2", x)
 	check("n2 has answered", x, true)
 	check("n2 has answered another message", next, false)
-	for range unheardAfter + 1 { // Its client sends it again and again.
+	for range unheardAfter + 1 { // The client keeps retransmitting.
 		heard = c.now
 		n.Note(x, heard, relayPath)
 		c.now = c.now.Add(lateFrom - 1)

@@ -14,10 +14,10 @@ func TestPut(t *testing.T) {
 		a        Account
 		ok       bool
 	}{
-		{1, ada, false}, // There is none yet.
+		{1, ada, false}, // The account does not exist yet.
 		{0, ada, true},
-		{0, ada, false}, // Now there is one.
-		{2, ada, false}, // Somebody has not seen it as it is.
+		{0, ada, false}, // The account already exists.
+		{2, ada, false}, // The expected version is wrong.
 		{1, ada, true},
 		{0, Account{Name: "-x", Role: Viewer}, false},
 		{0, Account{Name: "a b", Role: Viewer}, false},
@@ -33,7 +33,7 @@ func TestPut(t *testing.T) {
 	}
 }
 
-// A new password, a disabled account and a deleted one end what was made with the old one.
+// Changing the password, disabling the account and deleting it each invalidate the affected tokens.
 func TestTokens_EndWithTheirReason(t *testing.T) {
 	const now lease.Instant = 1000
 	fresh := func() Book {

@@ -17,7 +17,7 @@ func trailOf(n int) Trail {
 	return t
 }
 
-// Whatever is done to a record, or to their order, shows.
+// Any change to a record, or to the order of records, is detected.
 func TestVerify_NoticesWhatWasAltered(t *testing.T) {
 	trail := trailOf(9)
 	if n := Verify(trail.Records()); n != 0 {
@@ -51,7 +51,7 @@ func TestVerify_NoticesWhatWasAltered(t *testing.T) {
 	}
 }
 
-// The oldest records go, and the chain goes on.
+// The oldest records are dropped, and the chain continues.
 func TestTrail_KeepsTheNewest(t *testing.T) {
 	trail := trailOf(trailMax)
 	before := trail

@@ -87,7 +87,7 @@ func TestState_IsWhatWasWritten(t *testing.T) {
 	}
 }
 
-// Whatever is changed, cut off or added, is noticed without a key.
+// Any change, truncation or addition is detected without a key.
 func TestCheck_NoticesEveryChange(t *testing.T) {
 	_, b, _ := made(t, nil)
 	for i := range b {
@@ -118,7 +118,7 @@ func TestWrite_KeepsSecrets(t *testing.T) {
 }
 
 func TestRestore_ByPassphrase(t *testing.T) {
-	recipient, sealed, err := Seal("\ufeffcorrect horse") // as earlier releases read what Notepad writes
+	recipient, sealed, err := Seal("\ufeffcorrect horse") // as earlier releases read a file from Notepad
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestRestore_ByPassphrase(t *testing.T) {
 	if got.State.Digest() != want.Digest() {
 		t.Error("another state came back")
 	}
-	if last <= 50 { // The manifest, which is most of it here, is read once.
+	if last <= 50 { // The manifest, which is most of this backup, is read once.
 		t.Errorf("%d %% are done at the end", last)
 	}
 	if _, err := Restore(path, Wish{Keys: Keys{Passphrase: file("wrong", []byte("battery staple"))}}); err == nil {

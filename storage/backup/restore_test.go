@@ -21,7 +21,7 @@ import (
 // genesis is when cluster time was 0 in these tests.
 const genesis = 1_800_000_000
 
-// past is a cluster whose backups lie in a folder. An entry comes every ten seconds.
+// past is a cluster whose backups are in a folder. It gets an entry every ten seconds.
 type past struct {
 	*storagetest.Alone
 	t         *testing.T
@@ -83,7 +83,7 @@ func (p *past) wall(index uint64) time.Time {
 	return time.Unix(genesis+int64(p.entries[index].At)+5, 0).UTC()
 }
 
-// save writes a whole backup, or what changed since the last file, and returns its name.
+// save writes a full backup, or the changes since the last file, and returns the file's name.
 func (p *past) save(whole bool) string {
 	p.t.Helper()
 	m := Manifest{Created: p.wall(p.Index), Node: "n1"}
@@ -117,7 +117,8 @@ func (p *past) save(whole bool) string {
 	return path
 }
 
-// restore restores with all changes up to a moment. An entry stands in them as its index.
+// restore restores a backup with all changes up to until. In these files an entry is represented by its
+// index.
 func (p *past) restore(path string, until time.Time) (*Restored, error) {
 	return Restore(path, Wish{
 		Keys: Keys{Identity: filepath.Join(p.dir, "key")}, Until: until,
@@ -135,8 +136,8 @@ func (p *past) want(path string, until time.Time, index uint64) {
 	}
 }
 
-// TestRestore_AtEveryEntry: whichever moment is wished for, the state is the one that the cluster had then,
-// from each whole backup before it, also if a later one lies between.
+// TestRestore_AtEveryEntry: for any requested time, the restored state is the state that the cluster had
+// then. This holds for each earlier full backup, even if a later backup lies in between.
 func TestRestore_AtEveryEntry(t *testing.T) {
 	p := newPast(t)
 	first, begun := p.save(true), p.Index
@@ -144,7 +145,7 @@ func TestRestore_AtEveryEntry(t *testing.T) {
 	p.save(false)
 	p.do(storage.Release{Addr: bind(2).Addr, Key: bind(2).Client.Key})
 	second, later := p.save(true), p.Index
-	p.ends-- // The changes go on from the changes.
+	p.ends-- // The changes continue from the previous changes.
 	p.do(bind(4), storage.AdvanceTime{By: 100_000}, bind(5))
 	p.save(false)
 	p.save(false) // Nothing has happened.
@@ -165,8 +166,8 @@ func TestRestore_AtEveryEntry(t *testing.T) {
 	}
 }
 
-// TestRestore_NamesWhatIsWrong: a file that is missing, damaged or of another history is named, and what
-// comes before it is restored only when that is asked for.
+// TestRestore_NamesWhatIsWrong: the error names a file that is missing, damaged or from another history. The
+// data before that file is restored only on request.
 func TestRestore_NamesWhatIsWrong(t *testing.T) {
 	for name, spoil := range map[string]func(p *past, third string) error{
 		"missing": func(p *past, _ string) error {
@@ -216,7 +217,8 @@ func TestRestore_NamesWhatIsWrong(t *testing.T) {
 	}
 }
 
-// TestPrune_KeepsWhatGoesOnFromTheOldest: changes go with the whole backup that they come before.
+// TestPrune_KeepsWhatGoesOnFromTheOldest: changes are removed together with the full backup that they
+// precede.
 func TestPrune_KeepsWhatGoesOnFromTheOldest(t *testing.T) {
 	p := newPast(t)
 	var whole, changes []string

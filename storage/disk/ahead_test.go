@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// heldUp returns the log of a node that leads, on a disk whose writes wait for the test.
+// heldUp returns the log of a leader, on a disk whose writes wait for the test.
 func heldUp(t *testing.T) (log *Log, begun chan struct{}, gate chan error) {
 	t.Helper()
 	f := create(t, t.TempDir())
@@ -22,7 +22,8 @@ func heldUp(t *testing.T) (log *Log, begun chan struct{}, gate chan error) {
 	return log, begun, gate
 }
 
-// A leader's entries can be sent before they are stored. What the node promises to others waits for them.
+// A leader's entries can be sent before they are stored. Writes of the term and the vote wait for these
+// entries.
 func TestLog_SendAhead_G22(t *testing.T) {
 	log, begun, gate := heldUp(t)
 	for i := range uint64(3) {
@@ -66,7 +67,7 @@ func TestLog_SendAhead_G22(t *testing.T) {
 	}
 }
 
-// After the first error nothing is stored, and whoever waits hears of it.
+// After the first error nothing is stored, and waiting callers get the error.
 func TestLog_SendAhead_G4(t *testing.T) {
 	log, begun, gate := heldUp(t)
 	if err := log.StoreLog(entry(1)); err != nil {

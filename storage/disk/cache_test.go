@@ -11,7 +11,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// TestCache_G13_BoundedByNumberAndOctets: what the cache forgets is still read from the store.
+// TestCache_G13_BoundedByNumberAndOctets: evicted entries are still read from the store.
 func TestCache_G13_BoundedByNumberAndOctets(t *testing.T) {
 	store := raft.NewInmemStore()
 	c := newCache(store)
@@ -44,8 +44,9 @@ func TestCache_G13_BoundedByNumberAndOctets(t *testing.T) {
 	}
 }
 
-// TestCache_G20_ReadingOnLeavesWhatItHas: who goes through the log with one variable gets entries of the cache first, and
-// older ones of the store then. A database decodes those into the octets that the variable still refers to.
+// TestCache_G20_ReadingOnLeavesWhatItHas: a caller that reuses one variable first gets entries from the
+// cache, and then older entries from the store. The database decodes the older entries into the buffer that
+// the variable still refers to.
 func TestCache_G20_ReadingOnLeavesWhatItHas(t *testing.T) {
 	store, err := raftboltdb.NewBoltStore(filepath.Join(t.TempDir(), "log"))
 	if err != nil {

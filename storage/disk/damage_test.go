@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// filled returns the closed folder of a node whose log has so many entries, each stored alone.
+// filled returns the closed folder of a node whose log has count entries, each stored separately.
 func filled(t *testing.T, format uint32, count int) *Folder {
 	t.Helper()
 	f, err := Create(filepath.Join(t.TempDir(), "data"), format)
@@ -36,7 +36,7 @@ func filled(t *testing.T, format uint32, count int) *Folder {
 	return f
 }
 
-// newestSegment returns the path of the file that the log is appended to, and what is in it.
+// newestSegment returns the path and the content of the file that the log is appended to.
 func newestSegment(t *testing.T, f *Folder) (path string, content []byte) {
 	t.Helper()
 	names, err := filepath.Glob(f.Path(segmentsDir + "/*.wal"))
@@ -50,7 +50,7 @@ func newestSegment(t *testing.T, f *Folder) (path string, content []byte) {
 	return path, content
 }
 
-// TestLog_AMissingFile: the operator is told its name.
+// TestLog_AMissingFile: the error names the file.
 func TestLog_AMissingFile(t *testing.T) {
 	f := filled(t, promisesFormat, 8)
 	path, _ := newestSegment(t, f)
@@ -63,8 +63,8 @@ func TestLog_AMissingFile(t *testing.T) {
 	}
 }
 
-// TestLog_AFlippedBitInTheMiddle: the library takes the place for the end of the log, and what was granted
-// behind it would be given to others.
+// TestLog_AFlippedBitInTheMiddle: the library would mistake the damage for the end of the log, and addresses
+// that were granted after it would be given to other clients.
 func TestLog_AFlippedBitInTheMiddle(t *testing.T) {
 	for _, format := range []uint32{segmentsFormat, promisesFormat} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
@@ -110,8 +110,8 @@ func copied(t *testing.T, f *Folder) *Folder {
 	return &Folder{dir: dir}
 }
 
-// TestLog_APowerCutIsNoDamage: what was being written may be there in any part, and more zeros than that or
-// none. Everything before it was synced, and is there.
+// TestLog_APowerCutIsNoDamage: any part of the last write may be present, with or without zeros after it.
+// Everything before that write was synced, and is intact.
 func TestLog_APowerCutIsNoDamage(t *testing.T) {
 	f := filled(t, promisesFormat, 20)
 	log := openLog(t, f)
@@ -123,7 +123,7 @@ func TestLog_APowerCutIsNoDamage(t *testing.T) {
 	if err := log.StoreLogs(entries); err != nil {
 		t.Fatal(err)
 	}
-	crashed := copied(t, f) // The note of how far the log goes is from before these entries.
+	crashed := copied(t, f) // The recorded end of the log is from before these entries.
 	if err := log.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -139,9 +139,9 @@ func TestLog_APowerCutIsNoDamage(t *testing.T) {
 		switch step := n % 200 * (to - from) / 200; {
 		case n < 200: // The file ends somewhere.
 			torn = torn[:from+step]
-		case n < 400: // Some octets came first.
+		case n < 400: // Some bytes were written first.
 			clear(torn[from+step:])
-		default: // Some sectors have not come.
+		default: // Some sectors were not written.
 			for at := from / 512 * 512; at < to; at += 512 {
 				if random.IntN(2) == 0 {
 					clear(torn[max(at, from):min(at+512, to)])
@@ -181,7 +181,7 @@ func TestLog_APowerCutIsNoDamage(t *testing.T) {
 	}
 }
 
-// flips is how many bits TestFolder_AnyFlippedBit turns: more with PORT67_FLIPS.
+// flips returns the number of bits that TestFolder_AnyFlippedBit flips. PORT67_FLIPS raises it.
 func flips(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("PORT67_FLIPS")
@@ -195,8 +195,8 @@ func flips(t *testing.T) int {
 	return n
 }
 
-// TestFolder_AnyFlippedBit: whatever bit of the log and the votes is another one at the next start,
-// everything is there, or the node says what is not.
+// TestFolder_AnyFlippedBit: after any bit flip in the log or the votes, the node has all data or reports the
+// damage.
 func TestFolder_AnyFlippedBit(t *testing.T) {
 	const want = "1 to 40, term 7, voted in 6 for n2"
 	whole := map[uint32]*Folder{}

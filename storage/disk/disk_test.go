@@ -127,7 +127,7 @@ func TestSnapshots_NobodyElseReadsThem(t *testing.T) {
 	}
 }
 
-// tree lists what is below dir, with modes and contents.
+// tree lists everything below dir, with modes and contents.
 func tree(t *testing.T, dir string) string {
 	t.Helper()
 	var out strings.Builder

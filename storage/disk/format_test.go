@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The format keeps releases away that cannot read what is there; one that is refused changes nothing.
+// The format locks out releases that cannot read the folder, and a refused release changes nothing.
 func TestFolder_FormatsAreRaisedAndRefused(t *testing.T) {
 	f := create(t, t.TempDir())
 	if err := f.Seal(); err != nil {
@@ -43,7 +43,8 @@ func TestFolder_FormatsAreRaisedAndRefused(t *testing.T) {
 	}
 }
 
-// A node that joins learns the format while it makes its folder: what is not complete is not a node's yet.
+// A joining node learns the format while it creates its folder. An incomplete folder does not belong to a
+// node yet.
 func TestRaise_BeforeSeal(t *testing.T) {
 	f, err := Create(t.TempDir(), 1)
 	if err != nil {

@@ -24,7 +24,7 @@ func stamp(index uint64) Stamp {
 	return Stamp{Index: index, Clock: int64(1000 + index), Wall: int64(5000 + index)}
 }
 
-// told lists what a journal tells, oldest first: INDEX:BODY, or a gap as AFTER..INDEX with why.
+// told lists the frames of a journal, oldest first: INDEX:BODY, or a gap as AFTER..INDEX with its reason.
 func told(t *testing.T, j *Journal) []string {
 	t.Helper()
 	if err := j.Flush(false); err != nil {
@@ -81,8 +81,8 @@ func TestJournal_ReplayIsLeftOut(t *testing.T) {
 	}
 }
 
-// TestJournal_TornEndIsCutOff: whatever part of the end a crash has left, what stands whole before it is kept,
-// and what is replayed follows it.
+// TestJournal_TornEndIsCutOff: wherever a crash has cut the end, the complete frames before it are kept, and
+// replayed frames follow them.
 func TestJournal_TornEndIsCutOff(t *testing.T) {
 	f := create(t, t.TempDir())
 	j := openJournal(t, f, 1<<20)
@@ -99,7 +99,7 @@ func TestJournal_TornEndIsCutOff(t *testing.T) {
 	frame := len(whole) / 2
 	for cut := range frame {
 		torn := whole[:frame+cut]
-		if cut%2 == 1 { // A file that grew before its octets came.
+		if cut%2 == 1 { // A file that was extended before its data was written.
 			torn = append(slices.Clone(torn), make([]byte, 3)...)
 		}
 		if err := os.WriteFile(path, torn, 0o600); err != nil {
@@ -130,7 +130,7 @@ func TestJournal_AllTornIsBegunAnew(t *testing.T) {
 	wantTold(t, j, "1:anew")
 }
 
-// TestJournal_Bounded: the oldest segments go, and what is left is without holes.
+// TestJournal_Bounded: the oldest segments are deleted, and the rest has no gaps.
 func TestJournal_Bounded(t *testing.T) {
 	const limit = 8 * journalSegmentMin
 	j := openJournal(t, create(t, t.TempDir()), limit)
@@ -171,8 +171,8 @@ func TestJournal_Bounded(t *testing.T) {
 	}
 }
 
-// TestJournal_AFullDiskLeavesAGap: what the disk does not take is counted and told of, and the next frames are
-// taken as soon as there is room.
+// TestJournal_AFullDiskLeavesAGap: frames that the disk cannot store are counted and reported, and later
+// frames are stored as soon as there is space.
 func TestJournal_AFullDiskLeavesAGap(t *testing.T) {
 	f := create(t, t.TempDir())
 	j := openJournal(t, f, 1<<20)
@@ -191,7 +191,7 @@ func TestJournal_AFullDiskLeavesAGap(t *testing.T) {
 	j.Append(stamp(5), []byte("five"))
 	wantTold(t, j, "1:one", "1..4 lost 3", "5:five")
 
-	_ = j.file.Close() // A disk that is broken.
+	_ = j.file.Close() // Simulate a broken disk.
 	j.Append(stamp(6), []byte("lost"))
 	if err := j.Flush(false); err == nil {
 		t.Fatal("a write to a closed file is no error")
@@ -204,7 +204,8 @@ func TestJournal_AFullDiskLeavesAGap(t *testing.T) {
 	}
 }
 
-// TestJournal_AGapThatIsLostIsPartOfTheNext: a gap must not become smaller because the disk did not take it.
+// TestJournal_AGapThatIsLostIsPartOfTheNext: a gap must not shrink because the disk could not store its
+// frame.
 func TestJournal_AGapThatIsLostIsPartOfTheNext(t *testing.T) {
 	j := openJournal(t, create(t, t.TempDir()), 1<<20)
 	j.Append(stamp(1), []byte("one"))
@@ -245,8 +246,8 @@ func TestJournal_AFloodLeavesAGap(t *testing.T) {
 	}
 }
 
-// TestJournal_SkipAndMark: a node that is brought up by a snapshot has a gap; one that only had nothing to
-// tell before its own snapshot has none.
+// TestJournal_SkipAndMark: a node that catches up from a snapshot has a gap. A node that merely had no events
+// before its own snapshot has none.
 func TestJournal_SkipAndMark(t *testing.T) {
 	f := create(t, t.TempDir())
 	j := openJournal(t, f, 1<<20)
@@ -256,7 +257,7 @@ func TestJournal_SkipAndMark(t *testing.T) {
 		t.Fatal(err)
 	}
 	j = openJournal(t, f, 1<<20)
-	j.Skip(stamp(9)) // The snapshot before which it was marked.
+	j.Skip(stamp(9)) // The snapshot that the mark preceded.
 	wantTold(t, j, "3:three")
 	j.Skip(stamp(20))
 	j.Append(stamp(21), []byte("next"))
@@ -286,8 +287,8 @@ func TestSegment_DamageIsAnError(t *testing.T) {
 	}
 }
 
-// FuzzFrames: a journal is read up to the first octet that makes no sense, and what was read is what stands there. The
-// octets are also the content of a frame with a right check sum, without which none would come far.
+// FuzzFrames: a journal is read up to the first invalid byte, and the result matches the input. The input is
+// also used as the content of a frame with a correct checksum, so that it reaches the parser.
 func FuzzFrames(f *testing.F) {
 	f.Add([]byte("events"))
 	f.Add(appendGap(nil, Stamp{Index: 7, Wall: 9}, 3))
@@ -314,7 +315,7 @@ func FuzzFrames(f *testing.F) {
 	})
 }
 
-// TestRead: a long frame is read whole, and what cannot be read is an error and no end.
+// TestRead: a long frame is read whole, and unreadable data is an error, not the end of the journal.
 func TestRead(t *testing.T) {
 	j := openJournal(t, create(t, t.TempDir()), 1<<30)
 	long := bytes.Repeat([]byte("x"), 3*readLen)

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The level is raised while the log is in use, so the next start gives the votes a file of their own. It may be
-// cut short anywhere.
+// The level is raised while the log is in use, so the next start moves the votes to their own file. That
+// start may be interrupted at any point.
 func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
 	const want = "1 to 5, term 7, voted in 6 for n2"
 	older := filled(t, segmentsFormat, 5)
@@ -57,7 +57,8 @@ func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
 	}
 }
 
-// A follower takes back what was never committed; if it crashes then, less is there than was promised before.
+// A follower removes uncommitted entries. If it then crashes, its log is shorter than it was before, which is
+// not damage.
 func TestPromises_WhatIsTakenBackIsNotMissing(t *testing.T) {
 	f := filled(t, promisesFormat, 20)
 	log := openLog(t, f)
@@ -65,7 +66,7 @@ func TestPromises_WhatIsTakenBackIsNotMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	crashed := copied(t, f)
-	if err := errors.Join(log.StoreLog(entry(11)), log.DeleteRange(1, 11)); err != nil { // As for another's snapshot.
+	if err := errors.Join(log.StoreLog(entry(11)), log.DeleteRange(1, 11)); err != nil { // As for a snapshot from another node.
 		t.Fatal(err)
 	}
 	emptied := copied(t, f)
@@ -83,7 +84,7 @@ func TestPromises_WhatIsTakenBackIsNotMissing(t *testing.T) {
 	}
 }
 
-// TestPromises_ALogThatEndsEarlier: a file was cut off, set back or removed, and is in order as it is.
+// TestPromises_ALogThatEndsEarlier: a file was truncated, rolled back or removed, and the rest looks intact.
 func TestPromises_ALogThatEndsEarlier(t *testing.T) {
 	for _, c := range []struct {
 		name     string
@@ -112,7 +113,7 @@ func TestPromises_ALogThatEndsEarlier(t *testing.T) {
 			if err := c.lose(newestSegment(t, f)); err != nil {
 				t.Fatal(err)
 			}
-			for range 2 { // The first start must not make it good.
+			for range 2 { // The first start must not hide the damage.
 				_, err := f.Log(nil, hclog.NewNullLogger())
 				var damage *Damage
 				if !errors.As(err, &damage) || damage.From != c.from || damage.To != c.to {
@@ -142,14 +143,14 @@ func TestPromises_AreKeptInTwoPlaces(t *testing.T) {
 	}
 }
 
-// big returns an entry of which sixteen fill a segment.
+// big returns an entry with a sixteenth of the size of a segment.
 func big(index uint64) *raft.Log {
 	e := entry(index)
 	e.Data = make([]byte, segmentSize/16)
 	return e
 }
 
-// TestLog_SeveralSegments: what happens where one ends and the next begins.
+// TestLog_SeveralSegments: the behaviour at segment boundaries.
 func TestLog_SeveralSegments(t *testing.T) {
 	f, err := Create(filepath.Join(t.TempDir(), "data"), promisesFormat)
 	if err != nil {
@@ -157,7 +158,7 @@ func TestLog_SeveralSegments(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = f.Close() })
 	log := openLog(t, f)
-	var list []byte // of segments, from before the last one began
+	var list []byte // the list of segments before the last segment began
 	for i := range uint64(36) {
 		if i == 30 {
 			if list, err = os.ReadFile(f.Path(segmentsDir + "/wal-meta.db")); err != nil {

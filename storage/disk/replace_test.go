@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// errPlug is the plug being pulled.
+// errPlug simulates a power cut.
 var errPlug = errors.New("no power")
 
-// pullAt returns a function that pulls the plug before change n, and for good.
+// pullAt returns a function that simulates a permanent power cut before change n.
 func pullAt(n int) func() error {
 	return func() error {
 		if n--; n < 0 {
@@ -22,7 +22,7 @@ func pullAt(n int) func() error {
 	}
 }
 
-// inhabited makes a node's folder with a log and snapshots, and something set aside long ago.
+// inhabited creates a node's folder with a log, snapshots, and an old set-aside folder.
 func inhabited(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")
@@ -49,7 +49,7 @@ func inhabited(t *testing.T) string {
 	return dir
 }
 
-// contents returns the files and folders of dir, with what the files hold.
+// contents returns the files and folders of dir, with the content of the files.
 func contents(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -86,8 +86,8 @@ var (
 	}
 )
 
-// TestReplace_ACrashAtAnyPointLeavesOneOfTheTwo pulls the plug before every change on the disk, of Replace and
-// of the Open behind it, and once more while the next Open mends it.
+// TestReplace_ACrashAtAnyPointLeavesOneOfTheTwo simulates a power cut before every disk change of Replace and
+// of the following Open, and again while the next Open repairs the folder.
 func TestReplace_ACrashAtAnyPointLeavesOneOfTheTwo(t *testing.T) {
 	files := map[string][]byte{"node-id": []byte("new"), "node.pem": []byte("new")}
 	begun := false

@@ -41,7 +41,7 @@ func openLog(t *testing.T, f *Folder) *Log {
 	return log
 }
 
-// inLog is what a log has, and its votes.
+// inLog describes the entries and the votes of a log.
 func inLog(t *testing.T, log *Log) string {
 	t.Helper()
 	first, err1 := log.FirstIndex()
@@ -61,8 +61,8 @@ func inLog(t *testing.T, log *Log) string {
 	return fmt.Sprintf("%d to %d, term %d, voted in %d for %s", first, last, term, voted, candidate)
 }
 
-// The level is raised while the log is in use, so the next start puts it into segments. What is before a
-// gap is also in a snapshot.
+// The level is raised while the log is in use, so the next start converts the log to segments. Entries before
+// a gap are covered by a snapshot.
 func TestLog_AnOlderFormatIsConverted(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -93,7 +93,7 @@ func TestLog_AnOlderFormatIsConverted(t *testing.T) {
 	}
 }
 
-// A conversion that was cut short begins anew, or ends with what was left to do.
+// An interrupted conversion restarts, or completes its remaining steps.
 func TestLog_AConversionThatWasCutShort(t *testing.T) {
 	const want = "1 to 2, term 7, voted in 6 for n2"
 	f := older(t, 1, 2)
@@ -121,8 +121,8 @@ func TestLog_AConversionThatWasCutShort(t *testing.T) {
 	}
 }
 
-// A node that gets a snapshot and stops before the library has removed the older entries must be able to go
-// on.
+// A node that gets a snapshot, and stops before the library has removed the older entries, must be able to
+// continue.
 func TestLog_WhatIsOlderThanASnapshotGivesWay(t *testing.T) {
 	log := openLog(t, create(t, t.TempDir()))
 	defer log.Close()
@@ -151,7 +151,7 @@ func TestLog_WhatIsOlderThanASnapshotGivesWay(t *testing.T) {
 	}
 }
 
-// A follower takes back entries that were never committed, and finds the others at its next start.
+// A follower removes uncommitted entries, and finds the remaining entries at its next start.
 func TestLog_EntriesTakenBackStayAway(t *testing.T) {
 	f := create(t, t.TempDir())
 	log := openLog(t, f)
@@ -173,7 +173,7 @@ func TestLog_EntriesTakenBackStayAway(t *testing.T) {
 	}
 }
 
-// What was not written whole was not acknowledged, and is not there. Another entry takes its place.
+// An incomplete write was not acknowledged, and is dropped. Another entry replaces it.
 func TestLog_ATornWriteIsLeftOut(t *testing.T) {
 	f := create(t, t.TempDir())
 	log := openLog(t, f)
@@ -208,7 +208,7 @@ func TestLog_ATornWriteIsLeftOut(t *testing.T) {
 	}
 }
 
-// Zeros are written behind the entries, once for many of them, and never over one.
+// Zeros are written after the entries, once for many entries, and never over an entry.
 func TestFiles_ZerosBehindTheEntries(t *testing.T) {
 	dir := t.TempDir()
 	file, err := segmentFS{}.Create(dir, "segment", segmentSize)
@@ -244,8 +244,8 @@ func TestFiles_ZerosBehindTheEntries(t *testing.T) {
 	add(50, 150+2*zerosAhead)
 }
 
-// TestSegments_ClosedWhenOneIsFull: the library begins another segment in the background, and refused every write after
-// the next start if it was closed before that was done.
+// TestSegments_ClosedWhenOneIsFull: the library starts the next segment in the background. If it is closed
+// before that is done, it refuses every write after the next start.
 func TestSegments_ClosedWhenOneIsFull(t *testing.T) {
 	full := &raft.Log{Index: 1, Data: make([]byte, segmentSize)}
 	for range 5 {

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fill makes the disk full for all who in this process have a file of that name open.
+// fill simulates a full disk for every open file with that name in this process.
 func fill(t *testing.T, name string) {
 	t.Helper()
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
@@ -45,7 +45,8 @@ func fill(t *testing.T, name string) {
 	}
 }
 
-// TestSnapshots_WhatIsNotFinishedTakesNoRoom_G4: one that did not fit would else keep the disk full for ever.
+// TestSnapshots_WhatIsNotFinishedTakesNoRoom_G4: otherwise a snapshot that did not fit would keep the disk
+// full forever.
 func TestSnapshots_WhatIsNotFinishedTakesNoRoom_G4(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -65,14 +65,14 @@ func TestTouched(t *testing.T) {
 	}
 }
 
-// audited is a command on an operator's word.
+// audited wraps a command as issued by an operator.
 func audited(author string, c storage.Command) storage.Command {
 	a := storage.Audited{Command: c}
 	a.Origin.Author = author
 	return a
 }
 
-// TestAppend_EveryCommand: what each command tells of, and what it does not.
+// TestAppend_EveryCommand: the events that each command causes, if any.
 func TestAppend_EveryCommand(t *testing.T) {
 	event := func(w What, told lease.Seconds, author string) []Event {
 		return []Event{{
@@ -147,7 +147,8 @@ func TestAppend_EveryCommand(t *testing.T) {
 	}
 }
 
-// TestAppend_LongestFields: what Apply lets through, and an author of any length, is read back.
+// TestAppend_LongestFields: the longest fields that Apply accepts, and an author of any length, can be read
+// back.
 func TestAppend_LongestFields(t *testing.T) {
 	l := with(func(l *lease.Lease) {
 		l.Client = lease.ClientIDKey(make([]byte, 255))
@@ -212,7 +213,8 @@ func FuzzNext(f *testing.F) {
 	})
 }
 
-// TestQuery_AMachineHasTheEventsOfAllItsClients: a DUID finds all IAs, and who shows it in DHCPv4 (RFC 4361).
+// TestQuery_AMachineHasTheEventsOfAllItsClients: a DUID finds all its IAs, and the DHCPv4 clients that send
+// it (RFC 4361).
 func TestQuery_AMachineHasTheEventsOfAllItsClients(t *testing.T) {
 	duid := []byte{0, 3, 0, 1, 2, 0x67, 0, 0, 0, 5}
 	all := []lease.Key{

@@ -15,8 +15,8 @@ func TestBucket_RFC3074_6_MixIsPermutation(t *testing.T) {
 	}
 }
 
-// TestFree_HA_013_PrefixesOfAllBuckets: each node finds the prefixes of its own buckets, and no others, also those that
-// the table has not let go of yet.
+// TestFree_HA_013_PrefixesOfAllBuckets: each node finds exactly the prefixes of its own buckets, including
+// expired ones that the table has not freed yet.
 func TestFree_HA_013_PrefixesOfAllBuckets(t *testing.T) {
 	a := netip.MustParseAddr("2001:db8:0:6700::")
 	table := NewTable()

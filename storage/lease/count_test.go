@@ -14,8 +14,8 @@ func byColour(l *Lease, to []CountKey) []CountKey {
 	return append(to, NewCountKey("colour", l.Hostname), NewCountKey("status", l.Status.String()))
 }
 
-// TestCount_AgreesWithLookingAtAll does random things to a Table that begins to count while they happen, and
-// compares what it counts with what a look at every lease that it has come to counts.
+// TestCount_AgreesWithLookingAtAll applies random operations to a Table that starts counting midway, and
+// compares its counts with a scan of the leases that it has reached.
 func TestCount_AgreesWithLookingAtAll(t *testing.T) {
 	for seed := range int64(6) {
 		r := rand.New(rand.NewSource(seed))
@@ -77,7 +77,7 @@ func compareCount(t *testing.T, table *Table, now Instant) {
 	}
 }
 
-// The same octets cut at another place are something else.
+// The same bytes, split at a different position, give a different key.
 func TestNewCountKey_PartsCount(t *testing.T) {
 	if NewCountKey("ab", "c") == NewCountKey("a", "bc") {
 		t.Error("two lists of parts have one key")

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// full is a lease in which every field is set, each to something else.
+// full returns a lease in which every field has a different non-zero value.
 func full(t testing.TB) Lease {
 	var l Lease
 	v := reflect.ValueOf(&l).Elem()
@@ -81,7 +81,7 @@ func TestParseLease_RefusesWhatIsNoLease(t *testing.T) {
 
 func refused(b []byte) bool { _, err := ParseLease(string(b)); return err != nil }
 
-// FuzzParseLease holds ParseLease to Append: what it takes, it gives back, octet by octet.
+// FuzzParseLease checks that Append reproduces, byte for byte, every input that ParseLease accepts.
 func FuzzParseLease(f *testing.F) {
 	l := full(f)
 	f.Add(string(l.Append(nil)))

@@ -19,7 +19,7 @@ func facetValues(f Facet) []string {
 	return []string{"alpha", "beta", ""}
 }
 
-// randomFacets is a random lease with what it can be looked up by.
+// randomFacets returns a random lease with values for its facets.
 func randomFacets(r *rand.Rand, now Instant) Lease {
 	l := randomLease(r, now)
 	if hw := facetValues(ByHardware)[r.Intn(3)]; r.Intn(8) > 0 {
@@ -44,8 +44,8 @@ func randomFacets(r *rand.Rand, now Instant) Lease {
 
 var allFacets = []Facet{ByHardware, ByRemoteID, ByRelayID, ByName}
 
-// TestHaving_AgreesWithLookingAtAll does random things to a Table whose index is made while they happen, and
-// compares what it finds with what a look at every lease finds.
+// TestHaving_AgreesWithLookingAtAll applies random operations to a Table while its index is built, and
+// compares its results with a scan of all leases.
 func TestHaving_AgreesWithLookingAtAll(t *testing.T) {
 	for seed := range int64(6) {
 		r := rand.New(rand.NewSource(seed))
@@ -108,7 +108,7 @@ func compareHaving(t *testing.T, table *Table, f Facet, value string) {
 	}
 }
 
-// big returns a table of n bound leases of clients with identifiers, relayed with all that can be indexed.
+// big returns a table of n bound leases, with client identifiers and all indexable relay options.
 func big(n int, indexed bool) *Table {
 	t := NewTable()
 	if indexed {
@@ -156,7 +156,7 @@ func BenchmarkCollect(b *testing.B) {
 	}
 }
 
-// BenchmarkHeap tells the octets of heap that a lease takes, and with the index.
+// BenchmarkHeap reports the heap bytes per lease, with and without the index.
 func BenchmarkHeap(b *testing.B) {
 	for _, indexed := range []bool{false, true} {
 		b.Run(fmt.Sprintf("indexed=%t", indexed), func(b *testing.B) {
@@ -177,8 +177,8 @@ func heapOctets() uint64 {
 	return m.HeapAlloc
 }
 
-// FuzzNames: what ParseKey takes is read again as it is written, and a sub-option of relay agent information is the same
-// octets to whoever looks for it, however the rest is broken.
+// FuzzNames: every key that ParseKey accepts survives a round trip, and all readers find the same bytes for a
+// sub-option of relay agent information, even if the rest is malformed.
 func FuzzNames(f *testing.F) {
 	f.Add("hw:1:02:67:00:00:00:01", []byte("\x01\x04ge-0\x02\x03abc"), uint8(2))
 	f.Add("id:01aabb", []byte("\x01\xffcut off"), uint8(1))
@@ -199,7 +199,7 @@ func FuzzNames(f *testing.F) {
 	})
 }
 
-// BenchmarkAdvance lets go of leases that are due at one moment.
+// BenchmarkAdvance frees leases that are due at the same moment.
 func BenchmarkAdvance(b *testing.B) {
 	t := NewTable()
 	for i := range b.N {

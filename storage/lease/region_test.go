@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// plot is an address (/128) or a delegated prefix, as the plainest code sees it.
+// plot returns a lease's address (/128) or delegated prefix as a netip.Prefix.
 func plot(l *Lease) netip.Prefix {
 	if l.Bits == 0 {
 		return netip.PrefixFrom(l.Addr, 128)
@@ -23,10 +23,10 @@ func plot(l *Lease) netip.Prefix {
 	return netip.PrefixFrom(l.Addr, int(l.Bits))
 }
 
-// estate is all leases of IPv6 in no order: whoever asks looks at each.
+// estate is an unordered list of all IPv6 leases, which is searched linearly.
 type estate []Lease
 
-// living returns a lease that has anything of p, and is not over at now.
+// living returns a lease that overlaps p and is not reusable at now.
 func (e estate) living(p netip.Prefix, now Instant) (Lease, bool) {
 	for _, l := range e {
 		if plot(&l).Overlaps(p) && l.FreeFrom() > now {
@@ -36,7 +36,7 @@ func (e estate) living(p netip.Prefix, now Instant) (Lease, bool) {
 	return Lease{}, false
 }
 
-// without returns e without what overlaps p.
+// without returns e without the leases that overlap p.
 func (e estate) without(p netip.Prefix) estate {
 	return slices.DeleteFunc(e, func(l Lease) bool { return plot(&l).Overlaps(p) })
 }
@@ -45,17 +45,17 @@ func (e estate) sorted() []Lease {
 	return slices.SortedFunc(slices.Values(e), func(a, b Lease) int { return a.Addr.Compare(b.Addr) })
 }
 
-// lengths are those that a pool may have in its life.
+// lengths are the prefix lengths that a pool may have over time.
 var lengths = []uint8{0, 64, 60, 56, 48}
 
-// somewhere returns an address in one of a few /48s, mostly at places where prefixes begin.
+// somewhere returns an address in one of a few /48s, usually at the start of a prefix.
 func somewhere(r *rand.Rand, bits uint8) netip.Addr {
 	a := [16]byte{0x20, 0x01, 0x0d, 0xb8, 0, byte(r.Intn(3)), byte(r.Intn(2)), byte(r.Intn(40)), 15: byte(r.Intn(3))}
 	return unitOf(netip.AddrFrom16(a), bits).addr(bits)
 }
 
-// TestTable_P1_P3_PrefixesOfAnyLengthNeverOverlap gives away whatever At says is free, in pools whose length changes
-// all the time, and compares everything with a look at every lease.
+// TestTable_P1_P3_PrefixesOfAnyLengthNeverOverlap assigns whatever At reports as free, in pools whose prefix
+// length keeps changing, and compares all results with a scan of all leases.
 func TestTable_P1_P3_PrefixesOfAnyLengthNeverOverlap(t *testing.T) {
 	given, refused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -132,7 +132,7 @@ func compareUnits(t rapid.TB, r *rand.Rand, table *Table, model estate, now Inst
 		odd := byte(r.Intn(4))
 		w.Taken = func(a netip.Addr) bool { return bucketOf(a, bits)&3 == odd }
 	}
-	free := map[netip.Addr]bool{} // whether somebody had it before
+	free := map[netip.Addr]bool{} // whether a client had it before
 	for _, pool := range w.Ranges {
 		for a := pool.First; a.IsValid() && pool.Contains(a); a = LastOf(a, bits).Next() {
 			p := netip.PrefixFrom(a, int(bits))
@@ -218,7 +218,7 @@ func naiveNext(model map[unit]membership, set int, lo, hi unit, buckets *BucketS
 	return unit{}, false
 }
 
-// Nodes of all releases have to begin at the same place.
+// Nodes of all releases must start at the same address.
 func TestHiddenStart_ByTheHMACOfTheLibrary(t *testing.T) {
 	secret := [32]byte{6, 7}
 	for _, n := range []int{0, 1, 130, 1000} {
@@ -231,7 +231,7 @@ func TestHiddenStart_ByTheHMACOfTheLibrary(t *testing.T) {
 	}
 }
 
-// TestFree_V6_AnywhereInA64 finds an address wherever a client begins, and comes back from the end to the beginning.
+// TestFree_V6_AnywhereInA64 finds an address from any starting point, and wraps around at the end.
 func TestFree_V6_AnywhereInA64(t *testing.T) {
 	table := NewTable()
 	pool := Range{netip.MustParseAddr("2001:db8::"), netip.MustParseAddr("2001:db8::ffff:ffff:ffff:ffff")}
@@ -262,8 +262,8 @@ func TestFree_V6_AnywhereInA64(t *testing.T) {
 	}
 }
 
-// TestFree_V6_AfterAChangeOfLength: old leases lie over the pool of another length. The search jumps over them, but not
-// over any number.
+// TestFree_V6_AfterAChangeOfLength: old leases overlap a pool of another length. The search skips them, but
+// only a limited number.
 func TestFree_V6_AfterAChangeOfLength(t *testing.T) {
 	table := NewTable()
 	pool := Range{netip.MustParseAddr("2001:db8::"), netip.MustParseAddr("2001:db8:0:ffff:ffff:ffff:ffff:ffff")}
@@ -289,8 +289,8 @@ func TestFree_V6_AfterAChangeOfLength(t *testing.T) {
 	}
 }
 
-// TestTable_V6_PastLeasesAreForgotten: clients that are always new do not fill the memory. What ended first is forgotten,
-// never what somebody may still use, and the same wherever the table is made anew.
+// A stream of new clients does not fill the memory. The leases that ended first are dropped, but never a
+// lease that may still be in use. A rebuilt table drops the same leases.
 func TestTable_V6_PastLeasesAreForgotten_P3(t *testing.T) {
 	r := rand.New(rand.NewSource(3))
 	table, now, living := NewTable(), Genesis, map[netip.Addr]Instant{}
@@ -327,7 +327,7 @@ func TestTable_V6_PastLeasesAreForgotten_P3(t *testing.T) {
 	}
 }
 
-// TestSpace_V6 holds a prefix apart from longer ones that begin at the same address.
+// TestSpace_V6 distinguishes a prefix from longer prefixes that begin at the same address.
 func TestSpace_V6(t *testing.T) {
 	a := netip.MustParseAddr("2001:db8::")
 	var none *Space

@@ -15,7 +15,7 @@ import (
 
 var sameAddr = cmpopts.EquateComparable(netip.Addr{})
 
-// naive is a Table that looks at everything.
+// naive is a model of Table that scans all leases.
 type naive map[netip.Addr]Lease
 
 func (n naive) sorted() []Lease {
@@ -27,7 +27,7 @@ func (n naive) sorted() []Lease {
 	return out
 }
 
-// free returns every address of w that is free on the best rung on which there is any.
+// free returns all free addresses of w in the best category that has any.
 func (n naive) free(w Wanted) map[netip.Addr]bool {
 	vacant, past := map[netip.Addr]bool{}, map[netip.Addr]bool{}
 	for _, r := range w.Ranges {
@@ -67,7 +67,7 @@ func randomLease(r *rand.Rand, now Instant) Lease {
 		l.HType, l.CHAddr, l.BOOTP = 1, string([]byte{byte(r.Intn(10))}), r.Intn(3) > 0
 		l.Firmware = r.Intn(2) == 0
 		if r.Intn(2) == 0 {
-			l.CHAddr += "abcde" // W-011: of six octets, some with the bits of made-up ones.
+			l.CHAddr += "abcde" // W-011: six octets, some with the bits of randomized addresses.
 		}
 		if r.Intn(2) == 0 {
 			l.Client = l.Hardware()
@@ -119,8 +119,8 @@ func compareMachines(t rapid.TB, table *Table, want []Lease) {
 	}
 }
 
-// TestTable_AgreesWithNaiveMap does random things to a Table and to a map, and compares them after each. Each number
-// is a step, and 0 is none, so that a history that fails is cut down to the steps that matter.
+// TestTable_AgreesWithNaiveMap applies random operations to a Table and to a map, and compares them after
+// each. Each number is a step, and 0 is a no-op, so that a failing history shrinks to the steps that matter.
 func TestTable_AgreesWithNaiveMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := rand.New(rand.NewSource(0))
@@ -286,7 +286,7 @@ func TestTable_SumDoesNotDependOnOrder_P9(t *testing.T) {
 	}
 }
 
-// TestFree_OldestOfTheReusable_V4_184: an address that was given back goes to the end of the order.
+// TestFree_OldestOfTheReusable_V4_184: a released address goes to the end of the order.
 func TestFree_OldestOfTheReusable_V4_184(t *testing.T) {
 	table := NewTable()
 	all := Range{netip.MustParseAddr("10.67.0.1"), netip.MustParseAddr("10.67.0.4")}
@@ -313,7 +313,8 @@ func TestFree_OldestOfTheReusable_V4_184(t *testing.T) {
 	}
 }
 
-// TestFree_FindsTheOnlyOne: the last free address of a full /16 is found, from everywhere, and only there.
+// TestFree_FindsTheOnlyOne: the last free address of a full /16 is found from any starting point, and no
+// other address is.
 func TestFree_FindsTheOnlyOne(t *testing.T) {
 	table := NewTable()
 	only := netip.MustParseAddr("10.67.201.77")
@@ -375,11 +376,12 @@ func TestSpreadStart_LiesInTheRanges(t *testing.T) {
 	}
 }
 
-// TestSpace_AgreesWithNaiveMap also looks at earlier spaces, and at what a ledger has lent: none of it changes.
+// TestSpace_AgreesWithNaiveMap also checks that earlier spaces, and the spaces that a ledger has lent, do not
+// change.
 func TestSpace_AgreesWithNaiveMap(t *testing.T) {
 	r := rand.New(rand.NewSource(1))
 	var space *Space
-	var ledger, brief Ledger // what brief lends is given back soon
+	var ledger, brief Ledger // the spaces from brief are returned soon
 	model := map[netip.Addr]bool{}
 	type past struct {
 		space *Space

@@ -8,7 +8,7 @@ import (
 
 func secret(letter string) []byte { return []byte(strings.Repeat(letter, SecretLenMin)) }
 
-// A receiver keeps its place while it is configured. One that has moved is tried again.
+// A receiver keeps its position while it is configured. A receiver with a new destination is tried again.
 func TestTable_FollowsTheConfiguration(t *testing.T) {
 	var table Table
 	table.Follow([]string{"siem", "ipam"}, nil, Place{Index: 5})
@@ -34,7 +34,7 @@ func TestTable_FollowsTheConfiguration(t *testing.T) {
 	}
 }
 
-// What a leader of before notes late takes nobody back.
+// A late update from a former leader does not move a receiver back.
 func TestTable_NoteNeverGoesBack(t *testing.T) {
 	var table Table
 	table.Follow([]string{"ipam"}, nil, Place{Index: 5, Lapsed: 50})
@@ -50,8 +50,8 @@ func TestTable_NoteNeverGoesBack(t *testing.T) {
 	}
 }
 
-// A receiver can change to a new secret at its leisure: the one before signs as well. To set a key again, or
-// only a part of it, changes nothing else.
+// A receiver can switch to a new secret at any time, because the previous secret also signs. Setting a key
+// again, or only a part of it, changes nothing else.
 func TestTable_KeysAreChangedInParts(t *testing.T) {
 	var table Table
 	for _, k := range []Key{

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Each reason names the field that it is about, so that a form shows it there.
+// Each reason names its field, so that a form can show it there.
 func TestRecord_Wrong(t *testing.T) {
 	device := func() Record {
 		return Record{

@@ -11,7 +11,7 @@ func TestSplit(t *testing.T) {
 	for name, c := range map[string]struct {
 		text      string
 		separator rune
-		want      string // NUMBER:CELL|CELL, a row on a line
+		want      string // NUMBER:CELL|CELL, one row per line
 	}{
 		"plain":                 {"a,b\nc,d\n", ',', "1:a|b\n2:c|d"},
 		"no end of line":        {"a,b", ',', "1:a|b"},
@@ -65,7 +65,7 @@ func TestLetter(t *testing.T) {
 	}
 }
 
-// What is written is read again, whatever it is, and no spreadsheet calculates any of it.
+// Any text can be written and read back, and no spreadsheet treats it as a formula.
 func FuzzWrite(f *testing.F) {
 	for _, s := range []string{"=1+1", "'=1", "''-a", "\t=x", "a\r\nb", "\"", "Büro, \"A\"", " @x ", "sep=;"} {
 		f.Add(s, "x")

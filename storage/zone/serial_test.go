@@ -2,8 +2,8 @@ package zone
 
 import "testing"
 
-// A number rises with each change in its subnet and stays as it is otherwise. After a restore from a backup
-// it is above all that the cluster of before has told.
+// A serial number increases with each change in its subnet, and is otherwise constant. After a restore from a
+// backup it is above all numbers of the old cluster.
 func TestSerials(t *testing.T) {
 	var s Serials
 	s.Changed(1)

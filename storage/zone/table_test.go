@@ -18,7 +18,8 @@ func record(last int, name string) Record {
 	}
 }
 
-// What is left after any changes is found by address and by name, and has the sum of a table that never had anything else.
+// After any changes, the remaining records are found by address and by name, and the sum equals that of a
+// table built from only these records.
 func TestTable_HasWhatWasPutLast(t *testing.T) {
 	r := rand.New(rand.NewPCG(67, 1))
 	table, model := NewTable(), make(map[nameKey]Record)
@@ -61,7 +62,8 @@ func TestTable_FrozenStaysAsItWas(t *testing.T) {
 	}
 }
 
-// Who writes names finds a record that was never tried, and tries it; one that is forgotten nobody finds.
+// After Retry, a refused record looks as if it was never tried, so the writer finds it. A deleted record
+// would not be found.
 func TestTable_RetryForgetsWhenANameWasRefused(t *testing.T) {
 	taken, static := record(1, "a.example.org"), record(2, "b.example.org")
 	taken.Refused, taken.Written = Taken, 5
