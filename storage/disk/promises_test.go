@@ -50,7 +50,7 @@ func TestPromises_AnOlderFormatIsConverted(t *testing.T) {
 			if len(f.Warnings()) > 0 {
 				t.Errorf("warnings %q, want none", f.Warnings())
 			}
-			if _, err := Open(f.Dir(), segmentsFormat); err == nil || !strings.Contains(err.Error(), "reads up to 2") {
+			if _, err := Open(f.Dir(), segmentsFormat); err == nil || !strings.Contains(err.Error(), "reads only formats up to 2") {
 				t.Errorf("a release that does not know of it: Open = %v, want a refusal", err)
 			}
 		})
