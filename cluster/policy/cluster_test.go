@@ -170,7 +170,7 @@ func TestJoinRefusal(t *testing.T) {
 		{"new", storage.Node{ID: "n3", Name: "three", PeerAddr: "c:1", Level: 2}, ""},
 		{"the same again before it votes", storage.Node{ID: "n2", Name: "two", PeerAddr: "b:1", Level: 2}, ""},
 		{"a voter", storage.Node{ID: "n1", Name: "one", PeerAddr: "a:1", Level: 2}, "already a member"},
-		{"with another's name", storage.Node{ID: "n3", Name: "two", PeerAddr: "c:1", Level: 2}, "node name two: taken"},
+		{"with another's name", storage.Node{ID: "n3", Name: "two", PeerAddr: "c:1", Level: 2}, "node name two: already used"},
 		{"with another's address", storage.Node{ID: "n3", Name: "three", PeerAddr: "b:1", Level: 2}, "already used by member two"},
 		{"of an older release", storage.Node{ID: "n3", Name: "three", PeerAddr: "c:1", Level: 1}, "install a newer release"},
 	} {
