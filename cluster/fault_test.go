@@ -62,11 +62,12 @@ func threeOnDisks(t *testing.T) ([]*member, map[*member]*brokenDisk) {
 	return members, disks
 }
 
-// holdSmallFiles has a write of m's high-water marks never end: they are on the same disk as the log.
+// holdSmallFiles blocks a write of m's high-water marks forever, because they are on the same disk as the
+// log.
 func holdSmallFiles(m *member) {
 	held := make(chan struct{})
 	go func() {
-		for term := uint64(1); ; term++ { // Until this is the one who finds something to write.
+		for term := uint64(1); ; term++ { // Repeat until this goroutine is the one that finds something to write.
 			m.fence.marks.Raise("nobody", policy.LogPosition{Term: term})
 			_ = m.fence.marks.Save(func([]byte) error {
 				close(held)
@@ -99,7 +100,7 @@ func TestG3_ALeaderWhoseDiskHangsIsReplacedAndEnds(t *testing.T) {
 	wg.Wait()
 }
 
-// A node that was stopped for longer than a disk may hang, in the middle of a write, goes on.
+// A node continues after it was paused in the middle of a write for longer than a disk may hang.
 func TestG3_TimeThatTheProcessStoodStillIsNotTheDisks(t *testing.T) {
 	v, now := gapDetector{gap: 5 * time.Second}, time.Unix(0, 0)
 	for _, c := range []struct{ passes, want time.Duration }{
@@ -146,7 +147,8 @@ func TestG4_TheFirstStoreErrorEndsTheNode(t *testing.T) {
 	disks[leader].err.Store(&broken)
 	r, err := leader.Propose(patient(t), bind(1))
 	if err == nil && r.Refusal == storage.Granted {
-		// It may have been re-routed to the next leader; what must not be is a lease that nobody knows.
+		// The proposal may have been forwarded to the next leader. But a granted lease must not be unknown to
+		// the cluster.
 		if err := others[0].Barrier(patient(t)); err != nil {
 			t.Fatal(err)
 		}
@@ -185,7 +187,7 @@ func TestG4_AFullDiskStopsNewBindingsNotRenewals(t *testing.T) {
 		{"a tenth and more", 300 << 20, true, true},
 		{"less than a tenth", 100 << 20, false, true},
 		{"next to nothing", 1 << 20, false, false},
-		{"room again", 1 << 30, true, true},
+		{"enough space again", 1 << 30, true, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			room.Store(c.free)
@@ -215,7 +217,7 @@ func TestG4_AConfigurationThatDoesNotFitIsRefusedBeforeItEndsTheNode(t *testing.
 		short   bool
 		refused bool
 	}{
-		{"there is room", big, 1 << 30, false, false},
+		{"there is space", big, 1 << 30, false, false},
 		{"just enough room", big, 3<<20 + 64<<10, false, false},
 		{"it would fill the disk", big, 3 << 20, false, true},
 		{"it is larger than the disk", big, 1 << 19, false, true},
@@ -224,7 +226,7 @@ func TestG4_AConfigurationThatDoesNotFitIsRefusedBeforeItEndsTheNode(t *testing.
 		{"a small one, into nothing", small, 1 << 20, false, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := &space{
+			s := &spaceMonitor{
 				ask:    func() (disk.Space, error) { return disk.Space{Free: c.free, Total: 2 << 30}, nil },
 				logger: slog.New(slog.DiscardHandler),
 			}
@@ -240,7 +242,7 @@ func TestG4_AConfigurationThatDoesNotFitIsRefusedBeforeItEndsTheNode(t *testing.
 		})
 	}
 	t.Run("two within one look", func(t *testing.T) {
-		s := &space{
+		s := &spaceMonitor{
 			ask:    func() (disk.Space, error) { return disk.Space{Free: 4 << 20, Total: 2 << 30}, nil },
 			logger: slog.New(slog.DiscardHandler),
 		}
@@ -267,7 +269,7 @@ func TestSpace_Marks(t *testing.T) {
 		{"a tiny file system, half full", 7 << 20, 14 << 20, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := &space{
+			s := &spaceMonitor{
 				ask:    func() (disk.Space, error) { return disk.Space{Free: c.free, Total: c.total}, nil },
 				logger: slog.New(slog.DiscardHandler),
 			}
@@ -281,11 +283,11 @@ func TestSpace_Marks(t *testing.T) {
 	}
 }
 
-// G4: without an inode a node can begin no new file, however much space is free.
+// G4: without inodes a node cannot create a file, however much space is free.
 func TestSpace_NoInodes(t *testing.T) {
 	var said strings.Builder
 	got := disk.Space{Free: 20 << 30, Total: 1 << 40, NoFiles: true}
-	s := &space{
+	s := &spaceMonitor{
 		ask: func() (disk.Space, error) { return got, nil }, logger: slog.New(slog.NewTextHandler(&said, nil)),
 	}
 	s.update()
@@ -314,7 +316,7 @@ func TestG14_TheOneWhoDiffersStopsServing_P9(t *testing.T) {
 			members := three(t)
 			leader, others := leaderOf(t, members)
 			wrong := c.who(leader, others[0])
-			// Something that never stood in the log: what a broken memory or an own bug would do.
+			// Apply an entry that was never in the log, as faulty memory or a bug would.
 			wrong.replica.mu.Lock()
 			index := storage.ViewOf(wrong.replica.state).Index()
 			wrong.replica.state.Apply(index+1, storage.Entry{

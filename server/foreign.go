@@ -58,8 +58,8 @@ type ForeignServer struct {
 // Present reports whether the server was noticed within foreignPresent.
 func (f *ForeignServer) Present(now time.Time) bool { return now.Sub(f.Last) < foreignPresent }
 
-// foreign is a bounded table of foreign servers.
-type foreign struct {
+// foreignTable is a bounded table of foreign servers.
+type foreignTable struct {
 	mu    sync.Mutex
 	found map[foreignKey]*foreignEntry
 }
@@ -75,7 +75,8 @@ type foreignEntry struct {
 }
 
 // notice applies change to the entry of a server. It returns the entry and whether a log line is due.
-func (f *foreign) notice(k foreignKey, now time.Time, change func(*ForeignServer)) (ForeignServer, bool) {
+func (f *foreignTable) notice(k foreignKey, now time.Time, change func(*ForeignServer),
+) (ForeignServer, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.found == nil {
@@ -103,7 +104,7 @@ func (f *foreign) notice(k foreignKey, now time.Time, change func(*ForeignServer
 
 // makeRoom evicts the least recently seen server. Servers that were only named by clients are evicted first,
 // because any client can name many servers.
-func (f *foreign) makeRoom() {
+func (f *foreignTable) makeRoom() {
 	var oldest *foreignEntry
 	for _, e := range f.found { //tidy:sorted the result depends on the entries alone
 		if oldest == nil || less(e, oldest) {
@@ -207,16 +208,16 @@ func (s *Server) tellForeign(f *ForeignServer, known bool) {
 	attrs := []any{slog.String("server", f.Addr.String()), slog.String("interface", f.Interface)}
 	switch {
 	case known:
-		s.log.Debug("known DHCP server noticed", attrs...)
+		s.log.Debug("known DHCP server detected", attrs...)
 	case f.Heard == 0:
-		s.log.Info("a client speaks with a DHCP server that is not ours", attrs...)
+		s.log.Info("a client talks to a foreign DHCP server", attrs...)
 	default:
-		s.log.Warn("DHCP server that is not ours", append(attrs,
+		s.log.Warn("foreign DHCP server detected", append(attrs,
 			slog.String("source", f.Source.String()),
 			slog.String("hardware", config.FormatHardware([]byte(f.Hardware))),
 			slog.String("said", f.Word()), slog.String("offered", f.Offered.String()),
-			slog.String("remedy", "find it by its hardware address at the switch; if it is meant to be there, name "+
-				"it in known-servers"))...)
+			slog.String("remedy", "look up its hardware address on the switch; if the server is legitimate, add it "+
+				"to known-servers"))...)
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 // sums do not overflow.
 const clockMax lease.Instant = 1 << 60
 
-// letGoMax is the maximum number of addresses that expire per command, so that a jump of the clock does not
+// expireMax is the maximum number of addresses that expire per command, so that a jump of the clock does not
 // stall the log.
-const letGoMax = 4096
+const expireMax = 4096
 
 // collectMax is the maximum number of leases that one entry indexes after leasequery has been enabled. That
 // takes about 20 ms.
@@ -30,18 +30,18 @@ func (s *State) Apply(index uint64, e Entry) []Result {
 	results := make([]Result, len(e.Commands))
 	if index <= s.index {
 		for i := range results {
-			results[i] = Result{Refusal: Internal, Detail: "entry was applied before", Revision: s.revision}
+			results[i] = Result{Refusal: Internal, Detail: "the entry has already been applied", Revision: s.revision}
 		}
 		return results
 	}
 	s.index = index
 	s.clock = min(max(s.clock, e.At), clockMax)
 	s.prune()
-	s.letGo()
+	s.expireLeases()
 	s.leases.Collect(collectMax)
 	for i, c := range e.Commands {
 		if i > 0 {
-			s.letGo() // As often as if each command were an entry by itself.
+			s.expireLeases() // As often as if each command were an entry by itself.
 		}
 		results[i] = s.apply(c)
 		s.noteNames()
@@ -51,9 +51,9 @@ func (s *State) Apply(index uint64, e Entry) []Result {
 	return results
 }
 
-// letGo frees the addresses that have become reusable.
-func (s *State) letGo() {
-	s.leases.Advance(s.clock, letGoMax)
+// expireLeases frees the addresses that have become reusable.
+func (s *State) expireLeases() {
+	s.leases.Advance(s.clock, expireMax)
 	s.noteNames()
 }
 
@@ -106,7 +106,7 @@ func (s *State) dispatch(c Command) Result {
 		return s.found(found)
 	}
 	if !s.founded() {
-		return refuse(Unfounded, "the first command of a log founds the cluster")
+		return refuse(Unfounded, "the first command of a log must create the cluster")
 	}
 	switch c := c.(type) {
 	case Offer:
@@ -174,7 +174,7 @@ func (s *State) dispatchCluster(c Command) Result {
 		s.noteWall(c.Wall)
 		return Result{}
 	}
-	return refuse(Internal, "command of an unknown kind")
+	return refuse(Internal, "unknown kind of command")
 }
 
 func refuse(r Refusal, detail string) Result { return Result{Refusal: r, Detail: detail} }
@@ -207,11 +207,11 @@ func (s *State) prune() {
 // advanceTime advances the clock because an operator states that all devices were off for c.By.
 func (s *State) advanceTime(c AdvanceTime) Result {
 	if c.By == lease.Infinite {
-		return refuse(Internal, "cluster time cannot advance without end")
+		return refuse(Internal, "cluster time cannot advance by an infinite duration")
 	}
 	s.clock = min(s.clock.Add(c.By), clockMax)
 	s.dated.advance(c.By)
 	s.prune()
-	s.letGo()
+	s.expireLeases()
 	return Result{}
 }

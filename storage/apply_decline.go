@@ -47,7 +47,7 @@ const foundInUse = "c\x00found in use"
 func (s *State) decline(c Decline) Result {
 	client := Client{Key: c.Key, HType: c.HType, CHAddr: c.CHAddr}
 	if _, ok := checkClient(&client); !ok || !c.Addr.IsValid() || !s.fits(c.Key, c.Addr, 0) || s.config == nil {
-		return refuse(NotHolder, "the address is not the client's")
+		return refuse(NotHolder, "the address does not belong to the client")
 	}
 	l, has := s.leases.At(c.Addr, 0, s.clock)
 	held := has && l.FreeFrom() > s.clock
@@ -71,7 +71,7 @@ func (s *State) decline(c Decline) Result {
 	}
 	believed := s.mayDecline(c.Addr, c.Key)
 	if !believed && (s.level < 3 || s.spent(&l, &client)) {
-		return refuse(RateLimited, "more declines within an hour than are believed")
+		return refuse(RateLimited, "too many declines within one hour")
 	}
 	s.noteDecline(c.Addr, c.Key)
 	l.Status, l.Last = lease.Declined, s.clock
@@ -112,7 +112,7 @@ func (s *State) noteDecline(a netip.Addr, k lease.Key) {
 	if len(s.declines) >= declinesMax {
 		s.declines = s.declines[len(s.declines)-declinesMax+1:]
 	}
-	s.declines = append(s.declines, declined{s.clock, a, k})
+	s.declines = append(s.declines, declineRecord{s.clock, a, k})
 }
 
 // spent reports whether the client that declines l is at a place or in a class with a limit, and the
@@ -203,7 +203,7 @@ func (c *linkClient) declinedFirst(held []lease.Lease, taken *lease.Space) (a ne
 // from its client (P6).
 func (s *State) conflict(c Conflict) Result {
 	if !c.Addr.Is4() || len(c.CHAddr) > chaddrLenMax || s.config == nil || !s.mayHold(c.Addr) {
-		return refuse(NotInPool, "the address can be offered to nobody")
+		return refuse(NotInPool, "the address cannot be offered to any client")
 	}
 	l, has := s.leases.Get(c.Addr)
 	held := has && l.FreeFrom() > s.clock
@@ -214,9 +214,9 @@ func (s *State) conflict(c Conflict) Result {
 	case held && l.Status == lease.Declined:
 		return Result{Lease: l, Known: true}
 	case held:
-		return Result{Refusal: InUse, Lease: l, Detail: "the address is booked or on offer"}
+		return Result{Refusal: InUse, Lease: l, Detail: "the address is booked or offered"}
 	case !s.mayConflict(c.Addr):
-		return refuse(RateLimited, "more conflicts within an hour than are believed")
+		return refuse(RateLimited, "too many conflicts within one hour")
 	}
 	s.noteDecline(c.Addr, foundInUse)
 	l = lease.Lease{
@@ -279,7 +279,7 @@ func (s *State) mayHold(a netip.Addr) bool {
 }
 
 // declinedLately returns the declines within declineWindow.
-func (s *State) declinedLately() []declined {
+func (s *State) declinedLately() []declineRecord {
 	n := 0
 	for n < len(s.declines) && s.declines[n].at.Add(declineWindow) <= s.clock {
 		n++
@@ -290,7 +290,7 @@ func (s *State) declinedLately() []declined {
 // mayDecline reports whether one more decline by client k in the pool of a is trusted. The limits do not
 // apply if another client or a node has found the same address in use.
 func (s *State) mayDecline(a netip.Addr, k lease.Key) bool {
-	another := func(d declined) bool { return d.addr == a && d.key != k }
+	another := func(d declineRecord) bool { return d.addr == a && d.key != k }
 	if s.level >= 3 && slices.ContainsFunc(s.declines, another) {
 		return true
 	}

@@ -13,7 +13,8 @@ import (
 )
 
 // ErrOff means that a node keeps no journal.
-var ErrOff = fmt.Errorf("this node keeps no history: set history.size in its node file, or ask another: %w",
+var ErrOff = fmt.Errorf("this node keeps no history: set history.size in its node file, or ask "+
+	"another node: %w",
 	storage.ErrRefused)
 
 // Find answers a query from this node's journal, newest event first. It only waits for the disk. The error
@@ -37,7 +38,7 @@ func (j *Journal) Find(ctx context.Context, q history.Query) (history.Page, erro
 		done, err := s.segment(&segments[i])
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			done = true // It was the oldest, and was given up meanwhile.
+			done = true // The segment was the oldest, and has just been deleted.
 		case err != nil:
 			return history.Page{}, err
 		}
@@ -48,16 +49,16 @@ func (j *Journal) Find(ctx context.Context, q history.Query) (history.Page, erro
 	return s.page, nil
 }
 
-// search is one query being answered.
+// search holds the state of one query.
 type search struct {
 	history.Query
 	page history.Page
 	seen map[netip.Addr]bool
-	next disk.Stamp // of the oldest frame looked at
+	next disk.Stamp // of the oldest frame read so far
 }
 
-// found is an event or a gap of a segment that belongs into the page.
-type found struct {
+// match is an event or a gap that belongs in the page.
+type match struct {
 	entry history.Entry
 	gap   *history.Gap
 }
@@ -72,7 +73,7 @@ func (s *search) segment(segment *disk.Segment) (done bool, err error) {
 		s.next = first
 		return false, nil
 	}
-	var all []found
+	var all []match
 	var last disk.Stamp
 	err = segment.Frames(func(f disk.Frame) bool {
 		last = f.Stamp
@@ -83,7 +84,7 @@ func (s *search) segment(segment *disk.Segment) (done bool, err error) {
 		gap := &history.Gap{
 			From: last.Index, To: s.next.Index, Begin: last.Wall, End: s.next.Wall, Reason: history.Damage,
 		}
-		all, err = append(all, found{gap: gap}), nil
+		all, err = append(all, match{gap: gap}), nil
 	}
 	if err != nil {
 		return false, err
@@ -97,8 +98,8 @@ func (s *search) segment(segment *disk.Segment) (done bool, err error) {
 	return s.Since != 0 && first.Wall < s.Since, nil
 }
 
-// take adds to the page what was found, and reports whether the page is full.
-func (s *search) take(f found) (enough bool) {
+// take adds a match to the page, and reports whether the page is full.
+func (s *search) take(f match) (enough bool) {
 	if f.gap != nil {
 		s.page.Gaps = append(s.page.Gaps, *f.gap)
 		return false
@@ -118,7 +119,7 @@ func (s *search) take(f found) (enough bool) {
 }
 
 // frame adds the events of a frame that match the query.
-func (s *search) frame(all []found, f disk.Frame) []found {
+func (s *search) frame(all []match, f disk.Frame) []match {
 	if s.Until != 0 && f.Wall > s.Until && f.Gap == nil || s.Since != 0 && f.Wall < s.Since {
 		return all
 	}
@@ -130,7 +131,7 @@ func (s *search) frame(all []found, f disk.Frame) []found {
 		if s.Until != 0 && f.Gap.Begin > s.Until {
 			return all
 		}
-		return append(all, found{gap: gapOf(f)})
+		return append(all, match{gap: gapOf(f)})
 	}
 	for body := f.Body; ; at.Ordinal++ {
 		raw, rest, ok := history.Next(body)
@@ -139,7 +140,7 @@ func (s *search) frame(all []found, f disk.Frame) []found {
 		}
 		body = rest
 		if s.Match(&raw) {
-			all = append(all, found{entry: entryOf(&raw, at, f.Stamp)})
+			all = append(all, match{entry: entryOf(&raw, at, f.Stamp)})
 		}
 	}
 }

@@ -25,16 +25,16 @@ const (
 	version   = 1
 )
 
-// ErrCorrupt means that octets were truncated or changed, or are something else altogether. A log is not
-// read beyond them; a message of another node is dropped.
+// ErrCorrupt means that data is truncated, altered or in a different format. A log is not read beyond such
+// data, and a message from another node is dropped.
 var ErrCorrupt = errors.New("log entry is corrupt")
 
-// UnknownKindError means that the octets are intact, but were written by a newer release, in a form that
-// this one does not know. A node that finds them in its log stops, because its state would differ from the
+// UnknownKindError means that the data is intact, but a newer release wrote it in a form that this release
+// does not know. A node that finds such data in its log stops, because its state would differ from the
 // others'.
 type UnknownKindError struct {
-	What  string // what is not known, as a noun phrase
-	Level uint32 // the feature level that a reader needs; 0 if the writer did not say
+	What  string // the unknown element, as a noun phrase
+	Level uint32 // the feature level that a reader needs; 0 if not specified
 }
 
 // Error names the remedy: the release to install.
@@ -43,11 +43,12 @@ func (e *UnknownKindError) Error() string {
 	if e.Level > storage.Level {
 		need = fmt.Sprintf("a release of feature level %d or higher", e.Level)
 	}
-	return fmt.Sprintf("%s: needs %s, this one reads up to level %d; install the release of the other nodes",
+	return fmt.Sprintf("%s: needs %s, but this release supports only level %d; install the release that the "+
+		"other nodes run",
 		e.What, need, storage.Level)
 }
 
-// content says what is in an envelope.
+// content is the type of an envelope's payload.
 type content byte
 
 const (
@@ -75,21 +76,22 @@ func sum(b []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b[:12], castagnoli()), castagnoli(), b[headerLen:])
 }
 
-// open checks the envelope and returns the payload, a part of b, and the level that its writer asked for.
+// open checks the envelope, and returns the payload, which is a part of b, and the level that its writer
+// requires.
 //
-// The checksum, which has the same place in every version, distinguishes damage from a newer version: if it
-// is right, the error is an *UnknownKindError.
+// The checksum has the same position in every version, so it distinguishes damage from a newer version. If
+// the checksum is correct, the error is an *UnknownKindError.
 func open(b []byte, c content) (payload []byte, level uint32, err error) {
 	switch {
 	case len(b) < headerLen:
-		return nil, 0, fmt.Errorf("%w: %d octets, the header alone has %d", ErrCorrupt, len(b), headerLen)
+		return nil, 0, fmt.Errorf("%w: %d bytes, but the header alone has %d", ErrCorrupt, len(b), headerLen)
 	case !bytes.Equal(b[:3], magic()):
 		return nil, 0, fmt.Errorf("%w: begins with %x, not %x", ErrCorrupt, b[:3], magic())
 	case uint64(binary.BigEndian.Uint32(b[8:])) != uint64(len(b)-headerLen):
-		return nil, 0, fmt.Errorf("%w: payload of %d octets, the header says %d",
+		return nil, 0, fmt.Errorf("%w: payload of %d bytes, but the header says %d",
 			ErrCorrupt, len(b)-headerLen, binary.BigEndian.Uint32(b[8:]))
 	case sum(b) != binary.BigEndian.Uint32(b[12:]):
-		return nil, 0, fmt.Errorf("%w: checksum %08x, the header says %08x",
+		return nil, 0, fmt.Errorf("%w: checksum %08x, but the header says %08x",
 			ErrCorrupt, sum(b), binary.BigEndian.Uint32(b[12:]))
 	}
 	level = uint32(binary.BigEndian.Uint16(b[6:]))
@@ -101,7 +103,7 @@ func open(b []byte, c content) (payload []byte, level uint32, err error) {
 	case level > storage.Level:
 		return nil, level, &UnknownKindError{fmt.Sprintf("entry of feature level %d", level), level}
 	case content(b[3]) != c:
-		return nil, level, fmt.Errorf("%w: holds %q where %q is wanted", ErrCorrupt, b[3], byte(c))
+		return nil, level, fmt.Errorf("%w: contains %q instead of %q", ErrCorrupt, b[3], byte(c))
 	}
 	return b[headerLen:], level, nil
 }

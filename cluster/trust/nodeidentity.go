@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// The protocols behind the peer port, told apart by ALPN.
+// The protocols of the peer port, distinguished by ALPN.
 const (
 	ProtoRaft = "port67-raft/1"
 	ProtoPeer = "h2"
@@ -53,8 +53,8 @@ func LoadNodeIdentity(cluster, file string, ca []byte) (*NodeIdentity, error) {
 	return k, nil
 }
 
-// ReadIdentity returns who a node is by its certificate in file. An error says that this, or that of the
-// authority ca (DER), is not as it was written.
+// ReadIdentity returns the identity in the node certificate in file. An error means that this certificate, or
+// the authority's certificate ca (DER), is damaged.
 func ReadIdentity(file string, ca []byte) (Identity, error) {
 	pair, err := tls.LoadX509KeyPair(file, file)
 	if err != nil {
@@ -69,7 +69,7 @@ func ReadIdentity(file string, ca []byte) (Identity, error) {
 		return Identity{}, fmt.Errorf("certificate authority: %w", err)
 	}
 	if err := own.CheckSignatureFrom(authority); err != nil {
-		return Identity{}, fmt.Errorf("not signed by the certificate authority here: %w", err)
+		return Identity{}, fmt.Errorf("not signed by this cluster's certificate authority: %w", err)
 	}
 	return IdentityOf(own)
 }
@@ -77,8 +77,8 @@ func ReadIdentity(file string, ca []byte) (Identity, error) {
 // Pool returns the cluster's authority as the roots to trust.
 func (k *NodeIdentity) Pool() *x509.CertPool { return k.pool }
 
-// Certificate returns the node's certificate with the authority's behind it. If the file has become
-// unreadable, the last good one is returned.
+// Certificate returns the node's certificate, followed by the authority's. If the file has become unreadable,
+// the last good certificate is returned.
 func (k *NodeIdentity) Certificate() (*tls.Certificate, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -117,10 +117,10 @@ func (k *NodeIdentity) Left(now time.Time) (time.Duration, error) {
 	return cert.Leaf.NotAfter.Sub(now), nil
 }
 
-// Verify says whom a chain of certificates speaks for, if the cluster's authority vouches for it.
+// Verify returns the identity of a certificate chain, if the cluster's authority has signed it.
 func (k *NodeIdentity) Verify(chain []*x509.Certificate, use x509.ExtKeyUsage) (Identity, error) {
 	if len(chain) == 0 {
-		return Identity{}, errors.New("no certificate shown")
+		return Identity{}, errors.New("no certificate presented")
 	}
 	if err := checkSignature(chain[0], k.ca, use); err != nil {
 		return Identity{}, err
@@ -130,26 +130,27 @@ func (k *NodeIdentity) Verify(chain []*x509.Certificate, use x509.ExtKeyUsage) (
 		return Identity{}, err
 	}
 	if id.Cluster != k.cluster {
-		return Identity{}, fmt.Errorf("%s: of another cluster, not %s", id, k.cluster)
+		return Identity{}, fmt.Errorf("%s: belongs to another cluster, not to %s", id, k.cluster)
 	}
 	return id, nil
 }
 
-// checkSignature says whether ca vouches for a certificate between nodes. Its dates do not matter
-// (design/cluster.md#expired-certificates): the log lists the members, and neither a wrong clock nor a year
-// without power may split a cluster.
+// checkSignature checks that ca has signed a certificate that is used between nodes. The validity dates are
+// ignored (design/cluster.md#expired-certificates), because the log lists the members, and neither a wrong
+// clock nor a year without power may split a cluster.
 func checkSignature(cert, ca *x509.Certificate, use x509.ExtKeyUsage) error {
 	if err := cert.CheckSignatureFrom(ca); err != nil {
-		return fmt.Errorf("certificate of %q: not of this cluster's authority: %w", cert.Subject.CommonName, err)
+		return fmt.Errorf("certificate of %q: not signed by this cluster's authority: %w",
+			cert.Subject.CommonName, err)
 	}
 	if !slices.Contains(cert.ExtKeyUsage, use) {
-		return fmt.Errorf("certificate of %q: not made for this use", cert.Subject.CommonName)
+		return fmt.Errorf("certificate of %q: not valid for this use", cert.Subject.CommonName)
 	}
 	return nil
 }
 
-// server returns the configuration of the listening side. Only a caller that speaks nothing but joining may
-// come without a certificate. admit is asked once the certificate is known to be genuine.
+// server returns the configuration of the listening side. Only a caller that offers just the join protocol
+// may connect without a certificate. admit is called after the certificate has been verified.
 func (k *NodeIdentity) server(admit func(Identity, string) error) *tls.Config {
 	base := func() *tls.Config {
 		return &tls.Config{
@@ -180,7 +181,7 @@ func (k *NodeIdentity) server(admit func(Identity, string) error) *tls.Config {
 		case slices.Equal(hello.SupportedProtos, []string{ProtoJoin}):
 			return joining, nil
 		case len(hello.SupportedProtos) == 0:
-			return nil, errors.New("no application protocol named")
+			return nil, errors.New("no application protocol specified")
 		}
 		return members, nil
 	}
@@ -195,8 +196,8 @@ func (k *NodeIdentity) client(want, proto string) *tls.Config {
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return k.Certificate()
 		},
-		// The name to check is the node's identity, not the host it happens to run on; VerifyConnection
-		// does what is skipped here.
+		// The node's identity is checked instead of its host name. VerifyConnection replaces the skipped
+		// verification.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			id, err := k.Verify(s.PeerCertificates, x509.ExtKeyUsageServerAuth)
@@ -204,19 +205,19 @@ func (k *NodeIdentity) client(want, proto string) *tls.Config {
 			case err != nil:
 				return err
 			case id.Role != RoleNode:
-				return fmt.Errorf("%s: role %q is not a node's", id, id.Role)
+				return fmt.Errorf("%s: role %q is not the role of a node", id, id.Role)
 			case want != "" && id.Name != want:
-				return fmt.Errorf("%s answers where node %s should be", id, want)
+				return fmt.Errorf("%s answered instead of node %s", id, want)
 			case s.NegotiatedProtocol != proto:
-				return fmt.Errorf("%s speaks no %s", id, proto)
+				return fmt.Errorf("%s does not support the protocol %s", id, proto)
 			}
 			return nil
 		},
 	}
 }
 
-// DialToJoin calls addr with a token, and without a certificate: the server must show a node's certificate of
-// the token's cluster under the authority that the token pins.
+// DialToJoin connects to addr with a token and without a certificate. The server must present a node
+// certificate of the token's cluster, signed by the authority that the token pins.
 func DialToJoin(ctx context.Context, addr string, t Token) (net.Conn, error) {
 	config := &tls.Config{
 		MinVersion:         tls.VersionTLS13,
@@ -249,7 +250,7 @@ func (t Token) verify(chain []*x509.Certificate) error {
 		}
 		return nil
 	}
-	return errors.New("the server is not of the cluster that the token was made for")
+	return errors.New("the server does not belong to the cluster that issued the token")
 }
 
 // ParseCertPEM returns the first certificate of a PEM file, as DER.

@@ -7,35 +7,35 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// aheadMax is how many octets a leader's log may be ahead of its disk. They are in the cache meanwhile, which
-// has room for many times as much.
+// aheadMax is the maximum number of bytes by which a leader's log may be ahead of its disk. These entries are
+// in the cache, which is many times larger.
 const aheadMax = 1 << 20
 
-// ahead has the newest entries of a leader's log, which its disk does not have yet. The library stores an
-// entry before it sends it to the other nodes, so that a client would wait for one sync after the other. Here
-// the entry is stored while it is on its way (safety.md G22).
-type ahead struct {
+// asyncWriter stores the newest entries of a leader's log in the background. The Raft library stores an entry
+// before it sends it to the other nodes, so a client would wait for two syncs in a row. With a background
+// write, the entry is stored while it is being sent (safety.md G22).
+type asyncWriter struct {
 	store func([]*raft.Log) error
 
 	mu      sync.Mutex
 	changed *sync.Cond
-	waiting []*raft.Log // behind those that are being stored
-	octets  int         // of waiting
+	waiting []*raft.Log // queued after the entries that are being stored
+	octets  int         // size of waiting
 	storing bool
-	first   uint64 // the first entry that is not stored yet; 0: all are
+	first   uint64 // the first entry that is not stored yet; 0 if all are stored
 	last    uint64 // the newest entry that was ever added
-	err     error  // why no entry is stored any more
+	err     error  // the write error that stopped all storing
 }
 
-func newAhead(store func([]*raft.Log) error) *ahead {
-	a := &ahead{store: store}
+func newAsyncWriter(store func([]*raft.Log) error) *asyncWriter {
+	a := &asyncWriter{store: store}
 	a.changed = sync.NewCond(&a.mu)
 	return a
 }
 
-// add has entries stored in the background, in the order of the calls. It returns false if it has too many,
-// or if one could not be stored.
-func (a *ahead) add(entries []*raft.Log) bool {
+// add queues entries to be stored in the background, in the order of the calls. It returns false if the queue
+// is full, or if an earlier write has failed.
+func (a *asyncWriter) add(entries []*raft.Log) bool {
 	octets := 0
 	for _, e := range entries {
 		octets += len(e.Data)
@@ -55,8 +55,8 @@ func (a *ahead) add(entries []*raft.Log) bool {
 	return true
 }
 
-// run stores what is waiting, all of it at once, until there is no more.
-func (a *ahead) run() {
+// run stores the waiting entries in batches until the queue is empty.
+func (a *asyncWriter) run() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.waiting) > 0 && a.err == nil {
@@ -76,9 +76,8 @@ func (a *ahead) run() {
 	}
 }
 
-// wait returns when the entry of that index is stored and all before it, or the error because of which it
-// never will be.
-func (a *ahead) wait(index uint64) error {
+// wait blocks until all entries up to index are stored, or returns the error that prevents it.
+func (a *asyncWriter) wait(index uint64) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for a.first > 0 && a.first <= index && a.err == nil {
@@ -90,16 +89,16 @@ func (a *ahead) wait(index uint64) error {
 	return nil
 }
 
-// settle returns when all entries are stored that were added before the call.
-func (a *ahead) settle() error {
+// settle blocks until all entries that were added before the call are stored.
+func (a *asyncWriter) settle() error {
 	a.mu.Lock()
 	last := a.last
 	a.mu.Unlock()
 	return a.wait(last)
 }
 
-// stored returns up to which index all entries are stored; the highest there is if nothing is ahead.
-func (a *ahead) stored() uint64 {
+// stored returns the index up to which all entries are stored, or the maximum index if no write is pending.
+func (a *asyncWriter) stored() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.first == 0 {

@@ -127,7 +127,7 @@ func TestSnapshots_NobodyElseReadsThem(t *testing.T) {
 	}
 }
 
-// tree lists what is below dir, with modes and contents.
+// tree lists everything below dir, with modes and contents.
 func tree(t *testing.T, dir string) string {
 	t.Helper()
 	var out strings.Builder
@@ -162,10 +162,10 @@ func TestCreate_ARefusalChangesNothing(t *testing.T) {
 		files []string
 		want  string
 	}{
-		{"somebody's files", []string{"theirs"}, "is not empty, it holds theirs: choose an empty folder"},
+		{"somebody's files", []string{"theirs"}, "is not empty, it contains theirs: choose an empty folder"},
 		{"somebody's files and a lock", []string{"lock", "theirs"}, "is not empty"},
-		{"a node", []string{"format", "lock"}, "a node lives here already"},
-		{"half a node", []string{"log.db"}, "a log but no finished node"},
+		{"a node", []string{"format", "lock"}, "already contains a node"},
+		{"half a node", []string{"log.db"}, "a log, but no complete node"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The format keeps releases away that cannot read what is there; one that is refused changes nothing.
+// The format locks out releases that cannot read the folder, and a refused release changes nothing.
 func TestFolder_FormatsAreRaisedAndRefused(t *testing.T) {
 	f := create(t, t.TempDir())
 	if err := f.Seal(); err != nil {
@@ -21,7 +21,7 @@ func TestFolder_FormatsAreRaisedAndRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := tree(t, f.Dir())
-	if _, err := Open(f.Dir(), 2); err == nil || !strings.Contains(err.Error(), "format 3, this release reads up to 2") {
+	if _, err := Open(f.Dir(), 2); err == nil || !strings.Contains(err.Error(), "format 3, but this release reads only formats up to 2") {
 		t.Errorf("Open = %v, want both formats named", err)
 	}
 	if after := tree(t, f.Dir()); before != after {
@@ -36,14 +36,15 @@ func TestFolder_FormatsAreRaisedAndRefused(t *testing.T) {
 		if err := os.WriteFile(f.Path("format"), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Open(f.Dir(), 3); err == nil || !strings.Contains(err.Error(), "none of ours") ||
-			!strings.Contains(err.Error(), "copy that of another node") {
+		if _, err := Open(f.Dir(), 3); err == nil || !strings.Contains(err.Error(), "unknown format") ||
+			!strings.Contains(err.Error(), "copy it from another node") {
 			t.Errorf("format %q: %v", text, err)
 		}
 	}
 }
 
-// A node that joins learns the format while it makes its folder: what is not complete is not a node's yet.
+// A joining node learns the format while it creates its folder. An incomplete folder does not belong to a
+// node yet.
 func TestRaise_BeforeSeal(t *testing.T) {
 	f, err := Create(t.TempDir(), 1)
 	if err != nil {

@@ -1,9 +1,10 @@
-// Package reservation is the reservations that stand beside the configuration: records of the replicated
-// state, each changed by itself, so that thousands come and go without a word of policy being written anew.
+// Package reservation holds the reservations that are stored outside the configuration. They are records of
+// the replicated state and are changed individually, so thousands can be added and removed without rewriting
+// the configuration.
 //
-//	record.go  what is known of one
-//	book.go    all of them, found by address and by who they are for
-//	encode.go  a record as octets, in snapshots and under digests
+//	record.go  one reservation and its validation
+//	book.go    all reservations, indexed by address and by client
+//	encode.go  the encoding of a record, for snapshots and digests
 //
 // This package is pure.
 package reservation
@@ -18,64 +19,65 @@ import (
 	"port67/storage/lease"
 )
 
-// Record promises an address or a name to a device, or to whoever is at a place.
+// Record reserves an address or a name for a device, or for any device at a place.
 type Record struct {
-	// Number is given by the log, once and to one record.
+	// Number is assigned by the log, and is never reused.
 	Number uint64
-	Subnet netip.Prefix // on whose link it counts
+	Subnet netip.Prefix // the record applies on this subnet's link
 	// Address is zero if only the name is reserved.
 	Address netip.Addr
 
-	// A device is known by any of these. They are as in config.Reservation.
+	// Any of these identifies the device, as in config.Reservation.
 	Hardware [][]byte
 	ClientID [][]byte
 	DUID     [][]byte
-	Place    Place // or it is for who is there
+	Place    Place // alternative to a device: any client at this place
 
 	OneDevice bool   // as in config.Reservation
-	Hostname  string // what the client is told
+	Hostname  string // sent to the client
 
-	Name   string // this and the next two are for people
+	Name   string // Name, Note and Labels are only for people
 	Note   string
-	Labels []Label // by key
+	Labels []Label // sorted by key
 
 	Created, Changed Stamp
-	// Revision is that of all records when this one was changed last: who changes it says which one was seen.
+	// Revision is the revision of the book at the last change of this record. A change states the revision
+	// that its author has seen.
 	Revision uint64
 }
 
-// Place is what a relay agent says of where a client is; empty values do not matter.
+// Place is a client's location as reported by a relay agent. Empty values are ignored.
 type Place struct{ Circuit, Remote, Relay string }
 
-// Label is a word of an operator's own for something, as in rack=b12.
+// Label is a key and a value that an operator has chosen, such as rack=b12.
 type Label struct{ Key, Value string }
 
-// Stamp is who did something, and when by cluster time.
+// Stamp is the author and the cluster time of a change.
 type Stamp struct {
 	At lease.Instant
 	By string
 }
 
-// The longest texts. What people bring is shorter: Microsoft's descriptions have 255 characters at most.
+// The size limits. Imported texts are shorter: Microsoft's descriptions have at most 255 characters.
 const (
 	nameMax   = 255
 	noteMax   = 4096
 	labelsMax = 64
-	valuesMax = 16  // identifiers of a kind
-	valueMax  = 255 // octets of one (RFC 3046 §2.0, RFC 2132 §2)
+	valuesMax = 16  // identifiers per kind
+	valueMax  = 255 // octets per identifier (RFC 3046 §2.0, RFC 2132 §2)
 )
 
-// Field is a part of a record that something is wrong with, by its name in the API, in forms and in tables.
-// Empty stands for the whole.
+// Field names the invalid part of a record, as the API, forms and tables call it. The empty Field means the
+// whole record.
 type Field string
 
-// The fields that reservations are refused for.
+// The fields that can cause a reservation to be refused.
 const (
 	FieldSubnet    Field = "subnet"
 	FieldAddress   Field = "address"
-	FieldClient    Field = "client" // whatever the client is known by: see KnownBy
+	FieldClient    Field = "client" // the client's identifier, see KnownBy
 	FieldHardware  Field = "hardware"
-	FieldClientID  Field = "client_id" // has DUIDs, too
+	FieldClientID  Field = "client_id" // includes DUIDs
 	FieldCircuitID Field = "circuit_id"
 	FieldRemoteID  Field = "remote_id"
 	FieldRelayID   Field = "relay_id"
@@ -86,8 +88,8 @@ const (
 	FieldLabels    Field = "labels"
 )
 
-// KnownBy returns the first field that says for whom r is. If none does, it is the one to fill in: most
-// clients are known by their hardware address.
+// KnownBy returns the first field that identifies the client of r. If there is none, it returns FieldHardware
+// as the field to fill in, because most clients are identified by their hardware address.
 func (r *Record) KnownBy() Field {
 	switch {
 	case len(r.Hardware) > 0:
@@ -104,24 +106,26 @@ func (r *Record) KnownBy() Field {
 	return FieldHardware
 }
 
-// Wrong says what is wrong with r by itself, with the remedy, and with which field of it. why is empty if
-// nothing is.
+// Wrong validates r on its own. It returns the problem with its remedy, and the field concerned. why is empty
+// if r is valid.
 func (r *Record) Wrong() (why string, field Field) {
 	device := len(r.Hardware)+len(r.ClientID)+len(r.DUID) > 0
 	switch {
 	case !r.Subnet.IsValid() || r.Subnet != r.Subnet.Masked():
-		return "no subnet: give the prefix of one that is configured", FieldSubnet
+		return "the subnet is missing: specify the prefix of a configured subnet", FieldSubnet
 	case r.Address.IsValid() && !r.Subnet.Contains(r.Address):
-		return fmt.Sprintf("%v lies outside %v", r.Address, r.Subnet), FieldAddress
+		return fmt.Sprintf("%v is outside %v", r.Address, r.Subnet), FieldAddress
 	case !device && r.Place == Place{}:
-		return "no identifier: give hardware, client-id or duid, or circuit-id, remote-id or relay-id", FieldClient
+		return "no identifier: specify hardware, client-id or duid, or circuit-id, " +
+			"remote-id or relay-id", FieldClient
 	case device && r.Place != Place{}:
-		return "a device (hardware, client-id, duid) and a place (circuit-id, remote-id, relay-id): a " +
-			"reservation is for one of them; make two", FieldClient
+		return "a reservation is either for a device (hardware, client-id, duid) or for a place (circuit-id, " +
+			"remote-id, relay-id): create two reservations", FieldClient
 	case !r.Address.IsValid() && r.Hostname == "":
-		return "neither an address nor a hostname: give one of them", FieldAddress
+		return "the reservation has neither an address nor a hostname: specify at least one", FieldAddress
 	case r.OneDevice && (device || !r.Address.IsValid()):
-		return "one-device hands the address of a place on from device to device: give a place and an address",
+		return "one-device passes the address of a place from one device to the next: specify a place " +
+				"and an address",
 			FieldOneDevice
 	}
 	if why, field = r.wrongValues(); why == "" {
@@ -141,14 +145,14 @@ func (r *Record) wrongValues() (string, Field) {
 		{"duid", FieldClientID, r.DUID, 3, 130},
 	} {
 		if len(of.values) > valuesMax {
-			return fmt.Sprintf("%d values of %s: %d at most", len(of.values), of.kind, valuesMax), of.field
+			return fmt.Sprintf("%d values of %s: at most %d are allowed", len(of.values), of.kind, valuesMax), of.field
 		}
 		for i, v := range of.values {
 			if len(v) < of.min || len(v) > of.max {
-				return fmt.Sprintf("%s of %d octets: %d to %d", of.kind, len(v), of.min, of.max), of.field
+				return fmt.Sprintf("%s has %d octets: it must have %d to %d", of.kind, len(v), of.min, of.max), of.field
 			}
 			if slices.ContainsFunc(of.values[:i], func(o []byte) bool { return string(o) == string(v) }) {
-				return of.kind + " stands twice: keep one", of.field
+				return of.kind + " is listed twice: keep one", of.field
 			}
 		}
 	}
@@ -157,7 +161,7 @@ func (r *Record) wrongValues() (string, Field) {
 		value string
 	}{{FieldCircuitID, r.Place.Circuit}, {FieldRemoteID, r.Place.Remote}, {FieldRelayID, r.Place.Relay}} {
 		if len(v.value) > valueMax {
-			return fmt.Sprintf("a value of a relay agent has %d octets at most", valueMax), v.field
+			return fmt.Sprintf("a relay agent value can have at most %d octets", valueMax), v.field
 		}
 	}
 	return "", ""
@@ -170,21 +174,21 @@ func (r *Record) wrongWords() (string, Field) {
 		max   int
 	}{{FieldName, r.Name, nameMax}, {FieldNote, r.Note, noteMax}} {
 		if n := len(text.words); n > text.max {
-			return fmt.Sprintf("%s of %d octets: %d at most", text.field, n, text.max), text.field
+			return fmt.Sprintf("%s has %d bytes: at most %d are allowed", text.field, n, text.max), text.field
 		}
 		if !isText(text.words) {
 			return whyNoText, text.field
 		}
 	}
 	if n := len(r.Labels); n > labelsMax {
-		return fmt.Sprintf("%d labels: %d at most", n, labelsMax), FieldLabels
+		return fmt.Sprintf("%d labels: at most %d are allowed", n, labelsMax), FieldLabels
 	}
 	for i, l := range r.Labels {
 		switch {
 		case l.Key == "":
-			return fmt.Sprintf("labels: %q has no key before it, as in rack=b12", "="+l.Value), FieldLabels
+			return fmt.Sprintf("labels: %q has no key: use the form rack=b12", "="+l.Value), FieldLabels
 		case i > 0 && r.Labels[i-1].Key >= l.Key:
-			return fmt.Sprintf("labels: %q stands twice: keep one", l.Key), FieldLabels
+			return fmt.Sprintf("labels: %q is listed twice: keep one", l.Key), FieldLabels
 		}
 		if !isText(l.Key) || !isText(l.Value) {
 			return whyNoText, FieldLabels
@@ -193,11 +197,11 @@ func (r *Record) wrongWords() (string, Field) {
 	return "", ""
 }
 
-const whyNoText = "a text is not UTF-8, or has a NUL in it"
+const whyNoText = "the text is not valid UTF-8, or contains a NUL character"
 
 func isText(words string) bool { return utf8.ValidString(words) && !strings.ContainsRune(words, 0) }
 
-// Identities returns by what the clients of r are known: each alone leads to r.
+// Identities returns the identities of r's clients. Each identity alone is enough to find r.
 func (r *Record) Identities() (out []string) {
 	if r.Place != (Place{}) {
 		return []string{r.Place.Identity()}
@@ -214,18 +218,18 @@ func (r *Record) Identities() (out []string) {
 	return out
 }
 
-// The identities of clients, as Book finds records by them.
+// An identity is the key by which Book finds the records of a client.
 
-// HardwareIdentity returns that of an Ethernet address.
+// HardwareIdentity returns the identity for an Ethernet address.
 func HardwareIdentity[T ~string | ~[]byte](b T) string { return "h" + string(b) }
 
-// ClientIDIdentity returns that of a client identifier.
+// ClientIDIdentity returns the identity for a client identifier.
 func ClientIDIdentity[T ~string | ~[]byte](b T) string { return "c" + string(b) }
 
-// DUIDIdentity returns that of a DUID.
+// DUIDIdentity returns the identity for a DUID.
 func DUIDIdentity[T ~string | ~[]byte](b T) string { return "u" + string(b) }
 
-// Identity returns that of a place.
+// Identity returns the identity for a place.
 func (p Place) Identity() string {
 	var room [64]byte
 	b := append(room[:0], '@')
@@ -235,7 +239,7 @@ func (p Place) Identity() string {
 	return string(b)
 }
 
-// Kinds says which values name the place, a bit for each.
+// Kinds returns a bit mask of the values that are set in p.
 func (p Place) Kinds() (kinds uint8) {
 	for i, v := range [...]string{p.Circuit, p.Remote, p.Relay} {
 		if v != "" {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Each reason names the field that it is about, so that a form shows it there.
+// Each reason names its field, so that a form can show it there.
 func TestRecord_Wrong(t *testing.T) {
 	device := func() Record {
 		return Record{
@@ -26,24 +26,24 @@ func TestRecord_Wrong(t *testing.T) {
 		make  func(r *Record)
 	}{
 		{"", "", func(*Record) {}},
-		{FieldSubnet, "give the prefix", func(r *Record) { r.Subnet = netip.Prefix{} }},
-		{FieldAddress, "lies outside", func(r *Record) { r.Address = netip.MustParseAddr("10.68.0.1") }},
+		{FieldSubnet, "specify the prefix", func(r *Record) { r.Subnet = netip.Prefix{} }},
+		{FieldAddress, "is outside", func(r *Record) { r.Address = netip.MustParseAddr("10.68.0.1") }},
 		{FieldAddress, "neither an address nor", func(r *Record) { r.Address = netip.Addr{} }},
 		{FieldClient, "no identifier", func(r *Record) { r.Hardware = nil }},
-		{FieldClient, "make two", func(r *Record) { r.Place.Circuit = "ge-0" }},
+		{FieldClient, "create two reservations", func(r *Record) { r.Place.Circuit = "ge-0" }},
 		{FieldHardware, "5 octets", func(r *Record) { r.Hardware[0] = r.Hardware[0][:5] }},
-		{FieldHardware, "stands twice", func(r *Record) { r.Hardware = append(r.Hardware, r.Hardware[0]) }},
-		{FieldClientID, "client-id of 1 octets", func(r *Record) { r.ClientID = [][]byte{{1}} }},
-		{FieldClientID, "duid of 1 octets", func(r *Record) { r.DUID = [][]byte{{1}} }},
+		{FieldHardware, "is listed twice", func(r *Record) { r.Hardware = append(r.Hardware, r.Hardware[0]) }},
+		{FieldClientID, "client-id has 1 octets", func(r *Record) { r.ClientID = [][]byte{{1}} }},
+		{FieldClientID, "duid has 1 octets", func(r *Record) { r.DUID = [][]byte{{1}} }},
 		{FieldRemoteID, "255 octets", func(r *Record) { r.Hardware, r.Place.Remote = nil, long[:256] }},
 		{FieldOneDevice, "a place", func(r *Record) { r.OneDevice = true }},
-		{FieldName, "255 at most", func(r *Record) { r.Name = long[:256] }},
-		{FieldNote, "4096 at most", func(r *Record) { r.Note = long }},
+		{FieldName, "at most 255", func(r *Record) { r.Name = long[:256] }},
+		{FieldNote, "at most 4096", func(r *Record) { r.Note = long }},
 		{FieldNote, "NUL", func(r *Record) { r.Note = "a\x00" }},
 		{FieldLabels, `"=b12" has no key`, func(r *Record) { r.Labels = []Label{{"", "b12"}} }},
-		{FieldLabels, `"rack" stands twice`, func(r *Record) { r.Labels = []Label{{"rack", "1"}, {"rack", "2"}} }},
+		{FieldLabels, `"rack" is listed twice`, func(r *Record) { r.Labels = []Label{{"rack", "1"}, {"rack", "2"}} }},
 		{FieldLabels, "UTF-8", func(r *Record) { r.Labels[0].Value = "\xff" }},
-		{FieldLabels, "64 at most", func(r *Record) { r.Labels = slices.Repeat(r.Labels, 33) }},
+		{FieldLabels, "at most 64", func(r *Record) { r.Labels = slices.Repeat(r.Labels, 33) }},
 	} {
 		r := device()
 		c.make(&r)

@@ -18,18 +18,19 @@ func record(last int, name string) Record {
 	}
 }
 
-// What is left after any changes is found by address and by name, and has the sum of a table that never had anything else.
+// After any changes, the remaining records are found by address and by name, and the sum equals that of a
+// table built from only these records.
 func TestTable_HasWhatWasPutLast(t *testing.T) {
 	r := rand.New(rand.NewPCG(67, 1))
-	table, model := NewTable(), make(map[place]Record)
+	table, model := NewTable(), make(map[nameKey]Record)
 	for range 5000 {
 		one := record(r.IntN(20), "host-"+strconv.Itoa(r.IntN(10))+".example.org")
 		one.Forward, one.Reverse, one.Refused = Status(r.IntN(3)), Status(r.IntN(3)), Reason(r.IntN(3))
 		table.Put(one)
 		if one.Forward == Absent && one.Reverse == Absent && one.Refused == 0 {
-			delete(model, place{one.Name, one.Addr})
+			delete(model, nameKey{one.Name, one.Addr})
 		} else {
-			model[place{one.Name, one.Addr}] = one
+			model[nameKey{one.Name, one.Addr}] = one
 		}
 	}
 	fresh := NewTable()
@@ -61,7 +62,8 @@ func TestTable_FrozenStaysAsItWas(t *testing.T) {
 	}
 }
 
-// Who writes names finds a record that was never tried, and tries it; one that is forgotten nobody finds.
+// After Retry, a refused record looks as if it was never tried, so the writer finds it. A deleted record
+// would not be found.
 func TestTable_RetryForgetsWhenANameWasRefused(t *testing.T) {
 	taken, static := record(1, "a.example.org"), record(2, "b.example.org")
 	taken.Refused, taken.Written = Taken, 5
