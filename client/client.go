@@ -28,25 +28,26 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// Options say how to reach a cluster: by the socket of the node on this machine, or by the network.
+// Options specify how to reach a cluster: through the socket of the local node, or over the network.
 type Options struct {
-	// Socket is admin.socket of the node on this machine. Whoever may open it is an administrator.
+	// Socket is the admin.socket of the local node. Any process that can open it has the admin role.
 	Socket string
 
-	// Servers are admin.listen of nodes, HOST:PORT each. The first that answers is used until its connection
-	// breaks, then again the first that answers.
+	// Servers are the admin.listen addresses of nodes, each as HOST:PORT. The first server that answers is used
+	// until its connection breaks. Then the list is tried again from the start.
 	Servers []string
-	// CA is the certificate of the cluster's authority in PEM.
+	// CA is the cluster's CA certificate in PEM format.
 	CA []byte
-	// Token is an API token (dhcpctl user token add). Without one Certificate says who the program is.
+	// Token is an API token (dhcpctl user token add). If it is empty, the program authenticates with
+	// Certificate.
 	Token       string
 	Certificate *tls.Certificate
 }
 
-// messageLenMax bounds an answer; a page of leases is far smaller.
+// messageLenMax is the maximum size of a response. A page of leases is far smaller.
 const messageLenMax = 64 << 20
 
-// Dial returns a connection to the cluster of o. It does not wait: the first call connects.
+// Dial returns a connection to the cluster that o describes. It does not block: the first call connects.
 func Dial(o Options, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds, dialer := insecure.NewCredentials(), func(ctx context.Context, _ string) (net.Conn, error) {
 		var d net.Dialer
@@ -57,14 +58,14 @@ func Dial(o Options, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	case o.Socket != "" && len(o.Servers) > 0:
 		return nil, errors.New("port67: Socket and Servers cannot be used together")
 	case o.Socket == "" && len(o.Servers) == 0:
-		return nil, errors.New("port67: say where the cluster is: Socket or Servers")
+		return nil, errors.New("port67: no cluster address: set Socket or Servers")
 	case len(o.Servers) > 0:
 		if err := o.check(); err != nil {
 			return nil, err
 		}
 		roots := x509.NewCertPool()
 		if !roots.AppendCertsFromPEM(o.CA) {
-			return nil, errors.New("port67: CA has no certificate: read ca.crt in the data folder of a node")
+			return nil, errors.New("port67: CA contains no certificate: read ca.crt in the data folder of a node")
 		}
 		var own []tls.Certificate
 		if o.Certificate != nil {
@@ -81,20 +82,20 @@ func Dial(o Options, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///port67", append(options, more...)...)
 }
 
-// check looks at what the network needs.
+// check validates the options for a network connection.
 func (o *Options) check() error {
 	for _, s := range o.Servers {
 		if _, _, err := net.SplitHostPort(s); err != nil {
-			return fmt.Errorf("port67: server %q: HOST:PORT is needed, as in n1.example.org:6702", s)
+			return fmt.Errorf("port67: server %q is not HOST:PORT: use a value such as n1.example.org:6702", s)
 		}
 	}
 	if o.Token == "" && o.Certificate == nil {
-		return errors.New("port67: Token or Certificate is needed; dhcpctl user token add creates a token")
+		return errors.New("port67: Token or Certificate is required; dhcpctl user token add creates a token")
 	}
 	return nil
 }
 
-// bearer is a token, shown with each call.
+// bearer is an API token that is sent with each call.
 type bearer string
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.
@@ -105,8 +106,8 @@ func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]strin
 // RequireTransportSecurity implements credentials.PerRPCCredentials.
 func (bearer) RequireTransportSecurity() bool { return true }
 
-// dialTime is how long one address may take to answer before the next one is tried. A machine that says
-// nothing for four times as long, not even that it is there, is given up.
+// dialTime is the connection timeout for one address, after which the next address is tried. An open
+// connection is closed if the peer does not answer TCP keepalives for four times as long.
 const dialTime = 3 * time.Second
 
 // DialFirst connects to the first of several addresses that answers.
@@ -126,22 +127,22 @@ func DialFirst(ctx context.Context, servers []string) (net.Conn, error) {
 	return nil, errors.Join(errs...)
 }
 
-// TLS returns what a connection to a node needs. A node is recognised by the cluster's authority and the role
-// in its certificate, not by the name or address it was reached at.
+// TLS returns the TLS configuration for connections to nodes. A node is verified by the cluster's CA and the
+// role in its certificate, not by its host name or address.
 func TLS(authority *x509.CertPool, own ...tls.Certificate) *tls.Config {
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS13,
 		Certificates: own,
-		// Verification is VerifyConnection's: the names in a node's certificate are not host names.
+		// VerifyConnection verifies the certificate, because the names in a node's certificate are not host names.
 		InsecureSkipVerify: true,
 		VerifyConnection:   func(state tls.ConnectionState) error { return verifyNode(state, authority) },
 	}
 }
 
-// verifyNode checks that the other end is a node of the cluster whose authority is in roots.
+// verifyNode checks that the peer is a node of the cluster whose CA certificate is in roots.
 func verifyNode(state tls.ConnectionState, roots *x509.CertPool) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("the node shows no certificate")
+		return errors.New("the node presented no certificate")
 	}
 	opts := x509.VerifyOptions{
 		Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
@@ -154,10 +155,10 @@ func verifyNode(state tls.ConnectionState, roots *x509.CertPool) error {
 		return fmt.Errorf("the node's certificate: %w", err)
 	}
 	if !slices.ContainsFunc(leaf.URIs, isNodeURI) {
-		return errors.New("the certificate of the other end is not that of a node")
+		return errors.New("the server's certificate is not a node certificate")
 	}
 	return nil
 }
 
-// isNodeURI says whether a name in a certificate is that of a node: port67://CLUSTER/node/UUID.
+// isNodeURI reports whether a URI in a certificate identifies a node: port67://CLUSTER/node/UUID.
 func isNodeURI(u *url.URL) bool { return u.Scheme == "port67" && strings.HasPrefix(u.Path, "/node/") }

@@ -15,7 +15,7 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// serve starts the API of a node with a few subnets, and returns where it listens.
+// serve starts the API of a node with a few subnets, and returns its socket and TCP address.
 func serve(t *testing.T, authority *admintest.Authority, node tls.Certificate) (socket, addr string) {
 	t.Helper()
 	cluster, err := admintest.Sample()
@@ -42,8 +42,8 @@ func serve(t *testing.T, authority *admintest.Authority, node tls.Certificate) (
 	return socket, s.Addr().String()
 }
 
-// A program reaches a node by its socket, and the first node that answers by the network. It shows its
-// certificate to no other cluster.
+// A program reaches a node through its socket, or the first node that answers over the network. It does not
+// present its certificate to another cluster.
 func TestDial(t *testing.T) {
 	ours, theirs := admintest.NewAuthority(t), admintest.NewAuthority(t)
 	node := ours.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
@@ -57,7 +57,7 @@ func TestDial(t *testing.T) {
 		}
 		return b
 	}
-	servers := []string{"127.0.0.1:1", addr} // Nobody is at the first.
+	servers := []string{"127.0.0.1:1", addr} // Nothing listens on the first address.
 	for name, c := range map[string]struct {
 		client.Options
 		wrong string
@@ -83,11 +83,11 @@ func TestDial(t *testing.T) {
 	}
 }
 
-// What cannot work is refused at once, with what is missing.
+// Dial rejects incomplete options at once, and names the missing option.
 func TestDial_Incomplete(t *testing.T) {
 	servers := []string{"n1.example.org:6702"}
 	for want, o := range map[string]client.Options{
-		"where the cluster is": {},
+		"no cluster address: set Socket or Servers": {},
 		"together":             {Socket: "/run/port67/admin.sock", Servers: servers},
 		"HOST:PORT":            {Servers: []string{"n1.example.org"}, Token: "p67_x"},
 		"Token or Certificate": {Servers: servers},

@@ -14,11 +14,11 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// The program in the manual, built by the commands there, fetches this module from a git repository and prints the
-// subnets of a cluster.
+// The example program in the manual, built with the manual's commands, fetches this module from a git
+// repository and prints the subnets of a cluster.
 func TestModule(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
-		t.Fatalf("%v: this test makes a repository as users fetch the module from: install git", err)
+		t.Fatalf("%v: this test creates a git repository to fetch the module from: install git", err)
 	}
 	page, err := os.ReadFile("../docs/operations/console.md")
 	if err != nil {
@@ -42,7 +42,7 @@ func TestModule(t *testing.T) {
 	_, _, ca := authority.Files(t, node)
 	program = strings.Replace(program, `"10.67.0.2:6702", "10.67.0.3:6702"`, fmt.Sprintf("%q", addr), 1)
 	if strings.Contains(program, "10.67.") {
-		t.Fatalf("the program has other servers than this test knows:\n%s", program)
+		t.Fatalf("the program uses server addresses that this test does not replace:\n%s", program)
 	}
 
 	dir := t.TempDir()
@@ -54,8 +54,8 @@ func TestModule(t *testing.T) {
 	write(t, config, fmt.Sprintf("[safe]\n\tdirectory = *\n[url %q]\n\tinsteadOf = https://%s/\n", "file://"+dir+"/", host))
 	sh := shell{t, append(os.Environ(), "GIT_CONFIG_GLOBAL="+config, "TOKEN="+token(t, socket), "GOWORK=off", "CGO_ENABLED=0",
 		"GOFLAGS=-trimpath -modcacherw -buildvcs=false",
-		// The modules of others come from where this build has them, or had them from. This one goes into a cache of its
-		// own: the next test must not find it there.
+		// Third-party modules come from this build's module cache or proxy. This module goes into a separate cache,
+		// so that the next test run does not find it there.
 		"GOPROXY=file://"+goEnv(t, "GOMODCACHE")+"/cache/download,"+goEnv(t, "GOPROXY"), "GOMODCACHE="+filepath.Join(dir, "modules"))}
 	root, err := filepath.Abs("..")
 	if err != nil {
@@ -101,7 +101,7 @@ func goEnv(t *testing.T, name string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// token returns an API token for a new account that may look at everything.
+// token returns an API token for a new account with the viewer role.
 func token(t *testing.T, socket string) string {
 	t.Helper()
 	conn, err := client.Dial(client.Options{Socket: socket})

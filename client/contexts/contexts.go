@@ -1,5 +1,5 @@
 // Package contexts reads and writes the connections to clusters that a user has saved with dhcpctl context.
-// They are in $XDG_CONFIG_HOME/port67/contexts.yaml, by default in ~/.config.
+// They are stored in $XDG_CONFIG_HOME/port67/contexts.yaml, by default under ~/.config.
 //
 // This package is a shell.
 package contexts
@@ -17,13 +17,13 @@ import (
 	"port67/storage/text"
 )
 
-// Local is the name of what needs no context: the socket of the node on this machine.
+// Local is the name of the built-in context, which uses the socket of the local node.
 const Local = "local"
 
-// ErrNoHome is why a user has no contexts and cannot have any.
+// ErrNoHome is returned if the user has no configuration folder in which to store contexts.
 var ErrNoHome = errors.New("contexts: neither XDG_CONFIG_HOME nor HOME is set: set one of them")
 
-// Context is a way to a cluster, under a name.
+// Context is a named set of connection settings for a cluster.
 type Context struct {
 	Name    string   `yaml:"name"`
 	Servers []string `yaml:"servers,omitempty"`
@@ -34,14 +34,14 @@ type Context struct {
 	Socket  string   `yaml:"socket,omitempty"`
 }
 
-// File is all saved contexts of a user.
+// File holds all saved contexts of a user.
 type File struct {
-	// Current is the context that is used if nothing else is said; empty: the local socket.
+	// Current is the default context. If it is empty, the local socket is used.
 	Current  string    `yaml:"current,omitempty"`
 	Contexts []Context `yaml:"contexts,omitempty"`
 }
 
-// path returns where the contexts are: in port67/contexts.yaml of the user's configuration folder.
+// path returns the path of port67/contexts.yaml in the user's configuration folder.
 func path(getenv func(string) string) (string, error) {
 	dir := getenv("XDG_CONFIG_HOME")
 	if dir == "" {
@@ -54,7 +54,7 @@ func path(getenv func(string) string) (string, error) {
 	return filepath.Join(dir, "port67", "contexts.yaml"), nil
 }
 
-// Read reads the contexts; none if there is no file.
+// Read reads the saved contexts. A missing file yields no contexts and no error.
 func Read(getenv func(string) string) (File, error) {
 	var f File
 	path, err := path(getenv)
@@ -79,7 +79,7 @@ func Read(getenv func(string) string) (File, error) {
 	return f, nil
 }
 
-// Write writes the contexts, whole or not at all, for nobody else to read.
+// Write saves the contexts atomically, in a file that only the user can read.
 func (f *File) Write(getenv func(string) string) error {
 	path, err := path(getenv)
 	if err != nil {
@@ -107,7 +107,7 @@ func (f *File) Write(getenv func(string) string) error {
 	return nil
 }
 
-// Find returns the place of a context, -1 if there is none of that name.
+// Find returns the index of the named context, or -1 if there is none.
 func (f *File) Find(name string) int {
 	return slices.IndexFunc(f.Contexts, func(s Context) bool { return s.Name == name })
 }

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// What was written is read again, by its owner only; a file that nobody can read is named, with a remedy.
+// Saved contexts can be read back, and only by their owner. The error for an invalid file names the file and
+// a remedy.
 func TestFile(t *testing.T) {
 	dir := t.TempDir()
 	getenv := func(name string) string { return map[string]string{"HOME": dir}[name] }
@@ -27,7 +28,7 @@ func TestFile(t *testing.T) {
 	}
 	path := filepath.Join(dir, ".config", "port67", "contexts.yaml")
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("%v, %v, want a file for its owner", info, err)
+		t.Errorf("%v, %v, want mode 0600", info, err)
 	}
 	if err := os.WriteFile(path, []byte("contexts: [{nam: lab}]\n"), 0o600); err != nil {
 		t.Fatal(err)
