@@ -20,7 +20,7 @@ import (
 	"port67/storage/text"
 )
 
-// auditNoun is everything about the records of changes.
+// auditNoun returns the commands for the audit log.
 func (t *tool) auditNoun() *cobra.Command {
 	return noun("audit", "Show who changed what, and verify exported audit records",
 		`Show who changed what, and verify exported audit records. The cluster keeps the newest
@@ -75,8 +75,9 @@ func (t *tool) auditList() *cobra.Command {
 func (t *tool) auditShow() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use: "show NUMBER", Short: "Show one change, with all reservations that it changed",
-		Long: `Show one change by the number that the list has. Of a change of many reservations the
-list names a few. This shows all of them, as long as the history of the node goes back.`,
+		Long: `Show one change, by its number in dhcpctl audit list. If a change affected many
+reservations, the list names only a few. This command shows all of them, provided that
+the node's history still contains the change.`,
 		Example: "  dhcpctl audit show 8812", Args: exactly("NUMBER"),
 		RunE: func(c *cobra.Command, args []string) error {
 			n, err := strconv.ParseUint(args[0], 10, 64)
@@ -116,8 +117,8 @@ func (t *tool) auditExport() *cobra.Command {
 	req := &adminv1.ExportAuditRequest{}
 	c := &cobra.Command{
 		Use: "export", Short: "Export the audit records as JSON",
-		Long: `Write the audit records as JSON, one record a line, oldest first. To append new records
-to an earlier export, give the number of its last record with --after.`,
+		Long: `Write the audit records as JSON, one record per line, oldest first. To append new
+records to an earlier export, give the number of its last record with --after.`,
 		Example: "  dhcpctl audit export > audit.json\n  dhcpctl audit export --after 8812 >> audit.json",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -125,11 +126,11 @@ to an earlier export, give the number of its last record with --after.`,
 			return t.eachRecord(c, req, func(r *adminv1.AuditRecord) error { return t.showOne(r, nil) })
 		},
 	}
-	c.Flags().Uint64Var(&req.After, "after", 0, "export only records with a higher number than this")
+	c.Flags().Uint64Var(&req.After, "after", 0, "export only records after this record number")
 	return c
 }
 
-// eachRecord asks a node for records.
+// eachRecord requests audit records from a node and calls f for each record.
 func (t *tool) eachRecord(c *cobra.Command, req *adminv1.ExportAuditRequest,
 	f func(*adminv1.AuditRecord) error,
 ) error {
@@ -156,11 +157,11 @@ func (t *tool) auditVerify() *cobra.Command {
 	var offline bool
 	c := &cobra.Command{
 		Use: "verify FILE", Short: "Verify exported audit records",
-		Long: `Verify an export: that no record was changed, removed or inserted, and that its last
-record is the same in the cluster.
+		Long: `Verify that no record of an export was changed, removed or inserted, and that the last
+record matches the cluster's copy.
 
-With --offline no node is asked. Then a file that was rewritten as a whole is not
-detected, unless you compare the last hash with one that you have noted elsewhere.`,
+With --offline, no node is contacted. A file that was completely rewritten is then
+detected only if you compare its last hash with a hash that you have stored elsewhere.`,
 		Example: "  dhcpctl audit verify audit.json", Args: exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			records, err := readRecords(args[0])
@@ -168,8 +169,8 @@ detected, unless you compare the last hash with one that you have noted elsewher
 				return err
 			}
 			if n := access.Verify(records); n != 0 {
-				return fmt.Errorf("%s: record %d does not follow from the one before it: one of the two was changed, "+
-					"or records between them were removed", args[0], n)
+				return fmt.Errorf("%s: record %d does not match the preceding record: one of the two was changed, or "+
+					"records between them were removed", args[0], n)
 			}
 			last := records[len(records)-1]
 			if !offline {
@@ -182,11 +183,11 @@ detected, unless you compare the last hash with one that you have noted elsewher
 			return err
 		},
 	}
-	c.Flags().BoolVar(&offline, "offline", false, "check only the file, without asking a node")
+	c.Flags().BoolVar(&offline, "offline", false, "check only the file, without contacting a node")
 	return c
 }
 
-// knows asks a node whether its record of that number is the same as the last one in a file.
+// knows checks that the last record of a file matches the cluster's record with the same number.
 func (t *tool) knows(c *cobra.Command, file string, last access.Record) error {
 	same := false
 	req := &adminv1.ExportAuditRequest{After: last.Number - 1}
@@ -196,24 +197,24 @@ func (t *tool) knows(c *cobra.Command, file string, last access.Record) error {
 	})
 	switch {
 	case status.Code(err) == codes.FailedPrecondition:
-		return fmt.Errorf("%s: the cluster does not keep record %d any more: add --offline to check only the "+
-			"file", file, last.Number)
+		return fmt.Errorf("%s: the cluster no longer has record %d: add --offline to check "+
+			"only the file", file, last.Number)
 	case err == nil && !same:
-		return fmt.Errorf("%s: record %d is not the same in the cluster: the file was rewritten, or is from "+
+		return fmt.Errorf("%s: record %d differs from the cluster's copy: the file was rewritten, or is from "+
 			"another cluster",
 			file, last.Number)
 	}
 	return err
 }
 
-// readRecords reads an export.
+// readRecords reads the audit records from an exported file.
 func readRecords(name string) ([]access.Record, error) {
 	b, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
 	var records []access.Record
-	for line := range strings.Lines(text.Lenient(b)) { // PowerShell writes what ssh prints as UTF-16.
+	for line := range strings.Lines(text.Lenient(b)) { // PowerShell saves the output of ssh as UTF-16.
 		var m adminv1.AuditRecord
 		if err := protojson.Unmarshal([]byte(line), &m); err != nil {
 			return nil, fmt.Errorf("%s:%d: not a record written by dhcpctl audit export: %w", name,
@@ -226,7 +227,7 @@ func readRecords(name string) ([]access.Record, error) {
 				Subject: m.GetSubject(), Wall: m.GetTime().GetSeconds(),
 			},
 		}
-		previous, _ := hex.DecodeString(m.GetPrevious()) // What is no hash is none that fits.
+		previous, _ := hex.DecodeString(m.GetPrevious()) // An invalid hash fails verification later.
 		hash, _ := hex.DecodeString(m.GetHash())
 		copy(r.Previous[:], previous)
 		copy(r.Hash[:], hash)

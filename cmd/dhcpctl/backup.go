@@ -23,7 +23,7 @@ import (
 	"port67/storage/backup"
 )
 
-// backupNoun is everything about backups.
+// backupNoun returns the commands for backups.
 func (t *tool) backupNoun() *cobra.Command {
 	return noun("backup", "Create, verify and restore backups",
 		`Create, verify and restore backups. A backup is one file with the whole state of the
@@ -32,27 +32,27 @@ always encrypted with age, and signed by the cluster's certificate authority.`,
 		t.backupCreate(), t.backupVerify(), t.backupRestore(), t.backupSchedule())
 }
 
-// seal is for whom a backup is encrypted.
+// seal holds the flags that select the recipients of an encrypted backup.
 type seal struct {
 	recipients []string
-	passphrase string // the file that it is in
+	passphrase string // path of the passphrase file
 }
 
-// flags adds the flags that say so.
+// flags adds the encryption flags to c.
 func (s *seal) flags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&s.recipients, "recipient", nil,
-		"encrypt for this public key of age (age1…); may be repeated")
+		"encrypt for this age public key (age1…); may be repeated")
 	c.Flags().StringVar(&s.passphrase, "passphrase-file", "",
-		"encrypt for the passphrase in the first line of this file")
+		"encrypt with the passphrase in the first line of this file")
 }
 
-// request returns what a node is to be asked for. The passphrase stays here.
+// request builds the request for a backup. The passphrase is not sent to the node.
 func (s *seal) request(c *cobra.Command) (*adminv1.CreateBackupRequest, error) {
 	req := &adminv1.CreateBackupRequest{Recipients: slices.Clone(s.recipients)}
 	if s.passphrase == "" {
 		if len(s.recipients) == 0 {
-			return nil, usagef(c, "%s: --recipient or --passphrase-file is needed: a backup contains the keys of the "+
-				"cluster, so it is always encrypted", c.CommandPath())
+			return nil, usagef(c, "%s: --recipient or --passphrase-file is required: a backup contains the keys of "+
+				"the cluster, so it is always encrypted", c.CommandPath())
 		}
 		return req, nil
 	}
@@ -65,7 +65,7 @@ func (s *seal) request(c *cobra.Command) (*adminv1.CreateBackupRequest, error) {
 	return req, err
 }
 
-// backupCreate fetches a backup.
+// backupCreate returns the command that downloads a backup.
 func (t *tool) backupCreate() *cobra.Command {
 	var s seal
 	var dir string
@@ -77,17 +77,19 @@ func (t *tool) backupCreate() *cobra.Command {
 		Long: `Create a backup while the cluster is running. FILE must not exist yet; it appears only
 when it is complete and its signature has been verified.
 
-With --directory, the name is made of cluster, time and node. Add --keep to delete the
-oldest backups of this cluster there after the new one is complete.
+With --directory, the file is named after the cluster, the time and the node. Add --keep
+to delete this cluster's oldest backups in the directory once the new backup is
+complete.
 
-With --incremental, the file contains only what has changed since the newest backup in
-the directory. This is quick and small enough to do every minute, and a restore applies
-all these files. If there is no backup yet, or the node does not know where the newest
-one ends, a full backup is created instead; in the latter case at most once an hour.
+With --incremental, the file contains only the changes since the newest backup in the
+directory. Incremental backups are fast and small enough to create every minute, and a
+restore applies all of them. If there is no backup yet, a full backup is created
+instead. The same happens, at most once an hour, if the node does not know where the
+newest backup ends.
 
-Store the identity or the passphrase in another place than the backups: you cannot
-restore without it, and anybody who has both can control the cluster. age-keygen creates
-an identity and shows its recipient, the public key.`,
+Store the identity or the passphrase separately from the backups: you cannot restore
+without it, and anybody who has both can control the cluster. age-keygen creates an
+identity and shows its recipient, which is the public key.`,
 		Example: `  dhcpctl backup create port67.backup --recipient age1…
   dhcpctl backup create --directory /var/backups/port67 --keep 14 --recipient age1…
   dhcpctl backup create --directory /var/backups/port67 --incremental --recipient age1…`,
@@ -95,12 +97,12 @@ an identity and shows its recipient, the public key.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case (len(args) == 1) == (dir != ""):
-				return usagef(c, "%s: either FILE or --directory is needed", c.CommandPath())
+				return usagef(c, "%s: either FILE or --directory is required", c.CommandPath())
 			case keep < 0, keep > 0 && dir == "":
-				return usagef(c, "--keep %d: must be at least 1, and needs --directory", keep)
+				return usagef(c, "--keep %d: must be at least 1, and requires --directory", keep)
 			case incremental && (dir == "" || keep > 0 || s.passphrase != ""):
-				return usagef(c, "--incremental: needs --directory and --recipient, and takes neither --keep nor "+
-					"--passphrase-file")
+				return usagef(c, "--incremental: requires --directory and --recipient, and cannot be used with --keep "+
+					"or --passphrase-file")
 			}
 			req, err := s.request(c)
 			if err != nil {
@@ -130,27 +132,29 @@ an identity and shows its recipient, the public key.`,
 	}
 	s.flags(c)
 	c.Flags().StringVar(&dir, "directory", "",
-		"create the backup in this directory, and choose its name")
-	c.Flags().IntVar(&keep, "keep", 0, "keep only the newest backups of the cluster there (default all)")
+		"create the backup in this directory, with a generated name")
+	c.Flags().IntVar(&keep, "keep", 0,
+		"keep only this many of the cluster's backups in the directory (default all)")
 	c.Flags().BoolVar(&incremental, "incremental", false,
-		"only what has changed since the newest backup in the directory")
+		"back up only the changes since the newest backup in the directory")
 	return t.reads(renamed(c, map[string]string{"changes": "incremental"}))
 }
 
-// vacant refuses the name of a file that is there.
+// vacant returns an error if the file already exists.
 func vacant(name string) error {
 	if _, err := os.Lstat(name); err == nil {
-		return fmt.Errorf("%s: the file exists already: remove it, or choose another name", name)
+		return fmt.Errorf("%s: the file already exists: remove it, or choose another name", name)
 	}
 	return nil
 }
 
-// wholeWait is how long after a whole backup the next one is made because changes cannot go on from it: were
-// there one every minute, those of the days before would be the ones that are too many.
+// wholeWait is the minimum age of the newest backup before a full backup replaces an incremental backup that
+// the node cannot create. With a full backup every minute, --keep would delete the backups of earlier days.
 const wholeWait = time.Hour
 
-// fetchChanges writes what changed since the newest backup in a folder. Where there is none, or the node does
-// not remember where it ends, it writes a whole one, from which the next changes go on.
+// fetchChanges writes an incremental backup with the changes since the newest backup in dir. If there is no
+// backup, or the node does not know where it ends, fetchChanges writes a full backup as the base for the next
+// changes.
 func (t *tool) fetchChanges(c *cobra.Command, req *adminv1.CreateBackupRequest, dir string,
 ) (string, *backup.Archive, error) {
 	cluster, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
@@ -174,14 +178,14 @@ func (t *tool) fetchChanges(c *cobra.Command, req *adminv1.CreateBackupRequest, 
 	return t.fetchBackup(c, req, "", dir)
 }
 
-// fetchBackup writes a backup to a file called name or, if that is empty, to one of its own name in dir. It
-// returns the name.
+// fetchBackup writes a backup to the file name or, if name is empty, to a file with a generated name in dir.
+// It returns the file's name.
 func (t *tool) fetchBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, name, dir string,
 ) (_ string, a *backup.Archive, err error) {
 	if dir == "" {
 		dir = filepath.Dir(name)
 	}
-	f, err := os.CreateTemp(dir, ".port67-*.part") // Nobody else can read it.
+	f, err := os.CreateTemp(dir, ".port67-*.part") // Only the user can read the file.
 	if err != nil {
 		return "", nil, err
 	}
@@ -206,7 +210,8 @@ func (t *tool) fetchBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, n
 		name = filepath.Join(dir, a.Name())
 	}
 	if len(req.GetAfter()) > 0 && a.After == 0 {
-		return "", nil, errors.New("the node has an older release than this dhcpctl, and only creates full backups")
+		return "", nil, errors.New("the node runs an older release than this dhcpctl, and can create only " +
+			"full backups")
 	}
 	if err = vacant(name); err == nil {
 		err = os.Rename(f.Name(), name)
@@ -216,12 +221,12 @@ func (t *tool) fetchBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, n
 	}
 	folder, err := os.Open(dir)
 	if err != nil {
-		return name, a, nil // It is there; that it may not outlive a power cut is no reason to remove it.
+		return name, a, nil // The backup is complete, so keep it even if the folder cannot be synced.
 	}
 	return name, a, errors.Join(folder.Sync(), folder.Close())
 }
 
-// receiveBackup writes what a node sends, and tells somebody who waits how much that is.
+// receiveBackup writes the backup that a node sends, and shows the progress on a terminal.
 func (t *tool) receiveBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, to io.Writer) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
@@ -252,18 +257,18 @@ func (t *tool) receiveBackup(c *cobra.Command, req *adminv1.CreateBackupRequest,
 	}
 }
 
-// backupVerify checks a backup without a node.
+// backupVerify returns the command that verifies a backup without a node.
 func (t *tool) backupVerify() *cobra.Command {
 	var keys backup.Keys
 	c := &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Verify a backup",
-		Long: `Verify a backup without a node: that it is complete, and was not changed after the
-cluster signed it. With --ca, also check that it was signed by your cluster.
+		Long: `Verify that a backup is complete and was not changed after the cluster signed it. No
+node is needed. With --ca, also check that your own cluster signed the backup.
 
-With --identity or --passphrase-file, also decrypt it, and restore it in memory together
-with the incremental backups beside it. Do this regularly to be sure that you can
-restore.`,
+With --identity or --passphrase-file, also decrypt the backup and restore it in memory,
+together with the incremental backups in the same directory. Do this regularly to be
+sure that you can restore.`,
 		Example: `  dhcpctl backup verify port67.backup --ca /var/lib/port67/ca.crt
   dhcpctl backup verify port67.backup --identity key.txt`,
 		Args: exactly("FILE"),
@@ -285,8 +290,8 @@ restore.`,
 	return c
 }
 
-// checkBackup checks the signature of a backup. If there are keys, it restores it in memory, too, and says up
-// to which moment that reaches.
+// checkBackup checks the signature of a backup. If keys are given, it also restores the backup in memory and
+// returns the time of the restored state.
 func (t *tool) checkBackup(name string, keys backup.Keys) (a *backup.Archive, reaches time.Time, err error) {
 	line := t.line()
 	defer line.End()
@@ -305,14 +310,14 @@ func (t *tool) checkBackup(name string, keys backup.Keys) (a *backup.Archive, re
 	return a, reaches, f.Close()
 }
 
-// keyFlags adds the flags that name what opens a backup.
+// keyFlags adds the flags for the keys that decrypt a backup.
 func keyFlags(c *cobra.Command, keys *backup.Keys) {
 	c.Flags().StringVar(&keys.Identity, "identity", "",
-		"file with an identity of age (private key) to decrypt the backup")
+		"file with an age identity (private key) to decrypt the backup")
 	c.Flags().StringVar(&keys.Passphrase, "passphrase-file", "", "file with the passphrase in its first line")
 }
 
-// signedBy refuses a backup that is not of the cluster whose authority the user names.
+// signedBy returns an error if --ca is given and the backup was signed by a different CA.
 func (t *tool) signedBy(m *backup.Manifest) error {
 	if t.link.ca == "" {
 		return nil
@@ -328,8 +333,8 @@ func (t *tool) signedBy(m *backup.Manifest) error {
 	return nil
 }
 
-// showBackup prints what is known of a backup. reaches is the moment up to which it was restored in memory,
-// zero if it was not, nil if nobody asked.
+// showBackup prints the details of a backup. reaches is the time of the state that was restored in memory. It
+// is zero if the backup was not decrypted, and nil if the command does not verify the backup.
 func (t *tool) showBackup(name string, a *backup.Archive, reaches *time.Time) error {
 	fields := []field{
 		{"file", scalar(name)}, {"cluster_id", scalar(a.Cluster)}, {"node", scalar(a.Node)},
@@ -369,32 +374,32 @@ func (t *tool) showBackup(name string, a *backup.Archive, reaches *time.Time) er
 	})
 }
 
-// clusterRecoveryEnd lets new clients have addresses after a restore.
+// clusterRecoveryEnd returns the command that lets new clients get addresses after a restore.
 func (t *tool) clusterRecoveryEnd() *cobra.Command {
 	var probe bool
 	c := &cobra.Command{
 		Use:   "end",
 		Short: "Let new clients get addresses after a restore",
 		Long: `End the recovery after a restore, so that new clients get addresses at once. Without
-this command each pool opens when every lease has expired that it may have given after
-the backup; dhcpctl cluster status shows when. The leases in the backup stay with their
-clients in any case.
+this command, each pool opens when all leases that it may have granted after the backup
+have expired; dhcpctl cluster status shows the time. Clients keep the leases that are in
+the backup in either case.
 
-This is safe if no device uses an address that this cluster does not know: all devices
-were off, or all have renewed since the restore. Otherwise two devices may get the same
-address.
+Ending the recovery is safe if no device uses an address that this cluster does not know
+about, for example because all devices were off or all have renewed since the restore.
+Otherwise two devices may get the same address.
 
-With --probe, the cluster first checks each address with ARP and ping, whatever the
-configuration says about probing, and does not give it to a new client if a device
-answers. It does so until the recovery would have ended. A sleeping device does not
-answer; behind a relay agent there is only ping, which devices may ignore. To stop these
+With --probe, the cluster first checks each address with ARP and ping, even if probing
+is off in the configuration, and does not assign the address if a device answers. These
+checks continue until the recovery would have ended. A sleeping device does not answer,
+and behind a relay agent only ping is possible, which devices may ignore. To stop the
 checks, run the command again without --probe.`,
 		Example: "  dhcpctl cluster status\n  dhcpctl cluster recovery end --probe",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			question := "Give addresses to new clients, even if unknown devices may use them?"
 			if probe {
-				question = "Give addresses to new clients, if no device answers at them?"
+				question = "Give addresses to new clients if no device answers a probe?"
 			}
 			if err := t.confirm(c, "%s", question); err != nil {
 				return err
@@ -407,7 +412,7 @@ checks, run the command again without --probe.`,
 				return err
 			}
 			if probe {
-				return t.report(resp, "recovery ended: new clients get addresses at which no device answers")
+				return t.report(resp, "recovery ended: new clients get addresses for which no device answers a probe")
 			}
 			return t.report(resp, "recovery ended: new clients get addresses")
 		},
@@ -417,19 +422,20 @@ checks, run the command again without --probe.`,
 	return t.asks(c)
 }
 
-// backupRestore makes a new cluster from a backup, by the service itself.
+// backupRestore returns the command that creates a new cluster from a backup by running port67d.
 func (t *tool) backupRestore() *cobra.Command {
 	var keys backup.Keys
 	var node, conf, until string
 	c := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Create a new cluster from a backup, on this machine",
-		Long: `Create a new cluster from a backup, with this machine as its first node. It is the same
-as port67d init --restore, and applies the incremental backups beside FILE.
+		Long: `Create a new cluster from a backup, with this machine as its first node. The incremental
+backups in the same directory as FILE are also applied. This command is the same as
+port67d init --restore.
 
-Use it only if the old cluster is lost: none of its nodes may run any more. The data
-folder must be empty. During the recovery that follows, new clients get no address; see
-dhcpctl cluster status.`,
+Use it only if the old cluster is lost: none of the old nodes may still be running. The
+data folder must be empty. During the recovery that follows, new clients get no address;
+see dhcpctl cluster status.`,
 		Example: `  dhcpctl backup restore port67.backup --identity key.txt --node /etc/port67/node.yaml
   dhcpctl backup restore port67.backup --identity key.txt --until '2026-11-24 14:02'`,
 		Args: exactly("FILE"),
@@ -468,7 +474,7 @@ dhcpctl cluster status.`,
 	}
 	keyFlags(c, &keys)
 	c.Flags().StringVar(&node, "node", "", "node file of the new node (default /etc/port67/node.yaml)")
-	c.Flags().StringVar(&conf, "config", "", "configuration to use instead of that in the backup")
+	c.Flags().StringVar(&conf, "config", "", "configuration to use instead of the one in the backup")
 	c.Flags().StringVar(&until, "until", "",
 		"restore the state at this time, as in '2026-11-24 14:02' (default: the latest)")
 	return c

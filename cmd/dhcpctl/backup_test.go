@@ -18,8 +18,8 @@ import (
 	"port67/storage/backup"
 )
 
-// TestBackupCreate_StartsOver: where the node does not know the end of the newest backup, changes cannot go on from
-// it. A whole one is made, unless that was done just before.
+// If the node does not know where the newest backup ends, it cannot create an incremental backup. A full
+// backup is created instead, unless the newest backup is recent.
 func TestBackupCreate_StartsOver(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "admin.sock")
 	_, stop, err := serve(socket)

@@ -6,7 +6,7 @@ import (
 	"port67/internal/book"
 )
 
-// What the operator's pages tell to type is known to the tool.
+// Every dhcpctl command in the operator's pages is valid.
 func TestBook_AreUnderstood(t *testing.T) {
 	all, err := book.Commands("../..", "dhcpctl")
 	if err != nil || len(all) == 0 {
@@ -20,7 +20,7 @@ func TestBook_AreUnderstood(t *testing.T) {
 	}
 }
 
-// TestHelp: what a user reads is reviewed, as docs/dhcpctl.md.
+// TestHelp checks that docs/dhcpctl.md matches the help texts, so that changes to them are reviewed.
 func TestHelp(t *testing.T) {
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
 	if err := book.Reference(tool.root(), "../../docs", updating()); err != nil {

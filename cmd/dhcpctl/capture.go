@@ -13,7 +13,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// captureCommand shows the messages that a node receives and sends.
+// captureCommand returns the command that shows the messages a node receives and sends.
 func (t *tool) captureCommand() *cobra.Command {
 	req := &adminv1.CaptureMessagesRequest{}
 	var node, file string
@@ -22,13 +22,13 @@ func (t *tool) captureCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "capture",
 		Short: "Show the DHCP messages that a node receives and sends",
-		Long: `Show the DHCP messages that a node receives and sends, one a line, until Ctrl-C; or
-write them to a pcapng file for Wireshark (-w). Use it to find out whether a client's
-messages arrive, and why it gets no answer: the last column is the outcome of the
-exchange, see docs/outcomes.md. In the file it is the comment of the packet. Replies of
-other DHCP servers are shown if the node receives them.
+		Long: `Show the DHCP messages that a node receives and sends, one per line, until you press
+Ctrl-C. With -w, write them to a pcapng file for Wireshark. Use this command to find out
+whether a client's messages arrive and why the client gets no answer. The last column is
+the outcome of the exchange (see docs/outcomes.md); in the file, the outcome is the
+packet comment. Replies of other DHCP servers are shown if the node receives them.
 
-For each client one node answers, and the others report handled_elsewhere. --all-nodes
+One node answers each client, and the other nodes report handled_elsewhere. --all-nodes
 shows the messages of all nodes, sorted by time, with a delay of 2 seconds.
 
 The capture never slows the node down. If messages arrive faster than they can be shown,
@@ -65,14 +65,15 @@ some are dropped and counted.`,
 	f.StringVar(&req.ClientId, "client-id", "",
 		"only messages with this client identifier (option 61): hex digits with the type octet, or text:NAME")
 	f.StringVar(&req.Address, "address", "",
-		"only messages that contain this IPv4 address, or come from it or go to it")
+		"only messages that contain this IPv4 address, or have it as source or destination")
 	f.StringVar(&req.Interface, "interface", "", "only messages on this interface of the node")
-	f.StringVar(&node, "node", "", "capture on this node (default: the one that dhcpctl is connected to)")
-	f.BoolVar(&all, "all-nodes", false, "capture on all nodes; needs --server or --context")
+	f.StringVar(&node, "node", "", "capture on this node (default: the node that dhcpctl is connected to)")
+	f.BoolVar(&all, "all-nodes", false, "capture on all nodes; requires --server or --context")
 	return renamed(c, map[string]string{"messages": "count"})
 }
 
-// capture shows or writes what nodes capture, until there were so many messages, or for ever if that is 0.
+// capture prints the captured messages or writes them to a file. It stops after the given number of messages;
+// 0 means no limit.
 func (t *tool) capture(ctx context.Context, streams []*captureStream, file string, messages int) error {
 	var names []string
 	var sources []capture.Source
@@ -85,7 +86,7 @@ func (t *tool) capture(ctx context.Context, streams []*captureStream, file strin
 			sources = append(sources, capture.Source{Node: s.node})
 		}
 	}
-	fmt.Fprintf(t.err, "capturing at %s, press Ctrl-C to stop\n", joinWords(names))
+	fmt.Fprintf(t.err, "capturing on %s, press Ctrl-C to stop\n", joinWords(names))
 	if file == "" {
 		return t.follow(ctx, streams, messages, func(node string, m *adminv1.CapturedMessage) error {
 			if len(streams) > 1 {

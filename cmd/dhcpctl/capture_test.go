@@ -18,7 +18,7 @@ import (
 	"port67/storage"
 )
 
-// TestCapture has dhcpctl capture two messages of a node, in each of its ways to show them.
+// TestCapture captures two messages from a node in each output format.
 func TestCapture(t *testing.T) {
 	cluster, err := admintest.Sample()
 	if err != nil {
@@ -70,7 +70,7 @@ func TestCapture(t *testing.T) {
 			_ = stderr.Close()
 		}()
 		lines := bufio.NewReader(said)
-		if line, err := lines.ReadString('\n'); err != nil || line != "capturing at n1, press Ctrl-C to stop\n" {
+		if line, err := lines.ReadString('\n'); err != nil || line != "capturing on n1, press Ctrl-C to stop\n" {
 			t.Fatalf("%s: %q, %v", name, line, err)
 		}
 		for range 2 {
@@ -94,7 +94,7 @@ func TestCapture(t *testing.T) {
 	}
 }
 
-// Through a saved context dhcpctl reaches the node that is asked for, and all that live; n3 is dead.
+// With a saved context, dhcpctl captures on the requested node, or on all running nodes. n3 is down.
 func TestCapture_OtherNodes(t *testing.T) {
 	ours, home := admintest.NewAuthority(t), t.TempDir()
 	cert, key, ca := ours.Files(t, ours.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
@@ -111,7 +111,7 @@ func TestCapture_OtherNodes(t *testing.T) {
 			t.Fatal(r)
 		}
 	}
-	// dhcpctl returns what it writes before it captures, and what after two messages of each node.
+	// dhcpctl returns the output before the capture starts, and the output after two messages from each node.
 	dhcpctl := func(args ...string) (before, after string) {
 		t.Helper()
 		r, w := io.Pipe()
@@ -141,12 +141,12 @@ func TestCapture_OtherNodes(t *testing.T) {
 	}
 	dhcpctl("context", "add", "lab", "--server", oneAddr, "--cert", cert, "--key", key, "--ca", ca)
 	before, after := dhcpctl("--context", "lab", "capture", "--count", "2", "--node", "other")
-	if before != "capturing at other, press Ctrl-C to stop\n" || strings.Count(after, "heard  eth0 ") != 2 {
+	if before != "capturing on other, press Ctrl-C to stop\n" || strings.Count(after, "heard  eth0 ") != 2 {
 		t.Errorf("--node other: %s%s", before, after)
 	}
 	before, after = dhcpctl("--context", "lab", "capture", "--count", "4", "--all-nodes")
 	if !strings.HasPrefix(before, "not captured: node n3: no node reachable: ") ||
-		!strings.HasSuffix(before, "\ncapturing at n1, other, press Ctrl-C to stop\n") ||
+		!strings.HasSuffix(before, "\ncapturing on n1, other, press Ctrl-C to stop\n") ||
 		strings.Count(after, "heard  n1:eth0 ") != 2 || strings.Count(after, "heard  other:eth0 ") != 2 {
 		t.Errorf("--all-nodes: %s%s", before, after)
 	}

@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	// captureStartMax is how long a node may take to begin a capture.
+	// captureStartMax is the timeout for a node to start a capture.
 	captureStartMax = 5 * time.Second
-	// reorderWindow is how long a message waits for older ones of other nodes. A node holds one for up to a
-	// second, until it knows how the exchange ended.
+	// reorderWindow is the time for which a message is buffered so that older messages from other nodes can be
+	// shown first. A node delays a message by up to a second, until it knows the outcome of the exchange.
 	reorderWindow = 2 * time.Second
 )
 
@@ -35,8 +35,8 @@ type captureStream struct {
 	stream     grpc.ServerStreamingClient[adminv1.CaptureMessagesResponse]
 }
 
-// startCaptures starts a capture on the node that dhcpctl is connected to, or on all nodes. If some of all
-// cannot capture, it prints which and why, and goes on with the others.
+// startCaptures starts a capture on the node that dhcpctl is connected to, or on all nodes. If some nodes
+// cannot capture, it prints their errors and continues with the other nodes.
 func (t *tool) startCaptures(ctx context.Context, c *cobra.Command, req *adminv1.CaptureMessagesRequest,
 	all bool,
 ) ([]*captureStream, error) {
@@ -54,7 +54,7 @@ func (t *tool) startCaptures(ctx context.Context, c *cobra.Command, req *adminv1
 		return nil, err
 	}
 	streams := make([]*captureStream, len(members.GetNodes()))
-	failures := make([]string, len(streams)) // why a node does not capture; empty if it does
+	failures := make([]string, len(streams)) // the error of each node; empty if the node is capturing
 	var asked sync.WaitGroup
 	for i, n := range members.GetNodes() {
 		asked.Go(func() {
@@ -86,7 +86,7 @@ func (t *tool) startCaptures(ctx context.Context, c *cobra.Command, req *adminv1
 	return streams, nil
 }
 
-// startCapture starts a capture on a node, and returns when the node has confirmed that it captures.
+// startCapture starts a capture on a node, and returns when the node has confirmed the start.
 func (t *tool) startCapture(ctx context.Context, l *link, conn *grpc.ClientConn,
 	req *adminv1.CaptureMessagesRequest,
 ) (*captureStream, error) {
@@ -107,7 +107,7 @@ func (t *tool) startCapture(ctx context.Context, l *link, conn *grpc.ClientConn,
 	return &captureStream{first.GetNodeName(), first.GetInterfaces(), l, stream}, nil
 }
 
-// captured is a message of a stream, or the error with which the stream has ended.
+// captured is a message from a stream, or the error that ended the stream.
 type captured struct {
 	from    *captureStream
 	message *adminv1.CapturedMessage
@@ -129,9 +129,9 @@ func (s *captureStream) receive(ctx context.Context, to chan<- captured) {
 	}
 }
 
-// follow merges the streams and passes their messages to show, sorted by time. It ends after so many messages
-// (0: no limit), when the user stops it, or when all streams have ended, and then prints how many messages
-// there were.
+// follow merges the streams and passes their messages to show, sorted by time. It stops after the given
+// number of messages (0: no limit), when the user interrupts it, or when all streams have ended. Then it
+// prints the number of messages.
 func (t *tool) follow(ctx context.Context, streams []*captureStream, messages int,
 	show func(node string, m *adminv1.CapturedMessage) error,
 ) error {
@@ -181,12 +181,12 @@ func (t *tool) follow(ctx context.Context, streams []*captureStream, messages in
 	return nil
 }
 
-// streamEnded prints which node has stopped to capture, if other streams are still open. After the last one
-// it returns the error, nil if the node has ended the stream in order.
+// streamEnded reports that a node has stopped capturing, if other streams are still open. For the last stream
+// it returns the error instead, or nil if the node closed the stream normally.
 func (t *tool) streamEnded(last captured, open int) error {
 	switch {
 	case open > 0:
-		fmt.Fprintf(t.err, "not captured any more: node %s: %s\n", last.from.node, last.from.link.inWords(last.err))
+		fmt.Fprintf(t.err, "capture stopped: node %s: %s\n", last.from.node, last.from.link.inWords(last.err))
 		return nil
 	case errors.Is(last.err, io.EOF):
 		return nil

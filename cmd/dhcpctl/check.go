@@ -16,7 +16,8 @@ import (
 	"port67/server/findings"
 )
 
-// level is how a check ends for a monitoring system, and its exit code (Monitoring Plugins guidelines).
+// level is the state of a check for a monitoring system, and also its exit code (Monitoring Plugins
+// guidelines).
 type level int
 
 // The levels.
@@ -24,27 +25,29 @@ const (
 	levelOK level = iota
 	levelWarning
 	levelCritical
-	levelUnknown // The check could not be made.
+	levelUnknown // The check could not be run.
 )
 
 // String returns the word that monitoring systems show.
 func (l level) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[l] }
 
-// checked is what a check says: in one line, with performance data behind a bar.
+// checked is the result of a check. It is printed as one line, with the performance data after a vertical
+// bar.
 type checked struct {
 	level level
 	text  string
 	data  []string // as in 'label'=value;warning;critical;min;max
 }
 
-// checkNoun is everything that monitoring systems run. Whatever goes wrong there is said in their form.
+// checkNoun returns the commands for monitoring systems. They also report their own errors in the plugin
+// format.
 func (t *tool) checkNoun() *cobra.Command {
 	c := noun("check", "Check the cluster from a monitoring system",
 		`Check the cluster from Nagios, Icinga, Checkmk and other systems that run monitoring
 plugins. A check prints one line with performance data. Its exit code is 0 for OK, 1 for
-WARNING, 2 for CRITICAL, and 3 for UNKNOWN if it could not check.
+WARNING, 2 for CRITICAL, and 3 for UNKNOWN if the check could not be run.
 
--o nagios is the default here; json and yaml say the same for programs.`,
+-o nagios is the default here; json and yaml give the same result for programs.`,
 		t.checkPools(), t.checkCluster())
 	c.RunE = func(c *cobra.Command, args []string) error { return t.tell(unchecked(nounOnly(c, args))) }
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return t.tell(unchecked(err)) })
@@ -60,7 +63,7 @@ WARNING, 2 for CRITICAL, and 3 for UNKNOWN if it could not check.
 	return c
 }
 
-// check makes c a check. It has no arguments.
+// check sets up c as a monitoring check without arguments.
 func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checked, error)) *cobra.Command {
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -76,10 +79,11 @@ func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checked, error)
 	return c
 }
 
-// unchecked says why nothing was checked.
+// unchecked returns the UNKNOWN result for an error that prevented the check.
 func unchecked(err error) checked { return checked{level: levelUnknown, text: err.Error()} }
 
-// unanswered says that no node answers, which clients may notice, or what else kept this one from checking.
+// unanswered converts an error into a result. The result is CRITICAL if no node answers, because clients may
+// be affected, and UNKNOWN otherwise.
 func (t *tool) unanswered(err error) checked {
 	var usage *usageError
 	if errors.As(err, &usage) {
@@ -93,7 +97,7 @@ func (t *tool) unanswered(err error) checked {
 	return out
 }
 
-// tell prints what a check says, and ends with its exit code.
+// tell prints the result of a check, and returns an error with its exit code unless the result is OK.
 func (t *tool) tell(c checked) error {
 	err := t.showFields([]field{
 		{"state", scalar(c.level.String())}, {"exit_code", scalar(int(c.level))}, {"text", scalar(c.text)},
@@ -112,22 +116,23 @@ func (t *tool) tell(c checked) error {
 	return &doneError{int(c.level)}
 }
 
-// The use of pools from which on there is a warning, and then a problem, in per cent.
+// The default thresholds for pool usage, in percent.
 const (
 	usualWarning  = "80"
 	usualCritical = "95"
 )
 
-// checkPools checks how full the pools are.
+// checkPools returns the command that checks pool usage.
 func (t *tool) checkPools() *cobra.Command {
 	var warning, critical, subnet string
 	c := t.check(&cobra.Command{
 		Use:   "pools",
 		Short: "Check how full the pools are",
-		Long: `Check how full the pools are, of addresses of IPv4 and IPv6 and of prefixes. The fullest
-ones are named first. An address counts as used if no other client can get it now.
+		Long: `Check how full the IPv4, IPv6 and prefix pools are. The fullest pools are listed first.
+An address counts as used if no other client can get it now.
 
-The node that answers uses its own copy, so the check also works without a quorum.`,
+The node that answers uses its local copy of the data, so the check also works without a
+quorum.`,
 		Example: `  dhcpctl check pools -o nagios
   dhcpctl check pools --warning 70 --critical 90 --subnet 10.67.0.0/16`,
 	}, func(c *cobra.Command) (checked, error) {
@@ -149,17 +154,17 @@ The node that answers uses its own copy, so the check also works without a quoru
 		return limits.pools(list), nil
 	})
 	c.Flags().StringVar(&warning, "warning", usualWarning,
-		"per cent of a pool in use from which on it is WARNING")
+		"pool usage in percent at which the state is WARNING")
 	c.Flags().StringVar(&critical, "critical", usualCritical,
-		"per cent of a pool in use from which on it is CRITICAL")
+		"pool usage in percent at which the state is CRITICAL")
 	c.Flags().StringVar(&subnet, "subnet", "", "only the pools of this subnet")
 	return c
 }
 
-// limits are shares of a pool in per cent.
+// limits are the thresholds for pool usage, in percent.
 type limits struct{ warning, critical uint64 }
 
-// parseLimits reads them as in 80 or 80%.
+// parseLimits parses the thresholds, which are written as 80 or 80%.
 func parseLimits(warning, critical string) (l limits, err error) {
 	for _, f := range []struct {
 		name, text string
@@ -167,7 +172,7 @@ func parseLimits(warning, critical string) (l limits, err error) {
 	}{{"warning", warning, &l.warning}, {"critical", critical, &l.critical}} {
 		*f.to, err = strconv.ParseUint(strings.TrimSuffix(f.text, "%"), 10, 8)
 		if err != nil || *f.to == 0 || *f.to > 100 {
-			return l, fmt.Errorf("--%s %s: write per cent, from 1 to 100", f.name, f.text)
+			return l, fmt.Errorf("--%s %s: must be a percentage from 1 to 100", f.name, f.text)
 		}
 	}
 	if l.warning > l.critical {
@@ -176,13 +181,13 @@ func parseLimits(warning, critical string) (l limits, err error) {
 	return l, nil
 }
 
-// filled is a pool, and how much of it is used in per cent, rounded down.
+// filled is a pool's name and its usage in percent, rounded down.
 type filled struct {
 	name  string
 	share uint64
 }
 
-// fullestMax is how many pools are named.
+// fullestMax is the maximum number of pools that the result names.
 const fullestMax = 3
 
 // pools checks the pools of subnets.
@@ -227,13 +232,14 @@ func (l limits) pools(subnets []*adminv1.Subnet) checked {
 	return out
 }
 
-// checkCluster checks quorum and nodes.
+// checkCluster returns the command that checks the quorum and the nodes.
 func (t *tool) checkCluster() *cobra.Command {
 	return t.check(&cobra.Command{
 		Use:   "cluster",
-		Short: "Check quorum, nodes, and what keeps clients from being served",
-		Long: `Check the quorum, the nodes, and what keeps clients from being served, as dhcpctl doctor
-does under "cluster". The first problem is told with what to do about it.`,
+		Short: "Check the quorum, the nodes, and problems that affect clients",
+		Long: `Check the quorum, the nodes, and problems that prevent clients from being served. These
+are the "cluster" checks of dhcpctl doctor. The most serious problem is shown with its
+remedy.`,
 		Example: "  dhcpctl check cluster -o nagios",
 	}, func(c *cobra.Command) (checked, error) {
 		st, err := t.status(c)
@@ -244,7 +250,7 @@ does under "cluster". The first problem is told with what to do about it.`,
 	})
 }
 
-// checkedCluster says what a cluster has, the worst first.
+// checkedCluster converts the cluster's status into a result that reports the most serious finding.
 func checkedCluster(st *adminv1.GetStatusResponse) checked {
 	var found []findings.Finding
 	for _, f := range findings.Examine(&findings.Facts{Status: st}) {

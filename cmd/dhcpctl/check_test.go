@@ -7,7 +7,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// TestCheckPools: the worst pool decides, and every pool has its performance data.
+// The fullest pool determines the state, and every pool has performance data.
 func TestCheckPools(t *testing.T) {
 	pool := func(name string, length uint32, used, size uint64) *adminv1.Pool {
 		return &adminv1.Pool{Range: name, Length: length, Usage: &adminv1.Usage{Used: used, Size: size}}

@@ -12,10 +12,10 @@ import (
 	"port67/server/findings"
 )
 
-// digestLenShown is how much of a digest people compare.
+// digestLenShown is the number of characters of a digest that are shown without -o wide.
 const digestLenShown = 16
 
-// clusterNoun is everything about the cluster as a whole.
+// clusterNoun returns the commands for the cluster as a whole.
 func (t *tool) clusterNoun() *cobra.Command {
 	return noun("cluster", "Show the cluster, and change its members",
 		"Show the cluster, let nodes join it, remove them, and change its leader.",
@@ -29,7 +29,7 @@ some time.`,
 			t.clusterUpgradeStatus(), t.clusterUpgradeWait(), t.clusterUpgradeFinalize()))
 }
 
-// clusterStatus shows members, leader and quorum as one node sees them.
+// clusterStatus returns the command that shows the members, the leader and the quorum as one node sees them.
 func (t *tool) clusterStatus() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
@@ -37,7 +37,7 @@ func (t *tool) clusterStatus() *cobra.Command {
 		Long: `Show the quorum, the leader and all nodes, as seen by one node. This works without a
 quorum.
 
-The line quorum says how many more nodes may fail. In the table, * marks the node that
+The quorum line shows how many more nodes may fail. In the table, * marks the node that
 answers this command. LAG is how many log entries a node is behind the leader. ANSWERED
 is the node's share of the leases that were granted or renewed in the last ten minutes.
 Nodes that have applied the same log entry must have the same digest.`,
@@ -54,13 +54,13 @@ Nodes that have applied the same log entry must have the same digest.`,
 	}
 }
 
-// status fetches what one node knows of the cluster.
+// status fetches the cluster status as the connected node sees it.
 func (t *tool) status(c *cobra.Command) (*adminv1.GetStatusResponse, error) {
 	return call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
 		&adminv1.GetStatusRequest{})
 }
 
-// statusForPeople prints a status as a page.
+// statusForPeople prints the cluster status in human-readable form.
 func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	leader := "none known"
 	if st.GetLeaderId() != "" {
@@ -115,7 +115,7 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	return nil
 }
 
-// nameOr returns a name, or the ID of what has none.
+// nameOr returns name, or id if name is empty.
 func nameOr(name, id string) string {
 	if name == "" {
 		return id
@@ -123,14 +123,14 @@ func nameOr(name, id string) string {
 	return name
 }
 
-// clusterToken makes a token with which a node can join.
+// clusterToken returns the command that creates a join token.
 func (t *tool) clusterToken() *cobra.Command {
 	var valid time.Duration
 	c := &cobra.Command{
 		Use:   "token",
 		Short: "Create a token for a new node",
 		Long: `Create a token with which one new node can join the cluster, and show the command to run
-there. Keep the token secret: anybody who has it can become a member.`,
+on that node. Keep the token secret: anybody who has it can become a member.`,
 		Example: "  dhcpctl cluster token\n  dhcpctl cluster token --valid-for 10m -o json | jq -r .token",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -159,7 +159,7 @@ there. Keep the token secret: anybody who has it can become a member.`,
 	return t.changes(c)
 }
 
-// clusterRemove ends a membership.
+// clusterRemove returns the command that removes a node from the cluster.
 func (t *tool) clusterRemove() *cobra.Command {
 	return t.asks(&cobra.Command{
 		Use:   "remove NODE",
@@ -173,7 +173,7 @@ The command is refused if the cluster would lose its quorum.`,
 		Example: "  dhcpctl node drain n3\n  dhcpctl cluster remove n3",
 		Args:    exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			// By its ID it is this member that goes, and none that came under the same name while the question stood.
+			// Remove the node by ID, in case another node joins under the same name while the prompt is open.
 			n, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetNode,
 				&adminv1.GetNodeRequest{Node: args[0]})
 			if err != nil {
@@ -193,13 +193,13 @@ The command is refused if the cluster would lose its quorum.`,
 	})
 }
 
-// clusterTransfer hands leadership over.
+// clusterTransfer returns the command that transfers leadership.
 func (t *tool) clusterTransfer() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:   "transfer [NODE]",
 		Short: "Make another node the leader",
-		Long: `Make NODE the leader, or without NODE the most up-to-date follower. Clients do not
-notice it.`,
+		Long: `Make NODE the leader. Without NODE, the most up-to-date follower becomes the leader.
+Clients are not affected.`,
 		Example: "  dhcpctl cluster transfer\n  dhcpctl cluster transfer n2",
 		Args:    between(0, "NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -217,18 +217,19 @@ notice it.`,
 	})
 }
 
-// clusterAdvanceTime moves cluster time.
+// clusterAdvanceTime returns the command that moves cluster time forward.
 func (t *tool) clusterAdvanceTime() *cobra.Command {
 	return t.asks(&cobra.Command{
 		Use:   "advance-time DURATION",
 		Short: "Expire leases earlier after an outage of the whole cluster",
 		Long: `Move cluster time forward, which cannot be undone. While the whole cluster is down,
 cluster time stops, so all leases are kept for longer. If addresses are scarce after
-such an outage, this command makes up for it: all leases end earlier by DURATION.
+such an outage, this command compensates: all leases expire earlier by DURATION.
 
-It is safe only if all clients were off during the outage, and none has renewed since.
-Otherwise an address may be given to a new client while its old one still uses it. So
-run it right after the cluster has started. All nodes must be running.`,
+This is safe only if all clients were off during the outage and none has renewed since.
+Otherwise an address may be given to a new client while the previous client still uses
+it. Therefore run the command right after the cluster has started. All nodes must be
+running.`,
 		Example: "  dhcpctl cluster advance-time 6h --dry-run\n  dhcpctl cluster advance-time 6h",
 		Args:    exactly("DURATION"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -11,22 +11,22 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// offersMax is how many addresses are offered to the shell at most: nobody reads more.
+// offersMax is the maximum number of completions requested from a node. A longer list would not be read.
 const offersMax = 50
 
-// wordsTime is how long the shell waits for words from a node.
+// wordsTime is the timeout for fetching completions from a node.
 const wordsTime = 3 * time.Second
 
-// completer is what cobra asks for the words that can stand next.
+// completer is the function that cobra calls to get completions.
 type completer = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective)
 
-// completionCommand prints the completion script of a shell.
+// completionCommand returns the command that prints a shell completion script.
 func (t *tool) completionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish",
-		Short: "Print the completion script of a shell",
-		Long: `Print the completion script of a shell. It completes commands, flags and contexts, and,
-if a node can be reached, also names of nodes, subnets, addresses, reservations and
+		Short: "Print a shell completion script",
+		Long: `Print a shell completion script. The script completes commands, flags and contexts. If a
+node can be reached, it also completes node names, subnets, addresses, reservations and
 revisions.`,
 		Example: `  dhcpctl completion bash > /etc/bash_completion.d/dhcpctl
   dhcpctl completion zsh > "${fpath[1]}/_dhcpctl"
@@ -42,13 +42,13 @@ revisions.`,
 			case "fish":
 				return c.Root().GenFishCompletion(t.out, true)
 			}
-			return usagef(c, "completion %s: one of bash, zsh, fish", args[0])
+			return usagef(c, "completion %s: must be bash, zsh or fish", args[0])
 		},
 	}
 }
 
-// complete adds completions to a command and all below it: an argument by its name in the usage, a flag by
-// its own. A command that has some already keeps them.
+// complete adds completions to a command and its subcommands. Arguments are recognized by their name in the
+// usage line, and flags by the flag name. Existing completions are kept.
 func (t *tool) complete(c *cobra.Command) {
 	if !c.HasParent() {
 		formats := cobra.FixedCompletions(outputFormats(), cobra.ShellCompDirectiveNoFileComp)
@@ -84,13 +84,13 @@ func (t *tool) complete(c *cobra.Command) {
 	}
 }
 
-// yamlFiles lets the shell offer YAML files.
+// yamlFiles completes the names of YAML files.
 func yamlFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return []string{"yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt
 }
 
-// offer makes a completer out of what lists words that begin with a text. A node that cannot be reached
-// offers nothing: the shell is no place for errors.
+// offer builds a completer from a function that lists candidates for a prefix. If no node can be reached,
+// there are no completions, because error messages would disturb the command line.
 func (t *tool) offer(list func(c *cobra.Command, begin string) ([]string, error)) completer {
 	return func(c *cobra.Command, args []string, begin string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -105,7 +105,7 @@ func (t *tool) offer(list func(c *cobra.Command, begin string) ([]string, error)
 	}
 }
 
-// nodeNames lists the members.
+// nodeNames lists the names of the nodes.
 func (t *tool) nodeNames(c *cobra.Command, _ string) (names []string, err error) {
 	resp, err := call(t, c, wordsTime, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.ListNodes,
 		&adminv1.ListNodesRequest{})
@@ -134,7 +134,7 @@ func (t *tool) leaseAddresses(c *cobra.Command, begin string) (addresses []strin
 	return addresses, err
 }
 
-// reservationKeys lists what reservations can be named by.
+// reservationKeys lists the addresses and hardware addresses that identify reservations.
 func (t *tool) reservationKeys(c *cobra.Command, begin string) (keys []string, err error) {
 	resp, err := call(t, c, wordsTime, adminv1.NewReservationServiceClient,
 		adminv1.ReservationServiceClient.ListReservations,

@@ -17,10 +17,11 @@ import (
 	"port67/storage/configfile"
 )
 
-// strandedShown is how many stranded leases are named to people, and how many things of others.
+// strandedShown is the maximum number of stranded leases, and of overwritten changes, in human-readable
+// output.
 const strandedShown = 10
 
-// configNoun is everything about the replicated configuration.
+// configNoun returns the commands for the replicated configuration.
 func (t *tool) configNoun() *cobra.Command {
 	return noun("config", "Show, check and change the configuration",
 		`Show, check and change the configuration, which is the same on all nodes. FILE is a YAML
@@ -49,7 +50,7 @@ func (t *tool) readSource(name string) (string, error) {
 	return text, nil
 }
 
-// sourceName is what a file is called in problems.
+// sourceName returns the name under which a file appears in error messages.
 func sourceName(name string) string {
 	if name == "-" {
 		return "stdin"
@@ -57,17 +58,17 @@ func sourceName(name string) string {
 	return name
 }
 
-// configShow prints the configuration.
+// configShow returns the command that prints the configuration.
 func (t *tool) configShow() *cobra.Command {
 	var revision uint64
 	c := &cobra.Command{
 		Use:   "show",
 		Short: "Print the configuration",
-		Long: `Print the configuration in force as it was written, or an earlier revision.
+		Long: `Print the active configuration, or an earlier revision, exactly as it was written.
 
-To change it, save it to a file, edit that, and run dhcpctl config apply. Keep the first
-line, which names the revision: it lets dhcpctl notice what others have changed in the
-meantime.`,
+To change the configuration, save it to a file, edit the file, and run dhcpctl config
+apply. Keep the first line, which names the revision: dhcpctl uses it to detect changes
+that others have made in the meantime.`,
 		Example: "  dhcpctl config show > dhcp.yaml\n  dhcpctl config show --revision 3",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -81,18 +82,18 @@ meantime.`,
 			})
 		},
 	}
-	c.Flags().Uint64Var(&revision, "revision", 0, "show this revision (default: the one in force)")
+	c.Flags().Uint64Var(&revision, "revision", 0, "show this revision (default: the active one)")
 	return t.reads(c)
 }
 
-// getRevision fetches a revision with its text; 0 is the one in force.
+// getRevision fetches a revision with its text. Revision 0 means the active revision.
 func (t *tool) getRevision(c *cobra.Command, revision uint64) (*adminv1.Revision, error) {
 	resp, err := call(t, c, waitDefault, adminv1.NewConfigServiceClient,
 		adminv1.ConfigServiceClient.GetConfig, &adminv1.GetConfigRequest{Revision: revision, Stale: t.stale})
 	return resp.GetRevision(), err
 }
 
-// problemFields returns what is wrong with a file, each with its place.
+// problemFields returns the problems of a file, each with its position, for JSON and YAML output.
 func problemFields(problems []configfile.Problem) []any {
 	items := []any{}
 	for _, p := range problems {
@@ -104,14 +105,14 @@ func problemFields(problems []configfile.Problem) []any {
 	return items
 }
 
-// configValidate checks a file without asking a node.
+// configValidate returns the command that checks a file without contacting a node.
 func (t *tool) configValidate() *cobra.Command {
 	return &cobra.Command{
 		Use:   "validate FILE",
-		Short: "Check a file without a node",
+		Short: "Check a configuration file without contacting a node",
 		Long: `Check a configuration file, and show every problem with line and column. No node is
-asked. To see what the file would change, and its effect on leases, use dhcpctl config
-diff.`,
+contacted. To see what the file would change, and its effect on leases, use dhcpctl
+config diff.`,
 		Example: "  dhcpctl config validate dhcp.yaml",
 		Args:    exactly("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -145,27 +146,28 @@ diff.`,
 	}
 }
 
-// waitFor is how long a node may take to read and compare a text: a large one takes a busy machine a while.
+// waitFor returns the timeout for a node to parse and compare a configuration. It grows with the size of the
+// text, because a busy machine needs longer for a large configuration.
 func waitFor(source string) time.Duration {
 	const eachMiB = 10 * time.Second
 	return waitLong + time.Duration(len(source)>>20)*eachMiB
 }
 
-// diff asks what a change would do.
+// diff asks a node for the effects of a configuration change.
 func (t *tool) diff(c *cobra.Command, req *adminv1.DiffConfigRequest) (*adminv1.DiffConfigResponse, error) {
 	req.Stale = t.stale
 	return call(t, c, waitFor(req.GetSource()), adminv1.NewConfigServiceClient,
 		adminv1.ConfigServiceClient.DiffConfig, req)
 }
 
-// configDiff says what a file would change.
+// configDiff returns the command that shows what a file would change.
 func (t *tool) configDiff() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use:   "diff FILE",
 		Short: "Show what a file would change",
-		Long: `Show what would change if you applied the file: settings, changes of other people that
-it would undo, and leases that it would strand. The client of a stranded lease cannot
-keep its address.`,
+		Long: `Show the effects of applying the file: the settings that it would change, the changes by
+other people that it would undo, and the leases that it would strand. The client of a
+stranded lease cannot keep its address.`,
 		Example: "  dhcpctl config diff dhcp.yaml",
 		Args:    exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -182,10 +184,10 @@ keep its address.`,
 	})
 }
 
-// diffForPeople prints a diff.
+// diffForPeople prints a diff in human-readable form.
 func (t *tool) diffForPeople(w io.Writer, d *adminv1.DiffConfigResponse) error {
 	if len(d.GetChanges()) == 0 {
-		fmt.Fprintf(w, "no changes against revision %d\n", d.GetRevision())
+		fmt.Fprintf(w, "no changes compared with revision %d\n", d.GetRevision())
 	}
 	for _, ch := range d.GetChanges() {
 		fmt.Fprintf(w, "%s: %s\n", ch.GetPath(), ch.GetText())
@@ -197,7 +199,7 @@ func (t *tool) diffForPeople(w io.Writer, d *adminv1.DiffConfigResponse) error {
 	fmt.Fprintf(w, "\n%s would be stranded:\n", count(d.GetStrandedCount(), "lease"))
 	for i, s := range d.GetStranded() {
 		if i == strandedShown {
-			fmt.Fprintf(w, "  and %d more; all with -o json\n", d.GetStrandedCount()-strandedShown)
+			fmt.Fprintf(w, "  and %d more; -o json lists all\n", d.GetStrandedCount()-strandedShown)
 			break
 		}
 		fmt.Fprintf(w, "  %s of %s, booked until %s: %s\n", s.GetLease().GetAddress(), leaseOwner(s.GetLease()),
@@ -206,7 +208,7 @@ func (t *tool) diffForPeople(w io.Writer, d *adminv1.DiffConfigResponse) error {
 	return nil
 }
 
-// overwrittenForPeople prints what a change would undo of others.
+// overwrittenForPeople prints the changes by other people that the new configuration would undo.
 func overwrittenForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 	all := d.GetOverwritten()
 	if len(all) == 0 {
@@ -215,11 +217,11 @@ func overwrittenForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 	if r := d.GetBaseRevision(); r != 0 {
 		fmt.Fprintf(w, "\n%s since revision %d would be undone:\n", byOthers(all), r)
 	} else {
-		fmt.Fprintf(w, "\nnot based on any revision that is kept; %s would be undone:\n", byOthers(all))
+		fmt.Fprintf(w, "\nnot based on any stored revision; %s would be undone:\n", byOthers(all))
 	}
 	for i, o := range all {
 		if i == strandedShown {
-			fmt.Fprintf(w, "  and %d more; all with -o json\n", len(all)-strandedShown)
+			fmt.Fprintf(w, "  and %d more; -o json lists all\n", len(all)-strandedShown)
 			break
 		}
 		fmt.Fprintf(w, "  %s: %s", o.GetPath(), o.GetText())
@@ -230,12 +232,12 @@ func overwrittenForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 	}
 }
 
-// byOthers counts what others have written.
+// byOthers returns a phrase such as "2 changes by others".
 func byOthers(all []*adminv1.Overwritten) string {
 	return count(uint64(len(all)), "change") + " by others"
 }
 
-// confirmDiff shows a diff and asks if it strands leases, or undoes what others have written.
+// confirmDiff shows a diff, and asks for confirmation if it strands leases or undoes changes by other people.
 func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d *adminv1.DiffConfigResponse,
 ) error {
 	if t.format == "table" || t.format == "wide" {
@@ -246,12 +248,11 @@ func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d
 	var why []string
 	if others := d.GetOverwritten(); len(others) > 0 {
 		if !t.interactive && !t.yes && !t.dryRun {
-			remedy := "merge it into the file (see dhcpctl config show), or add --yes"
+			remedy := "merge the changes into the file (see dhcpctl config show), or add --yes"
 			if _, _, said := configfile.CutHeading(asked.GetSource()); said && asked.GetRollbackRevision() == 0 {
-				remedy += "; if you keep this file and apply it again and again, remove its first line, which names a " +
-					"revision"
+				remedy += "; if you apply this same file repeatedly, remove its first line, which names a revision"
 			}
-			return fmt.Errorf("%s: %s would be undone, first %s: %s", asked.GetName(), byOthers(others),
+			return fmt.Errorf("%s: %s would be undone, starting with %s: %s", asked.GetName(), byOthers(others),
 				others[0].GetPath(), remedy)
 		}
 		why = append(why, byOthers(others)+" would be undone")
@@ -265,12 +266,12 @@ func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d
 	return t.confirm(c, "Apply anyway? %s.", strings.Join(why, ", and "))
 }
 
-// configApply puts a file into force.
+// configApply returns the command that applies a configuration file.
 func (t *tool) configApply() *cobra.Command {
 	var e edit
 	c := &cobra.Command{
 		Use:   "apply FILE",
-		Short: "Apply a file on all nodes",
+		Short: "Apply a configuration file on all nodes",
 		Long: `Apply a configuration file on all nodes at once, and show what it changes. dhcpctl asks
 for confirmation if that would strand leases, or undo changes that others have made
 since the file was written. In a script, add --yes to confirm.
@@ -292,12 +293,12 @@ line, as written by config show. Without that line it uses the most similar revi
 	return t.asks(c)
 }
 
-// configHistory lists revisions.
+// configHistory returns the command that lists the revisions.
 func (t *tool) configHistory() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use:     "history",
 		Short:   "List the last revisions",
-		Long:    "List the last 32 revisions of the configuration, newest first: when, by whom, and why.",
+		Long:    "List the last 32 revisions of the configuration, newest first, with time, author and comment.",
 		Example: "  dhcpctl config history",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -321,7 +322,7 @@ func (t *tool) configHistory() *cobra.Command {
 	})
 }
 
-// configRollback applies an earlier revision again.
+// configRollback returns the command that applies an earlier revision again.
 func (t *tool) configRollback() *cobra.Command {
 	var e edit
 	c := &cobra.Command{
@@ -347,36 +348,37 @@ since. In a script, add --yes to confirm. dhcpctl config history lists the revis
 				return call(t, c, waitFor(old.GetSource()), adminv1.NewConfigServiceClient,
 					adminv1.ConfigServiceClient.RollbackConfig, &adminv1.RollbackConfigRequest{
 						Revision: revision, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: t.dryRun,
-						Overwrite: true, // replace has asked.
+						Overwrite: true, // replace has already asked for confirmation.
 					})
-			}, name+" is in force again")
+			}, name+" is active again")
 		},
 	}
 	e.flags(c.Flags())
 	return t.asks(c)
 }
 
-// revised is the answer to a change of the configuration.
+// revised is the response to a configuration change.
 type revised interface {
 	proto.Message
 	GetRevision() uint64
 	GetUnchanged() bool
 }
 
-// replaceConfig shows what a text would change, asks if it would strand leases or undo what others have
-// written, and puts it into force.
+// replaceConfig shows what a configuration text would change, and applies it. It asks for confirmation first
+// if the change would strand leases or undo changes by other people.
 func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) error {
 	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.revision(c)}
 	return t.replace(c, e, diff, func(expected *uint64) (revised, error) {
 		return call(t, c, waitFor(source), adminv1.NewConfigServiceClient,
 			adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
 				Source: source, Name: name, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: t.dryRun,
-				Overwrite: true, // It has been asked.
+				Overwrite: true, // replace has already asked for confirmation.
 			})
-	}, name+" is in force")
+	}, name+" is active")
 }
 
-// replace is replaceConfig for whatever can be compared.
+// replace shows a diff, asks for confirmation if needed, and calls change. It is shared by apply and
+// rollback.
 func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigRequest,
 	change func(expected *uint64) (revised, error), what string,
 ) error {

@@ -29,14 +29,16 @@ import (
 
 const (
 	socketDefault = "/run/port67/admin.sock"
-	// waitDefault is for calls that take one round, waitLong for those that move nodes.
+	// waitDefault is the timeout for calls that need one round trip. waitLong is the timeout for slow calls,
+	// such as those that drain or remove nodes.
 	waitDefault = 15 * time.Second
 	waitLong    = 40 * time.Second
-	// messageLenMax bounds an answer; a page of leases is far smaller.
+	// messageLenMax is the maximum size of a response. A page of leases is far smaller.
 	messageLenMax = 64 << 20
 )
 
-// link is how a node is reached: by the local socket, or by mutual TLS at one of several addresses.
+// link holds the settings for reaching a node: through the local socket, or over mutual TLS at one of several
+// addresses.
 type link struct {
 	socket  string
 	servers []string
@@ -44,13 +46,13 @@ type link struct {
 	key     string
 	ca      string
 	token   string // file with a token, instead of cert and key
-	context string // the name of the context that some of it comes from; empty: none
-	// dialErr is why the last attempt to connect did not come about, trustErr why one end did not trust the
-	// other; gRPC would bury them.
+	context string // name of the context that supplied some of the settings; empty if none did
+	// dialErr is the error of the last connection attempt, and trustErr is the last certificate error of either
+	// side. They are recorded here because gRPC hides them.
 	dialErr, trustErr atomic.Pointer[error]
 }
 
-// flags adds the flags that say where a node is. The environment is the default.
+// flags adds the connection flags. Their defaults come from environment variables.
 func (l *link) flags(f *pflag.FlagSet, getenv func(string) string) {
 	socket := getenv("DHCPCTL_SOCKET")
 	if socket == "" {
@@ -71,7 +73,7 @@ func (l *link) flags(f *pflag.FlagSet, getenv func(string) string) {
 	f.StringVar(&l.ca, "ca", getenv("DHCPCTL_CA"), "CA certificate of the cluster, for --server (DHCPCTL_CA)")
 }
 
-// dial returns the connection to a node; the first call makes it.
+// dial returns the connection to a node, and creates it on the first call.
 func (t *tool) dial(c *cobra.Command) (*grpc.ClientConn, error) {
 	if t.conn != nil {
 		return t.conn, nil
@@ -83,7 +85,7 @@ func (t *tool) dial(c *cobra.Command) (*grpc.ClientConn, error) {
 		if f.Changed("server") {
 			return nil, usagef(c, "--socket and --server cannot be used together")
 		}
-		t.link.servers = nil // Those of the environment.
+		t.link.servers = nil // Ignore the servers from the environment.
 	}
 	if err := t.link.checkServers(c); err != nil {
 		return nil, err
@@ -93,7 +95,7 @@ func (t *tool) dial(c *cobra.Command) (*grpc.ClientConn, error) {
 	return conn, err
 }
 
-// connect returns a connection to where l leads; the first call on it makes it.
+// connect returns a connection with the settings of l. The first RPC establishes it.
 func (l *link) connect() (*grpc.ClientConn, error) {
 	creds, dialer, options := insecure.NewCredentials(), l.dialSocket, []grpc.DialOption{}
 	if len(l.servers) > 0 {
@@ -115,14 +117,15 @@ func (l *link) connect() (*grpc.ClientConn, error) {
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageLenMax)))...)
 }
 
-// to returns the way to another node, with the same certificate or token.
+// to returns a link to another node, with the same certificate or token.
 func (l *link) to(n *adminv1.Node) (*link, error) {
 	switch {
 	case len(l.servers) == 0:
 		return nil, fmt.Errorf("node %s: the local socket only reaches the node on this machine: use --server or "+
 			"--context", n.GetName())
 	case n.GetAdminAddress() == "":
-		return nil, fmt.Errorf("node %s: its admin API only has a local socket: set admin.listen in its node file",
+		return nil, fmt.Errorf("node %s: its admin API listens only on a local socket: set admin.listen in "+
+			"its node file",
 			n.GetName())
 	}
 	return &link{
@@ -131,8 +134,8 @@ func (l *link) to(n *adminv1.Node) (*link, error) {
 	}, nil
 }
 
-// call asks a node: it connects if that was not done yet, and waits for the answer as long as the user says,
-// or else for def.
+// call invokes an API method on a node, and connects first if necessary. The timeout is --timeout, or def if
+// the flag is not set.
 func call[C, Q, S any](t *tool, c *cobra.Command, def time.Duration,
 	service func(grpc.ClientConnInterface) C,
 	method func(C, context.Context, Q, ...grpc.CallOption) (S, error), req Q,
@@ -147,7 +150,7 @@ func call[C, Q, S any](t *tool, c *cobra.Command, def time.Duration,
 	return method(service(conn), ctx, req)
 }
 
-// pages asks for one page of a list after the other, each by the token that came with the one before.
+// pages fetches all pages of a list. It passes the token of each page to the next call of ask.
 func pages(ask func(token string) (next string, err error)) error {
 	for token := ""; ; {
 		next, err := ask(token)
@@ -170,7 +173,7 @@ func (t *tool) deadline(c *cobra.Command, def time.Duration) (context.Context, c
 	return context.WithTimeout(ctx, def)
 }
 
-// bearer is a file with a token, shown with each call.
+// bearer is the path of a file with a token that is sent with each call.
 type bearer string
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.
@@ -185,11 +188,11 @@ func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]strin
 // RequireTransportSecurity implements credentials.PerRPCCredentials.
 func (bearer) RequireTransportSecurity() bool { return true }
 
-// checkServers refuses what is no address of a node.
+// checkServers returns a usage error if a server address is not HOST:PORT.
 func (l *link) checkServers(c *cobra.Command) error {
 	for _, s := range l.servers {
 		if _, _, err := net.SplitHostPort(s); err != nil {
-			return usagef(c, "--server %s: HOST:PORT is needed, as in n1.example.org:6702", s)
+			return usagef(c, "--server %s: must be HOST:PORT, as in n1.example.org:6702", s)
 		}
 	}
 	return nil
@@ -214,18 +217,18 @@ func (l *link) dialServers(ctx context.Context, _ string) (net.Conn, error) {
 	return conn, err
 }
 
-// witness is credentials that note in link when one end does not trust the other.
+// witness wraps transport credentials, and records certificate errors of either side in link.
 type witness struct {
 	credentials.TransportCredentials
 	link *link
 }
 
-// Clone returns a copy that notes in the same place.
+// Clone returns a copy that records errors in the same link.
 func (w *witness) Clone() credentials.TransportCredentials {
 	return &witness{w.TransportCredentials.Clone(), w.link}
 }
 
-// ClientHandshake notes why a handshake failed, if it was not for the network.
+// ClientHandshake records the error of a failed handshake, unless it is a network error.
 func (w *witness) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn,
 	credentials.AuthInfo, error,
 ) {
@@ -240,14 +243,14 @@ func (w *witness) ClientHandshake(ctx context.Context, authority string, raw net
 	return nil, nil, err
 }
 
-// witnessedConn notes the other end's refusal of our certificate: in TLS 1.3 it comes after the handshake
-// (RFC 8446 §4.4.4).
+// witnessedConn records that the server has rejected our certificate. In TLS 1.3 the rejection arrives after
+// the handshake (RFC 8446 §4.4.4).
 type witnessedConn struct {
 	net.Conn
 	link *link
 }
 
-// Read notes what the other end says against us.
+// Read records a TLS alert from the server.
 func (c *witnessedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if isAlert(err) {
@@ -256,23 +259,23 @@ func (c *witnessedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write looks, when the other end is gone, whether it said why: whoever waits for the write hears of that
-// first.
+// Write checks for a TLS alert if the write fails. Otherwise the caller would see only the write error, and
+// not the reason for it.
 func (c *witnessedConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	if err != nil && c.SetReadDeadline(time.Now().Add(time.Second)) == nil {
-		_, _ = c.Read(make([]byte, 1)) // Read notes it.
+		_, _ = c.Read(make([]byte, 1)) // Read records the alert.
 	}
 	return n, err
 }
 
-// isAlert says whether err is a TLS alert of the other end.
+// isAlert reports whether err is a TLS alert from the server.
 func isAlert(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "remote error"
 }
 
-// inWords says for people why a node did not answer.
+// inWords returns a readable description of a failed call.
 func (l *link) inWords(err error) string {
 	s, ok := status.FromError(err)
 	switch {
@@ -284,7 +287,7 @@ func (l *link) inWords(err error) string {
 	return s.Message()
 }
 
-// unreachable says why no node answered, and what to do about it.
+// unreachable explains why no node answered, and what to do about it.
 func (l *link) unreachable(s *status.Status) string {
 	var cause error
 	if p := l.dialErr.Load(); p != nil {
@@ -292,21 +295,22 @@ func (l *link) unreachable(s *status.Status) string {
 	}
 	switch {
 	case s.Code() == codes.DeadlineExceeded && cause == nil:
-		return "no answer in time: the node is busy or stuck; try another one, or a longer --timeout"
+		return "no answer in time: the node is busy or stuck; try another node, or a longer --timeout"
 	case len(l.servers) > 0 && cause != nil:
 		return fmt.Sprintf("no node reachable: %s", strings.ReplaceAll(cause.Error(), "\n", "; "))
 	case len(l.servers) > 0:
 		return fmt.Sprintf("no node reachable at %s: %s", joinWords(l.servers), s.Message())
 	case errors.Is(cause, fs.ErrPermission):
-		return fmt.Sprintf("socket %s: not allowed: use root, or join the group that owns it", l.socket)
+		return fmt.Sprintf("socket %s: permission denied: run as root, or join the group that "+
+			"owns the socket", l.socket)
 	case cause != nil:
-		return fmt.Sprintf("no node reachable at %s: start port67d on this machine, or name a node with "+
+		return fmt.Sprintf("no node reachable at %s: start port67d on this machine, or specify a node with "+
 			"--server HOST:6702 --cert FILE --key FILE --ca FILE", l.socket)
 	}
 	return fmt.Sprintf("no node reachable at %s: %s", l.socket, s.Message())
 }
 
-// readPEM reads a file with a certificate or a key, also one that an editor has saved anew.
+// readPEM reads a certificate or key file, even if an editor has saved it in another encoding.
 func readPEM(name string) ([]byte, error) {
 	b, err := os.ReadFile(name)
 	return []byte(text.Lenient(b)), err
@@ -325,23 +329,24 @@ func keyPair(certFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair(cert, key)
 }
 
-// trustRemedy says what to do when this tool and a node do not trust each other.
+// trustRemedy returns advice for a certificate error between dhcpctl and a node.
 func (l *link) trustRemedy(now time.Time) string {
 	pair, err := keyPair(l.cert, l.key)
 	if l.token == "" && err == nil && now.After(pair.Leaf.NotAfter) {
-		return fmt.Sprintf("The certificate %s expired on %s. On a node, root needs none, and can create a "+
-			"new one: see dhcpctl user certificate --help.", l.cert, pair.Leaf.NotAfter.Format(time.DateOnly))
+		return fmt.Sprintf("The certificate %s expired on %s. On a node, root needs no certificate and can "+
+			"create a new one: see dhcpctl user "+
+			"certificate --help.", l.cert, pair.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	var invalid x509.CertificateInvalidError
 	if err := l.trustErr.Load(); err != nil && errors.As(*err, &invalid) && invalid.Reason == x509.Expired {
-		return "The node's certificate is not valid at the time that this machine's clock shows. If that clock " +
-			"is correct, run dhcpctl doctor on the machine of the node, where root needs no certificate."
+		return "The node's certificate is not valid according to this machine's clock. If that clock is correct, " +
+			"run dhcpctl doctor on the node's machine, where root needs no certificate."
 	}
-	return "Check that this is admin.listen of a node, and that --ca and --cert belong to its cluster. After " +
-		"a restore there are new certificates, in the data folder of the first node."
+	return "Check that the address is the admin.listen of a node, and that --ca and --cert belong to its " +
+		"cluster. After a restore there are new certificates, in the data folder of the first node."
 }
 
-// tlsConfig returns what the mutual-TLS connection needs.
+// tlsConfig returns the configuration for the mutual-TLS connection.
 func (l *link) tlsConfig() (*tls.Config, error) {
 	needed := []struct{ flag, value string }{{"--cert", l.cert}, {"--key", l.key}, {"--ca", l.ca}}
 	if l.token != "" {
@@ -350,7 +355,8 @@ func (l *link) tlsConfig() (*tls.Config, error) {
 	for _, f := range needed {
 		if f.value == "" {
 			return nil, &usageError{
-				text:    "--server needs " + f.flag + " too: give --ca, and either --cert and --key or --token-file",
+				text: "--server " +
+					"also requires " + f.flag + ": give --ca, and either --cert and --key or --token-file",
 				command: "dhcpctl",
 			}
 		}
@@ -362,7 +368,7 @@ func (l *link) tlsConfig() (*tls.Config, error) {
 			return nil, fmt.Errorf("certificate %s with key %s: %w", l.cert, l.key, err)
 		}
 		pairs = append(pairs, pair)
-	} else if _, err := os.Stat(l.token); err != nil { // To read it is for the call: it may be a pipe.
+	} else if _, err := os.Stat(l.token); err != nil { // Do not read the file yet: it may be a pipe.
 		return nil, fmt.Errorf("token: %w", err)
 	}
 	pem, err := readPEM(l.ca)

@@ -18,7 +18,7 @@ import (
 	"port67/server/tap"
 )
 
-// serveTLS runs a server that shows a certificate, and returns its address.
+// serveTLS runs a server that presents the given certificate, and returns its address.
 func serveTLS(t *testing.T, authority *admintest.Authority, shown tls.Certificate) string {
 	t.Helper()
 	cluster, err := admintest.Sample()
@@ -28,7 +28,8 @@ func serveTLS(t *testing.T, authority *admintest.Authority, shown tls.Certificat
 	return serveNode(t, authority, shown, cluster, nil)
 }
 
-// serveNode runs a server of a cluster that shows a certificate and the messages of a tap, and returns its address.
+// serveNode runs an admin server for cluster with the given certificate and message tap, and returns its
+// address.
 func serveNode(t *testing.T, authority *admintest.Authority, shown tls.Certificate, cluster *admintest.Cluster,
 	messages *tap.Tap,
 ) string {
@@ -52,7 +53,7 @@ func serveNode(t *testing.T, authority *admintest.Authority, shown tls.Certifica
 	return s.Addr().String()
 }
 
-// servePlain returns the address of somebody who speaks, but no TLS.
+// servePlain returns the address of a server that does not speak TLS.
 func servePlain(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -112,11 +113,11 @@ func TestServer_MutualTLS(t *testing.T) {
 		"node of another cluster":      {good, cert, key, otherCA, exitRefused, "certificate"},
 		"of another cluster":           {good, otherCert, otherKey, ca, exitRefused, "After a restore"},
 		"no TLS at the other end":      {plain, cert, key, ca, exitRefused, "no trusted connection"},
-		"somebody who is no node":      {impostor, cert, key, ca, exitRefused, "not that of a node"},
-		"a node is no administrator":   {good, nodeCert, nodeKey, ca, exitRefused, "not an administrator's"},
+		"server that is not a node":    {impostor, cert, key, ca, exitRefused, "not a node certificate"},
+		"node is not administrator":    {good, nodeCert, nodeKey, ca, exitRefused, "not an administrator's"},
 		"key of another certificate":   {good, cert, nodeKey, ca, exitRefused, "certificate"},
 		"authority without a file":     {good, cert, key, ca + "x", exitRefused, "CA certificate"},
-		"authority that is no such":    {good, cert, key, key, exitRefused, "contains no certificate"},
+		"CA file without a CA":         {good, cert, key, key, exitRefused, "contains no certificate"},
 		"certificate without a file":   {good, cert + "x", key, ca, exitRefused, "no such file"},
 		"authority that is left out":   {good, cert, key, "", exitUsage, "--ca"},
 		"certificate that is left out": {good, "", key, ca, exitUsage, "--cert"},
@@ -136,7 +137,8 @@ func TestServer_MutualTLS(t *testing.T) {
 	}
 }
 
-// Where there is no trust, the remedy is said: a certificate that has ended is not another cluster's.
+// The remedy for a certificate error distinguishes an expired certificate from a certificate of another
+// cluster.
 func TestTrustRemedy(t *testing.T) {
 	ours := admintest.NewAuthority(t)
 	cert, key, _ := ours.Files(t, ours.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
@@ -155,7 +157,7 @@ func TestTrustRemedy(t *testing.T) {
 	}
 }
 
-// A token stands for certificate and key; one that nobody knows is refused.
+// A token replaces the certificate and key. An unknown token is refused.
 func TestServer_Token(t *testing.T) {
 	ours := admintest.NewAuthority(t)
 	node := ours.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))

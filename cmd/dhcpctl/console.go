@@ -9,16 +9,16 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// consoleCommand makes a link that opens the web console.
+// consoleCommand returns the command that creates a login link for the web console.
 func (t *tool) consoleCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "console [ACCOUNT]",
-		Short: "Print a link that opens the web console and logs in once",
-		Long: `Print a link that opens the web console of the node and logs in: once, within ten
-minutes. Whoever has the link can use it, so do not pass it on.
+		Short: "Print a one-time login link for the web console",
+		Long: `Print a link that opens the node's web console and logs you in. The link works once,
+within ten minutes. Anybody who has the link can use it, so do not share it.
 
 Without ACCOUNT, the link is for the account console, an administrator without a
-password, which is created if need be.`,
+password. That account is created if it does not exist.`,
 		Example: `  dhcpctl console
   dhcpctl console ada`,
 		Args: between(0, "ACCOUNT"),
@@ -33,7 +33,7 @@ password, which is created if need be.`,
 				return err
 			}
 			return t.show(resp, func(bool) error {
-				fmt.Fprintf(t.err, "Open this link. It logs in once as %s, until %s:\n", resp.GetAccount(),
+				fmt.Fprintf(t.err, "Open this link. It logs you in as %s and works once, until %s:\n", resp.GetAccount(),
 					resp.GetExpireTime().AsTime().Local().Format(time.TimeOnly))
 				_, err := fmt.Fprintln(t.out, resp.GetUrl())
 				return err

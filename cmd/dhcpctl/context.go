@@ -12,23 +12,23 @@ import (
 	"port67/client/contexts"
 )
 
-// contextNoun is everything about saved ways to clusters.
+// contextNoun returns the commands for saved connections to clusters.
 func (t *tool) contextNoun() *cobra.Command {
 	return noun("context", "Save connections to clusters, and switch between them",
 		`Save connections to clusters, and switch between them. A context contains the addresses
 of nodes, and the paths of the client certificate, its key and the cluster's CA
 certificate.
 
-dhcpctl uses the context of --context, else that of PORT67_CONTEXT, else the one chosen
-with dhcpctl context use. Connection flags such as --server or --cert override single
-values. DHCPCTL_SERVER and DHCPCTL_SOCKET override the context, too, unless --context is
-given. The context local is the node on this machine.
+dhcpctl uses the context given with --context, otherwise the one in PORT67_CONTEXT,
+otherwise the one chosen with dhcpctl context use. Connection flags such as --server or
+--cert override individual values. DHCPCTL_SERVER and DHCPCTL_SOCKET also override the
+context, unless --context is given. The context local is the node on this machine.
 
 Contexts are stored in $XDG_CONFIG_HOME/port67/contexts.yaml, by default in ~/.config.`,
 		t.contextAdd(), t.contextList(), t.contextUse(), t.contextDelete())
 }
 
-// contextAdd saves a way to a cluster.
+// contextAdd returns the command that saves a connection to a cluster.
 func (t *tool) contextAdd() *cobra.Command {
 	var use, replace bool
 	c := &cobra.Command{
@@ -36,7 +36,7 @@ func (t *tool) contextAdd() *cobra.Command {
 		Short: "Save a connection to a cluster",
 		Long: `Save a connection to a cluster. Give the same flags with which you would connect:
 --server and --ca, with --cert and --key or with --token-file; or only --socket. The
-files are checked, but not copied. No node is asked.`,
+files are checked, but not copied. No node is contacted.`,
 		Example: `  dhcpctl context add lab --server n1.example.org:6702,n2.example.org:6702 \
     --cert admin.crt --key admin.key --ca ca.crt --use`,
 		Args: exactly("NAME"),
@@ -70,17 +70,19 @@ files are checked, but not copied. No node is asked.`,
 	return t.changes(c)
 }
 
-// contextName is what a context can be called.
+// contextName matches valid context names.
 var contextName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
-// newContext makes a context of the flags and checks it.
+// newContext builds a context from the connection flags and validates it.
 func (t *tool) newContext(c *cobra.Command, name string) (contexts.Context, error) {
 	s := contexts.Context{Name: name}
 	switch {
 	case !contextName.MatchString(name):
-		return s, usagef(c, "context %q: a name is 1 to 63 letters, digits, hyphens, dots and underscores", name)
+		return s, usagef(c, "context %q: a name must consist of 1 to 63 letters, digits, hyphens, dots "+
+			"and underscores", name)
 	case name == contexts.Local:
-		return s, usagef(c, "context %s: this is the node on this machine: choose another name", name)
+		return s, usagef(c, "context %s: this name is reserved for the node on this machine: choose "+
+			"another name", name)
 	case c.Flags().Changed("socket") && c.Flags().Changed("server"):
 		return s, usagef(c, "--socket and --server cannot be used together")
 	case c.Flags().Changed("socket"):
@@ -88,7 +90,8 @@ func (t *tool) newContext(c *cobra.Command, name string) (contexts.Context, erro
 		s.Socket = path
 		return s, err
 	case len(t.link.servers) == 0:
-		return s, usagef(c, "%s: --server is missing, with --cert, --key and --ca; or --socket", c.CommandPath())
+		return s, usagef(c, "%s: --server is missing: give --server with --cert, --key and --ca, or "+
+			"give --socket", c.CommandPath())
 	}
 	if err := t.link.checkServers(c); err != nil {
 		return s, err
@@ -102,7 +105,7 @@ func (t *tool) newContext(c *cobra.Command, name string) (contexts.Context, erro
 		path string
 	}{{&s.CA, t.link.ca}, {&s.Cert, t.link.cert}, {&s.Key, t.link.key}, {&s.Token, t.link.token}} {
 		if f.path == "" {
-			continue // A token stands for certificate and key.
+			continue // A token replaces the certificate and key.
 		}
 		path, err := filepath.Abs(f.path)
 		if err != nil {
@@ -113,7 +116,8 @@ func (t *tool) newContext(c *cobra.Command, name string) (contexts.Context, erro
 	return s, nil
 }
 
-// changeContexts writes contexts unless it is a dry run, and shows what they are now, to people in one line.
+// changeContexts saves the contexts, except in a dry run. It prints line for people, or all contexts for
+// programs.
 func (t *tool) changeContexts(f contexts.File, line string) error {
 	if t.dryRun {
 		line = "dry run, nothing changed: " + line
@@ -126,7 +130,7 @@ func (t *tool) changeContexts(f contexts.File, line string) error {
 	})
 }
 
-// contextFields is contexts for programs.
+// contextFields returns the contexts for JSON and YAML output.
 func contextFields(f contexts.File) []field {
 	items := []any{}
 	for _, s := range f.Contexts {
@@ -142,7 +146,7 @@ func contextFields(f contexts.File) []field {
 	return []field{{"current", scalar(nameOr(f.Current, contexts.Local))}, {"contexts", items}}
 }
 
-// contextList lists contexts.
+// contextList returns the command that lists the contexts.
 func (t *tool) contextList() *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
@@ -171,7 +175,7 @@ func (t *tool) contextList() *cobra.Command {
 	}
 }
 
-// contextUse chooses the usual context.
+// contextUse returns the command that chooses the default context.
 func (t *tool) contextUse() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:               "use NAME",
@@ -194,16 +198,16 @@ func (t *tool) contextUse() *cobra.Command {
 	})
 }
 
-// findContext reads the contexts and refuses a name that is not among them.
+// findContext reads the contexts, and returns a usage error if name is not one of them.
 func (t *tool) findContext(c *cobra.Command, name string) (contexts.File, error) {
 	f, err := contexts.Read(t.getenv)
 	if err == nil && !slices.Contains(f.Names(), name) {
-		err = usagef(c, "context %s: not found: one of %s", name, joinWords(f.Names()))
+		err = usagef(c, "context %s: not found: use one of %s", name, joinWords(f.Names()))
 	}
 	return f, err
 }
 
-// contextDelete forgets a context.
+// contextDelete returns the command that deletes a context.
 func (t *tool) contextDelete() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:   "delete NAME",
@@ -233,15 +237,16 @@ dhcpctl uses the node on this machine from now on.`,
 	})
 }
 
-// contextNames lists the contexts for the shell.
+// contextNames lists the context names for shell completion.
 func (t *tool) contextNames(*cobra.Command, string) ([]string, error) {
 	f, err := contexts.Read(t.getenv)
 	return f.Names(), err
 }
 
-// takeContext fills in what the command line leaves open of the way to a node: from --context; else, if the
-// environment names no node, from the context of PORT67_CONTEXT or the usual one. A flag counts more than the
-// context, and the environment more than a context that was not named on the command line.
+// takeContext fills in the connection settings that the command line omits. It uses the context given with
+// --context. Without that flag, and if the environment names no node, it uses PORT67_CONTEXT or the default
+// context. Flags take precedence over the context, and environment variables take precedence over a context
+// that was not named on the command line.
 func (t *tool) takeContext(c *cobra.Command) error {
 	flags := c.Flags()
 	name, named := t.context, flags.Changed("context")
@@ -262,7 +267,7 @@ func (t *tool) takeContext(c *cobra.Command) error {
 	switch {
 	case err == nil:
 	case name == "" && (flags.Changed("server") || errors.Is(err, contexts.ErrNoHome)):
-		return nil // All that is needed may be on the command line.
+		return nil // The command line may have all the required settings.
 	default:
 		return err
 	}
@@ -273,8 +278,8 @@ func (t *tool) takeContext(c *cobra.Command) error {
 	}
 	i := file.Find(name)
 	if i < 0 {
-		return usagef(c, "context %s: not found: one of %s, or create it with dhcpctl context add "+
-			"%s", name, joinWords(file.Names()), name)
+		return usagef(c, "context %s: not found: use one of %s, or create it with dhcpctl "+
+			"context add %s", name, joinWords(file.Names()), name)
 	}
 	t.link.take(&file.Contexts[i], func(flag, variable string) bool {
 		return flags.Changed(flag) || !named && t.getenv(variable) != ""
@@ -282,7 +287,7 @@ func (t *tool) takeContext(c *cobra.Command) error {
 	return nil
 }
 
-// take takes over a context, but for what given says is said already.
+// take copies the settings of a context, except those for which given returns true.
 func (l *link) take(s *contexts.Context, given func(flag, variable string) bool) {
 	l.context = s.Name
 	if !given("server", "DHCPCTL_SERVER") {
@@ -304,6 +309,6 @@ func (l *link) take(s *contexts.Context, given func(flag, variable string) bool)
 		}
 	}
 	if given("cert", "DHCPCTL_CERT") && !given("token-file", "DHCPCTL_TOKEN_FILE") {
-		l.token = "" // The saved one: it would count more than the certificate.
+		l.token = "" // A saved token would take precedence over the certificate.
 	}
 }

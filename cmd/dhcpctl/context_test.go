@@ -11,7 +11,7 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// TestContext_TLS: a saved context is all that is needed, and each part of it can be replaced.
+// A saved context is enough to connect, and flags can override each of its settings.
 func TestContext_TLS(t *testing.T) {
 	authority := admintest.NewAuthority(t)
 	addr := serveTLS(t, authority, authority.Named(t, "port67://"+admintest.ClusterID+"/node/1"))
@@ -43,15 +43,15 @@ func TestContext_TLS(t *testing.T) {
 	dhcpctl(1, "dhcpctl context add lab --replace", "node", "list")
 }
 
-// TestContext_OneWayOfShowingWhoOneIs: a certificate on the command line counts more than the token of a context, and the
-// token of a context that is named more than a certificate of the environment.
+// A certificate on the command line takes precedence over the token of a context. The credentials of a
+// context that is named with --context take precedence over those in the environment.
 func TestContext_OneWayOfShowingWhoOneIs(t *testing.T) {
 	withToken, withCert := contexts.Context{Name: "a", Token: "saved.txt"}, contexts.Context{Name: "b", Cert: "saved.crt", Key: "saved.key"}
 	for _, c := range []struct {
 		name      string
 		saved     contexts.Context
 		said      *link
-		given     []string // by flags, or by the environment where that counts
+		given     []string // settings given by flags, or by the environment where it takes precedence
 		token, by string
 	}{
 		{"a certificate is said, a token saved", withToken, &link{cert: "my.crt", key: "my.key"}, []string{"cert", "key"}, "", "my.crt"},

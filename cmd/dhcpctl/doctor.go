@@ -11,21 +11,21 @@ import (
 	"port67/server/findings"
 )
 
-// doctorCommand looks for what is wrong.
+// doctorCommand returns the command that diagnoses problems.
 func (t *tool) doctorCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "doctor",
-		Short: "Find problems that affect clients, and say how to solve them",
-		Long: `Find problems that affect clients, and say how to solve them. Run it first if clients
-get no address.
+		Short: "Find problems that affect clients, and suggest remedies",
+		Long: `Find problems that affect clients, and suggest remedies. Run this command first if
+clients get no address.
 
-It checks the cluster (quorum, releases, nodes that are behind or do not serve, subnets
+It checks the cluster (quorum, releases, nodes that are behind or not serving, subnets
 without free addresses, other DHCP servers), and the interfaces, clock, disk and
-certificate of each node. Through the local socket it only reaches the node of this
+certificate of each node. Through the local socket it reaches only the node on this
 machine; use --server or --context to examine all nodes.
 
-On the machine of a node it also checks who uses port 67, the firewall, and the routes
-to relay agents. Run it there as root to see everything.
+On a node's machine it also checks which program uses port 67, the firewall, and the
+routes to relay agents. Run it there as root to see everything.
 
 The exit code is 1 if there is a problem, and 0 if there are only warnings.`,
 		Example: `  dhcpctl doctor
@@ -45,7 +45,7 @@ The exit code is 1 if there is a problem, and 0 if there are only warnings.`,
 	}
 }
 
-// facts collects what the checks look at. What cannot be asked is a fact, too.
+// facts collects the input for the checks. Failed queries are recorded as facts, too.
 func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 	ctx, cancel := t.deadline(c, waitDefault)
 	defer cancel()
@@ -73,7 +73,7 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 	known := t.link
 	for _, n := range f.Status.GetNodes() {
 		if !n.GetSelf() && (len(known.servers) == 0 || !n.GetAlive()) {
-			continue // The socket leads to one node, and one that is dead is a finding already.
+			continue // The socket reaches only the local node, and a dead node is already a finding.
 		}
 		x, err := t.examine(c, n.GetName())
 		if err != nil {
@@ -81,7 +81,7 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 		} else {
 			f.Nodes = append(f.Nodes, x)
 		}
-		if t.link != known { // Back to where the members are known.
+		if t.link != known { // Return to the original link, which lists the members.
 			_ = t.conn.Close()
 			t.conn, t.link = nil, known
 		}
@@ -89,7 +89,7 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 	return f
 }
 
-// examine asks a node for what it finds of its machine.
+// examine asks a node for the results of its local checks.
 func (t *tool) examine(c *cobra.Command, name string) (x findings.Node, err error) {
 	if err := t.askNode(c, name); err != nil {
 		return x, err
@@ -103,7 +103,7 @@ func (t *tool) examine(c *cobra.Command, name string) (x findings.Node, err erro
 	return findings.Ask(ctx, adminv1.NewClusterServiceClient(conn))
 }
 
-// showFindings prints what was found: for people the findings, and below what to do about them.
+// showFindings prints the findings. In human-readable output, each remedy follows its finding.
 func (t *tool) showFindings(found []findings.Finding) error {
 	var list []any
 	for _, f := range found {

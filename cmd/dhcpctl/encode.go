@@ -15,8 +15,8 @@ import (
 // field is one name and value of an object. Objects keep the order of their fields.
 type field struct {
 	name string
-	// value is a scalar as JSON text (json.RawMessage), []field, []any, or a message. That becomes fields when
-	// it is written: a list may have a million of them.
+	// value is a scalar as JSON text (json.RawMessage), []field, []any, or a message. A message is converted to
+	// fields only when it is written, because a list may contain a million messages.
 	value any
 }
 
@@ -47,7 +47,7 @@ func fieldsOf(m protoreflect.Message) []field {
 	return fields
 }
 
-// entriesOf turns a map into fields, by name.
+// entriesOf turns a map into fields, sorted by name.
 func entriesOf(fd protoreflect.FieldDescriptor, m protoreflect.Map) []field {
 	entries := []field{}
 	for key, v := range m.Range {
@@ -60,7 +60,7 @@ func entriesOf(fd protoreflect.FieldDescriptor, m protoreflect.Map) []field {
 // scalar returns v as JSON text; v is a string, a bool or an integer.
 func scalar(v any) json.RawMessage { return apijson.Scalar(v) }
 
-// encoder writes piece by piece. Flush says whether that went well.
+// encoder writes output incrementally. Flush reports any write error.
 type encoder struct{ *bufio.Writer }
 
 func (e encoder) put(s string) { _, _ = e.WriteString(s) }
@@ -73,7 +73,7 @@ func writeJSON(w io.Writer, fields []field) error {
 	return e.Flush()
 }
 
-// json writes a value; indent stands before the closing brace.
+// json writes a value. indent is the indentation of the closing brace.
 func (e encoder) json(v any, indent string) {
 	deeper := indent + "  "
 	switch v := v.(type) {
@@ -91,7 +91,7 @@ func (e encoder) json(v any, indent string) {
 	}
 }
 
-// block writes n items between brackets, one on a line.
+// block writes n items between brackets, one per line.
 func (e encoder) block(open, end, indent string, n int, item func(int)) {
 	e.put(open)
 	for i := range n {
@@ -107,14 +107,14 @@ func (e encoder) block(open, end, indent string, n int, item func(int)) {
 	e.put(end)
 }
 
-// writeYAML writes fields as YAML. Strings keep their JSON quotes, which YAML reads alike.
+// writeYAML writes fields as YAML. Strings keep their JSON quoting, which is also valid YAML.
 func writeYAML(w io.Writer, fields []field) error {
 	e := encoder{bufio.NewWriter(w)}
 	e.yamlFields(fields, "")
 	return e.Flush()
 }
 
-// yamlFields writes the fields of an object, each on its own line behind indent.
+// yamlFields writes the fields of an object, one per line, with the given indentation.
 func (e encoder) yamlFields(fields []field, indent string) {
 	for i, f := range fields {
 		if i > 0 {
@@ -125,7 +125,8 @@ func (e encoder) yamlFields(fields []field, indent string) {
 	}
 }
 
-// yamlName returns the name of a field, quoted if somebody has made it up who may mean anything by it.
+// yamlName returns the name of a field. It quotes all but plain names, because users can choose map keys
+// freely.
 func yamlName(name string) string {
 	plain := func(r rune) bool { return r >= 'a' && r <= 'z' || r == '_' }
 	if name != "" && strings.TrimFunc(name, plain) == "" {
@@ -134,7 +135,7 @@ func yamlName(name string) string {
 	return string(scalar(name))
 }
 
-// yaml writes what stands behind the colon of a field at indent.
+// yaml writes the value after the colon of a field that has the given indentation.
 func (e encoder) yaml(v any, indent string) {
 	switch v := v.(type) {
 	case json.RawMessage:

@@ -76,7 +76,7 @@ func TestWriteJSON(t *testing.T) {
 	}
 }
 
-// A list of a million leases is not made into fields all at once.
+// fieldsOf does not convert all messages of a list at once, because a list may have a million leases.
 func TestFieldsOf_ListsAreLazy(t *testing.T) {
 	const leases = 1000
 	all := &adminv1.ListLeasesResponse{}

@@ -24,13 +24,13 @@ const (
 	exitUnreachable = 3
 )
 
-// usageError is a command line that means nothing.
+// usageError is an error in the command line.
 type usageError struct {
 	text    string
 	command string
 }
 
-// Error returns the text for people.
+// Error returns the message for the user.
 func (e *usageError) Error() string { return e.text }
 
 // usagef returns a usageError about c.
@@ -38,13 +38,13 @@ func usagef(c *cobra.Command, format string, args ...any) error {
 	return &usageError{text: fmt.Sprintf(format, args...), command: c.CommandPath()}
 }
 
-// doneError ends a command that has already said everything; code is its exit code.
+// doneError ends a command that has already printed its result. code is the exit code.
 type doneError struct{ code int }
 
 // Error is never shown.
 func (e *doneError) Error() string { return "" }
 
-// explain prints an error as people need it, and returns the exit code.
+// explain prints an error in readable form, and returns the exit code.
 func (t *tool) explain(err error) int {
 	var usage *usageError
 	var done *doneError
@@ -65,8 +65,8 @@ func (t *tool) explain(err error) int {
 	return exitRefused
 }
 
-// withoutPrefix returns s, the status of err, without the words "rpc error: code = …" in its message: they
-// are there if err is wrapped.
+// withoutPrefix returns s, the status of err, without the prefix "rpc error: code = …" that its message
+// contains if err is wrapped.
 func withoutPrefix(s *status.Status, err error) *status.Status {
 	var inner interface{ GRPCStatus() *status.Status }
 	if !errors.As(err, &inner) {
@@ -78,7 +78,7 @@ func withoutPrefix(s *status.Status, err error) *status.Status {
 	return status.FromProto(p)
 }
 
-// explainStatus prints what a node answered.
+// explainStatus prints the error status of a call, and returns the exit code.
 func (t *tool) explainStatus(s *status.Status) int {
 	reason, lines := "", []string{}
 	for _, d := range s.Details() {
@@ -96,8 +96,8 @@ func (t *tool) explainStatus(s *status.Status) int {
 	switch {
 	case reason == "NO_QUORUM":
 		fmt.Fprintf(t.err, "dhcpctl: %s\n", s.Message())
-		fmt.Fprintln(t.err, "dhcpctl cluster status still works, and lists with --stale show what this node has "+
-			"applied. If only this node has lost contact, use another one.")
+		fmt.Fprintln(t.err, "dhcpctl cluster status still works, and list commands with --stale show this node's "+
+			"copy of the data. If only this node has lost contact, use another node.")
 		t.showWayBack()
 		return exitUnreachable
 	case s.Code() == codes.Unavailable && reason == "" && t.link.trustErr.Load() != nil:
@@ -113,12 +113,12 @@ func (t *tool) explainStatus(s *status.Status) int {
 	}
 	fmt.Fprintf(t.err, "dhcpctl: %s\n", s.Message())
 	if s.Code() == codes.Unimplemented {
-		fmt.Fprintln(t.err, "The node has an older release than this dhcpctl: use the dhcpctl of that release.")
+		fmt.Fprintln(t.err, "The node runs an older release than this dhcpctl: use the dhcpctl of that release.")
 	}
 	return exitRefused
 }
 
-// showWayBack says how a lost quorum is got over, if it is lost and not only being elected.
+// showWayBack explains how to recover from a lost quorum. It prints nothing during a mere leader election.
 func (t *tool) showWayBack() {
 	if t.conn == nil {
 		return
@@ -131,16 +131,16 @@ func (t *tool) showWayBack() {
 	}
 }
 
-// wayBackWait is how long a node may take to say so.
+// wayBackWait is the timeout for the status request of showWayBack.
 const wayBackWait = 5 * time.Second
 
 // joinWords joins words for a sentence.
 func joinWords(words []string) string { return strings.Join(words, ", ") }
 
-// exactly wants as many arguments as there are names, and says which are missing.
+// exactly requires one argument for each name, and reports the first missing argument.
 func exactly(names ...string) cobra.PositionalArgs { return between(len(names), names...) }
 
-// between wants at least so many of the named arguments, and no more than all.
+// between requires a minimum number of arguments, and allows at most one for each name.
 func between(least int, names ...string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		switch {

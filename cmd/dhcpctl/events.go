@@ -17,21 +17,23 @@ import (
 )
 
 const (
-	// resumeMax is for how long a node that goes on is looked for, resumePause how long between two attempts.
+	// resumeMax is the time for which dhcpctl tries to resume the stream at any node. resumePause is the pause
+	// between two attempts.
 	resumeMax   = time.Minute
 	resumePause = time.Second
-	// silenceMax is after how long without a word a node counts as gone; it says something every 10 s.
+	// silenceMax is the time without a message after which a node is considered down. Nodes send a message every
+	// 10 s.
 	silenceMax = 25 * time.Second
 )
 
-// attention is what somebody wants to hear, and how far that has come.
+// attention holds the filter and the progress of an event stream.
 type attention struct {
 	req   *adminv1.WatchEventsRequest
-	left  int       // how many events are still wanted; below 0: all
-	heard time.Time // when a node said something last
+	left  int       // number of events still to print; negative: no limit
+	heard time.Time // time of the last message from a node
 }
 
-// eventsCommand shows what happens in the cluster.
+// eventsCommand returns the command that shows the cluster's events.
 func (t *tool) eventsCommand() *cobra.Command {
 	a := &attention{req: &adminv1.WatchEventsRequest{}}
 	var kinds []string
@@ -39,13 +41,13 @@ func (t *tool) eventsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "events",
 		Short: "Show events as they happen",
-		Long: `Show events of leases, nodes and the configuration, and alarms, as they happen, one a
-line, until Ctrl-C. With -o json there is one object a line, for other programs.
+		Long: `Show lease, node and configuration events and alarms as they happen, one per line, until
+you press Ctrl-C. -o json prints one object per line, for other programs.
 
-If the node fails, dhcpctl continues at another node of --server without missing an
-event. To continue after you have stopped it, give the position of the last event with
---after; -o wide and -o json show positions. If the node no longer knows all events
-since then, it says so.`,
+If the node fails, dhcpctl continues with another node from --server without missing an
+event. To resume after you have stopped the command, give the position of the last event
+with --after; -o wide and -o json show positions. If the node no longer has all events
+since that position, dhcpctl reports this.`,
 		Example: `  dhcpctl events
   dhcpctl events --kind node,config,alarm
   dhcpctl events --after 4711.0@86400 -o json | jq -r .text`,
@@ -56,7 +58,7 @@ since then, it says so.`,
 			}
 			for _, k := range kinds {
 				if !slices.Contains(eventKinds(), k) {
-					return usagef(c, "--kind %s: one of %s", k, joinWords(eventKinds()))
+					return usagef(c, "--kind %s: must be one of %s", k, joinWords(eventKinds()))
 				}
 				kind := adminv1.EventKind_value["EVENT_KIND_"+strings.ToUpper(k)]
 				a.req.Kinds = append(a.req.Kinds, adminv1.EventKind(kind))
@@ -69,7 +71,7 @@ since then, it says so.`,
 		},
 	}
 	c.Flags().StringVar(&a.req.After, "after", "",
-		"start after the event at this position; 0: the oldest that the node knows (default: now)")
+		"start after the event at this position; 0: the oldest event that the node has (default: now)")
 	c.Flags().StringSliceVar(&kinds, "kind", nil, "only these kinds of events: "+joinWords(eventKinds()))
 	c.Flags().StringVar(&a.req.Subnet, "subnet", "", "only lease events of addresses in this subnet")
 	c.Flags().StringVar(&a.req.Search, "search", "", "only lease events that contain this text")
@@ -77,10 +79,11 @@ since then, it says so.`,
 	return c
 }
 
-// eventKinds are the words of --kind.
+// eventKinds returns the values of --kind.
 func eventKinds() []string { return []string{"lease", "reservation", "node", "config", "alarm"} }
 
-// followEvents prints events until there are enough, and goes on at another node if one goes away.
+// followEvents prints events until the requested count is reached. If a node fails, it resumes at another
+// node.
 func (t *tool) followEvents(c *cobra.Command, a *attention) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
@@ -98,7 +101,7 @@ func (t *tool) followEvents(c *cobra.Command, a *attention) error {
 			fmt.Fprintf(t.err, "To continue later: dhcpctl events --after %s\n", a.req.GetAfter())
 			return err
 		}
-		_ = conn.Close() // It may lead to a machine that is no more.
+		_ = conn.Close() // The machine at the other end may be down.
 		t.conn = nil
 		select {
 		case <-ctx.Done():
@@ -108,13 +111,13 @@ func (t *tool) followEvents(c *cobra.Command, a *attention) error {
 	}
 }
 
-// wentAway says whether a stream ended because its node did, or said nothing for so long that it was left.
+// wentAway reports whether a stream ended because its node stopped or was silent for too long.
 func wentAway(err error) bool {
 	code := status.Code(err)
 	return code == codes.Unavailable || code == codes.Canceled || errors.Is(err, io.EOF)
 }
 
-// events prints what one node tells.
+// events prints the events from one node.
 func (t *tool) events(ctx context.Context, client adminv1.EventServiceClient, a *attention) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

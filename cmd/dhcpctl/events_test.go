@@ -14,7 +14,7 @@ import (
 	"port67/storage"
 )
 
-// TestEvents_GoesOn: what happens while no node answers is told by the next one that does.
+// Events that happen while no node answers are delivered by the next node that answers.
 func TestEvents_GoesOn(t *testing.T) {
 	cluster, err := admintest.Sample()
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"port67/storage/text"
 )
 
-// description is what the flags of explain say of a message.
+// description holds the flags of explain, which describe a client's message.
 type description struct {
 	adminv1.ExplainRequest
 	options []string
@@ -24,7 +24,7 @@ type description struct {
 	node    string
 }
 
-// explainCommand says what a client would get.
+// explainCommand returns the command that explains what a client would get.
 func (t *tool) explainCommand() *cobra.Command {
 	var d description
 	c := &cobra.Command{
@@ -32,10 +32,11 @@ func (t *tool) explainCommand() *cobra.Command {
 		Short: "Explain what a client would get, and why",
 		Long: `Explain what a node would answer to a client, and why: its subnet and classes, its
 reservation, the addresses that were considered, and where each option comes from. If
-the client would get no answer, it says why. Nothing is sent, changed or reserved.
+the client would get no answer, the reason is shown. Nothing is sent, changed or
+reserved.
 
-Describe the message with flags, or give a captured one with --packet. Say where the
-client is with one of
+Describe the message with flags, or give a captured one with --packet. Specify the
+client's location with one of these flags:
   --link         a subnet, a shared network, or the address that a relay agent has there:
                  giaddr, or the link address of DHCPv6
   --relay        the address of its relay agent
@@ -71,18 +72,18 @@ an offer.`,
 	return renamed(c, map[string]string{"asked": "requested-address"})
 }
 
-// flags adds what describes a message and its way.
+// flags adds the flags that describe a message and its path.
 func (d *description) flags(c *cobra.Command) {
 	f, r := c.Flags(), &d.ExplainRequest
 	f.StringVar(&r.Message, "message", "", "type of the message: discover (default), request, inform or bootp")
 	f.StringVar(&r.Hardware, "hardware", "", "hardware address of the client, as in 02:67:00:00:00:01")
 	f.StringVar(&r.ClientId, "client-id", "",
 		"client identifier (option 61): hex digits with the type octet, or text:NAME")
-	f.StringVar(&r.Duid, "duid", "", "DUID of a client of DHCPv6, in hex digits: explain its SOLICIT")
+	f.StringVar(&r.Duid, "duid", "", "DUID of a DHCPv6 client, in hex digits: explain its SOLICIT")
 	f.Uint32Var(&r.Iaid, "iaid", 1, "with --duid: number of the client's identity association (IAID)")
 	f.BoolVar(&r.Delegation, "delegation", false, "with --duid: the client asks for a prefix, too")
 	f.StringVar(&r.Hostname, "hostname", "",
-		"name that the client calls itself (option 12, or 39 of DHCPv6)")
+		"host name that the client sends (option 12, or DHCPv6 option 39)")
 	f.StringVar(&r.Asked, "requested-address", "", "address that the client requests (option 50)")
 	f.StringVar(&r.Ciaddr, "ciaddr", "", "address that the client uses now")
 	f.StringVar(&r.ServerId, "server-id", "", "server whose offer the client accepts (option 54)")
@@ -96,7 +97,7 @@ func (d *description) flags(c *cobra.Command) {
 	f.BoolVar(&r.Broadcast, "broadcast", false, "the client sets its broadcast flag")
 	f.StringVar(&r.Relay, "relay", "", "address of the relay agent (giaddr)")
 	f.StringVar(&r.CircuitId, "circuit-id", "",
-		"circuit ID from the relay agent (option 82), or its interface ID of DHCPv6: hex digits or text:NAME")
+		"circuit ID from the relay agent (option 82), or its DHCPv6 interface ID: hex digits or text:NAME")
 	f.StringVar(&r.RemoteId, "remote-id", "", "remote ID from the relay agent: hex digits or text:NAME")
 	f.StringVar(&r.RelayId, "relay-id", "", "relay ID from the relay agent: hex digits or text:NAME")
 	f.StringVar(&r.Interface, "interface", "", "interface on which the node would receive the message")
@@ -104,13 +105,13 @@ func (d *description) flags(c *cobra.Command) {
 		"subnet or shared network of the client, or the address of a relay agent there")
 	f.StringVar(&d.file, "packet", "",
 		"file with a captured message: its UDP payload in hex digits; - is standard input")
-	f.StringVar(&d.node, "node", "", "node that would answer (default: the one that dhcpctl is connected to)")
+	f.StringVar(&d.node, "node", "", "node that would answer (default: the node that dhcpctl is connected to)")
 }
 
-// complete takes what no flag writes into the request by itself.
+// complete validates the flags, and fills in the request fields that no flag sets directly.
 func (d *description) complete(c *cobra.Command, in io.Reader) error {
 	if c.Flags().Changed("interface") && c.Flags().Changed("link") {
-		return usagef(c, "--interface and --link cannot be used together: both say where the client is")
+		return usagef(c, "--interface and --link cannot be used together: both specify the client's location")
 	}
 	for _, flag := range []string{
 		"message", "hardware", "client-id", "requested-address", "ciaddr", "server-id", "vendor-class",
@@ -131,7 +132,7 @@ func (d *description) complete(c *cobra.Command, in io.Reader) error {
 	for _, o := range d.options {
 		name, value, ok := strings.Cut(o, "=")
 		if !ok {
-			return usagef(c, "--option %s: NAME=VALUE is needed", o)
+			return usagef(c, "--option %s: must be NAME=VALUE", o)
 		}
 		d.Options = append(d.Options, &adminv1.ExplainOption{Name: name, Value: value})
 	}
@@ -156,13 +157,13 @@ func (d *description) complete(c *cobra.Command, in io.Reader) error {
 	}, text.Lenient(file))
 	d.Packet, err = hex.DecodeString(digits)
 	if err != nil || len(d.Packet) == 0 {
-		return fmt.Errorf("packet %s: it must contain the UDP payload of the message in hex digits, from op on",
-			d.file)
+		return fmt.Errorf("packet %s: the file must contain the UDP payload of the message in hex digits, "+
+			"starting with the op field", d.file)
 	}
 	return nil
 }
 
-// askNode goes to the node of that name, if it is not the one that answers already.
+// askNode switches the connection to the named node, unless dhcpctl is already connected to that node.
 func (t *tool) askNode(c *cobra.Command, name string) error {
 	if name == "" {
 		return nil
@@ -189,14 +190,14 @@ func (t *tool) askNode(c *cobra.Command, name string) error {
 		if err != nil {
 			return err
 		}
-		_ = t.conn.Close() // What it was asked was answered.
+		_ = t.conn.Close() // No call is pending.
 		t.conn, t.link = conn, there
 		return nil
 	}
 	return fmt.Errorf("node %s: not found: the cluster has %s", name, joinWords(names))
 }
 
-// explanation prints an explanation for people.
+// explanation prints an explanation in human-readable form.
 func (t *tool) explanation(x *adminv1.ExplainResponse, wide bool) error {
 	var p pairs
 	p.add("message", x.GetMessage()+", if received by "+x.GetNode())
@@ -246,7 +247,7 @@ func answerWords(x *adminv1.ExplainResponse) string {
 	return text + ", to " + x.GetDestination()
 }
 
-// explanationTables returns the lists of an explanation.
+// explanationTables returns the tables of an explanation.
 func explanationTables(x *adminv1.ExplainResponse) []columns {
 	classes := columns{names: []string{"CLASS", "MEMBER", "WHY"}}
 	for _, c := range x.GetClasses() {
@@ -256,7 +257,7 @@ func explanationTables(x *adminv1.ExplainResponse) []columns {
 	for _, a := range x.GetCandidates() {
 		candidates.add(a.GetSource(), orNone(a.GetPlace()), a.GetResult(), orNone(a.GetReason()))
 	}
-	if len(candidates.rows) == 0 { // Nodes of earlier releases have no candidates, but rungs.
+	if len(candidates.rows) == 0 { // Nodes of earlier releases send rungs instead of candidates.
 		for _, r := range x.GetRungs() {
 			candidates.add(r.GetRung(), orNone(r.GetWhere()), r.GetVerdict(), orNone(r.GetWhy()))
 		}

@@ -20,7 +20,7 @@ import (
 	"port67/storage/table"
 )
 
-// exportNoun hands over to other servers and programs.
+// exportNoun returns the commands that export data to other servers and programs.
 func (t *tool) exportNoun() *cobra.Command {
 	return noun("export", "Export leases to Kea or to a spreadsheet",
 		`Export leases to Kea or to a spreadsheet. For your own programs, dhcpctl lease list -o
@@ -29,7 +29,7 @@ json and dhcpctl config show may be better.`,
 			"Export to Kea DHCPv4.", t.exportKeaLeases()))
 }
 
-// exportCSV writes leases for a spreadsheet.
+// exportCSV returns the command that exports leases for a spreadsheet.
 func (t *tool) exportCSV() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use:   "csv",
@@ -48,7 +48,7 @@ json.`,
 	})
 }
 
-// writeLeaseTable writes leases for a spreadsheet: a column for each field that they have in the API.
+// writeLeaseTable writes leases as CSV, with one column for each field of the API's Lease message.
 func writeLeaseTable(w io.Writer, leases []*adminv1.Lease) error {
 	columns := (&adminv1.Lease{}).ProtoReflect().Descriptor().Fields()
 	rows := make([][]string, 1+len(leases))
@@ -76,18 +76,18 @@ func cellOf(v any) string {
 	return s
 }
 
-// exportKeaLeases writes leases as a memfile.
+// exportKeaLeases returns the command that exports leases as a Kea memfile.
 func (t *tool) exportKeaLeases() *cobra.Command {
 	var out, ids string
 	c := &cobra.Command{
 		Use:   "leases",
 		Short: "Export the leases in Kea's format",
-		Long: `Export the leases as a CSV file for Kea's memfile backend, to move back or to another
-server. Bound and released leases expire when their booking ends, declined ones when
-their quarantine ends. Offers, expired leases and leases of IPv6 are left out.
+		Long: `Export the leases as a CSV file for Kea's memfile backend, to migrate back to Kea or to
+another server. Bound and released leases expire when their booking ends, declined ones
+when their quarantine ends. Offers, expired leases and IPv6 leases are left out.
 
-Kea identifies subnets by number. Give its configuration with --ids, so that the numbers
-match. Without it subnets are numbered in ascending order, and Kea needs the setting
+Kea identifies subnets by ID. Give Kea's configuration file with --ids so that the IDs
+match. Otherwise subnets are numbered in ascending order, and Kea needs the setting
 "sanity-checks": {"lease-checks": "fix"}.`,
 		Example: `  dhcpctl export kea leases --ids kea-dhcp4.conf --out kea-leases4.csv
   dhcpctl export kea leases > kea-leases4.csv`,
@@ -105,12 +105,12 @@ match. Without it subnets are numbered in ascending order, and Kea needs the set
 		},
 	}
 	c.Flags().StringVar(&out, "out", "", "write to this new file (default: standard output)")
-	c.Flags().StringVar(&ids, "ids", "", "configuration of Kea, for its subnet numbers")
+	c.Flags().StringVar(&ids, "ids", "", "Kea configuration file from which to read the subnet IDs")
 	return t.reads(c)
 }
 
-// subnetIDs returns Kea's numbers of the subnets: those of a Kea configuration, or 1, 2, 3 … by ascending
-// prefix.
+// subnetIDs returns the Kea IDs of the subnets. They come from a Kea configuration file if one is given, and
+// are otherwise 1, 2, 3 … in ascending order of prefix.
 func (t *tool) subnetIDs(c *cobra.Command, file string) (map[string]uint32, error) {
 	out := make(map[string]uint32)
 	if file != "" {
@@ -131,10 +131,10 @@ func (t *tool) subnetIDs(c *cobra.Command, file string) (map[string]uint32, erro
 	if err != nil {
 		return nil, err
 	}
-	conf, problems := configfile.Decode("the configuration in force", []byte(r.GetSource()))
+	conf, problems := configfile.Decode("the active configuration", []byte(r.GetSource()))
 	if conf == nil {
-		return nil, fmt.Errorf("%s: the node has a newer release than this dhcpctl; use the dhcpctl of that "+
-			"release",
+		return nil, fmt.Errorf("%s: the node runs a newer release than this dhcpctl; use the dhcpctl of "+
+			"that release",
 			problems[0])
 	}
 	compiled, _ := config.Compile(conf) // Decode has validated it.
@@ -152,7 +152,7 @@ func (t *tool) writeExport(name string, leases []*adminv1.Lease, ids map[string]
 		if err != nil {
 			return fmt.Errorf("%w: remove it, or choose another name", err)
 		}
-		defer f.Close() // The error that counts is that of Flush.
+		defer f.Close() // Write errors are reported by Flush.
 		w = f
 	}
 	out := kea.NewLeaseWriter(w)
@@ -169,14 +169,13 @@ func (t *tool) writeExport(name string, leases []*adminv1.Lease, ids map[string]
 	if err := out.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.err, "%s exported, %d left out: offers, expired leases, leases of IPv6, and leases in "+
-		"subnets without a number\n", count(written, "lease"), left)
+	fmt.Fprintf(t.err, "%s exported, %d left out: offers, expired leases, IPv6 leases, and leases in subnets "+
+		"without an ID\n", count(written, "lease"), left)
 	return nil
 }
 
-// keaLease returns a lease as Kea has it; false for one that Kea has no use for. The lifetime runs from the
-// client's last word to the end of the booking, so that Kea keeps the address for as long as it was
-// promised.
+// keaLease converts a lease to Kea's form, and returns false if Kea cannot use it. The lifetime runs from the
+// client's last message to the end of the booking, so that Kea keeps the address for the whole booking.
 func keaLease(l *adminv1.Lease, ids map[string]uint32) (*kea.Lease, bool) {
 	a, err := netip.ParseAddr(l.GetAddress())
 	id, numbered := ids[l.GetSubnet()]
@@ -195,7 +194,7 @@ func keaLease(l *adminv1.Lease, ids map[string]uint32) (*kea.Lease, bool) {
 		return nil, false
 	}
 	if !out.Declined {
-		out.CHAddr, _ = configfile.ParseHardware(l.GetHardwareAddress()) // None is none.
+		out.CHAddr, _ = configfile.ParseHardware(l.GetHardwareAddress()) // An empty address stays empty.
 		key, err := lease.ParseKey(l.GetClient())
 		if err != nil {
 			return nil, false

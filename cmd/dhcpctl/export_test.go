@@ -8,7 +8,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// A client chooses its host name, and no spreadsheet calculates it.
+// Clients choose their host names, so a spreadsheet must not evaluate a host name as a formula.
 func TestWriteLeaseTable_NoFormula(t *testing.T) {
 	for name, want := range map[string]string{
 		"=cmd|' /C calc'!A0": "'=cmd|' /C calc'!A0", "-1": "'-1", "@x": "'@x", "laptop": "laptop", "": "",

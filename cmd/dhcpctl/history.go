@@ -12,10 +12,10 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// historyLimit is how many events are shown unless the user wants more.
+// historyLimit is the default number of events to show.
 const historyLimit = 100
 
-// leaseHistory shows what happened to leases.
+// leaseHistory returns the command that shows the history of an address or a client.
 func (t *tool) leaseHistory() *cobra.Command {
 	var at, since, node string
 	var limit int
@@ -25,19 +25,19 @@ func (t *tool) leaseHistory() *cobra.Command {
 		Long: `Show the history of an address or a client, newest event first. With --at, show who had
 the address at that time, or which addresses the client had.
 
-ADDRESS can be one behind a router: the answer is who had the delegated prefix around it.
-CLIENT is a hardware address, a DUID as in duid:HEX, or a client as shown by lease list -o
-wide. TIME is a time as in '2026-11-24 14:02' or 14:02, or how long ago, as in 90m or
-2h. It is in the local time zone, unless it contains another, as in
-2026-11-24T14:02:00Z.
+If ADDRESS lies in a prefix that was delegated to a router, the history of that prefix
+is shown. CLIENT is a hardware address, a DUID as in duid:HEX, or a client as shown by
+lease list -o wide. TIME is a time such as '2026-11-24 14:02' or 14:02, or a duration
+before now, such as 90m or 2h. Times are in the local time zone unless they include a
+zone, as in 2026-11-24T14:02:00Z.
 
-BOOKED-UNTIL is the latest time at which the client can have had the address: renewals
-within a booking are not recorded, nor is a client that just disappears. A time with ~
-is an estimate.
+BOOKED-UNTIL is the latest time at which the client may still have had the address. The
+journal does not record renewals within a booking, or that a client has disappeared. A
+time marked with ~ is an estimate.
 
-Each node keeps its own journal, limited in size, and works without a quorum. The answer
-says when the journal begins and where it has gaps. For these, ask another node with
---node.`,
+Each node keeps its own journal of limited size, and answers without a quorum. The
+output shows when the journal begins and where it has gaps. To fill a gap, ask another
+node with --node.`,
 		Example: `  dhcpctl lease history 10.67.1.5
   dhcpctl lease history 10.67.1.5 --at '2026-11-24 14:02'
   dhcpctl lease history 02:67:00:00:00:05 --since 24h
@@ -45,7 +45,7 @@ says when the journal begins and where it has gaps. For these, ask another node 
 		Args: exactly("ADDRESS or CLIENT"),
 		RunE: func(c *cobra.Command, args []string) error {
 			req := &adminv1.ListLeaseHistoryRequest{Client: args[0]}
-			first, _, _ := strings.Cut(args[0], "/") // A prefix has a length behind it.
+			first, _, _ := strings.Cut(args[0], "/") // A prefix is followed by its length.
 			if _, err := netip.ParseAddr(first); err == nil {
 				req.Address, req.Client = args[0], ""
 			}
@@ -76,11 +76,11 @@ says when the journal begins and where it has gaps. For these, ask another node 
 	c.Flags().StringVar(&since, "since", "", "only events after this TIME")
 	c.Flags().IntVar(&limit, "limit", historyLimit, "show at most this many events; 0: all")
 	c.Flags().StringVar(&node, "node", "",
-		"use the journal of this node (default: the one that dhcpctl is connected to)")
+		"use the journal of this node (default: the node that dhcpctl is connected to)")
 	return c
 }
 
-// parseTime reads a time as people write it.
+// parseTime parses the value of a flag as a date, a time of day, or a duration before now.
 func parseTime(c *cobra.Command, flag, text string, now time.Time) (*timestamppb.Timestamp, error) {
 	if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
 		return timestamppb.New(now.Add(-ago)), nil
@@ -97,7 +97,7 @@ func parseTime(c *cobra.Command, flag, text string, now time.Time) (*timestamppb
 		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
 			y, m, d := now.Date()
 			then := time.Date(y, m, d, at.Hour(), at.Minute(), at.Second(), 0, time.Local)
-			if then.After(now) { // Who says 23:50 after midnight means yesterday.
+			if then.After(now) { // After midnight, 23:50 means yesterday.
 				then = time.Date(y, m, d-1, at.Hour(), at.Minute(), at.Second(), 0, time.Local)
 			}
 			return timestamppb.New(then), nil
@@ -107,7 +107,7 @@ func parseTime(c *cobra.Command, flag, text string, now time.Time) (*timestamppb
 		flag, text)
 }
 
-// allHistory follows the pages; limit 0 means to the end.
+// allHistory fetches all pages of the history, up to limit events; 0 means no limit.
 func (t *tool) allHistory(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest, limit int,
 ) (*adminv1.ListLeaseHistoryResponse, error) {
 	var all *adminv1.ListLeaseHistoryResponse
@@ -137,7 +137,7 @@ func (t *tool) askHistory(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest
 	return call(t, c, waitLong, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.ListLeaseHistory, req)
 }
 
-// historyTable prints events for people, and where the journal knows nothing among them.
+// historyTable prints events in human-readable form, followed by the gaps in the journal.
 func (t *tool) historyTable(all *adminv1.ListLeaseHistoryResponse, wide bool) error {
 	if len(all.GetEvents()) > 0 {
 		table := columns{names: []string{
@@ -168,7 +168,7 @@ func (t *tool) historyTable(all *adminv1.ListLeaseHistoryResponse, wide bool) er
 	return nil
 }
 
-// eventTime is when something happened, marked if that was reckoned.
+// eventTime returns the time of an event, marked with ~ if it is an estimate.
 func eventTime(e *adminv1.LeaseEvent) string {
 	if e.GetTimeReckoned() {
 		return clock(e.GetTime()) + " ~"
@@ -176,19 +176,20 @@ func eventTime(e *adminv1.LeaseEvent) string {
 	return clock(e.GetTime())
 }
 
-// eventUntil is the end of the booking after an event, where the event left the address to the client.
+// eventUntil returns the end of the booking after an event, if the client still has the address after the
+// event.
 func eventUntil(e *adminv1.LeaseEvent) string {
 	switch e.GetKind() {
 	case adminv1.LeaseEventKind_LEASE_EVENT_KIND_BOUND, adminv1.LeaseEventKind_LEASE_EVENT_KIND_RENEWED:
 		if e.GetPermanent() {
-			return "for ever"
+			return "forever"
 		}
 		return orNone(clock(e.GetBookedTime()))
 	}
 	return none
 }
 
-// journalNotes says whose journal this was, from when on it knows anything, and what it misses.
+// journalNotes prints which node's journal was used, when the journal begins, and where it has gaps.
 func (t *tool) journalNotes(all *adminv1.ListLeaseHistoryResponse) {
 	node := nameOr(all.GetNodeName(), all.GetNodeId())
 	if all.GetBeginTime() == nil {
@@ -213,7 +214,7 @@ func (t *tool) journalNotes(all *adminv1.ListLeaseHistoryResponse) {
 	}
 }
 
-// holdings answers who had what at a time.
+// holdings prints which client had the address, or which addresses the client had, at a given time.
 func (t *tool) holdings(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest, at, since string) error {
 	if since != "" {
 		return usagef(c, "--at and --since cannot be used together")
@@ -251,7 +252,7 @@ func (t *tool) holdings(c *cobra.Command, req *adminv1.ListLeaseHistoryRequest, 
 	})
 }
 
-// holdingLine says who had an address, or had had it, in one line.
+// holdingLine describes a current or past holder of an address in one line.
 func holdingLine(h *adminv1.LeaseHolding, ofAddress bool) string {
 	e := h.GetEvent()
 	who := e.GetAddress()
@@ -268,7 +269,7 @@ func holdingLine(h *adminv1.LeaseHolding, ofAddress bool) string {
 	last := enumWord(e.GetKind(), "LEASE_EVENT_KIND_") + " " + eventTime(e)
 	switch {
 	case h.GetHeld() && e.GetPermanent():
-		return fmt.Sprintf("%s, since %s, booked for ever%s", who, clock(e.GetStartTime()), doubt)
+		return fmt.Sprintf("%s, since %s, booked permanently%s", who, clock(e.GetStartTime()), doubt)
 	case h.GetHeld():
 		return fmt.Sprintf("%s, since %s, booked until %s%s", who, clock(e.GetStartTime()),
 			clock(h.GetUntilTime()), doubt)

@@ -21,47 +21,49 @@ import (
 )
 
 const (
-	// importPage is how many leases go into one call.
+	// importPage is the number of leases that are sent in one call.
 	importPage = 500
-	// clockError is how far the clock of the host that wrote a lease file may be ahead of this one's.
+	// clockError is the maximum time by which the clock of the host that wrote a lease file may be ahead of the
+	// local clock.
 	clockError = time.Minute
 )
 
-// importNoun takes over from other servers.
+// importNoun returns the commands that import from other servers.
 func (t *tool) importNoun() *cobra.Command {
 	return noun("import", "Import from another DHCP server or a spreadsheet",
-		`Import the configuration, reservations and leases of another DHCP server, or reservations
-from a spreadsheet. docs/operations has a guide for each server, which also says how to
-switch over.`,
+		`Import the configuration, reservations and leases of another DHCP server, or
+reservations from a spreadsheet. docs/operations has a guide for each server, including
+the steps for the switchover.`,
 		t.importKea(), t.importISC(),
 		t.importMicrosoft(), t.importDnsmasq(), t.importCSV())
 }
 
-// takeover is one import: what to read, and what to do with it.
+// takeover holds the inputs, options and results of one import.
 type takeover struct {
 	edit
-	server  string // whose files they are
-	command string // after import
-	// translate makes our configuration of one. readLeases adds the leases that a file holds.
+	server  string // name of the old server, for messages
+	command string // name of the subcommand of import
+	// translate converts a configuration file of the old server. readLeases adds the leases from a lease file.
 	translate  func(name string, src []byte) (*kea.Imported, error)
 	readLeases func(name string, to *kea.Leases) error
 
 	config, out string
-	// devices is the file for reservations that shall be records, if they shall; records are these.
+	// devices is the CSV file to which reservations are written, or empty if they become part of the
+	// configuration. records are the reservations for that file.
 	devices            string
 	records            []*adminv1.Reservation
-	beside             []string // the configurations of other daemons of the same server
+	beside             []string // configuration files of the old server's other daemons
 	leases             []string
 	apply, strict, all bool
 
 	report  importer.Report
-	made    *config.Config // our configuration
-	source  string         // its text
-	nothing error          // why it would give nobody an address; nil if it would
-	takes   uint64         // leases that were taken in, or would be
+	made    *config.Config // the converted configuration
+	source  string         // the text of made
+	nothing error          // why made would assign no addresses; nil if it would assign some
+	takes   uint64         // number of leases that were imported, or would be
 }
 
-// importKea takes over from Kea.
+// importKea returns the command that imports from Kea.
 func (t *tool) importKea() *cobra.Command {
 	var duids []string
 	k := takeover{server: "Kea", command: "kea", readLeases: readMemfile}
@@ -86,23 +88,24 @@ func (t *tool) importKea() *cobra.Command {
 	c := t.takesOver(&k, &cobra.Command{
 		Use:   "kea [FILE] [FILE] [FILE]",
 		Short: "Import from Kea",
-		Long: `Convert the configuration of Kea. FILE is the file that kea-dhcp4 or kea-dhcp6 is started
-with. If you use both, name both files: the cluster has one configuration for IPv4 and
-IPv6, and --apply replaces it. If Kea writes names into the DNS, also name the file that
-kea-dhcp-ddns is started with.
+		Long: `Convert a Kea configuration. FILE is the configuration file of kea-dhcp4 or kea-dhcp6.
+If you use both, give both files, because the cluster has one configuration for IPv4 and
+IPv6, and --apply replaces all of it. If Kea updates the DNS, also give the
+configuration file of kea-dhcp-ddns.
 
 By default the result is printed. --out writes it to a file, and --apply applies it to
 the cluster at once. A report lists everything that was changed or could not be
-imported, with line, reason and what to do. Pools that depend on a class which could not
-be imported are left out, so that nobody else gets their addresses.
+imported, with the line, the reason and the remedy. Pools that depend on a class which
+could not be imported are left out, so that no other clients get their addresses.
 
---leases imports the leases, so that clients keep their addresses. Stop Kea first. The
-file is that of Kea's memfile backend; files of its cleanup (.completed, .2, .1) are
-read, too. Apply the configuration first, or in the same command with --apply. You can
-repeat the import.
+--leases imports the leases, so that clients keep their addresses. Stop Kea first. Give
+the lease file of Kea's memfile backend; its cleanup files (.completed, .2, .1) are also
+read. Apply the configuration first, or in the same command with --apply. You can repeat
+the import.
 
-DHCPv6 clients renew with the server whose DUID they know. --server-duid imports that of
-Kea, so that the cluster answers them. Without it they wait until they rebind.`,
+DHCPv6 clients renew with the server whose DUID they know. --server-duid imports Kea's
+DUID, so that the cluster answers these renewals. Otherwise the clients get no answer
+until they rebind.`,
 		Example: `  dhcpctl import kea /etc/kea/kea-dhcp4.conf --out dhcp.yaml
   dhcpctl import kea /etc/kea/kea-dhcp4.conf --apply --leases /var/lib/kea/kea-leases4.csv
   dhcpctl import kea --leases /var/lib/kea/kea-leases4.csv
@@ -115,7 +118,7 @@ Kea, so that the cluster answers them. Without it they wait until they rebind.`,
 	return c
 }
 
-// importISC takes over from dhcpd.
+// importISC returns the command that imports from ISC dhcpd.
 func (t *tool) importISC() *cobra.Command {
 	resolve := false
 	var duids []string
@@ -153,25 +156,26 @@ func (t *tool) importISC() *cobra.Command {
 	c := t.takesOver(&k, &cobra.Command{
 		Use:   "isc [FILE] [FILE]",
 		Short: "Import from ISC dhcpd",
-		Long: `Convert the configuration of ISC dhcpd. FILE is the file that dhcpd is started with. If it
-runs a second time for DHCPv6, name that file, too: the cluster has one configuration for
-IPv4 and IPv6, and --apply replaces it.
+		Long: `Convert an ISC dhcpd configuration. FILE is the configuration file of dhcpd. If a second
+dhcpd runs for DHCPv6, also give its file, because the cluster has one configuration for
+IPv4 and IPv6, and --apply replaces all of it.
 
 By default the result is printed. --out writes it to a file, and --apply applies it to
 the cluster at once. A report lists everything that was changed or could not be
-imported, with line, reason and what to do. Pools for clients that cannot be identified
-here are left out, so that nobody else gets their addresses.
+imported, with the line, the reason and the remedy. Pools for clients that cannot be
+identified here are left out, so that no other clients get their addresses.
 
-Host names in place of addresses are left out, unless you add --resolve: then they are
-looked up once, now. Hosts that dhcpd stores among its leases become reservations if you
-add --leases.
+Host names that are used instead of addresses are left out. With --resolve, they are
+looked up once, during the import. Hosts that dhcpd stores in its lease file become
+reservations if you add --leases.
 
 --leases imports the leases, so that clients keep their addresses. Stop dhcpd first.
 Apply the configuration first, or in the same command with --apply. You can repeat the
 import.
 
-DHCPv6 clients renew with the server whose DUID they know. --server-duid imports that of
-dhcpd, so that the cluster answers them. Without it they wait until they rebind.`,
+DHCPv6 clients renew with the server whose DUID they know. --server-duid imports dhcpd's
+DUID, so that the cluster answers these renewals. Otherwise the clients get no answer
+until they rebind.`,
 		Example: `  dhcpctl import isc /etc/dhcp/dhcpd.conf --out dhcp.yaml
   dhcpctl import isc /etc/dhcp/dhcpd.conf /etc/dhcp/dhcpd6.conf --out dhcp.yaml \
     --server-duid /var/lib/dhcp/dhcpd6.leases
@@ -179,13 +183,12 @@ dhcpd, so that the cluster answers them. Without it they wait until they rebind.
   dhcpctl import isc --leases /var/lib/dhcp/dhcpd.leases`,
 	})
 	c.Args = between(0, "FILE", "FILE")
-	c.Flags().StringArrayVar(&duids, "server-duid", nil, "import the DUID of dhcpd -6 from this file, "+
-		"that of its leases")
-	c.Flags().BoolVar(&resolve, "resolve", false, "look up host names that are used in place of addresses")
+	c.Flags().StringArrayVar(&duids, "server-duid", nil, "import the DUID of dhcpd -6 from its lease file")
+	c.Flags().BoolVar(&resolve, "resolve", false, "look up host names that are used instead of addresses")
 	return c
 }
 
-// lookup returns the addresses of a name as this host finds them, in the order to write them.
+// lookup resolves a name on this host, and returns its addresses in sorted order.
 func lookup(name string) ([]netip.Addr, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), waitDefault)
 	defer cancel()
@@ -197,7 +200,7 @@ func lookup(name string) ([]netip.Addr, error) {
 	return slices.Compact(found), err
 }
 
-// importMicrosoft takes over from a DHCP server of Windows.
+// importMicrosoft returns the command that imports from a Windows DHCP server.
 func (t *tool) importMicrosoft() *cobra.Command {
 	k := takeover{
 		server: "Windows", command: "microsoft",
@@ -211,31 +214,32 @@ func (t *tool) importMicrosoft() *cobra.Command {
 	c := t.takesOver(&k, &cobra.Command{
 		Use:   "microsoft [FILE]",
 		Short: "Import from Windows DHCP Server",
-		Long: `Convert the configuration of a Windows DHCP server. FILE is what PowerShell writes there
-with Export-DhcpServer -File dhcp.xml.
+		Long: `Convert the configuration of a Windows DHCP server. FILE is the export that you create
+on that server with the PowerShell command Export-DhcpServer -File dhcp.xml.
 
 By default the result is printed. --out writes it to a file, and --apply applies it to
 the cluster at once. A report lists everything that was changed or could not be
-imported, with line, reason and what to do.
+imported, with the line, the reason and the remedy.
 
 --reservations writes the reservations to a CSV file, with their names and descriptions.
-Import it with dhcpctl import csv, after the configuration and before the leases. Without
-the flag they become part of the configuration, where they have host names only.
+Import that file with dhcpctl import csv, after the configuration and before the leases.
+Without this flag, the reservations become part of the configuration, which keeps only
+their host names.
 
---leases imports the leases, so that clients keep their addresses. Stop Windows from
-answering first; docs/operations/migrate-windows.md says how, and how to export the
-leases. Apply the configuration first, or in the same command with --apply. You can
-repeat the import.`,
+--leases imports the leases, so that clients keep their addresses. First stop the
+Windows server from answering; docs/operations/migrate-windows.md explains how to do
+this and how to export the leases. Apply the configuration first, or in the same command
+with --apply. You can repeat the import.`,
 		Example: `  dhcpctl import microsoft dhcp.xml --out dhcp.yaml --reservations devices.csv
   dhcpctl import microsoft dhcp.xml --apply --leases leases.csv
   dhcpctl import microsoft --leases leases.csv`,
 	})
-	c.Flags().StringVar(&k.devices, "reservations", "", "write the reservations to this new CSV file, not into "+
-		"the configuration")
+	c.Flags().StringVar(&k.devices, "reservations", "", "write the reservations to this new CSV file instead "+
+		"of the configuration")
 	return c
 }
 
-// importDnsmasq takes over from dnsmasq.
+// importDnsmasq returns the command that imports from dnsmasq.
 func (t *tool) importDnsmasq() *cobra.Command {
 	local := false
 	k := takeover{
@@ -260,19 +264,19 @@ func (t *tool) importDnsmasq() *cobra.Command {
 	c := t.takesOver(&k, &cobra.Command{
 		Use:   "dnsmasq [FILE]",
 		Short: "Import from dnsmasq",
-		Long: `Convert the configuration of dnsmasq. FILE is the file that it is started with; the
-files that it includes are read, too. DNS and TFTP are not imported.
+		Long: `Convert a dnsmasq configuration. FILE is the configuration file of dnsmasq; the files
+that it includes are also read. DNS and TFTP settings are not imported.
 
 By default the result is printed. --out writes it to a file, and --apply applies it to
 the cluster at once. A report lists everything that was changed or could not be
-imported, with line, reason and what to do.
+imported, with the line, the reason and the remedy.
 
 By default dnsmasq gives clients its own address as router and DNS server, and takes
-netmasks from its interfaces. Run the command on the host of dnsmasq with --local to
-import them, or add them to the result.
+netmasks from its interfaces. To import these values, run the command with --local on
+the dnsmasq host. Otherwise add them to the result yourself.
 
 --leases imports the leases, so that clients keep their addresses. First remove all
-dhcp-range lines from the configuration of dnsmasq and restart it. Apply the
+dhcp-range lines from the dnsmasq configuration and restart dnsmasq. Apply the
 configuration first, or in the same command with --apply. You can repeat the import.`,
 		Example: `  dhcpctl import dnsmasq /etc/dnsmasq.conf --local --out dhcp.yaml
   dhcpctl import dnsmasq /etc/dnsmasq.conf --local --apply --leases /var/lib/misc/dnsmasq.leases

@@ -10,10 +10,10 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// rowsShown is how many rows of a kind people see who do not want all.
+// rowsShown is the maximum number of rows that are shown for each result without --all.
 const rowsShown = 40
 
-// importCSV makes reservations of a table.
+// importCSV returns the command that imports reservations from a table.
 func (t *tool) importCSV() *cobra.Command {
 	var subnet string
 	var apply, strict, all bool
@@ -21,17 +21,18 @@ func (t *tool) importCSV() *cobra.Command {
 		Use:   "csv FILE",
 		Short: "Import reservations from a spreadsheet",
 		Long: `Compare a table of devices with the reservations of the cluster, and show what each row
-would change. --apply makes the changes: up to 20,000 reservations at once, all of them or
-none.
+would change. --apply makes the changes: up to 20,000 reservations in one atomic step.
 
-FILE is a table that a spreadsheet, Windows, NetBox, phpIPAM or Infoblox has saved as CSV
-or text, or - for standard input. Columns are known by their headings, in any order. A
-reservation needs a column for the address or the subnet, and one for the hardware
-address, the client identifier or the DUID. docs/operations/reservations.md has the list.
+FILE is a table that a spreadsheet, Windows, NetBox, phpIPAM or Infoblox has saved as
+CSV or text, or - for standard input. Columns are recognized by their headings, in any
+order. A reservation needs a column for the address or the subnet, and one for the
+hardware address, the client identifier or the DUID. docs/operations/reservations.md
+lists the headings.
 
-A row changes the reservation that its device has, or else that of its address. A row that
-has no address gets a free one of its subnet. What the table has no column for stays as it
-is, and reservations that it does not contain stay, too.
+A row updates the reservation of its device or, if there is none, the reservation of its
+address. A row without an address gets a free address from its subnet. Fields for which
+the table has no column are not changed, and reservations that are not in the table are
+kept.
 
 If rows are refused, dhcpctl asks before it imports the others. In a script, add --yes to
 confirm, or --strict to fail.`,
@@ -78,18 +79,18 @@ confirm, or --strict to fail.`,
 	f.StringVar(&subnet, "subnet", "", "subnet for rows that contain neither an address nor a subnet")
 	f.BoolVar(&apply, "apply", false, "make the changes")
 	f.BoolVar(&strict, "strict", false, "fail, and change nothing, if a row is refused")
-	f.BoolVar(&all, "all", false, "list all rows, also those that change nothing")
+	f.BoolVar(&all, "all", false, "list all rows, including those that change nothing")
 	return t.asks(c)
 }
 
-// importRows has the cluster compare a table, or import it.
+// importRows asks the cluster to compare a table with its reservations, or to import the table.
 func (t *tool) importRows(c *cobra.Command, req *adminv1.ImportReservationsRequest,
 ) (*adminv1.ImportReservationsResponse, error) {
 	return call(t, c, waitEdit, adminv1.NewReservationServiceClient,
 		adminv1.ReservationServiceClient.ImportReservations, req)
 }
 
-// confirmRows shows what would change, and asks whether to go on without the rows that are refused.
+// confirmRows shows what would change, and asks whether to continue without the refused rows.
 func (t *tool) confirmRows(c *cobra.Command, resp *adminv1.ImportReservationsResponse, all bool) error {
 	refused, others := count(uint64(resp.GetRefused()), "row"), count(changesOf(resp), "reservation")
 	switch {
@@ -109,12 +110,12 @@ func (t *tool) confirmRows(c *cobra.Command, resp *adminv1.ImportReservationsRes
 	return &doneError{exitRefused}
 }
 
-// showRows prints what has become of the rows, or would.
+// showRows prints the result, or the expected result, of each row.
 func (t *tool) showRows(resp *adminv1.ImportReservationsResponse, all, applied bool) error {
 	return t.show(resp, func(bool) error { return rowsForPeople(t.out, resp, all, applied) })
 }
 
-// rowsForPeople prints the rows that change something or are refused, or all of them, and how many there are.
+// rowsForPeople prints the rows that change something or are refused, or all rows, followed by a summary.
 func rowsForPeople(w io.Writer, resp *adminv1.ImportReservationsResponse, all, applied bool) error {
 	for _, remark := range resp.GetRemarks() {
 		fmt.Fprintln(w, remark)
@@ -149,8 +150,8 @@ func rowsForPeople(w io.Writer, resp *adminv1.ImportReservationsResponse, all, a
 	return err
 }
 
-// rowTable lists rows: by default the first of each kind, without those that change nothing. more says how
-// many are not shown.
+// rowTable lists the rows. By default it lists only the first rows for each result, and omits unchanged rows.
+// more is the number of rows beyond that limit.
 func rowTable(resp *adminv1.ImportReservationsResponse, all bool) (table columns, more uint64) {
 	table.names = []string{"ROW", "RESULT", "RESERVATION", "CHANGE OR REASON"}
 	shown := make(map[adminv1.ImportedRowResult]int)
@@ -181,14 +182,14 @@ func rowTable(resp *adminv1.ImportReservationsResponse, all bool) (table columns
 	return table, more
 }
 
-// rowSummary counts the rows by what has become of them, or would.
+// rowSummary counts the rows by their result or expected result.
 func rowSummary(resp *adminv1.ImportReservationsResponse, applied bool) string {
 	format, steps := "%s to add, %d to change, %d unchanged, %d refused; --apply makes the changes", ""
 	if applied {
 		format = "%s added, %d changed, %d unchanged, %d refused"
 	}
 	if n := resp.GetSteps(); n > 1 {
-		steps = fmt.Sprintf(" in %d steps, each of them as a whole", n)
+		steps = fmt.Sprintf(" in %d steps, each of them atomic", n)
 	}
 	return fmt.Sprintf(format, count(uint64(resp.GetAdded()), "reservation"), resp.GetChanged(),
 		resp.GetUnchanged(), resp.GetRefused()) + steps

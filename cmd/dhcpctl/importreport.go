@@ -8,11 +8,12 @@ import (
 	"port67/storage/config"
 )
 
-// firstOfGroup is how many elements are shown of those that share a reason.
+// firstOfGroup is the number of elements that are shown from a group with the same reason.
 const firstOfGroup = 3
 
-// nothingCame says why a configuration would give nobody an address, though that of the old server did. It is
-// nil if it would, or if the file says so: some servers only tell clients of options.
+// nothingCame returns an error if the converted configuration would assign no addresses although the old
+// server did. It returns nil if the old configuration assigned none either, because some servers only provide
+// options.
 func nothingCame(file string, c *config.Config, r *importer.Report) error {
 	why := func(kinds ...importer.Kind) string {
 		if s := r.WhyLost(kinds...); s != "" {
@@ -26,10 +27,10 @@ func nothingCame(file string, c *config.Config, r *importer.Report) error {
 				count(uint64(of), "subnet"), why(importer.Subnet))
 		}
 		if len(c.Options6) > 0 {
-			return nil // It only tells clients of options, whatever their prefix is.
+			return nil // The server only provides options, for clients of any prefix.
 		}
-		return fmt.Errorf("nothing was imported: %s declares no subnet; give the file that the old server is "+
-			"started with, and keep the files that it includes beside it%s", file, why())
+		return fmt.Errorf("nothing was imported: %s declares no subnet; give the old server's main configuration "+
+			"file, and keep the files that it includes next to it%s", file, why())
 	}
 	for i := range c.Subnets {
 		if len(c.Subnets[i].Pools) > 0 || givesAddress(c.Subnets[i].Reservations) {
@@ -55,8 +56,8 @@ func givesAddress(list []config.Reservation) bool {
 	return false
 }
 
-// reportImport prints what became of everything. The configuration goes to standard output, and the report
-// beside it, unless it was written or applied.
+// reportImport prints the import report. If the configuration was neither written to a file nor applied, it
+// goes to standard output, and the report goes to standard error.
 func (t *tool) reportImport(k *takeover) error {
 	printed := k.config != "" && k.out == "" && !k.apply
 	var entries []any
@@ -107,7 +108,7 @@ func (t *tool) reportImport(k *takeover) error {
 	})
 }
 
-// print writes the configuration, unless it is one of nothing.
+// print writes the configuration, unless it would assign no addresses.
 func (k *takeover) print(w io.Writer) error {
 	if k.nothing != nil {
 		return nil
@@ -116,12 +117,12 @@ func (k *takeover) print(w io.Writer) error {
 	return err
 }
 
-// reportColumns is the head of a report for people.
+// reportColumns returns an empty table with the headings of the report.
 func reportColumns() *columns {
 	return &columns{names: []string{"PLACE", "RESULT", "ELEMENT", "REASON AND REMEDY"}}
 }
 
-// reportTable is the whole report for people.
+// reportTable returns the complete report as a table.
 func reportTable(r *importer.Report) *columns {
 	table := reportColumns()
 	for _, e := range r.Entries {
@@ -130,8 +131,8 @@ func reportTable(r *importer.Report) *columns {
 	return table
 }
 
-// groupTable is what was not imported, and then what was changed, by reasons: of each the first elements, and
-// how many there are.
+// groupTable lists the elements that were not imported, then those that were changed, grouped by reason. It
+// shows the first elements and the size of each group.
 func groupTable(r *importer.Report) *columns {
 	table := reportColumns()
 	for _, v := range []importer.Verdict{importer.Omitted, importer.Changed} {
@@ -152,7 +153,7 @@ func groupTable(r *importer.Report) *columns {
 	return table
 }
 
-// countFields is how much imported of how much, for programs.
+// countFields returns the imported and total number of elements of each kind, for JSON and YAML output.
 func countFields(r *importer.Report) []field {
 	fields := []field{}
 	for k := importer.Subnet; k <= importer.Lease; k++ {
@@ -164,7 +165,7 @@ func countFields(r *importer.Report) []field {
 	return fields
 }
 
-// entryFields is an entry of a report for programs.
+// entryFields returns a report entry for JSON and YAML output.
 func entryFields(e *importer.Entry) []field {
 	return []field{
 		{"file", scalar(e.File)}, {"line", scalar(e.Line)}, {"column", scalar(e.Column)},

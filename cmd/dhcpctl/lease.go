@@ -14,10 +14,10 @@ import (
 	"port67/storage/text"
 )
 
-// leasePage is how many leases are asked for at a time.
+// leasePage is the number of leases that are requested per page.
 const leasePage = 5000
 
-// leaseNoun is everything about leases.
+// leaseNoun returns the commands for leases.
 func (t *tool) leaseNoun() *cobra.Command {
 	return noun("lease", "Show, release, reserve and renew leases",
 		`Show leases and their history, and change them. Times are in the local time zone.
@@ -32,7 +32,7 @@ func (t *tool) leases(c *cobra.Command) (adminv1.LeaseServiceClient, error) {
 	return adminv1.NewLeaseServiceClient(conn), err
 }
 
-// leaseList lists leases.
+// leaseList returns the command that lists leases.
 func (t *tool) leaseList() *cobra.Command {
 	var subnet, search, client, family string
 	var words []string
@@ -40,16 +40,17 @@ func (t *tool) leaseList() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List leases",
-		Long: `List leases by address, those of IPv6 behind those of IPv4. A prefix that is delegated to
-a router shows as such, as in 2001:db8:1000:ab00::/56. BOOKED-UNTIL is how long the
-cluster keeps the address for the client, which is longer than the lease time that the
-client was told. From REUSABLE on another client can get the address. For released and
-declined addresses, a note below the list says how to free them earlier.
+		Long: `List leases sorted by address, IPv4 before IPv6. A prefix that is delegated to a router
+is shown with its length, as in 2001:db8:1000:ab00::/56. BOOKED-UNTIL is the time until
+which the cluster keeps the address for the client; it is later than the end of the
+lease time that the client was given. REUSABLE is the time from which another client can
+get the address. For released and declined addresses, a note below the list explains how
+to free them earlier.
 
 --search finds text in address, client, hardware address, host name, circuit ID and
 remote ID. --status is offered, bound, released, expired or declined; it can be
-repeated. --client finds all that one machine has: by its hardware address in both
-versions of IP, by its DUID, or by a client as -o wide shows it.`,
+repeated. --client finds all leases of one machine: by its hardware address (IPv4 and
+IPv6), by its DUID, or by the client as -o wide shows it.`,
 		Example: `  dhcpctl lease list --subnet 10.67.0.0/16 --status bound
   dhcpctl lease list --client 02:67:00:00:00:05
   dhcpctl lease list --search printer -o wide`,
@@ -81,7 +82,7 @@ versions of IP, by its DUID, or by a client as -o wide shows it.`,
 		},
 	}
 	c.Flags().StringVar(&subnet, "subnet", "",
-		"only addresses in this subnet or prefix, and what the subnet delegates")
+		"only addresses in this subnet or prefix, and the prefixes that the subnet delegates")
 	c.Flags().StringVar(&client, "client", "", "only leases of this machine or client")
 	familyFlag(c, &family)
 	c.Flags().StringSliceVar(&words, "status", nil, "only leases with this status")
@@ -90,12 +91,12 @@ versions of IP, by its DUID, or by a client as -o wide shows it.`,
 	return t.reads(tabular(renamed(c, map[string]string{"state": "status"})))
 }
 
-// otherHardware is a hardware address as Windows, Cisco, Solaris and files of dhcpd write it.
+// otherHardware matches a hardware address in the notations of Windows, Cisco, Solaris and dhcpd files.
 var otherHardware = regexp.MustCompile(`^(?i:(ethernet )?(([0-9a-f]{1,2}[:-]){5,6}[0-9a-f]{1,2}|` +
 	`([0-9a-f]{4}\.){2}[0-9a-f]{4}))$`)
 
-// sought returns a text to look for: a hardware address as lists have it, however it was written. Nodes of
-// this release do that, too, and find more forms.
+// sought normalizes a search text: a hardware address in any known notation is converted to the form used in
+// lists. Nodes of this release also do this, and accept more notations.
 func sought(words string) string {
 	words = text.Trim(words)
 	if !otherHardware.MatchString(words) {
@@ -115,7 +116,7 @@ var families = map[string]adminv1.AddressFamily{
 }
 
 func familyFlag(c *cobra.Command, to *string) {
-	c.Flags().StringVar(to, "family", "", "only leases of ipv4 or of ipv6")
+	c.Flags().StringVar(to, "family", "", "only leases of this address family: ipv4 or ipv6")
 }
 
 // parseFamily reads the value of --family.
@@ -138,14 +139,14 @@ func parseStatuses(c *cobra.Command, words []string) ([]adminv1.LeaseStatus, err
 	for _, w := range words {
 		n, ok := adminv1.LeaseStatus_value["LEASE_STATUS_"+strings.ToUpper(w)]
 		if !ok || n == 0 {
-			return nil, usagef(c, "--status %s: one of %s", w, joinWords(leaseStatuses()))
+			return nil, usagef(c, "--status %s: must be one of %s", w, joinWords(leaseStatuses()))
 		}
 		statuses = append(statuses, adminv1.LeaseStatus(n))
 	}
 	return statuses, nil
 }
 
-// allLeases follows the pages of a list; limit 0 means to the end.
+// allLeases fetches all pages of a list, up to limit leases; 0 means no limit.
 func (t *tool) allLeases(c *cobra.Command, req *adminv1.ListLeasesRequest, limit int,
 ) (*adminv1.ListLeasesResponse, error) {
 	all := &adminv1.ListLeasesResponse{}
@@ -169,7 +170,7 @@ func (t *tool) allLeases(c *cobra.Command, req *adminv1.ListLeasesRequest, limit
 	}
 }
 
-// leaseTable prints leases for people.
+// leaseTable prints leases as a table.
 func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 	if len(all.GetLeases()) == 0 {
 		fmt.Fprintln(t.err, "no leases")
@@ -193,13 +194,14 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 		return err
 	}
 	if all.GetNextPageToken() != "" {
-		fmt.Fprintln(t.err, "there are more: use a higher --limit")
+		fmt.Fprintln(t.err, "there are more leases: use a higher --limit")
 	}
 	t.keptNotes(all.GetLeases())
 	return nil
 }
 
-// hardwareOf is the hardware address of a client for people, or else what it shows in DHCPv6.
+// hardwareOf returns a client's hardware address for display, or the identifier of a DHCPv6 client that has
+// none.
 func hardwareOf(l *adminv1.Lease) string {
 	if l.GetHardwareAddress() == "" && l.Iaid != nil {
 		return l.GetClient()
@@ -210,7 +212,7 @@ func hardwareOf(l *adminv1.Lease) string {
 // fromBackup describes a lease that the restored cluster has not granted itself.
 const fromBackup = "from the backup, not renewed yet"
 
-// keptNotes says why addresses that nobody uses are kept from others, and what frees them.
+// keptNotes explains why unused addresses are not yet available to other clients, and how to free them.
 func (t *tool) keptNotes(leases []*adminv1.Lease) {
 	kept, restored := map[adminv1.LeaseStatus]int{}, 0
 	for _, l := range leases {
@@ -226,23 +228,23 @@ func (t *tool) keptNotes(leases []*adminv1.Lease) {
 	}
 	if n := kept[adminv1.LeaseStatus_LEASE_STATUS_RELEASED]; n > 0 {
 		fmt.Fprintf(t.err, "%d released: kept for the last client until REUSABLE; with early-reuse: on in the "+
-			"subnet others get such an address at once\n", n)
+			"subnet, other clients can get these addresses at once\n", n)
 	}
 	if n := kept[adminv1.LeaseStatus_LEASE_STATUS_DECLINED]; n > 0 {
 		fmt.Fprintf(t.err, "%d declined: in use by another device, out of service until REUSABLE; dhcpctl lease "+
-			"clear-declined ends this, decline.quarantine sets how long it lasts\n", n)
+			"clear-declined ends the quarantine, and decline.quarantine sets its duration\n", n)
 	}
 }
 
-// leaseUntil is the end of a booking for people.
+// leaseUntil formats the end of a booking.
 func leaseUntil(l *adminv1.Lease) string {
 	if l.GetPermanent() {
-		return "for ever"
+		return "forever"
 	}
 	return orNone(clock(l.GetBookedTime()))
 }
 
-// yesNo is a truth for people.
+// yesNo formats a boolean as yes or no.
 func yesNo(b bool) string {
 	if b {
 		return "yes"
@@ -250,13 +252,13 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-// leaseShow shows one lease.
+// leaseShow returns the command that shows one lease.
 func (t *tool) leaseShow() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use:   "show ADDRESS",
 		Short: "Show the lease of an address",
-		Long: `Show the lease of an address: which client has it, or had it last, and until when. For an
-address that lies in a delegated prefix that is the router which has the prefix.`,
+		Long: `Show the lease of an address: which client has it, or had it last, and until when. For
+an address in a delegated prefix, the router that has the prefix is shown.`,
 		Example: "  dhcpctl lease show 10.67.1.5\n  dhcpctl lease show 2001:db8:1000:ab17::1",
 		Args:    exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -276,7 +278,7 @@ func (t *tool) getLease(c *cobra.Command, address string) (*adminv1.Lease, error
 	return resp.GetLease(), err
 }
 
-// leasePairs prints a lease for people.
+// leasePairs prints a lease in human-readable form.
 func (t *tool) leasePairs(l *adminv1.Lease) error {
 	var p pairs
 	p.add("address", l.GetAddress())
@@ -301,7 +303,7 @@ func (t *tool) leasePairs(l *adminv1.Lease) error {
 	return p.print(t.out)
 }
 
-// leaseRelease releases a lease.
+// leaseRelease returns the command that releases a lease.
 func (t *tool) leaseRelease() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:   "release ADDRESS",
@@ -318,13 +320,13 @@ for this client until the booking ends. To free it at once, use dhcpctl lease de
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "lease %s of %s released; others can get the address from %s", args[0],
+			return t.report(resp, "lease %s of %s released; other clients can get the address from %s", args[0],
 				leaseOwner(resp.GetLease()), orNone(clock(resp.GetLease().GetReusableTime())))
 		},
 	})
 }
 
-// leaseOwner names a lease's client for people.
+// leaseOwner returns the client of a lease for display, with its host name if known.
 func leaseOwner(l *adminv1.Lease) string {
 	if l.GetHostname() != "" {
 		return l.GetHostname() + " (" + l.GetClient() + ")"
@@ -332,7 +334,7 @@ func leaseOwner(l *adminv1.Lease) string {
 	return l.GetClient()
 }
 
-// leaseDelete forgets a lease.
+// leaseDelete returns the command that deletes a lease.
 func (t *tool) leaseDelete() *cobra.Command {
 	var force bool
 	c := &cobra.Command{
@@ -365,11 +367,12 @@ otherwise two devices may use the same address. ADDRESS can also be a delegated 
 			return t.report(resp, "lease %s of %s deleted", args[0], leaseOwner(resp.GetLease()))
 		},
 	}
-	c.Flags().BoolVar(&force, "force", false, "also if the address is still booked; the device must be off")
+	c.Flags().BoolVar(&force, "force", false, "delete the lease even if the address is still booked; the "+
+		"device must be off")
 	return t.asks(c)
 }
 
-// leaseQuarantine takes an address out of service.
+// leaseQuarantine returns the command that takes an address out of service.
 func (t *tool) leaseQuarantine() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:   "quarantine ADDRESS",
@@ -378,8 +381,8 @@ func (t *tool) leaseQuarantine() *cobra.Command {
 Use it if you know that a device uses the address without a lease. If a client has a
 lease for it, the client gets another address when it renews.
 
-The quarantine lasts as long as decline.quarantine in the configuration says. End it
-earlier with dhcpctl lease clear-declined.`,
+The setting decline.quarantine determines how long the quarantine lasts. End it earlier
+with dhcpctl lease clear-declined.`,
 		Example: "  dhcpctl lease quarantine 10.67.1.9",
 		Args:    exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -395,20 +398,21 @@ earlier with dhcpctl lease clear-declined.`,
 	})
 }
 
-// leaseClearDeclined ends quarantines.
+// leaseClearDeclined returns the command that ends quarantines.
 func (t *tool) leaseClearDeclined() *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:   "clear-declined [ADDRESS]",
 		Short: "Put declined addresses back into service",
-		Long: `Put an address back into service that was declined because another device used it, or
-with --all every such address. Find that device first: dhcpctl lease list --status
-declined shows its hardware address if it is known. Bookings do not end by this.`,
+		Long: `Put a declined address back into service, or all declined addresses with --all. An
+address is declined when another device uses it, so find that device first: dhcpctl
+lease list --status declined shows its hardware address if it is known. This command
+does not end bookings.`,
 		Example: "  dhcpctl lease list --status declined\n  dhcpctl lease clear-declined 10.67.1.5",
 		Args:    between(0, "ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if all == (len(args) == 1) {
-				return usagef(c, "%s: either ADDRESS or --all is needed", c.CommandPath())
+				return usagef(c, "%s: either ADDRESS or --all is required", c.CommandPath())
 			}
 			if all {
 				if err := t.confirm(c, "Put all declined addresses back into service?"); err != nil {
@@ -428,6 +432,6 @@ declined shows its hardware address if it is known. Bookings do not end by this.
 			return t.report(resp, "back in service: %s", joinWords(resp.GetAddresses()))
 		},
 	}
-	c.Flags().BoolVar(&all, "all", false, "every declined address")
+	c.Flags().BoolVar(&all, "all", false, "put all declined addresses back into service")
 	return t.asks(c)
 }

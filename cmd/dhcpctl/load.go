@@ -11,14 +11,14 @@ import (
 	"port67/ops/load"
 )
 
-// crowd is what the flags of the command say.
+// crowd holds the flags of the load command.
 type crowd struct {
 	speaker
 	load.Group
 	hold, wait time.Duration
 }
 
-// loadCommand plays many clients.
+// loadCommand returns the command that simulates many clients.
 func (t *tool) loadCommand() *cobra.Command {
 	var p crowd
 	c := &cobra.Command{
@@ -26,7 +26,7 @@ func (t *tool) loadCommand() *cobra.Command {
 		Short: "Simulate many clients, and measure how long they wait",
 		Long: `Simulate many DHCP clients, to test the performance of the cluster. Each client gets a
 lease, keeps it for --hold, and releases it. The report shows how long clients waited,
-how many messages were repeated, and whether two clients got the same address.
+how many messages were retransmitted, and whether two clients got the same address.
 
 Use a separate subnet with a short lease time: released addresses stay booked for their
 clients, and this may use up all addresses. The clients have the hardware addresses
@@ -43,22 +43,24 @@ client was not served.`,
 	f := c.Flags()
 	p.speaker.flags(f)
 	f.IntVar(&p.Clients, "clients", 1000, "number of clients")
-	f.IntVar(&p.Rate, "rate", 100, "start this many clients a second; 0: all at once")
+	f.IntVar(&p.Rate, "rate", 100, "start this many clients per second; 0: all at once")
 	f.DurationVar(&p.hold, "hold", time.Second, "how long each client keeps its lease")
-	f.DurationVar(&p.Plan.RenewAfter, "renew", 0, "how often each client renews (default: as the server says)")
+	f.DurationVar(&p.Plan.RenewAfter, "renew", 0, "how often each client renews (default: the server's "+
+		"renewal time)")
 	f.DurationVar(&p.wait, "wait", 30*time.Second, "how long to wait for clients that are not served")
 	f.BoolVarP(&t.yes, "yes", "y", false, "do not ask for confirmation")
 	return renamed(c, map[string]string{"ask": "dhcp-server"})
 }
 
-// playMany plays the clients, and prints the report.
+// playMany runs the simulated clients, and prints the report.
 func (t *tool) playMany(c *cobra.Command, p *crowd) error {
 	link, agent, err := p.speaker.complete(c)
 	if err != nil {
 		return err
 	}
 	if p.Clients < 1 || p.Clients > 1<<24 || p.Rate < 0 || p.hold <= 0 {
-		return usagef(c, "--clients must be from 1 to %d, --rate not negative, --hold more than 0", 1<<24)
+		return usagef(c, "--clients must be from 1 to %d, --rate must not be negative, and --hold must "+
+			"be more than 0", 1<<24)
 	}
 	err = t.confirm(c, "This uses %d addresses until their leases expire. Continue?", p.Clients)
 	if err != nil {
@@ -98,7 +100,7 @@ func (t *tool) playMany(c *cobra.Command, p *crowd) error {
 	return nil
 }
 
-// play returns when every client has given its address back, or has had its time.
+// play runs the clients until all have released their addresses or the time limit is reached.
 func play(ctx context.Context, o load.Options, p *crowd) (rep load.Report, err error) {
 	l, err := load.Open(o)
 	if err != nil {

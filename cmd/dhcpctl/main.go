@@ -1,8 +1,9 @@
 // Dhcpctl is the operator's tool: it shows and changes a Port67 cluster through the admin API of any node.
 //
-// A noun of the command line has a file, with its verbs inside. What they share: connect.go reaches a node,
-// context.go remembers how, output.go and encode.go show answers, errors.go says what went wrong and with
-// which exit code, complete.go completes what is typed, capturestream.go merges captures.
+// Each noun of the command line has a file that contains its verbs. The other files are shared: connect.go
+// connects to a node, context.go saves connection settings, output.go and encode.go print responses,
+// errors.go prints errors and chooses exit codes, complete.go provides shell completion, and capturestream.go
+// merges captures.
 //
 // This package is a shell.
 package main
@@ -32,15 +33,15 @@ func main() {
 	}))
 }
 
-// terminal is where a tool reads and writes.
+// terminal holds the standard streams and the environment of the tool.
 type terminal struct {
 	in          io.Reader
 	out, err    io.Writer
 	getenv      func(string) string
-	interactive bool // somebody sits there who can answer a question
+	interactive bool // a user is present and can answer prompts
 }
 
-// tool is one invocation.
+// tool holds the state of one invocation.
 type tool struct {
 	terminal
 	link   *link // how to reach a node
@@ -50,7 +51,7 @@ type tool struct {
 	yes    bool
 	dryRun bool
 	stale  bool
-	// context is --context.
+	// context is the value of --context.
 	context string
 }
 
@@ -59,15 +60,15 @@ func run(args []string, term terminal) int {
 	t := &tool{terminal: term}
 	root := t.root()
 	root.SetArgs(pasted(args))
-	code := t.explain(root.Execute()) // Which may ask the node once more.
+	code := t.explain(root.Execute()) // explain may send another request to the node.
 	if t.conn != nil {
-		_ = t.conn.Close() // Everything was said and answered.
+		_ = t.conn.Close() // No call is pending.
 	}
 	return code
 }
 
-// pasted returns a command line without the blanks that web pages and spreadsheets leave around addresses.
-// What is no address keeps them: they may belong to a name.
+// pasted removes the white space that surrounds addresses copied from web pages and spreadsheets. Other
+// arguments are not trimmed, because the spaces may be part of a name.
 func pasted(args []string) []string {
 	out := slices.Clone(args)
 	for i, arg := range out {
@@ -89,7 +90,7 @@ func pasted(args []string) []string {
 	return out
 }
 
-// root is the table of commands: one noun, one file, the verbs inside.
+// root builds the command tree.
 func (t *tool) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "dhcpctl",
@@ -143,7 +144,8 @@ be reached.`,
 	return root
 }
 
-// helpCommand is for those who do not know --help yet, so the help does not list it.
+// helpCommand returns the help command. It is hidden, because it is only for users who do not know --help
+// yet.
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "help [COMMAND]", Short: "Show the help of a command", Hidden: true, Args: cobra.ArbitraryArgs,
@@ -164,7 +166,7 @@ func noun(use, short, long string, verbs ...*cobra.Command) *cobra.Command {
 	return c
 }
 
-// nounOnly explains a noun without a verb, or with one that does not exist.
+// nounOnly reports a missing or unknown verb.
 func nounOnly(c *cobra.Command, args []string) error {
 	if len(args) == 0 && !c.HasParent() {
 		return c.Help()
@@ -176,16 +178,16 @@ func nounOnly(c *cobra.Command, args []string) error {
 		}
 	}
 	if len(args) == 0 {
-		return usagef(c, "%s: a command is missing: one of %s", c.CommandPath(), joinWords(verbs))
+		return usagef(c, "%s: a command is missing: use one of %s", c.CommandPath(), joinWords(verbs))
 	}
-	c.SuggestionsMinimumDistance = 2 // letters wrong
+	c.SuggestionsMinimumDistance = 2 // edit distance
 	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
 		return usagef(c, "%s: unknown command %q: did you mean %s", c.CommandPath(), args[0], joinWords(near))
 	}
-	return usagef(c, "%s: unknown command %q: one of %s", c.CommandPath(), args[0], joinWords(verbs))
+	return usagef(c, "%s: unknown command %q: use one of %s", c.CommandPath(), args[0], joinWords(verbs))
 }
 
-// renamed lets a command take flags by their former names, too. The help does not list these.
+// renamed makes a command also accept the former names of its flags. The help does not list the former names.
 func renamed(c *cobra.Command, names map[string]string) *cobra.Command {
 	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		return pflag.NormalizedName(cmp.Or(names[name], name))
@@ -193,22 +195,22 @@ func renamed(c *cobra.Command, names map[string]string) *cobra.Command {
 	return c
 }
 
-// changes adds the flag that every change has.
+// changes adds --dry-run, which every command that changes something has.
 func (t *tool) changes(c *cobra.Command) *cobra.Command {
 	c.Flags().BoolVar(&t.dryRun, "dry-run", false,
 		"check the request and show what it would do, but change nothing")
 	return c
 }
 
-// asks adds the flags of a change that asks before it is done.
+// asks adds --yes and --dry-run to a command that asks for confirmation.
 func (t *tool) asks(c *cobra.Command) *cobra.Command {
 	c.Flags().BoolVarP(&t.yes, "yes", "y", false, "do not ask for confirmation")
 	return t.changes(c)
 }
 
-// reads adds the flag that every read has which normally waits for the leader.
+// reads adds --stale to a read command that normally waits for the leader.
 func (t *tool) reads(c *cobra.Command) *cobra.Command {
 	c.Flags().BoolVar(&t.stale, "stale", false,
-		"read the copy of this node, which may be out of date, but needs no quorum")
+		"read this node's copy of the data, which may be out of date but needs no quorum")
 	return c
 }

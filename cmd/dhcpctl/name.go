@@ -9,10 +9,10 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// nameNoun is everything about names of clients in the DNS.
+// nameNoun returns the commands for the DNS names of clients.
 func (t *tool) nameNoun() *cobra.Command {
-	return noun("name", "Show names of clients in the DNS",
-		`Show the names that clients have in the DNS, and try those again that DNS servers have
+	return noun("name", "Show the DNS names of clients",
+		`Show the names that clients have in the DNS, and retry the names that DNS servers have
 refused. docs/operations/names.md explains where names come from.`,
 		t.nameList(), t.nameRetry())
 }
@@ -22,9 +22,9 @@ func (t *tool) nameList() *cobra.Command {
 	var limit int
 	c := &cobra.Command{
 		Use: "list", Short: "List names in the DNS",
-		Long: `List the names of clients, reservations and nodes by address. RECORDS are those that can
-be resolved: A or AAAA from the name to the address, PTR from the address to the name.
-If one is missing, TROUBLE says why and what to do.
+		Long: `List the names of clients, reservations and nodes, sorted by address. RECORDS lists the
+records that can be resolved: A or AAAA from the name to the address, and PTR from the
+address to the name. If a record is missing, TROUBLE shows the reason and the remedy.
 
 --search finds text in name, address and client.`,
 		Example: "  dhcpctl name list --search laptop\n  dhcpctl name list --troubled",
@@ -42,13 +42,13 @@ If one is missing, TROUBLE says why and what to do.
 		},
 	}
 	c.Flags().StringVar(&req.Search, "search", "",
-		"only names that contain this text, or whose address or client does")
-	c.Flags().BoolVar(&req.Troubled, "troubled", false, "only names with a trouble")
-	c.Flags().IntVar(&limit, "limit", 0, "show at most about this many names (default all)")
+		"only entries whose name, address or client contains this text")
+	c.Flags().BoolVar(&req.Troubled, "troubled", false, "only names with a problem")
+	c.Flags().IntVar(&limit, "limit", 0, "approximate maximum number of names to show (default all)")
 	return t.reads(c)
 }
 
-// allNames follows the pages of a list; limit 0 means to the end.
+// allNames fetches all pages of a list, up to about limit names; 0 means no limit.
 func (t *tool) allNames(c *cobra.Command, req *adminv1.ListNamesRequest, limit int,
 ) (*adminv1.ListNamesResponse, error) {
 	all := &adminv1.ListNamesResponse{}
@@ -82,12 +82,12 @@ func (t *tool) nameTable(all *adminv1.ListNamesResponse, wide bool) error {
 		return err
 	}
 	if all.GetNextPageToken() != "" {
-		fmt.Fprintln(t.err, "there are more: use a higher --limit")
+		fmt.Fprintln(t.err, "there are more names: use a higher --limit")
 	}
 	return nil
 }
 
-// withRemedy puts what is wrong and what to do into one line.
+// withRemedy joins a problem and its remedy in one line.
 func withRemedy(trouble, remedy string) string {
 	if remedy == "" {
 		return trouble
@@ -97,9 +97,9 @@ func withRemedy(trouble, remedy string) string {
 
 func (t *tool) nameRetry() *cobra.Command {
 	c := t.changes(&cobra.Command{
-		Use: "retry [NAME]", Short: "Try names again that DNS servers have refused",
-		Long: `Try a name again that a DNS server has refused, or all such names. Do it after you have
-removed the cause: dhcpctl name list --troubled shows it.`,
+		Use: "retry [NAME]", Short: "Retry names that DNS servers have refused",
+		Long: `Retry a name that a DNS server has refused, or all such names. Remove the cause first:
+dhcpctl name list --troubled shows it.`,
 		Example: "  dhcpctl name retry printer.example.org\n  dhcpctl name retry",
 		Args:    between(0, "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -108,7 +108,7 @@ removed the cause: dhcpctl name list --troubled shows it.`,
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "%s to be tried again", count(uint64(resp.GetNames()), "name"))
+			return t.report(resp, "%s will be retried", count(uint64(resp.GetNames()), "name"))
 		},
 	})
 	c.ValidArgsFunction = t.offer(t.troubledNames)

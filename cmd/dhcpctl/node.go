@@ -10,14 +10,14 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// nodeNoun is everything about single nodes.
+// nodeNoun returns the commands for individual nodes.
 func (t *tool) nodeNoun() *cobra.Command {
 	return noun("node", "Show nodes, and drain them for maintenance",
 		"Show nodes, and drain them for maintenance. To add or remove nodes, see dhcpctl cluster.",
 		t.nodeList(), t.nodeShow(), t.nodeDrain(), t.nodeUndrain(), t.nodeForeignServers())
 }
 
-// nodeList lists the members.
+// nodeList returns the command that lists the nodes.
 func (t *tool) nodeList() *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
@@ -36,7 +36,7 @@ func (t *tool) nodeList() *cobra.Command {
 	}
 }
 
-// nodeTable prints nodes for people.
+// nodeTable prints nodes as a table.
 func (t *tool) nodeTable(nodes []*adminv1.Node, wide bool) error {
 	table := columns{names: []string{
 		"NODE", "ROLE", "STATUS", "LAG", "ANSWERED", "SEEN", "+VERSION", "+PEER", "+ADMIN", "+ADDRESSES", "+ID",
@@ -62,7 +62,7 @@ func answeredShare(n *adminv1.Node, total uint64) string {
 	return fmt.Sprintf("%d%%", (100*n.GetAnswered()+total/2)/total)
 }
 
-// nodeName is a node's name, marked if it is the one that answers.
+// nodeName returns a node's name, marked with * if dhcpctl is connected to that node.
 func nodeName(n *adminv1.Node) string {
 	if n.GetSelf() {
 		return nameOr(n.GetName(), n.GetId()) + " *"
@@ -70,7 +70,7 @@ func nodeName(n *adminv1.Node) string {
 	return nameOr(n.GetName(), n.GetId())
 }
 
-// nodeStatus says in words whether a node serves.
+// nodeStatus describes whether a node is serving clients.
 func nodeStatus(n *adminv1.Node) string {
 	var words []string
 	if n.GetDrained() {
@@ -88,7 +88,7 @@ func nodeStatus(n *adminv1.Node) string {
 	return strings.Join(words, ", ")
 }
 
-// nodeSeen says when a node was last heard.
+// nodeSeen formats the time since the last contact with a node.
 func nodeSeen(n *adminv1.Node) string {
 	seen := n.GetLastSeen().AsDuration()
 	switch {
@@ -105,12 +105,12 @@ func enumWord(e fmt.Stringer, prefix string) string {
 	return strings.ToLower(strings.TrimPrefix(e.String(), prefix))
 }
 
-// nodeShow shows one member.
+// nodeShow returns the command that shows one node.
 func (t *tool) nodeShow() *cobra.Command {
 	return &cobra.Command{
 		Use:     "show [NODE]",
 		Short:   "Show one node",
-		Long:    "Show one node by name or ID; without NODE the one that dhcpctl is connected to.",
+		Long:    "Show one node by name or ID. Without NODE, show the node that dhcpctl is connected to.",
 		Example: "  dhcpctl node show n2",
 		Args:    between(0, "NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -143,20 +143,20 @@ func (t *tool) nodeShow() *cobra.Command {
 	}
 }
 
-// nodeForeignServers lists the DHCP servers of others.
+// nodeForeignServers returns the command that lists other DHCP servers.
 func (t *tool) nodeForeignServers() *cobra.Command {
 	var node string
 	c := &cobra.Command{
 		Use:   "foreign-servers",
 		Short: "List other DHCP servers on the links of a node",
-		Long: `List other (rogue) DHCP servers that a node has noticed on its links during the last
-day. STATUS is
+		Long: `List other (rogue) DHCP servers that a node has detected on its links during the last
+day. STATUS is one of:
 
   heard   the node has received a reply from the server
   named   only clients have mentioned the server
   known   the server is in known-servers of the configuration
 
-Each node knows only its own links: ask the others with --node.`,
+Each node knows only its own links: ask the other nodes with --node.`,
 		Example: "  dhcpctl node foreign-servers",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -181,11 +181,11 @@ Each node knows only its own links: ask the others with --node.`,
 			})
 		},
 	}
-	c.Flags().StringVar(&node, "node", "", "ask this node (default: the one that dhcpctl is connected to)")
+	c.Flags().StringVar(&node, "node", "", "ask this node (default: the node that dhcpctl is connected to)")
 	return c
 }
 
-// foreignStatus says in a word what is known of a server.
+// foreignStatus returns the STATUS column for another DHCP server.
 func foreignStatus(f *adminv1.ForeignServer) string {
 	switch {
 	case f.GetKnown():
@@ -196,16 +196,16 @@ func foreignStatus(f *adminv1.ForeignServer) string {
 	return "named"
 }
 
-// nodeDrain takes a node out of service.
+// nodeDrain returns the command that takes a node out of service.
 func (t *tool) nodeDrain() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:   "drain NODE",
 		Short: "Move the clients of a node to the other nodes",
-		Long: `Move the clients of a node to the other nodes, for maintenance. If it is the leader,
-another node becomes the leader. The node remains a member and keeps its vote. Give it
-clients again with dhcpctl node undrain.
+		Long: `Move the clients of a node to the other nodes, for maintenance. If the node is the
+leader, another node becomes the leader. The node remains a member and keeps its vote.
+Give it clients again with dhcpctl node undrain.
 
-You need not do this before you stop or restart port67d: it drains by itself.`,
+You need not do this before you stop or restart port67d: the node drains itself.`,
 		Example: "  dhcpctl node drain n3",
 		Args:    exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -219,7 +219,7 @@ You need not do this before you stop or restart port67d: it drains by itself.`,
 	})
 }
 
-// nodeUndrain takes a node back into service.
+// nodeUndrain returns the command that puts a node back into service.
 func (t *tool) nodeUndrain() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:     "undrain NODE",
@@ -234,7 +234,7 @@ func (t *tool) nodeUndrain() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "node %s serves again", resp.GetNode().GetName())
+			return t.report(resp, "node %s is serving again", resp.GetNode().GetName())
 		},
 	})
 }

@@ -21,10 +21,10 @@ import (
 	"port67/internal/progress"
 )
 
-// none stands in a table where there is nothing to say.
+// none is the placeholder for an empty table cell.
 const none = "-"
 
-// checkFlags refuses what means nothing for any command, before anything is done.
+// checkFlags validates the global flags before a command runs.
 func (t *tool) checkFlags(c *cobra.Command) error {
 	if t.wait < 0 {
 		return &usageError{text: fmt.Sprintf("--timeout %v: must not be negative", t.wait), command: "dhcpctl"}
@@ -37,28 +37,28 @@ func (t *tool) checkFlags(c *cobra.Command) error {
 			c.CommandPath())
 	}
 	return &usageError{
-		text: fmt.Sprintf("-o %s: one of %s", t.format, joinWords(outputFormats())), command: "dhcpctl",
+		text: fmt.Sprintf("-o %s: must be one of %s", t.format, joinWords(outputFormats())), command: "dhcpctl",
 	}
 }
 
-// formatCSV is the value of -o for tables that spreadsheets open; some lists have it.
+// formatCSV is the value of -o for spreadsheet output. Only some list commands support it.
 const formatCSV = "csv"
 
-// tabular marks a command as one that knows -o csv.
+// tabular marks a command as supporting -o csv.
 func tabular(c *cobra.Command) *cobra.Command {
 	c.Annotations = map[string]string{formatCSV: "yes"}
 	return c
 }
 
-// outputFormats returns the values of -o that every command knows.
+// outputFormats returns the values of -o that every command supports.
 func outputFormats() []string { return []string{"table", "wide", "json", "yaml"} }
 
-// show prints a message as the user wants it: people is called for a table.
+// show prints a message in the format selected with -o. For table and wide output it calls people.
 func (t *tool) show(m proto.Message, people func(wide bool) error) error {
 	return t.showFields(fieldsOf(m.ProtoReflect()), people)
 }
 
-// showFields does the same for what is no message of the API.
+// showFields is like show, for data that is not an API message.
 func (t *tool) showFields(fields []field, people func(wide bool) error) error {
 	switch t.format {
 	case "json":
@@ -69,7 +69,7 @@ func (t *tool) showFields(fields []field, people func(wide bool) error) error {
 	return people(t.format == "wide")
 }
 
-// report prints a message, or for people one line; a dry run says so.
+// report prints a message as JSON or YAML, or else one formatted line, which is marked in a dry run.
 func (t *tool) report(m proto.Message, format string, args ...any) error {
 	return t.show(m, func(bool) error {
 		line := fmt.Sprintf(format, args...)
@@ -81,7 +81,7 @@ func (t *tool) report(m proto.Message, format string, args ...any) error {
 	})
 }
 
-// columns is a table for people. Columns whose name begins with + are shown by -o wide only.
+// columns is a human-readable table. Columns whose name begins with + are shown only with -o wide.
 type columns struct {
 	names []string
 	rows  [][]any
@@ -90,7 +90,7 @@ type columns struct {
 // add appends a row.
 func (c *columns) add(cells ...any) { c.rows = append(c.rows, cells) }
 
-// print writes the table without lines, as columns that grep and awk can read.
+// print writes the table without borders, so that grep and awk can process it.
 func (c *columns) print(w io.Writer, wide bool) error {
 	tw := table.NewWriter()
 	style := table.StyleDefault
@@ -134,7 +134,7 @@ func (c *columns) print(w io.Writer, wide bool) error {
 	return nil
 }
 
-// pairs is a column of names and values for people.
+// pairs is a human-readable list of names and values.
 type pairs [][2]string
 
 // add appends a pair unless the value is empty.
@@ -158,7 +158,7 @@ func (p *pairs) print(w io.Writer) error {
 	return nil
 }
 
-// count returns a number of things: 1 lease, 2 leases.
+// count formats a number with its noun: 1 lease, 2 leases.
 func count(n uint64, thing string) string {
 	if n == 1 {
 		return "1 " + thing
@@ -166,7 +166,7 @@ func count(n uint64, thing string) string {
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// orNone returns s, or the sign for nothing.
+// orNone returns s, or the placeholder none if s is empty.
 func orNone(s string) string {
 	if s == "" {
 		return none
@@ -174,7 +174,7 @@ func orNone(s string) string {
 	return s
 }
 
-// clock returns a moment in the local time zone; empty if unset.
+// clock formats a timestamp in the local time zone. It returns "" for nil.
 func clock(ts *timestamppb.Timestamp) string {
 	if ts == nil {
 		return ""
@@ -182,7 +182,7 @@ func clock(ts *timestamppb.Timestamp) string {
 	return ts.AsTime().Local().Format("2006-01-02 15:04:05")
 }
 
-// span returns a duration as the configuration writes it; empty if unset.
+// span formats a duration in the notation of the configuration. It returns "" for nil.
 func span(d *durationpb.Duration) string {
 	if d == nil {
 		return ""
@@ -202,7 +202,7 @@ func shortSpan(d time.Duration) string {
 	return s
 }
 
-// roughSpan returns a span in two units at most: 3d4h, 5h20m, 12m.
+// roughSpan formats a duration with at most two units: 3d4h, 5h20m, 12m.
 func roughSpan(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d < day {
@@ -215,15 +215,15 @@ func roughSpan(d time.Duration) string {
 	return text
 }
 
-// confirm asks before something that cannot be undone. It passes with --yes and in a dry run; without anybody
-// to ask it refuses.
+// confirm asks for confirmation of an action that cannot be undone. It succeeds without asking with --yes and
+// in a dry run, and fails if there is no terminal.
 func (t *tool) confirm(c *cobra.Command, format string, args ...any) error {
 	if t.yes || t.dryRun {
 		return nil
 	}
 	question := fmt.Sprintf(format, args...)
 	if !t.interactive {
-		return usagef(c, "%s: needs confirmation, and there is no terminal to ask on: add --yes (%s)",
+		return usagef(c, "%s: needs confirmation, but there is no terminal: add --yes (%s)",
 			c.CommandPath(), question)
 	}
 	fmt.Fprintf(t.err, "%s [y/N] ", question)
@@ -238,10 +238,10 @@ func (t *tool) confirm(c *cobra.Command, format string, args ...any) error {
 	return errors.New("nothing was changed: the answer was not yes")
 }
 
-// isTerminal says whether f is a terminal.
+// isTerminal reports whether f is a terminal.
 func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
-// line returns where people see how far long work has come; programs see nothing.
+// line returns the progress indicator for long operations, or nil for JSON and YAML output.
 func (t *tool) line() *progress.Line {
 	if t.format == "json" || t.format == "yaml" {
 		return nil
@@ -249,7 +249,7 @@ func (t *tool) line() *progress.Line {
 	return progress.On(t.err)
 }
 
-// spanOrInfinite returns a span for people; unset is one without end.
+// spanOrInfinite formats a duration. It returns "infinite" for nil.
 func spanOrInfinite(d *durationpb.Duration) string {
 	if d == nil {
 		return "infinite"

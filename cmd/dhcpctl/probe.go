@@ -16,14 +16,14 @@ import (
 	"port67/storage/option"
 )
 
-// probe is what the flags of the command say.
+// probe holds the flags of the probe command.
 type probe struct {
 	load.Probe
 	speaker
 	hardware string
 }
 
-// speaker is where clients are that this machine plays: on a link, or behind a relay agent.
+// speaker holds the flags that locate the simulated clients: on a link, or behind a relay agent.
 type speaker struct {
 	link, relay string
 	ask         []string
@@ -31,18 +31,18 @@ type speaker struct {
 
 func (s *speaker) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.link, "interface", "", "send as a client on the link of this interface")
-	f.StringVar(&s.relay, "relay", "", "send as a relay agent with this address of this machine (giaddr)")
+	f.StringVar(&s.relay, "relay", "", "send as a relay agent with this local address (giaddr)")
 	f.StringSliceVar(&s.ask, "dhcp-server", nil, "send to these DHCP servers, with --relay")
 }
 
 // complete returns the interface or the relay agent.
 func (s *speaker) complete(c *cobra.Command) (link string, agent load.Relay, err error) {
 	if (s.link == "") == (s.relay == "") {
-		return "", agent, usagef(c, "%s: one of --interface and --relay is needed", c.CommandPath())
+		return "", agent, usagef(c, "%s: either --interface or --relay is required", c.CommandPath())
 	}
 	if (s.relay == "") != (len(s.ask) == 0) {
-		return "", agent, usagef(c, "--relay and --dhcp-server are needed together: the relay agent, "+
-			"and the servers that it asks")
+		return "", agent, usagef(c, "--relay and --dhcp-server must be used together: they specify the relay "+
+			"agent and the servers that it sends to")
 	}
 	if s.link != "" {
 		if _, err := net.InterfaceByName(s.link); err != nil {
@@ -51,35 +51,35 @@ func (s *speaker) complete(c *cobra.Command) (link string, agent load.Relay, err
 		return s.link, agent, nil
 	}
 	if agent.GIAddr, err = netip.ParseAddr(s.relay); err != nil || !agent.GIAddr.Is4() {
-		return "", agent, usagef(c, "--relay %s: an IPv4 address is needed", s.relay)
+		return "", agent, usagef(c, "--relay %s: must be an IPv4 address", s.relay)
 	}
 	for _, text := range s.ask {
 		a, err := netip.ParseAddr(text)
 		if err != nil || !a.Is4() {
-			return "", agent, usagef(c, "--dhcp-server %s: IPv4 addresses are needed", text)
+			return "", agent, usagef(c, "--dhcp-server %s: must be an IPv4 address", text)
 		}
 		agent.Servers = append(agent.Servers, a)
 	}
 	return "", agent, nil
 }
 
-// probeCommand plays a client.
+// probeCommand returns the command that simulates one client.
 func (t *tool) probeCommand() *cobra.Command {
 	var p probe
 	c := &cobra.Command{
 		Use:   "probe",
-		Short: "Send a DHCPDISCOVER, and show who answers",
+		Short: "Send a DHCPDISCOVER, and show which servers answer",
 		Long: `Send a DHCPDISCOVER as a client would, and show all answers with their options. Use it
-to check which DHCP servers answer on a link, also foreign ones. It needs root, but no
-access to the cluster.
+to check which DHCP servers answer on a link, including rogue servers. It needs root,
+but no access to the cluster.
 
 With --interface the client is on the link of that interface. With --relay the command
-acts as a relay agent, and sends to each --dhcp-server; the address must be one of this
-machine, and in a subnet of the configuration. Run it on a machine that is not a node: a
-node does not receive messages from itself.
+acts as a relay agent, and sends to each --dhcp-server; the address must belong to this
+machine and lie in a configured subnet. Run it on a machine that is not a node: a node
+does not receive messages from itself.
 
 No address is used up. With --bind the client accepts the first offer, and releases the
-address at once. The exit code is 1 if nobody answers.`,
+address at once. The exit code is 1 if no server answers.`,
 		Example: `  dhcpctl probe --interface eth0
   dhcpctl probe --interface eth0 --bind
   dhcpctl probe --relay 10.68.0.1 --dhcp-server 10.67.0.2,10.67.0.3 --circuit-id port-7`,
@@ -100,14 +100,14 @@ address at once. The exit code is 1 if nobody answers.`,
 	p.speaker.flags(f)
 	f.StringVar(&p.Circuit, "circuit-id", "", "circuit ID that the relay agent adds (option 82), as text")
 	f.StringVar(&p.hardware, "hardware", "",
-		"hardware address of the client (default: one made up for this machine)")
+		"hardware address of the client (default: derived from this machine's address)")
 	f.BoolVar(&p.Bind, "bind", false, "accept the first offer, and release the address at once")
 	f.DurationVar(&p.Wait, "wait", 2*time.Second, "how long to wait for answers")
 	f.BoolVarP(&t.yes, "yes", "y", false, "do not ask for confirmation")
 	return renamed(c, map[string]string{"ask": "dhcp-server"})
 }
 
-// complete checks the flags and takes what none of them writes by itself.
+// complete validates the flags, and fills in the fields that no flag sets directly.
 func (p *probe) complete(c *cobra.Command) (err error) {
 	if p.Interface, p.Relay, err = p.speaker.complete(c); err != nil {
 		return err
@@ -121,7 +121,7 @@ func (p *probe) complete(c *cobra.Command) (err error) {
 	if p.hardware != "" {
 		hw, err := configfile.ParseHardware(p.hardware)
 		if err != nil || len(hw) != 6 {
-			return usagef(c, "--hardware %s: an Ethernet address is needed, as 02:67:00:00:00:01", p.hardware)
+			return usagef(c, "--hardware %s: must be an Ethernet address, as in 02:67:00:00:00:01", p.hardware)
 		}
 		made = hw
 	}
@@ -129,7 +129,8 @@ func (p *probe) complete(c *cobra.Command) (err error) {
 	return nil
 }
 
-// play plays the client, and prints what is said as it is said, or for programs all at the end.
+// play runs the simulated client. It prints each message as it is sent or received, or all messages at the
+// end for JSON and YAML output.
 func (t *tool) play(c *cobra.Command, p *probe) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
@@ -172,8 +173,8 @@ func (t *tool) said(s load.Said, client string) {
 	}
 }
 
-// inWords returns an option's name and value as a configuration file has them. The value is read by the
-// library that plays the client where that knows how, so that the servers' own reading does not judge itself.
+// inWords returns an option's name and value in the notation of the configuration file. Where possible, the
+// client library decodes the value, so that the server's encoding is not checked by the server's own code.
 func inWords(o load.SaidOption) (name, value string) {
 	definitions := option.NewDefinitions(nil, nil)
 	def := definitions.ByCode(o.Code)
@@ -189,7 +190,7 @@ func inWords(o load.SaidOption) (name, value string) {
 	return name, option.Raw(o.Data)
 }
 
-// saidFields returns one message for programs.
+// saidFields returns one message for JSON and YAML output.
 func saidFields(s load.Said) []field {
 	fields := []field{{"type", scalar(s.Type.String())}}
 	if s.Address.IsValid() {

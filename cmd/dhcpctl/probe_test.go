@@ -9,8 +9,8 @@ import (
 	"port67/storage/option"
 )
 
-// What the library reads of the value of an option is what the servers mean by it, for every option that it
-// knows, and stands there in the words of a configuration file.
+// For every option that the client library knows, it decodes the same value as the server, and the value is
+// shown in the notation of the configuration file.
 func TestProbe_ValuesInWords(t *testing.T) {
 	d := option.NewDefinitions(nil, nil)
 	read := 0

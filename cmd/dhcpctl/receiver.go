@@ -14,31 +14,32 @@ import (
 )
 
 const (
-	// secretPrefix stands before secrets of webhooks, as the specification Standard Webhooks has it.
+	// secretPrefix is the prefix of webhook secrets in the Standard Webhooks specification.
 	secretPrefix = "whsec_"
-	// secretLen is how many octets a new secret has.
+	// secretLen is the length of a new secret in bytes.
 	secretLen = 32
-	// secretFileMax is how much of a file with a secret is read.
+	// secretFileMax is the maximum number of bytes read from a file with a secret.
 	secretFileMax = 64 << 10
 )
 
-// receiverNoun is everything about receivers of events.
+// receiverNoun returns the commands for event receivers.
 func (t *tool) receiverNoun() *cobra.Command {
-	return noun("receiver", "Show and test receivers of events, and the keys to them",
+	return noun("receiver", "Show and test event receivers, and set their keys",
 		`Show and test the receivers to which the cluster sends events (event-receivers in the
-configuration), and set the keys that sign them. docs/operations/events.md explains them.`,
+configuration), and set the keys that sign the events. See docs/operations/events.md.`,
 		t.receiverList(), t.receiverTest(), t.receiverResume(),
-		noun("key", "Set and delete what the cluster shares with a receiver",
-			`Set and delete what the cluster shares with a receiver. All nodes have it; backups have it
-encrypted. It is shown once, when dhcpctl makes it.`,
+		noun("key", "Set and delete the credentials for a receiver",
+			`Set and delete the credentials that the cluster uses for a receiver. They are stored on
+all nodes, and encrypted in backups. A secret is shown only once, when dhcpctl creates
+it.`,
 			t.receiverKeySet(), t.receiverKeyDelete()))
 }
 
 func (t *tool) receiverList() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use: "list", Short: "List receivers",
-		Long: `List the receivers of events, how far they were told, and why they get none. WAITING is
-when the first event happened that a receiver does not have.`,
+		Long: `List the event receivers, their progress, and why events are not delivered. WAITING is
+the time of the oldest undelivered event.`,
 		Example: "  dhcpctl receiver list", Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			resp, err := call(t, c, waitDefault, adminv1.NewEventServiceClient,
@@ -57,7 +58,7 @@ when the first event happened that a receiver does not have.`,
 				for _, r := range resp.GetReceivers() {
 					trouble := r.GetTrouble()
 					if r.GetStopped() {
-						trouble += "; it wants no more events until dhcpctl receiver resume " + r.GetName()
+						trouble += "; delivery is stopped until you run dhcpctl receiver resume " + r.GetName()
 					}
 					table.add(r.GetName(), r.GetTarget(), yesNo(r.GetSigned()), r.GetLogIndex(),
 						orNone(clock(r.GetWaitingTime())), r.GetDropped(), orNone(clock(r.GetTroubleTime())), orNone(trouble))
@@ -71,8 +72,8 @@ when the first event happened that a receiver does not have.`,
 func (t *tool) receiverTest() *cobra.Command {
 	c := &cobra.Command{
 		Use: "test NAME", Short: "Send a test event to a receiver",
-		Long: `Send an event of the kind test to a receiver, from the node that answers. The exit code is
-1 if the receiver does not take it.`,
+		Long: `Send a test event to a receiver, from the node that dhcpctl is connected to. The exit
+code is 1 if the receiver does not accept the event.`,
 		Example: "  dhcpctl receiver test ipam", Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			resp, err := call(t, c, waitLong, adminv1.NewEventServiceClient,
@@ -80,9 +81,9 @@ func (t *tool) receiverTest() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			said := "takes events"
+			said := "accepts events"
 			if resp.GetTrouble() != "" {
-				said = "does not take events: " + resp.GetTrouble()
+				said = "does not accept events: " + resp.GetTrouble()
 			}
 			if err := t.report(resp, "receiver %s %s", args[0], said); err != nil || resp.GetTrouble() == "" {
 				return err
@@ -96,9 +97,9 @@ func (t *tool) receiverTest() *cobra.Command {
 
 func (t *tool) receiverResume() *cobra.Command {
 	c := t.changes(&cobra.Command{
-		Use: "resume NAME", Short: "Send events again to a receiver that wanted no more",
-		Long: `Send events again to a receiver that has answered 410 Gone. It gets all that have happened
-since, as far as the history of the nodes reaches back.`,
+		Use: "resume NAME", Short: "Resume delivery to a receiver that answered 410 Gone",
+		Long: `Resume delivery to a receiver that has answered 410 Gone. The receiver gets all events
+that have happened since then, as far back as the nodes' history reaches.`,
 		Example: "  dhcpctl receiver resume ipam", Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			resp, err := call(t, c, waitDefault, adminv1.NewEventServiceClient,
@@ -117,12 +118,13 @@ since, as far as the history of the nodes reaches back.`,
 func (t *tool) receiverKeySet() *cobra.Command {
 	var secret, authorization, authority string
 	c := &cobra.Command{
-		Use: "set NAME", Short: "Make a new secret for signatures, or set what a receiver demands",
-		Long: `Make a new secret with which webhooks for a receiver are signed, and show it, once. The secret
-before it signs as well until the next change, so the receiver can change at any time.
+		Use: "set NAME", Short: "Create a new signing secret, or set a receiver's credentials",
+		Long: `Create a new secret for signing a receiver's webhooks, and show it once. Messages are
+also signed with the previous secret until the next change, so you can update the
+receiver at any time.
 
-With --secret, --authorization or --authority it sets what is in these files, and makes
-no new secret. - is standard input.`,
+With --secret, --authorization or --authority, the values are read from the given files,
+and no new secret is created. Use - for standard input.`,
 		Example: `  dhcpctl receiver key set ipam
   dhcpctl receiver key set ipam --authorization token.txt   # "Bearer …", in one line
   dhcpctl receiver key set siem --authority ca.crt`,
@@ -169,13 +171,14 @@ no new secret. - is standard input.`,
 		},
 	}
 	c.Flags().StringVar(&secret, "secret", "", "file with a secret, as in whsec_…")
-	c.Flags().StringVar(&authorization, "authorization", "", "file with the value of the header Authorization")
-	c.Flags().StringVar(&authority, "authority", "", "file with certificates that sign that of the receiver")
+	c.Flags().StringVar(&authorization, "authorization", "", "file with the value of the Authorization header")
+	c.Flags().StringVar(&authority, "authority", "", "file with the CA certificates that verify the "+
+		"receiver's certificate")
 	c.ValidArgsFunction = t.offer(t.receiverNames)
 	return t.changes(c)
 }
 
-// readSecretFile reads a file, or standard input, without blanks around its text.
+// readSecretFile reads a file, or standard input for -, and trims the surrounding white space.
 func (t *tool) readSecretFile(name string) (string, error) {
 	from := t.in
 	if name != "-" {
@@ -193,11 +196,11 @@ func (t *tool) readSecretFile(name string) (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// parseSecret reads a secret as libraries for webhooks write it.
+// parseSecret parses a secret in the format that webhook libraries use.
 func parseSecret(s string) ([]byte, error) {
 	secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(s, secretPrefix))
 	if err != nil {
-		return nil, fmt.Errorf("the secret is not %s and base64: copy the whole line", secretPrefix)
+		return nil, fmt.Errorf("the secret is not %s followed by base64: copy the whole line", secretPrefix)
 	}
 	return secret, nil
 }
@@ -205,7 +208,7 @@ func parseSecret(s string) ([]byte, error) {
 func (t *tool) receiverKeyDelete() *cobra.Command {
 	c := t.changes(&cobra.Command{
 		Use: "delete NAME", Short: "Delete the key of a receiver",
-		Long:    "Delete what the cluster shares with a receiver. Webhooks are not sent without a secret.",
+		Long:    "Delete the credentials for a receiver. Webhooks are not sent without a secret.",
 		Example: "  dhcpctl receiver key delete ipam", Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			resp, err := call(t, c, waitDefault, adminv1.NewEventServiceClient,
@@ -221,7 +224,7 @@ func (t *tool) receiverKeyDelete() *cobra.Command {
 	return c
 }
 
-// receiverNames lists the receivers of events.
+// receiverNames lists the names of the event receivers.
 func (t *tool) receiverNames(c *cobra.Command, _ string) (names []string, err error) {
 	resp, err := call(t, c, wordsTime, adminv1.NewEventServiceClient, adminv1.EventServiceClient.ListReceivers,
 		&adminv1.ListReceiversRequest{Stale: true})

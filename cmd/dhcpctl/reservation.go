@@ -16,26 +16,28 @@ import (
 )
 
 const (
-	// reservationPage is how many reservations are asked for at a time.
+	// reservationPage is the number of reservations that are requested per page.
 	reservationPage = 5000
-	// waitEdit is how long an edit may take: the node reads the whole configuration anew, which may be large.
+	// waitEdit is the timeout for an edit. It is long because the node parses the whole configuration again.
 	waitEdit = 2 * time.Minute
 )
 
-// reservationNoun is everything about reservations.
+// reservationNoun returns the commands for reservations.
 func (t *tool) reservationNoun() *cobra.Command {
 	return noun("reservation", "Show and change reservations",
 		`Show and change reservations, which give an address or settings to one client.
 
-Reservations that you add here are stored beside the configuration: config apply does not
-change them, and each has a name, a note and labels. Those in the configuration file stay
-there, and are changed in its text. So is what only the file can say (a class, a prefix,
-RARP, the subnet global), and every change with --comment or --expect-revision: it creates
-a new revision of the configuration.`,
+Reservations that you add here are stored separately from the configuration file, so
+config apply does not change them. Each can have a name, a note and labels.
+
+Reservations that are in the configuration file stay there, and these commands edit them
+in the file's text. The file is also edited for anything that only the file supports (a
+class, a prefix, RARP, the subnet global), and for every change with --comment or
+--expect-revision. Each edit of the file creates a new revision of the configuration.`,
 		t.reservationList(), t.reservationAdd(), t.reservationUpdate(), t.reservationDelete())
 }
 
-// edit is what all edits of the configuration can be told.
+// edit holds the flags that all configuration edits share.
 type edit struct {
 	comment  string
 	expected uint64
@@ -55,7 +57,7 @@ func (e *edit) revision(c *cobra.Command) *uint64 {
 	return &e.expected
 }
 
-// reservationFields are the flags that say what a reservation is.
+// reservationFields holds the flags that describe a reservation.
 type reservationFields struct {
 	subnet, address, prefix, hostname       string
 	hardware, clientID, circuitID, remoteID []string
@@ -68,12 +70,12 @@ type reservationFields struct {
 // flags adds the flags of a reservation.
 func (r *reservationFields) flags(f *pflag.FlagSet) {
 	f.StringVar(&r.subnet, "subnet", "",
-		"subnet of the reservation, or global; needed if neither --address nor KEY determines it")
-	f.StringVar(&r.address, "address", "", "address to reserve; next: a free one, chosen by the cluster")
-	f.StringVar(&r.name, "name", "", "name of the device, for people")
-	f.StringVar(&r.note, "note", "", "note, for people")
+		"subnet of the reservation, or global; required if neither --address nor KEY determines it")
+	f.StringVar(&r.address, "address", "", "address to reserve, or next to let the cluster choose a free one")
+	f.StringVar(&r.name, "name", "", "descriptive name of the device")
+	f.StringVar(&r.note, "note", "", "free-text note")
 	f.StringToStringVar(&r.labels, "label", nil, "label, as in rack=b12; may be repeated")
-	f.StringVar(&r.prefix, "prefix", "", "prefix to delegate to the client, a router (IPv6); needs --subnet")
+	f.StringVar(&r.prefix, "prefix", "", "IPv6 prefix to delegate to the client (a router); requires --subnet")
 	f.StringArrayVar(&r.hardware, "hardware", nil,
 		"hardware address of the client, as in 02:67:00:00:00:01; may be repeated")
 	f.StringArrayVar(&r.clientID, "client-id", nil,
@@ -87,13 +89,13 @@ func (r *reservationFields) flags(f *pflag.FlagSet) {
 	f.StringArrayVar(&r.class, "class", nil,
 		"class of the client, or TEMPLATE:VALUE; may be repeated")
 	f.BoolVar(&r.oneDevice, "one-device", false,
-		"there is only one device at the place: a new one gets the address of the old one at once")
+		"only one device is ever connected at this place, so a new device gets the address at once")
 	f.StringVar(&r.hostname, "hostname", "", "host name to send to the client")
-	f.BoolVar(&r.rarp, "rarp", false, "also answer RARP requests of the client; --rarp=false ends it")
+	f.BoolVar(&r.rarp, "rarp", false, "also answer RARP requests from the client; --rarp=false turns this off")
 }
 
-// reservationFlags are the flags of what can be changed of a reservation, named as the fields of the API. It
-// never changes.
+// reservationFlags lists the flags for the fields of a reservation that can be changed, named after the API
+// fields. The list is constant.
 var reservationFlags = [...]string{
 	"address", "prefix", "hardware", "client-id", "circuit-id", "remote-id", "relay-id", "class", "hostname",
 	"rarp",
@@ -124,14 +126,14 @@ func (*reservationFields) changed(c *cobra.Command) []string {
 	return paths
 }
 
-// reservationList lists reservations.
+// reservationList returns the command that lists reservations.
 func (t *tool) reservationList() *cobra.Command {
 	var subnet, search string
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List reservations",
-		Long: `List reservations, ordered by subnet and address. With -o csv they are a table for a
-spreadsheet, which dhcpctl import csv reads again.`,
+		Long: `List reservations, ordered by subnet and address. -o csv prints a table for a
+spreadsheet, which dhcpctl import csv can read back.`,
 		Example: `  dhcpctl reservation list --subnet 10.67.0.0/16
   dhcpctl reservation list --search printer
   dhcpctl reservation list -o csv > devices.csv`,
@@ -164,7 +166,7 @@ spreadsheet, which dhcpctl import csv reads again.`,
 	return t.reads(tabular(c))
 }
 
-// reservationTable prints reservations for people.
+// reservationTable prints reservations as a table.
 func (t *tool) reservationTable(rs []*adminv1.Reservation, wide bool) error {
 	if len(rs) == 0 {
 		fmt.Fprintln(t.err, "no reservations")
@@ -193,7 +195,7 @@ func labelsOf(r *adminv1.Reservation) (out []string) {
 	return out
 }
 
-// reservationName says which reservation is meant, for people.
+// reservationName describes a reservation in a message.
 func reservationName(r *adminv1.Reservation) string {
 	client := strings.Join(identifiersOf(r), ", ")
 	if reservedWords(r) == "" {
@@ -202,12 +204,12 @@ func reservationName(r *adminv1.Reservation) string {
 	return reservedWords(r) + " for " + client
 }
 
-// reservedWords says what is reserved: an address, a prefix or both; empty if neither is.
+// reservedWords returns the reserved address, prefix or both; empty if there is neither.
 func reservedWords(r *adminv1.Reservation) string {
 	return strings.Trim(r.GetAddress()+", "+r.GetPrefix(), ", ")
 }
 
-// identifiersOf returns by what a reservation knows its client, as KEY has it.
+// identifiersOf returns the client identifiers of a reservation, in the notation of KEY.
 func identifiersOf(r *adminv1.Reservation) []string {
 	words := slices.Clone(r.GetHardware())
 	for _, kind := range []struct {
@@ -231,22 +233,22 @@ func identifiersOf(r *adminv1.Reservation) []string {
 	return words
 }
 
-// reservationAdd adds a reservation.
+// reservationAdd returns the command that adds a reservation.
 func (t *tool) reservationAdd() *cobra.Command {
 	var r reservationFields
 	var e edit
 	c := &cobra.Command{
 		Use:   "add",
 		Short: "Add a reservation",
-		Long: `Add a reservation for one of
+		Long: `Add a reservation for one of these:
 
   a device   --hardware, --client-id: any of the values identifies the client
   a place    --circuit-id, --remote-id, --relay-id: all given flags must match
   a class    --class
 
-If another client has the address now, it keeps it until its booking ends. Without
---address and --hostname the cluster chooses an address from the pools of --subnet that
-nobody has, and the answer shows it.`,
+If another client currently has the address, that client keeps it until its booking
+ends. Without --address and --hostname, the cluster chooses an unused address from the
+pools of --subnet, and the output shows it.`,
 		Example: "  dhcpctl reservation add --subnet 10.67.0.0/16 --hardware 02:67:00:00:00:01 --name Printer\n" +
 			"  dhcpctl reservation add --address 10.67.0.100 --hardware 02:67:00:00:00:01\n" +
 			"  dhcpctl reservation add --address 10.67.0.105 --circuit-id 0004000a --remote-id text:switch-7\n" +
@@ -254,8 +256,8 @@ nobody has, and the answer shows it.`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if len(identifiersOf(r.message())) == 0 {
-				return usagef(c, "%s: --hardware, --client-id, --circuit-id, --remote-id, --relay-id or --class is "+
-					"needed", c.CommandPath())
+				return usagef(c, "%s: --hardware, --client-id, --circuit-id, --remote-id, --relay-id or "+
+					"--class is required", c.CommandPath())
 			}
 			return t.addReservation(c, &e, r.message())
 		},
@@ -265,7 +267,7 @@ nobody has, and the answer shows it.`,
 	return t.changes(c)
 }
 
-// addReservation adds a reservation and says so.
+// addReservation adds a reservation and prints the result.
 func (t *tool) addReservation(c *cobra.Command, e *edit, r *adminv1.Reservation) error {
 	choose := r.GetAddress() == nextAddress || r.GetAddress()+r.GetPrefix()+r.GetHostname() == "" &&
 		!c.Flags().Changed("address") && len(r.GetClass()) == 0 && r.GetSubnet() != "" &&
@@ -285,10 +287,10 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, r *adminv1.Reservation)
 		revisionWords(resp.GetReservation(), resp.GetRevision()))
 }
 
-// nextAddress stands for an address that the cluster chooses.
+// nextAddress is the value of --address that lets the cluster choose the address.
 const nextAddress = "next"
 
-// revisionWords names the new revision of the configuration, if r stands there.
+// revisionWords returns ", revision N" if r is in the configuration file, and "" otherwise.
 func revisionWords(r *adminv1.Reservation, revision uint64) string {
 	if r.GetNumber() != 0 {
 		return ""
@@ -296,11 +298,11 @@ func revisionWords(r *adminv1.Reservation, revision uint64) string {
 	return fmt.Sprintf(", revision %d", revision)
 }
 
-// keyHelp explains how a reservation is named.
-const keyHelp = `KEY names the reservation: by its address, a hardware address, id:HEX for a client
+// keyHelp explains the argument KEY.
+const keyHelp = `KEY identifies the reservation by its address, a hardware address, id:HEX for a client
 identifier, or circuit-id:, remote-id:, relay-id: or class: followed by the value.`
 
-// reservationUpdate changes a reservation.
+// reservationUpdate returns the command that changes a reservation.
 func (t *tool) reservationUpdate() *cobra.Command {
 	var r reservationFields
 	var e edit
@@ -337,14 +339,14 @@ empty value removes a field.
 	return t.changes(c)
 }
 
-// reservationDelete takes a reservation away.
+// reservationDelete returns the command that deletes a reservation.
 func (t *tool) reservationDelete() *cobra.Command {
 	var subnet string
 	var e edit
 	c := &cobra.Command{
 		Use:   "delete KEY",
 		Short: "Delete a reservation",
-		Long: `Delete a reservation. Its client keeps its lease until the lease ends.
+		Long: `Delete a reservation. The client keeps its lease until the lease expires.
 
 ` + keyHelp,
 		Example: "  dhcpctl reservation delete 10.67.0.100\n  dhcpctl reservation delete 02:67:00:00:00:01 --yes",
@@ -363,7 +365,7 @@ func (t *tool) reservationDelete() *cobra.Command {
 			}
 			if !t.dryRun {
 				if t.interactive && !t.yes && req.ExpectedRevision == nil && resp.GetReservation().GetNumber() == 0 {
-					req.ExpectedRevision = &resp.Revision // What was asked for may be another one's by now.
+					req.ExpectedRevision = &resp.Revision // By now, the key may refer to another reservation.
 				}
 				req.ValidateOnly = false
 				resp, err = call(t, c, waitEdit, adminv1.NewReservationServiceClient,
@@ -376,7 +378,8 @@ func (t *tool) reservationDelete() *cobra.Command {
 				revisionWords(resp.GetReservation(), resp.GetRevision()))
 		},
 	}
-	c.Flags().StringVar(&subnet, "subnet", "", "subnet of the reservation; needed if KEY is in several subnets")
+	c.Flags().StringVar(&subnet, "subnet", "",
+		"subnet of the reservation; required if KEY is in several subnets")
 	e.flags(c.Flags())
 	return t.asks(c)
 }

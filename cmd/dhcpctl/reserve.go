@@ -14,14 +14,14 @@ import (
 	"port67/storage/lease"
 )
 
-// What lease reserve may know a client by.
+// The values of lease reserve --by.
 const (
 	byHardware = "hardware"
 	byClientID = "client-id"
 	byBoth     = "both"
 )
 
-// leaseReserve makes a reservation out of a lease.
+// leaseReserve returns the command that creates a reservation from a lease.
 func (t *tool) leaseReserve() *cobra.Command {
 	var e edit
 	var hostname, by string
@@ -30,13 +30,13 @@ func (t *tool) leaseReserve() *cobra.Command {
 		Use:   "reserve ADDRESS",
 		Short: "Reserve an address for the client that has it",
 		Long: `Create a reservation from a lease, so that its client always gets this address. The
-client keeps the lease and does not notice it.
+client keeps the lease and is not affected.
 
 By default the client is identified by its hardware address, so that the machine gets
 the address with every operating system, and during network boot. Use --by client-id if
-the hardware address may change, as with phones, or if several hosts share one; --by
-both to accept either. --place reserves the address for any device at the same switch
-port, as reported by the relay agent.
+the hardware address may change, as with phones, or if several hosts share one hardware
+address. Use --by both to accept either. --place reserves the address for any device at
+the same switch port, as reported by the relay agent.
 
 The reservation is stored like one from dhcpctl reservation add.`,
 		Example: "  dhcpctl lease reserve 10.67.1.5 --dry-run\n" +
@@ -45,7 +45,7 @@ The reservation is stored like one from dhcpctl reservation add.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			l, err := t.getLease(c, args[0])
 			if status.Code(err) == codes.NotFound {
-				return fmt.Errorf("lease %s: nobody has had this address: use dhcpctl reservation add --address %s "+
+				return fmt.Errorf("lease %s: no client has had this address: use dhcpctl reservation add --address %s "+
 					"--hardware …", args[0], args[0])
 			}
 			if err != nil {
@@ -67,16 +67,16 @@ The reservation is stored like one from dhcpctl reservation add.`,
 		},
 	}
 	c.Flags().StringVar(&hostname, "hostname", "",
-		"host name for the client (default: the one that it sends; empty: none)")
+		"host name for the client (default: the name that the client sends; empty: none)")
 	c.Flags().StringVar(&by, "by", byHardware, "identify the client by hardware, client-id or both")
 	c.Flags().BoolVar(&place, "place", false,
-		"reserve it for the switch port (circuit ID and remote ID), not for the client")
+		"reserve the address for the switch port (circuit ID and remote ID), not for the client")
 	c.MarkFlagsMutuallyExclusive("by", "place")
 	e.flags(c.Flags())
 	return t.changes(c)
 }
 
-// atPlace makes r, which is for the client of l, a reservation for the place where the client is.
+// atPlace makes r a reservation for the switch port at which the client of l is connected.
 func atPlace(r *adminv1.Reservation, l *adminv1.Lease) error {
 	if id, _ := lease.RelayOption(l.GetRelayAgentInfo(), lease.SubOptionCircuitID); len(id) > 0 {
 		r.CircuitId = []string{hex.EncodeToString(id)}
@@ -91,39 +91,39 @@ func atPlace(r *adminv1.Reservation, l *adminv1.Lease) error {
 	return nil
 }
 
-// reservationOf returns the reservation that promises a lease's address to its client, or why there can be
-// none.
+// reservationOf returns a reservation of the lease's address, without identifiers. It returns an error if the
+// lease cannot be reserved.
 func reservationOf(l *adminv1.Lease) (*adminv1.Reservation, error) {
 	a := l.GetAddress()
 	switch {
 	case l.GetReserved():
-		return nil, fmt.Errorf("lease %s: the address has a reservation already: see dhcpctl reservation list "+
-			"--search %s, change it with dhcpctl reservation update %s", a, a, a)
+		return nil, fmt.Errorf("lease %s: the address is already reserved: see dhcpctl reservation list --search "+
+			"%s, and change the reservation with dhcpctl reservation update %s", a, a, a)
 	case l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_DECLINED:
 		return nil, fmt.Errorf("lease %s: declined, because another device uses the address: find that device, "+
-			"then dhcpctl lease clear-declined %s", a, a)
+			"then run dhcpctl lease clear-declined %s", a, a)
 	case l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_OFFERED:
 		return nil, fmt.Errorf("lease %s: only offered, and not accepted by the client yet: wait until it is bound",
 			a)
 	case l.GetSubnet() == "":
-		return nil, errors.New("lease " + a + ": its subnet is not configured any more: add it first")
+		return nil, errors.New("lease " + a + ": its subnet is no longer configured: add the subnet first")
 	}
 	r := &adminv1.Reservation{Subnet: l.GetSubnet(), Address: a, Hostname: l.GetHostname()}
-	if strings.Contains(a, "/") { // A prefix that is delegated.
+	if strings.Contains(a, "/") { // A delegated prefix.
 		r.Address, r.Prefix = "", a
 	}
 	return r, nil
 }
 
-// ethernetWords is the length of an Ethernet address as text. InfiniBand and others show none that would fit
-// (RFC 4390 §2.1).
+// ethernetWords is the length of an Ethernet address as text. InfiniBand and other link types send no usable
+// hardware address (RFC 4390 §2.1).
 const ethernetWords = len("02:67:00:00:00:01")
 
-// identify makes r a reservation for the client of l, known by what by says. A client that has no Ethernet
-// address is known by its identifier.
+// identify adds the identifiers of l's client to r, as selected with --by. A client without an Ethernet
+// address is identified by its client identifier.
 func (t *tool) identify(r *adminv1.Reservation, l *adminv1.Lease, by string) error {
 	id, identified := strings.CutPrefix(l.GetClient(), "id:")
-	if l.Iaid != nil { // Reservations of IPv6 are for a machine, whatever its IAs.
+	if l.Iaid != nil { // An IPv6 reservation applies to a machine, regardless of its IAs.
 		id, identified = "duid:"+l.GetDuid(), true
 	}
 	hardware := l.GetHardwareAddress()
@@ -133,10 +133,10 @@ func (t *tool) identify(r *adminv1.Reservation, l *adminv1.Lease, by string) err
 	}
 	switch {
 	case by != byHardware && by != byClientID && by != byBoth:
-		return fmt.Errorf("--by %s: hardware, client-id or both", by)
+		return fmt.Errorf("--by %s: must be hardware, client-id or both", by)
 	case hardware == "" && !identified:
-		return fmt.Errorf("lease %s: client %s has no Ethernet address and no identifier: reservations know "+
-			"clients by one of them", l.GetAddress(), l.GetClient())
+		return fmt.Errorf("lease %s: client %s has neither an Ethernet address nor a client identifier, and a "+
+			"reservation needs one of them", l.GetAddress(), l.GetClient())
 	case by == byClientID && !identified:
 		return fmt.Errorf("lease %s: its client sends no client identifier: leave out --by", l.GetAddress())
 	}
@@ -153,7 +153,7 @@ func (t *tool) identify(r *adminv1.Reservation, l *adminv1.Lease, by string) err
 	return nil
 }
 
-// madeUp says whether a hardware address is a locally administered one (IEEE 802).
+// madeUp reports whether a hardware address is locally administered (IEEE 802).
 func madeUp(hardware string) bool {
 	return len(hardware) > 1 && strings.Contains("26aeAE", hardware[1:2])
 }

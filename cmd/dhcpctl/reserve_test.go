@@ -22,7 +22,7 @@ func TestReserve_WhatTheClientIsKnownBy(t *testing.T) {
 		{"both, without an identifier", "hw:1:" + ethernet, ethernet, "both", []string{ethernet}, ""},
 		{"its identifier", "id:ff0102", ethernet, "client-id", []string{"id:ff0102"}, ""},
 		{"InfiniBand shows no address", "id:ff0102", "", "hardware", []string{"id:ff0102"}, ""},
-		{"another kind of hardware", "hw:32:" + ethernet, ethernet, "hardware", nil, "no Ethernet address and no identifier"},
+		{"another kind of hardware", "hw:32:" + ethernet, ethernet, "hardware", nil, "neither an Ethernet address nor a client identifier"},
 		{"no identifier", "hw:1:" + ethernet, ethernet, "client-id", nil, "leave out --by"},
 	} {
 		var said strings.Builder

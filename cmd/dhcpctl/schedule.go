@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The units of the timer that makes backups.
+// The names of the systemd units for scheduled backups.
 const (
 	backupTimer    = "port67-backup.timer"
 	backupService  = "port67-backup.service"
@@ -19,7 +19,7 @@ const (
 	changesService = "port67-backup-changes.service"
 )
 
-// backupSchedule has systemd make backups again and again.
+// backupSchedule returns the command that writes systemd units for regular backups.
 func (t *tool) backupSchedule() *cobra.Command {
 	var s seal
 	var dir, at, units string
@@ -28,9 +28,9 @@ func (t *tool) backupSchedule() *cobra.Command {
 		Use:   "schedule",
 		Short: "Create backups regularly, with systemd timers",
 		Long: `Create backups regularly: write a systemd service and a timer that run dhcpctl backup
-create. You can do this on any machine that can reach a node, best on two of them. If
-the machine was off, it creates the missed backup after it has started. --dry-run shows
-the units.
+create. You can do this on any machine that can reach a node, preferably on two
+machines. If the machine was off, it creates the missed backup after it has started.
+--dry-run shows the units.
 
 With --recipient, a second timer creates an incremental backup every minute.`,
 		Example: `  dhcpctl backup schedule --recipient age1… --keep 14
@@ -81,10 +81,10 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 	return t.changes(c)
 }
 
-// backupUnits returns names and texts of the units that make backups and, for those who have recipients,
-// write what changes between them.
+// backupUnits returns the names and contents of the units for full backups. If there are recipients, it adds
+// the units for incremental backups.
 func (t *tool) backupUnits(s *seal, dir, at string, keep int) ([][2]string, error) {
-	// Files that flags name are found from here, and saved contexts in the home of the user.
+	// The unit needs this working directory for relative paths in flags, and User= to find saved contexts.
 	here, err := os.Getwd()
 	if err != nil {
 		return nil, err
@@ -102,14 +102,14 @@ func (t *tool) backupUnits(s *seal, dir, at string, keep int) ([][2]string, erro
 	if err != nil || len(s.recipients) == 0 {
 		return files, err
 	}
-	// --changes is the former name of --incremental: the unit also works after a return to an earlier release.
+	// --changes is the former name of --incremental. With it, the unit also works after a downgrade.
 	changes, err := t.scheduled(&seal{recipients: s.recipients}, "--directory", dir, "--changes")
 	return append(files,
 		[2]string{changesService, fmt.Sprintf(service, "Changes since the last backup", changes)},
 		[2]string{changesTimer, fmt.Sprintf(timer, "Changes between backups", "minutely\nAccuracySec=1s")}), err
 }
 
-// scheduled returns the command line of a backup, as a unit has it.
+// scheduled returns the backup command line, quoted for a systemd unit.
 func (t *tool) scheduled(s *seal, flags ...string) (string, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -118,7 +118,7 @@ func (t *tool) scheduled(s *seal, flags ...string) (string, error) {
 	args := []string{self}
 	context := t.context
 	if context == "" && len(t.link.servers) == 0 && t.link.socket == socketDefault {
-		context = t.getenv("PORT67_CONTEXT") // The unit has another environment.
+		context = t.getenv("PORT67_CONTEXT") // The unit does not inherit this environment.
 	}
 	if context != "" {
 		args = append(args, "--context", context)

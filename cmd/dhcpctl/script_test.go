@@ -30,26 +30,26 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"dhcpctl": main})
 }
 
-// clusterKey is where a script's environment holds its cluster.
+// clusterKey is the key of the cluster in a script's environment.
 type clusterKey struct{}
 
-// TestScripts plays what a user could type. Every script has a cluster of three nodes with the sample
-// configuration behind DHCPCTL_SOCKET. Besides the usual commands there are
+// TestScripts runs commands as a user would type them. Every script has a three-node cluster with the sample
+// configuration at DHCPCTL_SOCKET. These script commands are available in addition to the standard ones:
 //
-//	lose          the quorum is lost
-//	heal          it is back
-//	fail ERROR    the next change ends with unknown, overloaded or noleader
-//	upgrade NODE  the node says that it reads one feature level more
-//	part [NODE]   the node's state is another than that of the rest; without NODE: no more
-//	older [NODE]  the node has just been started with the release before; without NODE: none has
-//	gap SPAN      so long passes, then the node's journal begins anew
-//	own           all clients are n1's
-//	busy          as many changes are made as the cluster keeps records of
+//	lose          the cluster loses its quorum
+//	heal          the cluster regains its quorum
+//	fail ERROR    the next change fails with unknown, overloaded or noleader
+//	upgrade NODE  the node reports support for the next feature level
+//	part [NODE]   the node's state differs from the other nodes'; without NODE: all states match again
+//	older [NODE]  the node has just started with the previous release; without NODE: undo this
+//	gap SPAN      the duration SPAN passes, and then the node's journal restarts
+//	own           n1 owns all buckets
+//	busy          the audit log is filled to its limit
 //	forget        the node keeps no journal
-//	ipv6          the cluster gets subnets and leases of IPv6, too
-//	zones         names of clients are written into zones of DNS servers
-//	exits N CMD…  dhcpctl ends with this exit code
-//	follow RE [FILE]  runs the dhcpctl command that the last exits has printed and RE matches, and answers
+//	ipv6          the cluster also gets IPv6 subnets and leases
+//	zones         client names are written into zones on DNS servers
+//	exits N CMD…  runs dhcpctl and expects exit code N
+//	follow RE [FILE]  runs the dhcpctl command that matches RE in the output of the last exits, and answers
 //	              yes; if the command ends with < FILE, it reads that file instead
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
@@ -104,7 +104,7 @@ func setup(env *testscript.Env) error {
 	return os.WriteFile(filepath.Join(env.WorkDir, "identity"), []byte(key.String()), 0o600)
 }
 
-// serve runs a server behind a socket until stop is called.
+// serve runs a server on a socket until stop is called.
 func serve(socket string) (cluster *admintest.Cluster, stop func(), err error) {
 	cluster, err = admintest.Sample()
 	if err != nil {
@@ -125,7 +125,7 @@ func serve(socket string) (cluster *admintest.Cluster, stop func(), err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
-		_ = server.Run(ctx) // A server that fails makes its script fail.
+		_ = server.Run(ctx) // If the server fails, its script fails too.
 		close(done)
 	}()
 	return cluster, func() {
@@ -139,7 +139,7 @@ func clusterOf(ts *testscript.TestScript) *admintest.Cluster {
 	return ts.Value(clusterKey{}).(*admintest.Cluster)
 }
 
-// fail makes the next change end badly.
+// fail makes the next change fail with the given error.
 func fail(ts *testscript.TestScript, _ bool, args []string) {
 	errs := map[string]error{
 		"unknown": storage.ErrUnknown, "overloaded": storage.ErrOverloaded, "noleader": storage.ErrNoLeader,
@@ -150,7 +150,7 @@ func fail(ts *testscript.TestScript, _ bool, args []string) {
 	clusterOf(ts).Fail(errs[args[0]])
 }
 
-// foreignServers is what the node of the scripts has noticed.
+// foreignServers returns the other DHCP servers that the scripts' node has detected.
 func foreignServers() []admin.ForeignServer {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	return []admin.ForeignServer{
@@ -164,7 +164,7 @@ func foreignServers() []admin.ForeignServer {
 	}
 }
 
-// upgrade gives a node the next release.
+// upgrade upgrades a node to the next release.
 func upgrade(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) != 1 || !clusterOf(ts).Upgrade(args[0]) {
 		ts.Fatalf("usage: upgrade NODE")
@@ -182,7 +182,7 @@ func own(ts *testscript.TestScript, _ bool, _ []string) {
 	}
 }
 
-// busy fills the records of changes.
+// busy fills the audit log.
 func busy(ts *testscript.TestScript, _ bool, _ []string) {
 	changes := make([]storage.Command, 10_000)
 	for i := range changes {
@@ -191,8 +191,8 @@ func busy(ts *testscript.TestScript, _ bool, _ []string) {
 	clusterOf(ts).Apply(changes...)
 }
 
-// exits runs dhcpctl in this process and checks its exit code and, for the next stdout and stderr commands,
-// keeps what it said in the files out and err.
+// exits runs dhcpctl in this process and checks its exit code. It saves the output in the files out and err
+// for later script commands.
 func exits(ts *testscript.TestScript, _ bool, args []string) {
 	var out, errs bytes.Buffer
 	var in string
@@ -214,7 +214,7 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// follow runs a command that the product has printed as a remedy, as it stands.
+// follow runs a command that dhcpctl has printed as a remedy, exactly as printed.
 func follow(ts *testscript.TestScript, _ bool, args []string) {
 	printed := ts.ReadFile("out") + ts.ReadFile("err")
 	words := strings.Fields(regexp.MustCompile(args[0]).FindString(printed))
@@ -228,7 +228,7 @@ func follow(ts *testscript.TestScript, _ bool, args []string) {
 	exits(ts, false, append([]string{"0", "answer=y"}, words[1:]...))
 }
 
-// resolve makes the names of the script's files absolute: this process does not stand in its folder.
+// resolve makes the script's file names absolute, because this process has a different working directory.
 func resolve(ts *testscript.TestScript, args []string) []string {
 	out := make([]string, len(args))
 	for i, a := range args {
@@ -241,10 +241,10 @@ func resolve(ts *testscript.TestScript, args []string) []string {
 	return out
 }
 
-// updating says whether golden files are to be rewritten.
+// updating reports whether golden files should be rewritten.
 func updating() bool { return flag.Lookup("update").Value.String() == "true" }
 
-// TestHelp_Complete holds every command to a long text and an example, and every flag to a text.
+// Every command has a long help text and an example, and every flag has a description.
 func TestHelp_Complete(t *testing.T) {
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
 	book.Every(tool.root(), func(c *cobra.Command) {
@@ -256,7 +256,7 @@ func TestHelp_Complete(t *testing.T) {
 		}
 		for line := range strings.Lines(c.Long + "\n" + c.Example) {
 			if len(line) > 100 {
-				t.Errorf("%s: a line of %d octets does not fit a terminal: %s", c.CommandPath(), len(line), line)
+				t.Errorf("%s: a line of %d bytes does not fit a terminal: %s", c.CommandPath(), len(line), line)
 			}
 		}
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
@@ -279,7 +279,7 @@ func TestShortSpan(t *testing.T) {
 	}
 }
 
-// TestFlags_OfWhatChanges: every verb but those that only show has --dry-run, and what asks has --yes as well.
+// Every command that changes something has --dry-run, and every command that asks for confirmation has --yes.
 func TestFlags_OfWhatChanges(t *testing.T) {
 	shows := []string{"list", "show", "history", "watch", "status", "validate", "diff", "version", "completion",
 		"explain", "leases", "dhcpctl export csv", "foreign-servers", "capture", "verify", "restore", "export", "create", "probe", "doctor",

@@ -14,26 +14,26 @@ import (
 	"port67/server/findings"
 )
 
-// subnetPage is how many subnets are asked for at a time.
+// subnetPage is the number of subnets that are requested per page.
 const subnetPage = 1000
 
-// subnetNoun is everything about subnets.
+// subnetNoun returns the commands for subnets.
 func (t *tool) subnetNoun() *cobra.Command {
 	return noun("subnet", "Show subnets and their usage",
 		"Show subnets and their usage. To change subnets, use dhcpctl config apply.",
 		t.subnetList(), t.subnetShow())
 }
 
-// subnetList lists subnets.
+// subnetList returns the command that lists subnets.
 func (t *tool) subnetList() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use:   "list",
 		Short: "List subnets with their usage",
 		Long: `List subnets with their usage. If clients get no address because a pool is exhausted, a
-note below the list says what keeps the addresses, and how to free some.
+note below the list explains why the addresses are unavailable, and how to free some.
 
-A pool that delegates prefixes to routers (IPv6) has a line of its own below its subnet, and
-counts prefixes.
+A pool that delegates prefixes to routers (IPv6) has its own line below its subnet,
+which counts prefixes instead of addresses.
 
   SIZE        addresses in all pools, or their limit
   USED        addresses that no other client can get now, including DECLINED and RELEASED
@@ -43,8 +43,9 @@ counts prefixes.
   RANDOM-MAC  (-o wide) used by clients with random hardware addresses, which leave unused leases
               behind; a short lease time for the class random-mac helps
 
-The forecast is a straight line through the usage that the node has seen: at least 15
-minutes and at most a week (OBSERVED). It does not know working hours.`,
+The forecast is a linear extrapolation of the usage that the node has observed for at
+least 15 minutes and at most a week (OBSERVED). It does not take working hours into
+account.`,
 		Example: `  dhcpctl subnet list
   dhcpctl subnet list -o json | jq '.subnets[] | select(.usage.free < 10)'`,
 		Args: exactly(),
@@ -58,7 +59,7 @@ minutes and at most a week (OBSERVED). It does not know working hours.`,
 	})
 }
 
-// allSubnets asks for all subnets, page by page.
+// allSubnets fetches all pages of the subnet list.
 func (t *tool) allSubnets(c *cobra.Command, stale bool) (*adminv1.ListSubnetsResponse, error) {
 	all := &adminv1.ListSubnetsResponse{}
 	for {
@@ -77,7 +78,7 @@ func (t *tool) allSubnets(c *cobra.Command, stale bool) (*adminv1.ListSubnetsRes
 	}
 }
 
-// subnetTable prints subnets for people.
+// subnetTable prints subnets as a table.
 func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
 	if len(subnets) == 0 && t.stale {
 		fmt.Fprintln(t.err, "no subnets in this node's copy, which may be out of date: see dhcpctl cluster status")
@@ -122,12 +123,13 @@ func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
 	return nil
 }
 
-// named says whether any of list has a name. Only then there is a column for them.
+// named reports whether any element of list has a name. The NAME column is shown by default only in that
+// case.
 func named[T interface{ GetName() string }](list []T) bool {
 	return slices.ContainsFunc(list, func(one T) bool { return one.GetName() != "" })
 }
 
-// poolWords names a pool: its range and, if it delegates prefixes, how long these are.
+// poolWords describes a pool by its range and, for a prefix pool, the length of the delegated prefixes.
 func poolWords(p *adminv1.Pool) string {
 	if p.GetLength() == 0 {
 		return p.GetRange()
@@ -135,10 +137,10 @@ func poolWords(p *adminv1.Pool) string {
 	return fmt.Sprintf("%s in /%d", p.GetRange(), p.GetLength())
 }
 
-// amountMax is up to where people read a number of addresses digit by digit.
+// amountMax is the number of addresses from which an amount is shown as a power of two.
 const amountMax = 1 << 32
 
-// amount is a number of addresses for people.
+// amount is a number of addresses, formatted for display.
 type amount uint64
 
 // String returns the number or, if it is too long, the nearest power of two.
@@ -149,7 +151,7 @@ func (n amount) String() string {
 	return fmt.Sprintf("2^%.0f", math.Log2(float64(n)))
 }
 
-// forecast says in words how the use of a subnet goes on.
+// forecast describes the usage trend of a subnet or pool.
 func forecast(f *adminv1.Forecast) string {
 	switch f.GetTrend() {
 	case adminv1.Trend_TREND_FULL:
@@ -162,7 +164,7 @@ func forecast(f *adminv1.Forecast) string {
 	return none
 }
 
-// observed is how long the use was watched.
+// observed formats the period on which a forecast is based.
 func observed(f *adminv1.Forecast) string {
 	if f.GetObserved().AsDuration() == 0 {
 		return none
@@ -170,7 +172,7 @@ func observed(f *adminv1.Forecast) string {
 	return roughSpan(f.GetObserved().AsDuration())
 }
 
-// percent is the used part for people, rounded down: 100 % means full.
+// percent formats the usage in percent. It rounds down, so 100% means full.
 func percent(u *adminv1.Usage) string {
 	share, ok := shareOf(u)
 	if !ok {
@@ -179,19 +181,19 @@ func percent(u *adminv1.Usage) string {
 	return fmt.Sprintf("%d%%", share)
 }
 
-// shareOf returns the used part in per cent, rounded down. It is false if there is nothing to use.
+// shareOf returns the usage in percent, rounded down. It returns false if the size is 0.
 func shareOf(u *adminv1.Usage) (uint64, bool) {
 	switch size := u.GetSize(); {
 	case size == 0:
 		return 0, false
-	case size >= amountMax: // So many that used times a hundred may be more than a number can say.
+	case size >= amountMax: // Multiplying by 100 could overflow.
 		return u.GetUsed() / (size / 100), true
 	default:
 		return u.GetUsed() * 100 / size, true
 	}
 }
 
-// subnetShow shows one subnet.
+// subnetShow returns the command that shows one subnet.
 func (t *tool) subnetShow() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use:   "show PREFIX",
@@ -216,7 +218,7 @@ each setting by its key in the configuration file, and which level sets it.`,
 	})
 }
 
-// settingTable prints the settings in force by their keys in the file, and where each is set.
+// settingTable prints the effective settings with their configuration keys, and where each is set.
 func (t *tool) settingTable(values []*adminv1.SettingValue) error {
 	table := columns{names: []string{"SETTING", "VALUE", "SET BY"}}
 	for _, v := range values {
@@ -226,7 +228,7 @@ func (t *tool) settingTable(values []*adminv1.SettingValue) error {
 	return table.print(t.out, true)
 }
 
-// subnetPairs prints a subnet for people.
+// subnetPairs prints a subnet in human-readable form.
 func (t *tool) subnetPairs(s *adminv1.Subnet) error {
 	u, set := s.GetUsage(), s.GetSettings()
 	var p pairs
@@ -242,7 +244,7 @@ func (t *tool) subnetPairs(s *adminv1.Subnet) error {
 		percent(u), amount(u.GetFree()), u.GetBound(), u.GetDeclined()))
 	p.add("bound to random MACs", fmt.Sprint(u.GetRandomMac()))
 	if f := s.GetForecast(); forecast(f) != none {
-		p.add("forecast", forecast(f)+", going by the last "+observed(f))
+		p.add("forecast", forecast(f)+", based on the last "+observed(f))
 	}
 	p.add("open", period(s.GetFrom(), s.GetUntil()))
 	p.add("reservations", fmt.Sprint(s.GetReservationCount()))
@@ -293,7 +295,7 @@ func (t *tool) subnetPairs(s *adminv1.Subnet) error {
 	return table.print(t.out, named(s.GetPools()))
 }
 
-// settings6 adds the settings that only IPv6 has, by the names of the configuration.
+// settings6 adds the IPv6-only settings, under their configuration keys.
 func settings6(p *pairs, set *adminv1.EffectiveSettings) {
 	for _, v := range set.GetValues() {
 		switch v.GetKey() {
@@ -303,7 +305,7 @@ func settings6(p *pairs, set *adminv1.EffectiveSettings) {
 	}
 }
 
-// period says when new clients are let in, empty if always.
+// period describes when new clients are admitted. It returns "" if they always are.
 func period(from, until string) string {
 	switch {
 	case from == "" && until == "":
@@ -316,7 +318,7 @@ func period(from, until string) string {
 	return "from " + from + " until " + until
 }
 
-// switches adds what is on or off, by the names of the configuration.
+// switches adds the on/off settings, under their configuration keys.
 func switches(p *pairs, set *adminv1.EffectiveSettings) {
 	p.add("keep-expiry", yesNo(set.GetKeepExpiry()))
 	p.add("adopt-unknown", yesNo(set.GetAdoptUnknown()))
@@ -332,7 +334,7 @@ func switches(p *pairs, set *adminv1.EffectiveSettings) {
 	b := set.GetBootp()
 	words := "reserved addresses only"
 	if b.GetDynamic() {
-		words = "addresses of pools, for " + spanOrInfinite(b.GetLease())
+		words = "addresses from pools, for " + spanOrInfinite(b.GetLease())
 	}
 	p.add("BOOTP", words)
 	p.add("BOOTP files", joinWords(b.GetFiles()))
@@ -341,7 +343,7 @@ func switches(p *pairs, set *adminv1.EffectiveSettings) {
 	p.add("BOOTP short-requests", yesNo(b.GetShortRequests()))
 }
 
-// permille is a thousandth part as a percentage.
+// permille formats a value in thousandths as a percentage.
 func permille(n uint32) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%d", n/10, n%10), ".0") + "%"
 }

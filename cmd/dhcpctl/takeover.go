@@ -21,7 +21,7 @@ import (
 	"port67/storage/text"
 )
 
-// takesOver makes c a command that does what k says.
+// takesOver sets up c as an import command for k, with the flags that all imports share.
 func (t *tool) takesOver(k *takeover, c *cobra.Command) *cobra.Command {
 	c.Args = between(0, "FILE")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -44,13 +44,13 @@ func (t *tool) takesOver(k *takeover, c *cobra.Command) *cobra.Command {
 	return t.asks(c)
 }
 
-// runImport does what was asked for, and reports.
+// runImport runs the import, and prints the report.
 func (t *tool) runImport(c *cobra.Command, k *takeover) error {
 	if k.config == "" && len(k.leases) == 0 {
-		return usagef(c, "%s: FILE or --leases is needed", c.CommandPath())
+		return usagef(c, "%s: FILE or --leases is required", c.CommandPath())
 	}
 	if k.config == "" && (k.apply || k.out+k.devices != "") {
-		return usagef(c, "%s: --apply, --out and --reservations need FILE", c.CommandPath())
+		return usagef(c, "%s: --apply, --out and --reservations require FILE", c.CommandPath())
 	}
 	var leases kea.Leases
 	if err := k.read(&leases); err != nil {
@@ -99,14 +99,16 @@ func (k *takeover) read(leases *kea.Leases) error {
 		}
 	}
 	if ahead := time.Until(time.Unix(leases.LastHeard(), 0)); ahead > clockError {
-		return fmt.Errorf("%s: a client was told %s from now: the clock of the host that wrote the file is ahead "+
-			"of this one's, and the leases would end too early or too late; set this clock right",
+		return fmt.Errorf("%s: a client was last served %s in the future: the clock of the host that wrote the "+
+			"file is ahead of this host's clock, so the leases would expire too early or too late; correct this "+
+			"host's clock",
 			strings.Join(k.leases, ", "), shortSpan(ahead.Truncate(time.Second)))
 	}
 	return nil
 }
 
-// readConfig makes our configuration of the file. If that is another server's, it says whose.
+// readConfig converts the configuration file. If the file belongs to a different kind of server, the error
+// names that server.
 func (k *takeover) readConfig() error {
 	b, err := os.ReadFile(k.config)
 	if err != nil {
@@ -132,7 +134,7 @@ func (k *takeover) readConfig() error {
 	return k.write()
 }
 
-// write makes the text of our configuration.
+// write renders the converted configuration as text.
 func (k *takeover) write() error {
 	source, err := configfile.Encode(k.made)
 	if err != nil {
@@ -145,14 +147,14 @@ func (k *takeover) write() error {
 	k.source = fmt.Sprintf("# Made by dhcpctl import %s from %s. Its report lists what was changed or "+
 		"not imported.\n%s", k.command, files, k.report.Annotate(string(source)))
 	if len(k.source) > configfile.SourceLenMax {
-		return fmt.Errorf("%s: the converted configuration has %d octets, and the limit is %d: split it", k.config,
+		return fmt.Errorf("%s: the converted configuration has %d bytes, and the limit is %d: split it", k.config,
 			len(k.source), configfile.SourceLenMax)
 	}
 	return nil
 }
 
-// fit leaves out names, notes and Kea's numbers if that is all that the nodes cannot read yet: while a
-// cluster is upgraded, an import works as before.
+// fit omits names, notes and Kea's subnet IDs if they are the only things that the nodes cannot read yet. So
+// an import also works during a cluster upgrade.
 func (t *tool) fit(c *cobra.Command, k *takeover) error {
 	needs, _ := k.made.Level()
 	if needs <= 1 {
@@ -164,27 +166,27 @@ func (t *tool) fit(c *cobra.Command, k *takeover) error {
 	}
 	k.made.DropLabels()
 	if needs, _ = k.made.Level(); needs > max(cluster.GetLevel(), 1) {
-		return nil // The cluster says what it is.
+		return nil // The cluster will report the unsupported feature.
 	}
-	fmt.Fprintf(t.err, "names, notes and kea-id are left out: the cluster is at feature level %d; run dhcpctl "+
-		"cluster upgrade finalize, and import again, to have them\n", cluster.GetLevel())
+	fmt.Fprintf(t.err, "names, notes and kea-id are left out: the cluster is at feature level %d; to include "+
+		"them, run dhcpctl cluster upgrade finalize and import again\n", cluster.GetLevel())
 	return k.write()
 }
 
-// notTheirs says whose configuration a file is, and what to do with it; nothing if it may be that of the
-// server that was named.
+// notTheirs returns a message if the file is the configuration of a different server, with the command to use
+// instead. It returns "" if the file may belong to the server that the user named.
 func (k *takeover) notTheirs(file []byte) string {
 	product, command := configfile.Foreign(text.Lenient(file))
 	if command != "" && command != "dhcpctl import "+k.command+" FILE" {
 		return "a configuration of " + product + ": import it with " + command
 	}
 	if c, problems := configfile.Decode(k.config, file); len(problems) == 0 && len(c.Subnets) > 0 {
-		return "this is a configuration of Port67 already: apply it with dhcpctl config apply FILE"
+		return "this is already a Port67 configuration: apply it with dhcpctl config apply FILE"
 	}
 	return ""
 }
 
-// whole returns a readLeases that reads a file as a whole.
+// whole returns a readLeases function that reads the whole file into memory.
 func whole(read func(name string, src []byte, to *kea.Leases) error) func(string, *kea.Leases) error {
 	return func(name string, to *kea.Leases) error {
 		src, err := os.ReadFile(name)
@@ -195,7 +197,7 @@ func whole(read func(name string, src []byte, to *kea.Leases) error) func(string
 	}
 }
 
-// readMemfile reads Kea's leases, with what its cleaner has left beside them.
+// readMemfile reads Kea's lease file, and the files that Kea's lease file cleanup has left next to it.
 func readMemfile(memfile string, to *kea.Leases) error {
 	exists := func(name string) bool { _, err := os.Stat(name); return err == nil }
 	for _, name := range kea.LeaseFiles(memfile, exists) {
@@ -212,7 +214,7 @@ func readMemfile(memfile string, to *kea.Leases) error {
 	return nil
 }
 
-// takeOver writes and applies.
+// takeOver writes the output files, applies the configuration and imports the leases, as the flags request.
 func (t *tool) takeOver(c *cobra.Command, k *takeover, leases *kea.Leases) error {
 	if k.devices != "" && !t.dryRun {
 		var file strings.Builder
@@ -222,8 +224,8 @@ func (t *tool) takeOver(c *cobra.Command, k *takeover, leases *kea.Leases) error
 		if err := writeNew(k.devices, file.String()); err != nil {
 			return err
 		}
-		fmt.Fprintf(t.err, "%s written to %s: import them with dhcpctl import csv %s --apply, when the "+
-			"configuration is in force\n", count(uint64(len(k.records)), "reservation"), k.devices, k.devices)
+		fmt.Fprintf(t.err, "%s written to %s: import them with dhcpctl import csv %s --apply after you have "+
+			"applied the configuration\n", count(uint64(len(k.records)), "reservation"), k.devices, k.devices)
 	}
 	if k.out != "" && !t.dryRun {
 		if err := writeNew(k.out, k.source); err != nil {
@@ -245,11 +247,11 @@ func (t *tool) takeOver(c *cobra.Command, k *takeover, leases *kea.Leases) error
 	return nil
 }
 
-// writeNew writes a file that is not there yet.
+// writeNew writes a new file, and fails if the file already exists.
 func writeNew(name, text string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if errors.Is(err, os.ErrExist) {
-		return fmt.Errorf("%s: the file exists already: remove it, or choose another name", name)
+		return fmt.Errorf("%s: the file already exists: remove it, or choose another name", name)
 	}
 	if err != nil {
 		return err
@@ -258,7 +260,8 @@ func writeNew(name, text string) error {
 	return errors.Join(err, f.Close())
 }
 
-// takeLeases brings leases before the cluster, so many at a time. Those that it refuses are not imported.
+// takeLeases sends the leases to the cluster in batches of importPage. Refused leases are added to the
+// report.
 func (t *tool) takeLeases(c *cobra.Command, k *takeover, leases *kea.Leases) error {
 	client, err := t.leases(c)
 	if err != nil {
@@ -298,13 +301,14 @@ func (t *tool) takeLeases(c *cobra.Command, k *takeover, leases *kea.Leases) err
 	}
 	line.End()
 	if n := leases.InDNS(); n > 0 {
-		fmt.Fprintf(t.err, "%s had a name in the DNS. The cluster writes it again if ddns-zones has its zone\n",
+		fmt.Fprintf(t.err, "%s had a name in the DNS. The cluster writes these names again if ddns-zones lists "+
+			"their zones\n",
 			count(uint64(n), "lease"))
 	}
 	return nil
 }
 
-// importedLease returns a lease as the API takes it; now is in seconds since 1970.
+// importedLease converts a lease to its API form. now is in seconds since 1970.
 func importedLease(l *kea.Lease, now int64) *adminv1.ImportedLease {
 	out := &adminv1.ImportedLease{
 		Address: l.Unit(), HardwareAddress: config.FormatHardware(l.CHAddr), Hostname: l.Hostname,

@@ -16,7 +16,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// topCommand shows what goes on, again and again.
+// topCommand returns the command that shows a continuously updated overview.
 func (t *tool) topCommand() *cobra.Command {
 	var every time.Duration
 	var node string
@@ -24,8 +24,9 @@ func (t *tool) topCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "top",
 		Short: "Show messages, nodes and subnets live",
-		Long: `Show live what clients ask a node and with which outcome, the nodes, and the fullest
-subnets, until Ctrl-C. The messages are those of one node; choose another with --node.`,
+		Long: `Show a live view of the messages that a node receives and their outcomes, the nodes, and
+the fullest subnets, until you press Ctrl-C. The messages come from one node; choose
+another node with --node.`,
 		Example: "  dhcpctl top\n  dhcpctl --context lab top --node n2 --every 10s",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -41,17 +42,17 @@ subnets, until Ctrl-C. The messages are those of one node; choose another with -
 	c.Flags().DurationVar(&every, "every", 2*time.Second, "time between two updates")
 	c.Flags().IntVar(&count, "count", 0, "stop after this many updates (default never)")
 	c.Flags().StringVar(&node, "node", "",
-		"show the messages of this node (default: the one that dhcpctl is connected to)")
+		"show the messages of this node (default: the node that dhcpctl is connected to)")
 	return renamed(c, map[string]string{"looks": "count"})
 }
 
-// traffic is what a node had heard at a moment.
+// traffic is a snapshot of a node's message counters.
 type traffic struct {
 	at       time.Time
 	messages []*adminv1.Traffic
 }
 
-// before returns how many messages there were of the type and outcome of m.
+// before returns the number of messages with the type and outcome of m.
 func (f *traffic) before(m *adminv1.Traffic) uint64 {
 	i := slices.IndexFunc(f.messages, func(o *adminv1.Traffic) bool {
 		return o.GetType() == m.GetType() && o.GetOutcome() == m.GetOutcome()
@@ -62,14 +63,14 @@ func (f *traffic) before(m *adminv1.Traffic) uint64 {
 	return f.messages[i].GetMessages()
 }
 
-// The codes of a terminal for another screen, for the way back, and for its upper left corner on a clean one.
+// The terminal escape sequences that switch to the alternate screen, switch back, and clear the screen.
 const (
 	screenOwn  = "\x1b[?1049h\x1b[?25l"
 	screenBack = "\x1b[?25h\x1b[?1049l"
 	screenHome = "\x1b[H\x1b[J"
 )
 
-// watchTop looks and shows until the user ends it.
+// watchTop updates the display until the user stops it or the number of updates is reached.
 func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
@@ -111,7 +112,7 @@ func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error 
 	}
 }
 
-// look asks a node and returns what is to be shown, on a terminal of so many rows if that is known.
+// look queries a node and returns one screen of output. rows is the height of the terminal, or 0 if unknown.
 func (t *tool) look(c *cobra.Command, last *traffic, rows int) (string, *traffic, error) {
 	status, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.GetStatus, &adminv1.GetStatusRequest{})
@@ -132,7 +133,7 @@ func (t *tool) look(c *cobra.Command, last *traffic, rows int) (string, *traffic
 	slices.SortStableFunc(list, func(a, b *adminv1.Subnet) int { return cmp.Compare(fullness(b), fullness(a)) })
 
 	out, page := t.out, &bytes.Buffer{}
-	t.out = page // The tables print there.
+	t.out = page // The tables are printed to t.out.
 	defer func() { t.out = out }()
 	err = t.show(heard, func(wide bool) error {
 		fmt.Fprintf(page, "%s  %s  leader %s  %s\n\n", now.at.Format(time.TimeOnly), heard.GetNodeName(),
@@ -150,22 +151,22 @@ func (t *tool) look(c *cobra.Command, last *traffic, rows int) (string, *traffic
 	return page.String(), now, err
 }
 
-// fullness is the used part of a subnet in a thousand.
+// fullness returns the usage of a subnet in thousandths.
 func fullness(s *adminv1.Subnet) uint64 {
 	return s.GetUsage().GetUsed() * 1000 / max(s.GetUsage().GetSize(), 1)
 }
 
-// trafficRows returns how many ways for messages to end are shown: on a terminal half of what titles and
-// nodes leave, so that the fullest subnets are seen as well.
+// trafficRows returns the number of rows in the message table. On a terminal it is half of the space left by
+// the headings and nodes, so that the fullest subnets are also visible.
 func trafficRows(rows, nodes int) int {
-	const titles = 7 // with the empty lines between
+	const titles = 7 // including blank lines
 	if rows == 0 {
 		return 12
 	}
 	return max(3, (rows-titles-nodes)/2)
 }
 
-// trafficTable returns what is heard most, with how often since the last look.
+// trafficTable lists the most frequent message types and outcomes, with their rates since the last update.
 func trafficTable(now, last *traffic, most int) *columns {
 	table := &columns{names: []string{"MESSAGE", "OUTCOME", "PER SECOND", "SINCE START"}}
 	type line struct {

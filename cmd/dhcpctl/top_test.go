@@ -13,7 +13,7 @@ import (
 	"github.com/creack/pty"
 )
 
-// onTerminal runs dhcpctl on a terminal of some size and returns what it wrote there.
+// onTerminal runs dhcpctl on a terminal of the given size, and returns its output.
 func onTerminal(t *testing.T, socket string, rows, cols uint16, args ...string) string {
 	t.Helper()
 	master, slave, err := pty.Open()
@@ -28,7 +28,7 @@ func onTerminal(t *testing.T, socket string, rows, cols uint16, args ...string) 
 	read := make(chan struct{})
 	go func() {
 		defer close(read)
-		_, _ = io.Copy(&got, master) // It ends with an error when the other end is closed.
+		_, _ = io.Copy(&got, master) // The copy ends with an error when the other end is closed.
 	}()
 	code := run(append([]string{"--socket", socket}, args...), terminal{
 		in: slave, out: slave, err: slave, getenv: func(string) string { return "" }, interactive: true,
@@ -41,7 +41,7 @@ func onTerminal(t *testing.T, socket string, rows, cols uint16, args ...string) 
 	return got.String()
 }
 
-// TestTop_FitsTheTerminal: nothing wraps, nothing scrolls, and what matters is there also on a small terminal.
+// The output of top neither wraps nor scrolls, and all tables are visible even on a 24-line terminal.
 func TestTop_FitsTheTerminal(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "admin.sock")
 	_, stop, err := serve(socket)
@@ -73,7 +73,7 @@ func TestTop_FitsTheTerminal(t *testing.T) {
 	}
 }
 
-// TestImport_ShowsProgress: how far it is, on a terminal only.
+// An import shows its progress on a terminal.
 func TestImport_ShowsProgress(t *testing.T) {
 	dir := t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "leases.csv")
@@ -100,7 +100,7 @@ func TestImport_ShowsProgress(t *testing.T) {
 	}
 }
 
-// TestBackup_ShowsProgress: people see it, and it is gone when the result is there; programs see nothing.
+// A backup shows its progress on a terminal, and clears it before the result. JSON output has no progress.
 func TestBackup_ShowsProgress(t *testing.T) {
 	dir := t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "one.backup")

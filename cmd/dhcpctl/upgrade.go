@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// steadyTime is how long all must be well before the next node is stopped. The nodes compare their states
-	// with each other at least that often, and one that finds itself wrong says so.
+	// steadyTime is the default time for which the cluster must be healthy before the next node is stopped. The
+	// nodes compare their states at least once in this time, and a node whose state differs reports it.
 	steadyTime = 30 * time.Second
-	// lagMax is how many log entries a node may be behind: some are always on their way.
+	// lagMax is the maximum number of log entries that a node may be behind. Some entries are always in transit.
 	lagMax = 128
 )
 
-// clusterUpgradeStatus shows which node runs what, and what follows for the cluster.
+// clusterUpgradeStatus returns the command that shows the nodes' versions and the cluster's feature level.
 func (t *tool) clusterUpgradeStatus() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
@@ -42,18 +42,19 @@ works without a quorum.`,
 	}
 }
 
-// clusterUpgradeFinalize raises the feature level.
+// clusterUpgradeFinalize returns the command that raises the feature level.
 func (t *tool) clusterUpgradeFinalize() *cobra.Command {
 	var level uint32
 	c := &cobra.Command{
 		Use:   "finalize",
 		Short: "Enable the features of the new release permanently",
-		Long: `Raise the feature level of the cluster to the highest that all nodes support. Run it
-after you have upgraded all nodes and are satisfied with the new release: before, you
-can go back to the previous release; afterwards nodes with the previous release stop.
+		Long: `Raise the feature level of the cluster to the highest level that all nodes support. Run
+this command after you have upgraded all nodes and are satisfied with the new release.
+Until then, you can go back to the previous release. Afterwards, nodes that run the
+previous release stop.
 
-It is refused while a node does not answer, and if there is nothing to raise. With
---level it also succeeds if the cluster is at that level already, so scripts can repeat
+The command is refused if a node does not answer, or if there is nothing to raise. With
+--level it also succeeds if the cluster is already at that level, so scripts can repeat
 it.`,
 		Example: "  dhcpctl cluster upgrade finalize --dry-run\n  dhcpctl cluster upgrade finalize --yes",
 		Args:    exactly(),
@@ -68,7 +69,7 @@ it.`,
 				return err
 			}
 			if resp.GetLevel() == resp.GetPreviousLevel() {
-				return t.report(resp, "feature level is %d already", resp.GetLevel())
+				return t.report(resp, "feature level is already %d", resp.GetLevel())
 			}
 			err = t.confirm(c, "Raise the feature level from %d to %d? This cannot be undone.",
 				resp.GetPreviousLevel(), resp.GetLevel())
@@ -76,7 +77,7 @@ it.`,
 				return err
 			}
 			if !t.dryRun {
-				resp, err = finalize(resp.GetLevel(), false) // What was confirmed, and nothing else.
+				resp, err = finalize(resp.GetLevel(), false) // Raise it only to the confirmed level.
 				if err != nil {
 					return err
 				}
@@ -85,11 +86,11 @@ it.`,
 		},
 	}
 	c.Flags().Uint32Var(&level, "level", 0,
-		"raise it to this level (default: the highest that all nodes support)")
+		"feature level to raise the cluster to (default: the highest that all nodes support)")
 	return t.asks(c)
 }
 
-// upgradeForPeople prints versions and levels as a page.
+// upgradeForPeople prints the versions and feature levels in human-readable form.
 func (t *tool) upgradeForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	var p pairs
 	p.add("feature level", fmt.Sprint(st.GetLevel()))
@@ -110,15 +111,16 @@ func (t *tool) upgradeForPeople(st *adminv1.GetStatusResponse, wide bool) error 
 	return table.print(t.out, wide)
 }
 
-// clusterUpgradeWait is the gate between two nodes of an upgrade.
+// clusterUpgradeWait returns the command that waits between two nodes of a rolling upgrade.
 func (t *tool) clusterUpgradeWait() *cobra.Command {
 	var steady, within time.Duration
 	c := &cobra.Command{
 		Use:   "wait",
 		Short: "Wait until the next node can be upgraded",
-		Long: `Wait until one more node can be stopped without an effect on clients: every node is
-running, votes, serves its share of the clients and has the same state, for some time
-and under the same leader. Run it between the nodes of a rolling upgrade.
+		Long: `Wait until one more node can be stopped without affecting clients. For this, every node
+must be running, be a voter, serve its share of the clients and have the same state, for
+the time --steady and under the same leader. Run this command between the nodes of a
+rolling upgrade.
 
 The command shows what it is waiting for. It fails after --within, and at once if the
 state of a node differs.`,
@@ -126,8 +128,8 @@ state of a node differs.`,
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if steady < 0 || within < steady {
-				return usagef(c, "--steady %v --within %v: --steady must not be negative, and --within not "+
-					"shorter", steady, within)
+				return usagef(c, "--steady %v --within %v: --steady must not be negative, and --within must not be "+
+					"shorter than --steady", steady, within)
 			}
 			ctx, stop := untilStopped(c)
 			defer stop()
@@ -141,7 +143,7 @@ state of a node differs.`,
 	return c
 }
 
-// awaitSteady looks every second until nothing has spoken against stopping a node for so long.
+// awaitSteady checks the cluster every second, until there has been no obstacle for the duration steady.
 func (t *tool) awaitSteady(ctx context.Context, c *cobra.Command, steady time.Duration) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -165,7 +167,7 @@ func (t *tool) awaitSteady(ctx context.Context, c *cobra.Command, steady time.Du
 			return t.report(st, "the next node can be upgraded")
 		}
 		if why == "" {
-			why = "all is well, but not yet for " + shortSpan(steady)
+			why = "the cluster is healthy, but has not yet been stable for " + shortSpan(steady)
 		}
 		if why != said {
 			fmt.Fprintln(t.err, "waiting:", why)
@@ -179,7 +181,7 @@ func (t *tool) awaitSteady(ctx context.Context, c *cobra.Command, steady time.Du
 	}
 }
 
-// obstacles says what speaks against stopping a node now, each with its remedy.
+// obstacles returns the reasons why no node should be stopped now, each with its remedy.
 func (t *tool) obstacles(c *cobra.Command) (*adminv1.GetStatusResponse, []string, error) {
 	st, err := t.status(c)
 	if err != nil {
@@ -188,7 +190,7 @@ func (t *tool) obstacles(c *cobra.Command) (*adminv1.GetStatusResponse, []string
 	out := obstaclesIn(st)
 	same, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.CompareNodes, &adminv1.CompareNodesRequest{})
-	// Release 0.1.0 compares only by itself, every 30 s, and says so in the status.
+	// Release 0.1.0 lacks CompareNodes. It compares states every 30 s, and reports differences in the status.
 	if err != nil && status.Code(err) != codes.Unimplemented {
 		return nil, nil, err
 	}
@@ -198,7 +200,7 @@ func (t *tool) obstacles(c *cobra.Command) (*adminv1.GetStatusResponse, []string
 	return st, append(out, same.GetDifferences()...), nil
 }
 
-// obstaclesIn is obstacles, as far as one node knows them.
+// obstaclesIn returns the obstacles that the status of one node shows.
 func obstaclesIn(st *adminv1.GetStatusResponse) []string {
 	var out []string
 	if !st.GetHasQuorum() {
@@ -208,23 +210,23 @@ func obstaclesIn(st *adminv1.GetStatusResponse) []string {
 		name := n.GetName()
 		switch {
 		case !n.GetAlive():
-			out = append(out, "node "+name+": not heard from; start it, or remove it if it does not come back")
+			out = append(out, "node "+name+": not responding; start it, or remove it if it does not come back")
 		case n.GetTrouble() != "":
 			out = append(out, "node "+name+": "+n.GetTrouble())
 		case n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER:
 			out = append(out, "node "+name+": has no vote yet")
 		case n.GetDrained():
-			out = append(out, "node "+name+": drained; give it clients again by dhcpctl node undrain "+name)
+			out = append(out, "node "+name+": drained; give it clients again with dhcpctl node undrain "+name)
 		case n.GetBuckets() == 0:
 			out = append(out, "node "+name+": has no clients yet")
 		case n.GetLag() > lagMax:
 			out = append(out, fmt.Sprintf("node %s: %d log entries behind", name, n.GetLag()))
 		}
 	}
-	// Nodes of earlier releases only know the former name of the failure tolerance.
+	// Nodes of earlier releases send the failure tolerance only under its former name.
 	if len(out) == 0 && st.GetLossesBearable() < 1 {
-		out = append(out, "the cluster can lose no node: new clients get no address while one is stopped; "+
-			"let more nodes join, or upgrade at a quiet time without this check")
+		out = append(out, "the cluster cannot tolerate the loss of a node: new clients get no address while one "+
+			"is stopped; add more nodes, or upgrade at a quiet time without this check")
 	}
 	return out
 }

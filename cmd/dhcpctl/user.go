@@ -23,28 +23,28 @@ import (
 	"port67/storage/text"
 )
 
-const roleHelp = `Each role may also do what the roles above it may:
+const roleHelp = `Each role includes the permissions of the roles listed above it:
   viewer          show everything, except accounts
   operator        change leases and nodes
   editor          change the configuration and reservations
   administrator   everything`
 
-// userNoun is everything about accounts.
+// userNoun returns the commands for accounts.
 func (t *tool) userNoun() *cobra.Command {
 	return noun("user", "Show and change accounts, tokens and certificates",
-		`Show and change the accounts with which people and programs access the cluster, by the
-web console, dhcpctl and the API.
+		`Show and change the accounts with which people and programs access the cluster, through
+the web console, dhcpctl and the API.
 
 `+roleHelp,
 		t.userList(), t.userAdd(), t.userUpdate(), t.userDelete(), t.userPassword(), t.userCertificate(),
 		t.userToken())
 }
 
-// parseRole reads a role; an empty one is none.
+// parseRole parses a role name. An empty name yields the unspecified role.
 func parseRole(c *cobra.Command, word string) (adminv1.Role, error) {
 	r, ok := adminv1.Role_value["ROLE_"+strings.ToUpper(word)]
 	if word != "" && (!ok || r == 0) {
-		return 0, usagef(c, "--role %s: one of viewer, operator, editor, administrator", word)
+		return 0, usagef(c, "--role %s: must be one of viewer, operator, editor, administrator", word)
 	}
 	return adminv1.Role(r), nil
 }
@@ -107,7 +107,7 @@ programs.
 			}
 			password := ""
 			if !without {
-				if password, err = t.password(c, file, "Password of "+args[0]); err != nil {
+				if password, err = t.password(c, file, "Password for "+args[0]); err != nil {
 					return err
 				}
 			}
@@ -136,9 +136,9 @@ func (t *tool) userUpdate() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "update NAME",
 		Short: "Change an account",
-		Long: `Change the role, the subnets or the status of an account. Only what you give a flag for
-changes; --subnet "" removes the restriction to subnets. --disabled ends logins at once,
-and refuses the tokens and certificates of the account.`,
+		Long: `Change the role, the subnets or the status of an account. Only the fields for which you
+give a flag are changed; --subnet "" removes the restriction to subnets. --disabled ends
+the account's logins at once, and its tokens and certificates are refused.`,
 		Example: "  dhcpctl user update ada --role operator\n  dhcpctl user update ada --disabled",
 		Args:    exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -177,9 +177,9 @@ func (t *tool) userDelete() *cobra.Command {
 		Use: "delete NAME", Short: "Delete an account",
 		Long: `Delete an account with its tokens and certificates.
 
-Do not delete an account that has the name of the first administrator's certificate,
-made by port67d init: without an account that certificate has full access. Disable the
-account instead.`,
+Do not delete an account that has the same name as the first administrator's
+certificate, which port67d init creates: without an account, that certificate has full
+access. Disable the account instead.`,
 		Example: "  dhcpctl user delete ada",
 		Args:    exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -216,7 +216,7 @@ for the password, or reads it from a file.`,
 		Example: "  dhcpctl user password ada",
 		Args:    exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			password, err := t.password(c, file, "New password of "+args[0])
+			password, err := t.password(c, file, "New password for "+args[0])
 			if err != nil {
 				return err
 			}
@@ -233,7 +233,7 @@ for the password, or reads it from a file.`,
 	return t.changes(c)
 }
 
-// password reads a password from a file or, without echo, from a terminal, where it is asked for twice.
+// password reads a password from a file or from the terminal. On a terminal it asks twice, without echo.
 func (t *tool) password(c *cobra.Command, file, question string) (string, error) {
 	if file != "" {
 		b, err := os.ReadFile(file)
@@ -248,7 +248,7 @@ func (t *tool) password(c *cobra.Command, file, question string) (string, error)
 		return line, nil
 	}
 	if !t.interactive {
-		return "", usagef(c, "%s: needs a password, and there is no terminal to ask on: add --password-file",
+		return "", usagef(c, "%s: needs a password, but there is no terminal: add --password-file",
 			c.CommandPath())
 	}
 	fmt.Fprint(t.err, question+": ")
@@ -317,8 +317,8 @@ Certificates are listed and revoked like tokens, with dhcpctl user token.`,
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "certificate of %s in %s.crt, its key in %s.key, until %s", args[0], out, out,
-				clock(resp.GetApiToken().GetExpireTime()))
+			return t.report(resp, "certificate for %s written to %s.crt, key to %s.key, valid until %s",
+				args[0], out, out, clock(resp.GetApiToken().GetExpireTime()))
 		},
 	}
 	c.Flags().StringVar(&out, "out", "",
@@ -326,11 +326,11 @@ Certificates are listed and revoked like tokens, with dhcpctl user token.`,
 	c.Flags().StringVar(&role, "role", "",
 		"restrict the certificate to this role (default: the role of the user)")
 	c.Flags().StringVar(&use, "for", "certificate", "purpose, shown in lists")
-	c.Flags().DurationVar(&valid, "valid-for", 90*24*time.Hour, "how long it is valid")
+	c.Flags().DurationVar(&valid, "valid-for", 90*24*time.Hour, "how long the certificate is valid")
 	return t.changes(c)
 }
 
-// newRequest makes a key (PEM) and a request for a certificate of it (DER).
+// newRequest creates a private key (PEM) and a certificate signing request for it (DER).
 func newRequest() (csr, key []byte, err error) {
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -344,14 +344,14 @@ func newRequest() (csr, key []byte, err error) {
 	return csr, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }
 
-// writePair writes a certificate and its key to files that are not there yet. It asks for the certificate
-// when there is a place for both; without one, no file is left.
+// writePair writes a certificate and its key to new files. It requests the certificate only after it has
+// created both files, and removes them if the request fails.
 func writePair(certFile, keyFile string, key []byte, ask func() (string, error)) error {
 	var made []*os.File
 	for _, name := range []string{certFile, keyFile} {
 		f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if errors.Is(err, os.ErrExist) {
-			err = fmt.Errorf("%s: the file exists already: remove it, or choose another name with --out", name)
+			err = fmt.Errorf("%s: the file already exists: remove it, or choose another name with --out", name)
 		}
 		if err != nil {
 			discard(made)
@@ -369,19 +369,19 @@ func writePair(certFile, keyFile string, key []byte, ask func() (string, error))
 	return errors.Join(certErr, keyErr, made[0].Close(), made[1].Close())
 }
 
-// discard removes files that were made in vain.
+// discard closes and removes files.
 func discard(files []*os.File) {
 	for _, f := range files {
 		_, _ = f.Close(), os.Remove(f.Name())
 	}
 }
 
-// userToken is everything about the tokens of programs.
+// userToken returns the commands for API tokens.
 func (t *tool) userToken() *cobra.Command {
 	return noun("token", "Show, create and revoke API tokens",
-		`Show, create and revoke the tokens with which programs access the cluster: by dhcpctl
---token-file, or by the HTTP header Authorization: Bearer TOKEN. To let a new node join,
-use dhcpctl cluster token.`,
+		`Show, create and revoke the tokens with which programs access the cluster, with dhcpctl
+--token-file or the HTTP header Authorization: Bearer TOKEN. To let a new node join, use
+dhcpctl cluster token.`,
 		t.tokenList(), t.tokenAdd(), t.tokenRevoke())
 }
 
@@ -445,14 +445,14 @@ who has it can act as this user until it expires or is revoked.`,
 				return err
 			}
 			if t.dryRun {
-				return t.report(resp, "a token of %s", args[0])
+				return t.report(resp, "a token for %s", args[0])
 			}
 			return t.report(resp, "%s", resp.GetToken())
 		},
 	}
 	c.Flags().StringVar(&role, "role", "", "restrict the token to this role (default: the role of the user)")
 	c.Flags().StringVar(&use, "for", "", "purpose, shown in lists")
-	c.Flags().DurationVar(&valid, "valid-for", 90*24*time.Hour, "how long it is valid")
+	c.Flags().DurationVar(&valid, "valid-for", 90*24*time.Hour, "how long the token is valid")
 	return t.changes(c)
 }
 

@@ -19,7 +19,7 @@ var release string
 // version returns the version this program was built as.
 func version() string { return origin.Version(release) }
 
-// versionCommand shows the version of this program.
+// versionCommand returns the command that shows the version of this program.
 func (t *tool) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
@@ -43,12 +43,13 @@ func (t *tool) versionCommand() *cobra.Command {
 	}
 }
 
-// manCommand writes the manual pages. It is for those who build packages, so the help does not list it.
+// manCommand returns the command that writes the manual pages. It is hidden, because only package builds use
+// it.
 func (t *tool) manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "man FOLDER",
 		Short:   "Write the manual pages into a folder",
-		Long:    "Write a manual page for every command into a folder, which is made if there is none.",
+		Long:    "Write a manual page for every command into a folder, which is created if it does not exist.",
 		Example: "  dhcpctl man build/man",
 		Hidden:  true,
 		Args:    exactly("FOLDER"),
@@ -56,7 +57,7 @@ func (t *tool) manCommand() *cobra.Command {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
-			c.Root().DisableAutoGenTag = true // Below the pages it would name the day on which they were made.
+			c.Root().DisableAutoGenTag = true // The tag would add the build date to each page.
 			return doc.GenManTree(c.Root(), &doc.GenManHeader{
 				Section: "1", Manual: "Port67", Source: "Port67 " + version(), Date: committed(),
 			}, args[0])
@@ -64,8 +65,8 @@ func (t *tool) manCommand() *cobra.Command {
 	}
 }
 
-// committed returns when what this program was built of was committed, so that the same source makes the same
-// pages; nil if that is not known: then it is now, or SOURCE_DATE_EPOCH.
+// committed returns the commit time of this build, so that the same source produces the same pages. It
+// returns nil if the time is unknown; the pages then use SOURCE_DATE_EPOCH or the current time.
 func committed() *time.Time {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -12,8 +12,7 @@ import (
 	"port67/internal/book"
 )
 
-// TestMan writes all pages: every command that users see has one with its text, usage and example, and no page
-// is of a command that they do not see.
+// Every visible command has a manual page with its text, usage and example. Hidden commands have none.
 func TestMan(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "man")
 	var out bytes.Buffer
@@ -49,17 +48,17 @@ func TestMan(t *testing.T) {
 	}
 	for _, f := range written {
 		if !pages[f.Name()] {
-			t.Errorf("%s: a page of no command that users see", f.Name())
+			t.Errorf("%s: the page belongs to no visible command", f.Name())
 		}
 	}
 }
 
-// plain takes the escapes of troff out of a page.
+// plain removes the troff escapes from a page.
 func plain(page string) string {
 	return strings.NewReplacer(`\-`, "-", `\\`, `\`, `\e`, `\`, `\&`, "").Replace(page)
 }
 
-// TestArguments_AreExplained: a command that takes arguments names them in its usage and shows one.
+// A command that takes arguments names them in its usage line, and has an example.
 func TestArguments_AreExplained(t *testing.T) {
 	term := terminal{getenv: func(string) string { return "" }}
 	book.Every((&tool{terminal: term}).root(), func(c *cobra.Command) {

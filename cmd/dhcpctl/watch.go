@@ -19,18 +19,18 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// leaseWatch shows changes as they happen.
+// leaseWatch returns the command that shows lease changes as they happen.
 func (t *tool) leaseWatch() *cobra.Command {
 	req := &adminv1.WatchLeasesRequest{}
 	var count int
 	var family string
 	c := &cobra.Command{
 		Use:   "watch",
-		Short: "Show changes of leases as they happen",
-		Long: `Show changes of leases as they happen, one a line, until Ctrl-C. With -o json there is
-one object a line. A lease is added, changed or removed.
+		Short: "Show lease changes as they happen",
+		Long: `Show lease changes as they happen, one per line, until you press Ctrl-C. -o json prints
+one object per line. Each change is a lease that was added, changed or removed.
 
-dhcpctl events shows more, and continues at another node if one fails.`,
+dhcpctl events shows more kinds of events, and continues with another node if one fails.`,
 		Example: "  dhcpctl lease watch --subnet 10.67.0.0/16\n  dhcpctl lease watch -o json | jq .lease.address",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -66,7 +66,7 @@ dhcpctl events shows more, and continues at another node if one fails.`,
 	return renamed(c, map[string]string{"changes": "count"})
 }
 
-// untilStopped is the context of a command that goes on until Ctrl-C.
+// untilStopped returns the context for a command that runs until Ctrl-C or SIGTERM.
 func untilStopped(c *cobra.Command) (context.Context, context.CancelFunc) {
 	ctx := c.Context()
 	if ctx == nil {
@@ -75,9 +75,9 @@ func untilStopped(c *cobra.Command) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, os.Interrupt, unix.SIGTERM)
 }
 
-// watch prints what comes until it has printed so many changes, or for ever if that is 0.
+// watch prints changes from the stream. It stops after the given number of changes; 0 means no limit.
 func (t *tool) watch(stream grpc.ServerStreamingClient[adminv1.WatchLeasesResponse], changes int) error {
-	// A server that does not watch has no headers to send; the first Recv says why.
+	// If the server refuses the watch, it sends no headers, and the first Recv returns the error.
 	if md, err := stream.Header(); err == nil && md != nil && t.format != "json" && t.format != "yaml" {
 		err := t.watchLine("TIME", "CHANGE", "ADDRESS", "STATUS", "HARDWARE", "BOOKED-UNTIL", "HOSTNAME")
 		if err != nil {
@@ -96,7 +96,7 @@ func (t *tool) watch(stream grpc.ServerStreamingClient[adminv1.WatchLeasesRespon
 	return nil
 }
 
-// showOne prints one message of many: for programs, or as people has it.
+// showOne prints one message of a stream as JSON or YAML, or calls people for table output.
 func (t *tool) showOne(m proto.Message, people func() error) error {
 	switch t.format {
 	case "json":
@@ -124,14 +124,14 @@ func (t *tool) showChange(resp *adminv1.WatchLeasesResponse) error {
 	})
 }
 
-// watchLine prints a line of columns whose widths are known before what comes.
+// watchLine prints one row. The column widths are fixed, because later rows are not known yet.
 func (t *tool) watchLine(at, change, address, status, hardware, until, hostname string) error {
 	_, err := fmt.Fprintf(t.out, "%-8s  %-7s  %-23s  %-8s  %-17s  %-19s  %s\n", at, change, address, status,
 		hardware, until, hostname)
 	return err
 }
 
-// leaseRenew has clients renew at once.
+// leaseRenew returns the command that asks clients to renew at once.
 func (t *tool) leaseRenew() *cobra.Command {
 	req := &adminv1.RenewLeasesRequest{}
 	c := &cobra.Command{
@@ -141,15 +141,15 @@ func (t *tool) leaseRenew() *cobra.Command {
 Otherwise they renew after half of their lease time. Give an ADDRESS, --subnet or --all.
 
 The node sends DHCPFORCERENEW (RFC 6704), which many clients do not support. The result
-for each client is
+for each client is one of:
 
-  renewed   it has renewed
-  silent    it was asked several times, but did not renew
-  unable    it does not support this, or must renew once before it can be asked
+  renewed   the client has renewed
+  silent    the client was asked several times, but did not renew
+  unable    the client does not support this, or must renew once before it can be asked
   unsent    the node could not send the message; see its log
 
-Ctrl-C stops it. The exit code is 1 if a client is silent or unsent, or if the client of
-ADDRESS is unable.`,
+Ctrl-C stops the command. The exit code is 1 if any result is silent or unsent, or if
+the result for ADDRESS is unable.`,
 		Example: "  dhcpctl lease renew 10.67.1.5\n  dhcpctl lease renew --subnet 10.67.0.0/16 --dry-run",
 		Args:    between(0, "ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -161,7 +161,7 @@ ADDRESS is unable.`,
 				}
 			}
 			if given != 1 {
-				return usagef(c, "%s: one of ADDRESS, --subnet and --all is needed", c.CommandPath())
+				return usagef(c, "%s: exactly one of ADDRESS, --subnet and --all is required", c.CommandPath())
 			}
 			ctx, stop := untilStopped(c)
 			defer stop()
@@ -178,11 +178,11 @@ ADDRESS is unable.`,
 	}
 	c.Flags().StringVar(&req.Subnet, "subnet", "", "ask the clients in this subnet or prefix")
 	c.Flags().BoolVar(&req.All, "all", false, "ask all clients")
-	c.Flags().Uint32Var(&req.PerSecond, "per-second", 0, "ask at most this many clients a second (default 50)")
+	c.Flags().Uint32Var(&req.PerSecond, "per-second", 0, "ask at most this many clients per second (default 50)")
 	return t.changes(c)
 }
 
-// renewals prints what became of each client, and for people how many there were of each kind.
+// renewals prints the result for each client, and then the number of clients with each result.
 func (t *tool) renewals(stream grpc.ServerStreamingClient[adminv1.RenewLeasesResponse], single bool) error {
 	counts := make(map[adminv1.RenewalResult]int)
 	for {

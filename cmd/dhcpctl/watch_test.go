@@ -14,8 +14,8 @@ import (
 	"port67/server/admin/admintest"
 )
 
-// TestLeaseWatch_LinesAsThingsHappen: what happens after the watch has begun is a line, and so many are
-// enough.
+// Each change after the start of the watch is printed as one line, and the command stops after --count
+// changes.
 func TestLeaseWatch_LinesAsThingsHappen(t *testing.T) {
 	cluster, err := admintest.Sample()
 	if err != nil {
@@ -56,7 +56,7 @@ func TestLeaseWatch_LinesAsThingsHappen(t *testing.T) {
 	}
 }
 
-// TestShowChange_JSON: an object a line, for programs that read line by line.
+// JSON output has one object per line, for programs that read line by line.
 func TestShowChange_JSON(t *testing.T) {
 	var out bytes.Buffer
 	tool := &tool{terminal: terminal{out: &out}, format: "json"}

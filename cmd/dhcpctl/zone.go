@@ -13,26 +13,26 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// zoneKeyLenMax is how much of a file with keys is read.
+// zoneKeyLenMax is the maximum number of bytes read from a key file.
 const zoneKeyLenMax = 1 << 20
 
-// zoneNoun is everything about zones of DNS servers.
+// zoneNoun returns the commands for zones on external DNS servers.
 func (t *tool) zoneNoun() *cobra.Command {
-	return noun("zone", "Show and check zones of DNS servers, and the keys to them",
-		`Show and check the zones of DNS servers into which names of clients are written
+	return noun("zone", "Show and check DNS zones, and set the keys for their updates",
+		`Show and check the zones on your DNS servers into which client names are written
 (ddns-zones in the configuration), and add the keys that sign updates.
 docs/operations/zones.md explains how to set them up.`,
 		t.zoneList(), t.zoneCheck(),
 		noun("key", "Show, add and delete keys for DNS servers",
-			`Show, add and delete the keys with which updates of zones are signed. All nodes have them;
-backups have them encrypted. A secret is never shown.`,
+			`Show, add and delete the keys that sign zone updates. They are stored on all nodes, and
+encrypted in backups. A key's secret is never shown.`,
 			t.zoneKeyList(), t.zoneKeyAdd(), t.zoneKeyDelete()))
 }
 
 func (t *tool) zoneList() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use: "list", Short: "List zones",
-		Long:    "List the zones into which names are written, and why nothing can be written into them.",
+		Long:    "List the zones into which names are written, and any problem that prevents updates.",
 		Example: "  dhcpctl zone list", Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			resp, err := call(t, c, waitDefault, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
@@ -59,8 +59,9 @@ func (t *tool) zoneList() *cobra.Command {
 func (t *tool) zoneCheck() *cobra.Command {
 	return &cobra.Command{
 		Use: "check ZONE", Short: "Check whether names can be written into a zone",
-		Long: `Ask each DNS server of a zone whether it takes updates, with the key of the configuration.
-The zone is not changed. The exit code is 1 if one of them does not.`,
+		Long: `Ask each DNS server of a zone whether it accepts updates that are signed with the
+configured key. The zone is not changed. The exit code is 1 if any server does not
+accept them.`,
 		Example: "  dhcpctl zone check example.org", Args: exactly("ZONE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			resp, err := call(t, c, waitDefault, adminv1.NewNameServiceClient, adminv1.NameServiceClient.CheckZone,
@@ -71,7 +72,7 @@ The zone is not changed. The exit code is 1 if one of them does not.`,
 			bad := false
 			table := columns{names: []string{"SERVER", "ANSWER"}}
 			for _, a := range resp.GetAnswers() {
-				answer := "takes updates"
+				answer := "accepts updates"
 				if !a.GetOk() {
 					bad, answer = true, a.GetText()
 				}
@@ -117,8 +118,9 @@ func (t *tool) zoneKeyAdd() *cobra.Command {
 	key := &adminv1.ZoneKey{}
 	c := &cobra.Command{
 		Use: "add NAME", Short: "Add or replace a key",
-		Long: `Add a key, or replace the one of that name. It is read from standard input, as tsig-keygen
-(BIND) and keymgr -t (Knot) write it. The DNS server must know the key by the same name.
+		Long: `Add a key, or replace the key with that name. The key is read from standard input, in
+the format of tsig-keygen (BIND) or keymgr -t (Knot). The DNS server must know the key
+by the same name.
 
 For Active Directory, give the account of the cluster, its keytab and a domain controller.`,
 		Example: "  tsig-keygen port67 > port67.key\n  dhcpctl zone key add port67 < port67.key\n" +
@@ -157,7 +159,7 @@ For Active Directory, give the account of the cluster, its keytab and a domain c
 	return t.changes(c)
 }
 
-// readZoneKey reads the key of that name from standard input.
+// readZoneKey reads the named key from standard input.
 func (t *tool) readZoneKey(c *cobra.Command, name string) (algorithm string, secret []byte, err error) {
 	if t.interactive {
 		return "", nil, usagef(c, "%s: give the file with the key: %s %s < FILE", c.CommandPath(), c.CommandPath(),
@@ -170,15 +172,15 @@ func (t *tool) readZoneKey(c *cobra.Command, name string) (algorithm string, sec
 	return parseZoneKey(string(src), name)
 }
 
-// The parts of a key as BIND has it, key "NAME" { algorithm …; secret "…"; };, and as Knot does, id: NAME in
-// lines of YAML.
+// Patterns for the parts of a key in BIND's format, key "NAME" { algorithm …; secret "…"; };, and in Knot's
+// YAML format, id: NAME.
 var (
 	keyBegins    = regexp.MustCompile(`(?m)^\s*(?:key\s+"?([^\s"{]+)"?\s*\{|-?\s*id:\s*"?([^\s"]+)"?)`)
 	keyAlgorithm = regexp.MustCompile(`\balgorithm:?\s+"?([A-Za-z0-9.-]+)`)
 	keySecret    = regexp.MustCompile(`\bsecret:?\s+"?([A-Za-z0-9+/=]+)`)
 )
 
-// parseZoneKey finds the key of a name in a file of BIND or Knot.
+// parseZoneKey finds the named key in a BIND or Knot key file.
 func parseZoneKey(src, name string) (algorithm string, secret []byte, err error) {
 	var others []string
 	begins := keyBegins.FindAllStringSubmatchIndex(src, -1)
@@ -194,8 +196,8 @@ func parseZoneKey(src, name string) (algorithm string, secret []byte, err error)
 		}
 		a, s := keyAlgorithm.FindStringSubmatch(src[at[0]:end]), keySecret.FindStringSubmatch(src[at[0]:end])
 		if a == nil || s == nil {
-			return "", nil, fmt.Errorf("key %s: the file has no algorithm or no secret for it: make a new one with "+
-				"tsig-keygen %s", name, name)
+			return "", nil, fmt.Errorf("key %s: the file has no algorithm or no secret for it: create a new key "+
+				"with tsig-keygen %s", name, name)
 		}
 		if secret, err = base64.StdEncoding.DecodeString(s[1]); err != nil {
 			return "", nil, fmt.Errorf("key %s: the secret is not base64: copy the whole line", name)
@@ -203,10 +205,10 @@ func parseZoneKey(src, name string) (algorithm string, secret []byte, err error)
 		return a[1], secret, nil
 	}
 	if len(others) > 0 {
-		return "", nil, fmt.Errorf("no key %s in the file, which has %s: the name must be that which the DNS "+
-			"server knows", name, joinWords(others))
+		return "", nil, fmt.Errorf("no key %s in the file, which has %s: use the name by which the DNS server "+
+			"knows the key", name, joinWords(others))
 	}
-	return "", nil, fmt.Errorf("no key in the file: write one with tsig-keygen %s > %s.key", name, name)
+	return "", nil, fmt.Errorf("no key in the file: create one with tsig-keygen %s > %s.key", name, name)
 }
 
 func (t *tool) zoneKeyDelete() *cobra.Command {
