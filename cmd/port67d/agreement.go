@@ -14,15 +14,16 @@ import (
 	"port67/storage"
 )
 
-// agreement makes a cluster.Node into the ports of packages server and admin, which do not know it.
+// agreement adapts a cluster.Node to the interfaces of packages server and admin, which do not import
+// cluster.
 type agreement struct {
 	*cluster.Node
-	// heardBy takes what other nodes say to Ask.
+	// heardBy receives the replies of other nodes to Ask.
 	heardBy func(from storage.NodeID, x answering.Exchange, heard bool)
 }
 
-// adminAddr is where administrators of other machines reach the admin port; empty: nowhere. One that is open
-// on all addresses is there at the one that the other nodes use.
+// adminAddr returns the address at which other machines reach the admin port, or "" if the port is off. If
+// the port listens on all addresses, the host of the advertised peer address is used.
 func adminAddr(s nodeSettings) string {
 	host, port, err := net.SplitHostPort(s.AdminListen)
 	if err != nil {
@@ -36,10 +37,10 @@ func adminAddr(s nodeSettings) string {
 	return net.JoinHostPort(host, port)
 }
 
-// Handled tells the other nodes that this one has answered an exchange (server.Neighbours).
+// Handled notifies the other nodes that this node has answered an exchange (server.Neighbours).
 func (a agreement) Handled(x answering.Exchange, offered netip.Addr) { a.Tell(handled(x, offered)) }
 
-// Ask asks other nodes whether they have heard x (server.Notifier).
+// Ask asks other nodes whether they have received x (server.Notifier).
 func (a agreement) Ask(x answering.Exchange, nodes []storage.NodeID) {
 	a.AskHeard(handled(x, netip.Addr{}), nodes, func(from storage.NodeID, heard bool) { a.heardBy(from, x, heard) })
 }
@@ -55,7 +56,7 @@ func handled(x answering.Exchange, offered netip.Addr) cluster.Handled {
 	return h
 }
 
-// onOffer returns what s has on offer, for a node that has not heard of it.
+// onOffer returns the outstanding offers of s, for a node that has missed them.
 func onOffer(s *server.Server) (out []cluster.Handled) {
 	s.OnOffer(func(x answering.Exchange, offered netip.Addr) {
 		h := handled(x, offered)
@@ -74,7 +75,7 @@ func exchangeOf(h cluster.Handled) (x answering.Exchange, offered netip.Addr) {
 	}, offered
 }
 
-// handledBy passes on the word of another node that it has answered an exchange.
+// handledBy forwards another node's notice that it has answered an exchange.
 func (n *node) handledBy(from storage.NodeID, h cluster.Handled) {
 	x, offered := exchangeOf(h)
 	switch {
@@ -91,7 +92,7 @@ func (n *node) load() cluster.Load {
 	return cluster.Load{Delay: l.Delay, Handover: uint8(l.Handover)}
 }
 
-// loadOf passes on the load of another node.
+// loadOf forwards the load of another node to the server.
 func (n *node) loadOf(from storage.NodeID, l cluster.Load) {
 	n.spine.LoadOf(from, exchange.Load{Delay: l.Delay, Handover: answering.Handover(l.Handover)})
 }
@@ -103,21 +104,21 @@ func (s standby) StandBy(in server.Datagram) bool  { return s.n.spine.StandBy(in
 func (s standby) Sweep() ([]server.Datagram, bool) { return s.n.spine.Sweep() }
 func (s standby) Busy() bool                       { return s.n.spine.Busy() }
 
-// connected notes that the connection from another node has begun or ended.
+// connected records that the connection from another node has been opened or closed.
 func (n *node) connected(from storage.NodeID, is bool) { n.spine.Connected(from, is) }
 
-// hasHeard says whether this node has heard the message of an exchange.
+// hasHeard reports whether this node has received the message of an exchange.
 func (n *node) hasHeard(h cluster.Handled) bool {
 	x, _ := exchangeOf(h)
 	return n.spine.Heard(x)
 }
 
-// heardBy passes on the word of another node whether it has heard a message that this one has heard.
+// heardBy forwards another node's reply on whether it has also received a message.
 func (n *node) heardBy(from storage.NodeID, x answering.Exchange, heard bool) {
 	n.spine.HeardBy(from, x, heard)
 }
 
-// Status is the cluster as this node sees it (admin.Cluster).
+// Status returns the cluster status as this node sees it (admin.Cluster).
 func (a agreement) Status() admin.ClusterStatus {
 	s := a.Node.Status()
 	out := admin.ClusterStatus{
@@ -135,7 +136,7 @@ func (a agreement) Status() admin.ClusterStatus {
 	return out
 }
 
-// foreignServers are the servers of others as the admin API has them.
+// foreignServers converts the list of other DHCP servers to its admin API form.
 func foreignServers(list []server.ForeignServer) []admin.ForeignServer {
 	var out []admin.ForeignServer
 	for i := range list {
@@ -148,7 +149,7 @@ func foreignServers(list []server.ForeignServer) []admin.ForeignServer {
 	return out
 }
 
-// stats is this node's part in the agreement, for the metrics. It waits for nothing.
+// stats returns this node's cluster statistics for the metrics. It does not block.
 func (a agreement) stats() metrics.Stats {
 	s := statsOf(a.Node.Status(), time.Now())
 	s.HistoryLost, s.LeaseQueries = a.HistoryLost(), a.Changes().Followers()
@@ -165,7 +166,7 @@ func statsOf(s cluster.Status, now time.Time) metrics.Stats {
 		DiskFree: s.Disk.Free, DiskSize: s.Disk.Total,
 	}
 	if !s.SnapshotAt.IsZero() {
-		// A clock that was set back since makes it fresh, not absent.
+		// If the clock was set back, report age 0, because a negative age means that there is no snapshot.
 		out.SnapshotAge = max(0, now.Sub(s.SnapshotAt))
 	}
 	if s.CommitIndex > s.AppliedIndex {

@@ -19,7 +19,7 @@ func TestAdminAddr(t *testing.T) {
 	}
 }
 
-// The age of the snapshot is told as soon as there is one, and never as one of the future.
+// The snapshot age is reported as soon as there is a snapshot, even if the snapshot's time is in the future.
 func TestStatsOf_SnapshotAge(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	for name, tt := range map[string]struct {

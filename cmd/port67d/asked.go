@@ -13,14 +13,14 @@ import (
 	"port67/storage"
 )
 
-// asked is the server as bulk leasequery sees it: a node that must not serve clients must not tell of them
-// either.
+// asked is the server as bulk leasequery sees it. A node that must not serve clients must not answer queries
+// about them either.
 type asked struct {
 	*server.Server
 	agreement agreement
 }
 
-// AnswersLeaseQueries says whether this node may be asked, and by anybody.
+// AnswersLeaseQueries reports whether this node is serving and answers leasequeries at all.
 func (a asked) AnswersLeaseQueries() bool {
 	return a.agreement.Serving() && a.Server.AnswersLeaseQueries()
 }
@@ -32,10 +32,10 @@ type explainer struct {
 	agreement agreement
 }
 
-// Served returns how messages come in by the interfaces.
+// Served returns the ingress of each served interface.
 func (e explainer) Served() []answering.Ingress { return e.listener.Served() }
 
-// Trouble says why this node answers nobody; empty if it does.
+// Trouble returns the reason why this node answers no clients, or "" if it is serving.
 func (e explainer) Trouble() string {
 	if e.agreement.Serving() {
 		return ""
@@ -43,20 +43,20 @@ func (e explainer) Trouble() string {
 	if why := e.agreement.trouble(); why != "" {
 		return why
 	}
-	return "it is not in touch with the cluster"
+	return "it has no contact with the cluster"
 }
 
-// changes is what the agreement knows of the changes of leases, as active leasequery sees it.
+// changes provides the cluster's feed of lease changes to active leasequery.
 type changes struct {
 	*feed.Feed
 	agreement
 }
 
-// namesPerSecond is how many names are transferred in a second at most, as a rule: a large zone that always
-// changes is not always transferred.
+// namesPerSecond limits the average rate of names in zone transfers, so that a large zone that changes all
+// the time is not transferred continuously.
 const namesPerSecond = 20_000
 
-// newNames makes the port at which the DNS asks for the names of clients.
+// newNames creates the listener that answers DNS queries for client names.
 func (n *node) newNames() *dns.Listener {
 	return dns.New(dns.Options{
 		Answer: func(message []byte, from netip.Addr) []byte { return n.answerName(message, from, true) },
@@ -75,13 +75,14 @@ func (n *node) newNames() *dns.Listener {
 	})
 }
 
-// asksForZone says whether a message gets a whole zone.
+// asksForZone reports whether a message is answered with a zone transfer.
 func (n *node) asksForZone(message []byte, from netip.Addr) (whole bool) {
 	n.agreement.Read(func(v storage.View) { _, whole = zones.TransferOf(v, message, from) })
 	return whole
 }
 
-// transfer sends a zone as it is now. Nobody waits for that: the leases are frozen.
+// transfer sends the current contents of a zone. It works on a frozen copy of the leases, so it blocks no
+// updates.
 func (n *node) transfer(message []byte, from netip.Addr, send func([]byte) bool) {
 	var t *zones.Transfer
 	var ok bool
@@ -92,7 +93,8 @@ func (n *node) transfer(message []byte, from netip.Addr, send func([]byte) bool)
 	}
 }
 
-// newNotifier makes what tells secondary servers of changed zones, while this node leads.
+// newNotifier creates the notifier that sends NOTIFY messages to secondary servers while this node is the
+// leader.
 func (n *node) newNotifier() *dns.Notifier {
 	var serial uint64
 	var recovers bool
@@ -110,7 +112,8 @@ func (n *node) newNotifier() *dns.Notifier {
 	})
 }
 
-// notices returns what secondary servers are to be told: those that the configuration names by address.
+// notices returns the NOTIFY messages for the secondary servers that the configuration lists by single
+// address.
 func notices(v storage.View) (out []dns.Notice) {
 	var to []netip.AddrPort
 	for _, p := range v.Config().Config.DDNS.Transfer {
@@ -128,13 +131,13 @@ func notices(v storage.View) (out []dns.Notice) {
 	return out
 }
 
-// hasNames says whether clients have names that the nodes answer for.
+// hasNames reports whether the nodes answer DNS queries for any domain of client names.
 func (n *node) hasNames() (has bool) {
 	n.agreement.Read(func(v storage.View) { has = v.Config() != nil && len(v.Config().AnsweredDomains()) > 0 })
 	return has
 }
 
-// answerName answers a question to the DNS.
+// answerName answers a DNS query.
 func (n *node) answerName(message []byte, from netip.Addr, udp bool) (reply []byte) {
 	n.agreement.Read(func(v storage.View) { reply = zones.Answer(v, message, from, udp) })
 	n.counts.Asked(zones.Code(reply))

@@ -13,11 +13,11 @@ import (
 	"port67/storage/disk"
 )
 
-// awaitEvery is how often await looks.
+// awaitEvery is the interval at which await checks the data folder.
 const awaitEvery = 500 * time.Millisecond
 
-// await returns true when a node lives in the data folder dir and whoever made it has let go of it, false after
-// a signal.
+// await waits until the data folder dir contains a node and the process that created it has released the
+// lock. It returns false if a signal arrives first.
 func await(ctx context.Context, dir string, log *slog.Logger) (bool, error) {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer stop()

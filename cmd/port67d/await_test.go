@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// told passes on the messages that are logged.
+// told is a log handler that sends each message to a channel.
 type told struct {
 	slog.Handler
 	messages chan string
@@ -19,7 +19,7 @@ func (t told) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// A container starts before anybody has said whether it founds a cluster or joins one.
+// A container starts before the operator has decided whether its node creates a cluster or joins one.
 func TestAwait_GoesOnAfterInit(t *testing.T) {
 	s := nodeSettings{
 		Name: "n1", Data: filepath.Join(t.TempDir(), "data"), PeerListen: netip.MustParseAddrPort("127.0.0.1:6701"),

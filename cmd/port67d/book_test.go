@@ -9,9 +9,9 @@ import (
 	"port67/internal/book"
 )
 
-var update = flag.Bool("update", false, "write docs/port67d.md anew")
+var update = flag.Bool("update", false, "rewrite docs/port67d.md")
 
-// What the operator's pages tell to type is known to the program.
+// Every port67d command in the operator's pages is valid.
 func TestBook_AreUnderstood(t *testing.T) {
 	all, err := book.Commands("../..", "port67d")
 	if err != nil || len(all) == 0 {
@@ -24,7 +24,7 @@ func TestBook_AreUnderstood(t *testing.T) {
 	}
 }
 
-// What a user reads is reviewed, as docs/port67d.md.
+// TestHelp checks that docs/port67d.md matches the help texts, so that changes to them are reviewed.
 func TestHelp(t *testing.T) {
 	if err := book.Reference(rootCommand(), "../../docs", *update, nodeFileSection()); err != nil {
 		t.Error(err)
@@ -35,11 +35,11 @@ func TestHelp(t *testing.T) {
 func nodeFileSection() string {
 	var b strings.Builder
 	b.WriteString("## Node file\n\n" +
-		"What one node does not share with the others stands in `" + defaultNodeFile + "`, or in the file that `--node`\n" +
-		"names. Each key is also a flag and an environment variable: `peer.listen` is `--peer-listen` and\n" +
-		"`PORT67_PEER_LISTEN`. Flags win over the environment, the environment over the file. A dot stands for a\n" +
-		"mapping: `peer: {listen: \"10.67.0.2:6701\"}`.\n\n" +
-		"| key | value | example | default | what it does |\n| --- | --- | --- | --- | --- |\n")
+		"The node file contains the settings that a node does not share with the other nodes. Its path is\n" +
+		"`" + defaultNodeFile + "`, unless you give another with `--node`. Each key is also a flag and an environment\n" +
+		"variable: `peer.listen` is `--peer-listen` and `PORT67_PEER_LISTEN`. Flags override environment variables, which\n" +
+		"override the file. A dot in a key means a nested mapping: `peer: {listen: \"10.67.0.2:6701\"}`.\n\n" +
+		"| key | value | example | default | description |\n| --- | --- | --- | --- | --- |\n")
 	for _, k := range settingKeys() {
 		preset := k.unset
 		if k.preset != "" {
@@ -59,14 +59,14 @@ func (k settingKey) inFile(value string) string {
 	return value
 }
 
-// Every key has an example and, if need be, a default that it takes itself.
+// Every key has an example, and accepts its own example and default.
 func TestSettingKeys(t *testing.T) {
 	for _, k := range settingKeys() {
 		if k.text == "" || k.value == "" || k.example == "" || k.preset != "" && k.unset != "" {
 			t.Errorf("%s: no text, no values, no example, or two defaults", k.path)
 		}
 		for _, v := range []string{k.example, k.preset} {
-			if k.path == "admin.group" || v == "" { // Which groups there are is a matter of the host.
+			if k.path == "admin.group" || v == "" { // The available groups depend on the host.
 				continue
 			}
 			if err := k.take(new(nodeSettings), said{values: k.split(v), list: k.list}); err != nil {

@@ -36,7 +36,7 @@ import (
 	"port67/storage/config"
 )
 
-// node is everything one node of the service is made of.
+// node holds all components of a running node.
 type node struct {
 	settings  nodeSettings
 	log       *slog.Logger
@@ -48,14 +48,15 @@ type node struct {
 	admin     *admin.Server
 	counts    *metrics.Metrics
 	readiness readiness
-	pages     net.Listener   // of /metrics, /healthz and /readyz; nil: off
-	leaseLog  *leaselog.Log  // nil: none is written
-	tracer    *traces.Tracer // nil: nobody wants traces
+	pages     net.Listener   // listener for /metrics, /healthz and /readyz; nil if off
+	leaseLog  *leaselog.Log  // nil if the lease log is off
+	tracer    *traces.Tracer // nil if tracing is off
 }
 
-// build makes a node from bottom to top: the sockets for clients first, because that they are taken is the
-// most common mistake and nothing has happened then; the agreement on the data folder; the server between the
-// two; and what operators see. Nothing runs yet: what is built here calls back only once it runs.
+// build creates the components of a node from the bottom up. The client sockets come first, because a port in
+// use is the most common error, and nothing has to be undone at that point. Then come the cluster node with
+// its data folder, the server that connects the two, and the interfaces for operators. Nothing runs yet, so
+// no callback is called during build.
 func build(s nodeSettings, log *slog.Logger) (*node, error) {
 	n := &node{settings: s, log: log}
 	if err := n.open(); err != nil {
@@ -126,7 +127,8 @@ func (n *node) open() (err error) {
 	}
 	pages, err := listenTCP("tcp", s.MetricsListen)
 	if err != nil {
-		return fmt.Errorf("metrics listen %s: %w: choose another address or stop who uses it (ss -ltnp)",
+		return fmt.Errorf("metrics listen %s: %w: choose another address or stop the process that uses "+
+			"it (ss -ltnp)",
 			s.MetricsListen, err)
 	}
 	n.pages = gate.Bound(pages)
@@ -160,7 +162,7 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 	return err
 }
 
-// wanted6 says whether there are clients of IPv6 to serve.
+// wanted6 reports whether the configuration has an IPv6 subnet.
 func (n *node) wanted6() (wanted bool) {
 	n.agreement.Read(func(v storage.View) {
 		wanted = v.Config() != nil && slices.ContainsFunc(v.Config().Subnets(), func(s *config.CompiledSubnet) bool {
@@ -170,7 +172,7 @@ func (n *node) wanted6() (wanted bool) {
 	return wanted
 }
 
-// linksOf returns the interfaces that the subnet of an address names.
+// linksOf returns the interfaces that are configured for the subnet of an address.
 func (n *node) linksOf(a netip.Addr) (names []string) {
 	n.agreement.Read(func(v storage.View) {
 		if v.Config() == nil {
@@ -198,7 +200,7 @@ func (n *node) newSpine() *server.Server {
 	})
 }
 
-// newLeaseLog makes the lease log, if one is wanted.
+// newLeaseLog creates the lease log, or returns nil if it is off.
 func (n *node) newLeaseLog() *leaselog.Log {
 	s := n.settings
 	if s.LeaseLog == "" {
@@ -210,7 +212,7 @@ func (n *node) newLeaseLog() *leaselog.Log {
 	})
 }
 
-// info is what the node says of itself to the others.
+// info returns the description that the node publishes to the other nodes.
 func info(s nodeSettings, own []netip.Addr) cluster.NodeInfo {
 	return cluster.NodeInfo{
 		Name: s.Name, PeerListen: s.PeerListen.String(), PeerAdvertise: s.PeerAdvertise, AdminAddr: adminAddr(s),
@@ -218,17 +220,17 @@ func info(s nodeSettings, own []netip.Addr) cluster.NodeInfo {
 	}
 }
 
-// close closes the sockets of a node that was not run. The data folder is let go when the process ends.
+// close closes the sockets of a node that was never run. The data folder is unlocked when the process exits.
 func (n *node) close() {
 	if n.listener != nil {
 		n.listener.Close()
 	}
 	if n.admin != nil {
-		_ = n.admin.Close() // There is an error to tell already.
+		_ = n.admin.Close() // The caller already has an error to report.
 	}
 }
 
-// whileServing returns how a datagram is carried from the wire to its reply, if this node may speak at all.
+// whileServing wraps serve so that datagrams are dropped and counted while this node must not serve clients.
 func (n *node) whileServing(protocol answering.Family,
 	serve func(*server.Server, context.Context, server.Datagram) outcome.Outcome,
 ) traces.Serve {
@@ -241,13 +243,13 @@ func (n *node) whileServing(protocol answering.Family,
 	}
 }
 
-// Read lends the replicated state to the metrics.
+// Read gives the metrics access to the replicated state.
 func (n *node) Read(f func(storage.View)) { n.agreement.Read(f) }
 
-// alive says why this process should be restarted: never, because what is hopeless ends it by itself.
+// alive is the liveness check. It always succeeds, because the process exits by itself after a fatal error.
 func (n *node) alive() error { return nil }
 
-// unready says why this node does not serve all clients.
+// unready returns the reason why this node does not serve all clients, or nil if it does.
 func (n *node) unready() error {
 	now := standing{
 		trouble: n.agreement.trouble(), inTouch: n.agreement.InTouch(), drained: n.agreement.Drained(),
@@ -265,12 +267,12 @@ func (n *node) unready() error {
 	return nil
 }
 
-// impairments counts what clients notice, by its kind.
+// impairments counts the problems that affect clients, by kind.
 func (n *node) impairments() map[string]int {
 	return admin.CountImpairments(admin.Impairments(n.agreement, n.exchanges()))
 }
 
-// lifecycle says how the parts of the node run and end.
+// lifecycle returns the node's components, grouped by the order in which they stop.
 func (n *node) lifecycle(manager notifier) lifecycle {
 	l := lifecycle{
 		agreement: part{"agreement", n.agreement.Run},
@@ -307,7 +309,8 @@ func (n *node) lifecycle(manager notifier) lifecycle {
 	return l
 }
 
-// followAddresses tells the cluster when this host's addresses change: they are server identifiers.
+// followAddresses notifies the cluster when this host's addresses change, because they are server
+// identifiers.
 func (n *node) followAddresses(ctx context.Context) error {
 	for {
 		select {
@@ -322,8 +325,8 @@ func (n *node) followAddresses(ctx context.Context) error {
 // holdEvery is the interval at which a node compares its service addresses with the state.
 const holdEvery = 125 * time.Millisecond
 
-// holdAddresses has this machine have the service addresses that are its turn. Who is out of touch with the
-// leader gives them up: somebody else has them by then.
+// holdAddresses keeps the service addresses that are assigned to this node on this machine. A node that has
+// lost contact with the leader releases them, because another node has taken them over by then.
 func (n *node) holdAddresses(ctx context.Context) error {
 	told := ""
 	for {
@@ -336,7 +339,7 @@ func (n *node) holdAddresses(ctx context.Context) error {
 			trouble = err.Error()
 		}
 		if trouble != told && trouble != "" {
-			n.log.Warn("service addresses", "error", trouble)
+			n.log.Warn("service addresses could not be updated", "error", trouble)
 		}
 		told = trouble
 		select {
@@ -361,15 +364,15 @@ func (n *node) probeAhead(ctx context.Context) error {
 	}
 }
 
-// feedWatchdog tells the service manager again and again that the node is not stuck: that its state can be
-// read.
+// feedWatchdog periodically notifies the service manager that the node is not stuck, which means that its
+// state can be read.
 func (n *node) feedWatchdog(ctx context.Context, every time.Duration, manager notifier) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
 		n.agreement.Read(func(storage.View) {})
 		if err := manager.tell("WATCHDOG=1"); err != nil {
-			n.log.Warn("service manager not told", "error", err)
+			n.log.Warn("cannot notify the service manager", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -379,7 +382,7 @@ func (n *node) feedWatchdog(ctx context.Context, every time.Duration, manager no
 	}
 }
 
-// stats is this node's part in the cluster, for the metrics.
+// stats returns this node's statistics for the metrics.
 func (n *node) stats() metrics.Stats {
 	s := n.agreement.stats()
 	if n.leaseLog != nil {
@@ -388,7 +391,7 @@ func (n *node) stats() metrics.Stats {
 	return s
 }
 
-// traffic is what the metrics have counted, for administrators.
+// traffic returns the message counters of the metrics for the admin API.
 func (n *node) traffic() []admin.Traffic {
 	var out []admin.Traffic
 	n.counts.Packets(func(kind, outcome string, count uint64) {
@@ -397,14 +400,14 @@ func (n *node) traffic() []admin.Traffic {
 	return out
 }
 
-// exchanges are what the metrics have counted of them, for administrators.
+// exchanges returns the exchange counters of the metrics for the admin API.
 func (n *node) exchanges() (e admin.Exchanges) {
 	e.Ended, e.Answered, e.AnswerTime = n.counts.Exchanges()
 	e.Untaken, e.UntakenFor = n.counts.Untaken()
 	return e
 }
 
-// examine looks at this machine for administrators.
+// examine checks this machine's disk, certificate and clock for the admin API.
 func (n *node) examine() (admin.Examination, error) {
 	room, took, err := n.agreement.ExamineDisk()
 	if err != nil {
@@ -420,7 +423,8 @@ func (n *node) examine() (admin.Examination, error) {
 	}, nil
 }
 
-// identity is what this node shows on the admin port, and whom it believes there.
+// identity returns the certificate that this node presents on the admin port, and the CAs that it trusts
+// there.
 func (a agreement) identity() (tls.Certificate, *x509.CertPool, error) {
 	cert, err := a.Certificate(nil)
 	if err != nil {
@@ -429,7 +433,7 @@ func (a agreement) identity() (tls.Certificate, *x509.CertPool, error) {
 	return *cert, a.CAPool(), nil
 }
 
-// trouble is why this node must not serve, in words; empty if it may.
+// trouble returns the reason why this node must not serve clients, or "" if it may.
 func (a agreement) trouble() string {
 	s := a.Node.Status()
 	for _, m := range s.Members {
@@ -440,13 +444,12 @@ func (a agreement) trouble() string {
 	return ""
 }
 
-// listenTCP listens at an address that this host may not have yet. At boot addresses come late, an IPv6 one
-// is tentative at first, and one that hosts share is here only now and then: none of that is to keep a node
-// down.
+// listenTCP listens on an address that this host may not have yet. The node must start even if an address
+// appears late at boot, is a tentative IPv6 address, or is shared between hosts and currently elsewhere.
 func listenTCP(network, address string) (net.Listener, error) {
 	config := net.ListenConfig{Control: func(network, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) {
-			// Where the kernel does not know the option, an address that is missing is an error.
+			// If the kernel does not support the option, a missing address makes Listen fail.
 			if strings.HasSuffix(network, "6") {
 				_ = unix.SetsockoptInt(int(fd), unix.SOL_IPV6, unix.IPV6_FREEBIND, 1)
 			} else {
@@ -457,24 +460,24 @@ func listenTCP(network, address string) (net.Listener, error) {
 	return config.Listen(context.Background(), network, address)
 }
 
-// warnOfAddresses says at which addresses nobody will reach the node, as this host does not have them.
+// warnOfAddresses logs a warning for each listen address that this host does not have.
 func warnOfAddresses(s nodeSettings, log *slog.Logger) {
 	own, err := net.InterfaceAddrs()
 	if err != nil {
-		return // Who is reached will show.
+		return // The warning is optional.
 	}
 	for _, p := range []struct{ key, address string }{
 		{"peer.listen", s.PeerListen.String()}, {"admin.listen", s.AdminListen},
 		{"metrics.listen", s.MetricsListen}, {"kea.listen", s.KeaListen},
 	} {
 		if at, err := netip.ParseAddrPort(p.address); err == nil && !has(own, at.Addr()) {
-			log.Warn("this host does not have an address of the node file: nobody reaches the node there until it "+
-				"does", "key", p.key, "address", at.Addr())
+			log.Warn("this host does not have an address that the node file lists: the node is unreachable on that "+
+				"address until it appears", "key", p.key, "address", at.Addr())
 		}
 	}
 }
 
-// has says whether a is one of a host's addresses, or stands for all.
+// has reports whether a is one of the host's addresses, or the wildcard address.
 func has(own []net.Addr, a netip.Addr) bool {
 	if a.IsUnspecified() {
 		return true
@@ -484,5 +487,5 @@ func has(own []net.Addr, a netip.Addr) bool {
 			return true
 		}
 	}
-	return a.IsLoopback() && a.Is4() // All of 127.0.0.0/8 is.
+	return a.IsLoopback() && a.Is4() // All of 127.0.0.0/8 is local.
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// An address that the host does not have yet is listened at, and warned of.
+// A node can listen on an address that the host does not have yet, and logs a warning about it.
 func TestListenTCP_AddressThatComesLater(t *testing.T) {
 	for _, address := range []string{"192.0.2.67:0", "[2001:db8::67]:0"} {
 		l, err := listenTCP("tcp", address)

@@ -32,10 +32,10 @@ func initCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init [--node FILE] [--config FILE] [--restore FILE]",
 		Short: "Create a new cluster, with this node as its first member",
-		Long: `Create a new cluster, with this node as its first member: its data folder, a certificate
-authority, and certificates for the node and for a first administrator. If the node file
-or the configuration has an error, nothing is created. Start the node afterwards with
-port67d run.
+		Long: `Create a new cluster, with this node as its first member. This creates the node's data
+folder, a certificate authority, and certificates for the node and for a first
+administrator. If the node file or the configuration has an error, nothing is created.
+Start the node afterwards with port67d run.
 
 With --restore, the new cluster continues with the leases, configuration and accounts of
 a lost cluster. It reads them from a backup, or from the data folder of a stopped node.`,
@@ -47,10 +47,10 @@ a lost cluster. It reads them from a backup, or from the data folder of a stoppe
 	file := cmd.Flags().String("config", "", "configuration of the cluster (default: none; use dhcpctl config "+
 		"apply later)")
 	archive := cmd.Flags().String("restore", "",
-		"continue from this backup, with the incremental backups beside it, or from a data folder")
+		"restore from this backup and the incremental backups next to it, or from a data folder")
 	wish := backup.Wish{Decode: logcodec.Decode}
 	cmd.Flags().StringVar(&wish.Identity, "identity", "",
-		"file with an identity of age (private key) to decrypt the backup")
+		"file with an age identity (private key) to decrypt the backup")
 	cmd.Flags().StringVar(&wish.Passphrase, "passphrase-file", "",
 		"file with the passphrase of the backup in its first line")
 	cmd.Flags().TimeVar(&wish.Until, "until", time.Time{}, []string{time.RFC3339},
@@ -72,7 +72,8 @@ a lost cluster. It reads them from a backup, or from the data folder of a stoppe
 		var from string
 		if info, err := os.Stat(*archive); err == nil && info.IsDir() {
 			if !wish.Until.IsZero() {
-				return usage(errors.New("--until needs a backup: a data folder is always restored to its end"))
+				return usage(errors.New("--until requires a backup: a data folder is always restored to its " +
+					"latest state"))
 			}
 			if old, from, err = readFolder(&s, *archive, cmd.ErrOrStderr()); err != nil {
 				return err
@@ -100,14 +101,14 @@ a lost cluster. It reads them from a backup, or from the data folder of a stoppe
 // restore opens a backup.
 func restore(file string, wish backup.Wish, line *progress.Line) (*backup.Restored, error) {
 	if (wish.Identity == "") == (wish.Passphrase == "") {
-		return nil, usage(errors.New("--restore needs either --identity or --passphrase-file"))
+		return nil, usage(errors.New("--restore requires either --identity or --passphrase-file"))
 	}
 	defer line.End()
 	wish.Watch = func(done, all int64) { line.Bar(done, all, "of the backup read") }
 	return backup.Restore(file, wish)
 }
 
-// readConfig reads and checks a configuration file. The error has everything that is wrong with it.
+// readConfig reads and validates a configuration file. The error lists all problems.
 func readConfig(file string) (source string, conf *config.Config, err error) {
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -133,10 +134,10 @@ func readConfig(file string) (source string, conf *config.Config, err error) {
 func joinCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join [--node FILE] --token TOKEN [ADDRESS]",
-		Short: "Let this node join a cluster",
-		Long: `Let this node join a cluster. Create a token with dhcpctl cluster token on any member;
-it also shows the complete command to run here. ADDRESS is the peer address of any
-member. Start the node afterwards with port67d run.
+		Short: "Join this node to a cluster",
+		Long: `Join this node to a cluster. Create a token by running dhcpctl cluster token on any
+member; its output includes the complete command to run here. ADDRESS is the peer
+address of any member. Start the node afterwards with port67d run.
 
 With --token -, token and ADDRESS are read from the output of dhcpctl cluster token.`,
 		Example: "  port67d join --token TOKEN 10.67.0.2:6701\n" +
@@ -180,13 +181,13 @@ With --token -, token and ADDRESS are read from the output of dhcpctl cluster to
 	return cmd
 }
 
-var errOneAddress = usage(errors.New("one ADDRESS is needed: the peer address of a member, as in " +
+var errOneAddress = usage(errors.New("one ADDRESS is required: the peer address of a member, as in " +
 	"10.67.0.2:6701"))
 
-// joinMax bounds a join: a member that does not answer holds up nobody's script.
+// joinMax is the timeout for a join, so that an unresponsive member does not block a script.
 const joinMax = 30 * time.Second
 
-// join makes s a member-to-be. A signal, or the end of joinMax, leaves the data folder as it was.
+// join prepares the node s to become a member. After a signal or a timeout, the data folder is unchanged.
 func join(ctx context.Context, s nodeSettings, addr, token string) error {
 	caught, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer stop()
@@ -206,8 +207,8 @@ func join(ctx context.Context, s nodeSettings, addr, token string) error {
 	return err
 }
 
-// readToken returns the token that the flag holds or names. dhcpctl says it first, and last an address to
-// join by.
+// readToken returns the token in the flag, or from standard input for -. In the output of dhcpctl cluster
+// token, the token is the first word and the join address is the last.
 func readToken(flag string, in io.Reader) (token, addr string, err error) {
 	if flag == "-" {
 		b, err := io.ReadAll(io.LimitReader(in, 8192))
@@ -218,7 +219,7 @@ func readToken(flag string, in io.Reader) (token, addr string, err error) {
 	}
 	words := strings.Fields(flag)
 	if len(words) == 0 {
-		return "", "", usage(errors.New("--token is needed; create one with dhcpctl cluster token on any member"))
+		return "", "", usage(errors.New("--token is required; create one with dhcpctl cluster token on any member"))
 	}
 	if len(words) > 1 {
 		addr = words[len(words)-1]
@@ -229,9 +230,10 @@ func readToken(flag string, in io.Reader) (token, addr string, err error) {
 func runCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "run [--node FILE] [--wait]", Short: "Start this node", Args: noArguments,
-		Long: `Start this node, and serve clients until SIGTERM, SIGINT or SIGHUP. Before it ends, the
-node hands over its clients and leadership to other nodes, and finishes what it has
-begun, so clients do not notice it. A second signal ends it at once.`,
+		Long: `Start this node, and serve clients until SIGTERM, SIGINT or SIGHUP. Before it stops, the
+node hands over its clients and its leadership to other nodes, and completes the
+exchanges in progress, so clients are not affected. A second signal stops the node at
+once.`,
 		Example: `  port67d run
   port67d run --node /etc/port67/node.yaml --log-level debug`,
 	}
@@ -272,12 +274,12 @@ problem.`,
 	}
 	settings := nodeFlags(cmd)
 	file := cmd.Flags().String("config", "", "configuration to check")
-	foreign := cmd.Flags().String("kea", "", "configuration of Kea: check whether it can be imported")
+	foreign := cmd.Flags().String("kea", "", "check whether this Kea configuration file can be imported")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var wrong []error
-		var served []net.Interface // none without a node file
+		var served []net.Interface // empty without a node file
 		out := cmd.OutOrStdout()
-		// With --config or --kea alone the node file is looked at only if there is one.
+		// With only --config or --kea, the node file is checked only if it exists.
 		node := cmd.Flags().Lookup("node")
 		_, statErr := os.Stat(node.Value.String())
 		if *file+*foreign == "" || node.Changed || statErr == nil {
@@ -312,7 +314,7 @@ problem.`,
 
 // servedHere returns the interfaces of this host on which s serves clients.
 func servedHere(s nodeSettings) []net.Interface {
-	all, _ := net.Interfaces() // Without them nothing is said of them.
+	all, _ := net.Interfaces() // After an error, there are no warnings about interfaces.
 	return slices.DeleteFunc(all, func(i net.Interface) bool {
 		if len(s.Interfaces) > 0 {
 			return !slices.Contains(s.Interfaces, i.Name)
@@ -321,7 +323,7 @@ func servedHere(s nodeSettings) []net.Interface {
 	})
 }
 
-// missedOn returns what clients of these interfaces of this host miss in c.
+// missedOn returns warnings about settings that c lacks for clients on the served interfaces.
 func missedOn(c *config.Config, served []net.Interface) (missed []config.Problem) {
 	for _, i := range served {
 		missed = append(missed, c.WarningsOn(i.Name, prefixesOf(i))...)
@@ -329,7 +331,7 @@ func missedOn(c *config.Config, served []net.Interface) (missed []config.Problem
 	return missed
 }
 
-// prefixesOf returns the IPv4 addresses of an interface with their lengths.
+// prefixesOf returns the IPv4 addresses of an interface with their prefix lengths.
 func prefixesOf(i net.Interface) (out []netip.Prefix) {
 	addrs, _ := i.Addrs()
 	for _, a := range addrs {
@@ -340,7 +342,7 @@ func prefixesOf(i net.Interface) (out []netip.Prefix) {
 	return out
 }
 
-// checkHost says what of s does not fit this host.
+// checkHost checks that this host has the interfaces and the peer address of s.
 func checkHost(s nodeSettings) error {
 	var wrong []error
 	for _, name := range s.Interfaces {
@@ -358,12 +360,13 @@ func checkHost(s nodeSettings) error {
 		own = own || err == nil && p.Addr().Unmap() == s.PeerListen.Addr().Unmap()
 	}
 	if !own {
-		wrong = append(wrong, fmt.Errorf("peer.listen: %v: no address of this host; see: ip address", s.PeerListen))
+		wrong = append(wrong, fmt.Errorf("peer.listen: %v: not an address of this host; "+
+			"see: ip address", s.PeerListen))
 	}
 	return errors.Join(wrong...)
 }
 
-// commandLine is another command for the same node, to be pasted.
+// commandLine returns a port67d command with the given verb and the node flags of cmd, quoted for a shell.
 func commandLine(cmd *cobra.Command, verb string) string {
 	line := "port67d " + verb
 	flags := []string{"--node"}
@@ -378,7 +381,7 @@ func commandLine(cmd *cobra.Command, verb string) string {
 	return line
 }
 
-// socketFlag is the flag that dhcpctl needs to find the node's socket, empty if it looks there anyway.
+// socketFlag returns the flag that dhcpctl needs to find the node's socket, or "" for the default socket.
 func socketFlag(s nodeSettings) string {
 	if s.AdminSocket == defaultSocket {
 		return ""

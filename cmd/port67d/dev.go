@@ -96,11 +96,11 @@ func serveSample(cmd *cobra.Command, s nodeSettings, sample, served string) (err
 	return err
 }
 
-// freePort returns a port of the loopback address that nobody listened on a moment ago.
+// freePort returns a loopback port that was unused a moment ago.
 func freePort() (netip.AddrPort, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("port for the node itself: %w", err)
+		return netip.AddrPort{}, fmt.Errorf("find a free local port: %w", err)
 	}
 	defer l.Close()
 	return netip.ParseAddrPort(l.Addr().String())

@@ -13,13 +13,13 @@ import (
 )
 
 const (
-	// linkWait is how long port67d dev waits for its node before it gives up the link to the console.
+	// linkWait is the time for which port67d dev waits for its node to create the console link.
 	linkWait = 30 * time.Second
-	// linkPause is how long it rests between two attempts.
+	// linkPause is the pause between two attempts.
 	linkPause = 200 * time.Millisecond
 )
 
-// showConsole writes a link that opens the console of a node that is about to start, and logs in once.
+// showConsole waits for the node to start, and prints a one-time login link for its console.
 func showConsole(ctx context.Context, socket string, out io.Writer) {
 	ctx, cancel := context.WithTimeout(ctx, linkWait)
 	defer cancel()
@@ -39,7 +39,7 @@ func showConsole(ctx context.Context, socket string, out io.Writer) {
 		select {
 		case <-time.After(linkPause):
 		case <-ctx.Done():
-			return // Who has ended the node needs no link.
+			return // The node was stopped, or did not start in time.
 		}
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"port67/storage/zone"
 )
 
-// newUpdater makes what speaks with DNS servers that take updates.
+// newUpdater creates the client for dynamic DNS updates.
 func newUpdater() *client.Client { return client.New(client.Options{Signer: gss.New()}) }
 
-// newWriter makes what writes names into the zones of DNS servers while this node leads.
+// newWriter creates the writer that updates the zones on DNS servers while this node is the leader.
 func (n *node) newWriter() *writer.Writer {
 	return writer.New(writer.Options{
 		Node: n.agreement.Self(), Leads: n.agreement.Leads, Reader: n.agreement, Proposer: n.agreement,
@@ -22,7 +22,7 @@ func (n *node) newWriter() *writer.Writer {
 	})
 }
 
-// checkZone asks the servers of a zone whether they take updates from this node.
+// checkZone asks the servers of a zone whether they accept updates from this node.
 func checkZone(ctx context.Context, z *config.Zone, key *zone.Key) []admin.ZoneCheck {
 	checked := newUpdater().Check(ctx, z, key)
 	out := make([]admin.ZoneCheck, 0, len(checked))
@@ -32,7 +32,7 @@ func checkZone(ctx context.Context, z *config.Zone, key *zone.Key) []admin.ZoneC
 	return out
 }
 
-// checkKey says what is wrong with a key for DNS servers.
+// checkKey validates a key for DNS updates.
 func checkKey(k zone.Key) error {
 	if k.Algorithm != zone.GSSTSIG {
 		return nil

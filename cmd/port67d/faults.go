@@ -14,22 +14,23 @@ import (
 	"port67/cluster/ctime"
 )
 
-// faults is what shall be wrong with this node, as the file faults beside its data folder says. Spans are
-// nanoseconds. The file may change while the node runs; what follows SyncFails counts at the start.
+// faults describes the faults to inject, as read from the file "faults" next to the data folder. Durations
+// are in nanoseconds. The file may change while the node runs, but the fields after SyncFails apply only at
+// startup.
 type faults struct {
-	// Wall, Raw and Boot are added to the clocks; PerMillion is how much too fast all of them run.
+	// Wall, Raw and Boot are added to the clocks. All clocks run too fast by PerMillion parts per million.
 	Wall, Raw, Boot time.Duration
 	PerMillion      time.Duration
-	// SyncDelay is how much longer a write to the log takes. SyncFails has it fail.
+	// SyncDelay is added to each write to the log. SyncFails makes the writes fail.
 	SyncDelay time.Duration
 	SyncFails bool
 	// Level is the feature level that this node claims to read, as a later release would.
 	Level uint32
-	// SnapshotEntries is after how many log entries a snapshot is taken.
+	// SnapshotEntries is the number of log entries after which a snapshot is taken.
 	SnapshotEntries uint64
 }
 
-// breakable returns o with clocks and a disk that do what the file says.
+// breakable returns o with a clock and a disk that inject the faults in the file.
 func breakable(o cluster.Options) cluster.Options {
 	file := faultFile(filepath.Join(filepath.Dir(o.Dir), "faults"))
 	o.Clock = crookedClock{file, cluster.MachineClock{}}
@@ -42,7 +43,7 @@ func breakable(o cluster.Options) cluster.Options {
 
 type faultFile string
 
-// read returns what the file says now. A file that was begun and not finished is a mistake of who wrote it.
+// read returns the current contents of the file. It panics on an incomplete file, which is a bug in the test.
 func (f faultFile) read() (now faults) {
 	b, err := os.ReadFile(string(f))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -61,19 +62,19 @@ func (f faultFile) read() (now faults) {
 func (f faultFile) write() error {
 	now := f.read()
 	if now.SyncFails {
-		return errors.New("the file faults says that this write fails")
+		return errors.New("write failure injected by the faults file")
 	}
 	time.Sleep(now.SyncDelay)
 	return nil
 }
 
-// crookedClock is a clock that goes wrong.
+// crookedClock is a clock with injected offsets and drift.
 type crookedClock struct {
 	file faultFile
 	ctime.Clock
 }
 
-// Now is part of ctime.Clock.
+// Now implements ctime.Clock.
 func (c crookedClock) Now() ctime.Reading {
 	wrong, r := c.file.read(), c.Clock.Now()
 	for _, hand := range []struct {

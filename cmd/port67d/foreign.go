@@ -11,7 +11,7 @@ import (
 	"port67/storage/configfile"
 )
 
-// checkKea says whether a configuration of Kea would load, and what of it would be changed or not imported.
+// checkKea checks whether a Kea configuration can be imported, and prints what would be changed or left out.
 func checkKea(w io.Writer, file string) error {
 	src, err := os.ReadFile(file)
 	if err != nil {
@@ -25,6 +25,6 @@ func checkKea(w io.Writer, file string) error {
 		return fmt.Errorf("%s: cannot be imported: %w", file, err)
 	}
 	fmt.Fprint(w, in.Report.Text(importer.Changed, importer.Omitted))
-	fmt.Fprintf(w, "%s: can be imported, with dhcpctl import kea\n", file)
+	fmt.Fprintf(w, "%s: can be imported with dhcpctl import kea\n", file)
 	return nil
 }

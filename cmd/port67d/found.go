@@ -20,8 +20,8 @@ import (
 	"port67/storage/lease"
 )
 
-// found makes a new cluster of one for the node that s describes. conf may be nil, and so may old, the
-// state of a backup to go on with.
+// found creates a new single-node cluster for the node that s describes. conf is the first configuration, and
+// old is the restored state to continue from. Both may be nil.
 func found(s nodeSettings, source string, conf *config.Config, old *storage.State) (cluster.Founded, error) {
 	var first *cluster.FirstConfig
 	if conf != nil {
@@ -33,7 +33,7 @@ func found(s nodeSettings, source string, conf *config.Config, old *storage.Stat
 	return cluster.Found(s.Data, info(s, nil), first)
 }
 
-// authorOfInit is who the history of the configuration names for the first revision.
+// authorOfInit returns the author that the configuration history shows for the first revision.
 func authorOfInit() string {
 	if u, err := user.Current(); err == nil {
 		return u.Username + " via init"
@@ -42,14 +42,14 @@ func authorOfInit() string {
 }
 
 const (
-	// unitFile is where the packages put the unit for systemd.
+	// unitFile is the path at which the packages install the systemd unit.
 	unitFile = "/usr/lib/systemd/system/port67.service"
-	// firstCommand has the command line of the machine's first process, or the container's.
+	// firstCommand contains the command line of the first process of the machine or container.
 	firstCommand = "/proc/1/cmdline"
 )
 
-// startLine says how the node is started: by systemd where that has the unit for it, which knows no flags and
-// no other data folder.
+// startLine returns the command that starts the node. It uses systemd if the unit is installed and the node
+// needs neither flags nor another data folder, because the unit supports neither.
 func startLine(s nodeSettings, run, unit string) string {
 	if _, err := os.Stat(unit); err == nil && run == "port67d run" && s.Data == defaultData {
 		return "systemctl enable --now port67"
@@ -57,10 +57,10 @@ func startLine(s nodeSettings, run, unit string) string {
 	return run
 }
 
-// nextStart says how a node starts that was just made. In a container it waits for that: its first process runs
-// with --wait.
+// nextStart returns the command that starts a newly created node. In a container whose first process is
+// port67d with --wait, the node starts by itself, so nextStart waits for it and returns a comment.
 func nextStart(s nodeSettings, run, firstProcess string) string {
-	line, _ := os.ReadFile(firstProcess) // Without /proc it is no container of ours.
+	line, _ := os.ReadFile(firstProcess) // Without /proc, this is not a port67d container.
 	args := strings.Split(string(line), "\x00")
 	if filepath.Base(args[0]) == "port67d" && slices.Contains(args, "--wait") {
 		awaitSocket(s.AdminSocket, startMax)
@@ -69,11 +69,11 @@ func nextStart(s nodeSettings, run, firstProcess string) string {
 	return startLine(s, run, unitFile)
 }
 
-// startMax is how long init and join wait for the node that they have made, so that the command after them
-// finds it.
+// startMax is the time for which init and join wait for the new node to start, so that the next command can
+// reach it.
 const startMax = 10 * time.Second
 
-// awaitSocket returns when a node answers at its socket, or after most.
+// awaitSocket returns when a node accepts connections on the socket, or after the timeout most.
 func awaitSocket(name string, most time.Duration) {
 	for end := time.Now().Add(most); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if conn, err := net.Dial("unix", name); err == nil {
@@ -83,7 +83,7 @@ func awaitSocket(name string, most time.Duration) {
 	}
 }
 
-// printFounded says what was made and what comes next.
+// printFounded prints what init has created, and the next steps.
 func printFounded(cmd *cobra.Command, s nodeSettings, f cluster.Founded, configured bool) error {
 	ctl := "dhcpctl" + socketFlag(s)
 	second := ctl + " subnet list"
@@ -93,18 +93,18 @@ func printFounded(cmd *cobra.Command, s nodeSettings, f cluster.Founded, configu
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), `%s is the first node of the new cluster %s.
 To use dhcpctl from other hosts, copy the certificate and key of the first administrator:
 %s and %s.
-On this host root needs none.
+On this host, root needs no certificate.
 Next:
   %s
   %s
-  %s cluster token    # for each further node
+  %s cluster token    # for each additional node
 `, s.Name, f.ClusterID, filepath.Join(s.Data, cluster.AdminCertFile), filepath.Join(s.Data, cluster.AdminKeyFile),
 		nextStart(s, commandLine(cmd, "run"), firstCommand), second, ctl)
 	return err
 }
 
-// printRevived says what a cluster was made from, the backup r or else what from says, and what that means for its
-// clients.
+// printRevived prints the source of a restored cluster, and the consequences for clients. The source is the
+// backup r, or the description from if r is nil.
 func printRevived(cmd *cobra.Command, s *storage.State, r *backup.Restored, from string) error {
 	v := storage.ViewOf(s)
 	kept, certain := 0, 0
@@ -117,14 +117,15 @@ func printRevived(cmd *cobra.Command, s *storage.State, r *backup.Restored, from
 		}
 	}
 	if r != nil {
-		from = fmt.Sprintf("the backup of %s, made by node %s of cluster %s: everything up to %s",
+		from = fmt.Sprintf("the backup of %s, created by node %s of cluster %s: everything up to %s",
 			r.Created.Format(time.RFC3339), r.Node, r.Cluster, r.Reaches.UTC().Format(time.RFC3339))
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), `Restored from %s.
-Make sure that no node of the old cluster runs, now and later.
+Make sure that no node of the old cluster is running or is ever started again.
 Clients that renew keep their addresses. The %d leases in the backup stay with their clients.
-%d of these certainly still run, so their devices also get them back when they boot. That relies on
-the clock of this machine, %s: if it is behind, set it, empty the data folder and restore again.
+%d of these are certainly still valid, so their devices also get them back when they boot.
+This relies on the clock of this machine, %s.
+If the clock is behind, correct it, empty the data folder and restore again.
 New clients wait until their pool has recovered; dhcpctl cluster status shows how long.
 If they cannot wait: dhcpctl cluster recovery end --probe
 

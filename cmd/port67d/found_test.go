@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TestStartLine: systemd's unit knows no flags and one data folder, and is not there on every machine.
+// The systemd unit is suggested only if it is installed and the node needs neither flags nor another data
+// folder.
 func TestStartLine(t *testing.T) {
 	unit := writeFile(t, "port67.service", "")
 	for _, c := range []struct{ data, run, unit, want string }{
@@ -23,7 +24,7 @@ func TestStartLine(t *testing.T) {
 	}
 }
 
-// TestNextStart: in a container the node waits for init and join already.
+// In a container, the node is already waiting for init or join, so no start command is needed.
 func TestNextStart(t *testing.T) {
 	for line, want := range map[string]string{
 		"/usr/bin/port67d\x00run\x00--wait\x00": "# the node of this container starts by itself",

@@ -14,8 +14,8 @@ import (
 	"port67/cluster/trust"
 )
 
-// A member that takes the call and says nothing must not hold up who joins, and a signal must not leave half
-// a node behind.
+// A member that accepts the connection but never answers must not block the join, and a signal must not leave
+// a partial data folder behind.
 func TestJoin_ASignalEndsItAndLeavesNothing(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -29,7 +29,7 @@ func TestJoin_ASignalEndsItAndLeavesNothing(t *testing.T) {
 			defer conn.Close()
 			err = syscall.Kill(os.Getpid(), syscall.SIGTERM)
 			_, _ = conn.Read(make([]byte, 1<<16))
-			_, _ = conn.Read(make([]byte, 1)) // Until the caller has gone.
+			_, _ = conn.Read(make([]byte, 1)) // Wait until the caller has disconnected.
 		}
 		called <- err
 	}()
@@ -58,7 +58,7 @@ func TestJoin_ASignalEndsItAndLeavesNothing(t *testing.T) {
 	}
 }
 
-// What dhcpctl prints is all that a new node needs.
+// The output of dhcpctl cluster token contains everything that a new node needs.
 func TestReadToken(t *testing.T) {
 	const printed = "p67-abc\n\nOn the new node, before 12:00:\n  port67d join --token p67-abc 10.67.0.2:6701\n"
 	for _, tt := range []struct{ flag, in, token, addr string }{

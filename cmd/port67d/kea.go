@@ -10,26 +10,26 @@ import (
 	"port67/server/keaapi"
 )
 
-// keaKeys are the keys about programs that were made for Kea.
+// keaKeys returns the node file keys for Kea's command API.
 func keaKeys(listen func(func(*nodeSettings) *string) func(*nodeSettings, said) error,
 	onOff func(func(*nodeSettings) *bool) func(*nodeSettings, said) error,
 ) []settingKey {
 	return []settingKey{
-		{path: "kea.listen", text: "address and port on which the commands of Kea are answered, beside " + keaapi.Path +
+		{path: "kea.listen", text: "address and port for Kea's commands, in addition to " + keaapi.Path +
 			" at admin.listen", value: listenValue, example: "127.0.0.1:8000", unset: "off",
 			take: listen(func(s *nodeSettings) *string { return &s.KeaListen })},
-		{path: "kea.tls", text: "whether kea.listen is HTTPS; with off, passwords can be read on the way",
+		{path: "kea.tls", text: "whether kea.listen uses HTTPS; if off, passwords are sent unencrypted",
 			value: switchValue, example: "off", preset: "on",
 			take: onOff(func(s *nodeSettings) *bool { return &s.KeaTLS })},
 	}
 }
 
-// keaPort is the port for programs that know only the host and the port of Kea.
+// keaPort returns the port for programs in which only Kea's host and port can be configured, and no path.
 func keaPort(s *nodeSettings) admin.Port {
 	return admin.Port{Key: "kea.listen", Listen: s.KeaListen, TLS: s.KeaTLS, Answer: keaapi.New}
 }
 
-// web returns what answers HTTP at admin.listen: the console, and the commands of Kea.
+// web returns the HTTP handler for admin.listen, which serves the console and Kea's commands.
 func web(api *grpc.ClientConn) (http.Handler, error) {
 	pages, err := console.New(api)
 	if err != nil {

@@ -38,7 +38,7 @@ func (n *node) openListener(o listen.Options) (l clientListener, err error) {
 		l, err = listen.Open(o)
 	}
 	if err != nil {
-		return nil, err // l holds a nil pointer, which node.close could not tell from an open listener.
+		return nil, err // l holds a nil pointer, which node.close would mistake for an open listener.
 	}
 	return l, nil
 }

@@ -17,19 +17,19 @@ import (
 	"port67/internal/synopsis"
 )
 
-// The exit statuses. The unit for systemd knows the last one.
+// The exit statuses. The systemd unit does not restart the node after exitRemoved.
 const (
 	exitDone    = 0
 	exitRefused = 1
 	exitUsage   = 2
-	exitRemoved = 3 // no start will help
+	exitRemoved = 3 // a restart would not help
 )
 
 func main() {
 	os.Exit(execute(context.Background(), os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// errUsage marks errors that are the command line's fault.
+// errUsage marks errors in the command line.
 var errUsage = errors.New("wrong usage")
 
 // execute runs one command line and returns the exit status.
@@ -86,22 +86,23 @@ To try it out on one machine, use port67d dev.`,
 	return root
 }
 
-// usage makes err one of wrong usage.
+// usage marks err as a usage error.
 func usage(err error) error { return usageError{err} }
 
 type usageError struct{ error }
 
-// Is makes a usageError errUsage to errors.Is.
+// Is makes errors.Is match errUsage.
 func (usageError) Is(target error) bool { return target == errUsage }
 
 func noArguments(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usage(fmt.Errorf("argument %q: none is expected", args[0]))
+		return usage(fmt.Errorf("unexpected argument %q", args[0]))
 	}
 	return nil
 }
 
-// nodeFlags adds --node and a flag for every key of the node file, and returns what reads the settings.
+// nodeFlags adds --node and a flag for every key of the node file. It returns a function that loads the
+// settings.
 func nodeFlags(cmd *cobra.Command) func() (nodeSettings, error) {
 	file := cmd.Flags().String("node", defaultNodeFile, "node file with the settings of this node; flags "+
 		"override it")
@@ -132,7 +133,8 @@ func versionCommand() *cobra.Command {
 	}
 }
 
-// manCommand writes the manual pages. It is for those who build packages, so the help does not list it.
+// manCommand returns the command that writes the manual pages. It is hidden, because only package builds use
+// it.
 func manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "man FOLDER", Short: "Write the manual pages into a folder", Hidden: true, Args: cobra.ExactArgs(1),
@@ -140,7 +142,7 @@ func manCommand() *cobra.Command {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
-			c.Root().DisableAutoGenTag = true // Below the pages it would name the day on which they were made.
+			c.Root().DisableAutoGenTag = true // The tag would add the build date to each page.
 			return doc.GenManTree(c.Root(), &doc.GenManHeader{
 				Section: "8", Manual: "Port67", Source: "Port67 " + version(),
 			}, args[0])

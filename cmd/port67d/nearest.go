@@ -7,14 +7,14 @@ import (
 	"port67/storage/config"
 )
 
-// variablePrefix begins the names of the variables that are ours.
+// variablePrefix is the prefix of port67d's environment variables.
 const variablePrefix = "PORT67_"
 
-// toolVariable begins like one of ours, but is dhcpctl's.
+// toolVariable has the same prefix, but belongs to dhcpctl.
 const toolVariable = "PORT67_CONTEXT"
 
-// unknownVariables returns a problem for each variable of the environment that begins like one of ours and is
-// none: it was meant to set something, and would not.
+// unknownVariables returns a problem for each unknown environment variable that starts with variablePrefix.
+// Such a variable is probably misspelled, and would otherwise be ignored.
 func unknownVariables(environ []string) settingProblems {
 	var names []string
 	for _, k := range settingKeys() {
@@ -26,7 +26,7 @@ func unknownVariables(environ []string) settingProblems {
 		if !strings.HasPrefix(name, variablePrefix) || slices.Contains(names, name) || name == toolVariable {
 			continue
 		}
-		text := "unknown variable; known are " + strings.Join(names, ", ")
+		text := "unknown variable; the known variables are " + strings.Join(names, ", ")
 		if near := nearest(name, names); near != "" {
 			text = "unknown variable; did you mean " + near + "?"
 		}
@@ -35,7 +35,7 @@ func unknownVariables(environ []string) settingProblems {
 	return problems
 }
 
-// nearest returns the word of list that is at most two letters away from the last part of key, or "".
+// nearest returns the word in list that is closest to key, or "" if none is within an edit distance of two.
 func nearest(key string, list []string) string {
 	best, bestAway := "", 3
 	for _, candidate := range list {

@@ -18,11 +18,11 @@ import (
 	"port67/storage/text"
 )
 
-// defaultNodeFile is where the node file is looked for when --node does not name one.
+// defaultNodeFile is the path of the node file if --node is not given.
 const defaultNodeFile = "/etc/port67/node.yaml"
 
-// nodeSettings is what one node knows of itself and does not share: the node file, with what flags and
-// environment changed of it. Everything else is replicated.
+// nodeSettings holds the local settings of a node: the node file, overridden by environment variables and
+// flags. All other settings are replicated.
 type nodeSettings struct {
 	Name          string
 	Data          string
@@ -37,12 +37,12 @@ type nodeSettings struct {
 	KeaListen     string // empty: off
 	KeaTLS        bool
 	Profiles      bool
-	HistorySize   int64          // octets; 0: off
+	HistorySize   int64          // bytes; 0: off
 	LeaseLog      string         // folder; empty: none
-	LeaseLogSize  int64          // octets of one file
-	LeaseLogDays  int            // 0: kept for ever
+	LeaseLogSize  int64          // maximum bytes per file
+	LeaseLogDays  int            // 0: kept permanently
 	Traces        string         // URL of a collector; empty: none
-	TracesShare   float64        // of the exchanges
+	TracesShare   float64        // fraction of exchanges that is traced
 	ReadyFile     string         // empty: none
 	SignIn        signin.Options // without an issuer: off
 	AllowSlowDisk bool
@@ -50,14 +50,15 @@ type nodeSettings struct {
 	LogJSON       bool
 }
 
-// settingProblem is one thing that is wrong with the settings: where it was said, what was found, what helps.
+// settingProblem is one error in the settings: its origin, its key, and a text with the problem and the
+// remedy.
 type settingProblem struct {
 	Origin string // node.yaml:4:11, PORT67_PEER_LISTEN or --peer-listen
 	Key    string // peer.listen
 	Text   string
 }
 
-// String reads "ORIGIN: KEY: TEXT".
+// String returns "ORIGIN: KEY: TEXT".
 func (p settingProblem) String() string {
 	if p.Key == "" {
 		return p.Origin + ": " + p.Text
@@ -65,7 +66,7 @@ func (p settingProblem) String() string {
 	return p.Origin + ": " + p.Key + ": " + p.Text
 }
 
-// settingProblems is everything that is wrong, in the order in which it was said.
+// settingProblems lists all errors in the settings, in the order in which they were found.
 type settingProblems []settingProblem
 
 // Error returns one line for each problem.
@@ -77,31 +78,32 @@ func (p settingProblems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// said is one key with its value and the place where it was said.
+// said is the unparsed value of one key, with its origin.
 type said struct {
 	origin string
 	values []string
 	list   bool
 }
 
-// settingsSource is where settings come from: later ones win over earlier ones, file, environment, flags.
+// settingsSource lists the sources of the settings. Flags override the environment, which overrides the file.
 type settingsSource struct {
-	file    string // path; its absence is an error if must
+	file    string // path; a missing file is an error if must is set
 	must    bool
 	environ []string
 	flags   map[string]string // key → value, only those given
 }
 
-// load reads the settings and checks them, each by itself and together. The error is settingProblems, or about
-// the file itself. Nothing but the file is looked at.
+// load reads the settings, and validates them individually and together. The error is either settingProblems
+// or an error from reading the file. load does not check the host's interfaces and addresses.
 func (src settingsSource) load() (nodeSettings, error) {
 	words := map[string]said{}
 	var problems settingProblems
 	switch octets, err := os.ReadFile(src.file); {
 	case errors.Is(err, fs.ErrNotExist) && !src.must:
-		src.file += " (there is none)"
+		src.file += " (file not found)"
 	case errors.Is(err, fs.ErrNotExist):
-		return nodeSettings{}, fmt.Errorf("%s: no such file: write one, or name another with --node", src.file)
+		return nodeSettings{}, fmt.Errorf("%s: no such file: create it, or specify another "+
+			"file with --node", src.file)
 	case err != nil:
 		return nodeSettings{}, fmt.Errorf("node file: %w", err)
 	default:
@@ -141,8 +143,8 @@ func (src settingsSource) load() (nodeSettings, error) {
 	return s, nil
 }
 
-// readNodeFile adds what the file says to words and returns what it cannot make sense of: bad YAML, unknown
-// keys, values of the wrong shape. Positions count from 1.
+// readNodeFile adds the values in the file to words, and returns the problems: invalid YAML, unknown keys and
+// values of the wrong shape. Positions start at 1.
 func readNodeFile(name string, octets []byte, words map[string]said) settingProblems {
 	at := func(line, column int) string { return fmt.Sprintf("%s:%d:%d", name, line, column) }
 	body, problem := parseNodeFile(name, at, octets)
@@ -196,7 +198,7 @@ func (r *nodeFileReader) value(key string, pair *ast.MappingValueNode) {
 			r.mapping(key, pair.Value)
 			return
 		}
-		text := "unknown key; known are " + strings.Join(slices.Sorted(maps.Keys(r.known)), ", ")
+		text := "unknown key; the known keys are " + strings.Join(slices.Sorted(maps.Keys(r.known)), ", ")
 		if near := nearest(key, slices.Sorted(maps.Keys(r.known))); near != "" {
 			text = "unknown key; did you mean " + near + "?"
 		}
@@ -225,7 +227,7 @@ func (r *nodeFileReader) value(key string, pair *ast.MappingValueNode) {
 	r.words[key] = word
 }
 
-// isGroup says whether key is the first part of known keys.
+// isGroup reports whether key is a mapping that contains known keys.
 func (r *nodeFileReader) isGroup(key string) bool {
 	for known := range r.known {
 		if strings.HasPrefix(known, key+".") {

@@ -22,7 +22,7 @@ func writeFile(t *testing.T, name, text string) string {
 	return path
 }
 
-// goodNodeFile says every key.
+// goodNodeFile is a valid node file with keys from every section.
 const goodNodeFile = `# This node.
 name: n1                          # unique in the cluster
 data: /var/lib/port67
@@ -78,7 +78,8 @@ func TestSettings_File(t *testing.T) {
 	}
 }
 
-// A node file is read as editors and Windows save it, and switches as people write them.
+// A node file is accepted in the encodings that editors and Windows use, and with all common spellings of on
+// and off.
 func TestSettings_AsPeopleWrite(t *testing.T) {
 	const text = "name: n1\npeer: {listen: 10.67.0.2:6701}\nallow-slow-disk: on\n"
 	for name, written := range map[string]string{
@@ -104,8 +105,8 @@ func TestSettings_AsPeopleWrite(t *testing.T) {
 	}
 }
 
-// Every key of the table can be said in the file, by a flag and in the environment; flags win over the
-// environment, the environment over the file.
+// A key can be set in the file, in the environment or with a flag. Flags override the environment, which
+// overrides the file.
 func TestSettings_Precedence(t *testing.T) {
 	src := settingsSource{
 		file:    writeFile(t, "node.yaml", "name: file\ndata: /file\npeer: {listen: 10.67.0.2:1}\n"),
@@ -129,11 +130,11 @@ func TestSettings_FileMissing(t *testing.T) {
 		t.Errorf("flags alone: %v", err)
 	}
 	_, err := settingsSource{file: absent}.load()
-	if err == nil || !strings.Contains(err.Error(), "node.yaml (there is none): peer.listen: required") {
+	if err == nil || !strings.Contains(err.Error(), "node.yaml (file not found): peer.listen: required") {
 		t.Errorf("neither a file nor flags: %v", err)
 	}
 	_, err = settingsSource{file: absent, must: true, flags: flags}.load()
-	if err == nil || !strings.Contains(err.Error(), "no such file: write one, or name another with --node") {
+	if err == nil || !strings.Contains(err.Error(), "no such file: create it, or specify another file with --node") {
 		t.Errorf("a named file that is not there: %v", err)
 	}
 }
@@ -150,10 +151,10 @@ func TestSettings_Bad(t *testing.T) {
 		{"unknown key in a group", "peer:\n  listen: 10.67.0.2:6701\n  lisen: x\n",
 			[]string{"node.yaml:3:3: peer.lisen: unknown key; did you mean peer.listen?"}},
 		{"key said twice", "name: a\nname: b\n", []string{"node.yaml:2:1: "}},
-		{"a second document", peer + "---\nname: n2\n", []string{"node.yaml:3:5: a second document"}},
+		{"a second document", peer + "---\nname: n2\n", []string{"node.yaml:3:5: found a second YAML document"}},
 		{"nested too deep", "name: " + strings.Repeat("[", 100_000), []string{"node.yaml:1:70: nested more than 64"}},
 		{"nested too deep in one line", strings.Repeat("- ", 100_000), []string{": nested more than 64 levels"}},
-		{"too large", "#" + strings.Repeat("x", 1<<20), []string{"node.yaml: 1048577 octets: a node file has at most"}},
+		{"too large", "#" + strings.Repeat("x", 1<<20), []string{"node.yaml: the file has 1048577 bytes, but a node file may have at most"}},
 		{"keys where a value belongs", peer + "name: {a: b}\n",
 			[]string{"node.yaml:2:1: name: expected a value, found keys"}},
 		{"value where keys belong", "peer: 10.67.0.2:6701\n",
@@ -165,29 +166,28 @@ func TestSettings_Bad(t *testing.T) {
 		{"no port", "peer:\n  listen: 10.67.0.2\n",
 			[]string{`node.yaml:2:11: peer.listen: "10.67.0.2": not an address with a port`}},
 		{"sign-in half said", peer + "sign-in: {issuer: https://login.example.org, client-id: x}\n",
-			[]string{"node.yaml: sign-in: without secret-file, url, accounts: set all of them, or none"}},
+			[]string{"node.yaml: sign-in: missing secret-file, url, accounts: set all required sign-in keys, or none"}},
 		{"sign-in for no console", peer + "sign-in: {issuer: https://a, client-id: x, secret-file: /x, url: https://b, accounts: [a=b]}\n",
 			[]string{"node.yaml: sign-in: the console is off: set admin.listen"}},
 		{"sign-in by strange words", peer + "sign-in: {issuer: http://a, url: https://b/c, accounts: [netops]}\n", []string{
-			`node.yaml:2:19: sign-in.issuer: "http://a": write a URL with https`, `sign-in.url: "https://b/c": the console has no folder`,
-			`sign-in.accounts: "netops": write what the provider says and the name of an account`,
+			`node.yaml:2:19: sign-in.issuer: "http://a": must be an https URL`, `sign-in.url: "https://b/c": the console's URL must not have a path`,
+			`sign-in.accounts: "netops": must be a claim value from the provider and an account name`,
 		}},
 		{"unspecified address", "peer:\n  listen: 0.0.0.0:6701\n",
-			[]string{"node.yaml:2:11: peer.listen: 0.0.0.0:6701: other nodes cannot reach an unspecified " +
-				"address; name one of this host's, or set peer.advertise"}},
+			[]string{"node.yaml:2:11: peer.listen: 0.0.0.0:6701: other nodes cannot reach an unspecified address; use an address of this host, or set peer.advertise"}},
 		{"one port for two", peer + "admin: {listen: \"10.67.0.2:6701\"}\n",
-			[]string{"node.yaml:2:17: admin.listen: 10.67.0.2:6701: peer.listen has it already"}},
+			[]string{"node.yaml:2:17: admin.listen: 10.67.0.2:6701: already used by peer.listen"}},
 		{"all at once", "name: a b\ndata: here\ninterfaces: [eth0, eth0]\nlog: {level: loud, format: xml}\n" +
 			"admin: {listen: x, socket: s, group: no-such-group}\nallow-slow-disk: perhaps\n" +
 			"traces: {endpoint: otel, share: 101%}\n",
 			[]string{
 				`node.yaml:1:7: name: "a b"`, `node.yaml:2:7: data: "here": not an absolute path`,
-				`node.yaml:3:13: interfaces: "eth0": named twice`,
-				`node.yaml:4:14: log.level: "loud": write debug, info, warn or error`,
-				`node.yaml:4:28: log.format: "xml": write text or json`,
+				`node.yaml:3:13: interfaces: "eth0": listed twice`,
+				`node.yaml:4:14: log.level: "loud": must be debug, info, warn or error`,
+				`node.yaml:4:28: log.format: "xml": must be text or json`,
 				`node.yaml:5:17: admin.listen: "x"`, `node.yaml:5:28: admin.socket: "s"`, `node.yaml:5:38: admin.group: "no-such-group"`,
-				`node.yaml:6:18: allow-slow-disk: "perhaps": write on or off`,
-				`node.yaml:7:20: traces.endpoint: "otel": write a URL`, `node.yaml:7:33: traces.share: "101%": write a percentage`,
+				`node.yaml:6:18: allow-slow-disk: "perhaps": must be on or off`,
+				`node.yaml:7:20: traces.endpoint: "otel": must be a URL`, `node.yaml:7:33: traces.share: "101%": must be a percentage`,
 			}},
 	}
 	for _, tt := range tests {
@@ -217,7 +217,7 @@ func TestSettings_BadFlagAndVariable(t *testing.T) {
 	}
 }
 
-// A variable that begins like one of ours sets something or is refused: a slip must not pass unseen.
+// An unknown variable with the prefix PORT67_ is refused, so that a typing error does not go unnoticed.
 func TestSettings_UnknownVariable(t *testing.T) {
 	src := settingsSource{
 		file:    filepath.Join(t.TempDir(), "node.yaml"),
@@ -227,7 +227,7 @@ func TestSettings_UnknownVariable(t *testing.T) {
 	_, err := src.load()
 	for _, want := range []string{
 		"PORT67_PEER_LISTN: unknown variable; did you mean PORT67_PEER_LISTEN?",
-		"PORT67_COLOUR: unknown variable; known are PORT67_NAME, ",
+		"PORT67_COLOUR: unknown variable; the known variables are PORT67_NAME, ",
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v lacks %q", err, want)
@@ -238,7 +238,7 @@ func TestSettings_UnknownVariable(t *testing.T) {
 	}
 }
 
-// Nothing in a node file ends the program: what makes the YAML library panic is a problem of the file.
+// No node file crashes the program: a panic in the YAML library is reported as a problem of the file.
 func FuzzReadNodeFile(f *testing.F) {
 	for _, text := range []string{goodNodeFile, "? [a\n", "&a [*a]", "name: !!x", "\x00", "a: |\n b\n---\n", "- : -"} {
 		f.Add(text)
@@ -252,7 +252,7 @@ func FuzzReadNodeFile(f *testing.F) {
 	})
 }
 
-// TestSettings_ToolsVariable: who uses dhcpctl and port67d in one shell must not be told off for the tool's.
+// port67d ignores dhcpctl's variable PORT67_CONTEXT, because both programs may be used in the same shell.
 func TestSettings_ToolsVariable(t *testing.T) {
 	if got := unknownVariables([]string{"PORT67_CONTEXT=lab", "PORT67_CONTEXTS=lab"}); len(got) != 1 {
 		t.Errorf("problems %v, want one, of PORT67_CONTEXTS", got)

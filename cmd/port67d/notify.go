@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// notifier tells the service manager how the node is: lines to the datagram socket that NOTIFY_SOCKET names.
-// Without one it does nothing.
+// notifier reports the node's state to the service manager, through the datagram socket in NOTIFY_SOCKET. It
+// does nothing if that variable is not set.
 type notifier struct{ socket string }
 
-// tell sends states, as in READY=1, in one datagram. Nobody depends on it, so an error is only returned.
+// tell sends states such as READY=1 in one datagram. An error is not fatal for the node.
 func (n notifier) tell(states string) error {
 	if n.socket == "" {
 		return nil
@@ -25,8 +25,8 @@ func (n notifier) tell(states string) error {
 	return err
 }
 
-// watchdogEvery returns how often the service manager wants to hear from us: half of WATCHDOG_USEC, and false
-// if it does not watch, or watches another process (WATCHDOG_PID).
+// watchdogEvery returns the interval for watchdog notifications, which is half of WATCHDOG_USEC. It returns
+// false if the watchdog is off or is meant for another process (WATCHDOG_PID).
 func watchdogEvery(usec, watched string, pid int) (time.Duration, bool) {
 	n, err := strconv.ParseUint(usec, 10, 62)
 	if err != nil || n == 0 || (watched != "" && watched != strconv.Itoa(pid)) {

@@ -14,17 +14,18 @@ import (
 )
 
 const (
-	// readyEvery is how often the ready file is written. Who watches it takes one that is three seconds old
-	// for that of a node that hangs or was killed.
+	// readyEvery is the interval at which the ready file is written. Programs that watch the file treat a node
+	// as hung or killed if the file is three seconds old.
 	readyEvery = time.Second
-	// readyLinger is how long a node that is stopped answers on without its ready file, until who watches has
-	// noticed and routes lead elsewhere.
+	// readyLinger is the time for which a stopping node keeps answering after it has removed its ready file, so
+	// that routing daemons can notice and withdraw their routes.
 	readyLinger = 3 * time.Second
 )
 
-// readiness says whether clients should be sent to this node: at /readyz, and by a file for routing daemons.
+// readiness reports whether clients should be sent to this node: at /readyz, and through a file for routing
+// daemons.
 type readiness struct {
-	file string       // there and fresh while the node is ready; empty: none is wanted
+	file string       // exists and is updated while the node is ready; empty: no file
 	why  func() error // why the node does not serve all clients
 	log  *slog.Logger
 
@@ -32,42 +33,43 @@ type readiness struct {
 	showing  sync.Mutex
 }
 
-// standing is how a node stands in its cluster.
+// standing holds the facts about a node that determine its readiness.
 type standing struct {
-	name       string // of the node
-	trouble    string // why it does not serve; empty if it does
-	configured bool   // it has a configuration
-	inTouch    bool   // with the leader
-	drained    bool   // it is to be left without clients
-	shares     bool   // a part of the addresses is its own
+	name       string // the node's name
+	trouble    string // why the node does not serve; empty if it does
+	configured bool   // the node has a configuration
+	inTouch    bool   // the node is in contact with the leader
+	drained    bool   // the node should have no clients
+	shares     bool   // the node has a share of the addresses
 }
 
-// unready says why a node that stands so does not serve all clients. One that has lost touch with the leader
-// renews leases, but gives new clients nothing: they had better go to another.
+// unready returns the reason why the node does not serve all clients, or nil. A node without contact with the
+// leader renews leases but cannot serve new clients, so clients should be sent to another node.
 func (s standing) unready() error {
 	switch {
 	case s.trouble != "":
 		return errors.New(s.trouble)
 	case !s.configured && !s.inTouch:
-		return errors.New("out of touch with the leader: this node has not applied the log yet, and serves no client")
+		return errors.New("no contact with the leader: this node has not applied the log yet, and " +
+			"serves no clients")
 	case !s.configured:
 		return errors.New("no configuration: apply one with dhcpctl config apply FILE")
 	case !s.inTouch:
-		return errors.New("out of touch with the leader: leases are renewed, but new clients get no address here")
+		return errors.New("no contact with the leader: leases are renewed, but new clients get no address here")
 	case s.drained:
-		return errors.New("drained: the other nodes have its clients; dhcpctl node undrain " + s.name +
-			" gives it some again")
+		return errors.New("drained: the other nodes serve this node's clients; dhcpctl node undrain " + s.name +
+			" gives it clients again")
 	case !s.shares:
-		return errors.New("no part of the addresses yet: the leader gives this node one as soon as it votes " +
-			"and keeps up")
+		return errors.New("no share of the addresses yet: the leader assigns one as soon as this node is a voter " +
+			"and has caught up with the log")
 	}
 	return nil
 }
 
-// check says why no clients should be sent here; nil if they should.
+// check returns the reason why no clients should be sent to this node, or nil if it is ready.
 func (r *readiness) check() error {
 	if r.stopping.Load() {
-		return errors.New("this node is being stopped; the others have its clients")
+		return errors.New("this node is stopping; the other nodes serve its clients")
 	}
 	return r.why()
 }
@@ -88,13 +90,13 @@ func (r *readiness) show() error {
 	return nil
 }
 
-// stop has no more clients sent here.
+// stop marks the node as not ready, so that no more clients are sent to it.
 func (r *readiness) stop() error {
 	r.stopping.Store(true)
 	return r.show()
 }
 
-// run keeps the file true until ctx ends.
+// run keeps the ready file up to date until ctx is canceled.
 func (r *readiness) run(ctx context.Context) error {
 	told := ""
 	for {
@@ -115,8 +117,8 @@ func (r *readiness) run(ctx context.Context) error {
 	}
 }
 
-// leave has clients sent elsewhere, and then this node's work handed over. With a ready file that takes
-// readyLinger at least, unless ctx ends.
+// leave marks the node as not ready, and then hands over its work. With a ready file it takes at least
+// readyLinger, unless ctx is canceled.
 func (r *readiness) leave(ctx context.Context, handOver func(context.Context) error) error {
 	lingered := time.After(readyLinger)
 	err := errors.Join(r.stop(), handOver(ctx))

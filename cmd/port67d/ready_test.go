@@ -11,20 +11,20 @@ import (
 	"time"
 )
 
-// Clients are sent to a node when it serves all of them, and not before it has its part of the addresses.
+// A node is ready only when it serves all clients, which requires its share of the addresses.
 func TestStanding_Unready(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(*standing)
-		want  string // of the reason; empty: ready
+		want  string // part of the reason; empty if the node is ready
 	}{
 		{"all is well", func(*standing) {}, ""},
 		{"it serves nobody", func(s *standing) { s.trouble = "removed" }, "removed"},
 		{"new, and without a configuration", func(s *standing) { *s = standing{inTouch: true} }, "no configuration"},
 		{"restarted without a quorum", func(s *standing) { *s = standing{} }, "has not applied the log"},
-		{"no leader", func(s *standing) { s.inTouch = false }, "out of touch"},
+		{"no leader", func(s *standing) { s.inTouch = false }, "no contact with the leader"},
 		{"drained", func(s *standing) { s.drained, s.shares = true, false }, "drained"},
-		{"joined a moment ago", func(s *standing) { s.shares = false }, "no part of the addresses yet"},
+		{"joined a moment ago", func(s *standing) { s.shares = false }, "no share of the addresses yet"},
 	} {
 		s := standing{configured: true, inTouch: true, shares: true}
 		c.spoil(&s)
@@ -38,7 +38,8 @@ func TestStanding_Unready(t *testing.T) {
 	}
 }
 
-// The file is there while the node is ready, is made fresh again, and survives neither a start nor trouble.
+// The file exists and is refreshed while the node is ready. It is removed at startup and when there is a
+// problem.
 func TestReadiness_File(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ready")
 	trouble := errors.New("no leader heard")
@@ -52,7 +53,7 @@ func TestReadiness_File(t *testing.T) {
 			t.Fatalf("the file: %v, want it there: %v", err, want)
 		}
 	}
-	if err := os.WriteFile(file, nil, 0o600); err != nil { // From a node that was killed.
+	if err := os.WriteFile(file, nil, 0o600); err != nil { // Left behind by a node that was killed.
 		t.Fatal(err)
 	}
 	shows(false)
@@ -70,7 +71,7 @@ func TestReadiness_File(t *testing.T) {
 	shows(false)
 }
 
-// A node that is stopped is not ready before it hands its work over, and never again.
+// A stopping node becomes unready before it hands over its work, and stays unready.
 func TestReadiness_StopComesFirst(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ready")
 	r := readiness{file: file, why: func() error { return nil }, log: slog.New(slog.DiscardHandler)}
@@ -79,7 +80,7 @@ func TestReadiness_StopComesFirst(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	err := r.leave(ctx, func(context.Context) error {
-		defer cancel() // Nobody waits for routes here.
+		defer cancel() // Skip the wait for routing daemons.
 		if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the file is there while the node drains: %v", err)
 		}

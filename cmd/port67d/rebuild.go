@@ -33,8 +33,8 @@ func thisProcess() process {
 // serviceName finds the systemd service in the cgroup of a process.
 var serviceName = regexp.MustCompile(`(?m)/([^/\n]+)\.service$`)
 
-// service returns the systemd service that runs p, or "". A process that somebody has started by hand may be
-// in the cgroup of another service, such as ssh.
+// service returns the systemd service that runs p, or "". A process that was started manually may be in the
+// cgroup of another service, such as ssh.
 func (p *process) service() string {
 	m := serviceName.FindStringSubmatch(p.cgroup)
 	if m != nil && (m[1] == "port67" || slices.Contains(p.environ, "SYSTEMD_EXEC_PID="+strconv.Itoa(p.pid))) {
@@ -90,14 +90,14 @@ func shellWord(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
-// survivor is what a node without a quorum knows of its own data.
+// survivor describes the local data of a node that has no quorum.
 type survivor struct {
 	cluster     string // ID
 	term, index uint64 // of the last entry in its log
-	trouble     string // why it serves no clients; empty if its data is intact
+	trouble     string // why the node serves no clients; empty if its data is intact
 }
 
-// rebuildCommands returns the commands that make a new cluster from the data folder of this node.
+// rebuildCommands returns the commands that create a new cluster from this node's data folder.
 func (n *node) rebuildCommands() []string {
 	v := survivor{cluster: n.agreement.ClusterID(), trouble: n.agreement.trouble()}
 	v.term, v.index = n.agreement.LogEnd()
@@ -105,9 +105,9 @@ func (n *node) rebuildCommands() []string {
 	return rebuildCommands(&n.settings, &p, v)
 }
 
-// rebuildCommands returns lines for a shell. They read the data folder, because a node without a quorum does
-// not apply the end of its log, and after a restart applies none of it. The lines delete nothing. If they are
-// typed twice, mkdir and init fail, and the new cluster stays as it is.
+// rebuildCommands returns shell commands that restore from the data folder. They use the folder because a
+// node without a quorum does not apply the end of its log, and applies none of it after a restart. The
+// commands delete nothing. If they are run twice, mkdir and init fail, and the new cluster is not affected.
 func rebuildCommands(s *nodeSettings, p *process, v survivor) []string {
 	lines := []string{fmt.Sprintf("# The log of %s ends in term %d with entry %d.", s.Name, v.term, v.index)}
 	switch {

@@ -10,7 +10,8 @@ import (
 	"port67/storage/receiver"
 )
 
-// newEventNotifier makes what tells receivers of the configuration what happens while this node leads.
+// newEventNotifier creates the notifier that sends events to the configured receivers while this node is the
+// leader.
 func (n *node) newEventNotifier() *notify.Notifier {
 	return notify.New(notify.Options{
 		Leads: n.agreement.Leads, Reader: n.agreement, Proposer: n.agreement, Follow: n.agreement.HistoryFrom,
@@ -18,7 +19,7 @@ func (n *node) newEventNotifier() *notify.Notifier {
 	})
 }
 
-// connect returns what speaks with a receiver.
+// connect returns a client for an event receiver.
 func (n *node) connect(r *config.Receiver, key *receiver.Key) (notify.Client, error) {
 	return notify.NewClient(r, key, notify.Origin{
 		Node: n.settings.Name, Version: version(),

@@ -15,14 +15,14 @@ import (
 type devLink struct {
 	Own      netip.Addr
 	Prefix   netip.Prefix
-	Gateways []netip.Addr // of this host's default routes; they may lie elsewhere
+	Gateways []netip.Addr // gateways of this host's default routes; they may be outside Prefix
 }
 
 // routesFile is where Linux lists the IPv4 routes.
 const routesFile = "/proc/net/route"
 
-// defaultGateways returns the gateways of the default routes in routes, the text of routesFile: addresses are
-// eight hex digits in the machine's order of octets.
+// defaultGateways returns the gateways of the default routes. routes is the content of routesFile, in which
+// addresses are eight hex digits in host byte order.
 func defaultGateways(routes string) []netip.Addr {
 	var out []netip.Addr
 	for line := range strings.Lines(routes) {
@@ -67,9 +67,9 @@ func findDevLink(name string) (devLink, error) {
 		name, strings.Join(names, ", "))
 }
 
-// sampleConfig is a configuration to play with on l: short leases, and the upper half of the prefix, at most
-// 256 addresses, without our own address and the default gateway's. It is not authoritative: a client that
-// belongs to another server of the link is never told no.
+// sampleConfig returns a trial configuration for l, with short leases. The pool is the upper half of the
+// prefix, at most 256 addresses, without this host's address and the default gateways. The configuration is
+// not authoritative, so a client of another server on the link never gets a NAK.
 func (l devLink) sampleConfig() string {
 	first, last := hostRange(l.Prefix)
 	size := min(uint32(256), (last-first+1)/2)

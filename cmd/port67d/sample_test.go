@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// The sample's pool is the upper half of the prefix, at most 256 addresses, without our own address, the
-// gateway's and that of the broadcast.
+// The sample's pool is the upper half of the prefix, at most 256 addresses, without this host's address, the
+// gateway and the broadcast address.
 func TestSampleConfig(t *testing.T) {
 	tests := []struct{ own, gateway, want string }{
 		{"10.67.0.2/16", "10.67.0.1", "range: 10.67.254.255-10.67.255.254\n"},

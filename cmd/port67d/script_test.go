@@ -36,8 +36,7 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// secret DIR fails if anybody but the owner can enter DIR or a folder in it, or could read a file below if
-// that were not so.
+// secret DIR fails if DIR, or any folder or file in it, has permissions for anybody but its owner.
 func secret(ts *testscript.TestScript, _ bool, args []string) {
 	err := filepath.WalkDir(ts.MkAbs(args[0]), func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

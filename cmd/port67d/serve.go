@@ -11,13 +11,13 @@ import (
 	"port67/cluster"
 )
 
-// heapUnused is a piece of the heap that nothing is ever written to, so that it costs no memory. Garbage is
-// collected when the heap has doubled: without this a node with few leases would do little else when many
-// clients come.
+// heapUnused is the size of a heap ballast, which is never written and so uses no physical memory. Garbage is
+// collected when the heap has doubled. Without the ballast, a node with few leases would spend most of its
+// time collecting garbage when many clients arrive.
 const heapUnused = 40 << 20
 
-// serve builds the node that s describes and runs it to its end. A node that has become another member starts
-// over in place, as if the process had been started again.
+// serve builds the node that s describes, and runs it until it stops. A node that has rejoined as a new
+// member is rebuilt in the same process, as after a restart.
 func serve(ctx context.Context, s nodeSettings, log *slog.Logger) error {
 	signals := endings()
 	defer signal.Stop(signals)
@@ -29,7 +29,7 @@ func serve(ctx context.Context, s nodeSettings, log *slog.Logger) error {
 		if err != nil {
 			return err
 		}
-		log.Info("node starts", "name", s.Name, "id", n.agreement.Self(), "version", version())
+		log.Info("node starting", "name", s.Name, "id", n.agreement.Self(), "version", version())
 		err = n.lifecycle(notifier{os.Getenv("NOTIFY_SOCKET")}).run(ctx, signals)
 		if !errors.Is(err, cluster.ErrReplaced) {
 			return err
@@ -37,17 +37,17 @@ func serve(ctx context.Context, s nodeSettings, log *slog.Logger) error {
 	}
 }
 
-// heapTouched is how much memory a node claims when it starts. More would serve some clients a little sooner,
-// but a node with 50,000 leases is to take less than 150 MB.
+// heapTouched is the amount of memory that a node touches at startup. More would serve some clients slightly
+// faster, but a node with 50,000 leases should use less than 150 MB.
 const heapTouched = 24 << 20
 
-// touchHeap has the kernel give memory now that the heap will grow into between two collections. Otherwise
-// the first clients after a start wait for it, a page after the other.
+// touchHeap makes the kernel allocate the memory that the heap will grow into between two garbage
+// collections. Otherwise the first clients after a start would wait for one page fault after another.
 func touchHeap() {
 	pages := make([]byte, heapTouched)
 	for i := 0; i < len(pages); i += os.Getpagesize() {
 		pages[i] = 1
 	}
 	runtime.KeepAlive(pages)
-	runtime.GC() // They are free now, and stay with the process.
+	runtime.GC() // The pages become free, but stay with the process.
 }

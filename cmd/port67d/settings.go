@@ -22,16 +22,16 @@ import (
 // docs/port67d.md.
 type settingKey struct {
 	path    string // as in the file: peer.listen
-	text    string // what it is
-	value   string // which values are taken
-	example string // such a value; parts of a list with commas between them
+	text    string // description
+	value   string // description of the valid values
+	example string // example value; list items are separated by commas
 	preset  string // the default, written like the example; empty if there is none
-	unset   string // what holds without a value, if there is no default
+	unset   string // behaviour without a value, if there is no default
 	list    bool
 	take    func(s *nodeSettings, word said) error
 }
 
-// help is what the key's flag says of itself.
+// help returns the help text of the key's flag.
 func (k settingKey) help() string {
 	text := k.text
 	if k.example != "" && k.example != k.preset {
@@ -54,7 +54,7 @@ func (k settingKey) env() string {
 	return "PORT67_" + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(k.path))
 }
 
-// split makes a list of a flag's or variable's value: its parts between commas.
+// split splits the value of a flag or variable at commas, if the key is a list.
 func (k settingKey) split(value string) []string {
 	if !k.list {
 		return []string{value}
@@ -87,20 +87,21 @@ func settingKeys() []settingKey {
 			value: "1 to 63 letters, digits, hyphens and dots", example: "n1", unset: "the host name", take: one(takeName)},
 		{path: "data", text: "folder for the data of this node", value: absolutePath, example: defaultData, preset: defaultData,
 			take: path(func(s *nodeSettings) *string { return &s.Data })},
-		{path: "interfaces", text: "interfaces on which clients are served", value: "names of interfaces", example: "eth0,eth1",
+		{path: "interfaces", text: "interfaces on which clients are served", value: "interface names", example: "eth0,eth1",
 			unset: "all that are up and have an address", list: true, take: takeInterfaces},
 		{path: "peer.listen", text: "address and port on which other nodes connect", value: "address with a port; required",
 			example: "10.67.0.2:6701", take: one(takePeerListen)},
-		{path: "peer.advertise", text: "address and port that other nodes use to reach this one",
+		{path: "peer.advertise", text: "address and port that other nodes use to reach this node",
 			value: "address or name, with a port", example: "n1.example.org:6701", unset: "peer.listen",
 			take: one(takePeerAdvertise)},
 		{path: "admin.listen", text: "address and port of the web console and the admin API", value: listenValue,
 			example: "10.67.0.2:6702", unset: "only the local socket",
 			take: listen(func(s *nodeSettings) *string { return &s.AdminListen })},
-		{path: "admin.socket", text: "path of the local socket for dhcpctl", value: absolutePath + " of at most 107 octets",
+		{path: "admin.socket", text: "path of the local socket for dhcpctl",
+			value:   absolutePath + " of at most 107 bytes",
 			example: defaultSocket, preset: defaultSocket, take: one(takeSocket)},
-		{path: "admin.group", text: "group that may use the local socket, besides root", value: "group of this host",
-			example: "netops", unset: defaultGroup + ", if it exists", take: one(takeGroup)},
+		{path: "admin.group", text: "group that may use the local socket, besides root",
+			value: "group on this host", example: "netops", unset: defaultGroup + ", if it exists", take: one(takeGroup)},
 		{path: "metrics.listen", text: "address and port of /metrics for Prometheus, /healthz and /readyz", value: listenValue,
 			example: "127.0.0.1:6703", unset: "off",
 			take: listen(func(s *nodeSettings) *string { return &s.MetricsListen })},
@@ -108,8 +109,8 @@ func settingKeys() []settingKey {
 			value: switchValue, example: "off", preset: "off",
 			take: onOff(func(s *nodeSettings) *bool { return &s.Profiles })},
 	}, keaKeys(listen, onOff), historyKeys(one, path), []settingKey{
-		{path: "traces.endpoint", text: "gRPC URL of an OpenTelemetry collector",
-			value: "URL with a port; http is without TLS", example: "https://otel.example.org:4317",
+		{path: "traces.endpoint", text: "URL of an OpenTelemetry collector (gRPC)",
+			value: "URL with a port; http means no TLS", example: "https://otel.example.org:4317",
 			unset: "none", take: one(takeTracesEndpoint)},
 		{path: "traces.share", text: "share of the exchanges with clients that is traced", value: "above 0%, at most 100%",
 			example: "0.1%", preset: "1%", take: one(takeTracesShare)},
@@ -126,12 +127,13 @@ func settingKeys() []settingKey {
 	}, signInKeys())
 }
 
-// historyKeys are the keys about what happened to leases. one and path take a single value.
+// historyKeys returns the keys for the lease history and the lease log. one and path build parsers for single
+// values.
 func historyKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, said) error,
 	path func(func(*nodeSettings) *string) func(*nodeSettings, said) error,
 ) []settingKey {
 	return []settingKey{
-		{path: "history.size", text: "maximum size of the history of leases on this node, or off",
+		{path: "history.size", text: "maximum size of the lease history on this node, or off",
 			value: "off, or from 8MiB to 1024GiB", example: "1GiB", preset: "256MiB", take: one(takeHistorySize)},
 		{path: "lease-log.folder", text: "folder for the lease log, a record of who had which address", value: absolutePath,
 			example: "/var/log/port67", unset: "no lease log",
@@ -142,18 +144,18 @@ func historyKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings,
 				return err
 			})},
 		{path: "lease-log.keep", text: "how long files of the lease log are kept", value: "number of days", example: "180d",
-			unset: "for ever", take: one(takeLeaseLogKeep)},
+			unset: "permanently", take: one(takeLeaseLogKeep)},
 	}
 }
 
-// The values that several keys have.
+// Value descriptions that several keys share.
 const (
 	absolutePath = "absolute path"
-	listenValue  = "port, with an address before it or not"
+	listenValue  = "ADDRESS:PORT or :PORT"
 	switchValue  = "on or off"
 )
 
-// The defaults that are named in more than one place.
+// Defaults that are used in more than one place.
 const (
 	defaultData   = "/var/lib/port67"
 	defaultSocket = "/run/port67/admin.sock"
@@ -163,15 +165,15 @@ const (
 	sizeMax = 1 << 40
 )
 
-// defaultSettings returns what holds where nothing is said: the defaults of the keys, and what follows from this
-// host.
+// defaultSettings returns the default settings: the defaults of the keys, and the name and group that depend
+// on this host.
 func defaultSettings() nodeSettings {
-	host, _ := os.Hostname() // Without one the name is required.
+	host, _ := os.Hostname() // Without a host name, the key name is required.
 	name, _, _ := strings.Cut(host, ".")
 	s := nodeSettings{Name: name}
 	for _, k := range settingKeys() {
 		if k.preset != "" {
-			_ = k.take(&s, said{values: k.split(k.preset), list: k.list}) // A test reads every default.
+			_ = k.take(&s, said{values: k.split(k.preset), list: k.list}) // A test checks every default.
 		}
 	}
 	if _, err := user.LookupGroup(defaultGroup); err == nil {
@@ -182,7 +184,7 @@ func defaultSettings() nodeSettings {
 
 func takeName(s *nodeSettings, v string) error {
 	if !cluster.ValidName(v) {
-		return fmt.Errorf("%q: a name is 1 to 63 letters, digits, hyphens and dots, as in n1", v)
+		return fmt.Errorf("%q: a name must consist of 1 to 63 letters, digits, hyphens and dots, as in n1", v)
 	}
 	s.Name = v
 	return nil
@@ -206,10 +208,10 @@ func takeInterfaces(s *nodeSettings, word said) error {
 	seen := map[string]bool{}
 	for _, v := range word.values {
 		if v == "" || len(v) > interfaceNameMax || strings.ContainsAny(v, "/ \t") {
-			return fmt.Errorf("%q: not the name of an interface; see: ip link", v)
+			return fmt.Errorf("%q: not an interface name; see: ip link", v)
 		}
 		if seen[v] {
-			return fmt.Errorf("%q: named twice; keep one", v)
+			return fmt.Errorf("%q: listed twice; remove one", v)
 		}
 		seen[v] = true
 	}
@@ -232,13 +234,13 @@ func takePeerAdvertise(s *nodeSettings, v string) error {
 		return fmt.Errorf("%q: not a host with a port, as in n1.example.org:6701", v)
 	}
 	if a, err := netip.ParseAddr(host); err == nil && a.IsUnspecified() {
-		return fmt.Errorf("%q: other nodes cannot reach an unspecified address; name one of this host's", v)
+		return fmt.Errorf("%q: other nodes cannot reach an unspecified address; use an address of this host", v)
 	}
 	s.PeerAdvertise = v
 	return nil
 }
 
-// listenAddress takes an address with a port, or a port on all addresses as in :6703.
+// listenAddress accepts an address with a port, or only a port, as in :6703, for all addresses.
 func listenAddress(v string) (string, error) {
 	host, port, err := net.SplitHostPort(v)
 	if err == nil && host != "" {
@@ -255,7 +257,7 @@ func isPort(s string) bool {
 	return err == nil && n > 0
 }
 
-// socketPathMax is what Linux has room for in the address of a Unix socket, without the closing zero.
+// socketPathMax is the maximum length of a Unix socket path on Linux, without the terminating zero.
 const socketPathMax = 107
 
 func takeSocket(s *nodeSettings, v string) error {
@@ -263,7 +265,7 @@ func takeSocket(s *nodeSettings, v string) error {
 		return fmt.Errorf("%q: not an absolute path, as in %s", v, defaultSocket)
 	}
 	if len(v) > socketPathMax {
-		return fmt.Errorf("%q: %d octets long; a socket's path may have %d", v, len(v), socketPathMax)
+		return fmt.Errorf("%q: %d bytes long; a socket path may have at most %d", v, len(v), socketPathMax)
 	}
 	s.AdminSocket = filepath.Clean(v)
 	return nil
@@ -271,7 +273,7 @@ func takeSocket(s *nodeSettings, v string) error {
 
 func takeGroup(s *nodeSettings, v string) error {
 	if _, err := user.LookupGroup(v); err != nil {
-		return fmt.Errorf("%q: no such group; make it with: groupadd --system %s", v, v)
+		return fmt.Errorf("%q: no such group; create it with: groupadd --system %s", v, v)
 	}
 	s.AdminGroup = v
 	return nil
@@ -288,7 +290,7 @@ func takeHistorySize(s *nodeSettings, v string) (err error) {
 	return nil
 }
 
-// sizeOf reads how much may be kept on a disk, in octets.
+// sizeOf parses a disk size with a unit, and returns it in bytes.
 func sizeOf(v string) (int64, error) {
 	for _, unit := range []struct {
 		name string
@@ -299,17 +301,17 @@ func sizeOf(v string) (int64, error) {
 			if size := n * unit.size; sizeMin <= size && size <= sizeMax {
 				return size, nil
 			}
-			return 0, fmt.Errorf("%q: from 8MiB to 1024GiB", v)
+			return 0, fmt.Errorf("%q: must be from 8MiB to 1024GiB", v)
 		}
 	}
-	return 0, fmt.Errorf("%q: a size with a unit is needed, as in 256MiB or 2GiB", v)
+	return 0, fmt.Errorf("%q: must be a size with a unit, as in 256MiB or 2GiB", v)
 }
 
 func takeLeaseLogKeep(s *nodeSettings, v string) error {
 	number, ok := strings.CutSuffix(v, "d")
 	days, err := strconv.ParseUint(number, 10, 15)
 	if !ok || err != nil || days == 0 {
-		return fmt.Errorf("%q: write a number of days, as in 180d", v)
+		return fmt.Errorf("%q: must be a number of days, as in 180d", v)
 	}
 	s.LeaseLogDays = int(days)
 	return nil
@@ -318,7 +320,8 @@ func takeLeaseLogKeep(s *nodeSettings, v string) error {
 func takeTracesEndpoint(s *nodeSettings, v string) error {
 	u, err := url.Parse(v)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Port() == "" {
-		return fmt.Errorf("%q: write a URL with a port, as in https://otel.example.org:4317; http is without TLS", v)
+		return fmt.Errorf("%q: must be a URL with a port, as in https://otel.example.org:4317; "+
+			"http means no TLS", v)
 	}
 	s.Traces = v
 	return nil
@@ -328,7 +331,7 @@ func takeTracesShare(s *nodeSettings, v string) error {
 	number, ok := strings.CutSuffix(v, "%")
 	share, err := strconv.ParseFloat(number, 64)
 	if !ok || err != nil || !(share > 0 && share <= 100) {
-		return fmt.Errorf("%q: write a percentage above 0%%, as in 0.1%%", v)
+		return fmt.Errorf("%q: must be a percentage above 0%% and at most 100%%, as in 0.1%%", v)
 	}
 	s.TracesShare = share / 100
 	return nil
@@ -337,7 +340,7 @@ func takeTracesShare(s *nodeSettings, v string) error {
 func takeSwitch(to *bool, v string) error {
 	on, err := config.ParseBool(v)
 	if err != nil {
-		return fmt.Errorf("%q: write on or off", v)
+		return fmt.Errorf("%q: must be on or off", v)
 	}
 	*to = on
 	return nil
@@ -349,7 +352,7 @@ func takeLogLevel(s *nodeSettings, v string) error {
 	}
 	level, ok := levels[strings.ToLower(v)]
 	if !ok {
-		return fmt.Errorf("%q: write debug, info, warn or error", v)
+		return fmt.Errorf("%q: must be debug, info, warn or error", v)
 	}
 	s.LogLevel = level
 	return nil
@@ -358,12 +361,12 @@ func takeLogLevel(s *nodeSettings, v string) error {
 func takeLogFormat(s *nodeSettings, v string) error {
 	s.LogJSON = strings.EqualFold(v, "json")
 	if !s.LogJSON && !strings.EqualFold(v, "text") {
-		return fmt.Errorf("%q: write text or json", v)
+		return fmt.Errorf("%q: must be text or json", v)
 	}
 	return nil
 }
 
-// check says what is wrong with settings that are each well-formed, and fills in what follows from others.
+// check validates the settings in combination, and fills in values that are derived from other settings.
 func (s *nodeSettings) check(file string, words map[string]said) settingProblems {
 	var problems settingProblems
 	wrong := func(key, text string) {
@@ -380,13 +383,13 @@ func (s *nodeSettings) check(file string, words map[string]said) settingProblems
 		wrong("peer.listen", "required: the address and port for the other nodes, as in 10.67.0.2:6701")
 	} else if s.PeerAdvertise == "" {
 		if s.PeerListen.Addr().IsUnspecified() {
-			wrong("peer.listen", fmt.Sprintf("%v: other nodes cannot reach an unspecified address; "+
-				"name one of this host's, or set peer.advertise", s.PeerListen))
+			wrong("peer.listen", fmt.Sprintf("%v: other nodes cannot reach an unspecified address; use an address "+
+				"of this host, or set peer.advertise", s.PeerListen))
 		}
 		s.PeerAdvertise = s.PeerListen.String()
 	}
 	if s.LeaseLog != "" && s.HistorySize == 0 {
-		wrong("lease-log.folder", "it is made of the node's history: remove history.size: off")
+		wrong("lease-log.folder", "the lease log is written from the node's history: remove history.size: off")
 	}
 	if text := s.missingForSignIn(); text != "" {
 		wrong("sign-in", text)
@@ -397,7 +400,7 @@ func (s *nodeSettings) check(file string, words map[string]said) settingProblems
 		{"kea.listen", s.KeaListen},
 	} {
 		if other, taken := used[l.addr]; taken && l.addr != "" {
-			wrong(l.key, fmt.Sprintf("%s: %s has it already", l.addr, other))
+			wrong(l.key, fmt.Sprintf("%s: already used by %s", l.addr, other))
 		}
 		used[l.addr] = l.key
 	}

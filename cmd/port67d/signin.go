@@ -9,7 +9,7 @@ import (
 	"port67/storage/access"
 )
 
-// signInKeys are the keys of the node file about an identity provider.
+// signInKeys returns the node file keys for single sign-on.
 func signInKeys() []settingKey {
 	text := func(of func(*signin.Options) *string) func(*nodeSettings, said) error {
 		return func(s *nodeSettings, word said) error {
@@ -18,7 +18,7 @@ func signInKeys() []settingKey {
 		}
 	}
 	return []settingKey{
-		{path: "sign-in.issuer", text: "single sign-on: URL of the OpenID Connect provider", value: "URL with https",
+		{path: "sign-in.issuer", text: "single sign-on: URL of the OpenID Connect provider", value: "https URL",
 			example: "https://login.example.org", unset: "none", take: func(s *nodeSettings, word said) error {
 				return takeHTTPS(&s.SignIn.Issuer, word)
 			}},
@@ -29,15 +29,16 @@ func signInKeys() []settingKey {
 				return takePath(&s.SignIn.SecretFile, strings.Join(word.values, ""))
 			}},
 		{path: "sign-in.url", text: "single sign-on: URL of the console of this node",
-			value: "URL with https, without a folder", example: "https://n1.example.org:6702", take: takeConsole},
-		{path: "sign-in.accounts", text: "single sign-on: VALUE=ACCOUNT: people whose claim has this value use this " +
-			"account; the first match counts", value: "pairs of a value and an account", example: "netops=operators",
+			value: "https URL without a path", example: "https://n1.example.org:6702", take: takeConsole},
+		{path: "sign-in.accounts", text: "single sign-on: VALUE=ACCOUNT: people whose claim has this value use " +
+			"this account; the first " +
+			"match applies", value: "pairs of a value and an account", example: "netops=operators",
 			list: true, take: takeGrants},
 		{path: "sign-in.claim", text: "single sign-on: claim to compare with sign-in.accounts", value: "text", example: "memberOf",
 			preset: "groups", take: text(func(o *signin.Options) *string { return &o.Claim })},
 		{path: "sign-in.person", text: "single sign-on: claim with the name for the audit records", value: "text",
 			example: "preferred_username", preset: "email", take: text(func(o *signin.Options) *string { return &o.Person })},
-		{path: "sign-in.scopes", text: "single sign-on: requested scopes, besides openid", value: "texts", example: "groups",
+		{path: "sign-in.scopes", text: "single sign-on: requested scopes, besides openid", value: "list of scopes", example: "groups",
 			preset: "profile,email", list: true, take: func(s *nodeSettings, word said) error {
 				s.SignIn.Scopes = word.values
 				return nil
@@ -45,40 +46,42 @@ func signInKeys() []settingKey {
 	}
 }
 
-// takeHTTPS takes the URL of a place that proves who it is.
+// takeHTTPS parses an https URL without user, query or fragment.
 func takeHTTPS(to *string, word said) error {
 	v := strings.Join(word.values, "")
 	u, err := url.Parse(v)
 	if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return fmt.Errorf("%q: write a URL with https, as in https://login.example.org", v)
+		return fmt.Errorf("%q: must be an https URL, as in https://login.example.org", v)
 	}
 	*to = v
 	return nil
 }
 
-// takeConsole takes the URL of the console, whose pages stand at the top.
+// takeConsole parses the URL of the console, which must not have a path.
 func takeConsole(s *nodeSettings, word said) error {
 	err := takeHTTPS(&s.SignIn.URL, word)
 	s.SignIn.URL = strings.TrimSuffix(s.SignIn.URL, "/")
 	if err == nil && strings.Count(s.SignIn.URL, "/") > 2 {
-		err = fmt.Errorf("%q: the console has no folder: write its host and port alone", s.SignIn.URL)
+		err = fmt.Errorf("%q: the console's URL must not have a path: give only its host and port", s.SignIn.URL)
 	}
 	return err
 }
 
-// takeGrants reads VALUE=ACCOUNT. A value may have = in it, an account has none.
+// takeGrants parses VALUE=ACCOUNT pairs. A value may contain =, but an account name cannot.
 func takeGrants(s *nodeSettings, word said) error {
 	for _, v := range word.values {
 		i := strings.LastIndexByte(v, '=')
 		if i < 1 || !access.ValidName(v[i+1:]) {
-			return fmt.Errorf("%q: write what the provider says and the name of an account, as in netops=operators", v)
+			return fmt.Errorf("%q: must be a claim value from the provider and an account name, as in "+
+				"netops=operators", v)
 		}
 		s.SignIn.Grants = append(s.SignIn.Grants, signin.Grant{Value: v[:i], Account: v[i+1:]})
 	}
 	return nil
 }
 
-// missingForSignIn says what people still need to sign in by a provider; nothing if they shall not.
+// missingForSignIn describes the settings that single sign-on still needs. It returns "" if the settings are
+// complete or single sign-on is off.
 func (s *nodeSettings) missingForSignIn() string {
 	var missing []string
 	needed := []struct {
@@ -97,7 +100,7 @@ func (s *nodeSettings) missingForSignIn() string {
 	case len(missing) == len(needed):
 		return ""
 	case len(missing) > 0:
-		return "without " + strings.Join(missing, ", ") + ": set all of them, or none"
+		return "missing " + strings.Join(missing, ", ") + ": set all required sign-in keys, or none"
 	case s.AdminListen == "":
 		return "the console is off: set admin.listen"
 	}

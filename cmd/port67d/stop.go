@@ -13,15 +13,15 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// leaveTime bounds how long a node tries to hand its work over before it stops without: a cluster that has no
-// quorum cannot take it.
+// leaveTime is the time for which a node tries to hand over its work before it stops anyway. A cluster
+// without a quorum cannot accept the handover.
 const leaveTime = 8 * time.Second
 
-// errStopNow ends all parts at once, after a second signal.
+// errStopNow stops all components at once, after a second signal.
 var errStopNow = errors.New("second signal: stopped without draining")
 
-// endings returns where the signals arrive that end a node. That of a terminal that was closed is one of them,
-// unless nohup has it ignored. That nobody reads the log any more is none: clients are served all the same.
+// endings returns the channel for the signals that stop a node. SIGHUP is one of them, unless it is ignored,
+// as under nohup. SIGPIPE is ignored, so that clients are still served when the reader of the log is gone.
 func endings() chan os.Signal {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt)
@@ -32,26 +32,26 @@ func endings() chan os.Signal {
 	return signals
 }
 
-// part is something that runs until its context ends, and returns when it is gone.
+// part is a component that runs until its context is canceled, and returns when it has stopped.
 type part struct {
 	name string
 	run  func(context.Context) error
 }
 
-// lifecycle is a node seen from its beginning and its end.
+// lifecycle starts and stops the components of a node in the right order.
 type lifecycle struct {
-	agreement part   // ends last, so that exchanges in progress can be committed
-	front     []part // sockets of all kinds
-	aside     []part // whatever only watches; ends with the front
+	agreement part   // stops last, so that exchanges in progress can be committed
+	front     []part // listeners of all kinds
+	aside     []part // background tasks; they stop together with front
 	// leave hands buckets and leadership to the other nodes.
 	leave func(context.Context) error
-	tell  func(states string) error // to the service manager
+	tell  func(states string) error // notifies the service manager
 	log   *slog.Logger
 }
 
-// run runs all parts until one of them fails, or a signal comes. After the first signal the node drains: it
-// gives up its buckets, hands leadership over and flushes what is queued, then the listeners finish what they
-// have begun and close, then the agreement ends. A second signal ends everything at once.
+// run runs all components until one fails or a signal arrives. After the first signal the node drains: it
+// gives up its buckets, hands over leadership and flushes its queues. Then the listeners complete their
+// exchanges and close, and finally the cluster node stops. A second signal stops everything at once.
 func (l lifecycle) run(ctx context.Context, signals <-chan os.Signal) error {
 	group, ctx := errgroup.WithContext(ctx)
 	back, stopBack := context.WithCancel(ctx)
@@ -62,7 +62,7 @@ func (l lifecycle) run(ctx context.Context, signals <-chan os.Signal) error {
 	start := func(ctx context.Context, p part) {
 		group.Go(func() error {
 			if err := p.run(ctx); err != nil && !errors.Is(err, context.Canceled) {
-				l.log.Error("part of the node ended", "part", p.name, "error", err)
+				l.log.Error("node component failed", "part", p.name, "error", err)
 				return err
 			}
 			return nil
@@ -95,8 +95,8 @@ func (l lifecycle) run(ctx context.Context, signals <-chan os.Signal) error {
 	return group.Wait()
 }
 
-// drain leaves the cluster's work to the others and then calls stop. It returns errStopNow as soon as another
-// signal comes, which ends all parts.
+// drain hands over the node's work to the other nodes, and then calls stop. If another signal arrives, it
+// returns errStopNow at once, which stops all components.
 func (l lifecycle) drain(ctx context.Context, signals <-chan os.Signal, stop func()) error {
 	l.notify("STOPPING=1\nSTATUS=draining")
 	ctx, cancel := context.WithTimeout(ctx, leaveTime)
@@ -105,7 +105,7 @@ func (l lifecycle) drain(ctx context.Context, signals <-chan os.Signal, stop fun
 	go func() {
 		defer close(done)
 		if err := l.leave(ctx); err != nil {
-			l.log.Warn("stopping without having handed everything over", "error", err)
+			l.log.Warn("stopping before the handover is complete", "error", err)
 		}
 		stop()
 	}()
@@ -120,6 +120,6 @@ func (l lifecycle) drain(ctx context.Context, signals <-chan os.Signal, stop fun
 
 func (l lifecycle) notify(states string) {
 	if err := l.tell(states); err != nil {
-		l.log.Warn("service manager not told", "states", states, "error", err)
+		l.log.Warn("cannot notify the service manager", "states", states, "error", err)
 	}
 }

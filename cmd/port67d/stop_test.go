@@ -19,7 +19,7 @@ import (
 	"port67/cluster"
 )
 
-// stages writes down what ends in which order.
+// stages records the order in which components stop.
 type stages struct {
 	mu   sync.Mutex
 	list []string
@@ -47,7 +47,7 @@ func (s *stages) lifecycle(leave func(context.Context) error) lifecycle {
 	}
 }
 
-// Who closes the node's terminal stops it in an orderly way, who closes its log does not.
+// Closing the node's terminal stops the node gracefully. Closing its log output does not stop it.
 func TestEndings(t *testing.T) {
 	if signal.Ignored(syscall.SIGHUP) {
 		t.Skip("this test runs under nohup")
@@ -66,7 +66,7 @@ func TestEndings(t *testing.T) {
 	}
 }
 
-// systemd starts a node again and again, but not one that was removed.
+// systemd restarts a node after any failure, unless the node was removed from its cluster.
 func TestUnit_KnowsTheStatusOfARemovedNode(t *testing.T) {
 	unit, err := os.ReadFile("../../ops/deploy/port67.service")
 	if err != nil {
@@ -80,7 +80,7 @@ func TestUnit_KnowsTheStatusOfARemovedNode(t *testing.T) {
 	}
 }
 
-// A planned stop drains first, closes the sockets then, and ends the agreement last (safety.md §4).
+// A planned stop drains first, then closes the sockets, and stops the cluster node last (safety.md §4).
 func TestLifecycle_SignalDrains(t *testing.T) {
 	var s stages
 	signals := make(chan os.Signal, 1)
@@ -90,7 +90,7 @@ func TestLifecycle_SignalDrains(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"READY=1", "STOPPING=1\nSTATUS=draining", "leave", "listener", "agreement"}
-	// READY is told while the signal may be on its way already.
+	// READY may be sent after the signal has arrived.
 	if i := slices.Index(s.list, "READY=1"); i >= 0 {
 		s.list = append([]string{"READY=1"}, slices.Delete(s.list, i, i+1)...)
 	}
@@ -105,7 +105,7 @@ func TestLifecycle_SecondSignalStopsAtOnce(t *testing.T) {
 	signals <- syscall.SIGTERM
 	err := s.lifecycle(func(ctx context.Context) error {
 		signals <- syscall.SIGTERM
-		<-ctx.Done() // A cluster that does not answer.
+		<-ctx.Done() // Simulate a cluster that does not answer.
 		return ctx.Err()
 	}).run(t.Context(), signals)
 	if !errors.Is(err, errStopNow) {

@@ -13,22 +13,23 @@ import (
 	"port67/storage/text"
 )
 
-// nodeFileMax is how many octets a node file may have at most: a wrong path (a disk image, a log) must not run
-// away with the memory.
+// nodeFileMax is the maximum size of a node file in bytes, so that a wrong path (a disk image, a log) does
+// not exhaust the memory in the parser.
 const nodeFileMax = 1 << 20
 
-// parseNodeFile returns the one document that the file is, nil if the file is empty, or why it is none. A
-// panic of the YAML library is a problem of the file.
+// parseNodeFile returns the file's only YAML document, nil for an empty file, or a problem. A panic in the
+// YAML library is reported as a problem of the file.
 func parseNodeFile(name string, at func(line, column int) string, octets []byte) (
 	body ast.Node, problem *settingProblem,
 ) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			body, problem = nil, &settingProblem{Origin: name, Text: fmt.Sprintf("no YAML: %v", cause)}
+			body, problem = nil, &settingProblem{Origin: name, Text: fmt.Sprintf("not valid YAML: %v", cause)}
 		}
 	}()
 	if len(octets) > nodeFileMax {
-		return nil, &settingProblem{Origin: name, Text: fmt.Sprintf("%d octets: a node file has at most %d",
+		return nil, &settingProblem{Origin: name, Text: fmt.Sprintf("the file has %d bytes, but a node file may "+
+			"have at most %d",
 			len(octets), nodeFileMax)}
 	}
 	source, err := text.Decode(octets)
@@ -58,8 +59,9 @@ func parseNodeFile(name string, at func(line, column int) string, octets []byte)
 		switch {
 		case doc.Body == nil || doc.Body.Type() == ast.CommentType || doc.Body.Type() == ast.DirectiveType:
 		case body != nil:
-			return nil, &settingProblem{Origin: place(doc.Body.GetToken()), Text: "a second document: a node file " +
-				"is one; remove the line --- and what is not of this node"}
+			return nil, &settingProblem{Origin: place(doc.Body.GetToken()), Text: "found a second YAML document, " +
+				"but a node file must contain only one: remove the line --- and everything that does not belong " +
+				"to this node"}
 		default:
 			body = doc.Body
 		}
