@@ -375,7 +375,7 @@ func commandLine(cmd *cobra.Command, verb string) string {
 	}
 	for _, name := range flags {
 		if f := cmd.Flags().Lookup(strings.TrimPrefix(name, "--")); f.Changed {
-			line += " " + name + " " + f.Value.String()
+			line += " " + name + " " + shellWord(f.Value.String())
 		}
 	}
 	return line
@@ -386,5 +386,5 @@ func socketFlag(s nodeSettings) string {
 	if s.AdminSocket == defaultSocket {
 		return ""
 	}
-	return " --socket " + s.AdminSocket
+	return " --socket " + shellWord(s.AdminSocket)
 }
