@@ -69,7 +69,7 @@ func TestSettingKeys(t *testing.T) {
 			if k.path == "admin.group" || v == "" { // The available groups depend on the host.
 				continue
 			}
-			if err := k.take(new(nodeSettings), said{values: k.split(v), list: k.list}); err != nil {
+			if err := k.take(new(nodeSettings), rawValue{values: k.split(v), list: k.list}); err != nil {
 				t.Errorf("%s: %s: %v", k.path, v, err)
 			}
 		}

@@ -251,7 +251,7 @@ func (n *node) alive() error { return nil }
 
 // unready returns the reason why this node does not serve all clients, or nil if it does.
 func (n *node) unready() error {
-	now := standing{
+	now := readinessInput{
 		trouble: n.agreement.trouble(), inTouch: n.agreement.InTouch(), drained: n.agreement.Drained(),
 		shares: n.agreement.Shares(), name: n.settings.Name,
 	}

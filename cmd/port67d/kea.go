@@ -11,8 +11,8 @@ import (
 )
 
 // keaKeys returns the node file keys for Kea's command API.
-func keaKeys(listen func(func(*nodeSettings) *string) func(*nodeSettings, said) error,
-	onOff func(func(*nodeSettings) *bool) func(*nodeSettings, said) error,
+func keaKeys(listen func(func(*nodeSettings) *string) func(*nodeSettings, rawValue) error,
+	onOff func(func(*nodeSettings) *bool) func(*nodeSettings, rawValue) error,
 ) []settingKey {
 	return []settingKey{
 		{path: "kea.listen", text: "address and port for Kea's commands, in addition to " + keaapi.Path +

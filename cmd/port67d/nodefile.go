@@ -78,8 +78,8 @@ func (p settingProblems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// said is the unparsed value of one key, with its origin.
-type said struct {
+// rawValue is the unparsed value of one key, with its origin.
+type rawValue struct {
 	origin string
 	values []string
 	list   bool
@@ -96,7 +96,7 @@ type settingsSource struct {
 // load reads the settings, and validates them individually and together. The error is either settingProblems
 // or an error from reading the file. load does not check the host's interfaces and addresses.
 func (src settingsSource) load() (nodeSettings, error) {
-	words := map[string]said{}
+	words := map[string]rawValue{}
 	var problems settingProblems
 	switch octets, err := os.ReadFile(src.file); {
 	case errors.Is(err, fs.ErrNotExist) && !src.must:
@@ -114,11 +114,11 @@ func (src settingsSource) load() (nodeSettings, error) {
 		prefix := k.env() + "="
 		for _, pair := range src.environ {
 			if value, ok := strings.CutPrefix(pair, prefix); ok {
-				words[k.path] = said{origin: k.env(), values: k.split(value), list: k.list}
+				words[k.path] = rawValue{origin: k.env(), values: k.split(value), list: k.list}
 			}
 		}
 		if value, ok := src.flags[k.path]; ok {
-			words[k.path] = said{origin: k.flag(), values: k.split(value), list: k.list}
+			words[k.path] = rawValue{origin: k.flag(), values: k.split(value), list: k.list}
 		}
 	}
 	s := defaultSettings()
@@ -145,7 +145,7 @@ func (src settingsSource) load() (nodeSettings, error) {
 
 // readNodeFile adds the values in the file to words, and returns the problems: invalid YAML, unknown keys and
 // values of the wrong shape. Positions start at 1.
-func readNodeFile(name string, octets []byte, words map[string]said) settingProblems {
+func readNodeFile(name string, octets []byte, words map[string]rawValue) settingProblems {
 	at := func(line, column int) string { return fmt.Sprintf("%s:%d:%d", name, line, column) }
 	body, problem := parseNodeFile(name, at, octets)
 	if problem != nil {
@@ -164,7 +164,7 @@ func readNodeFile(name string, octets []byte, words map[string]said) settingProb
 // nodeFileReader walks the tree of a YAML document.
 type nodeFileReader struct {
 	at       func(line, column int) string
-	words    map[string]said
+	words    map[string]rawValue
 	known    map[string]settingKey
 	problems settingProblems
 }
@@ -205,7 +205,7 @@ func (r *nodeFileReader) value(key string, pair *ast.MappingValueNode) {
 		r.wrong(pair.Key, key, text)
 		return
 	}
-	word := said{origin: r.origin(pair.Value), list: k.list}
+	word := rawValue{origin: r.origin(pair.Value), list: k.list}
 	switch v := pair.Value.(type) {
 	case *ast.SequenceNode:
 		if !k.list {

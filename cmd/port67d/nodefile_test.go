@@ -244,7 +244,7 @@ func FuzzReadNodeFile(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, p := range readNodeFile("node.yaml", []byte(text), map[string]said{}) {
+		for _, p := range readNodeFile("node.yaml", []byte(text), map[string]rawValue{}) {
 			if !strings.HasPrefix(p.Origin, "node.yaml") || p.Text == "" {
 				t.Errorf("problem %q", p)
 			}

@@ -33,8 +33,8 @@ type readiness struct {
 	showing  sync.Mutex
 }
 
-// standing holds the facts about a node that determine its readiness.
-type standing struct {
+// readinessInput holds the facts about a node that determine its readiness.
+type readinessInput struct {
 	name       string // the node's name
 	trouble    string // why the node does not serve; empty if it does
 	configured bool   // the node has a configuration
@@ -45,7 +45,7 @@ type standing struct {
 
 // unready returns the reason why the node does not serve all clients, or nil. A node without contact with the
 // leader renews leases but cannot serve new clients, so clients should be sent to another node.
-func (s standing) unready() error {
+func (s readinessInput) unready() error {
 	switch {
 	case s.trouble != "":
 		return errors.New(s.trouble)

@@ -15,18 +15,18 @@ import (
 func TestStanding_Unready(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		spoil func(*standing)
+		spoil func(*readinessInput)
 		want  string // part of the reason; empty if the node is ready
 	}{
-		{"all is well", func(*standing) {}, ""},
-		{"it serves nobody", func(s *standing) { s.trouble = "removed" }, "removed"},
-		{"new, and without a configuration", func(s *standing) { *s = standing{inTouch: true} }, "no configuration"},
-		{"restarted without a quorum", func(s *standing) { *s = standing{} }, "has not applied the log"},
-		{"no leader", func(s *standing) { s.inTouch = false }, "no contact with the leader"},
-		{"drained", func(s *standing) { s.drained, s.shares = true, false }, "drained"},
-		{"joined a moment ago", func(s *standing) { s.shares = false }, "no share of the addresses yet"},
+		{"all is well", func(*readinessInput) {}, ""},
+		{"it serves nobody", func(s *readinessInput) { s.trouble = "removed" }, "removed"},
+		{"new, and without a configuration", func(s *readinessInput) { *s = readinessInput{inTouch: true} }, "no configuration"},
+		{"restarted without a quorum", func(s *readinessInput) { *s = readinessInput{} }, "has not applied the log"},
+		{"no leader", func(s *readinessInput) { s.inTouch = false }, "no contact with the leader"},
+		{"drained", func(s *readinessInput) { s.drained, s.shares = true, false }, "drained"},
+		{"joined a moment ago", func(s *readinessInput) { s.shares = false }, "no share of the addresses yet"},
 	} {
-		s := standing{configured: true, inTouch: true, shares: true}
+		s := readinessInput{configured: true, inTouch: true, shares: true}
 		c.spoil(&s)
 		said := ""
 		if err := s.unready(); err != nil {

@@ -28,7 +28,7 @@ type settingKey struct {
 	preset  string // the default, written like the example; empty if there is none
 	unset   string // behaviour without a value, if there is no default
 	list    bool
-	take    func(s *nodeSettings, word said) error
+	take    func(s *nodeSettings, word rawValue) error
 }
 
 // help returns the help text of the key's flag.
@@ -67,16 +67,16 @@ func (k settingKey) split(value string) []string {
 
 // settingKeys returns all keys in the order of the documentation.
 func settingKeys() []settingKey {
-	one := func(take func(s *nodeSettings, v string) error) func(*nodeSettings, said) error {
-		return func(s *nodeSettings, word said) error { return take(s, strings.Join(word.values, "")) }
+	one := func(take func(s *nodeSettings, v string) error) func(*nodeSettings, rawValue) error {
+		return func(s *nodeSettings, word rawValue) error { return take(s, strings.Join(word.values, "")) }
 	}
-	path := func(at func(*nodeSettings) *string) func(*nodeSettings, said) error {
+	path := func(at func(*nodeSettings) *string) func(*nodeSettings, rawValue) error {
 		return one(func(s *nodeSettings, v string) error { return takePath(at(s), v) })
 	}
-	onOff := func(at func(*nodeSettings) *bool) func(*nodeSettings, said) error {
+	onOff := func(at func(*nodeSettings) *bool) func(*nodeSettings, rawValue) error {
 		return one(func(s *nodeSettings, v string) error { return takeSwitch(at(s), v) })
 	}
-	listen := func(at func(*nodeSettings) *string) func(*nodeSettings, said) error {
+	listen := func(at func(*nodeSettings) *string) func(*nodeSettings, rawValue) error {
 		return one(func(s *nodeSettings, v string) (err error) {
 			*at(s), err = listenAddress(v)
 			return err
@@ -129,8 +129,8 @@ func settingKeys() []settingKey {
 
 // historyKeys returns the keys for the lease history and the lease log. one and path build parsers for single
 // values.
-func historyKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, said) error,
-	path func(func(*nodeSettings) *string) func(*nodeSettings, said) error,
+func historyKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, rawValue) error,
+	path func(func(*nodeSettings) *string) func(*nodeSettings, rawValue) error,
 ) []settingKey {
 	return []settingKey{
 		{path: "history.size", text: "maximum size of the lease history on this node, or off",
@@ -173,7 +173,7 @@ func defaultSettings() nodeSettings {
 	s := nodeSettings{Name: name}
 	for _, k := range settingKeys() {
 		if k.preset != "" {
-			_ = k.take(&s, said{values: k.split(k.preset), list: k.list}) // A test checks every default.
+			_ = k.take(&s, rawValue{values: k.split(k.preset), list: k.list}) // A test checks every default.
 		}
 	}
 	if _, err := user.LookupGroup(defaultGroup); err == nil {
@@ -201,7 +201,7 @@ func takePath(to *string, v string) error {
 // interfaceNameMax is one less than IFNAMSIZ of Linux.
 const interfaceNameMax = 15
 
-func takeInterfaces(s *nodeSettings, word said) error {
+func takeInterfaces(s *nodeSettings, word rawValue) error {
 	if len(word.values) == 0 {
 		return errors.New("empty list; remove the key to serve all interfaces")
 	}
@@ -367,7 +367,7 @@ func takeLogFormat(s *nodeSettings, v string) error {
 }
 
 // check validates the settings in combination, and fills in values that are derived from other settings.
-func (s *nodeSettings) check(file string, words map[string]said) settingProblems {
+func (s *nodeSettings) check(file string, words map[string]rawValue) settingProblems {
 	var problems settingProblems
 	wrong := func(key, text string) {
 		origin := file

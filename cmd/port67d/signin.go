@@ -11,21 +11,21 @@ import (
 
 // signInKeys returns the node file keys for single sign-on.
 func signInKeys() []settingKey {
-	text := func(of func(*signin.Options) *string) func(*nodeSettings, said) error {
-		return func(s *nodeSettings, word said) error {
+	text := func(of func(*signin.Options) *string) func(*nodeSettings, rawValue) error {
+		return func(s *nodeSettings, word rawValue) error {
 			*of(&s.SignIn) = strings.Join(word.values, "")
 			return nil
 		}
 	}
 	return []settingKey{
 		{path: "sign-in.issuer", text: "single sign-on: URL of the OpenID Connect provider", value: "https URL",
-			example: "https://login.example.org", unset: "none", take: func(s *nodeSettings, word said) error {
+			example: "https://login.example.org", unset: "none", take: func(s *nodeSettings, word rawValue) error {
 				return takeHTTPS(&s.SignIn.Issuer, word)
 			}},
 		{path: "sign-in.client-id", text: "single sign-on: client ID of this cluster at the provider", value: "text", example: "port67",
 			take: text(func(o *signin.Options) *string { return &o.ClientID })},
 		{path: "sign-in.secret-file", text: "single sign-on: file with the client secret", value: absolutePath,
-			example: "/etc/port67/sign-in.secret", take: func(s *nodeSettings, word said) error {
+			example: "/etc/port67/sign-in.secret", take: func(s *nodeSettings, word rawValue) error {
 				return takePath(&s.SignIn.SecretFile, strings.Join(word.values, ""))
 			}},
 		{path: "sign-in.url", text: "single sign-on: URL of the console of this node",
@@ -39,7 +39,7 @@ func signInKeys() []settingKey {
 		{path: "sign-in.person", text: "single sign-on: claim with the name for the audit records", value: "text",
 			example: "preferred_username", preset: "email", take: text(func(o *signin.Options) *string { return &o.Person })},
 		{path: "sign-in.scopes", text: "single sign-on: requested scopes, besides openid", value: "list of scopes", example: "groups",
-			preset: "profile,email", list: true, take: func(s *nodeSettings, word said) error {
+			preset: "profile,email", list: true, take: func(s *nodeSettings, word rawValue) error {
 				s.SignIn.Scopes = word.values
 				return nil
 			}},
@@ -47,7 +47,7 @@ func signInKeys() []settingKey {
 }
 
 // takeHTTPS parses an https URL without user, query or fragment.
-func takeHTTPS(to *string, word said) error {
+func takeHTTPS(to *string, word rawValue) error {
 	v := strings.Join(word.values, "")
 	u, err := url.Parse(v)
 	if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
@@ -58,7 +58,7 @@ func takeHTTPS(to *string, word said) error {
 }
 
 // takeConsole parses the URL of the console, which must not have a path.
-func takeConsole(s *nodeSettings, word said) error {
+func takeConsole(s *nodeSettings, word rawValue) error {
 	err := takeHTTPS(&s.SignIn.URL, word)
 	s.SignIn.URL = strings.TrimSuffix(s.SignIn.URL, "/")
 	if err == nil && strings.Count(s.SignIn.URL, "/") > 2 {
@@ -68,7 +68,7 @@ func takeConsole(s *nodeSettings, word said) error {
 }
 
 // takeGrants parses VALUE=ACCOUNT pairs. A value may contain =, but an account name cannot.
-func takeGrants(s *nodeSettings, word said) error {
+func takeGrants(s *nodeSettings, word rawValue) error {
 	for _, v := range word.values {
 		i := strings.LastIndexByte(v, '=')
 		if i < 1 || !access.ValidName(v[i+1:]) {
