@@ -174,7 +174,7 @@ detected only if you compare its last hash with a hash that you have stored else
 			}
 			last := records[len(records)-1]
 			if !offline {
-				if err := t.knows(c, args[0], last); err != nil {
+				if err := t.verifyInCluster(c, args[0], last); err != nil {
 					return err
 				}
 			}
@@ -187,8 +187,8 @@ detected only if you compare its last hash with a hash that you have stored else
 	return c
 }
 
-// knows checks that the last record of a file matches the cluster's record with the same number.
-func (t *tool) knows(c *cobra.Command, file string, last access.Record) error {
+// verifyInCluster checks that the last record of a file matches the cluster's record with the same number.
+func (t *tool) verifyInCluster(c *cobra.Command, file string, last access.Record) error {
 	same := false
 	req := &adminv1.ExportAuditRequest{After: last.Number - 1}
 	err := t.eachRecord(c, req, func(r *adminv1.AuditRecord) error {

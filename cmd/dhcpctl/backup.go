@@ -32,14 +32,14 @@ always encrypted with age, and signed by the cluster's certificate authority.`,
 		t.backupCreate(), t.backupVerify(), t.backupRestore(), t.backupSchedule())
 }
 
-// seal holds the flags that select the recipients of an encrypted backup.
-type seal struct {
+// encryptionFlags holds the flags that select the recipients of an encrypted backup.
+type encryptionFlags struct {
 	recipients []string
 	passphrase string // path of the passphrase file
 }
 
 // flags adds the encryption flags to c.
-func (s *seal) flags(c *cobra.Command) {
+func (s *encryptionFlags) flags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&s.recipients, "recipient", nil,
 		"encrypt for this age public key (age1…); may be repeated")
 	c.Flags().StringVar(&s.passphrase, "passphrase-file", "",
@@ -47,7 +47,7 @@ func (s *seal) flags(c *cobra.Command) {
 }
 
 // request builds the request for a backup. The passphrase is not sent to the node.
-func (s *seal) request(c *cobra.Command) (*adminv1.CreateBackupRequest, error) {
+func (s *encryptionFlags) request(c *cobra.Command) (*adminv1.CreateBackupRequest, error) {
 	req := &adminv1.CreateBackupRequest{Recipients: slices.Clone(s.recipients)}
 	if s.passphrase == "" {
 		if len(s.recipients) == 0 {
@@ -67,7 +67,7 @@ func (s *seal) request(c *cobra.Command) (*adminv1.CreateBackupRequest, error) {
 
 // backupCreate returns the command that downloads a backup.
 func (t *tool) backupCreate() *cobra.Command {
-	var s seal
+	var s encryptionFlags
 	var dir string
 	var keep int
 	var incremental bool
@@ -110,7 +110,7 @@ identity and shows its recipient, which is the public key.`,
 			}
 			req.Stale = t.stale
 			name := strings.Join(args, "")
-			if err := vacant(name); err != nil {
+			if err := checkNotExist(name); err != nil {
 				return err
 			}
 			var a *backup.Archive
@@ -140,17 +140,18 @@ identity and shows its recipient, which is the public key.`,
 	return t.reads(renamed(c, map[string]string{"changes": "incremental"}))
 }
 
-// vacant returns an error if the file already exists.
-func vacant(name string) error {
+// checkNotExist returns an error if the file already exists.
+func checkNotExist(name string) error {
 	if _, err := os.Lstat(name); err == nil {
 		return fmt.Errorf("%s: the file already exists: remove it, or choose another name", name)
 	}
 	return nil
 }
 
-// wholeWait is the minimum age of the newest backup before a full backup replaces an incremental backup that
-// the node cannot create. With a full backup every minute, --keep would delete the backups of earlier days.
-const wholeWait = time.Hour
+// fullBackupPause is the minimum age of the newest backup before a full backup replaces an incremental backup
+// that the node cannot create. With a full backup every minute, --keep would delete the backups of earlier
+// days.
+const fullBackupPause = time.Hour
 
 // fetchChanges writes an incremental backup with the changes since the newest backup in dir. If there is no
 // backup, or the node does not know where it ends, fetchChanges writes a full backup as the base for the next
@@ -171,7 +172,7 @@ func (t *tool) fetchChanges(c *cobra.Command, req *adminv1.CreateBackupRequest, 
 	}
 	name, a, err := t.fetchBackup(c, req, "", dir)
 	if status.Code(err) != codes.FailedPrecondition || len(newest) == 0 ||
-		time.Since(newest[len(newest)-1].Created) < wholeWait {
+		time.Since(newest[len(newest)-1].Created) < fullBackupPause {
 		return name, a, err
 	}
 	req.After = nil
@@ -213,7 +214,7 @@ func (t *tool) fetchBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, n
 		return "", nil, errors.New("the node runs an older release than this dhcpctl, and can create only " +
 			"full backups")
 	}
-	if err = vacant(name); err == nil {
+	if err = checkNotExist(name); err == nil {
 		err = os.Rename(f.Name(), name)
 	}
 	if err != nil {

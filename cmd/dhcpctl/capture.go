@@ -45,7 +45,7 @@ some are dropped and counted.`,
 			if all && node != "" {
 				return usagef(c, "--all-nodes and --node cannot be used together")
 			}
-			if err := t.askNode(c, node); err != nil {
+			if err := t.switchToNode(c, node); err != nil {
 				return err
 			}
 			ctx, stop := untilStopped(c)

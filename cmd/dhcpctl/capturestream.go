@@ -69,7 +69,7 @@ func (t *tool) startCaptures(ctx context.Context, c *cobra.Command, req *adminv1
 				streams[i], err = t.startCapture(ctx, there, conn, req)
 			}
 			if err != nil {
-				failures[i] = fmt.Sprintf("node %s: %s", n.GetName(), there.inWords(err))
+				failures[i] = fmt.Sprintf("node %s: %s", n.GetName(), there.describeError(err))
 			}
 		})
 	}
@@ -107,19 +107,19 @@ func (t *tool) startCapture(ctx context.Context, l *link, conn *grpc.ClientConn,
 	return &captureStream{first.GetNodeName(), first.GetInterfaces(), l, stream}, nil
 }
 
-// captured is a message from a stream, or the error that ended the stream.
-type captured struct {
+// captureItem is a message from a stream, or the error that ended the stream.
+type captureItem struct {
 	from    *captureStream
 	message *adminv1.CapturedMessage
 	err     error
 }
 
 // receive sends the messages of the stream to a channel until the stream or ctx ends.
-func (s *captureStream) receive(ctx context.Context, to chan<- captured) {
+func (s *captureStream) receive(ctx context.Context, to chan<- captureItem) {
 	for {
 		resp, err := s.stream.Recv()
 		select {
-		case to <- captured{s, resp.GetMessage(), err}:
+		case to <- captureItem{s, resp.GetMessage(), err}:
 		case <-ctx.Done():
 			return
 		}
@@ -137,7 +137,7 @@ func (t *tool) follow(ctx context.Context, streams []*captureStream, messages in
 ) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	received := make(chan captured)
+	received := make(chan captureItem)
 	for _, s := range streams {
 		go s.receive(ctx, received)
 	}
@@ -183,10 +183,10 @@ func (t *tool) follow(ctx context.Context, streams []*captureStream, messages in
 
 // streamEnded reports that a node has stopped capturing, if other streams are still open. For the last stream
 // it returns the error instead, or nil if the node closed the stream normally.
-func (t *tool) streamEnded(last captured, open int) error {
+func (t *tool) streamEnded(last captureItem, open int) error {
 	switch {
 	case open > 0:
-		fmt.Fprintf(t.err, "capture stopped: node %s: %s\n", last.from.node, last.from.link.inWords(last.err))
+		fmt.Fprintf(t.err, "capture stopped: node %s: %s\n", last.from.node, last.from.link.describeError(last.err))
 		return nil
 	case errors.Is(last.err, io.EOF):
 		return nil

@@ -31,9 +31,9 @@ const (
 // String returns the word that monitoring systems show.
 func (l level) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[l] }
 
-// checked is the result of a check. It is printed as one line, with the performance data after a vertical
+// checkResult is the result of a check. It is printed as one line, with the performance data after a vertical
 // bar.
-type checked struct {
+type checkResult struct {
 	level level
 	text  string
 	data  []string // as in 'label'=value;warning;critical;min;max
@@ -49,14 +49,16 @@ WARNING, 2 for CRITICAL, and 3 for UNKNOWN if the check could not be run.
 
 -o nagios is the default here; json and yaml give the same result for programs.`,
 		t.checkPools(), t.checkCluster())
-	c.RunE = func(c *cobra.Command, args []string) error { return t.tell(unchecked(nounOnly(c, args))) }
-	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return t.tell(unchecked(err)) })
+	c.RunE = func(c *cobra.Command, args []string) error {
+		return t.printResult(unknownResult(nounOnly(c, args)))
+	}
+	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return t.printResult(unknownResult(err)) })
 	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		if t.format == "nagios" {
 			t.format = "table"
 		}
 		if err := t.checkFlags(c); err != nil {
-			return t.tell(unchecked(err))
+			return t.printResult(unknownResult(err))
 		}
 		return nil
 	}
@@ -64,32 +66,32 @@ WARNING, 2 for CRITICAL, and 3 for UNKNOWN if the check could not be run.
 }
 
 // check sets up c as a monitoring check without arguments.
-func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checked, error)) *cobra.Command {
+func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checkResult, error)) *cobra.Command {
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := exactly()(c, args); err != nil {
-			return t.tell(unchecked(err))
+			return t.printResult(unknownResult(err))
 		}
 		out, err := run(c)
 		if err != nil {
-			out = t.unanswered(err)
+			out = t.errorResult(err)
 		}
-		return t.tell(out)
+		return t.printResult(out)
 	}
 	return c
 }
 
-// unchecked returns the UNKNOWN result for an error that prevented the check.
-func unchecked(err error) checked { return checked{level: levelUnknown, text: err.Error()} }
+// unknownResult returns the UNKNOWN result for an error that prevented the check.
+func unknownResult(err error) checkResult { return checkResult{level: levelUnknown, text: err.Error()} }
 
-// unanswered converts an error into a result. The result is CRITICAL if no node answers, because clients may
+// errorResult converts an error into a result. The result is CRITICAL if no node answers, because clients may
 // be affected, and UNKNOWN otherwise.
-func (t *tool) unanswered(err error) checked {
+func (t *tool) errorResult(err error) checkResult {
 	var usage *usageError
 	if errors.As(err, &usage) {
-		return unchecked(err)
+		return unknownResult(err)
 	}
-	out := checked{level: levelUnknown, text: t.link.inWords(err)}
+	out := checkResult{level: levelUnknown, text: t.link.describeError(err)}
 	code := status.Code(err)
 	if (code == codes.Unavailable || code == codes.DeadlineExceeded) && t.link.trustErr.Load() == nil {
 		out.level = levelCritical
@@ -97,8 +99,8 @@ func (t *tool) unanswered(err error) checked {
 	return out
 }
 
-// tell prints the result of a check, and returns an error with its exit code unless the result is OK.
-func (t *tool) tell(c checked) error {
+// printResult prints the result of a check, and returns an error with its exit code unless the result is OK.
+func (t *tool) printResult(c checkResult) error {
 	err := t.showFields([]field{
 		{"state", scalar(c.level.String())}, {"exit_code", scalar(int(c.level))}, {"text", scalar(c.text)},
 		{"performance", scalar(strings.Join(c.data, " "))},
@@ -135,20 +137,20 @@ The node that answers uses its local copy of the data, so the check also works w
 quorum.`,
 		Example: `  dhcpctl check pools -o nagios
   dhcpctl check pools --warning 70 --critical 90 --subnet 10.67.0.0/16`,
-	}, func(c *cobra.Command) (checked, error) {
+	}, func(c *cobra.Command) (checkResult, error) {
 		limits, err := parseLimits(warning, critical)
 		if err != nil {
-			return checked{}, usagef(c, "%v", err)
+			return checkResult{}, usagef(c, "%v", err)
 		}
 		all, err := t.allSubnets(c, true)
 		if err != nil {
-			return checked{}, err
+			return checkResult{}, err
 		}
 		list := all.GetSubnets()
 		if subnet != "" {
 			list = slices.DeleteFunc(list, func(s *adminv1.Subnet) bool { return s.GetPrefix() != subnet })
 			if len(list) == 0 {
-				return checked{}, usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
+				return checkResult{}, usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
 			}
 		}
 		return limits.pools(list), nil
@@ -161,11 +163,11 @@ quorum.`,
 	return c
 }
 
-// limits are the thresholds for pool usage, in percent.
-type limits struct{ warning, critical uint64 }
+// thresholds are the thresholds for pool usage, in percent.
+type thresholds struct{ warning, critical uint64 }
 
 // parseLimits parses the thresholds, which are written as 80 or 80%.
-func parseLimits(warning, critical string) (l limits, err error) {
+func parseLimits(warning, critical string) (l thresholds, err error) {
 	for _, f := range []struct {
 		name, text string
 		to         *uint64
@@ -181,8 +183,8 @@ func parseLimits(warning, critical string) (l limits, err error) {
 	return l, nil
 }
 
-// filled is a pool's name and its usage in percent, rounded down.
-type filled struct {
+// poolUsage is a pool's name and its usage in percent, rounded down.
+type poolUsage struct {
 	name  string
 	share uint64
 }
@@ -191,24 +193,24 @@ type filled struct {
 const fullestMax = 3
 
 // pools checks the pools of subnets.
-func (l limits) pools(subnets []*adminv1.Subnet) checked {
-	var all []filled
+func (l thresholds) pools(subnets []*adminv1.Subnet) checkResult {
+	var all []poolUsage
 	for _, s := range subnets {
 		for _, p := range s.GetPools() {
 			if share, ok := shareOf(p.GetUsage()); ok {
-				all = append(all, filled{poolWords(p), share})
+				all = append(all, poolUsage{poolWords(p), share})
 			}
 		}
 	}
 	if len(all) == 0 {
-		return checked{level: levelUnknown, text: "there are no pools: add them to the configuration"}
+		return checkResult{level: levelUnknown, text: "there are no pools: add them to the configuration"}
 	}
-	var out checked
+	var out checkResult
 	for _, p := range all {
 		out.data = append(out.data, fmt.Sprintf("'%s'=%d%%;%d;%d;0;100", p.name, p.share, l.warning, l.critical))
 	}
-	slices.SortStableFunc(all, func(a, b filled) int { return cmp.Compare(b.share, a.share) })
-	full := slices.IndexFunc(all, func(p filled) bool { return p.share < l.warning })
+	slices.SortStableFunc(all, func(a, b poolUsage) int { return cmp.Compare(b.share, a.share) })
+	full := slices.IndexFunc(all, func(p poolUsage) bool { return p.share < l.warning })
 	if full < 0 {
 		full = len(all)
 	}
@@ -241,17 +243,17 @@ func (t *tool) checkCluster() *cobra.Command {
 are the "cluster" checks of dhcpctl doctor. The most serious problem is shown with its
 remedy.`,
 		Example: "  dhcpctl check cluster -o nagios",
-	}, func(c *cobra.Command) (checked, error) {
+	}, func(c *cobra.Command) (checkResult, error) {
 		st, err := t.status(c)
 		if err != nil {
-			return checked{}, err
+			return checkResult{}, err
 		}
-		return checkedCluster(st), nil
+		return clusterResult(st), nil
 	})
 }
 
-// checkedCluster converts the cluster's status into a result that reports the most serious finding.
-func checkedCluster(st *adminv1.GetStatusResponse) checked {
+// clusterResult converts the cluster's status into a result that reports the most serious finding.
+func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 	var found []findings.Finding
 	for _, f := range findings.Examine(&findings.Facts{Status: st}) {
 		if f.Check == "cluster" {
@@ -259,7 +261,7 @@ func checkedCluster(st *adminv1.GetStatusResponse) checked {
 		}
 	}
 	slices.SortStableFunc(found, func(a, b findings.Finding) int { return cmp.Compare(b.Verdict, a.Verdict) })
-	out := checked{text: found[0].Text}
+	out := checkResult{text: found[0].Text}
 	switch found[0].Verdict {
 	case findings.Problem:
 		out.level = levelCritical

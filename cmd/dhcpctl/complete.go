@@ -11,11 +11,11 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// offersMax is the maximum number of completions requested from a node. A longer list would not be read.
-const offersMax = 50
+// completionsMax is the maximum number of completions requested from a node. A longer list would not be read.
+const completionsMax = 50
 
-// wordsTime is the timeout for fetching completions from a node.
-const wordsTime = 3 * time.Second
+// completionTimeout is the timeout for fetching completions from a node.
+const completionTimeout = 3 * time.Second
 
 // completer is the function that cobra calls to get completions.
 type completer = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective)
@@ -55,16 +55,17 @@ func (t *tool) complete(c *cobra.Command) {
 		_ = c.RegisterFlagCompletionFunc("output", formats) // It fails only for flags that do not exist.
 		_ = c.RegisterFlagCompletionFunc("context", func(c *cobra.Command, _ []string, begin string,
 		) ([]string, cobra.ShellCompDirective) {
-			return t.offer(t.contextNames)(c, nil, begin)
+			return t.completeWith(t.contextNames)(c, nil, begin)
 		})
 	}
 	for _, sub := range c.Commands() {
 		t.complete(sub)
 	}
 	words := map[string]completer{
-		"NODE": t.offer(t.nodeNames), "PREFIX": t.offer(t.subnetPrefixes), "ADDRESS": t.offer(t.leaseAddresses),
-		"ADDRESS|CLIENT": t.offer(t.leaseAddresses), "KEY": t.offer(t.reservationKeys),
-		"ZONE": t.offer(t.zoneNames), "REVISION": t.offer(t.revisionNumbers), "FILE": yamlFiles,
+		"NODE": t.completeWith(t.nodeNames), "PREFIX": t.completeWith(t.subnetPrefixes),
+		"ADDRESS":        t.completeWith(t.leaseAddresses),
+		"ADDRESS|CLIENT": t.completeWith(t.leaseAddresses), "KEY": t.completeWith(t.reservationKeys),
+		"ZONE": t.completeWith(t.zoneNames), "REVISION": t.completeWith(t.revisionNumbers), "FILE": yamlFiles,
 	}
 	_, argument, _ := strings.Cut(c.Use, " ")
 	if f := words[strings.Trim(argument, "[]")]; f != nil && c.ValidArgsFunction == nil {
@@ -73,7 +74,8 @@ func (t *tool) complete(c *cobra.Command) {
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for flag, f := range map[string]completer{
-		"subnet": t.offer(t.subnetPrefixes), "link": t.offer(t.subnetPrefixes), "node": t.offer(t.nodeNames),
+		"subnet": t.completeWith(t.subnetPrefixes), "link": t.completeWith(t.subnetPrefixes),
+		"node":   t.completeWith(t.nodeNames),
 		"status": cobra.FixedCompletions(leaseStatuses(), cobra.ShellCompDirectiveNoFileComp),
 		"family": cobra.FixedCompletions([]string{"ipv4", "ipv6"}, cobra.ShellCompDirectiveNoFileComp),
 		"kind":   cobra.FixedCompletions(eventKinds(), cobra.ShellCompDirectiveNoFileComp),
@@ -89,9 +91,9 @@ func yamlFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirec
 	return []string{"yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt
 }
 
-// offer builds a completer from a function that lists candidates for a prefix. If no node can be reached,
-// there are no completions, because error messages would disturb the command line.
-func (t *tool) offer(list func(c *cobra.Command, begin string) ([]string, error)) completer {
+// completeWith builds a completer from a function that lists candidates for a prefix. If no node can be
+// reached, there are no completions, because error messages would disturb the command line.
+func (t *tool) completeWith(list func(c *cobra.Command, begin string) ([]string, error)) completer {
 	return func(c *cobra.Command, args []string, begin string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -107,8 +109,8 @@ func (t *tool) offer(list func(c *cobra.Command, begin string) ([]string, error)
 
 // nodeNames lists the names of the nodes.
 func (t *tool) nodeNames(c *cobra.Command, _ string) (names []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.ListNodes,
-		&adminv1.ListNodesRequest{})
+	resp, err := call(t, c, completionTimeout, adminv1.NewClusterServiceClient,
+		adminv1.ClusterServiceClient.ListNodes, &adminv1.ListNodesRequest{})
 	for _, n := range resp.GetNodes() {
 		names = append(names, n.GetName())
 	}
@@ -126,8 +128,9 @@ func (t *tool) subnetPrefixes(c *cobra.Command, _ string) (prefixes []string, er
 
 // leaseAddresses lists addresses that have leases.
 func (t *tool) leaseAddresses(c *cobra.Command, begin string) (addresses []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.ListLeases,
-		&adminv1.ListLeasesRequest{Search: begin, PageSize: offersMax, Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewLeaseServiceClient,
+		adminv1.LeaseServiceClient.ListLeases,
+		&adminv1.ListLeasesRequest{Search: begin, PageSize: completionsMax, Stale: true})
 	for _, l := range resp.GetLeases() {
 		addresses = append(addresses, l.GetAddress())
 	}
@@ -136,9 +139,9 @@ func (t *tool) leaseAddresses(c *cobra.Command, begin string) (addresses []strin
 
 // reservationKeys lists the addresses and hardware addresses that identify reservations.
 func (t *tool) reservationKeys(c *cobra.Command, begin string) (keys []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewReservationServiceClient,
+	resp, err := call(t, c, completionTimeout, adminv1.NewReservationServiceClient,
 		adminv1.ReservationServiceClient.ListReservations,
-		&adminv1.ListReservationsRequest{Search: begin, PageSize: offersMax, Stale: true})
+		&adminv1.ListReservationsRequest{Search: begin, PageSize: completionsMax, Stale: true})
 	for _, r := range resp.GetReservations() {
 		for _, key := range append([]string{r.GetAddress()}, r.GetHardware()...) {
 			if key != "" {
@@ -151,7 +154,7 @@ func (t *tool) reservationKeys(c *cobra.Command, begin string) (keys []string, e
 
 // zoneNames lists the zones into which names are written.
 func (t *tool) zoneNames(c *cobra.Command, _ string) (zones []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
+	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
 		&adminv1.ListZonesRequest{Stale: true})
 	for _, z := range resp.GetZones() {
 		zones = append(zones, z.GetName())
@@ -161,8 +164,8 @@ func (t *tool) zoneNames(c *cobra.Command, _ string) (zones []string, err error)
 
 // zoneKeyNames lists the keys for DNS servers.
 func (t *tool) zoneKeyNames(c *cobra.Command, _ string) (keys []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZoneKeys,
-		&adminv1.ListZoneKeysRequest{Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient,
+		adminv1.NameServiceClient.ListZoneKeys, &adminv1.ListZoneKeysRequest{Stale: true})
 	for _, k := range resp.GetKeys() {
 		keys = append(keys, k.GetName())
 	}
@@ -171,8 +174,8 @@ func (t *tool) zoneKeyNames(c *cobra.Command, _ string) (keys []string, err erro
 
 // troubledNames lists names that cannot be resolved.
 func (t *tool) troubledNames(c *cobra.Command, begin string) (found []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListNames,
-		&adminv1.ListNamesRequest{Search: begin, Troubled: true, PageSize: offersMax, Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListNames,
+		&adminv1.ListNamesRequest{Search: begin, Troubled: true, PageSize: completionsMax, Stale: true})
 	for _, n := range resp.GetNames() {
 		found = append(found, n.GetName())
 	}
@@ -181,8 +184,8 @@ func (t *tool) troubledNames(c *cobra.Command, begin string) (found []string, er
 
 // revisionNumbers lists the revisions with their comments, newest first.
 func (t *tool) revisionNumbers(c *cobra.Command, _ string) (numbers []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewConfigServiceClient, adminv1.ConfigServiceClient.ListRevisions,
-		&adminv1.ListRevisionsRequest{Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewConfigServiceClient,
+		adminv1.ConfigServiceClient.ListRevisions, &adminv1.ListRevisionsRequest{Stale: true})
 	for _, r := range resp.GetRevisions() {
 		numbers = append(numbers, fmt.Sprintf("%d\t%s", r.GetRevision(), r.GetComment()))
 	}

@@ -344,7 +344,7 @@ since. In a script, add --yes to confirm. dhcpctl config history lists the revis
 			}
 			name := "revision " + args[0]
 			diff := &adminv1.DiffConfigRequest{Source: old.GetSource(), Name: name, RollbackRevision: revision}
-			return t.replace(c, &e, diff, func(expected *uint64) (revised, error) {
+			return t.replace(c, &e, diff, func(expected *uint64) (revisionResponse, error) {
 				return call(t, c, waitFor(old.GetSource()), adminv1.NewConfigServiceClient,
 					adminv1.ConfigServiceClient.RollbackConfig, &adminv1.RollbackConfigRequest{
 						Revision: revision, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: t.dryRun,
@@ -357,8 +357,8 @@ since. In a script, add --yes to confirm. dhcpctl config history lists the revis
 	return t.asks(c)
 }
 
-// revised is the response to a configuration change.
-type revised interface {
+// revisionResponse is the response to a configuration change.
+type revisionResponse interface {
 	proto.Message
 	GetRevision() uint64
 	GetUnchanged() bool
@@ -368,7 +368,7 @@ type revised interface {
 // if the change would strand leases or undo changes by other people.
 func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) error {
 	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.revision(c)}
-	return t.replace(c, e, diff, func(expected *uint64) (revised, error) {
+	return t.replace(c, e, diff, func(expected *uint64) (revisionResponse, error) {
 		return call(t, c, waitFor(source), adminv1.NewConfigServiceClient,
 			adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
 				Source: source, Name: name, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: t.dryRun,
@@ -380,7 +380,7 @@ func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) err
 // replace shows a diff, asks for confirmation if needed, and calls change. It is shared by apply and
 // rollback.
 func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigRequest,
-	change func(expected *uint64) (revised, error), what string,
+	change func(expected *uint64) (revisionResponse, error), what string,
 ) error {
 	d, err := t.diff(c, diff)
 	if err != nil {

@@ -78,7 +78,7 @@ func (t *tool) dial(c *cobra.Command) (*grpc.ClientConn, error) {
 	if t.conn != nil {
 		return t.conn, nil
 	}
-	if err := t.takeContext(c); err != nil {
+	if err := t.applyContext(c); err != nil {
 		return nil, err
 	}
 	if f := c.Flags(); f.Changed("socket") {
@@ -107,7 +107,7 @@ func (l *link) connect() (*grpc.ClientConn, error) {
 		if err != nil {
 			return nil, err
 		}
-		creds, dialer = &witness{credentials.NewTLS(conf), l}, l.dialServers
+		creds, dialer = &recordingCredentials{credentials.NewTLS(conf), l}, l.dialServers
 		if l.token != "" {
 			options = append(options, grpc.WithPerRPCCredentials(bearer(l.token)))
 		}
@@ -217,41 +217,41 @@ func (l *link) dialServers(ctx context.Context, _ string) (net.Conn, error) {
 	return conn, err
 }
 
-// witness wraps transport credentials, and records certificate errors of either side in link.
-type witness struct {
+// recordingCredentials wraps transport credentials, and records certificate errors of either side in link.
+type recordingCredentials struct {
 	credentials.TransportCredentials
 	link *link
 }
 
 // Clone returns a copy that records errors in the same link.
-func (w *witness) Clone() credentials.TransportCredentials {
-	return &witness{w.TransportCredentials.Clone(), w.link}
+func (w *recordingCredentials) Clone() credentials.TransportCredentials {
+	return &recordingCredentials{w.TransportCredentials.Clone(), w.link}
 }
 
 // ClientHandshake records the error of a failed handshake, unless it is a network error.
-func (w *witness) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn,
+func (w *recordingCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn,
 	credentials.AuthInfo, error,
 ) {
 	conn, info, err := w.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	var network net.Error
 	switch {
 	case err == nil:
-		return &witnessedConn{conn, w.link}, info, nil
+		return &recordingConn{conn, w.link}, info, nil
 	case isAlert(err), !errors.As(err, &network) && !errors.Is(err, io.EOF) && ctx.Err() == nil:
 		w.link.trustErr.Store(&err)
 	}
 	return nil, nil, err
 }
 
-// witnessedConn records that the server has rejected our certificate. In TLS 1.3 the rejection arrives after
+// recordingConn records that the server has rejected our certificate. In TLS 1.3 the rejection arrives after
 // the handshake (RFC 8446 §4.4.4).
-type witnessedConn struct {
+type recordingConn struct {
 	net.Conn
 	link *link
 }
 
 // Read records a TLS alert from the server.
-func (c *witnessedConn) Read(b []byte) (int, error) {
+func (c *recordingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if isAlert(err) {
 		c.link.trustErr.Store(&err)
@@ -261,7 +261,7 @@ func (c *witnessedConn) Read(b []byte) (int, error) {
 
 // Write checks for a TLS alert if the write fails. Otherwise the caller would see only the write error, and
 // not the reason for it.
-func (c *witnessedConn) Write(b []byte) (int, error) {
+func (c *recordingConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	if err != nil && c.SetReadDeadline(time.Now().Add(time.Second)) == nil {
 		_, _ = c.Read(make([]byte, 1)) // Read records the alert.
@@ -275,8 +275,8 @@ func isAlert(err error) bool {
 	return errors.As(err, &op) && op.Op == "remote error"
 }
 
-// inWords returns a readable description of a failed call.
-func (l *link) inWords(err error) string {
+// describeError returns a readable description of a failed call.
+func (l *link) describeError(err error) string {
 	s, ok := status.FromError(err)
 	switch {
 	case !ok:

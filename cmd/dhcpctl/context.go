@@ -183,7 +183,7 @@ func (t *tool) contextUse() *cobra.Command {
 		Long:              "Choose the context that dhcpctl uses by default. local is the node on this machine.",
 		Example:           "  dhcpctl context use lab\n  dhcpctl context use local",
 		Args:              exactly("NAME"),
-		ValidArgsFunction: t.offer(t.contextNames),
+		ValidArgsFunction: t.completeWith(t.contextNames),
 		RunE: func(c *cobra.Command, args []string) error {
 			f, err := t.findContext(c, args[0])
 			if err != nil {
@@ -216,7 +216,7 @@ func (t *tool) contextDelete() *cobra.Command {
 dhcpctl uses the node on this machine from now on.`,
 		Example:           "  dhcpctl context delete lab",
 		Args:              exactly("NAME"),
-		ValidArgsFunction: t.offer(t.contextNames),
+		ValidArgsFunction: t.completeWith(t.contextNames),
 		RunE: func(c *cobra.Command, args []string) error {
 			f, err := t.findContext(c, args[0])
 			if err != nil {
@@ -243,11 +243,11 @@ func (t *tool) contextNames(*cobra.Command, string) ([]string, error) {
 	return f.Names(), err
 }
 
-// takeContext fills in the connection settings that the command line omits. It uses the context given with
+// applyContext fills in the connection settings that the command line omits. It uses the context given with
 // --context. Without that flag, and if the environment names no node, it uses PORT67_CONTEXT or the default
 // context. Flags take precedence over the context, and environment variables take precedence over a context
 // that was not named on the command line.
-func (t *tool) takeContext(c *cobra.Command) error {
+func (t *tool) applyContext(c *cobra.Command) error {
 	flags := c.Flags()
 	name, named := t.context, flags.Changed("context")
 	switch {

@@ -59,12 +59,12 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 		f.Machine = here
 	}
 	if err != nil {
-		f.Unreachable = t.link.inWords(err)
+		f.Unreachable = t.link.describeError(err)
 		return f
 	}
 	subnets, err := t.allSubnets(c, true)
 	if err != nil {
-		f.NotAsked = append(f.NotAsked, "subnets: "+t.link.inWords(err))
+		f.NotAsked = append(f.NotAsked, "subnets: "+t.link.describeError(err))
 	}
 	f.Subnets = subnets.GetSubnets()
 	if pair, err := keyPair(t.link.cert, t.link.key); err == nil && len(t.link.servers) > 0 {
@@ -77,7 +77,7 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 		}
 		x, err := t.examine(c, n.GetName())
 		if err != nil {
-			f.NotAsked = append(f.NotAsked, "node "+n.GetName()+": "+t.link.inWords(err))
+			f.NotAsked = append(f.NotAsked, "node "+n.GetName()+": "+t.link.describeError(err))
 		} else {
 			f.Nodes = append(f.Nodes, x)
 		}
@@ -91,7 +91,7 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 
 // examine asks a node for the results of its local checks.
 func (t *tool) examine(c *cobra.Command, name string) (x findings.Node, err error) {
-	if err := t.askNode(c, name); err != nil {
+	if err := t.switchToNode(c, name); err != nil {
 		return x, err
 	}
 	conn, err := t.dial(c)

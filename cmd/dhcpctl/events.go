@@ -26,8 +26,8 @@ const (
 	silenceMax = 25 * time.Second
 )
 
-// attention holds the filter and the progress of an event stream.
-type attention struct {
+// eventWatch holds the filter and the progress of an event stream.
+type eventWatch struct {
 	req   *adminv1.WatchEventsRequest
 	left  int       // number of events still to print; negative: no limit
 	heard time.Time // time of the last message from a node
@@ -35,7 +35,7 @@ type attention struct {
 
 // eventsCommand returns the command that shows the cluster's events.
 func (t *tool) eventsCommand() *cobra.Command {
-	a := &attention{req: &adminv1.WatchEventsRequest{}}
+	a := &eventWatch{req: &adminv1.WatchEventsRequest{}}
 	var kinds []string
 	var count int
 	c := &cobra.Command{
@@ -66,7 +66,7 @@ since that position, dhcpctl reports this.`,
 			if a.left = count; count == 0 {
 				a.left = -1
 			}
-			a.req.Search = sought(a.req.GetSearch())
+			a.req.Search = normalizeSearch(a.req.GetSearch())
 			return t.followEvents(c, a)
 		},
 	}
@@ -84,7 +84,7 @@ func eventKinds() []string { return []string{"lease", "reservation", "node", "co
 
 // followEvents prints events until the requested count is reached. If a node fails, it resumes at another
 // node.
-func (t *tool) followEvents(c *cobra.Command, a *attention) error {
+func (t *tool) followEvents(c *cobra.Command, a *eventWatch) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
 	for {
@@ -95,7 +95,7 @@ func (t *tool) followEvents(c *cobra.Command, a *attention) error {
 		switch {
 		case err == nil, ctx.Err() != nil:
 			return nil
-		case a.heard.IsZero(), !wentAway(err):
+		case a.heard.IsZero(), !nodeLost(err):
 			return err
 		case time.Since(a.heard) > resumeMax:
 			fmt.Fprintf(t.err, "To continue later: dhcpctl events --after %s\n", a.req.GetAfter())
@@ -111,14 +111,14 @@ func (t *tool) followEvents(c *cobra.Command, a *attention) error {
 	}
 }
 
-// wentAway reports whether a stream ended because its node stopped or was silent for too long.
-func wentAway(err error) bool {
+// nodeLost reports whether a stream ended because its node stopped or was silent for too long.
+func nodeLost(err error) bool {
 	code := status.Code(err)
 	return code == codes.Unavailable || code == codes.Canceled || errors.Is(err, io.EOF)
 }
 
 // events prints the events from one node.
-func (t *tool) events(ctx context.Context, client adminv1.EventServiceClient, a *attention) error {
+func (t *tool) events(ctx context.Context, client adminv1.EventServiceClient, a *eventWatch) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	silence := time.AfterFunc(silenceMax, cancel)

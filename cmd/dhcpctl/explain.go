@@ -15,8 +15,8 @@ import (
 	"port67/storage/text"
 )
 
-// description holds the flags of explain, which describe a client's message.
-type description struct {
+// explainFlags holds the flags of explain, which describe a client's message.
+type explainFlags struct {
 	adminv1.ExplainRequest
 	options []string
 	file    string
@@ -26,7 +26,7 @@ type description struct {
 
 // explainCommand returns the command that explains what a client would get.
 func (t *tool) explainCommand() *cobra.Command {
-	var d description
+	var d explainFlags
 	c := &cobra.Command{
 		Use:   "explain",
 		Short: "Explain what a client would get, and why",
@@ -57,7 +57,7 @@ an offer.`,
 			if err := d.complete(c, t.in); err != nil {
 				return err
 			}
-			if err := t.askNode(c, d.node); err != nil {
+			if err := t.switchToNode(c, d.node); err != nil {
 				return err
 			}
 			resp, err := call(t, c, waitDefault, adminv1.NewExplainServiceClient,
@@ -73,7 +73,7 @@ an offer.`,
 }
 
 // flags adds the flags that describe a message and its path.
-func (d *description) flags(c *cobra.Command) {
+func (d *explainFlags) flags(c *cobra.Command) {
 	f, r := c.Flags(), &d.ExplainRequest
 	f.StringVar(&r.Message, "message", "", "type of the message: discover (default), request, inform or bootp")
 	f.StringVar(&r.Hardware, "hardware", "", "hardware address of the client, as in 02:67:00:00:00:01")
@@ -109,7 +109,7 @@ func (d *description) flags(c *cobra.Command) {
 }
 
 // complete validates the flags, and fills in the request fields that no flag sets directly.
-func (d *description) complete(c *cobra.Command, in io.Reader) error {
+func (d *explainFlags) complete(c *cobra.Command, in io.Reader) error {
 	if c.Flags().Changed("interface") && c.Flags().Changed("link") {
 		return usagef(c, "--interface and --link cannot be used together: both specify the client's location")
 	}
@@ -163,8 +163,8 @@ func (d *description) complete(c *cobra.Command, in io.Reader) error {
 	return nil
 }
 
-// askNode switches the connection to the named node, unless dhcpctl is already connected to that node.
-func (t *tool) askNode(c *cobra.Command, name string) error {
+// switchToNode switches the connection to the named node, unless dhcpctl is already connected to that node.
+func (t *tool) switchToNode(c *cobra.Command, name string) error {
 	if name == "" {
 		return nil
 	}

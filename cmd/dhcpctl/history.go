@@ -52,7 +52,7 @@ node with --node.`,
 			if limit < 0 {
 				return usagef(c, "--limit %d: must not be negative", limit)
 			}
-			if err := t.askNode(c, node); err != nil {
+			if err := t.switchToNode(c, node); err != nil {
 				return err
 			}
 			if c.Flags().Changed("at") {

@@ -38,8 +38,8 @@ the steps for the switchover.`,
 		t.importMicrosoft(), t.importDnsmasq(), t.importCSV())
 }
 
-// takeover holds the inputs, options and results of one import.
-type takeover struct {
+// importJob holds the inputs, options and results of one import.
+type importJob struct {
 	edit
 	server  string // name of the old server, for messages
 	command string // name of the subcommand of import
@@ -66,7 +66,7 @@ type takeover struct {
 // importKea returns the command that imports from Kea.
 func (t *tool) importKea() *cobra.Command {
 	var duids []string
-	k := takeover{server: "Kea", command: "kea", readLeases: readMemfile}
+	k := importJob{server: "Kea", command: "kea", readLeases: readMemfile}
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		from := kea.Sources{Files: []kea.File{{Name: name, Text: src}}, Open: os.ReadFile}
 		for _, file := range k.beside {
@@ -85,7 +85,7 @@ func (t *tool) importKea() *cobra.Command {
 		}
 		return kea.ImportFrom(from, classify.Accept)
 	}
-	c := t.takesOver(&k, &cobra.Command{
+	c := t.importCommand(&k, &cobra.Command{
 		Use:   "kea [FILE] [FILE] [FILE]",
 		Short: "Import from Kea",
 		Long: `Convert a Kea configuration. FILE is the configuration file of kea-dhcp4 or kea-dhcp6.
@@ -122,7 +122,7 @@ until they rebind.`,
 func (t *tool) importISC() *cobra.Command {
 	resolve := false
 	var duids []string
-	k := takeover{server: "ISC dhcpd", command: "isc", readLeases: whole(isc.ReadLeases)}
+	k := importJob{server: "ISC dhcpd", command: "isc", readLeases: readWholeFile(isc.ReadLeases)}
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		from := isc.Sources{
 			Files: []kea.File{{Name: name, Text: src}}, Open: os.ReadFile, Leases: make(map[string][]byte),
@@ -153,7 +153,7 @@ func (t *tool) importISC() *cobra.Command {
 		}
 		return isc.ImportFrom(from, classify.Accept)
 	}
-	c := t.takesOver(&k, &cobra.Command{
+	c := t.importCommand(&k, &cobra.Command{
 		Use:   "isc [FILE] [FILE]",
 		Short: "Import from ISC dhcpd",
 		Long: `Convert an ISC dhcpd configuration. FILE is the configuration file of dhcpd. If a second
@@ -202,16 +202,16 @@ func lookup(name string) ([]netip.Addr, error) {
 
 // importMicrosoft returns the command that imports from a Windows DHCP server.
 func (t *tool) importMicrosoft() *cobra.Command {
-	k := takeover{
+	k := importJob{
 		server: "Windows", command: "microsoft",
-		readLeases: whole(func(name string, src []byte, to *kea.Leases) error {
+		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
 			return microsoft.ReadLeases(name, src, time.Now().Unix(), to)
 		}),
 		translate: func(name string, src []byte) (*kea.Imported, error) {
 			return microsoft.Import(name, src, classify.Accept)
 		},
 	}
-	c := t.takesOver(&k, &cobra.Command{
+	c := t.importCommand(&k, &cobra.Command{
 		Use:   "microsoft [FILE]",
 		Short: "Import from Windows DHCP Server",
 		Long: `Convert the configuration of a Windows DHCP server. FILE is the export that you create
@@ -242,9 +242,9 @@ with --apply. You can repeat the import.`,
 // importDnsmasq returns the command that imports from dnsmasq.
 func (t *tool) importDnsmasq() *cobra.Command {
 	local := false
-	k := takeover{
+	k := importJob{
 		server: "dnsmasq", command: "dnsmasq",
-		readLeases: whole(func(name string, src []byte, to *kea.Leases) error {
+		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
 			return dnsmasq.ReadLeases(name, src, time.Now().Unix(), to)
 		}),
 		translate: func(name string, src []byte) (*kea.Imported, error) {
@@ -261,7 +261,7 @@ func (t *tool) importDnsmasq() *cobra.Command {
 			return dnsmasq.Import(name, src, from, classify.Accept)
 		},
 	}
-	c := t.takesOver(&k, &cobra.Command{
+	c := t.importCommand(&k, &cobra.Command{
 		Use:   "dnsmasq [FILE]",
 		Short: "Import from dnsmasq",
 		Long: `Convert a dnsmasq configuration. FILE is the configuration file of dnsmasq; the files

@@ -11,10 +11,10 @@ import (
 // firstOfGroup is the number of elements that are shown from a group with the same reason.
 const firstOfGroup = 3
 
-// nothingCame returns an error if the converted configuration would assign no addresses although the old
+// checkNotEmpty returns an error if the converted configuration would assign no addresses although the old
 // server did. It returns nil if the old configuration assigned none either, because some servers only provide
 // options.
-func nothingCame(file string, c *config.Config, r *importer.Report) error {
+func checkNotEmpty(file string, c *config.Config, r *importer.Report) error {
 	why := func(kinds ...importer.Kind) string {
 		if s := r.WhyLost(kinds...); s != "" {
 			return ": the most frequent reason is at " + s
@@ -58,7 +58,7 @@ func givesAddress(list []config.Reservation) bool {
 
 // reportImport prints the import report. If the configuration was neither written to a file nor applied, it
 // goes to standard output, and the report goes to standard error.
-func (t *tool) reportImport(k *takeover) error {
+func (t *tool) reportImport(k *importJob) error {
 	printed := k.config != "" && k.out == "" && !k.apply
 	var entries []any
 	for i := range k.report.Entries {
@@ -109,7 +109,7 @@ func (t *tool) reportImport(k *takeover) error {
 }
 
 // print writes the configuration, unless it would assign no addresses.
-func (k *takeover) print(w io.Writer) error {
+func (k *importJob) print(w io.Writer) error {
 	if k.nothing != nil {
 		return nil
 	}

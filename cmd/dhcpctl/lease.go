@@ -68,7 +68,7 @@ IPv6), by its DUID, or by the client as -o wide shows it.`,
 				return err
 			}
 			req := &adminv1.ListLeasesRequest{
-				Subnet: subnet, Statuses: statuses, Search: sought(search), Stale: t.stale, Client: client,
+				Subnet: subnet, Statuses: statuses, Search: normalizeSearch(search), Stale: t.stale, Client: client,
 				Family: version,
 			}
 			all, err := t.allLeases(c, req, limit)
@@ -95,9 +95,9 @@ IPv6), by its DUID, or by the client as -o wide shows it.`,
 var otherHardware = regexp.MustCompile(`^(?i:(ethernet )?(([0-9a-f]{1,2}[:-]){5,6}[0-9a-f]{1,2}|` +
 	`([0-9a-f]{4}\.){2}[0-9a-f]{4}))$`)
 
-// sought normalizes a search text: a hardware address in any known notation is converted to the form used in
-// lists. Nodes of this release also do this, and accept more notations.
-func sought(words string) string {
+// normalizeSearch normalizes a search text: a hardware address in any known notation is converted to the form
+// used in lists. Nodes of this release also do this, and accept more notations.
+func normalizeSearch(words string) string {
 	words = text.Trim(words)
 	if !otherHardware.MatchString(words) {
 		return words

@@ -11,16 +11,16 @@ import (
 	"port67/ops/load"
 )
 
-// crowd holds the flags of the load command.
-type crowd struct {
-	speaker
+// loadFlags holds the flags of the load command.
+type loadFlags struct {
+	clientLocation
 	load.Group
 	hold, wait time.Duration
 }
 
 // loadCommand returns the command that simulates many clients.
 func (t *tool) loadCommand() *cobra.Command {
-	var p crowd
+	var p loadFlags
 	c := &cobra.Command{
 		Use:   "load",
 		Short: "Simulate many clients, and measure how long they wait",
@@ -38,10 +38,10 @@ client was not served.`,
 		Example: `  dhcpctl load --relay 10.99.0.1 --dhcp-server 10.67.0.2,10.67.0.3 --clients 5000 --rate 1000
   dhcpctl load --interface eth1 --clients 200 --hold 1m --renew 10s`,
 		Args: exactly(),
-		RunE: func(c *cobra.Command, _ []string) error { return t.playMany(c, &p) },
+		RunE: func(c *cobra.Command, _ []string) error { return t.runLoad(c, &p) },
 	}
 	f := c.Flags()
-	p.speaker.flags(f)
+	p.clientLocation.flags(f)
 	f.IntVar(&p.Clients, "clients", 1000, "number of clients")
 	f.IntVar(&p.Rate, "rate", 100, "start this many clients per second; 0: all at once")
 	f.DurationVar(&p.hold, "hold", time.Second, "how long each client keeps its lease")
@@ -52,9 +52,9 @@ client was not served.`,
 	return renamed(c, map[string]string{"ask": "dhcp-server"})
 }
 
-// playMany runs the simulated clients, and prints the report.
-func (t *tool) playMany(c *cobra.Command, p *crowd) error {
-	link, agent, err := p.speaker.complete(c)
+// runLoad runs the simulated clients, and prints the report.
+func (t *tool) runLoad(c *cobra.Command, p *loadFlags) error {
+	link, agent, err := p.clientLocation.complete(c)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (t *tool) playMany(c *cobra.Command, p *crowd) error {
 }
 
 // play runs the clients until all have released their addresses or the time limit is reached.
-func play(ctx context.Context, o load.Options, p *crowd) (rep load.Report, err error) {
+func play(ctx context.Context, o load.Options, p *loadFlags) (rep load.Report, err error) {
 	l, err := load.Open(o)
 	if err != nil {
 		return rep, err

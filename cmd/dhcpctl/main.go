@@ -59,7 +59,7 @@ type tool struct {
 func run(args []string, term terminal) int {
 	t := &tool{terminal: term}
 	root := t.root()
-	root.SetArgs(pasted(args))
+	root.SetArgs(trimAddresses(args))
 	code := t.explain(root.Execute()) // explain may send another request to the node.
 	if t.conn != nil {
 		_ = t.conn.Close() // No call is pending.
@@ -67,9 +67,9 @@ func run(args []string, term terminal) int {
 	return code
 }
 
-// pasted removes the white space that surrounds addresses copied from web pages and spreadsheets. Other
-// arguments are not trimmed, because the spaces may be part of a name.
-func pasted(args []string) []string {
+// trimAddresses removes the white space that surrounds addresses copied from web pages and spreadsheets.
+// Other arguments are not trimmed, because the spaces may be part of a name.
+func trimAddresses(args []string) []string {
 	out := slices.Clone(args)
 	for i, arg := range out {
 		flag, word := "", arg

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestPasted(t *testing.T) {
-	got := pasted([]string{
+func TestTrimAddresses(t *testing.T) {
+	got := trimAddresses([]string{
 		"lease", "show", "\u00a010.67.1.5 ", "--subnet=10.67.0.0/16\t", " 02-67-00-00-00-05", "--comment", "two words ",
 	})
 	want := []string{

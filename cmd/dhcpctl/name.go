@@ -33,7 +33,7 @@ address to the name. If a record is missing, TROUBLE shows the reason and the re
 			if limit < 0 {
 				return usagef(c, "--limit %d: must not be negative", limit)
 			}
-			req.Search, req.Stale = sought(req.GetSearch()), t.stale
+			req.Search, req.Stale = normalizeSearch(req.GetSearch()), t.stale
 			all, err := t.allNames(c, req, limit)
 			if err != nil {
 				return err
@@ -111,6 +111,6 @@ dhcpctl name list --troubled shows it.`,
 			return t.report(resp, "%s will be retried", count(uint64(resp.GetNames()), "name"))
 		},
 	})
-	c.ValidArgsFunction = t.offer(t.troubledNames)
+	c.ValidArgsFunction = t.completeWith(t.troubledNames)
 	return c
 }

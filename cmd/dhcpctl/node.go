@@ -160,7 +160,7 @@ Each node knows only its own links: ask the other nodes with --node.`,
 		Example: "  dhcpctl node foreign-servers",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := t.askNode(c, node); err != nil {
+			if err := t.switchToNode(c, node); err != nil {
 				return err
 			}
 			resp, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,

@@ -19,24 +19,24 @@ import (
 // probe holds the flags of the probe command.
 type probe struct {
 	load.Probe
-	speaker
+	clientLocation
 	hardware string
 }
 
-// speaker holds the flags that locate the simulated clients: on a link, or behind a relay agent.
-type speaker struct {
+// clientLocation holds the flags that locate the simulated clients: on a link, or behind a relay agent.
+type clientLocation struct {
 	link, relay string
 	ask         []string
 }
 
-func (s *speaker) flags(f *pflag.FlagSet) {
+func (s *clientLocation) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.link, "interface", "", "send as a client on the link of this interface")
 	f.StringVar(&s.relay, "relay", "", "send as a relay agent with this local address (giaddr)")
 	f.StringSliceVar(&s.ask, "dhcp-server", nil, "send to these DHCP servers, with --relay")
 }
 
 // complete returns the interface or the relay agent.
-func (s *speaker) complete(c *cobra.Command) (link string, agent load.Relay, err error) {
+func (s *clientLocation) complete(c *cobra.Command) (link string, agent load.Relay, err error) {
 	if (s.link == "") == (s.relay == "") {
 		return "", agent, usagef(c, "%s: either --interface or --relay is required", c.CommandPath())
 	}
@@ -93,11 +93,11 @@ address at once. The exit code is 1 if no server answers.`,
 					return err
 				}
 			}
-			return t.play(c, &p)
+			return t.runProbe(c, &p)
 		},
 	}
 	f := c.Flags()
-	p.speaker.flags(f)
+	p.clientLocation.flags(f)
 	f.StringVar(&p.Circuit, "circuit-id", "", "circuit ID that the relay agent adds (option 82), as text")
 	f.StringVar(&p.hardware, "hardware", "",
 		"hardware address of the client (default: derived from this machine's address)")
@@ -109,7 +109,7 @@ address at once. The exit code is 1 if no server answers.`,
 
 // complete validates the flags, and fills in the fields that no flag sets directly.
 func (p *probe) complete(c *cobra.Command) (err error) {
-	if p.Interface, p.Relay, err = p.speaker.complete(c); err != nil {
+	if p.Interface, p.Relay, err = p.clientLocation.complete(c); err != nil {
 		return err
 	}
 	made := net.HardwareAddr{0x02, 0x67, 0, 0, 0, 0}
@@ -129,19 +129,19 @@ func (p *probe) complete(c *cobra.Command) (err error) {
 	return nil
 }
 
-// play runs the simulated client. It prints each message as it is sent or received, or all messages at the
-// end for JSON and YAML output.
-func (t *tool) play(c *cobra.Command, p *probe) error {
+// runProbe runs the simulated client. It prints each message as it is sent or received, or all messages at
+// the end for JSON and YAML output.
+func (t *tool) runProbe(c *cobra.Command, p *probe) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
 	people := !slices.Contains([]string{"json", "yaml"}, t.format)
 	var messages []any
 	err := p.Run(ctx, func(s load.Said) {
 		if people {
-			t.said(s, net.HardwareAddr(p.Hardware[:]).String())
+			t.printMessage(s, net.HardwareAddr(p.Hardware[:]).String())
 			return
 		}
-		messages = append(messages, saidFields(s))
+		messages = append(messages, messageFields(s))
 	})
 	if !people {
 		if err := t.showFields([]field{{"messages", messages}}, nil); err != nil {
@@ -155,8 +155,8 @@ func (t *tool) play(c *cobra.Command, p *probe) error {
 	return err
 }
 
-// said prints one message.
-func (t *tool) said(s load.Said, client string) {
+// printMessage prints one message.
+func (t *tool) printMessage(s load.Said, client string) {
 	address := ""
 	if s.Address.IsValid() {
 		address = " " + s.Address.String()
@@ -168,14 +168,15 @@ func (t *tool) said(s load.Said, client string) {
 	after := s.After.Round(10 * time.Microsecond)
 	fmt.Fprintf(t.out, "%s%s by %v after %v\n", s.Type, address, s.From, after)
 	for _, o := range s.Options {
-		name, value := inWords(o)
+		name, value := formatOption(o)
 		fmt.Fprintf(t.out, "  %-3d %-26s %s\n", o.Code, name, value)
 	}
 }
 
-// inWords returns an option's name and value in the notation of the configuration file. Where possible, the
-// client library decodes the value, so that the server's encoding is not checked by the server's own code.
-func inWords(o load.SaidOption) (name, value string) {
+// formatOption returns an option's name and value in the notation of the configuration file. Where possible,
+// the client library decodes the value, so that the server's encoding is not checked by the server's own
+// code.
+func formatOption(o load.SaidOption) (name, value string) {
 	definitions := option.NewDefinitions(nil, nil)
 	def := definitions.ByCode(o.Code)
 	if name = def.Name; name == "" {
@@ -190,8 +191,8 @@ func inWords(o load.SaidOption) (name, value string) {
 	return name, option.Raw(o.Data)
 }
 
-// saidFields returns one message for JSON and YAML output.
-func saidFields(s load.Said) []field {
+// messageFields returns one message for JSON and YAML output.
+func messageFields(s load.Said) []field {
 	fields := []field{{"type", scalar(s.Type.String())}}
 	if s.Address.IsValid() {
 		fields = append(fields, field{"address", scalar(s.Address.String())})
@@ -201,7 +202,7 @@ func saidFields(s load.Said) []field {
 	}
 	var options []any
 	for _, o := range s.Options {
-		name, value := inWords(o)
+		name, value := formatOption(o)
 		options = append(options, []field{
 			{"code", scalar(o.Code)}, {"name", scalar(name)}, {"value", scalar(value)},
 		})

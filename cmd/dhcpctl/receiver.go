@@ -91,7 +91,7 @@ code is 1 if the receiver does not accept the event.`,
 			return &doneError{exitRefused}
 		},
 	}
-	c.ValidArgsFunction = t.offer(t.receiverNames)
+	c.ValidArgsFunction = t.completeWith(t.receiverNames)
 	return c
 }
 
@@ -111,7 +111,7 @@ that have happened since then, as far back as the nodes' history reaches.`,
 			return t.report(resp, "receiver %s gets events again", args[0])
 		},
 	})
-	c.ValidArgsFunction = t.offer(t.receiverNames)
+	c.ValidArgsFunction = t.completeWith(t.receiverNames)
 	return c
 }
 
@@ -174,7 +174,7 @@ and no new secret is created. Use - for standard input.`,
 	c.Flags().StringVar(&authorization, "authorization", "", "file with the value of the Authorization header")
 	c.Flags().StringVar(&authority, "authority", "", "file with the CA certificates that verify the "+
 		"receiver's certificate")
-	c.ValidArgsFunction = t.offer(t.receiverNames)
+	c.ValidArgsFunction = t.completeWith(t.receiverNames)
 	return t.changes(c)
 }
 
@@ -220,14 +220,14 @@ func (t *tool) receiverKeyDelete() *cobra.Command {
 			return t.report(resp, "key of receiver %s deleted", args[0])
 		},
 	})
-	c.ValidArgsFunction = t.offer(t.receiverNames)
+	c.ValidArgsFunction = t.completeWith(t.receiverNames)
 	return c
 }
 
 // receiverNames lists the names of the event receivers.
 func (t *tool) receiverNames(c *cobra.Command, _ string) (names []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewEventServiceClient, adminv1.EventServiceClient.ListReceivers,
-		&adminv1.ListReceiversRequest{Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewEventServiceClient,
+		adminv1.EventServiceClient.ListReceivers, &adminv1.ListReceiversRequest{Stale: true})
 	for _, r := range resp.GetReceivers() {
 		names = append(names, r.GetName())
 	}

@@ -144,7 +144,7 @@ spreadsheet, which dhcpctl import csv can read back.`,
 				page, err := call(t, c, waitDefault, adminv1.NewReservationServiceClient,
 					adminv1.ReservationServiceClient.ListReservations, &adminv1.ListReservationsRequest{
 						PageSize: reservationPage, PageToken: all.GetNextPageToken(), Subnet: subnet,
-						Search: sought(search), Stale: t.stale,
+						Search: normalizeSearch(search), Stale: t.stale,
 					})
 				if err != nil {
 					return err

@@ -146,14 +146,14 @@ func (t *tool) identify(r *adminv1.Reservation, l *adminv1.Lease, by string) err
 	if identified && (by != byHardware || hardware == "") {
 		r.ClientId = []string{id}
 	}
-	if by == byHardware && identified && madeUp(hardware) {
+	if by == byHardware && identified && locallyAdministered(hardware) {
 		fmt.Fprintf(t.err, "%s is a random hardware address, which may change; with --by both the client is also "+
 			"identified by its client identifier\n", hardware)
 	}
 	return nil
 }
 
-// madeUp reports whether a hardware address is locally administered (IEEE 802).
-func madeUp(hardware string) bool {
+// locallyAdministered reports whether a hardware address is locally administered (IEEE 802).
+func locallyAdministered(hardware string) bool {
 	return len(hardware) > 1 && strings.Contains("26aeAE", hardware[1:2])
 }

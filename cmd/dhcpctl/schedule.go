@@ -21,7 +21,7 @@ const (
 
 // backupSchedule returns the command that writes systemd units for regular backups.
 func (t *tool) backupSchedule() *cobra.Command {
-	var s seal
+	var s encryptionFlags
 	var dir, at, units string
 	var keep int
 	c := &cobra.Command{
@@ -83,7 +83,7 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 
 // backupUnits returns the names and contents of the units for full backups. If there are recipients, it adds
 // the units for incremental backups.
-func (t *tool) backupUnits(s *seal, dir, at string, keep int) ([][2]string, error) {
+func (t *tool) backupUnits(s *encryptionFlags, dir, at string, keep int) ([][2]string, error) {
 	// The unit needs this working directory for relative paths in flags, and User= to find saved contexts.
 	here, err := os.Getwd()
 	if err != nil {
@@ -103,14 +103,14 @@ func (t *tool) backupUnits(s *seal, dir, at string, keep int) ([][2]string, erro
 		return files, err
 	}
 	// --changes is the former name of --incremental. With it, the unit also works after a downgrade.
-	changes, err := t.scheduled(&seal{recipients: s.recipients}, "--directory", dir, "--changes")
+	changes, err := t.scheduled(&encryptionFlags{recipients: s.recipients}, "--directory", dir, "--changes")
 	return append(files,
 		[2]string{changesService, fmt.Sprintf(service, "Changes since the last backup", changes)},
 		[2]string{changesTimer, fmt.Sprintf(timer, "Changes between backups", "minutely\nAccuracySec=1s")}), err
 }
 
 // scheduled returns the backup command line, quoted for a systemd unit.
-func (t *tool) scheduled(s *seal, flags ...string) (string, error) {
+func (t *tool) scheduled(s *encryptionFlags, flags ...string) (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", err

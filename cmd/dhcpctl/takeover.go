@@ -21,8 +21,8 @@ import (
 	"port67/storage/text"
 )
 
-// takesOver sets up c as an import command for k, with the flags that all imports share.
-func (t *tool) takesOver(k *takeover, c *cobra.Command) *cobra.Command {
+// importCommand sets up c as an import command for k, with the flags that all imports share.
+func (t *tool) importCommand(k *importJob, c *cobra.Command) *cobra.Command {
 	c.Args = between(0, "FILE")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -45,7 +45,7 @@ func (t *tool) takesOver(k *takeover, c *cobra.Command) *cobra.Command {
 }
 
 // runImport runs the import, and prints the report.
-func (t *tool) runImport(c *cobra.Command, k *takeover) error {
+func (t *tool) runImport(c *cobra.Command, k *importJob) error {
 	if k.config == "" && len(k.leases) == 0 {
 		return usagef(c, "%s: FILE or --leases is required", c.CommandPath())
 	}
@@ -58,7 +58,7 @@ func (t *tool) runImport(c *cobra.Command, k *takeover) error {
 	}
 	refused := k.strict && k.report.Count(importer.Omitted) > 0
 	if !refused && k.nothing == nil {
-		if err := t.takeOver(c, k, &leases); err != nil {
+		if err := t.applyImport(c, k, &leases); err != nil {
 			return err
 		}
 	}
@@ -78,7 +78,7 @@ func (t *tool) runImport(c *cobra.Command, k *takeover) error {
 }
 
 // read reads the configuration and the leases.
-func (k *takeover) read(leases *kea.Leases) error {
+func (k *importJob) read(leases *kea.Leases) error {
 	if k.config != "" {
 		if err := k.readConfig(); err != nil {
 			return err
@@ -109,21 +109,21 @@ func (k *takeover) read(leases *kea.Leases) error {
 
 // readConfig converts the configuration file. If the file belongs to a different kind of server, the error
 // names that server.
-func (k *takeover) readConfig() error {
+func (k *importJob) readConfig() error {
 	b, err := os.ReadFile(k.config)
 	if err != nil {
 		return err
 	}
 	in, err := k.translate(k.config, b)
 	if err != nil {
-		if whose := k.notTheirs(b); whose != "" {
+		if whose := k.wrongServerHint(b); whose != "" {
 			return fmt.Errorf("%s: %s (%w)", k.config, whose, err)
 		}
 		return err
 	}
 	k.report = in.Report
-	if k.nothing = nothingCame(k.config, in.Config, &k.report); k.nothing != nil {
-		if whose := k.notTheirs(b); whose != "" {
+	if k.nothing = checkNotEmpty(k.config, in.Config, &k.report); k.nothing != nil {
+		if whose := k.wrongServerHint(b); whose != "" {
 			k.nothing = fmt.Errorf("%s: %s", k.config, whose)
 		}
 	}
@@ -135,7 +135,7 @@ func (k *takeover) readConfig() error {
 }
 
 // write renders the converted configuration as text.
-func (k *takeover) write() error {
+func (k *importJob) write() error {
 	source, err := configfile.Encode(k.made)
 	if err != nil {
 		return err
@@ -153,9 +153,9 @@ func (k *takeover) write() error {
 	return nil
 }
 
-// fit omits names, notes and Kea's subnet IDs if they are the only things that the nodes cannot read yet. So
-// an import also works during a cluster upgrade.
-func (t *tool) fit(c *cobra.Command, k *takeover) error {
+// fitToLevel omits names, notes and Kea's subnet IDs if they are the only things that the nodes cannot read
+// yet. So an import also works during a cluster upgrade.
+func (t *tool) fitToLevel(c *cobra.Command, k *importJob) error {
 	needs, _ := k.made.Level()
 	if needs <= 1 {
 		return nil
@@ -173,9 +173,9 @@ func (t *tool) fit(c *cobra.Command, k *takeover) error {
 	return k.write()
 }
 
-// notTheirs returns a message if the file is the configuration of a different server, with the command to use
-// instead. It returns "" if the file may belong to the server that the user named.
-func (k *takeover) notTheirs(file []byte) string {
+// wrongServerHint returns a message if the file is the configuration of a different server, with the command
+// to use instead. It returns "" if the file may belong to the server that the user named.
+func (k *importJob) wrongServerHint(file []byte) string {
 	product, command := configfile.Foreign(text.Lenient(file))
 	if command != "" && command != "dhcpctl import "+k.command+" FILE" {
 		return "a configuration of " + product + ": import it with " + command
@@ -186,8 +186,8 @@ func (k *takeover) notTheirs(file []byte) string {
 	return ""
 }
 
-// whole returns a readLeases function that reads the whole file into memory.
-func whole(read func(name string, src []byte, to *kea.Leases) error) func(string, *kea.Leases) error {
+// readWholeFile returns a readLeases function that reads the whole file into memory.
+func readWholeFile(read func(name string, src []byte, to *kea.Leases) error) func(string, *kea.Leases) error {
 	return func(name string, to *kea.Leases) error {
 		src, err := os.ReadFile(name)
 		if err != nil {
@@ -214,8 +214,9 @@ func readMemfile(memfile string, to *kea.Leases) error {
 	return nil
 }
 
-// takeOver writes the output files, applies the configuration and imports the leases, as the flags request.
-func (t *tool) takeOver(c *cobra.Command, k *takeover, leases *kea.Leases) error {
+// applyImport writes the output files, applies the configuration and imports the leases, as the flags
+// request.
+func (t *tool) applyImport(c *cobra.Command, k *importJob, leases *kea.Leases) error {
 	if k.devices != "" && !t.dryRun {
 		var file strings.Builder
 		if err := spreadsheet.Write(&file, k.records); err != nil {
@@ -233,7 +234,7 @@ func (t *tool) takeOver(c *cobra.Command, k *takeover, leases *kea.Leases) error
 		}
 	}
 	if k.apply {
-		if err := t.fit(c, k); err != nil {
+		if err := t.fitToLevel(c, k); err != nil {
 			return err
 		}
 		name := filepath.Base(k.config) + " of " + k.server
@@ -242,7 +243,7 @@ func (t *tool) takeOver(c *cobra.Command, k *takeover, leases *kea.Leases) error
 		}
 	}
 	if len(k.leases) > 0 {
-		return t.takeLeases(c, k, leases)
+		return t.importLeases(c, k, leases)
 	}
 	return nil
 }
@@ -260,9 +261,9 @@ func writeNew(name, text string) error {
 	return errors.Join(err, f.Close())
 }
 
-// takeLeases sends the leases to the cluster in batches of importPage. Refused leases are added to the
+// importLeases sends the leases to the cluster in batches of importPage. Refused leases are added to the
 // report.
-func (t *tool) takeLeases(c *cobra.Command, k *takeover, leases *kea.Leases) error {
+func (t *tool) importLeases(c *cobra.Command, k *importJob, leases *kea.Leases) error {
 	client, err := t.leases(c)
 	if err != nil {
 		return err

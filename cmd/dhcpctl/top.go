@@ -33,7 +33,7 @@ another node with --node.`,
 			if every <= 0 || count < 0 {
 				return usagef(c, "%s: --every must be more than 0, and --count must not be negative", c.CommandPath())
 			}
-			if err := t.askNode(c, node); err != nil {
+			if err := t.switchToNode(c, node); err != nil {
 				return err
 			}
 			return t.watchTop(c, every, count)
@@ -88,7 +88,7 @@ func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error 
 		if got, err := unix.IoctlGetWinsize(int(terminal.Fd()), unix.TIOCGWINSZ); full && err == nil {
 			size = *got
 		}
-		page, next, err := t.look(c, last, int(size.Row))
+		page, next, err := t.renderTop(c, last, int(size.Row))
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -112,8 +112,9 @@ func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error 
 	}
 }
 
-// look queries a node and returns one screen of output. rows is the height of the terminal, or 0 if unknown.
-func (t *tool) look(c *cobra.Command, last *traffic, rows int) (string, *traffic, error) {
+// renderTop queries a node and returns one screen of output. rows is the height of the terminal, or 0 if
+// unknown.
+func (t *tool) renderTop(c *cobra.Command, last *traffic, rows int) (string, *traffic, error) {
 	status, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.GetStatus, &adminv1.GetStatusRequest{})
 	if err != nil {

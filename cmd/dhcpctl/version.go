@@ -59,15 +59,15 @@ func (t *tool) manCommand() *cobra.Command {
 			}
 			c.Root().DisableAutoGenTag = true // The tag would add the build date to each page.
 			return doc.GenManTree(c.Root(), &doc.GenManHeader{
-				Section: "1", Manual: "Port67", Source: "Port67 " + version(), Date: committed(),
+				Section: "1", Manual: "Port67", Source: "Port67 " + version(), Date: commitTime(),
 			}, args[0])
 		},
 	}
 }
 
-// committed returns the commit time of this build, so that the same source produces the same pages. It
+// commitTime returns the commit time of this build, so that the same source produces the same pages. It
 // returns nil if the time is unknown; the pages then use SOURCE_DATE_EPOCH or the current time.
-func committed() *time.Time {
+func commitTime() *time.Time {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return nil

@@ -47,7 +47,7 @@ dhcpctl events shows more kinds of events, and continues with another node if on
 			if err != nil {
 				return err
 			}
-			req.Search = sought(req.GetSearch())
+			req.Search = normalizeSearch(req.GetSearch())
 			stream, err := client.WatchLeases(ctx, req)
 			if err == nil {
 				err = t.watch(stream, count)

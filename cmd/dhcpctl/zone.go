@@ -155,7 +155,7 @@ For Active Directory, give the account of the cluster, its keytab and a domain c
 		"account of the cluster in Active Directory, with its realm")
 	c.Flags().StringVar(&keytab, "keytab", "", "file with the keys of this account")
 	c.Flags().StringVar(&key.Kdc, "kdc", "", "address of a domain controller (KDC)")
-	c.ValidArgsFunction = t.offer(t.zoneKeyNames)
+	c.ValidArgsFunction = t.completeWith(t.zoneKeyNames)
 	return t.changes(c)
 }
 
@@ -226,6 +226,6 @@ func (t *tool) zoneKeyDelete() *cobra.Command {
 			return t.report(resp, "key %s deleted", resp.GetKey().GetName())
 		},
 	})
-	c.ValidArgsFunction = t.offer(t.zoneKeyNames)
+	c.ValidArgsFunction = t.completeWith(t.zoneKeyNames)
 	return c
 }

@@ -14,9 +14,9 @@ import (
 	"port67/storage"
 )
 
-// agreement adapts a cluster.Node to the interfaces of packages server and admin, which do not import
+// clusterAdapter adapts a cluster.Node to the interfaces of packages server and admin, which do not import
 // cluster.
-type agreement struct {
+type clusterAdapter struct {
 	*cluster.Node
 	// heardBy receives the replies of other nodes to Ask.
 	heardBy func(from storage.NodeID, x answering.Exchange, heard bool)
@@ -38,10 +38,12 @@ func adminAddr(s nodeSettings) string {
 }
 
 // Handled notifies the other nodes that this node has answered an exchange (server.Neighbours).
-func (a agreement) Handled(x answering.Exchange, offered netip.Addr) { a.Tell(handled(x, offered)) }
+func (a clusterAdapter) Handled(x answering.Exchange, offered netip.Addr) {
+	a.Tell(handled(x, offered))
+}
 
 // Ask asks other nodes whether they have received x (server.Notifier).
-func (a agreement) Ask(x answering.Exchange, nodes []storage.NodeID) {
+func (a clusterAdapter) Ask(x answering.Exchange, nodes []storage.NodeID) {
 	a.AskHeard(handled(x, netip.Addr{}), nodes, func(from storage.NodeID, heard bool) { a.heardBy(from, x, heard) })
 }
 
@@ -80,46 +82,46 @@ func (n *node) handledBy(from storage.NodeID, h cluster.Handled) {
 	x, offered := exchangeOf(h)
 	switch {
 	case h.Earlier:
-		n.spine.OfferedElsewhere(x, offered)
+		n.server.OfferedElsewhere(x, offered)
 	case !n.rarp.HandledBy(x):
-		n.spine.HandledBy(from, x, offered)
+		n.server.HandledBy(from, x, offered)
 	}
 }
 
 // load returns this node's load for the other nodes.
 func (n *node) load() cluster.Load {
-	l := n.spine.Load()
+	l := n.server.Load()
 	return cluster.Load{Delay: l.Delay, Handover: uint8(l.Handover)}
 }
 
 // loadOf forwards the load of another node to the server.
 func (n *node) loadOf(from storage.NodeID, l cluster.Load) {
-	n.spine.LoadOf(from, exchange.Load{Delay: l.Delay, Handover: answering.Handover(l.Handover)})
+	n.server.LoadOf(from, exchange.Load{Delay: l.Delay, Handover: answering.Handover(l.Handover)})
 }
 
 // standby implements listen.Standby with the server, which is built after the listener.
 type standby struct{ n *node }
 
-func (s standby) StandBy(in server.Datagram) bool  { return s.n.spine.StandBy(in) }
-func (s standby) Sweep() ([]server.Datagram, bool) { return s.n.spine.Sweep() }
-func (s standby) Busy() bool                       { return s.n.spine.Busy() }
+func (s standby) StandBy(in server.Datagram) bool  { return s.n.server.StandBy(in) }
+func (s standby) Sweep() ([]server.Datagram, bool) { return s.n.server.Sweep() }
+func (s standby) Busy() bool                       { return s.n.server.Busy() }
 
 // connected records that the connection from another node has been opened or closed.
-func (n *node) connected(from storage.NodeID, is bool) { n.spine.Connected(from, is) }
+func (n *node) connected(from storage.NodeID, is bool) { n.server.Connected(from, is) }
 
 // hasHeard reports whether this node has received the message of an exchange.
 func (n *node) hasHeard(h cluster.Handled) bool {
 	x, _ := exchangeOf(h)
-	return n.spine.Heard(x)
+	return n.server.Heard(x)
 }
 
 // heardBy forwards another node's reply on whether it has also received a message.
 func (n *node) heardBy(from storage.NodeID, x answering.Exchange, heard bool) {
-	n.spine.HeardBy(from, x, heard)
+	n.server.HeardBy(from, x, heard)
 }
 
 // Status returns the cluster status as this node sees it (admin.Cluster).
-func (a agreement) Status() admin.ClusterStatus {
+func (a clusterAdapter) Status() admin.ClusterStatus {
 	s := a.Node.Status()
 	out := admin.ClusterStatus{
 		ClusterID: s.ClusterID, Self: s.Self, Leader: s.Leader, Term: s.Term, CommitIndex: s.CommitIndex,
@@ -150,7 +152,7 @@ func foreignServers(list []server.ForeignServer) []admin.ForeignServer {
 }
 
 // stats returns this node's cluster statistics for the metrics. It does not block.
-func (a agreement) stats() metrics.Stats {
+func (a clusterAdapter) stats() metrics.Stats {
 	s := statsOf(a.Node.Status(), time.Now())
 	s.HistoryLost, s.LeaseQueries = a.HistoryLost(), a.Changes().Followers()
 	if cert, err := a.Certificate(nil); err == nil {

@@ -13,15 +13,15 @@ import (
 	"port67/storage"
 )
 
-// asked is the server as bulk leasequery sees it. A node that must not serve clients must not answer queries
-// about them either.
-type asked struct {
+// leasequeryServer is the server as bulk leasequery sees it. A node that must not serve clients must not
+// answer queries about them either.
+type leasequeryServer struct {
 	*server.Server
-	agreement agreement
+	agreement clusterAdapter
 }
 
 // AnswersLeaseQueries reports whether this node is serving and answers leasequeries at all.
-func (a asked) AnswersLeaseQueries() bool {
+func (a leasequeryServer) AnswersLeaseQueries() bool {
 	return a.agreement.Serving() && a.Server.AnswersLeaseQueries()
 }
 
@@ -29,7 +29,7 @@ func (a asked) AnswersLeaseQueries() bool {
 type explainer struct {
 	*server.Server
 	listener  clientListener
-	agreement agreement
+	agreement clusterAdapter
 }
 
 // Served returns the ingress of each served interface.
@@ -46,10 +46,10 @@ func (e explainer) Trouble() string {
 	return "it has no contact with the cluster"
 }
 
-// changes provides the cluster's feed of lease changes to active leasequery.
-type changes struct {
+// changeFeed provides the cluster's feed of lease changes to active leasequery.
+type changeFeed struct {
 	*feed.Feed
-	agreement
+	clusterAdapter
 }
 
 // namesPerSecond limits the average rate of names in zone transfers, so that a large zone that changes all
@@ -77,7 +77,7 @@ func (n *node) newNames() *dns.Listener {
 
 // asksForZone reports whether a message is answered with a zone transfer.
 func (n *node) asksForZone(message []byte, from netip.Addr) (whole bool) {
-	n.agreement.Read(func(v storage.View) { _, whole = zones.TransferOf(v, message, from) })
+	n.cluster.Read(func(v storage.View) { _, whole = zones.TransferOf(v, message, from) })
 	return whole
 }
 
@@ -86,7 +86,7 @@ func (n *node) asksForZone(message []byte, from netip.Addr) (whole bool) {
 func (n *node) transfer(message []byte, from netip.Addr, send func([]byte) bool) {
 	var t *zones.Transfer
 	var ok bool
-	state := n.agreement.Freeze(func(v storage.View) { t, ok = zones.TransferOf(v, message, from) })
+	state := n.cluster.Freeze(func(v storage.View) { t, ok = zones.TransferOf(v, message, from) })
 	if ok {
 		t.Messages(state.Leases)(send)
 		n.counts.Asked("NOERROR")
@@ -100,10 +100,10 @@ func (n *node) newNotifier() *dns.Notifier {
 	var recovers bool
 	var known []dns.Notice
 	return dns.NewNotifier(func() []dns.Notice {
-		if !n.agreement.Leads() {
+		if !n.cluster.Leads() {
 			return nil
 		}
-		n.agreement.Read(func(v storage.View) {
+		n.cluster.Read(func(v storage.View) {
 			if v.LastSerial() != serial || (v.Recovery() != 0) != recovers {
 				serial, recovers, known = v.LastSerial(), v.Recovery() != 0, notices(v)
 			}
@@ -133,13 +133,13 @@ func notices(v storage.View) (out []dns.Notice) {
 
 // hasNames reports whether the nodes answer DNS queries for any domain of client names.
 func (n *node) hasNames() (has bool) {
-	n.agreement.Read(func(v storage.View) { has = v.Config() != nil && len(v.Config().AnsweredDomains()) > 0 })
+	n.cluster.Read(func(v storage.View) { has = v.Config() != nil && len(v.Config().AnsweredDomains()) > 0 })
 	return has
 }
 
 // answerName answers a DNS query.
 func (n *node) answerName(message []byte, from netip.Addr, udp bool) (reply []byte) {
-	n.agreement.Read(func(v storage.View) { reply = zones.Answer(v, message, from, udp) })
+	n.cluster.Read(func(v storage.View) { reply = zones.Answer(v, message, from, udp) })
 	n.counts.Asked(zones.Code(reply))
 	return reply
 }

@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// told is a log handler that sends each message to a channel.
-type told struct {
+// messageHandler is a log handler that sends each message to a channel.
+type messageHandler struct {
 	slog.Handler
 	messages chan string
 }
 
-func (t told) Handle(_ context.Context, r slog.Record) error {
+func (t messageHandler) Handle(_ context.Context, r slog.Record) error {
 	t.messages <- r.Message
 	return nil
 }
@@ -25,7 +25,7 @@ func TestAwait_GoesOnAfterInit(t *testing.T) {
 		Name: "n1", Data: filepath.Join(t.TempDir(), "data"), PeerListen: netip.MustParseAddrPort("127.0.0.1:6701"),
 		PeerAdvertise: "127.0.0.1:6701",
 	}
-	log := told{slog.NewTextHandler(t.Output(), nil), make(chan string, 9)}
+	log := messageHandler{slog.NewTextHandler(t.Output(), nil), make(chan string, 9)}
 	type end struct {
 		there bool
 		err   error
@@ -40,7 +40,7 @@ func TestAwait_GoesOnAfterInit(t *testing.T) {
 	case e := <-ended:
 		t.Fatalf("without a node it did not wait: %+v", e)
 	}
-	if _, err := found(s, "", nil, nil); err != nil {
+	if _, err := createCluster(s, "", nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	if e := <-ended; !e.there || e.err != nil {

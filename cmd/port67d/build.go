@@ -40,8 +40,8 @@ import (
 type node struct {
 	settings  nodeSettings
 	log       *slog.Logger
-	agreement agreement
-	spine     *server.Server
+	cluster   clusterAdapter
+	server    *server.Server
 	rarp      *server.RARP
 	listener  clientListener
 	bulk      *bulk.Listener
@@ -71,8 +71,8 @@ func (n *node) open() (err error) {
 	n.readiness = readiness{file: s.ReadyFile, why: n.unready, log: log}
 	n.counts = metrics.New(metrics.Options{
 		Version: version(), Reader: n, Stats: n.stats,
-		Probes:   func() server.ProbeStats { return n.spine.ProbeStats() },
-		Foreign:  func() []server.ForeignServer { return n.spine.ForeignServers() },
+		Probes:   func() server.ProbeStats { return n.server.ProbeStats() },
+		Foreign:  func() []server.ForeignServer { return n.server.ForeignServers() },
 		Unserved: func() map[string]string { return n.listener.Unserved() }, Impairments: n.impairments,
 		Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
 	})
@@ -81,25 +81,25 @@ func (n *node) open() (err error) {
 	if err = n.listen(messages); err != nil {
 		return err
 	}
-	n.agreement.Node, err = cluster.Open(breakable(cluster.Options{
+	n.cluster.Node, err = cluster.Open(breakable(cluster.Options{
 		Dir: s.Data, Node: info(s, n.listener.Addresses()), Logger: log, Observer: n.counts,
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
 		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard,
-		OnOffer: func() []cluster.Handled { return onOffer(n.spine) },
+		OnOffer: func() []cluster.Handled { return onOffer(n.server) },
 	}))
 	if err != nil {
 		return err
 	}
-	n.agreement.heardBy = n.heardBy
-	n.spine = n.newSpine()
+	n.cluster.heardBy = n.heardBy
+	n.server = n.newServer()
 	n.rarp = server.NewRARP(server.RARPOptions{
-		Self: n.agreement.Self(), Cluster: n.agreement.ClusterID(), Reader: n.agreement, Timekeeper: n.agreement,
-		Notifier: n.agreement, Sender: n.listener, Observer: n.counts, Clock: clock.System{}, Logger: log,
+		Self: n.cluster.Self(), Cluster: n.cluster.ClusterID(), Reader: n.cluster, Timekeeper: n.cluster,
+		Notifier: n.cluster, Sender: n.listener, Observer: n.counts, Clock: clock.System{}, Logger: log,
 	})
 	n.bulk = bulk.New(bulk.Options{
-		Server: asked{n.spine, n.agreement}, Addresses: n.listener.Reached, Observer: n.counts, Log: log,
-		Identity: n.agreement.identity,
+		Server: leasequeryServer{n.server, n.cluster}, Addresses: n.listener.Reached, Observer: n.counts, Log: log,
+		Identity: n.cluster.identity,
 	})
 	n.leaseLog = n.newLeaseLog()
 	var provider *signin.Provider
@@ -107,17 +107,17 @@ func (n *node) open() (err error) {
 		provider = signin.New(s.SignIn)
 	}
 	n.admin, err = admin.NewServer(admin.Options{
-		Cluster: n.agreement, ListenTCP: listenTCP,
+		Cluster: n.cluster, ListenTCP: listenTCP,
 		Socket: s.AdminSocket, SocketGroup: s.AdminGroup, Listen: s.AdminListen,
-		Identity: n.agreement.identity, Log: log, Explainer: explainer{n.spine, n.listener, n.agreement},
-		Unserved: n.listener.Unserved, Recaller: n.spine, Tap: messages, Web: web, SignIn: provider,
+		Identity: n.cluster.identity, Log: log, Explainer: explainer{n.server, n.listener, n.cluster},
+		Unserved: n.listener.Unserved, Recaller: n.server, Tap: messages, Web: web, SignIn: provider,
 		Other:     keaPort(&s),
 		WayBack:   n.rebuildCommands,
 		Denied:    n.counts.Denied,
 		Missed:    n.counts.Missed,
 		Exchanges: n.exchanges, Examine: n.examine, Traffic: n.traffic, CheckZone: checkZone, CheckKey: checkKey,
 		TestReceiver: n.testReceiver,
-		Foreign:      func() []admin.ForeignServer { return foreignServers(n.spine.ForeignServers()) },
+		Foreign:      func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
 	})
 	if err != nil {
 		return err
@@ -151,8 +151,8 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 	n.listener, err = n.openListener(listen.Options{
 		Interfaces: n.settings.Interfaces, Serve: serve, Serve6: serve6, Wanted6: n.wanted6, Log: n.log,
 		Tap:      messages,
-		Overhear: func(r server.OverheardReply) { n.spine.Overhear(r) },
-		Admit:    func(in server.Datagram) bool { return n.spine.Admit(in) },
+		Overhear: func(r server.OverheardReply) { n.server.Overhear(r) },
+		Admit:    func(in server.Datagram) bool { return n.server.Admit(in) },
 		Observer: n.counts, LinksOf: n.linksOf, Standby: standby{n},
 		RARP: listen.RARPOptions{
 			Wanted: func() bool { return n.rarp.Wanted() },
@@ -164,7 +164,7 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 
 // wanted6 reports whether the configuration has an IPv6 subnet.
 func (n *node) wanted6() (wanted bool) {
-	n.agreement.Read(func(v storage.View) {
+	n.cluster.Read(func(v storage.View) {
 		wanted = v.Config() != nil && slices.ContainsFunc(v.Config().Subnets(), func(s *config.CompiledSubnet) bool {
 			return s.Prefix.Addr().Is6()
 		})
@@ -174,7 +174,7 @@ func (n *node) wanted6() (wanted bool) {
 
 // linksOf returns the interfaces that are configured for the subnet of an address.
 func (n *node) linksOf(a netip.Addr) (names []string) {
-	n.agreement.Read(func(v storage.View) {
+	n.cluster.Read(func(v storage.View) {
 		if v.Config() == nil {
 			return
 		}
@@ -185,17 +185,17 @@ func (n *node) linksOf(a netip.Addr) (names []string) {
 	return names
 }
 
-func (n *node) newSpine() *server.Server {
-	proposer, sender := server.Proposer(n.agreement), traces.Senders(n.listener)
+func (n *node) newServer() *server.Server {
+	proposer, sender := server.Proposer(n.cluster), traces.Senders(n.listener)
 	if n.tracer != nil {
 		proposer, sender = n.tracer.Proposer(proposer), n.tracer.Sender(sender)
 	}
 	return server.New(server.Options{
-		Self: n.agreement.Self(), Cluster: n.agreement.ClusterID(),
-		Reader: n.agreement, Proposer: proposer, Timekeeper: n.agreement,
-		Notifier: n.agreement, Sender: sender, Sender6: sender, Turns: n.listener, Observer: n.counts,
+		Self: n.cluster.Self(), Cluster: n.cluster.ClusterID(),
+		Reader: n.cluster, Proposer: proposer, Timekeeper: n.cluster,
+		Notifier: n.cluster, Sender: sender, Sender6: sender, Turns: n.listener, Observer: n.counts,
 		Clock: clock.System{}, Logger: n.log,
-		Changes: changes{n.agreement.Changes(), n.agreement},
+		Changes: changeFeed{n.cluster.Changes(), n.cluster},
 		Prober:  n.listener,
 	})
 }
@@ -208,7 +208,7 @@ func (n *node) newLeaseLog() *leaselog.Log {
 	}
 	return leaselog.New(leaselog.Options{
 		Folder: s.LeaseLog, Size: s.LeaseLogSize, Keep: s.LeaseLogDays, Node: s.Name,
-		Cluster: n.agreement.ClusterID(), After: n.agreement.HistoryAfter, Logger: n.log,
+		Cluster: n.cluster.ClusterID(), After: n.cluster.HistoryAfter, Logger: n.log,
 	})
 }
 
@@ -235,16 +235,16 @@ func (n *node) whileServing(protocol answering.Family,
 	serve func(*server.Server, context.Context, server.Datagram) outcome.Outcome,
 ) traces.Serve {
 	return func(ctx context.Context, in server.Datagram) outcome.Outcome {
-		if !n.agreement.Serving() {
+		if !n.cluster.Serving() {
 			n.counts.Ended(answering.Kind{Family: protocol}, outcome.OutOfTouch, 0)
 			return outcome.OutOfTouch
 		}
-		return serve(n.spine, ctx, in)
+		return serve(n.server, ctx, in)
 	}
 }
 
 // Read gives the metrics access to the replicated state.
-func (n *node) Read(f func(storage.View)) { n.agreement.Read(f) }
+func (n *node) Read(f func(storage.View)) { n.cluster.Read(f) }
 
 // alive is the liveness check. It always succeeds, because the process exits by itself after a fatal error.
 func (n *node) alive() error { return nil }
@@ -252,14 +252,14 @@ func (n *node) alive() error { return nil }
 // unready returns the reason why this node does not serve all clients, or nil if it does.
 func (n *node) unready() error {
 	now := readinessInput{
-		trouble: n.agreement.trouble(), inTouch: n.agreement.InTouch(), drained: n.agreement.Drained(),
-		shares: n.agreement.Shares(), name: n.settings.Name,
+		trouble: n.cluster.trouble(), inTouch: n.cluster.InTouch(), drained: n.cluster.Drained(),
+		shares: n.cluster.Shares(), name: n.settings.Name,
 	}
-	n.agreement.Read(func(v storage.View) { now.configured = v.Revision() > 0 })
+	n.cluster.Read(func(v storage.View) { now.configured = v.Revision() > 0 })
 	if err := now.unready(); err != nil {
 		return err
 	}
-	for _, i := range admin.Impairments(n.agreement, admin.Exchanges{}) {
+	for _, i := range admin.Impairments(n.cluster, admin.Exchanges{}) {
 		if i.Kind == admin.ImpairedCommits {
 			return errors.New(i.Text)
 		}
@@ -269,40 +269,40 @@ func (n *node) unready() error {
 
 // impairments counts the problems that affect clients, by kind.
 func (n *node) impairments() map[string]int {
-	return admin.CountImpairments(admin.Impairments(n.agreement, n.exchanges()))
+	return admin.CountImpairments(admin.Impairments(n.cluster, n.exchanges()))
 }
 
 // lifecycle returns the node's components, grouped by the order in which they stop.
 func (n *node) lifecycle(manager notifier) lifecycle {
 	l := lifecycle{
-		agreement: part{"agreement", n.agreement.Run},
-		front: []part{
+		agreement: component{"agreement", n.cluster.Run},
+		front: []component{
 			{"DHCP listener", n.listener.Run}, {"bulk leasequery", n.bulk.Run},
 			{"names", n.newNames().Run}, {"notices", n.newNotifier().Run},
 			{"admin API", n.admin.Run},
 		},
-		aside: []part{
+		aside: []component{
 			{"addresses", n.followAddresses}, {"service addresses", n.holdAddresses}, {"probing", n.probeAhead},
 			{"names in zones", n.newWriter().Run}, {"event receivers", n.newEventNotifier().Run},
 			{"ready file", n.readiness.run},
 		},
-		leave: func(ctx context.Context) error { return n.readiness.leave(ctx, n.agreement.Leave) },
-		tell:  manager.tell, log: n.log,
+		leave: func(ctx context.Context) error { return n.readiness.leave(ctx, n.cluster.Leave) },
+		tell:  manager.send, log: n.log,
 	}
 	if n.pages != nil {
-		l.front = append(l.front, part{"metrics", func(ctx context.Context) error {
+		l.front = append(l.front, component{"metrics", func(ctx context.Context) error {
 			return n.counts.Run(ctx, n.pages)
 		}})
 	}
 	if n.tracer != nil {
-		l.aside = append(l.aside, part{"traces", n.tracer.Run})
+		l.aside = append(l.aside, component{"traces", n.tracer.Run})
 	}
 	if n.leaseLog != nil {
-		l.aside = append(l.aside, part{"lease log", n.leaseLog.Run})
+		l.aside = append(l.aside, component{"lease log", n.leaseLog.Run})
 	}
 	every, watched := watchdogEvery(os.Getenv("WATCHDOG_USEC"), os.Getenv("WATCHDOG_PID"), os.Getpid())
 	if watched {
-		l.aside = append(l.aside, part{"watchdog", func(ctx context.Context) error {
+		l.aside = append(l.aside, component{"watchdog", func(ctx context.Context) error {
 			return n.feedWatchdog(ctx, every, manager)
 		}})
 	}
@@ -317,7 +317,7 @@ func (n *node) followAddresses(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-n.listener.Changed():
-			n.agreement.SetAddresses(n.listener.Addresses())
+			n.cluster.SetAddresses(n.listener.Addresses())
 		}
 	}
 }
@@ -331,8 +331,8 @@ func (n *node) holdAddresses(ctx context.Context) error {
 	told := ""
 	for {
 		var mine []netip.Addr
-		if n.agreement.InTouch() {
-			n.agreement.Read(func(v storage.View) { mine = v.ServiceAddressesOf(n.agreement.Self()) })
+		if n.cluster.InTouch() {
+			n.cluster.Read(func(v storage.View) { mine = v.ServiceAddressesOf(n.cluster.Self()) })
 		}
 		trouble := ""
 		if err := n.listener.Hold(mine); err != nil {
@@ -357,8 +357,8 @@ func (n *node) probeAhead(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-beat.After(time.Second):
-			if n.agreement.Serving() {
-				n.spine.ProbeAhead(ctx)
+			if n.cluster.Serving() {
+				n.server.ProbeAhead(ctx)
 			}
 		}
 	}
@@ -370,8 +370,8 @@ func (n *node) feedWatchdog(ctx context.Context, every time.Duration, manager no
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
-		n.agreement.Read(func(storage.View) {})
-		if err := manager.tell("WATCHDOG=1"); err != nil {
+		n.cluster.Read(func(storage.View) {})
+		if err := manager.send("WATCHDOG=1"); err != nil {
 			n.log.Warn("cannot notify the service manager", "error", err)
 		}
 		select {
@@ -384,7 +384,7 @@ func (n *node) feedWatchdog(ctx context.Context, every time.Duration, manager no
 
 // stats returns this node's statistics for the metrics.
 func (n *node) stats() metrics.Stats {
-	s := n.agreement.stats()
+	s := n.cluster.stats()
 	if n.leaseLog != nil {
 		s.LeaseLogBehind = n.leaseLog.Behind()
 	}
@@ -409,23 +409,23 @@ func (n *node) exchanges() (e admin.Exchanges) {
 
 // examine checks this machine's disk, certificate and clock for the admin API.
 func (n *node) examine() (admin.Examination, error) {
-	room, took, err := n.agreement.ExamineDisk()
+	room, took, err := n.cluster.ExamineDisk()
 	if err != nil {
 		return admin.Examination{}, err
 	}
-	cert, err := n.agreement.Certificate(nil)
+	cert, err := n.cluster.Certificate(nil)
 	if err != nil {
 		return admin.Examination{}, err
 	}
 	return admin.Examination{
 		DataFolder: n.settings.Data, FreeBytes: room.Free, TotalBytes: room.Total, SyncTime: took.Median,
-		CertificateExpires: cert.Leaf.NotAfter, Time: n.agreement.Time(),
+		CertificateExpires: cert.Leaf.NotAfter, Time: n.cluster.Time(),
 	}, nil
 }
 
 // identity returns the certificate that this node presents on the admin port, and the CAs that it trusts
 // there.
-func (a agreement) identity() (tls.Certificate, *x509.CertPool, error) {
+func (a clusterAdapter) identity() (tls.Certificate, *x509.CertPool, error) {
 	cert, err := a.Certificate(nil)
 	if err != nil {
 		return tls.Certificate{}, nil, err
@@ -434,7 +434,7 @@ func (a agreement) identity() (tls.Certificate, *x509.CertPool, error) {
 }
 
 // trouble returns the reason why this node must not serve clients, or "" if it may.
-func (a agreement) trouble() string {
+func (a clusterAdapter) trouble() string {
 	s := a.Node.Status()
 	for _, m := range s.Members {
 		if m.Node.ID == s.Self {

@@ -84,16 +84,16 @@ a lost cluster. It reads them from a backup, or from the data folder of a stoppe
 			}
 			old = saved.State
 		}
-		founded, err := found(s, source, conf, old)
+		founded, err := createCluster(s, source, conf, old)
 		if err != nil {
 			return err
 		}
 		if old != nil {
-			if err := printRevived(cmd, old, saved, from); err != nil {
+			if err := printRestored(cmd, old, saved, from); err != nil {
 				return err
 			}
 		}
-		return printFounded(cmd, s, founded, conf != nil || old != nil)
+		return printCreated(cmd, s, founded, conf != nil || old != nil)
 	}
 	return cmd
 }
@@ -296,7 +296,7 @@ problem.`,
 			source, _, err := readConfig(*file)
 			if wrong = append(wrong, err); err == nil {
 				_, warnings := configfile.Decode(*file, []byte(source), func(c *config.Config) []config.Problem {
-					return append(c.Warnings(), missedOn(c, served)...)
+					return append(c.Warnings(), interfaceWarnings(c, served)...)
 				})
 				for _, w := range warnings {
 					fmt.Fprintf(out, "warning: %v\n", w)
@@ -323,8 +323,8 @@ func servedHere(s nodeSettings) []net.Interface {
 	})
 }
 
-// missedOn returns warnings about settings that c lacks for clients on the served interfaces.
-func missedOn(c *config.Config, served []net.Interface) (missed []config.Problem) {
+// interfaceWarnings returns warnings about settings that c lacks for clients on the served interfaces.
+func interfaceWarnings(c *config.Config, served []net.Interface) (missed []config.Problem) {
 	for _, i := range served {
 		missed = append(missed, c.WarningsOn(i.Name, prefixesOf(i))...)
 	}

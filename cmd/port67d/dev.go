@@ -79,7 +79,7 @@ func serveSample(cmd *cobra.Command, s nodeSettings, sample, served string) (err
 	if err != nil {
 		return err
 	}
-	if _, err := found(s, source, conf, nil); err != nil {
+	if _, err := createCluster(s, source, conf, nil); err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "Serving %s. In another terminal:\n  dhcpctl%s lease list\n"+

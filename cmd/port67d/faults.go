@@ -33,7 +33,7 @@ type faults struct {
 // breakable returns o with a clock and a disk that inject the faults in the file.
 func breakable(o cluster.Options) cluster.Options {
 	file := faultFile(filepath.Join(filepath.Dir(o.Dir), "faults"))
-	o.Clock = crookedClock{file, cluster.MachineClock{}}
+	o.Clock = skewedClock{file, cluster.MachineClock{}}
 	o.DiskFault = file.write
 	begin := file.read()
 	o.Node.Level = begin.Level
@@ -68,14 +68,14 @@ func (f faultFile) write() error {
 	return nil
 }
 
-// crookedClock is a clock with injected offsets and drift.
-type crookedClock struct {
+// skewedClock is a clock with injected offsets and drift.
+type skewedClock struct {
 	file faultFile
 	ctime.Clock
 }
 
 // Now implements ctime.Clock.
-func (c crookedClock) Now() ctime.Reading {
+func (c skewedClock) Now() ctime.Reading {
 	wrong, r := c.file.read(), c.Clock.Now()
 	for _, hand := range []struct {
 		at   *time.Duration

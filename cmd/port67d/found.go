@@ -20,9 +20,9 @@ import (
 	"port67/storage/lease"
 )
 
-// found creates a new single-node cluster for the node that s describes. conf is the first configuration, and
-// old is the restored state to continue from. Both may be nil.
-func found(s nodeSettings, source string, conf *config.Config, old *storage.State) (cluster.Founded, error) {
+// createCluster creates a new single-node cluster for the node that s describes. conf is the first
+// configuration, and old is the restored state to continue from. Both may be nil.
+func createCluster(s nodeSettings, source string, conf *config.Config, old *storage.State) (cluster.Founded, error) {
 	var first *cluster.FirstConfig
 	if conf != nil {
 		first = &cluster.FirstConfig{Config: conf, Source: source, Author: authorOfInit()}
@@ -83,8 +83,8 @@ func awaitSocket(name string, most time.Duration) {
 	}
 }
 
-// printFounded prints what init has created, and the next steps.
-func printFounded(cmd *cobra.Command, s nodeSettings, f cluster.Founded, configured bool) error {
+// printCreated prints what init has created, and the next steps.
+func printCreated(cmd *cobra.Command, s nodeSettings, f cluster.Founded, configured bool) error {
 	ctl := "dhcpctl" + socketFlag(s)
 	second := ctl + " subnet list"
 	if !configured {
@@ -103,9 +103,9 @@ Next:
 	return err
 }
 
-// printRevived prints the source of a restored cluster, and the consequences for clients. The source is the
+// printRestored prints the source of a restored cluster, and the consequences for clients. The source is the
 // backup r, or the description from if r is nil.
-func printRevived(cmd *cobra.Command, s *storage.State, r *backup.Restored, from string) error {
+func printRestored(cmd *cobra.Command, s *storage.State, r *backup.Restored, from string) error {
 	v := storage.ViewOf(s)
 	kept, certain := 0, 0
 	for l := range v.Leases(netip.Addr{}) {

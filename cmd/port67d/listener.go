@@ -10,8 +10,8 @@ import (
 	"port67/server/listen"
 )
 
-// clientListener connects a node to its DHCP clients. listen.Listener implements it with sockets and documents
-// the methods. sandbox.Link implements it in memory, for port67d dev.
+// clientListener connects a node to its DHCP clients. listen.Listener implements it with sockets and
+// documents the methods. sandbox.Link implements it in memory, for port67d dev.
 type clientListener interface {
 	server.Sender4
 	server.Sender6

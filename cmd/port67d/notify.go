@@ -11,8 +11,8 @@ import (
 // does nothing if that variable is not set.
 type notifier struct{ socket string }
 
-// tell sends states such as READY=1 in one datagram. An error is not fatal for the node.
-func (n notifier) tell(states string) error {
+// send sends states such as READY=1 in one datagram. An error is not fatal for the node.
+func (n notifier) send(states string) error {
 	if n.socket == "" {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // A node is ready only when it serves all clients, which requires its share of the addresses.
-func TestStanding_Unready(t *testing.T) {
+func TestReadinessInput_Unready(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(*readinessInput)

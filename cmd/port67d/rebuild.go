@@ -90,8 +90,8 @@ func shellWord(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
-// survivor describes the local data of a node that has no quorum.
-type survivor struct {
+// localData describes the local data of a node that has no quorum.
+type localData struct {
 	cluster     string // ID
 	term, index uint64 // of the last entry in its log
 	trouble     string // why the node serves no clients; empty if its data is intact
@@ -99,8 +99,8 @@ type survivor struct {
 
 // rebuildCommands returns the commands that create a new cluster from this node's data folder.
 func (n *node) rebuildCommands() []string {
-	v := survivor{cluster: n.agreement.ClusterID(), trouble: n.agreement.trouble()}
-	v.term, v.index = n.agreement.LogEnd()
+	v := localData{cluster: n.cluster.ClusterID(), trouble: n.cluster.trouble()}
+	v.term, v.index = n.cluster.LogEnd()
 	p := thisProcess()
 	return rebuildCommands(&n.settings, &p, v)
 }
@@ -108,7 +108,7 @@ func (n *node) rebuildCommands() []string {
 // rebuildCommands returns shell commands that restore from the data folder. They use the folder because a
 // node without a quorum does not apply the end of its log, and applies none of it after a restart. The
 // commands delete nothing. If they are run twice, mkdir and init fail, and the new cluster is not affected.
-func rebuildCommands(s *nodeSettings, p *process, v survivor) []string {
+func rebuildCommands(s *nodeSettings, p *process, v localData) []string {
 	lines := []string{fmt.Sprintf("# The log of %s ends in term %d with entry %d.", s.Name, v.term, v.index)}
 	switch {
 	case v.trouble != "":

@@ -13,10 +13,10 @@ func TestRebuildCommands(t *testing.T) {
 		move = "mkdir -m 700 /var/lib/port67-old-1a2b && mv /var/lib/port67/* /var/lib/port67-old-1a2b/\n"
 		from = " --restore /var/lib/port67-old-1a2b\n"
 	)
-	plain, intact := []string{"port67d", "run"}, survivor{cluster: "1a2b-3c4d", term: 2, index: 57}
+	plain, intact := []string{"port67d", "run"}, localData{cluster: "1a2b-3c4d", term: 2, index: 57}
 	for name, c := range map[string]struct {
 		p    process
-		v    survivor
+		v    localData
 		want string
 	}{
 		"systemd": {
@@ -42,10 +42,10 @@ func TestRebuildCommands(t *testing.T) {
 			process{pid: 1, args: plain}, intact, end + "# n1 runs in a container: see docs/operations/backup.md, Containers.",
 		},
 		"a node that has just joined": {
-			process{pid: 9, args: plain}, survivor{}, "# n1 has not received any data yet. Use another node, or a backup.",
+			process{pid: 9, args: plain}, localData{}, "# n1 has not received any data yet. Use another node, or a backup.",
 		},
 		"a damaged log": {
-			process{pid: 9, args: plain}, survivor{cluster: "1a2b-3c4d", trouble: "damaged"},
+			process{pid: 9, args: plain}, localData{cluster: "1a2b-3c4d", trouble: "damaged"},
 			"# The data of n1 may be incomplete. Prefer another node, or a newer backup.\n" +
 				kill + move + "port67d init" + from + "port67d run",
 		},

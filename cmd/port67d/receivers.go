@@ -14,7 +14,7 @@ import (
 // leader.
 func (n *node) newEventNotifier() *notify.Notifier {
 	return notify.New(notify.Options{
-		Leads: n.agreement.Leads, Reader: n.agreement, Proposer: n.agreement, Follow: n.agreement.HistoryFrom,
+		Leads: n.cluster.Leads, Reader: n.cluster, Proposer: n.cluster, Follow: n.cluster.HistoryFrom,
 		Teller: n.admin.Teller(), Observer: n.counts, Connect: n.connect, Log: n.log,
 	})
 }
@@ -23,7 +23,7 @@ func (n *node) newEventNotifier() *notify.Notifier {
 func (n *node) connect(r *config.Receiver, key *receiver.Key) (notify.Client, error) {
 	return notify.NewClient(r, key, notify.Origin{
 		Node: n.settings.Name, Version: version(),
-		Identity: func() (*tls.Certificate, error) { return n.agreement.Certificate(nil) },
+		Identity: func() (*tls.Certificate, error) { return n.cluster.Certificate(nil) },
 	})
 }
 

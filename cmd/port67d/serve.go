@@ -19,7 +19,7 @@ const heapUnused = 40 << 20
 // serve builds the node that s describes, and runs it until it stops. A node that has rejoined as a new
 // member is rebuilt in the same process, as after a restart.
 func serve(ctx context.Context, s nodeSettings, log *slog.Logger) error {
-	signals := endings()
+	signals := stopSignals()
 	defer signal.Stop(signals)
 	heap := make([]byte, heapUnused)
 	defer runtime.KeepAlive(heap)
@@ -29,7 +29,7 @@ func serve(ctx context.Context, s nodeSettings, log *slog.Logger) error {
 		if err != nil {
 			return err
 		}
-		log.Info("node starting", "name", s.Name, "id", n.agreement.Self(), "version", version())
+		log.Info("node starting", "name", s.Name, "id", n.cluster.Self(), "version", version())
 		err = n.lifecycle(notifier{os.Getenv("NOTIFY_SOCKET")}).run(ctx, signals)
 		if !errors.Is(err, cluster.ErrReplaced) {
 			return err

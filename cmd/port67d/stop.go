@@ -20,9 +20,10 @@ const leaveTime = 8 * time.Second
 // errStopNow stops all components at once, after a second signal.
 var errStopNow = errors.New("second signal: stopped without draining")
 
-// endings returns the channel for the signals that stop a node. SIGHUP is one of them, unless it is ignored,
-// as under nohup. SIGPIPE is ignored, so that clients are still served when the reader of the log is gone.
-func endings() chan os.Signal {
+// stopSignals returns the channel for the signals that stop a node. SIGHUP is one of them, unless it is
+// ignored, as under nohup. SIGPIPE is ignored, so that clients are still served when the reader of the log is
+// gone.
+func stopSignals() chan os.Signal {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt)
 	if !signal.Ignored(syscall.SIGHUP) {
@@ -32,17 +33,17 @@ func endings() chan os.Signal {
 	return signals
 }
 
-// part is a component that runs until its context is canceled, and returns when it has stopped.
-type part struct {
+// component is a component that runs until its context is canceled, and returns when it has stopped.
+type component struct {
 	name string
 	run  func(context.Context) error
 }
 
 // lifecycle starts and stops the components of a node in the right order.
 type lifecycle struct {
-	agreement part   // stops last, so that exchanges in progress can be committed
-	front     []part // listeners of all kinds
-	aside     []part // background tasks; they stop together with front
+	agreement component   // stops last, so that exchanges in progress can be committed
+	front     []component // listeners of all kinds
+	aside     []component // background tasks; they stop together with front
 	// leave hands buckets and leadership to the other nodes.
 	leave func(context.Context) error
 	tell  func(states string) error // notifies the service manager
@@ -59,7 +60,7 @@ func (l lifecycle) run(ctx context.Context, signals <-chan os.Signal) error {
 	front, stopFront := context.WithCancel(ctx)
 	defer stopFront()
 	var fronts sync.WaitGroup
-	start := func(ctx context.Context, p part) {
+	start := func(ctx context.Context, p component) {
 		group.Go(func() error {
 			if err := p.run(ctx); err != nil && !errors.Is(err, context.Canceled) {
 				l.log.Error("node component failed", "part", p.name, "error", err)

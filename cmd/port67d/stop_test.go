@@ -31,8 +31,8 @@ func (s *stages) add(what string) {
 	s.list = append(s.list, what)
 }
 
-func (s *stages) part(name string) part {
-	return part{name, func(ctx context.Context) error {
+func (s *stages) part(name string) component {
+	return component{name, func(ctx context.Context) error {
 		<-ctx.Done()
 		s.add(name)
 		return ctx.Err()
@@ -41,18 +41,18 @@ func (s *stages) part(name string) part {
 
 func (s *stages) lifecycle(leave func(context.Context) error) lifecycle {
 	return lifecycle{
-		agreement: s.part("agreement"), front: []part{s.part("listener")}, leave: leave,
+		agreement: s.part("agreement"), front: []component{s.part("listener")}, leave: leave,
 		tell: func(states string) error { s.add(states); return nil },
 		log:  slog.New(slog.DiscardHandler),
 	}
 }
 
 // Closing the node's terminal stops the node gracefully. Closing its log output does not stop it.
-func TestEndings(t *testing.T) {
+func TestStopSignals(t *testing.T) {
 	if signal.Ignored(syscall.SIGHUP) {
 		t.Skip("this test runs under nohup")
 	}
-	signals := endings()
+	signals := stopSignals()
 	defer signal.Reset(syscall.SIGPIPE)
 	defer signal.Stop(signals)
 	if !signal.Ignored(syscall.SIGPIPE) {
@@ -117,7 +117,7 @@ func TestLifecycle_FailureEndsAll(t *testing.T) {
 	var s stages
 	broken := errors.New("disk: no space left")
 	l := s.lifecycle(func(context.Context) error { t.Error("left"); return nil })
-	l.agreement = part{"agreement", func(context.Context) error { return broken }}
+	l.agreement = component{"agreement", func(context.Context) error { return broken }}
 	if err := l.run(t.Context(), nil); !errors.Is(err, broken) {
 		t.Errorf("ended with %v, want %v", err, broken)
 	}
@@ -133,7 +133,7 @@ func TestNotifier(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := (notifier{path}).tell("READY=1"); err != nil {
+	if err := (notifier{path}).send("READY=1"); err != nil {
 		t.Fatal(err)
 	}
 	buf := make([]byte, 64)
@@ -141,7 +141,7 @@ func TestNotifier(t *testing.T) {
 	if err != nil || string(buf[:n]) != "READY=1" {
 		t.Errorf("the service manager heard %q, %v", buf[:n], err)
 	}
-	if err := (notifier{}).tell("READY=1"); err != nil {
+	if err := (notifier{}).send("READY=1"); err != nil {
 		t.Errorf("without a service manager: %v", err)
 	}
 }
