@@ -65,17 +65,8 @@ func (s *encryptionFlags) request(c *cobra.Command) (*adminv1.CreateBackupReques
 	return req, err
 }
 
-// backupCreate returns the command that downloads a backup.
-func (t *tool) backupCreate() *cobra.Command {
-	var s encryptionFlags
-	var dir string
-	var keep int
-	var incremental bool
-	c := &cobra.Command{
-		Use:   "create [FILE]",
-		Short: "Create a backup while the cluster is running",
-		Long: `Create a backup while the cluster is running. FILE must not exist yet; it appears only
-when it is complete and its signature has been verified.
+const backupCreateHelp = `Create a backup while the cluster is running. FILE must not exist yet; it appears
+only when it is complete and its signature has been verified.
 
 With --directory, the file is named after the cluster, the time and the node. Add --keep
 to delete this cluster's oldest backups in the directory once the new backup is
@@ -89,7 +80,18 @@ newest backup ends.
 
 Store the identity or the passphrase separately from the backups: you cannot restore
 without it, and anybody who has both can control the cluster. age-keygen creates an
-identity and shows its recipient, which is the public key.`,
+identity and shows its recipient, which is the public key.`
+
+// backupCreate returns the command that downloads a backup.
+func (t *tool) backupCreate() *cobra.Command {
+	var s encryptionFlags
+	var dir string
+	var keep int
+	var incremental bool
+	c := &cobra.Command{
+		Use:   "create [FILE]",
+		Short: "Create a backup while the cluster is running",
+		Long:  backupCreateHelp,
 		Example: `  dhcpctl backup create port67.backup --recipient age1…
   dhcpctl backup create --directory /var/backups/port67 --keep 14 --recipient age1…
   dhcpctl backup create --directory /var/backups/port67 --incremental --recipient age1…`,
