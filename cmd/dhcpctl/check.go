@@ -16,7 +16,8 @@ import (
 	"port67/server/findings"
 )
 
-// level is how a check ends for a monitoring system, and its exit code (Monitoring Plugins guidelines).
+// level is the state of a check for a monitoring system, and also its exit code (Monitoring Plugins
+// guidelines).
 type level int
 
 // The levels.
@@ -24,68 +25,73 @@ const (
 	levelOK level = iota
 	levelWarning
 	levelCritical
-	levelUnknown // The check could not be made.
+	levelUnknown // The check could not be run.
 )
 
 // String returns the word that monitoring systems show.
 func (l level) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[l] }
 
-// checked is what a check says: in one line, with performance data behind a bar.
-type checked struct {
+// checkResult is the result of a check. It is printed as one line, with the performance data after a vertical
+// bar.
+type checkResult struct {
 	level level
 	text  string
 	data  []string // as in 'label'=value;warning;critical;min;max
 }
 
-// checkNoun is everything that monitoring systems run. Whatever goes wrong there is said in their form.
+// checkNoun returns the commands for monitoring systems. They also report their own errors in the plugin
+// format.
 func (t *tool) checkNoun() *cobra.Command {
 	c := noun("check", "Check the cluster from a monitoring system",
 		`Check the cluster from Nagios, Icinga, Checkmk and other systems that run monitoring
 plugins. A check prints one line with performance data. Its exit code is 0 for OK, 1 for
-WARNING, 2 for CRITICAL, and 3 for UNKNOWN if it could not check.
+WARNING, 2 for CRITICAL, and 3 for UNKNOWN if the check could not be run.
 
--o nagios is the default here; json and yaml say the same for programs.`,
+-o nagios is the default here; json and yaml give the same result for programs.`,
 		t.checkPools(), t.checkCluster())
-	c.RunE = func(c *cobra.Command, args []string) error { return t.tell(unchecked(nounOnly(c, args))) }
-	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return t.tell(unchecked(err)) })
+	c.RunE = func(c *cobra.Command, args []string) error {
+		return t.printResult(unknownResult(nounOnly(c, args)))
+	}
+	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return t.printResult(unknownResult(err)) })
 	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		if t.format == "nagios" {
 			t.format = "table"
 		}
 		if err := t.checkFlags(c); err != nil {
-			return t.tell(unchecked(err))
+			return t.printResult(unknownResult(err))
 		}
 		return nil
 	}
 	return c
 }
 
-// check makes c a check. It has no arguments.
-func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checked, error)) *cobra.Command {
+// check sets up c as a monitoring check without arguments.
+func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checkResult, error)) *cobra.Command {
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := exactly()(c, args); err != nil {
-			return t.tell(unchecked(err))
+			return t.printResult(unknownResult(err))
 		}
 		out, err := run(c)
 		if err != nil {
-			out = t.unanswered(err)
+			out = t.errorResult(err)
 		}
-		return t.tell(out)
+		return t.printResult(out)
 	}
 	return c
 }
 
-// unchecked says why nothing was checked.
-func unchecked(err error) checked { return checked{level: levelUnknown, text: err.Error()} }
+// unknownResult returns the UNKNOWN result for an error that prevented the check.
+func unknownResult(err error) checkResult { return checkResult{level: levelUnknown, text: err.Error()} }
 
-// unanswered says that no node answers, which clients may notice, or what else kept this one from checking.
-func (t *tool) unanswered(err error) checked {
+// errorResult converts an error into a result. The result is CRITICAL if no node answers, because clients may
+// be affected, and UNKNOWN otherwise.
+func (t *tool) errorResult(err error) checkResult {
 	var usage *usageError
 	if errors.As(err, &usage) {
-		return unchecked(err)
+		return unknownResult(err)
 	}
-	out := checked{level: levelUnknown, text: t.link.inWords(err)}
+	out := checkResult{level: levelUnknown, text: t.link.describeError(err)}
 	code := status.Code(err)
 	if (code == codes.Unavailable || code == codes.DeadlineExceeded) && t.link.trustErr.Load() == nil {
 		out.level = levelCritical
@@ -93,8 +99,8 @@ func (t *tool) unanswered(err error) checked {
 	return out
 }
 
-// tell prints what a check says, and ends with its exit code.
-func (t *tool) tell(c checked) error {
+// printResult prints the result of a check, and returns an error with its exit code unless the result is OK.
+func (t *tool) printResult(c checkResult) error {
 	err := t.showFields([]field{
 		{"state", scalar(c.level.String())}, {"exit_code", scalar(int(c.level))}, {"text", scalar(c.text)},
 		{"performance", scalar(strings.Join(c.data, " "))},
@@ -112,62 +118,63 @@ func (t *tool) tell(c checked) error {
 	return &doneError{int(c.level)}
 }
 
-// The use of pools from which on there is a warning, and then a problem, in per cent.
+// The default thresholds for pool usage, in percent.
 const (
 	usualWarning  = "80"
 	usualCritical = "95"
 )
 
-// checkPools checks how full the pools are.
+// checkPools returns the command that checks pool usage.
 func (t *tool) checkPools() *cobra.Command {
 	var warning, critical, subnet string
 	c := t.check(&cobra.Command{
 		Use:   "pools",
 		Short: "Check how full the pools are",
-		Long: `Check how full the pools are, of addresses of IPv4 and IPv6 and of prefixes. The fullest
-ones are named first. An address counts as used if no other client can get it now.
+		Long: `Check how full the IPv4, IPv6 and prefix pools are. The fullest pools are listed first.
+An address counts as used if no other client can get it now.
 
-The node that answers uses its own copy, so the check also works without a quorum.`,
+The node that answers uses its local copy of the data, so the check also works without a
+quorum.`,
 		Example: `  dhcpctl check pools -o nagios
   dhcpctl check pools --warning 70 --critical 90 --subnet 10.67.0.0/16`,
-	}, func(c *cobra.Command) (checked, error) {
+	}, func(c *cobra.Command) (checkResult, error) {
 		limits, err := parseLimits(warning, critical)
 		if err != nil {
-			return checked{}, usagef(c, "%v", err)
+			return checkResult{}, usagef(c, "%v", err)
 		}
 		all, err := t.allSubnets(c, true)
 		if err != nil {
-			return checked{}, err
+			return checkResult{}, err
 		}
 		list := all.GetSubnets()
 		if subnet != "" {
 			list = slices.DeleteFunc(list, func(s *adminv1.Subnet) bool { return s.GetPrefix() != subnet })
 			if len(list) == 0 {
-				return checked{}, usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
+				return checkResult{}, usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
 			}
 		}
 		return limits.pools(list), nil
 	})
 	c.Flags().StringVar(&warning, "warning", usualWarning,
-		"per cent of a pool in use from which on it is WARNING")
+		"pool usage in percent at which the state is WARNING")
 	c.Flags().StringVar(&critical, "critical", usualCritical,
-		"per cent of a pool in use from which on it is CRITICAL")
+		"pool usage in percent at which the state is CRITICAL")
 	c.Flags().StringVar(&subnet, "subnet", "", "only the pools of this subnet")
 	return c
 }
 
-// limits are shares of a pool in per cent.
-type limits struct{ warning, critical uint64 }
+// thresholds are the thresholds for pool usage, in percent.
+type thresholds struct{ warning, critical uint64 }
 
-// parseLimits reads them as in 80 or 80%.
-func parseLimits(warning, critical string) (l limits, err error) {
+// parseLimits parses the thresholds, which are written as 80 or 80%.
+func parseLimits(warning, critical string) (l thresholds, err error) {
 	for _, f := range []struct {
 		name, text string
 		to         *uint64
 	}{{"warning", warning, &l.warning}, {"critical", critical, &l.critical}} {
 		*f.to, err = strconv.ParseUint(strings.TrimSuffix(f.text, "%"), 10, 8)
 		if err != nil || *f.to == 0 || *f.to > 100 {
-			return l, fmt.Errorf("--%s %s: write per cent, from 1 to 100", f.name, f.text)
+			return l, fmt.Errorf("--%s %s: must be a percentage from 1 to 100", f.name, f.text)
 		}
 	}
 	if l.warning > l.critical {
@@ -176,34 +183,34 @@ func parseLimits(warning, critical string) (l limits, err error) {
 	return l, nil
 }
 
-// filled is a pool, and how much of it is used in per cent, rounded down.
-type filled struct {
+// poolUsage is a pool's name and its usage in percent, rounded down.
+type poolUsage struct {
 	name  string
 	share uint64
 }
 
-// fullestMax is how many pools are named.
+// fullestMax is the maximum number of pools that the result names.
 const fullestMax = 3
 
 // pools checks the pools of subnets.
-func (l limits) pools(subnets []*adminv1.Subnet) checked {
-	var all []filled
+func (l thresholds) pools(subnets []*adminv1.Subnet) checkResult {
+	var all []poolUsage
 	for _, s := range subnets {
 		for _, p := range s.GetPools() {
 			if share, ok := shareOf(p.GetUsage()); ok {
-				all = append(all, filled{poolWords(p), share})
+				all = append(all, poolUsage{poolWords(p), share})
 			}
 		}
 	}
 	if len(all) == 0 {
-		return checked{level: levelUnknown, text: "there are no pools: add them to the configuration"}
+		return checkResult{level: levelUnknown, text: "there are no pools: add them to the configuration"}
 	}
-	var out checked
+	var out checkResult
 	for _, p := range all {
 		out.data = append(out.data, fmt.Sprintf("'%s'=%d%%;%d;%d;0;100", p.name, p.share, l.warning, l.critical))
 	}
-	slices.SortStableFunc(all, func(a, b filled) int { return cmp.Compare(b.share, a.share) })
-	full := slices.IndexFunc(all, func(p filled) bool { return p.share < l.warning })
+	slices.SortStableFunc(all, func(a, b poolUsage) int { return cmp.Compare(b.share, a.share) })
+	full := slices.IndexFunc(all, func(p poolUsage) bool { return p.share < l.warning })
 	if full < 0 {
 		full = len(all)
 	}
@@ -227,25 +234,26 @@ func (l limits) pools(subnets []*adminv1.Subnet) checked {
 	return out
 }
 
-// checkCluster checks quorum and nodes.
+// checkCluster returns the command that checks the quorum and the nodes.
 func (t *tool) checkCluster() *cobra.Command {
 	return t.check(&cobra.Command{
 		Use:   "cluster",
-		Short: "Check quorum, nodes, and what keeps clients from being served",
-		Long: `Check the quorum, the nodes, and what keeps clients from being served, as dhcpctl doctor
-does under "cluster". The first problem is told with what to do about it.`,
+		Short: "Check the quorum, the nodes, and problems that affect clients",
+		Long: `Check the quorum, the nodes, and problems that prevent clients from being served. These
+are the "cluster" checks of dhcpctl doctor. The most serious problem is shown with its
+remedy.`,
 		Example: "  dhcpctl check cluster -o nagios",
-	}, func(c *cobra.Command) (checked, error) {
+	}, func(c *cobra.Command) (checkResult, error) {
 		st, err := t.status(c)
 		if err != nil {
-			return checked{}, err
+			return checkResult{}, err
 		}
-		return checkedCluster(st), nil
+		return clusterResult(st), nil
 	})
 }
 
-// checkedCluster says what a cluster has, the worst first.
-func checkedCluster(st *adminv1.GetStatusResponse) checked {
+// clusterResult converts the cluster's status into a result that reports the most serious finding.
+func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 	var found []findings.Finding
 	for _, f := range findings.Examine(&findings.Facts{Status: st}) {
 		if f.Check == "cluster" {
@@ -253,7 +261,7 @@ func checkedCluster(st *adminv1.GetStatusResponse) checked {
 		}
 	}
 	slices.SortStableFunc(found, func(a, b findings.Finding) int { return cmp.Compare(b.Verdict, a.Verdict) })
-	out := checked{text: found[0].Text}
+	out := checkResult{text: found[0].Text}
 	switch found[0].Verdict {
 	case findings.Problem:
 		out.level = levelCritical

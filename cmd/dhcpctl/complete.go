@@ -11,22 +11,22 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// offersMax is how many addresses are offered to the shell at most: nobody reads more.
-const offersMax = 50
+// completionsMax is the maximum number of completions requested from a node. A longer list would not be read.
+const completionsMax = 50
 
-// wordsTime is how long the shell waits for words from a node.
-const wordsTime = 3 * time.Second
+// completionTimeout is the timeout for fetching completions from a node.
+const completionTimeout = 3 * time.Second
 
-// completer is what cobra asks for the words that can stand next.
+// completer is the function that cobra calls to get completions.
 type completer = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective)
 
-// completionCommand prints the completion script of a shell.
+// completionCommand returns the command that prints a shell completion script.
 func (t *tool) completionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish",
-		Short: "Print the completion script of a shell",
-		Long: `Print the completion script of a shell. It completes commands, flags and contexts, and,
-if a node can be reached, also names of nodes, subnets, addresses, reservations and
+		Short: "Print a shell completion script",
+		Long: `Print a shell completion script. The script completes commands, flags and contexts. If a
+node can be reached, it also completes node names, subnets, addresses, reservations and
 revisions.`,
 		Example: `  dhcpctl completion bash > /etc/bash_completion.d/dhcpctl
   dhcpctl completion zsh > "${fpath[1]}/_dhcpctl"
@@ -42,29 +42,30 @@ revisions.`,
 			case "fish":
 				return c.Root().GenFishCompletion(t.out, true)
 			}
-			return usagef(c, "completion %s: one of bash, zsh, fish", args[0])
+			return usagef(c, "completion %s: must be bash, zsh or fish", args[0])
 		},
 	}
 }
 
-// complete adds completions to a command and all below it: an argument by its name in the usage, a flag by
-// its own. A command that has some already keeps them.
+// complete adds completions to a command and its subcommands. Arguments are recognized by their name in the
+// usage line, and flags by the flag name. Existing completions are kept.
 func (t *tool) complete(c *cobra.Command) {
 	if !c.HasParent() {
 		formats := cobra.FixedCompletions(outputFormats(), cobra.ShellCompDirectiveNoFileComp)
 		_ = c.RegisterFlagCompletionFunc("output", formats) // It fails only for flags that do not exist.
 		_ = c.RegisterFlagCompletionFunc("context", func(c *cobra.Command, _ []string, begin string,
 		) ([]string, cobra.ShellCompDirective) {
-			return t.offer(t.contextNames)(c, nil, begin)
+			return t.completeWith(t.contextNames)(c, nil, begin)
 		})
 	}
 	for _, sub := range c.Commands() {
 		t.complete(sub)
 	}
 	words := map[string]completer{
-		"NODE": t.offer(t.nodeNames), "PREFIX": t.offer(t.subnetPrefixes), "ADDRESS": t.offer(t.leaseAddresses),
-		"ADDRESS|CLIENT": t.offer(t.leaseAddresses), "KEY": t.offer(t.reservationKeys),
-		"ZONE": t.offer(t.zoneNames), "REVISION": t.offer(t.revisionNumbers), "FILE": yamlFiles,
+		"NODE": t.completeWith(t.nodeNames), "PREFIX": t.completeWith(t.subnetPrefixes),
+		"ADDRESS":        t.completeWith(t.leaseAddresses),
+		"ADDRESS|CLIENT": t.completeWith(t.leaseAddresses), "KEY": t.completeWith(t.reservationKeys),
+		"ZONE": t.completeWith(t.zoneNames), "REVISION": t.completeWith(t.revisionNumbers), "FILE": yamlFiles,
 	}
 	_, argument, _ := strings.Cut(c.Use, " ")
 	if f := words[strings.Trim(argument, "[]")]; f != nil && c.ValidArgsFunction == nil {
@@ -73,7 +74,8 @@ func (t *tool) complete(c *cobra.Command) {
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for flag, f := range map[string]completer{
-		"subnet": t.offer(t.subnetPrefixes), "link": t.offer(t.subnetPrefixes), "node": t.offer(t.nodeNames),
+		"subnet": t.completeWith(t.subnetPrefixes), "link": t.completeWith(t.subnetPrefixes),
+		"node":   t.completeWith(t.nodeNames),
 		"status": cobra.FixedCompletions(leaseStatuses(), cobra.ShellCompDirectiveNoFileComp),
 		"family": cobra.FixedCompletions([]string{"ipv4", "ipv6"}, cobra.ShellCompDirectiveNoFileComp),
 		"kind":   cobra.FixedCompletions(eventKinds(), cobra.ShellCompDirectiveNoFileComp),
@@ -84,14 +86,14 @@ func (t *tool) complete(c *cobra.Command) {
 	}
 }
 
-// yamlFiles lets the shell offer YAML files.
+// yamlFiles completes the names of YAML files.
 func yamlFiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return []string{"yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt
 }
 
-// offer makes a completer out of what lists words that begin with a text. A node that cannot be reached
-// offers nothing: the shell is no place for errors.
-func (t *tool) offer(list func(c *cobra.Command, begin string) ([]string, error)) completer {
+// completeWith builds a completer from a function that lists candidates for a prefix. If no node can be
+// reached, there are no completions, because error messages would disturb the command line.
+func (t *tool) completeWith(list func(c *cobra.Command, begin string) ([]string, error)) completer {
 	return func(c *cobra.Command, args []string, begin string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -105,10 +107,10 @@ func (t *tool) offer(list func(c *cobra.Command, begin string) ([]string, error)
 	}
 }
 
-// nodeNames lists the members.
+// nodeNames lists the names of the nodes.
 func (t *tool) nodeNames(c *cobra.Command, _ string) (names []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.ListNodes,
-		&adminv1.ListNodesRequest{})
+	resp, err := call(t, c, completionTimeout, adminv1.NewClusterServiceClient,
+		adminv1.ClusterServiceClient.ListNodes, &adminv1.ListNodesRequest{})
 	for _, n := range resp.GetNodes() {
 		names = append(names, n.GetName())
 	}
@@ -126,19 +128,20 @@ func (t *tool) subnetPrefixes(c *cobra.Command, _ string) (prefixes []string, er
 
 // leaseAddresses lists addresses that have leases.
 func (t *tool) leaseAddresses(c *cobra.Command, begin string) (addresses []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewLeaseServiceClient, adminv1.LeaseServiceClient.ListLeases,
-		&adminv1.ListLeasesRequest{Search: begin, PageSize: offersMax, Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewLeaseServiceClient,
+		adminv1.LeaseServiceClient.ListLeases,
+		&adminv1.ListLeasesRequest{Search: begin, PageSize: completionsMax, Stale: true})
 	for _, l := range resp.GetLeases() {
 		addresses = append(addresses, l.GetAddress())
 	}
 	return addresses, err
 }
 
-// reservationKeys lists what reservations can be named by.
+// reservationKeys lists the addresses and hardware addresses that identify reservations.
 func (t *tool) reservationKeys(c *cobra.Command, begin string) (keys []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewReservationServiceClient,
+	resp, err := call(t, c, completionTimeout, adminv1.NewReservationServiceClient,
 		adminv1.ReservationServiceClient.ListReservations,
-		&adminv1.ListReservationsRequest{Search: begin, PageSize: offersMax, Stale: true})
+		&adminv1.ListReservationsRequest{Search: begin, PageSize: completionsMax, Stale: true})
 	for _, r := range resp.GetReservations() {
 		for _, key := range append([]string{r.GetAddress()}, r.GetHardware()...) {
 			if key != "" {
@@ -151,7 +154,7 @@ func (t *tool) reservationKeys(c *cobra.Command, begin string) (keys []string, e
 
 // zoneNames lists the zones into which names are written.
 func (t *tool) zoneNames(c *cobra.Command, _ string) (zones []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
+	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
 		&adminv1.ListZonesRequest{Stale: true})
 	for _, z := range resp.GetZones() {
 		zones = append(zones, z.GetName())
@@ -161,8 +164,8 @@ func (t *tool) zoneNames(c *cobra.Command, _ string) (zones []string, err error)
 
 // zoneKeyNames lists the keys for DNS servers.
 func (t *tool) zoneKeyNames(c *cobra.Command, _ string) (keys []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZoneKeys,
-		&adminv1.ListZoneKeysRequest{Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient,
+		adminv1.NameServiceClient.ListZoneKeys, &adminv1.ListZoneKeysRequest{Stale: true})
 	for _, k := range resp.GetKeys() {
 		keys = append(keys, k.GetName())
 	}
@@ -171,8 +174,8 @@ func (t *tool) zoneKeyNames(c *cobra.Command, _ string) (keys []string, err erro
 
 // troubledNames lists names that cannot be resolved.
 func (t *tool) troubledNames(c *cobra.Command, begin string) (found []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListNames,
-		&adminv1.ListNamesRequest{Search: begin, Troubled: true, PageSize: offersMax, Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListNames,
+		&adminv1.ListNamesRequest{Search: begin, Troubled: true, PageSize: completionsMax, Stale: true})
 	for _, n := range resp.GetNames() {
 		found = append(found, n.GetName())
 	}
@@ -181,8 +184,8 @@ func (t *tool) troubledNames(c *cobra.Command, begin string) (found []string, er
 
 // revisionNumbers lists the revisions with their comments, newest first.
 func (t *tool) revisionNumbers(c *cobra.Command, _ string) (numbers []string, err error) {
-	resp, err := call(t, c, wordsTime, adminv1.NewConfigServiceClient, adminv1.ConfigServiceClient.ListRevisions,
-		&adminv1.ListRevisionsRequest{Stale: true})
+	resp, err := call(t, c, completionTimeout, adminv1.NewConfigServiceClient,
+		adminv1.ConfigServiceClient.ListRevisions, &adminv1.ListRevisionsRequest{Stale: true})
 	for _, r := range resp.GetRevisions() {
 		numbers = append(numbers, fmt.Sprintf("%d\t%s", r.GetRevision(), r.GetComment()))
 	}

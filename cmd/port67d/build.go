@@ -36,26 +36,27 @@ import (
 	"port67/storage/config"
 )
 
-// node is everything one node of the service is made of.
+// node holds all components of a running node.
 type node struct {
 	settings  nodeSettings
 	log       *slog.Logger
-	agreement agreement
-	spine     *server.Server
+	cluster   clusterAdapter
+	server    *server.Server
 	rarp      *server.RARP
 	listener  clientListener
 	bulk      *bulk.Listener
 	admin     *admin.Server
 	counts    *metrics.Metrics
 	readiness readiness
-	pages     net.Listener   // of /metrics, /healthz and /readyz; nil: off
-	leaseLog  *leaselog.Log  // nil: none is written
-	tracer    *traces.Tracer // nil: nobody wants traces
+	pages     net.Listener   // listener for /metrics, /healthz and /readyz; nil if off
+	leaseLog  *leaselog.Log  // nil if the lease log is off
+	tracer    *traces.Tracer // nil if tracing is off
 }
 
-// build makes a node from bottom to top: the sockets for clients first, because that they are taken is the
-// most common mistake and nothing has happened then; the agreement on the data folder; the server between the
-// two; and what operators see. Nothing runs yet: what is built here calls back only once it runs.
+// build creates the components of a node from the bottom up. The client sockets come first, because a port in
+// use is the most common error, and nothing has to be undone at that point. Then come the cluster node with
+// its data folder, the server that connects the two, and the interfaces for operators. Nothing runs yet, so
+// no callback is called during build.
 func build(s nodeSettings, log *slog.Logger) (*node, error) {
 	n := &node{settings: s, log: log}
 	if err := n.open(); err != nil {
@@ -70,8 +71,8 @@ func (n *node) open() (err error) {
 	n.readiness = readiness{file: s.ReadyFile, why: n.unready, log: log}
 	n.counts = metrics.New(metrics.Options{
 		Version: version(), Reader: n, Stats: n.stats,
-		Probes:   func() server.ProbeStats { return n.spine.ProbeStats() },
-		Foreign:  func() []server.ForeignServer { return n.spine.ForeignServers() },
+		Probes:   func() server.ProbeStats { return n.server.ProbeStats() },
+		Foreign:  func() []server.ForeignServer { return n.server.ForeignServers() },
 		Unserved: func() map[string]string { return n.listener.Unserved() }, Impairments: n.impairments,
 		Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
 	})
@@ -80,25 +81,25 @@ func (n *node) open() (err error) {
 	if err = n.listen(messages); err != nil {
 		return err
 	}
-	n.agreement.Node, err = cluster.Open(breakable(cluster.Options{
+	n.cluster.Node, err = cluster.Open(breakable(cluster.Options{
 		Dir: s.Data, Node: info(s, n.listener.Addresses()), Logger: log, Observer: n.counts,
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
 		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard,
-		OnOffer: func() []cluster.Handled { return onOffer(n.spine) },
+		OnOffer: func() []cluster.Handled { return onOffer(n.server) },
 	}))
 	if err != nil {
 		return err
 	}
-	n.agreement.heardBy = n.heardBy
-	n.spine = n.newSpine()
+	n.cluster.heardBy = n.heardBy
+	n.server = n.newServer()
 	n.rarp = server.NewRARP(server.RARPOptions{
-		Self: n.agreement.Self(), Cluster: n.agreement.ClusterID(), Reader: n.agreement, Timekeeper: n.agreement,
-		Notifier: n.agreement, Sender: n.listener, Observer: n.counts, Clock: clock.System{}, Logger: log,
+		Self: n.cluster.Self(), Cluster: n.cluster.ClusterID(), Reader: n.cluster, Timekeeper: n.cluster,
+		Notifier: n.cluster, Sender: n.listener, Observer: n.counts, Clock: clock.System{}, Logger: log,
 	})
 	n.bulk = bulk.New(bulk.Options{
-		Server: asked{n.spine, n.agreement}, Addresses: n.listener.Reached, Observer: n.counts, Log: log,
-		Identity: n.agreement.identity,
+		Server: leasequeryServer{n.server, n.cluster}, Addresses: n.listener.Reached, Observer: n.counts, Log: log,
+		Identity: n.cluster.identity,
 	})
 	n.leaseLog = n.newLeaseLog()
 	var provider *signin.Provider
@@ -106,17 +107,17 @@ func (n *node) open() (err error) {
 		provider = signin.New(s.SignIn)
 	}
 	n.admin, err = admin.NewServer(admin.Options{
-		Cluster: n.agreement, ListenTCP: listenTCP,
+		Cluster: n.cluster, ListenTCP: listenTCP,
 		Socket: s.AdminSocket, SocketGroup: s.AdminGroup, Listen: s.AdminListen,
-		Identity: n.agreement.identity, Log: log, Explainer: explainer{n.spine, n.listener, n.agreement},
-		Unserved: n.listener.Unserved, Recaller: n.spine, Tap: messages, Web: web, SignIn: provider,
+		Identity: n.cluster.identity, Log: log, Explainer: explainer{n.server, n.listener, n.cluster},
+		Unserved: n.listener.Unserved, Recaller: n.server, Tap: messages, Web: web, SignIn: provider,
 		Other:     keaPort(&s),
 		WayBack:   n.rebuildCommands,
 		Denied:    n.counts.Denied,
 		Missed:    n.counts.Missed,
 		Exchanges: n.exchanges, Examine: n.examine, Traffic: n.traffic, CheckZone: checkZone, CheckKey: checkKey,
 		TestReceiver: n.testReceiver,
-		Foreign:      func() []admin.ForeignServer { return foreignServers(n.spine.ForeignServers()) },
+		Foreign:      func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
 	})
 	if err != nil {
 		return err
@@ -126,7 +127,8 @@ func (n *node) open() (err error) {
 	}
 	pages, err := listenTCP("tcp", s.MetricsListen)
 	if err != nil {
-		return fmt.Errorf("metrics listen %s: %w: choose another address or stop who uses it (ss -ltnp)",
+		return fmt.Errorf("metrics listen %s: %w: choose another address or stop the process that uses "+
+			"it (ss -ltnp)",
 			s.MetricsListen, err)
 	}
 	n.pages = gate.Bound(pages)
@@ -149,8 +151,8 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 	n.listener, err = n.openListener(listen.Options{
 		Interfaces: n.settings.Interfaces, Serve: serve, Serve6: serve6, Wanted6: n.wanted6, Log: n.log,
 		Tap:      messages,
-		Overhear: func(r server.OverheardReply) { n.spine.Overhear(r) },
-		Admit:    func(in server.Datagram) bool { return n.spine.Admit(in) },
+		Overhear: func(r server.OverheardReply) { n.server.Overhear(r) },
+		Admit:    func(in server.Datagram) bool { return n.server.Admit(in) },
 		Observer: n.counts, LinksOf: n.linksOf, Standby: standby{n},
 		RARP: listen.RARPOptions{
 			Wanted: func() bool { return n.rarp.Wanted() },
@@ -160,9 +162,9 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 	return err
 }
 
-// wanted6 says whether there are clients of IPv6 to serve.
+// wanted6 reports whether the configuration has an IPv6 subnet.
 func (n *node) wanted6() (wanted bool) {
-	n.agreement.Read(func(v storage.View) {
+	n.cluster.Read(func(v storage.View) {
 		wanted = v.Config() != nil && slices.ContainsFunc(v.Config().Subnets(), func(s *config.CompiledSubnet) bool {
 			return s.Prefix.Addr().Is6()
 		})
@@ -170,9 +172,9 @@ func (n *node) wanted6() (wanted bool) {
 	return wanted
 }
 
-// linksOf returns the interfaces that the subnet of an address names.
+// linksOf returns the interfaces that are configured for the subnet of an address.
 func (n *node) linksOf(a netip.Addr) (names []string) {
-	n.agreement.Read(func(v storage.View) {
+	n.cluster.Read(func(v storage.View) {
 		if v.Config() == nil {
 			return
 		}
@@ -183,22 +185,22 @@ func (n *node) linksOf(a netip.Addr) (names []string) {
 	return names
 }
 
-func (n *node) newSpine() *server.Server {
-	proposer, sender := server.Proposer(n.agreement), traces.Senders(n.listener)
+func (n *node) newServer() *server.Server {
+	proposer, sender := server.Proposer(n.cluster), traces.Senders(n.listener)
 	if n.tracer != nil {
 		proposer, sender = n.tracer.Proposer(proposer), n.tracer.Sender(sender)
 	}
 	return server.New(server.Options{
-		Self: n.agreement.Self(), Cluster: n.agreement.ClusterID(),
-		Reader: n.agreement, Proposer: proposer, Timekeeper: n.agreement,
-		Notifier: n.agreement, Sender: sender, Sender6: sender, Turns: n.listener, Observer: n.counts,
+		Self: n.cluster.Self(), Cluster: n.cluster.ClusterID(),
+		Reader: n.cluster, Proposer: proposer, Timekeeper: n.cluster,
+		Notifier: n.cluster, Sender: sender, Sender6: sender, Turns: n.listener, Observer: n.counts,
 		Clock: clock.System{}, Logger: n.log,
-		Changes: changes{n.agreement.Changes(), n.agreement},
+		Changes: changeFeed{n.cluster.Changes(), n.cluster},
 		Prober:  n.listener,
 	})
 }
 
-// newLeaseLog makes the lease log, if one is wanted.
+// newLeaseLog creates the lease log, or returns nil if it is off.
 func (n *node) newLeaseLog() *leaselog.Log {
 	s := n.settings
 	if s.LeaseLog == "" {
@@ -206,11 +208,11 @@ func (n *node) newLeaseLog() *leaselog.Log {
 	}
 	return leaselog.New(leaselog.Options{
 		Folder: s.LeaseLog, Size: s.LeaseLogSize, Keep: s.LeaseLogDays, Node: s.Name,
-		Cluster: n.agreement.ClusterID(), After: n.agreement.HistoryAfter, Logger: n.log,
+		Cluster: n.cluster.ClusterID(), After: n.cluster.HistoryAfter, Logger: n.log,
 	})
 }
 
-// info is what the node says of itself to the others.
+// info returns the description that the node publishes to the other nodes.
 func info(s nodeSettings, own []netip.Addr) cluster.NodeInfo {
 	return cluster.NodeInfo{
 		Name: s.Name, PeerListen: s.PeerListen.String(), PeerAdvertise: s.PeerAdvertise, AdminAddr: adminAddr(s),
@@ -218,46 +220,46 @@ func info(s nodeSettings, own []netip.Addr) cluster.NodeInfo {
 	}
 }
 
-// close closes the sockets of a node that was not run. The data folder is let go when the process ends.
+// close closes the sockets of a node that was never run. The data folder is unlocked when the process exits.
 func (n *node) close() {
 	if n.listener != nil {
 		n.listener.Close()
 	}
 	if n.admin != nil {
-		_ = n.admin.Close() // There is an error to tell already.
+		_ = n.admin.Close() // The caller already has an error to report.
 	}
 }
 
-// whileServing returns how a datagram is carried from the wire to its reply, if this node may speak at all.
+// whileServing wraps serve so that datagrams are dropped and counted while this node must not serve clients.
 func (n *node) whileServing(protocol answering.Family,
 	serve func(*server.Server, context.Context, server.Datagram) outcome.Outcome,
 ) traces.Serve {
 	return func(ctx context.Context, in server.Datagram) outcome.Outcome {
-		if !n.agreement.Serving() {
+		if !n.cluster.Serving() {
 			n.counts.Ended(answering.Kind{Family: protocol}, outcome.OutOfTouch, 0)
 			return outcome.OutOfTouch
 		}
-		return serve(n.spine, ctx, in)
+		return serve(n.server, ctx, in)
 	}
 }
 
-// Read lends the replicated state to the metrics.
-func (n *node) Read(f func(storage.View)) { n.agreement.Read(f) }
+// Read gives the metrics access to the replicated state.
+func (n *node) Read(f func(storage.View)) { n.cluster.Read(f) }
 
-// alive says why this process should be restarted: never, because what is hopeless ends it by itself.
+// alive is the liveness check. It always succeeds, because the process exits by itself after a fatal error.
 func (n *node) alive() error { return nil }
 
-// unready says why this node does not serve all clients.
+// unready returns the reason why this node does not serve all clients, or nil if it does.
 func (n *node) unready() error {
-	now := standing{
-		trouble: n.agreement.trouble(), inTouch: n.agreement.InTouch(), drained: n.agreement.Drained(),
-		shares: n.agreement.Shares(), name: n.settings.Name,
+	now := readinessInput{
+		trouble: n.cluster.trouble(), inTouch: n.cluster.InTouch(), drained: n.cluster.Drained(),
+		shares: n.cluster.Shares(), name: n.settings.Name,
 	}
-	n.agreement.Read(func(v storage.View) { now.configured = v.Revision() > 0 })
+	n.cluster.Read(func(v storage.View) { now.configured = v.Revision() > 0 })
 	if err := now.unready(); err != nil {
 		return err
 	}
-	for _, i := range admin.Impairments(n.agreement, admin.Exchanges{}) {
+	for _, i := range admin.Impairments(n.cluster, admin.Exchanges{}) {
 		if i.Kind == admin.ImpairedCommits {
 			return errors.New(i.Text)
 		}
@@ -265,56 +267,57 @@ func (n *node) unready() error {
 	return nil
 }
 
-// impairments counts what clients notice, by its kind.
+// impairments counts the problems that affect clients, by kind.
 func (n *node) impairments() map[string]int {
-	return admin.CountImpairments(admin.Impairments(n.agreement, n.exchanges()))
+	return admin.CountImpairments(admin.Impairments(n.cluster, n.exchanges()))
 }
 
-// lifecycle says how the parts of the node run and end.
+// lifecycle returns the node's components, grouped by the order in which they stop.
 func (n *node) lifecycle(manager notifier) lifecycle {
 	l := lifecycle{
-		agreement: part{"agreement", n.agreement.Run},
-		front: []part{
+		agreement: component{"agreement", n.cluster.Run},
+		front: []component{
 			{"DHCP listener", n.listener.Run}, {"bulk leasequery", n.bulk.Run},
 			{"names", n.newNames().Run}, {"notices", n.newNotifier().Run},
 			{"admin API", n.admin.Run},
 		},
-		aside: []part{
+		aside: []component{
 			{"addresses", n.followAddresses}, {"service addresses", n.holdAddresses}, {"probing", n.probeAhead},
 			{"names in zones", n.newWriter().Run}, {"event receivers", n.newEventNotifier().Run},
 			{"ready file", n.readiness.run},
 		},
-		leave: func(ctx context.Context) error { return n.readiness.leave(ctx, n.agreement.Leave) },
-		tell:  manager.tell, log: n.log,
+		leave: func(ctx context.Context) error { return n.readiness.leave(ctx, n.cluster.Leave) },
+		tell:  manager.send, log: n.log,
 	}
 	if n.pages != nil {
-		l.front = append(l.front, part{"metrics", func(ctx context.Context) error {
+		l.front = append(l.front, component{"metrics", func(ctx context.Context) error {
 			return n.counts.Run(ctx, n.pages)
 		}})
 	}
 	if n.tracer != nil {
-		l.aside = append(l.aside, part{"traces", n.tracer.Run})
+		l.aside = append(l.aside, component{"traces", n.tracer.Run})
 	}
 	if n.leaseLog != nil {
-		l.aside = append(l.aside, part{"lease log", n.leaseLog.Run})
+		l.aside = append(l.aside, component{"lease log", n.leaseLog.Run})
 	}
 	every, watched := watchdogEvery(os.Getenv("WATCHDOG_USEC"), os.Getenv("WATCHDOG_PID"), os.Getpid())
 	if watched {
-		l.aside = append(l.aside, part{"watchdog", func(ctx context.Context) error {
+		l.aside = append(l.aside, component{"watchdog", func(ctx context.Context) error {
 			return n.feedWatchdog(ctx, every, manager)
 		}})
 	}
 	return l
 }
 
-// followAddresses tells the cluster when this host's addresses change: they are server identifiers.
+// followAddresses notifies the cluster when this host's addresses change, because they are server
+// identifiers.
 func (n *node) followAddresses(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-n.listener.Changed():
-			n.agreement.SetAddresses(n.listener.Addresses())
+			n.cluster.SetAddresses(n.listener.Addresses())
 		}
 	}
 }
@@ -322,21 +325,21 @@ func (n *node) followAddresses(ctx context.Context) error {
 // holdEvery is the interval at which a node compares its service addresses with the state.
 const holdEvery = 125 * time.Millisecond
 
-// holdAddresses has this machine have the service addresses that are its turn. Who is out of touch with the
-// leader gives them up: somebody else has them by then.
+// holdAddresses keeps the service addresses that are assigned to this node on this machine. A node that has
+// lost contact with the leader releases them, because another node has taken them over by then.
 func (n *node) holdAddresses(ctx context.Context) error {
 	told := ""
 	for {
 		var mine []netip.Addr
-		if n.agreement.InTouch() {
-			n.agreement.Read(func(v storage.View) { mine = v.ServiceAddressesOf(n.agreement.Self()) })
+		if n.cluster.InTouch() {
+			n.cluster.Read(func(v storage.View) { mine = v.ServiceAddressesOf(n.cluster.Self()) })
 		}
 		trouble := ""
 		if err := n.listener.Hold(mine); err != nil {
 			trouble = err.Error()
 		}
 		if trouble != told && trouble != "" {
-			n.log.Warn("service addresses", "error", trouble)
+			n.log.Warn("service addresses could not be updated", "error", trouble)
 		}
 		told = trouble
 		select {
@@ -354,22 +357,22 @@ func (n *node) probeAhead(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-beat.After(time.Second):
-			if n.agreement.Serving() {
-				n.spine.ProbeAhead(ctx)
+			if n.cluster.Serving() {
+				n.server.ProbeAhead(ctx)
 			}
 		}
 	}
 }
 
-// feedWatchdog tells the service manager again and again that the node is not stuck: that its state can be
-// read.
+// feedWatchdog periodically notifies the service manager that the node is not stuck, which means that its
+// state can be read.
 func (n *node) feedWatchdog(ctx context.Context, every time.Duration, manager notifier) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
-		n.agreement.Read(func(storage.View) {})
-		if err := manager.tell("WATCHDOG=1"); err != nil {
-			n.log.Warn("service manager not told", "error", err)
+		n.cluster.Read(func(storage.View) {})
+		if err := manager.send("WATCHDOG=1"); err != nil {
+			n.log.Warn("cannot notify the service manager", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -379,16 +382,16 @@ func (n *node) feedWatchdog(ctx context.Context, every time.Duration, manager no
 	}
 }
 
-// stats is this node's part in the cluster, for the metrics.
+// stats returns this node's statistics for the metrics.
 func (n *node) stats() metrics.Stats {
-	s := n.agreement.stats()
+	s := n.cluster.stats()
 	if n.leaseLog != nil {
 		s.LeaseLogBehind = n.leaseLog.Behind()
 	}
 	return s
 }
 
-// traffic is what the metrics have counted, for administrators.
+// traffic returns the message counters of the metrics for the admin API.
 func (n *node) traffic() []admin.Traffic {
 	var out []admin.Traffic
 	n.counts.Packets(func(kind, outcome string, count uint64) {
@@ -397,31 +400,32 @@ func (n *node) traffic() []admin.Traffic {
 	return out
 }
 
-// exchanges are what the metrics have counted of them, for administrators.
+// exchanges returns the exchange counters of the metrics for the admin API.
 func (n *node) exchanges() (e admin.Exchanges) {
 	e.Ended, e.Answered, e.AnswerTime = n.counts.Exchanges()
 	e.Untaken, e.UntakenFor = n.counts.Untaken()
 	return e
 }
 
-// examine looks at this machine for administrators.
+// examine checks this machine's disk, certificate and clock for the admin API.
 func (n *node) examine() (admin.Examination, error) {
-	room, took, err := n.agreement.ExamineDisk()
+	room, took, err := n.cluster.ExamineDisk()
 	if err != nil {
 		return admin.Examination{}, err
 	}
-	cert, err := n.agreement.Certificate(nil)
+	cert, err := n.cluster.Certificate(nil)
 	if err != nil {
 		return admin.Examination{}, err
 	}
 	return admin.Examination{
 		DataFolder: n.settings.Data, FreeBytes: room.Free, TotalBytes: room.Total, SyncTime: took.Median,
-		CertificateExpires: cert.Leaf.NotAfter, Time: n.agreement.Time(),
+		CertificateExpires: cert.Leaf.NotAfter, Time: n.cluster.Time(),
 	}, nil
 }
 
-// identity is what this node shows on the admin port, and whom it believes there.
-func (a agreement) identity() (tls.Certificate, *x509.CertPool, error) {
+// identity returns the certificate that this node presents on the admin port, and the CAs that it trusts
+// there.
+func (a clusterAdapter) identity() (tls.Certificate, *x509.CertPool, error) {
 	cert, err := a.Certificate(nil)
 	if err != nil {
 		return tls.Certificate{}, nil, err
@@ -429,8 +433,8 @@ func (a agreement) identity() (tls.Certificate, *x509.CertPool, error) {
 	return *cert, a.CAPool(), nil
 }
 
-// trouble is why this node must not serve, in words; empty if it may.
-func (a agreement) trouble() string {
+// trouble returns the reason why this node must not serve clients, or "" if it may.
+func (a clusterAdapter) trouble() string {
 	s := a.Node.Status()
 	for _, m := range s.Members {
 		if m.Node.ID == s.Self {
@@ -440,13 +444,12 @@ func (a agreement) trouble() string {
 	return ""
 }
 
-// listenTCP listens at an address that this host may not have yet. At boot addresses come late, an IPv6 one
-// is tentative at first, and one that hosts share is here only now and then: none of that is to keep a node
-// down.
+// listenTCP listens on an address that this host may not have yet. The node must start even if an address
+// appears late at boot, is a tentative IPv6 address, or is shared between hosts and currently elsewhere.
 func listenTCP(network, address string) (net.Listener, error) {
 	config := net.ListenConfig{Control: func(network, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) {
-			// Where the kernel does not know the option, an address that is missing is an error.
+			// If the kernel does not support the option, a missing address makes Listen fail.
 			if strings.HasSuffix(network, "6") {
 				_ = unix.SetsockoptInt(int(fd), unix.SOL_IPV6, unix.IPV6_FREEBIND, 1)
 			} else {
@@ -457,24 +460,24 @@ func listenTCP(network, address string) (net.Listener, error) {
 	return config.Listen(context.Background(), network, address)
 }
 
-// warnOfAddresses says at which addresses nobody will reach the node, as this host does not have them.
+// warnOfAddresses logs a warning for each listen address that this host does not have.
 func warnOfAddresses(s nodeSettings, log *slog.Logger) {
 	own, err := net.InterfaceAddrs()
 	if err != nil {
-		return // Who is reached will show.
+		return // The warning is optional.
 	}
 	for _, p := range []struct{ key, address string }{
 		{"peer.listen", s.PeerListen.String()}, {"admin.listen", s.AdminListen},
 		{"metrics.listen", s.MetricsListen}, {"kea.listen", s.KeaListen},
 	} {
 		if at, err := netip.ParseAddrPort(p.address); err == nil && !has(own, at.Addr()) {
-			log.Warn("this host does not have an address of the node file: nobody reaches the node there until it "+
-				"does", "key", p.key, "address", at.Addr())
+			log.Warn("this host does not have an address that the node file lists: the node is unreachable on that "+
+				"address until it appears", "key", p.key, "address", at.Addr())
 		}
 	}
 }
 
-// has says whether a is one of a host's addresses, or stands for all.
+// has reports whether a is one of the host's addresses, or the wildcard address.
 func has(own []net.Addr, a netip.Addr) bool {
 	if a.IsUnspecified() {
 		return true
@@ -484,5 +487,5 @@ func has(own []net.Addr, a netip.Addr) bool {
 			return true
 		}
 	}
-	return a.IsLoopback() && a.Is4() // All of 127.0.0.0/8 is.
+	return a.IsLoopback() && a.Is4() // All of 127.0.0.0/8 is local.
 }

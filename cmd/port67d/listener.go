@@ -10,8 +10,8 @@ import (
 	"port67/server/listen"
 )
 
-// clientListener connects a node to its DHCP clients. listen.Listener implements it with sockets and documents
-// the methods. sandbox.Link implements it in memory, for port67d dev.
+// clientListener connects a node to its DHCP clients. listen.Listener implements it with sockets and
+// documents the methods. sandbox.Link implements it in memory, for port67d dev.
 type clientListener interface {
 	server.Sender4
 	server.Sender6
@@ -38,7 +38,7 @@ func (n *node) openListener(o listen.Options) (l clientListener, err error) {
 		l, err = listen.Open(o)
 	}
 	if err != nil {
-		return nil, err // l holds a nil pointer, which node.close could not tell from an open listener.
+		return nil, err // l holds a nil pointer, which node.close would mistake for an open listener.
 	}
 	return l, nil
 }

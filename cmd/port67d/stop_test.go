@@ -19,7 +19,7 @@ import (
 	"port67/cluster"
 )
 
-// stages writes down what ends in which order.
+// stages records the order in which components stop.
 type stages struct {
 	mu   sync.Mutex
 	list []string
@@ -31,8 +31,8 @@ func (s *stages) add(what string) {
 	s.list = append(s.list, what)
 }
 
-func (s *stages) part(name string) part {
-	return part{name, func(ctx context.Context) error {
+func (s *stages) part(name string) component {
+	return component{name, func(ctx context.Context) error {
 		<-ctx.Done()
 		s.add(name)
 		return ctx.Err()
@@ -41,18 +41,18 @@ func (s *stages) part(name string) part {
 
 func (s *stages) lifecycle(leave func(context.Context) error) lifecycle {
 	return lifecycle{
-		agreement: s.part("agreement"), front: []part{s.part("listener")}, leave: leave,
+		agreement: s.part("agreement"), front: []component{s.part("listener")}, leave: leave,
 		tell: func(states string) error { s.add(states); return nil },
 		log:  slog.New(slog.DiscardHandler),
 	}
 }
 
-// Who closes the node's terminal stops it in an orderly way, who closes its log does not.
-func TestEndings(t *testing.T) {
+// Closing the node's terminal stops the node gracefully. Closing its log output does not stop it.
+func TestStopSignals(t *testing.T) {
 	if signal.Ignored(syscall.SIGHUP) {
 		t.Skip("this test runs under nohup")
 	}
-	signals := endings()
+	signals := stopSignals()
 	defer signal.Reset(syscall.SIGPIPE)
 	defer signal.Stop(signals)
 	if !signal.Ignored(syscall.SIGPIPE) {
@@ -66,7 +66,7 @@ func TestEndings(t *testing.T) {
 	}
 }
 
-// systemd starts a node again and again, but not one that was removed.
+// systemd restarts a node after any failure, unless the node was removed from its cluster.
 func TestUnit_KnowsTheStatusOfARemovedNode(t *testing.T) {
 	unit, err := os.ReadFile("../../ops/deploy/port67.service")
 	if err != nil {
@@ -80,7 +80,7 @@ func TestUnit_KnowsTheStatusOfARemovedNode(t *testing.T) {
 	}
 }
 
-// A planned stop drains first, closes the sockets then, and ends the agreement last (safety.md §4).
+// A planned stop drains first, then closes the sockets, and stops the cluster node last (safety.md §4).
 func TestLifecycle_SignalDrains(t *testing.T) {
 	var s stages
 	signals := make(chan os.Signal, 1)
@@ -90,7 +90,7 @@ func TestLifecycle_SignalDrains(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"READY=1", "STOPPING=1\nSTATUS=draining", "leave", "listener", "agreement"}
-	// READY is told while the signal may be on its way already.
+	// READY may be sent after the signal has arrived.
 	if i := slices.Index(s.list, "READY=1"); i >= 0 {
 		s.list = append([]string{"READY=1"}, slices.Delete(s.list, i, i+1)...)
 	}
@@ -105,7 +105,7 @@ func TestLifecycle_SecondSignalStopsAtOnce(t *testing.T) {
 	signals <- syscall.SIGTERM
 	err := s.lifecycle(func(ctx context.Context) error {
 		signals <- syscall.SIGTERM
-		<-ctx.Done() // A cluster that does not answer.
+		<-ctx.Done() // Simulate a cluster that does not answer.
 		return ctx.Err()
 	}).run(t.Context(), signals)
 	if !errors.Is(err, errStopNow) {
@@ -117,7 +117,7 @@ func TestLifecycle_FailureEndsAll(t *testing.T) {
 	var s stages
 	broken := errors.New("disk: no space left")
 	l := s.lifecycle(func(context.Context) error { t.Error("left"); return nil })
-	l.agreement = part{"agreement", func(context.Context) error { return broken }}
+	l.agreement = component{"agreement", func(context.Context) error { return broken }}
 	if err := l.run(t.Context(), nil); !errors.Is(err, broken) {
 		t.Errorf("ended with %v, want %v", err, broken)
 	}
@@ -133,7 +133,7 @@ func TestNotifier(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := (notifier{path}).tell("READY=1"); err != nil {
+	if err := (notifier{path}).send("READY=1"); err != nil {
 		t.Fatal(err)
 	}
 	buf := make([]byte, 64)
@@ -141,7 +141,7 @@ func TestNotifier(t *testing.T) {
 	if err != nil || string(buf[:n]) != "READY=1" {
 		t.Errorf("the service manager heard %q, %v", buf[:n], err)
 	}
-	if err := (notifier{}).tell("READY=1"); err != nil {
+	if err := (notifier{}).send("READY=1"); err != nil {
 		t.Errorf("without a service manager: %v", err)
 	}
 }
