@@ -279,8 +279,8 @@ func (l *Listener) panicked(cause any, p *packet, began time.Time) {
 func (l *Listener) tellPanic(over string, cause any, iface string, octets []byte) {
 	said := fmt.Sprint(cause)
 	if leftOut, due := l.panics.Due(warnings.Cause{Trouble: over, Place: said}, time.Now()); due {
-		l.opt.Log.Error("fault in port67d: panic over "+over+", which was dropped", "panic", said,
+		l.opt.Log.Error("fault in port67d: panic while processing "+over+", which was dropped", "panic", said,
 			"interface", iface, "octets", hex.EncodeToString(octets), "stack", string(debug.Stack()),
-			"left_out", leftOut, "remedy", "report the fault with this line")
+			"left_out", leftOut, "remedy", "report the fault and include this log line")
 	}
 }

@@ -39,7 +39,7 @@ const (
 )
 
 // rawRemedy is the remedy for a refused raw socket.
-const rawRemedy = "give port67d CAP_NET_RAW, as its unit for systemd does"
+const rawRemedy = "give port67d CAP_NET_RAW, as its systemd unit does"
 
 // Options say where to listen and what to do with what is heard. Serve is the only one without a default.
 type Options struct {
@@ -167,7 +167,7 @@ func (l *Listener) open() (err error) {
 		return err
 	}
 	if l.raw, l.rawOut, err = openRaw(); err != nil {
-		l.opt.Log.Warn("raw frames are not possible; clients without an address get broadcast replies",
+		l.opt.Log.Warn("cannot send raw frames, so clients without an address get broadcast replies",
 			"error", err, "remedy", rawRemedy)
 	}
 	if l.summed, l.summedOut, err = openSummed(); err != nil {
@@ -265,8 +265,8 @@ func (l *Listener) watchLinks(ctx context.Context) {
 		}
 		changed, err := l.links.refresh()
 		if err != nil {
-			l.perMinute.Warn("the list of interfaces could not be read; port67d uses the last one", "error", err,
-				"remedy", "restart port67d if interfaces or addresses have changed")
+			l.perMinute.Warn("cannot read the list of interfaces; port67d keeps using the previous list",
+				"error", err, "remedy", "restart port67d if interfaces or addresses have changed")
 			continue
 		}
 		_ = l.updateSockets() // What cannot be heard was logged, and is tried again.

@@ -174,10 +174,10 @@ func (l *Listener) checkBuffer(conn *net.UDPConn) {
 	octets, err := grantedBuffer(conn)
 	switch {
 	case err != nil:
-		l.perMinute.Warn("size of the receive buffer unknown; a small one loses requests under load", "error", err,
-			"remedy", "watch port67_socket_overflows_total")
+		l.perMinute.Warn("cannot read the size of the receive buffer; a small buffer loses requests "+
+			"under load", "error", err, "remedy", "watch port67_socket_overflows_total")
 	case octets < receiveBuffer:
-		l.perMinute.Warn("receive buffer is small, and loses requests under load", "octets", octets,
+		l.perMinute.Warn("receive buffer is small, so requests can be lost under load", "octets", octets,
 			"wanted", receiveBuffer, "remedy", "give port67d CAP_NET_ADMIN, or raise net.core.rmem_max")
 	}
 }

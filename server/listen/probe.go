@@ -154,7 +154,7 @@ func sendARP(socket int, on *link, sender, target netip.Addr) error {
 	at := unix.SockaddrLinklayer{Protocol: networkOrder(etherTypeARP), Ifindex: on.index, Halen: 6}
 	copy(at.Addr[:], b)
 	if err := unix.Sendto(socket, b, 0, &at); err != nil {
-		return trouble("ARP by "+on.name, err)
+		return trouble("ARP on "+on.name, err)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ const (
 
 var (
 	// errNoRaw means that this process may not send frames.
-	errNoRaw = errors.New("raw frames are not possible: give port67d CAP_NET_RAW")
+	errNoRaw = errors.New("cannot send raw frames: give port67d CAP_NET_RAW")
 	// errDeaf means that a socket yields nothing but errors.
 	errDeaf = errors.New("too many errors in a row")
 )
@@ -55,7 +55,7 @@ func (l *Listener) runRARP(ctx context.Context) {
 		if o.Wanted() {
 			err := l.hearRARP(ctx, &o)
 			if err != nil && !warned {
-				l.opt.Log.Warn("devices get no answer by RARP", "error", err,
+				l.opt.Log.Warn("cannot answer RARP requests", "error", err,
 					"remedy", rawRemedy+", or remove rarp: on from the configuration")
 			}
 			warned = err != nil
@@ -91,7 +91,7 @@ func (l *Listener) hearRARP(ctx context.Context, o *RARPOptions) error {
 			return err
 		}
 	}
-	l.opt.Log.Info("not listening for RARP any more")
+	l.opt.Log.Info("stopped listening for RARP")
 	return nil
 }
 
@@ -206,12 +206,12 @@ func (l *Listener) SendRARP(ctx context.Context, ifIndex int, frame []byte) erro
 	case l.raw == nil:
 		return errNoRaw
 	case !ok:
-		return trouble(fmt.Sprintf("RARP reply by interface %d", ifIndex), errNoLink)
+		return trouble(fmt.Sprintf("RARP reply on interface %d", ifIndex), errNoLink)
 	}
 	at := unix.SockaddrLinklayer{Protocol: networkOrder(rarp.EtherType), Ifindex: ifIndex, Halen: 6}
 	copy(at.Addr[:], frame) // A frame begins with its destination.
 	if err := l.rawOut.send(ctx, func(fd int) error { return unix.Sendto(fd, frame, 0, &at) }); err != nil {
-		return trouble("RARP reply by "+out.name, err)
+		return trouble("RARP reply on "+out.name, err)
 	}
 	return nil
 }

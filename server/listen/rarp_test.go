@@ -328,7 +328,7 @@ func TestRARP_SocketOnlyWhileWanted(t *testing.T) {
 	w.send(w.raw, w.ask(1))
 	next(t, s.frames, "a request")
 	s.wanted.Store(false)
-	s.says("msg=\"not listening for RARP any more\"")
+	s.says("msg=\"stopped listening for RARP\"")
 	s.wanted.Store(true)
 	s.says("msg=\"listening for RARP\"")
 	w.send(w.raw, w.ask(2))

@@ -26,7 +26,7 @@ var (
 	// errNoLink means that the interface by which a reply must leave is gone.
 	errNoLink = errors.New("interface is gone")
 	// errNoRoom means that replies are not sent as fast as they come, or not at all.
-	errNoRoom = fmt.Errorf("no room in the send buffer for %v: an interface does not send", roomWait)
+	errNoRoom = fmt.Errorf("the send buffer has been full for %v: an interface is not sending", roomWait)
 )
 
 // outlet is a socket that many goroutines send by. None of them waits longer than roomWait, and who finds
@@ -113,7 +113,7 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 	everyone := limitedBroadcast()
 	out, ok := t.byIndex[to.IfIndex]
 	if !ok {
-		return trouble(fmt.Sprintf("reply by interface %d", to.IfIndex), errNoLink)
+		return trouble(fmt.Sprintf("reply on interface %d", to.IfIndex), errNoLink)
 	}
 	if to.Kind == answering.DestBroadcast {
 		to.Addr, to.HW = everyone, [6]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
@@ -210,7 +210,7 @@ func (l *Listener) sendFrame(ctx context.Context, t *table, out *link, payload [
 	copy(at.Addr[:], to.HW[:])
 
 	if err := l.rawOut.send(ctx, func(fd int) error { return unix.Sendto(fd, *buf, 0, &at) }); err != nil {
-		return trouble(fmt.Sprintf("reply to %v by %s", to.Addr, out.name), err)
+		return trouble(fmt.Sprintf("reply to %v on %s", to.Addr, out.name), err)
 	}
 	return nil
 }

@@ -215,7 +215,7 @@ func TestSend4_InterfaceGone(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{})
 	err := l.Send4(t.Context(), reply(300), answering.Dest{Kind: answering.DestBroadcast, Port: 68, IfIndex: 9999})
-	if err == nil || err.Error() != "reply by interface 9999: interface is gone" {
+	if err == nil || err.Error() != "reply on interface 9999: interface is gone" {
 		t.Errorf("error = %v, want that the interface is gone", err)
 	}
 }

@@ -16,7 +16,7 @@ import (
 const ip6Len = 40
 
 // errNo6 means that there is no socket for IPv6.
-var errNo6 = errors.New("port67d does not listen on IPv6")
+var errNo6 = errors.New("port67d is not listening on IPv6")
 
 // outlet6 sends replies over IPv6: by the socket on which requests come in, if there is one for all
 // interfaces. One that is bound to an interface cannot send by another, as the routing table may want for a

@@ -45,8 +45,8 @@ func (s *senders) open(log *slog.Logger) {
 		s.conn, err = file.SyscallConn()
 	}
 	if err != nil {
-		log.Warn("hardware addresses of DHCPv6 clients are known only if relay agents or their own addresses say "+
-			"them", "error", err, "remedy", rawRemedy)
+		log.Warn("cannot read the hardware addresses of DHCPv6 clients from the network; only those in "+
+			"relay options, client addresses and DUIDs are known", "error", err, "remedy", rawRemedy)
 		return
 	}
 	s.known, s.file = recent.NewMap[sender, string](sendersMax), file

@@ -54,7 +54,7 @@ func (l *Listener) keep(a netip.Addr) error {
 	}
 	on := t.linkOf(a)
 	if on == nil {
-		return fmt.Errorf("service address %v: no interface that is served has an address in its subnet", a)
+		return fmt.Errorf("service address %v: no served interface has an address in its subnet", a)
 	}
 	h := l.holdings[a]
 	if h != nil && h.on.index == on.index && time.Since(h.renewed) < renewEvery {

@@ -58,8 +58,8 @@ func (l *Listener) openSockets() error {
 	l.sockets.on6 = l.opt.Serve6 != nil && l.opt.Wanted6 == nil
 	l.sockets.apart = len(l.opt.Interfaces) > 0 && l.summed != nil
 	if !l.sockets.apart && len(l.opt.Interfaces) > 0 {
-		l.opt.Log.Info("port 67 is taken on all interfaces: another DHCP server can have it on others if port67d " +
-			"has CAP_NET_RAW")
+		l.opt.Log.Info("port67d uses port 67 on all interfaces: give it CAP_NET_RAW so that another DHCP " +
+			"server can use the port on other interfaces")
 	}
 	if err := l.updateSockets(); err != nil || l.sockets.apart {
 		return err
@@ -69,7 +69,7 @@ func (l *Listener) openSockets() error {
 		return trouble("UDP socket", err)
 	}
 	if len(l.links.now().servedNames()) == 0 && len(l.opt.Interfaces) == 0 {
-		l.opt.Log.Warn("no interface is up with an IPv4 address, and no client is served",
+		l.opt.Log.Warn("no interface is up with an IPv4 address, so no client is served",
 			"remedy", "configure an address; port67d then serves the interface")
 	}
 	return nil
@@ -98,7 +98,7 @@ func (l *Listener) updateSockets() error {
 		on := t.named(name)
 		switch {
 		case on == nil:
-			unserved[name] = "it is not there; it is served when it comes"
+			unserved[name] = "the interface does not exist; it will be served when it appears"
 			continue
 		case e.apart && e.open[place{index: on.index}] == nil:
 			if err := l.listenOn(&socket{place: place{index: on.index}, name: name}); err != nil {
@@ -185,8 +185,8 @@ func (l *Listener) tellUnserved(unserved map[string]string) {
 		if before[name] != unserved[name] {
 			l.opt.Log.Warn("clients of an interface are not served by this node", "interface", name,
 				"reason", unserved[name],
-				"remedy", "remove the reason, and port67d serves it; or remove the interface from interfaces in the "+
-					"node file")
+				"remedy", "fix the cause, and port67d will serve the interface; or remove it from "+
+					"interfaces in the node file")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
@@ -208,14 +208,14 @@ func (t *table) named(name string) *link {
 // whyUnheard returns why nothing is heard by an interface that is there.
 func (t *table) whyUnheard(on *link) string {
 	if !on.up {
-		return "it is down: ip link set " + on.name + " up"
+		return "the interface is down: ip link set " + on.name + " up"
 	}
 	above := t.byIndex[on.above]
 	if above == nil || above.kind != "bridge" && above.kind != "bond" && above.kind != "team" {
 		return ""
 	}
-	return fmt.Sprintf("it is a port of the %s %s, which has all that comes in: name %s instead", above.kind,
-		above.name, above.name)
+	return fmt.Sprintf("the interface is a port of the %s %s, which receives all its traffic: name "+
+		"%s instead", above.kind, above.name, above.name)
 }
 
 // hear reads requests until ctx ends, or until that is not possible any more. It returns when all readers
@@ -272,7 +272,8 @@ func (l *Listener) lose(one *socket, why error) {
 		name = "all"
 	}
 	l.perMinute.Warn("socket for requests lost; clients get no answer until port67d has opened a new one",
-		"port", l.portFor(one.addr), "interface", name, "error", why, "remedy", "restart port67d if this lasts")
+		"port", l.portFor(one.addr), "interface", name, "error", why,
+		"remedy", "restart port67d if the problem persists")
 }
 
 func (e *sockets) close() {

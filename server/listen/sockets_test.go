@@ -200,7 +200,7 @@ func TestOpen_PortInUseOnTheInterface(t *testing.T) {
 func TestListener_NamedInterfaceThatComesLater(t *testing.T) {
 	w := newWorld(t)
 	l, calls := w.listener(Options{Interfaces: []string{"srv0", "srv1"}})
-	if got := l.Unserved(); len(got) != 1 || !strings.Contains(got["srv1"], "not there") {
+	if got := l.Unserved(); len(got) != 1 || !strings.Contains(got["srv1"], "does not exist") {
 		t.Errorf("Unserved = %v, want srv1, which is not there", got)
 	}
 	w.send(w.raw, w.discover(1))

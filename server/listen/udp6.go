@@ -90,8 +90,8 @@ func (l *Listener) updateSockets6(t *table, unserved map[string]string) {
 	mute := e.on6 && !slices.ContainsFunc(t.sorted, func(on *link) bool { return on.served6 }) &&
 		slices.ContainsFunc(t.sorted, func(on *link) bool { return on.served && t.whyUnheard(on) == "" })
 	if mute && !e.mute6 {
-		l.opt.Log.Warn("no interface has an IPv6 address, and no client of DHCPv6 is served by this node",
-			"remedy", "configure an address; if that is refused, sysctl net.ipv6.conf.all.disable_ipv6=0")
+		l.opt.Log.Warn("no interface has an IPv6 address, so this node serves no DHCPv6 clients",
+			"remedy", "configure an address; if that fails, run sysctl net.ipv6.conf.all.disable_ipv6=0")
 	}
 	e.mute6 = mute
 }

@@ -126,7 +126,7 @@ func (l *Listener) Run(ctx context.Context) error {
 			err := l.serve(ctx)
 			if err != nil && !warned {
 				l.opt.Log.Warn("bulk leasequery is not available", "address", l.opt.Address, "error", err,
-					"remedy", "stop the program that uses this port; port67d tries again")
+					"remedy", "stop the program that uses this port; port67d keeps retrying")
 			}
 			warned = err != nil
 		}
@@ -142,7 +142,7 @@ func (l *Listener) Run(ctx context.Context) error {
 func (l *Listener) serve(ctx context.Context) error {
 	port, err := new(net.ListenConfig).Listen(ctx, "tcp4", l.opt.Address)
 	if err != nil {
-		return fmt.Errorf("TCP %s: %w: stop who uses it; see ss -ltnp", l.opt.Address, err)
+		return fmt.Errorf("TCP %s: %w: stop the process that uses the port; see ss -ltnp", l.opt.Address, err)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -152,7 +152,7 @@ func (l *Listener) serve(ctx context.Context) error {
 		l.watch(ctx)
 		_ = port.Close()
 	})
-	l.opt.Log.Info("bulk leasequery is served", "address", port.Addr().String())
+	l.opt.Log.Info("listening for bulk leasequery", "address", port.Addr().String())
 	if l.opt.Opened != nil {
 		l.opt.Opened(netip.MustParseAddrPort(port.Addr().String()))
 	}
@@ -177,7 +177,8 @@ func (l *Listener) watch(ctx context.Context) {
 		case <-beat.After(l.opt.Look):
 		}
 	}
-	l.opt.Log.Info("bulk leasequery is not served any more: nobody may ask, or this node must not serve")
+	l.opt.Log.Info("stopped listening for bulk leasequery: no requester is allowed, or this node must not " +
+		"serve clients")
 }
 
 // accept serves a connection if its requester may ask and has not too many, and closes it otherwise.

@@ -78,9 +78,10 @@ func (c *connection) bound() {
 func (c *connection) guard(f func()) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			c.l.opt.Log.Error("fault in port67d: panic over a bulk leasequery, whose connection was closed",
+			c.l.opt.Log.Error("fault in port67d: panic while processing a bulk leasequery, whose "+
+				"connection was closed",
 				"panic", fmt.Sprint(cause), "from", c.requester, "stack", string(debug.Stack()),
-				"remedy", "report the fault with this line")
+				"remedy", "report the fault and include this log line")
 			c.l.opt.Observer.Ended(dhcp4.BulkLeaseQuery.Kind(), outcome.Panicked, 0)
 			_ = c.raw.SetDeadline(time.Unix(1, 0)) // Ends the other half.
 		}
@@ -137,7 +138,7 @@ func (c *connection) read(ctx context.Context) {
 func (c *connection) startTLS(ctx context.Context, frame []byte, behind int) bool {
 	cert, authority, err := c.l.opt.Identity()
 	if err != nil {
-		c.l.opt.Log.Warn("leasequery by TLS refused, because this node has no certificate",
+		c.l.opt.Log.Warn("leasequery over TLS refused, because this node has no certificate",
 			"from", c.requester.String(), "error", err, "remedy", "run dhcpctl doctor")
 	}
 	if err != nil || behind > 0 {
@@ -155,7 +156,7 @@ func (c *connection) startTLS(ctx context.Context, frame []byte, behind int) boo
 		err = secure.HandshakeContext(ctx)
 	}
 	if err != nil {
-		c.l.opt.Log.Info("a leasequery connection does not change to TLS", "from", c.requester, "error", err)
+		c.l.opt.Log.Info("TLS handshake failed on a leasequery connection", "from", c.requester, "error", err)
 		return false
 	}
 	_ = c.raw.SetDeadline(time.Time{})

@@ -112,7 +112,7 @@ func (l *Listener) follow(ctx context.Context, wanted []netip.Addr) {
 		if !slices.Contains(wanted, a) {
 			s.close()
 			delete(l.open, a)
-			l.opt.Log.Info("names are not served any more", "address", a)
+			l.opt.Log.Info("stopped listening for DNS queries", "address", a)
 		}
 	}
 	for _, a := range wanted {
@@ -121,13 +121,14 @@ func (l *Listener) follow(ctx context.Context, wanted []netip.Addr) {
 		}
 		s, err := l.listen(ctx, netip.AddrPortFrom(a, l.opt.Port))
 		if err != nil {
-			l.opt.Log.Warn("names of clients are not served at an address of this node", "address", a, "error", err,
-				"remedy", "stop the DNS server that has port 53 there, or have it listen at other addresses; "+
-					"port67d tries again")
+			l.opt.Log.Warn("cannot answer DNS queries for client names on an address of this node",
+				"address", a, "error", err,
+				"remedy", "stop the DNS server that uses port 53 on this address, or configure it to "+
+					"listen on other addresses; port67d keeps retrying")
 			continue
 		}
 		l.open[a] = s
-		l.opt.Log.Info("names are served", "address", a)
+		l.opt.Log.Info("listening for DNS queries", "address", a)
 	}
 }
 

@@ -46,9 +46,10 @@ func (l *Listener) transfer(ctx context.Context, conn net.Conn, from netip.Addr,
 		l.opt.Transferred(transferDone)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		l.opt.Transferred(transferSlow)
-		l.opt.Log.Warn("a secondary server does not read the zone that it has asked for", "server", from,
-			"remedy", "see whether it hangs, and whether large packets get there; it keeps the names that it has, "+
-				"and may ask again")
+		l.opt.Log.Warn("zone transfer timed out: the secondary server did not read the zone that "+
+			"it requested", "server", from,
+			"remedy", "check whether the server hangs, and whether large packets reach it; it keeps its "+
+				"current names and may request the zone again")
 	default:
 		l.opt.Transferred(transferBroken)
 	}
