@@ -30,7 +30,8 @@ const (
 )
 
 // ErrLate means that an update was not sent because its note in the log is too old.
-var ErrLate = errors.New("the update's note is too old: it is noted again")
+var ErrLate = errors.New("the update was not sent in time after it was noted in the log, so it will be " +
+	"noted again")
 
 // Options say how a Client works. All may be zero.
 type Options struct {
@@ -131,7 +132,7 @@ func (c *Client) Query(ctx context.Context, to Target, name string, types []dnsu
 }
 
 // errUnverified means that the signature of an answer is wrong.
-var errUnverified = errors.New("the answer's signature is wrong")
+var errUnverified = errors.New("the signature of the answer is invalid")
 
 // exchange sends m and returns the answer, if it is the server's and about names.
 func (c *Client) exchange(ctx context.Context, to Target, network string, m *dns.Msg) (*dns.Msg, error) {
@@ -175,8 +176,8 @@ func (c *Client) silent(to Target, network string, err error) error {
 	if errors.As(err, &call) {
 		why = call.Error()
 	}
-	return trouble("silent", "%s does not answer at port %d (%s): %s; start the DNS server, or open the way "+
-		"there", to.Server.Addr.Addr(), to.Server.Addr.Port(), network, why)
+	return trouble("silent", "%s does not answer on port %d (%s): %s; start the DNS server, or check the "+
+		"route and firewalls to it", to.Server.Addr.Addr(), to.Server.Addr.Port(), network, why)
 }
 
 // judged returns an answer that is about names, else the Trouble that it means. A refusal is one also without
@@ -202,8 +203,9 @@ func (c *Client) judged(to Target, answer *dns.Msg, verified error) (*dns.Msg, e
 	case to.Key.Algorithm == AlgorithmGSS && (verified != nil || signature == nil):
 		return answer, errUnverified
 	case verified != nil || signature == nil:
-		return nil, trouble("badsig", "the answer of %s is not signed with the key %s: is something between "+
-			"this node and the server that answers in its place?", to.Server.Addr.Addr(), to.Key.Name)
+		return nil, trouble("badsig", "the answer from %s is not signed with the key %s: check whether a "+
+			"device between this node and the server answers instead of the server", to.Server.Addr.Addr(),
+			to.Key.Name)
 	}
 	return answer, nil
 }
@@ -221,8 +223,8 @@ func (c *Client) confirm(ctx context.Context, to Target, u dnsupdate.Message) er
 			there = there || f.Type == r.Type && f.Data == r.Data
 		}
 		if there != (r.Class == dnsupdate.ClassIN) {
-			return trouble("badsig", "%s signs its answers wrongly, and has not changed %s: its own log says why",
-				to.Server.Addr.Addr(), r.Name)
+			return trouble("badsig", "%s signs its answers incorrectly and has not changed %s: see the log "+
+				"of that server", to.Server.Addr.Addr(), r.Name)
 		}
 	}
 	return nil

@@ -161,7 +161,7 @@ func TestClient_SaysWhatIsWrong(t *testing.T) {
 	unknown, wrong := *to.Key, *to.Key
 	unknown.Name, wrong.Secret = "nobody", []byte("another")
 	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &unknown}, "badkey", "does not know the key nobody")
-	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &wrong}, "badsig", "another secret")
+	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &wrong}, "badsig", "a different secret")
 	gss := zone.Key{Name: "ad", Algorithm: AlgorithmGSS}
 	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &gss}, "key", "gss-tsig")
 	s.plain.Store(true)

@@ -41,7 +41,7 @@ func (c *Client) sign(ctx context.Context, to Target, m *dns.Msg, conn *dns.Conn
 		return nil
 	}
 	if c.opt.Signer == nil {
-		return trouble("key", "this node cannot sign updates of %s with gss-tsig: upgrade it", to.Zone)
+		return trouble("key", "this node cannot sign updates of %s with gss-tsig: upgrade the node", to.Zone)
 	}
 	name, signs, err := c.opt.Signer.Agree(ctx, to.Server, *to.Key)
 	if err != nil {
@@ -58,5 +58,6 @@ func ValidAlgorithm(algorithm string) error {
 	case dns.HmacSHA1, dns.HmacSHA224, dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512, AlgorithmGSS + ".":
 		return nil
 	}
-	return fmt.Errorf("algorithm %s: use hmac-sha256 (tsig-keygen makes such a key)", strings.ToLower(algorithm))
+	return fmt.Errorf("algorithm %s is not supported: use hmac-sha256 (tsig-keygen creates such a key)",
+		strings.ToLower(algorithm))
 }

@@ -31,35 +31,37 @@ func refusal(to Target, code int, signature uint16) *Trouble {
 	}
 	switch signature {
 	case dns.RcodeBadKey:
-		return trouble("badkey", "%s does not know %s: add it there, with the same name and algorithm", server, key)
+		return trouble("badkey", "%s does not know %s: add it on that server, with the same name "+
+			"and algorithm", server, key)
 	case dns.RcodeBadSig:
-		return trouble("badsig", "%s has another secret for %s: add the key again on one side, "+
-			"as dhcpctl zone key add does here", server, key)
+		return trouble("badsig", "%s has a different secret for %s: add the key again, on that server or "+
+			"here with dhcpctl zone key add", server, key)
 	case dns.RcodeBadTime:
 		return trouble("badtime", "the clocks of %s and of this node differ by more than 5 minutes: "+
 			"synchronise both (chronyc tracking)", server)
 	}
 	switch code {
 	case dns.RcodeRefused:
-		return trouble(Refused, "%s does not let %s change %s: allow it there (BIND: update-policy or "+
-			"allow-update; Knot: an acl with action: update; PowerDNS: allow-dnsupdate-from and TSIG-ALLOW-DNSUPDATE)",
-			server, key, to.Zone)
+		return trouble(Refused, "%s does not let %s change %s: allow updates on that server (BIND: "+
+			"update-policy or allow-update; Knot: an acl with action: update; PowerDNS: "+
+			"allow-dnsupdate-from and TSIG-ALLOW-DNSUPDATE)", server, key, to.Zone)
 	case dns.RcodeNotAuth:
-		return trouble("notauth", "%s has no zone %s: name the zone as that server has it, and the primary "+
-			"server first", server, to.Zone)
+		return trouble("notauth", "%s has no zone %s: use the zone name that is configured on that server, "+
+			"and list the primary server first", server, to.Zone)
 	case dns.RcodeNotZone:
-		return trouble("notzone", "%s says that the names are not in its zone %s: name the zone as that server "+
-			"has it", server, to.Zone)
+		return trouble("notzone", "%s reports that the names are not in its zone %s: use the zone name "+
+			"that is configured on that server", server, to.Zone)
 	case dns.RcodeNotImplemented:
-		return trouble("notimp", "%s takes no dynamic updates of %s: switch them on there, or name another "+
-			"server; if it only does not know DHCID records, as Active Directory, set dhcid: off", server, to.Zone)
+		return trouble("notimp", "%s does not accept dynamic updates for %s: enable them on that server, "+
+			"or use another server; if it only lacks support for DHCID records, as Active Directory does, "+
+			"set dhcid: off", server, to.Zone)
 	case dns.RcodeServerFailure:
-		return trouble("servfail", "%s cannot write %s: its own log says why; often the folder of the zone file "+
-			"is not writable for it", server, to.Zone)
+		return trouble("servfail", "%s cannot write %s: see the log of that server; often it has no write "+
+			"permission for the folder of the zone file", server, to.Zone)
 	case dns.RcodeFormatError:
-		return trouble("formerr", "%s does not understand updates of %s: upgrade it, or set dhcid: off",
-			server, to.Zone)
+		return trouble("formerr", "%s does not understand updates for %s: upgrade that server, or set "+
+			"dhcid: off", server, to.Zone)
 	}
-	return trouble("other", "%s answers updates of %s with %s: its own log says why", server, to.Zone,
+	return trouble("other", "%s answers updates for %s with %s: see the log of that server", server, to.Zone,
 		dns.RcodeToString[code])
 }

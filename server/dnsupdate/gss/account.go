@@ -43,7 +43,7 @@ func Check(key zone.Key) error {
 func newAccount(key zone.Key) (*account, error) {
 	user, realm, ok := strings.Cut(key.Principal, "@")
 	if !ok || user == "" || realm == "" {
-		return nil, fmt.Errorf("principal %q has no realm: write it as port67@AD.EXAMPLE.ORG", key.Principal)
+		return nil, fmt.Errorf("principal %q has no realm: use the form port67@AD.EXAMPLE.ORG", key.Principal)
 	}
 	all, err := readKeytab(key.Secret)
 	if err != nil {
@@ -63,13 +63,14 @@ func newAccount(key zone.Key) (*account, error) {
 	}
 	if len(a.keys.Entries) == 0 {
 		slices.Sort(others)
-		return nil, fmt.Errorf("the keytab has no key of %s, but of %s: name that principal, or make a new keytab",
+		return nil, fmt.Errorf("the keytab has no key for %s (it has keys for %s): use a principal from "+
+			"the keytab, or make a new keytab",
 			key.Principal, cmp.Or(strings.Join(slices.Compact(others), ", "), "nobody"))
 	}
 	a.onlyNewest()
 	if len(a.types) == 0 {
-		return nil, fmt.Errorf("the keytab has no key of %s for AES: make it with ktpass -crypto AES256-SHA1",
-			key.Principal)
+		return nil, fmt.Errorf("the keytab has no AES key for %s: make a new keytab with ktpass -crypto "+
+			"AES256-SHA1", key.Principal)
 	}
 	if a.kdcs, err = kdcs(key.KDC); err != nil {
 		return nil, err
@@ -95,7 +96,7 @@ func readKeytab(octets []byte) (k *keytab.Keytab, err error) {
 	return k, nil
 }
 
-var errKeytab = errors.New("this is no keytab: give the file that ktpass, ktutil or kadmin has written")
+var errKeytab = errors.New("the file is not a keytab: use the file that ktpass, ktutil or kadmin has written")
 
 // onlyNewest keeps one key for each cipher, the last: a keytab keeps those from before a change of the
 // password. ktpass writes no times, so versions count.
@@ -129,7 +130,7 @@ func kdcs(list string) ([]string, error) {
 		all = append(all, word)
 	}
 	if len(all) == 0 {
-		return nil, errors.New("no KDC is named: give the address of a domain controller by --kdc")
+		return nil, errors.New("no KDC is specified: give the address of a domain controller with --kdc")
 	}
 	return all, nil
 }

@@ -58,11 +58,11 @@ func TestCheck(t *testing.T) {
 	}{
 		{"good", func(*zone.Key) {}, ""},
 		{"another case", func(k *zone.Key) { k.Principal = "Port67@ad.example.org" }, ""},
-		{"no realm", func(k *zone.Key) { k.Principal = "port67" }, "write it as port67@AD.EXAMPLE.ORG"},
-		{"no keytab", func(k *zone.Key) { k.Secret = nil }, "this is no keytab"},
-		{"a text", func(k *zone.Key) { k.Secret = []byte("password") }, "this is no keytab"},
-		{"half a keytab", func(k *zone.Key) { k.Secret = k.Secret[:20] }, "this is no keytab"},
-		{"another account", func(k *zone.Key) { k.Principal = "dhcp@AD.EXAMPLE.ORG" }, "but of port67@AD.EXAMPLE.ORG"},
+		{"no realm", func(k *zone.Key) { k.Principal = "port67" }, "use the form port67@AD.EXAMPLE.ORG"},
+		{"no keytab", func(k *zone.Key) { k.Secret = nil }, "the file is not a keytab"},
+		{"a text", func(k *zone.Key) { k.Secret = []byte("password") }, "the file is not a keytab"},
+		{"half a keytab", func(k *zone.Key) { k.Secret = k.Secret[:20] }, "the file is not a keytab"},
+		{"another account", func(k *zone.Key) { k.Principal = "dhcp@AD.EXAMPLE.ORG" }, "it has keys for port67@AD.EXAMPLE.ORG"},
 		{"only DES", func(k *zone.Key) {
 			k.Secret = keytabOf(t, entry{"port67", "secret", 2, etypeID.DES3_CBC_SHA1_KD})
 		}, "ktpass -crypto AES256-SHA1"},

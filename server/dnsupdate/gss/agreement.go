@@ -103,8 +103,8 @@ func (t *ticket) exchange(ctx context.Context, server config.ZoneServer) (*agree
 	}
 	answer, err := askServer(ctx, server, a.question(octets))
 	if err != nil {
-		return nil, fmt.Errorf("the DNS server %s does not answer by TCP (%w): let the nodes reach its port %d",
-			server.Name, err, server.Addr.Port())
+		return nil, fmt.Errorf("the DNS server %s does not answer over TCP (%w): allow the nodes to reach "+
+			"its port %d", server.Name, err, server.Addr.Port())
 	}
 	token, err := tokenOf(answer, server.Name)
 	if err != nil {
@@ -161,7 +161,7 @@ func askServer(ctx context.Context, server config.ZoneServer, question *dns.Msg)
 		return nil, err
 	}
 	if answer.Id != question.Id {
-		return nil, errors.New("it answers another question")
+		return nil, errors.New("the ID of the answer does not match the query")
 	}
 	return answer, nil
 }
@@ -175,21 +175,21 @@ func tokenOf(answer *dns.Msg, server string) ([]byte, error) {
 		}
 		token, err := hex.DecodeString(t.Key)
 		if err != nil || t.Error != 0 || len(token) == 0 {
-			return nil, fmt.Errorf("the DNS server %s does not accept the ticket (%s): its log says why; often "+
-				"its own keytab or clock is wrong, or servers names another server's address", server,
-				dns.RcodeToString[int(t.Error)])
+			return nil, fmt.Errorf("the DNS server %s does not accept the ticket (%s): see the log of that "+
+				"server; often its keytab or clock is wrong, or servers in ddns-zones has the address of "+
+				"another server", server, dns.RcodeToString[int(t.Error)])
 		}
 		return token, nil
 	}
-	return nil, fmt.Errorf("the DNS server %s does not know GSS-TSIG (%s): name a domain controller, or a "+
-		"server with a keytab", server, dns.RcodeToString[answer.Rcode])
+	return nil, fmt.Errorf("the DNS server %s does not support GSS-TSIG (%s): use a domain controller, or "+
+		"a server with a keytab", server, dns.RcodeToString[answer.Rcode])
 }
 
 // accept finishes the agreement by the server's token, which proves that it could read the ticket.
 func (a *agreement) accept(octets []byte, sent types.Authenticator, server string) error {
 	var token spnego.KRB5Token
 	if err := token.Unmarshal(octets); err != nil {
-		return fmt.Errorf("the DNS server %s sent a token that is none of Kerberos: %w", server, err)
+		return fmt.Errorf("the DNS server %s sent a token that is not a Kerberos token: %w", server, err)
 	}
 	if token.IsKRBError() {
 		return refusedBy(token.KRBError, server)
@@ -200,8 +200,8 @@ func (a *agreement) accept(octets []byte, sent types.Authenticator, server strin
 		err = proof.Unmarshal(clear)
 	}
 	if err != nil || !proof.CTime.Equal(sent.CTime.Truncate(time.Second)) || proof.Cusec != sent.Cusec {
-		return fmt.Errorf("what answers at the address of the DNS server %s is another server: correct servers "+
-			"in ddns-zones", server)
+		return fmt.Errorf("another server answers at the address of the DNS server %s: correct servers in "+
+			"ddns-zones", server)
 	}
 	a.chosen = proof.Subkey
 	return nil
@@ -214,8 +214,8 @@ func refusedBy(e messages.KRBError, server string) error {
 		return wrongClock(e.STime)
 	case e.ErrorCode == errorcode.KRB_AP_ERR_MODIFIED, e.ErrorCode == errorcode.KRB_AP_ERR_NOT_US,
 		e.ErrorCode == errorcode.KRB_AP_ERR_BADKEYVER, e.ErrorCode == errorcode.KRB_AP_ERR_NOKEY:
-		return fmt.Errorf("the DNS server %s cannot read a ticket for DNS/%s: correct its name in ddns-zones, or "+
-			"its keytab", server, server)
+		return fmt.Errorf("the DNS server %s cannot decrypt a ticket for DNS/%s: correct its name in "+
+			"ddns-zones, or its keytab", server, server)
 	}
 	return fmt.Errorf("the DNS server %s refuses the ticket: %s", server, e.Error())
 }

@@ -125,10 +125,10 @@ func TestExchange_RFC3645_Refusals(t *testing.T) {
 		server dnsServer
 		want   string
 	}{
-		{"no GSS-TSIG", dnsServer{rcode: dns.RcodeNotImplemented}, "does not know GSS-TSIG (NOTIMP)"},
+		{"no GSS-TSIG", dnsServer{rcode: dns.RcodeNotImplemented}, "does not support GSS-TSIG (NOTIMP)"},
 		{"BADKEY", dnsServer{key: sessionKey, error: dns.RcodeBadKey}, "does not accept the ticket (BADKEY)"},
-		{"another server", dnsServer{key: serversKey}, "is another server"},
-		{"unreadable ticket", dnsServer{refuse: errorcode.KRB_AP_ERR_MODIFIED}, "cannot read a ticket for DNS/dc1.ad.example.org"},
+		{"another server", dnsServer{key: serversKey}, "another server answers"},
+		{"unreadable ticket", dnsServer{refuse: errorcode.KRB_AP_ERR_MODIFIED}, "cannot decrypt a ticket for DNS/dc1.ad.example.org"},
 		{"used ticket", dnsServer{refuse: errorcode.KRB_AP_ERR_REPEAT}, "refuses the ticket"},
 	} {
 		if _, err := talk(t, &c.server); err == nil || !strings.Contains(err.Error(), c.want) {

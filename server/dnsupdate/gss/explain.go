@@ -20,14 +20,14 @@ func wrongClock(other time.Time) error {
 	if apart < 0 {
 		apart, way = -apart, "behind"
 	}
-	return fmt.Errorf("the clock of this node is %v %s that of the domain controller, and 5 minutes are "+
-		"allowed: let both follow the same NTP servers", apart, way)
+	return fmt.Errorf("the clock of this node is %v %s that of the domain controller, and the limit is 5 "+
+		"minutes: synchronise both with the same NTP servers", apart, way)
 }
 
 // oldKey is what an account hears whose password is another one than that of its keytab.
 func (a *account) oldKey() error {
-	return fmt.Errorf("the key of %s in the keytab is not its present one, since its password was set again "+
-		"after the keytab was made: make a new keytab, and give it by dhcpctl zone key add", a.Principal())
+	return fmt.Errorf("the keytab of %s is out of date, because the account's password was changed: make a "+
+		"new keytab, and add it with dhcpctl zone key add", a.Principal())
 }
 
 // Principal returns the account as people write it.
@@ -49,17 +49,20 @@ func (a *account) explain(err error, server string) error {
 	case code == errorcode.KDC_ERR_PREAUTH_FAILED, code == errorcode.KRB_AP_ERR_BAD_INTEGRITY:
 		return a.oldKey()
 	case code == errorcode.KDC_ERR_CLIENT_REVOKED, code == errorcode.KDC_ERR_NAME_EXP:
-		return fmt.Errorf("the account %s is disabled, locked or has ended: enable it in the domain", a.Principal())
-	case code == errorcode.KDC_ERR_KEY_EXPIRED:
-		return fmt.Errorf("the password of %s has ended: set a new one that never ends, and make a new keytab",
+		return fmt.Errorf("the account %s is disabled, locked or expired: enable it in the domain",
 			a.Principal())
+	case code == errorcode.KDC_ERR_KEY_EXPIRED:
+		return fmt.Errorf("the password of %s has expired: set a new password that never expires, and make "+
+			"a new keytab", a.Principal())
 	case code == errorcode.KDC_ERR_ETYPE_NOSUPP && server == "":
-		return fmt.Errorf("the domain accepts none of the ciphers in the keytab of %s: make another one with "+
-			"ktpass -crypto AES256-SHA1", a.Principal())
+		return fmt.Errorf("the domain accepts none of the ciphers in the keytab of %s: make a new keytab "+
+			"with ktpass -crypto AES256-SHA1", a.Principal())
 	case code == errorcode.KDC_ERR_ETYPE_NOSUPP:
-		return fmt.Errorf("the server %s does not know AES: allow AES for its account in the domain", server)
+		return fmt.Errorf("the server %s does not support AES: allow AES for its account in the domain",
+			server)
 	case code == errorcode.KDC_ERR_WRONG_REALM, code == errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN && server == "":
-		return fmt.Errorf("the KDC is not one of the domain %s: correct --kdc or --principal", a.Domain())
+		return fmt.Errorf("the KDC does not belong to the domain %s: correct --kdc or --principal",
+			a.Domain())
 	case code == errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN:
 		return fmt.Errorf("the domain %s has no DNS server %s: write its full name in ddns-zones as setspn -L "+
 			"lists it (DNS/…), and use an account of the server's own domain", a.Domain(), server)

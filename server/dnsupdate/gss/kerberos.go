@@ -63,7 +63,7 @@ func (a *account) ticketFor(ctx context.Context, server string) (*ticket, error)
 		_, err = reply.Verify(a.conf, request)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the KDC of %s sent a ticket for %s that is of no use: %w", a.Domain(), server, err)
+		return nil, fmt.Errorf("the KDC of %s sent an unusable ticket for %s: %w", a.Domain(), server, err)
 	}
 	return &ticket{
 		Ticket: reply.Ticket, owner: a, session: reply.DecryptedEncPart.Key, until: reply.DecryptedEncPart.EndTime,
@@ -90,7 +90,8 @@ func (a *account) login(ctx context.Context) (*messages.ASRep, error) {
 	}
 	var reply messages.ASRep
 	if err := reply.Unmarshal(answer); err != nil {
-		return nil, fmt.Errorf("the KDC of %s answers a login by what is none: check its address", a.Domain())
+		return nil, fmt.Errorf("the KDC of %s sent an invalid answer to the login: check its address",
+			a.Domain())
 	}
 	// The library wants the version that the KDC names, but there are keytabs with the right key and a wrong
 	// one.
@@ -173,8 +174,8 @@ func (a *account) ask(ctx context.Context, request []byte) ([]byte, error) {
 		}
 		return answer, nil
 	}
-	return nil, fmt.Errorf("no KDC of %s answers (%s): name domain controllers by --kdc, and let the nodes "+
-		"reach their port 88 by TCP", a.Domain(), strings.Join(silent, "; "))
+	return nil, fmt.Errorf("no KDC of %s answers (%s): list domain controllers with --kdc, and allow the "+
+		"nodes to reach them on TCP port 88", a.Domain(), strings.Join(silent, "; "))
 }
 
 // askOne speaks TCP (RFC 4120 §7.2.2): the tickets of Active Directory are longer than a datagram.
@@ -193,7 +194,7 @@ func askOne(ctx context.Context, kdc string, request []byte) ([]byte, error) {
 		return nil, err
 	}
 	if length > ticketMax {
-		return nil, fmt.Errorf("%s is no KDC", kdc)
+		return nil, fmt.Errorf("%s is not a KDC", kdc)
 	}
 	answer := make([]byte, length)
 	_, err = io.ReadFull(conn, answer)

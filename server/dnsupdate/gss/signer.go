@@ -105,15 +105,15 @@ func (s *Signer) present(at place, key zone.Key) *agreement {
 func agree(ctx context.Context, server config.ZoneServer, key zone.Key) (a *agreement, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			a, err = nil, fmt.Errorf("key %s: the KDC or %s sent an answer that makes no sense (%v): "+
-				"check both addresses", key.Name, server.Name, cause)
+			a, err = nil, fmt.Errorf("key %s: the KDC or %s sent a malformed answer (%v): check "+
+				"both addresses", key.Name, server.Name, cause)
 		}
 	}()
 	ctx, cancel := context.WithTimeout(ctx, exchangeMax)
 	defer cancel()
 	if server.Name == "" {
-		return nil, fmt.Errorf("server %s has no name, and Kerberos knows servers by name: write it in ddns-zones "+
-			"as servers: [dc1.ad.example.org=%s]", server.Addr, server.Addr.Addr())
+		return nil, fmt.Errorf("server %s has no host name, which Kerberos requires: write it in "+
+			"ddns-zones as servers: [dc1.ad.example.org=%s]", server.Addr, server.Addr.Addr())
 	}
 	who, err := newAccount(key)
 	if err != nil {

@@ -66,7 +66,7 @@ func TestExplain(t *testing.T) {
 		{errorcode.KDC_ERR_PREAUTH_FAILED, login, 7 * time.Minute, "7m0s behind that"},
 		{errorcode.KRB_AP_ERR_SKEW, login, -time.Hour, "1h0m0s ahead of that"},
 		{errorcode.KDC_ERR_CLIENT_REVOKED, login, 0, "enable it"},
-		{errorcode.KDC_ERR_KEY_EXPIRED, login, 0, "password of port67@AD.EXAMPLE.ORG has ended"},
+		{errorcode.KDC_ERR_KEY_EXPIRED, login, 0, "password of port67@AD.EXAMPLE.ORG has expired"},
 		{errorcode.KDC_ERR_ETYPE_NOSUPP, login, 0, "-crypto AES256-SHA1"},
 		{errorcode.KDC_ERR_ETYPE_NOSUPP, dc1, 0, "allow AES"},
 		{errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN, login, 0, "correct --kdc"},

@@ -15,7 +15,7 @@ import (
 )
 
 // errDeposed means that another node leads: this one writes nothing more.
-var errDeposed = errors.New("another node writes the names now")
+var errDeposed = errors.New("another node has taken over the DNS updates")
 
 // refusedMost is how many single names a server may refuse before that is taken for the zone's trouble.
 const refusedMost = 3
@@ -222,9 +222,9 @@ func (b *batch) troubles(clock lease.Instant) []zone.Trouble {
 		return nil
 	}
 	if now.Why != "" {
-		b.opt.Log.Warn("names cannot be written into a zone", "zone", b.zone, "error", now.Why)
+		b.opt.Log.Warn("cannot write names to a zone", "zone", b.zone, "error", now.Why)
 	} else {
-		b.opt.Log.Info("names can be written again into a zone", "zone", b.zone)
+		b.opt.Log.Info("names can be written to the zone again", "zone", b.zone)
 	}
 	return []zone.Trouble{now}
 }
