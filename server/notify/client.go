@@ -65,7 +65,8 @@ func NewClient(r *config.Receiver, key *receiver.Key, from Origin) (Client, erro
 	}
 	if r.URL != "" {
 		if len(key.Secrets) == 0 {
-			return nil, errors.New("there is no key to sign its webhooks: make one with dhcpctl receiver key set " +
+			return nil, errors.New("the receiver has no key to sign its webhooks: create one with dhcpctl " +
+				"receiver key set " +
 				r.Name)
 		}
 		return newWebhook(r, key, trust, from), nil
@@ -79,7 +80,7 @@ func NewClient(r *config.Receiver, key *receiver.Key, from Origin) (Client, erro
 // CheckAuthority says what is wrong with certificates in PEM. None is nothing wrong.
 func CheckAuthority(pem []byte) error {
 	if len(pem) > 0 && !x509.NewCertPool().AppendCertsFromPEM(pem) {
-		return errors.New("no certificate in it: give a file with -----BEGIN CERTIFICATE-----")
+		return errors.New("the file contains no certificate: use a file with -----BEGIN CERTIFICATE-----")
 	}
 	return nil
 }
@@ -126,21 +127,24 @@ func explain(err error, address string) *Trouble {
 		name      x509.HostnameError
 		untimely  x509.CertificateInvalidError
 		text      = fmt.Sprintf("%s: %v", address, err)
-		wantsMore = ": give the certificate that has signed it with dhcpctl receiver key set NAME --authority FILE"
+		wantsMore = ": add the certificate of that authority with dhcpctl receiver key set NAME " +
+			"--authority FILE"
 	)
 	switch {
 	case errors.As(err, &dns):
-		text = fmt.Sprintf("the name %s cannot be resolved on this node (%s): check it, and the DNS servers of "+
-			"the nodes", dns.Name, dns.Err)
+		text = fmt.Sprintf("the name %s cannot be resolved on this node (%s): check the name, and the DNS "+
+			"servers that the nodes use", dns.Name, dns.Err)
 	case errors.As(err, &unknown):
-		text = address + " has a certificate of an unknown authority" + wantsMore
+		text = address + " has a certificate from an unknown authority" + wantsMore
 	case errors.As(err, &name), errors.As(err, &untimely):
-		text = fmt.Sprintf("%s has a certificate that does not hold: %v", address, err)
+		text = fmt.Sprintf("%s has an invalid certificate: %v", address, err)
 	case alert, errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		text = fmt.Sprintf("%s ends the connection (%v): its log says why. If it wants to know who sends, have it "+
-			"trust the file ca.crt in the data folder of any node", address, err)
+		text = fmt.Sprintf("%s closed the connection (%v): see its log. If it requires a client "+
+			"certificate, configure it to trust the file ca.crt from the data folder of any node", address,
+			err)
 	case errors.Is(err, context.DeadlineExceeded), isTimeout(err):
-		text = address + " did not answer in time: check that it runs, and the firewalls between it and the nodes"
+		text = address + " did not answer in time: check that it is running, and check the firewalls " +
+			"between it and the nodes"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		text = address + " refuses connections: start the receiver, or check its port"
 	}

@@ -132,7 +132,7 @@ func gapOf(r *history.Record) *adminv1.Event {
 	return &adminv1.Event{
 		Kind: adminv1.EventKind_EVENT_KIND_GAP, Time: moment(r.Gap.End), LogIndex: r.Index, Gap: gap,
 		Id: fmt.Sprintf("gap-%d-%d", r.Gap.From, r.Gap.To),
-		Text: "events are missing, because no node that answers has them in its history: read the lists of " +
+		Text: "events are missing, because no reachable node has them in its history: read the lists of " +
 			"leases and reservations again",
 	}
 }

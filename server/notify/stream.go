@@ -200,13 +200,14 @@ func (s *stream) told(refused, n, bad, events int) {
 	s.mu.Unlock()
 	for _, i := range s.queue.items[:refused] {
 		if i.event != nil {
-			s.opt.Log.Warn("an event was left out, because its receiver refuses it and takes others", "receiver", name,
+			s.opt.Log.Warn("an event was skipped, because its receiver refuses it but accepts other events",
+				"receiver", name,
 				"event", i.event.GetText(), "id", i.event.GetId(), "remedy", "read the log of the receiver")
 		}
 	}
 	if lost > 0 {
-		s.opt.Log.Warn("events for a receiver are missing: no node that answers has them in its history",
-			"receiver", name, "remedy", "have it read the lists again, and set a larger history.size")
+		s.opt.Log.Warn("events for a receiver are missing: no reachable node has them in its history",
+			"receiver", name, "remedy", "make the receiver read the lists again, and increase history.size")
 	}
 	s.queue.items = s.queue.items[refused+n:]
 	s.opt.Observer.EventsTold(name, Told, events)
@@ -223,7 +224,7 @@ func (s *stream) recovered() {
 	}
 	s.mu.Unlock()
 	if over {
-		s.opt.Log.Info("a receiver takes events again", "receiver", s.wish.config.Name)
+		s.opt.Log.Info("a receiver accepts events again", "receiver", s.wish.config.Name)
 	}
 }
 
@@ -245,7 +246,7 @@ func (s *stream) failed(err error) time.Duration {
 	s.changed, s.hurry = s.changed || differs, s.hurry || begins || t.Gone
 	s.mu.Unlock()
 	if begins || t.Gone {
-		s.opt.Log.Warn("a receiver gets no events", "receiver", s.wish.config.Name, "error", t.Text,
+		s.opt.Log.Warn("cannot deliver events to a receiver", "receiver", s.wish.config.Name, "error", t.Text,
 			"remedy", "dhcpctl receiver test "+s.wish.config.Name)
 	}
 	return t.After

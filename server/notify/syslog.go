@@ -191,7 +191,7 @@ func confirmed(ctx context.Context, c *net.TCPConn) error {
 		case err != nil:
 			return err
 		case info.State != established:
-			return errors.New("the server has closed the connection: start it, or read its log")
+			return errors.New("the server has closed the connection: start the server, or see its log")
 		case info.Unacked == 0 && info.Notsent_bytes == 0:
 			return nil
 		}

@@ -58,7 +58,7 @@ func TestSyslog_TLSWithCertificates(t *testing.T) {
 		says string // empty: it gets the event
 	}{
 		{"it does not ask", tls.NoClientCert, Origin{}, ""},
-		{"it asks, and gets none", tls.RequireAnyClientCert, Origin{}, "have it trust the file ca.crt"},
+		{"it asks, and gets none", tls.RequireAnyClientCert, Origin{}, "configure it to trust the file ca.crt"},
 		{"it gets one", tls.RequireAnyClientCert, Origin{Identity: func() (*tls.Certificate, error) { return &own, nil }}, ""},
 		{"it gets one that it does not know", tls.RequireAndVerifyClientCert, Origin{Identity: func() (*tls.Certificate, error) { return &own, nil }}, "ca.crt"},
 	} {

@@ -60,8 +60,8 @@ func passed(_ context.Context, proxy *url.URL, wish *http.Request, resp *http.Re
 	if resp.StatusCode == http.StatusOK {
 		return nil
 	}
-	return &Trouble{Text: fmt.Sprintf("the proxy %s makes no connection to %s (%s): allow it there, or name "+
-		"the receiver in NO_PROXY of the service", proxy.Host, wish.Host, resp.Status)}
+	return &Trouble{Text: fmt.Sprintf("the proxy %s does not connect to %s (%s): allow the connection on "+
+		"the proxy, or add the receiver to NO_PROXY of the service", proxy.Host, wish.Host, resp.Status)}
 }
 
 func (w *webhook) Close() { w.http.CloseIdleConnections() }
@@ -136,7 +136,7 @@ func (w *webhook) explain(err error, host string) *Trouble {
 	}
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "proxyconnect" {
-		t := explain(op.Err, "the proxy before "+host)
+		t := explain(op.Err, "the proxy for "+host)
 		t.Text += " (HTTPS_PROXY of the service)"
 		return t
 	}
@@ -154,12 +154,13 @@ func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 	}
 	switch code := resp.StatusCode; {
 	case code/100 == 3:
-		t.Text = fmt.Sprintf("%s sends webhooks on to %s: write that address into url, if it is the receiver's",
-			host, resp.Header.Get("Location"))
+		t.Text = fmt.Sprintf("%s redirects webhooks to %s: if that is the receiver's address, write "+
+			"it into url", host, resp.Header.Get("Location"))
 	case code == http.StatusGone:
 		t.Gone = true
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
-		t.Text += ": check its secret, and what it wants as --authorization of dhcpctl receiver key set"
+		t.Text += ": check the receiver's secret, and the value that it expects for --authorization of " +
+			"dhcpctl receiver key set"
 	case code == http.StatusNotFound, code == http.StatusMethodNotAllowed:
 		t.Text += ": check the path in url"
 	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge,
@@ -167,7 +168,8 @@ func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 		t.Refused = true
 	}
 	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil && now.Sub(at).Abs() > skewMax {
-		t.Text += fmt.Sprintf("; its clock shows %s, that of this node %s: set them, for signatures hold for 5 min",
+		t.Text += fmt.Sprintf("; its clock shows %s and the clock of this node %s: synchronise them, "+
+			"because signatures are valid for only 5 minutes",
 			at.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 	}
 	return t

@@ -130,16 +130,16 @@ func TestWebhook_Answers(t *testing.T) {
 		after         time.Duration
 	}{
 		{status: 204},
-		{status: 307, header: "Location", value: elsewhere.URL, says: "write that address into url"},
+		{status: 307, header: "Location", value: elsewhere.URL, says: "if that is the receiver's address, write it into url"},
 		{status: 400, says: "no such field", refused: true},
-		{status: 401, says: "check its secret"},
+		{status: 401, says: "check the receiver's secret"},
 		{status: 404, says: "check the path"},
 		{status: 410, says: "410 Gone", gone: true},
 		{status: 413, says: "413", refused: true},
 		{status: 429, header: "Retry-After", value: "120", says: "429", after: 2 * time.Minute},
 		{status: 503, header: "Retry-After", value: "999999", says: "503", after: restMax},
 		{status: 503, header: "Retry-After", value: "soon", says: "503"},
-		{status: 401, header: "Date", value: "Mon, 21 Dec 2020 09:00:00 GMT", says: "its clock shows 2020-12-21 09:00:00, that of this node"},
+		{status: 401, header: "Date", value: "Mon, 21 Dec 2020 09:00:00 GMT", says: "its clock shows 2020-12-21 09:00:00 and the clock of this node"},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			if c.header != "" {
@@ -225,8 +225,8 @@ func TestWebhook_ProxyInTheWay(t *testing.T) {
 	c := clientTo(t, "https://ipam.example.org/dhcp", keyOf("0123456789012345678901234567"))
 	c.(*webhook).http.Transport.(*http.Transport).Proxy = http.ProxyURL(at)
 	for _, want := range []string{
-		"the proxy " + at.Host + " makes no connection to ipam.example.org:443 (403 Forbidden)",
-		"the proxy before ipam.example.org refuses connections",
+		"the proxy " + at.Host + " does not connect to ipam.example.org:443 (403 Forbidden)",
+		"the proxy for ipam.example.org refuses connections",
 	} {
 		if err := c.Send(t.Context(), []*adminv1.Event{sample("a")}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
