@@ -93,7 +93,7 @@ func (s *server) answerAll(ctx context.Context, said any, meant string) []answer
 	case len(services) == 0:
 		services = []any{meant}
 	case len(services) > servicesMax:
-		return fail("service: more servers than there are")
+		return fail("service: the list has too many servers")
 	}
 	var out []answer
 	for _, service := range services {
@@ -150,11 +150,11 @@ func (s *server) answer(ctx context.Context, name string, service, said any) (an
 // instead says what to use in the place of a command that is missing here.
 func instead(name string) string {
 	for _, c := range [...]struct{ begins, use string }{
-		{"lease4-add", "leases of another server come in with dhcpctl import kea --leases"},
-		{"lease6-add", "leases of another server come in with dhcpctl import kea --leases"},
+		{"lease4-add", "import the leases of another server with dhcpctl import kea --leases"},
+		{"lease6-add", "import the leases of another server with dhcpctl import kea --leases"},
 		{"lease", "a lease changes when its client renews; see dhcpctl lease --help"},
 		{"reservation", "use reservation-get-all or reservation-get-by-id"},
-		{"ha-", "the nodes agree by themselves; see dhcpctl cluster status and dhcpctl node drain"},
+		{"ha-", "the nodes synchronise automatically; see dhcpctl cluster status and dhcpctl node drain"},
 		{"dhcp-", "use dhcpctl node drain and dhcpctl node undrain"},
 		{"shutdown", "use systemctl stop port67 on the node"},
 		{"stat", "use statistic-get-all, or /metrics of the node"},
@@ -166,11 +166,11 @@ func instead(name string) string {
 			return c.use
 		}
 	}
-	return "list-commands returns those that are"
+	return "list-commands returns the supported commands"
 }
 
 // configInstead is what to use for changes of the configuration.
-const configInstead = "the configuration is changed with dhcpctl config apply, or in the web console"
+const configInstead = "change the configuration with dhcpctl config apply, or in the web console"
 
 // listCommands answers with the commands of one server.
 func (s *server) listCommands(_ context.Context, q *query) (answer, error) {

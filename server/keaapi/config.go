@@ -127,7 +127,7 @@ func (s *server) network(ctx context.Context, q *query) (answer, error) {
 // writeConfig answers config-write, which programs send after each change: a change is kept as soon as it is
 // made.
 func (s *server) writeConfig(context.Context, *query) (answer, error) {
-	return answer{Text: "The cluster has stored its configuration already."}, nil
+	return answer{Text: "The cluster has already stored its configuration."}, nil
 }
 
 // agentConfig answers config-get for the Control Agent: programs look there for the servers behind it.

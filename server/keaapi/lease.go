@@ -418,7 +418,7 @@ func (s *server) reclaimLeases(context.Context, *query) (answer, error) {
 
 // wipeLeases refuses lease4-wipe and lease6-wipe.
 func (s *server) wipeLeases(_ context.Context, q *query) (answer, error) {
-	return answer{}, fmt.Errorf("%s is refused: clients would go on with their addresses while others get "+
-		"them; delete the leases of devices that are off one by one, with %s", q.name,
+	return answer{}, fmt.Errorf("%s is refused, because clients would keep using addresses that are given "+
+		"to other clients: delete the leases of devices that are switched off one by one, with %s", q.name,
 		strings.Replace(q.name, "-wipe", "-del", 1))
 }

@@ -34,8 +34,8 @@ func (q *query) reserved() (*adminv1.Reservation, error) {
 			err = q.identify(r, name)
 		default:
 			if list, isList := q.arguments[name].([]any); !isList || len(list) > 0 {
-				err = fmt.Errorf("%s: a reservation has none here: leave it out, or write the reservation into the "+
-					"configuration (dhcpctl config apply)", name)
+				err = fmt.Errorf("%s is not supported by this command: omit it, or write the reservation "+
+					"into the configuration (dhcpctl config apply)", name)
 			}
 		}
 		if err != nil {
@@ -52,7 +52,7 @@ func (q *query) only(name string) (string, error) {
 	case !ok:
 		return "", fmt.Errorf("'%s' parameter must be a list", name)
 	case len(list) > 1:
-		return "", fmt.Errorf("%s: a reservation has one at most here", name)
+		return "", fmt.Errorf("%s: a reservation can have at most one", name)
 	case len(list) == 0:
 		return "", nil
 	}
@@ -115,7 +115,7 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 	r.Subnet = in
 	wanted := hostsOf(r, q.v6)
 	if len(wanted) != 1 {
-		return answer{}, errors.New("reservation: name it by one identifier, as in hw-address")
+		return answer{}, errors.New("reservation: specify exactly one identifier, such as hw-address")
 	}
 	hosts, err := s.hosts(ctx, q.v6, in)
 	if err != nil {
@@ -132,11 +132,11 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 	case err != nil:
 		return answer{}, err
 	case !hosts[i].alone:
-		return answer{}, fmt.Errorf("the reservation of %s is for several identifiers: use dhcpctl reservation "+
-			"update", hosts[i].key)
+		return answer{}, fmt.Errorf("the reservation of %s has several identifiers: use dhcpctl "+
+			"reservation update", hosts[i].key)
 	case own != "" || hosts[i].boot != nil || len(hosts[i].GetOptions()) > 0:
-		return answer{}, errors.New("reservation: it has settings of its own: use reservation-del and " +
-			"reservation-add, or dhcpctl config apply")
+		return answer{}, errors.New("reservation: a reservation with its own settings cannot be updated: " +
+			"use reservation-del and reservation-add, or dhcpctl config apply")
 	}
 	_, err = s.reservations.UpdateReservation(ctx, &adminv1.UpdateReservationRequest{
 		Key: hosts[i].key, Subnet: in, Reservation: r, Comment: q.name,

@@ -59,7 +59,7 @@ func TestNumbers_FromTheConfiguration(t *testing.T) {
 		}
 	}
 	got := n.ask(t, "dhcp4", "reservation-get-all", `{`+before+`}`)
-	if got.Result != 1 || !strings.Contains(got.Text, "subnet4-list has the numbers") {
+	if got.Result != 1 || !strings.Contains(got.Text, "subnet4-list shows the IDs") {
 		t.Errorf("the former number: got %v, want that it is not configured", got)
 	}
 	got = n.ask(t, "dhcp4", "reservation-add",

@@ -67,7 +67,7 @@ func (q *query) imported(subnet string) (*config.Reservation, error) {
 	if err != nil {
 		return nil, err
 	}
-	noFiles := func(string) ([]byte, error) { return nil, errors.New("no files here") }
+	noFiles := func(string) ([]byte, error) { return nil, errors.New("files cannot be included") }
 	in, err := kea.Import(q.name, file, noFiles)
 	if err != nil {
 		return nil, err
@@ -78,21 +78,22 @@ func (q *query) imported(subnet string) (*config.Reservation, error) {
 		}
 	}
 	if len(in.Config.Subnets) != 1 || len(in.Config.Subnets[0].Reservations) != 1 {
-		return nil, errors.New("reservation: it is none that this cluster can have: dhcpctl import kea says why")
+		return nil, errors.New("reservation: the cluster cannot store this reservation: dhcpctl import kea " +
+			"reports the reason")
 	}
 	return &in.Config.Subnets[0].Reservations[0], nil
 }
 
 // withReservation returns the text of a configuration with one more reservation in a subnet.
 func withReservation(text, subnet string, made *config.Reservation) (string, error) {
-	old, problems := configfile.Decode("the configuration in force", []byte(text))
+	old, problems := configfile.Decode("the active configuration", []byte(text))
 	updated, _ := configfile.Decode("", []byte(text)) // A copy.
 	if old == nil {
 		return "", fmt.Errorf("%v", problems[0])
 	}
 	i := slices.IndexFunc(updated.Subnets, func(s config.Subnet) bool { return s.Prefix.String() == subnet })
 	if i < 0 {
-		return "", fmt.Errorf("subnet %s: not configured any more", subnet)
+		return "", fmt.Errorf("subnet %s is not configured any more", subnet)
 	}
 	list := &updated.Subnets[i].Reservations
 	*list = append(*list, *made)

@@ -312,8 +312,8 @@ func (s *server) deleteReservation(ctx context.Context, q *query) (answer, error
 		return answer{Result: empty, Text: "Host not deleted (not found)."}, nil
 	}
 	if !h.alone && !q.has("ip-address") {
-		return answer{}, fmt.Errorf("the reservation of %s is for several identifiers: name it by its ip-address "+
-			"to delete it, or take one out with dhcpctl reservation update", h.key)
+		return answer{}, fmt.Errorf("the reservation of %s has several identifiers: delete it by its "+
+			"ip-address, or remove one identifier with dhcpctl reservation update", h.key)
 	}
 	_, err = s.reservations.DeleteReservation(ctx, &adminv1.DeleteReservationRequest{
 		Key: cmp.Or(h.GetAddress(), h.key), Subnet: h.GetSubnet(), Comment: "reservation-del",
@@ -352,8 +352,9 @@ func (s *server) addReservation(ctx context.Context, q *query) (answer, error) {
 	case err != nil:
 		return answer{}, err
 	case own != "" && in == globalSubnet:
-		return answer{}, fmt.Errorf("%s: a reservation for all subnets has no settings of its own when it is "+
-			"made by this command: name its subnet-id, or write it into the configuration (dhcpctl config apply)", own)
+		return answer{}, fmt.Errorf("%s: this command cannot create a global reservation with its own "+
+			"settings: specify a subnet-id, or write the reservation into the configuration (dhcpctl "+
+			"config apply)", own)
 	case own != "":
 		return answer{Text: hostAdded}, s.configure(ctx, said, in)
 	}

@@ -17,7 +17,7 @@ func (s *server) version(ctx context.Context, _ *query) (answer, error) { return
 // agentVersion answers it for the Control Agent.
 func (s *server) agentVersion(ctx context.Context) (answer, error) {
 	node, err := s.cluster.GetNode(ctx, &adminv1.GetNodeRequest{})
-	own := "Port67 " + node.GetNode().GetVersion() + ", which answers as this release of Kea"
+	own := "Port67 " + node.GetNode().GetVersion() + ", compatible with this release of Kea"
 	return answer{Text: keaVersion, Arguments: object{"extended": keaVersion + "\n" + own}}, err
 }
 

@@ -66,8 +66,8 @@ func (s *server) subnetNamed(ctx context.Context, q *query) (*adminv1.Subnet, er
 	}
 	sub, err := s.subnetOf(ctx, q, id)
 	if err == nil && sub == nil {
-		err = fmt.Errorf("%s subnet with ID of '%d' is not configured: %s-list has the numbers, and kea-id of a "+
-			"subnet in the configuration sets it", q.family(), id, q.subnetWord())
+		err = fmt.Errorf("%s subnet with ID of '%d' is not configured: %s-list shows the IDs, and kea-id "+
+			"in the configuration sets the ID of a subnet", q.family(), id, q.subnetWord())
 	}
 	return sub, err
 }
