@@ -284,8 +284,8 @@ func (e *evaluation) judge(c *class) (in bool, value string, err error) {
 			return false, "", nil
 		}
 		if _, ok := config.ClassOfValue(c.name, string(r)); !ok {
-			return false, "", fmt.Errorf("%q: a value is at most %d printable ASCII characters", string(r),
-				config.ValueOctetsMax)
+			return false, "", fmt.Errorf("%q: the value of a template must be at most %d printable ASCII "+
+				"characters", string(r), config.ValueOctetsMax)
 		}
 		return true, string(r), nil
 	case types.Null:
@@ -293,9 +293,9 @@ func (e *evaluation) judge(c *class) (in bool, value string, err error) {
 	}
 	want := "true or false"
 	if c.template {
-		want = "a text"
+		want = "a string"
 	}
-	return false, "", fmt.Errorf("%s: %s is wanted", result.Type().TypeName(), want)
+	return false, "", fmt.Errorf("the result is of type %s, but must be %s", result.Type().TypeName(), want)
 }
 
 // member says whether the client is in the class of that name; the compiler has seen to it that there is one.

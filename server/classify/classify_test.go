@@ -127,8 +127,8 @@ func TestOf_ErrorsAreFalse(t *testing.T) {
 		`pkt.option(17).matches("/")`:                           "",
 		`7 in pkt.option("time-servers")`:                       "",
 		`pkt.option("host-name") > 7`:                           "no such overload",
-		`pkt.option(60)`:                                        "string: true or false is wanted",
-		`number(pkt.chaddr) == 7`:                               "number of 6 octets",
+		`pkt.option(60)`:                                        "the result is of type string, but must be true or false",
+		`number(pkt.chaddr) == 7`:                               "cannot convert 6 octets to a number",
 		`number(pkt.raw(50)) / number(b"") == 1`:                "division by zero",
 		`pkt.option(pkt.option(12)) == 1`:                       "option Host-7.example.org unknown",
 		`pkt.option(93)[7] == 1`:                                "index out of bounds",
@@ -180,7 +180,7 @@ func TestOf_Template(t *testing.T) {
 		t.Errorf("-want +got\n%s", d)
 	}
 	if got := fmt.Sprint(errs); len(errs) != 3 || !strings.Contains(got, "class long: ") ||
-		!strings.Contains(got, "class odd: ") || !strings.Contains(got, "class number: int: a text is wanted") {
+		!strings.Contains(got, "class odd: ") || !strings.Contains(got, "class number: the result is of type int, but must be a string") {
 		t.Errorf("errors %v, want those of long, odd and number", errs)
 	}
 }
@@ -277,19 +277,19 @@ func TestCheck_Problems(t *testing.T) {
 		`classes[1].test+3: undefined field 'colour'`,
 		`classes[2].test+9: found no matching overload for '_==_'`,
 		`classes[3].test+11: Syntax error: mismatched input '<EOF>'`,
-		`classes[4].test+0: the expression is of type int: bool is wanted`,
-		`classes[5].template+0: the expression is of type bool: string is wanted`,
-		`classes[6].test+64: member takes the name of a class in quotes`,
-		`classes[7].test+6: class h stands here or below`,
-		`classes[8].test+17: the pattern of matches is no regular expression`,
-		`classes[9].test+16: the pattern of matches must be written out`,
-		`classes[10].test+0: line 2, column 6 of it: undefined field 'colour'`,
+		`classes[4].test+0: the expression is of type int, but must be of type bool`,
+		`classes[5].template+0: the expression is of type bool, but must be of type string`,
+		`classes[6].test+64: member requires the name of a class in quotes`,
+		`classes[7].test+6: class h is not defined above this class`,
+		`classes[8].test+17: the pattern of matches is not a valid regular expression`,
+		`classes[9].test+16: the pattern of matches must be a literal`,
+		`classes[10].test+0: line 2, column 6 of the expression: undefined field 'colour'`,
 		`classes[11].test+13: undeclared reference to 'exists'`,
 		`classes[12].test+7: option 0: codes go from 1 to 254`,
 		`classes[12].test+28: option pxe unknown`,
-		`classes[13].test+17: the pattern of matches is no regular expression`,
+		`classes[13].test+17: the pattern of matches is not a valid regular expression`,
 		`classes[15].template+1: undeclared reference to 'f'`,
-		`classes[16].test+6: class q stands here or below`,
+		`classes[16].test+6: class q is not defined above this class`,
 		`classes[16].test+21: class pxe-boss unknown (did you mean pxe-bios?)`,
 	}
 	for _, w := range want {

@@ -55,7 +55,8 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 	report := func(line, column int, format string, args ...any) {
 		problem := config.Problem{Path: path, Text: fmt.Sprintf(format, args...)}
 		if strings.Contains(text, "\n") {
-			problem.Text = fmt.Sprintf("line %d, column %d of it: %s", line, column+1, problem.Text)
+			problem.Text = fmt.Sprintf("line %d, column %d of the expression: %s", line, column+1,
+				problem.Text)
 		} else {
 			problem.Offset = column
 		}
@@ -63,7 +64,7 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			report(1, 0, "no expression: %v", r)
+			report(1, 0, "not a valid expression: %v", r)
 			p = nil
 		}
 	}()
@@ -82,7 +83,8 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 		}
 	}))
 	if out := checked.OutputType(); !out.IsExactType(want) && !out.IsExactType(types.DynType) {
-		report(1, 0, "the expression is of type %s: %s is wanted", cel.FormatCELType(out), cel.FormatCELType(want))
+		report(1, 0, "the expression is of type %s, but must be of type %s", cel.FormatCELType(out),
+			cel.FormatCELType(want))
 	}
 	if len(problems) > 0 {
 		return nil, problems
@@ -98,13 +100,14 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 // inOurWords returns a message of the library as administrators can use it.
 func inOurWords(message string) string {
 	if message == "invalid matches argument" {
-		return "the pattern of matches is no regular expression (RE2), or a very large one"
+		return "the pattern of matches is not a valid regular expression (RE2), or is too large"
 	}
 	message, _, _ = strings.Cut(message, " expecting {") // Every character that could stand there.
 	message = strings.ReplaceAll(message, " (in container '')", "")
 	message = strings.ReplaceAll(message, "\n", " ")
 	if strings.HasPrefix(message, "undeclared reference") {
-		message += `: an option is pkt.option("vendor-class-identifier"); docs/operations/classes.md has all words`
+		message += `: read an option with pkt.option("vendor-class-identifier"); ` + "see " +
+			"docs/operations/classes.md"
 	}
 	return message
 }
@@ -123,7 +126,8 @@ func (c *compiler) objection(i int, tree *ast.AST, e ast.Expr) string {
 		return c.noMember(i, string(member))
 	case "matches":
 		if _, ok := literal(args[len(args)-1]).(types.String); !ok {
-			return "the pattern of matches must be written out: one from a message could be of any size"
+			return "the pattern of matches must be a literal, because a pattern from a message could be " +
+				"of any size"
 		}
 	case "option", "raw", "has", "sub":
 		if v := literal(args[0]); v != nil && call.IsMemberFunction() {
@@ -167,8 +171,9 @@ func (c *compiler) noMember(i int, name string) string {
 	}
 	named := func(class config.Class) bool { return class.Name == name }
 	if slices.ContainsFunc(c.config.Classes[i:], named) {
-		return fmt.Sprintf("class %s stands here or below: only those above can be asked for", name)
+		return fmt.Sprintf("class %s is not defined above this class: member can refer only to "+
+			"earlier classes", name)
 	}
-	return fmt.Sprintf("class %s unknown%s: define it above, or name a ready-made one", name,
+	return fmt.Sprintf("class %s unknown%s: define it above, or use a ready-made class", name,
 		config.Suggest(name, above))
 }

@@ -44,7 +44,8 @@ type (
 // noNative is a value that expressions ask for something, and do not convert.
 type noNative struct{}
 
-var errNoNative = errors.New("pkt, pkt6 and relay agents are no values by themselves")
+var errNoNative = errors.New("pkt, pkt6 and relay agents cannot be used as values: use one of their fields " +
+	"or functions")
 
 // ConvertToNative and the methods below implement the library's values.
 func (noNative) ConvertToNative(reflect.Type) (any, error) { return nil, errNoNative }

@@ -37,7 +37,7 @@ func words(d *option.Definitions) []cel.EnvOption {
 // expandMember turns member("NAME") into a call that the packet answers.
 func expandMember(h parser.ExprHelper, _ ast.Expr, args []ast.Expr) (ast.Expr, *common.Error) {
 	if _, ok := literal(args[0]).(types.String); !ok {
-		return nil, h.NewError(args[0].ID(), "member takes the name of a class in quotes")
+		return nil, h.NewError(args[0].ID(), "member requires the name of a class in quotes")
 	}
 	return h.NewMemberCall(memberCall, h.NewIdent("pkt"), args[0]), nil
 }
@@ -205,5 +205,5 @@ func number(b []byte) ref.Val {
 	case 4:
 		return types.Int(binary.BigEndian.Uint32(b))
 	}
-	return types.NewErr("number of %d octets: 1, 2 or 4 make one", len(b))
+	return types.NewErr("cannot convert %d octets to a number: 1, 2 or 4 octets are required", len(b))
 }
