@@ -52,10 +52,10 @@ func NewActive(q *dhcp4.Query, requester, local netip.Addr) *Active {
 	case !q.CIAddr.IsUnspecified() || !q.YIAddr.IsUnspecified() || !q.SIAddr.IsUnspecified():
 		a.finish(MalformedQuery, "ciaddr, yiaddr and siaddr must be zero")
 	case len(byClient(q))+len(byRelay(q)) > 0:
-		a.finish(MalformedQuery, "an active query is about all leases: leave the key out")
+		a.finish(MalformedQuery, "an active query covers all leases: omit the key")
 	}
 	if _, ends := a.second(q, optQueryEnd); ends {
-		a.finish(MalformedQuery, "an active query has no end: leave query-end-time out")
+		a.finish(MalformedQuery, "an active query has no end: omit query-end-time")
 	}
 	a.start, a.hasStart = a.second(q, optQueryStart)
 	a.start -= min(a.start, slack)
@@ -74,12 +74,12 @@ func (a *Active) Recall(forgotten []netip.Addr, all bool) { a.forgotten, a.missi
 
 // Second makes the query one too many on its connection.
 func (a *Active) Second() {
-	a.finish(NotAllowed, "one active query a connection: this one has its own already")
+	a.finish(NotAllowed, "this connection already has an active query, and only one is allowed")
 }
 
 // Behind makes the query end, because its requester missed changes that nobody remembers.
 func (a *Active) Behind() {
-	a.finish(QueryTerminated, "updates were missed: ask again, with query-start-time")
+	a.finish(QueryTerminated, "updates were missed: repeat the query with query-start-time")
 }
 
 // Live says that all messages of the past were made: what comes next are changes.
@@ -103,7 +103,7 @@ func (a *Active) Next(view storage.View, at Moment, changed []netip.Addr,
 	case a.missing: // That ends the catch-up (RFC 7724 §7.4.1).
 		a.live = true
 		messages = append(messages, a.state(DataMissing, at,
-			"not all changes since query-start-time are known: a bulk leasequery tells all leases"))
+			"not all changes since query-start-time are known: use a bulk leasequery to get all leases"))
 	case a.hasStart:
 		messages = a.catchUp(view, at, c)
 	default:
@@ -123,7 +123,7 @@ func (a *Active) Next(view storage.View, at Moment, changed []netip.Addr,
 func (a *Active) judge(view storage.View, at Moment) outcome.Outcome {
 	switch c := view.Config(); {
 	case c == nil || !c.MayQueryLeases(a.requester):
-		a.finish(NotAllowed, "leasequery.requesters does not name this requester")
+		a.finish(NotAllowed, "this requester is not listed in leasequery.requesters")
 		return outcome.LeaseQueryNotAllowed
 	case a.status == NotAllowed:
 		return outcome.LeaseQueryNotAllowed

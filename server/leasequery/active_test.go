@@ -145,7 +145,7 @@ func TestActive_LQ_012_CatchesUp(t *testing.T) {
 	a = active(listing(156), since)
 	a.Recall(forgotten[:1], false)
 	w.want("too old", w.next(a), `STATUS`+sid+` 151="\x05not all changes since query-start-time are known: `+
-		`a bulk leasequery tells all leases"`+w.base())
+		`use a bulk leasequery to get all leases"`+w.base())
 	w.want("RFC 7724 §7.4.1: from then on changes only", w.next(a, "10.67.0.100"), one)
 }
 
@@ -178,21 +178,21 @@ func TestActive_Ends(t *testing.T) {
 	}{
 		{"LQ-002 not allowed", nil, func(w *world, _ *Active) {
 			w.must(storage.SetConfig{Expected: 1, Config: nobody(*w.view().Config().Config)})
-		}, `STATUS 151="\x04leasequery.requesters does not name this requester"`, outcome.LeaseQueryNotAllowed},
+		}, `STATUS 151="\x04this requester is not listed in leasequery.requesters"`, outcome.LeaseQueryNotAllowed},
 		{"LQ-011 out of touch", nil, func(w *world, _ *Active) { w.fresh = false },
-			`STATUS 151="\x02this node cannot go on: ask another"`, outcome.OutOfTouch},
+			`STATUS 151="\x02this node cannot continue: query another node"`, outcome.OutOfTouch},
 		{"the node stops", nil, func(_ *world, a *Active) { a.Abort() },
-			`STATUS 151="\x02this node cannot go on: ask another"`, outcome.OutOfTouch},
+			`STATUS 151="\x02this node cannot continue: query another node"`, outcome.OutOfTouch},
 		{"too slow", nil, func(_ *world, a *Active) { a.Behind() },
-			`STATUS 151="\x02updates were missed: ask again, with query-start-time"`, outcome.OutOfTouch},
+			`STATUS 151="\x02updates were missed: repeat the query with query-start-time"`, outcome.OutOfTouch},
 		{"a key", byMAC(1), nil,
-			`STATUS` + sid + ` 151="\x03an active query is about all leases: leave the key out"`, outcome.LeaseQueryUnclear},
+			`STATUS` + sid + ` 151="\x03an active query covers all leases: omit the key"`, outcome.LeaseQueryUnclear},
 		{"an address", byAddr("10.67.0.100"), nil,
 			`STATUS` + sid + ` 151="\x03ciaddr, yiaddr and siaddr must be zero"`, outcome.LeaseQueryUnclear},
 		{"an end", with(155, second(wall)), nil,
-			`STATUS` + sid + ` 151="\x03an active query has no end: leave query-end-time out"`, outcome.LeaseQueryUnclear},
+			`STATUS` + sid + ` 151="\x03an active query has no end: omit query-end-time"`, outcome.LeaseQueryUnclear},
 		{"a moment of two octets", with(154, "ab"), nil,
-			`STATUS` + sid + ` 151="\x03query-start-time and query-end-time have four octets"`, outcome.LeaseQueryUnclear},
+			`STATUS` + sid + ` 151="\x03query-start-time and query-end-time must have four octets"`, outcome.LeaseQueryUnclear},
 	} {
 		w := newWorld(t)
 		var change []func(*dhcp4.Query)
@@ -213,7 +213,7 @@ func TestActive_Ends(t *testing.T) {
 	w, second := newWorld(t), active()
 	second.Second()
 	got, more, _ := w.step(second)
-	if want := `STATUS` + sid + ` 151="\x04one active query a connection: this one has its own already"` + w.base(); more || got[0] != want {
+	if want := `STATUS` + sid + ` 151="\x04this connection already has an active query, and only one is allowed"` + w.base(); more || got[0] != want {
 		t.Errorf("a second query: %v, want %s", got, want)
 	}
 }
@@ -221,7 +221,7 @@ func TestActive_Ends(t *testing.T) {
 // A DHCPTLS is refused, and the connection goes on as it is (RFC 7724).
 func TestBulk_TLSIsRefused(t *testing.T) {
 	got, why := newWorld(t).bulk(ask(dhcp4.TLS))
-	if want := `TLS` + sid + ` 151="\bTLS is off, or came too late, or twice"`; len(got) != 1 || got[0] != want || why != outcome.LeaseQueryUnclear {
+	if want := `TLS` + sid + ` 151="\bTLS is off, or DHCPTLS was not the first message of the connection"`; len(got) != 1 || got[0] != want || why != outcome.LeaseQueryUnclear {
 		t.Errorf("%v, why %d, want %s", got, why, want)
 	}
 }
@@ -256,7 +256,7 @@ func TestTLS(t *testing.T) {
 	b, a := NewBulk(ask(dhcp4.BulkLeaseQuery), ip("10.67.0.1"), ip("10.67.0.2")), active()
 	b.Plain()
 	a.Plain()
-	want := sid + ` 151="\x04leasequery.tls is require: send DHCPTLS first"`
+	want := sid + ` 151="\x04leasequery.tls is set to require: send DHCPTLS first"`
 	page, more, why := b.Next(w.view(), w.moment())
 	if len(page) != 1 || describe(&page[0]) != "DONE"+want || more || why != outcome.LeaseQueryNotAllowed {
 		t.Errorf("bulk: %v, %t, %d, want %s", page, more, why, want)

@@ -70,18 +70,18 @@ func NewBulk(q *dhcp4.Query, requester, local netip.Addr) *Bulk {
 	switch {
 	case q.Type == dhcp4.TLS: // The connection goes on without (RFC 7724 §8.1).
 		b.last = dhcp4.TLS
-		b.finish(TLSConnectionRefused, "TLS is off, or came too late, or twice")
+		b.finish(TLSConnectionRefused, "TLS is off, or DHCPTLS was not the first message of the connection")
 	case !q.CIAddr.IsUnspecified() || !q.YIAddr.IsUnspecified() || !q.SIAddr.IsUnspecified():
 		b.finish(MalformedQuery, "ciaddr, yiaddr and siaddr must be zero")
 	case len(found) > 1:
-		b.finish(MalformedQuery, "more than one key")
+		b.finish(MalformedQuery, "the query has more than one key")
 	case len(found) == 1:
 		b.selector = found[0]
 	}
 	b.start, b.hasStart = b.second(q, optQueryStart)
 	b.end, b.hasEnd = b.second(q, optQueryEnd)
 	if b.hasStart && b.hasEnd && b.start > b.end {
-		b.finish(MalformedQuery, "query-start-time after query-end-time")
+		b.finish(MalformedQuery, "query-start-time is after query-end-time")
 	}
 	return b
 }
@@ -90,7 +90,7 @@ func NewBulk(q *dhcp4.Query, requester, local netip.Addr) *Bulk {
 func (b *Bulk) second(q *dhcp4.Query, code uint8) (uint32, bool) {
 	data, ok := q.Options.Get(code)
 	if ok && len(data) != 4 {
-		b.finish(MalformedQuery, "query-start-time and query-end-time have four octets")
+		b.finish(MalformedQuery, "query-start-time and query-end-time must have four octets")
 		return 0, false
 	}
 	if !ok {
@@ -109,7 +109,7 @@ func (b *Bulk) finish(s Status, why string) {
 // Plain makes the query end, because the configuration wants TLS and the connection has none.
 func (b *Bulk) Plain() {
 	if b.last != dhcp4.TLS {
-		b.finish(NotAllowed, "leasequery.tls is require: send DHCPTLS first")
+		b.finish(NotAllowed, "leasequery.tls is set to require: send DHCPTLS first")
 	}
 }
 
@@ -135,7 +135,7 @@ func wantsTLS(mode config.LeaseQueryTLS) bool {
 }
 
 // Abort makes the query end with its next message, because this node cannot go on.
-func (b *Bulk) Abort() { b.finish(QueryTerminated, "this node cannot go on: ask another") }
+func (b *Bulk) Abort() { b.finish(QueryTerminated, "this node cannot continue: query another node") }
 
 // Next returns the next messages, and false with the last of them, which is DHCPLEASEQUERYDONE; then why is
 // how the query ended. Every address with a lease, living or past, that was asked for comes once, by
@@ -146,7 +146,7 @@ func (b *Bulk) Next(view storage.View, at Moment) (messages []dhcp4.Message, mor
 	c := view.Config()
 	switch {
 	case c == nil || !c.MayQueryLeases(b.requester):
-		b.finish(NotAllowed, "leasequery.requesters does not name this requester")
+		b.finish(NotAllowed, "this requester is not listed in leasequery.requesters")
 		why = outcome.LeaseQueryNotAllowed
 	case b.status == NotAllowed:
 		why = outcome.LeaseQueryNotAllowed
@@ -161,7 +161,7 @@ func (b *Bulk) Next(view storage.View, at Moment) (messages []dhcp4.Message, mor
 	}
 	page, ok := b.selector.leases(view, b.from, pageLeases)
 	if !ok {
-		b.finish(QueryTerminated, "the leases are still being indexed: ask again")
+		b.finish(QueryTerminated, "the leases are still being indexed: try again later")
 		return []dhcp4.Message{b.done()}, false, outcome.LeaseQueryNotReady
 	}
 	for i := range page {

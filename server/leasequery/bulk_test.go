@@ -80,15 +80,15 @@ func TestBulk_LQ_008(t *testing.T) {
 		{"a window of the future", ask(dhcp4.BulkLeaseQuery, list, with(154, second(wall+9999))), []string{"DONE" + sid}, 0},
 
 		{"two keys", ask(dhcp4.BulkLeaseQuery, byMAC(1), with(61, "two")),
-			[]string{"DONE" + sid + ` 151="\x03more than one key"`}, outcome.LeaseQueryUnclear},
+			[]string{"DONE" + sid + ` 151="\x03the query has more than one key"`}, outcome.LeaseQueryUnclear},
 		{"remote-id and relay-id", ask(dhcp4.BulkLeaseQuery, with(82, relay)),
-			[]string{"DONE" + sid + ` 151="\x03more than one key"`}, outcome.LeaseQueryUnclear},
+			[]string{"DONE" + sid + ` 151="\x03the query has more than one key"`}, outcome.LeaseQueryUnclear},
 		{"ciaddr", ask(dhcp4.BulkLeaseQuery, byAddr("10.67.0.100")),
 			[]string{"DONE" + sid + ` 151="\x03ciaddr, yiaddr and siaddr must be zero"`}, outcome.LeaseQueryUnclear},
 		{"a window that ends before it begins", ask(dhcp4.BulkLeaseQuery, with(154, second(2)), with(155, second(1))),
-			[]string{"DONE" + sid + ` 151="\x03query-start-time after query-end-time"`}, outcome.LeaseQueryUnclear},
+			[]string{"DONE" + sid + ` 151="\x03query-start-time is after query-end-time"`}, outcome.LeaseQueryUnclear},
 		{"a moment of two octets", ask(dhcp4.BulkLeaseQuery, with(154, "ab")),
-			[]string{"DONE" + sid + ` 151="\x03query-start-time and query-end-time have four octets"`}, outcome.LeaseQueryUnclear},
+			[]string{"DONE" + sid + ` 151="\x03query-start-time and query-end-time must have four octets"`}, outcome.LeaseQueryUnclear},
 	} {
 		if tt.why == 0 {
 			tt.why = outcome.LeaseQueryAnswered
@@ -159,12 +159,12 @@ func TestBulk_LQ_008_LQ_011_Interrupted(t *testing.T) {
 		why  outcome.Outcome
 	}{
 		{"LQ-011 out of touch", func(w *world, _ *Bulk) { w.fresh = false },
-			`DONE 151="\x02this node cannot go on: ask another"`, outcome.OutOfTouch},
+			`DONE 151="\x02this node cannot continue: query another node"`, outcome.OutOfTouch},
 		{"the node stops", func(_ *world, b *Bulk) { b.Abort() },
-			`DONE 151="\x02this node cannot go on: ask another"`, outcome.OutOfTouch},
+			`DONE 151="\x02this node cannot continue: query another node"`, outcome.OutOfTouch},
 		{"LQ-002 not allowed any more", func(w *world, _ *Bulk) {
 			w.must(storage.SetConfig{Expected: 1, Config: nobody(*w.view().Config().Config)})
-		}, `DONE 151="\x04leasequery.requesters does not name this requester"`, outcome.LeaseQueryNotAllowed},
+		}, `DONE 151="\x04this requester is not listed in leasequery.requesters"`, outcome.LeaseQueryNotAllowed},
 		{"a lease is deleted", func(w *world, _ *Bulk) {
 			w.must(storage.DeleteLease{Addr: ip("10.68.2.9"), Force: true})
 		}, "DONE", outcome.LeaseQueryAnswered},
@@ -192,7 +192,7 @@ func TestBulk_NotIndexedYet(t *testing.T) {
 	w.must(storage.SetConfig{Expected: 1, Config: nobody(c)})
 	w.must(storage.SetConfig{Expected: 2, Config: &c})
 	got, why := w.bulk(ask(dhcp4.BulkLeaseQuery, byMAC(1)))
-	want := []string{"DONE" + sid + ` 151="\x02the leases are still being indexed: ask again"`}
+	want := []string{"DONE" + sid + ` 151="\x02the leases are still being indexed: try again later"`}
 	if diff := cmp.Diff(want, got); diff != "" || why != outcome.LeaseQueryNotReady {
 		t.Errorf("why %d (-want +got):\n%s", why, diff)
 	}
