@@ -16,7 +16,7 @@ const (
 
 // ErrFrame means that a message on a connection is shorter than a header or longer than FrameMax. Where the
 // next one begins cannot be known, so the connection is of no more use.
-var ErrFrame = errors.New("length of a message on a connection: not between 236 and 4096 octets")
+var ErrFrame = errors.New("the length of a message on the connection is not between 236 and 4096 octets")
 
 // AppendFrame appends message to buf as it goes over a connection. It has at most 65 535 octets.
 func AppendFrame(buf, message []byte) []byte {
