@@ -22,11 +22,11 @@ var (
 	// around it: nobody knows what follows (V6-011).
 	ErrOption = errors.New("an option runs past the end of the message")
 	// ErrNoMessage means that a relay agent relays nothing, or two messages at once (V6-097).
-	ErrNoMessage = errors.New("RELAY-FORW without exactly one message in it")
+	ErrNoMessage = errors.New("RELAY-FORW does not contain exactly one message")
 	// ErrNested means more relay agents around each other than anybody has (V6-014).
 	ErrNested = errors.New("more than 32 relay agents")
 	// ErrDUID means that there are two client or server identifiers, or one of an impossible length (V6-009).
-	ErrDUID = errors.New("client or server identifier twice, or not of 3 to 130 octets")
+	ErrDUID = errors.New("client or server identifier is duplicated, or is not 3 to 130 octets long")
 )
 
 const (
