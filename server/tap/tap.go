@@ -23,7 +23,7 @@ const (
 )
 
 // ErrTooMany means that as many capture already as one node bears.
-var ErrTooMany = errors.New("messages are captured by as many callers as one node bears")
+var ErrTooMany = errors.New("the maximum number of captures is already running on this node")
 
 // Message is one UDP datagram with a DHCP or BOOTP message. Who gets one must not change it.
 type Message struct {
