@@ -68,7 +68,7 @@ func (t *Tracer) Run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushMax)
 	defer cancel()
 	if err := t.provider.Shutdown(ctx); err != nil {
-		t.log.Warn("the last traces are lost", "error", err)
+		t.log.Warn("cannot send the last traces to the collector", "error", err)
 	}
 	return nil
 }
