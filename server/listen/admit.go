@@ -13,23 +13,25 @@ import (
 	"port67/server/outcome"
 )
 
-// What waits for its turn.
+// Limits of the queue.
 const (
-	// queueMax is how many datagrams wait: about what a fast node answers before clients send again. When a hall
-	// is switched on they all come at once, and those that are shed wait for four seconds, the node idle.
+	// queueMax is the maximum number of queued datagrams: about as many as a fast node answers before clients
+	// retransmit. When a whole site is powered on, all clients send at once. A client whose datagram is shed
+	// waits four seconds, even if the node is idle by then.
 	queueMax = 32768
-	// compactFrom is from how many on they are kept without the room for a larger datagram.
+	// compactFrom is the queue length from which datagrams are copied into buffers of their exact size.
 	compactFrom = 1024
 	frameMost   = 1500
-	// discoverMax is how long a DISCOVER waits: then its client sends the next (RFC 2131 §4.1).
+	// discoverMax is the maximum time that a DISCOVER stays queued. After that its client retransmits
+	// (RFC 2131 §4.1).
 	discoverMax = 3 * time.Second
 )
 
-// urgency is how much it matters that a datagram is served: the lowest is shed first.
+// urgency is the priority of a datagram. Datagrams with the lowest priority are shed first.
 type urgency int
 
-// A client that renews stands to lose an address that it uses; one that requests has come half of its way;
-// one that discovers will discover again.
+// A renewing client risks losing an address that it uses, a requesting client is halfway through its
+// exchange, and a discovering client will simply try again.
 const (
 	discovers urgency = iota
 	requests
@@ -37,7 +39,7 @@ const (
 	urgencies
 )
 
-// urgencyOf returns how urgent a message is.
+// urgencyOf returns the priority of a message with the given purpose.
 func urgencyOf(p answering.Purpose) urgency {
 	switch p {
 	case answering.Renew:
@@ -48,34 +50,35 @@ func urgencyOf(p answering.Purpose) urgency {
 	return discovers
 }
 
-// gate bounds how many exchanges go on at once, and how many of these compute: the others have been let rest
-// and wait for the log or for other nodes. Datagrams for which there is no place wait in order of urgency.
+// gate limits the number of exchanges in progress, and the number of active ones among them. The other
+// exchanges are suspended while they wait for the log or for other nodes. Datagrams that get no slot are
+// queued by urgency.
 //
-// That few compute keeps the time short until whatever else this process does gets the processor; above all
-// the agreement with the other nodes, which a flood must not make miss its heartbeats.
+// The low limit on active exchanges keeps the scheduling delay short for the rest of the process. Above all,
+// a flood must not make the consensus protocol miss its heartbeats.
 type gate struct {
 	mu          sync.Mutex
-	active      int // exchanges that compute
+	active      int // exchanges that are not suspended
 	activeMax   int
-	running     int // exchanges that go on, the resting ones included
+	running     int // exchanges in progress, including suspended ones
 	runningMax  int
-	committed   []chan struct{} // exchanges that wait for a place after a commit, the oldest first
-	resuming    []chan struct{} // other exchanges that wait for a place
-	lastResumed bool            // one of these was let go on last
+	committed   []chan struct{} // exchanges that wait for a slot after a commit, oldest first
+	resuming    []chan struct{} // other exchanges that wait for a slot
+	lastResumed bool            // the last slot went to an exchange in resuming
 	queued      int
 	queue       [urgencies]fairQueue
 }
 
-// waiting returns how many datagrams wait for their turn.
+// waiting returns the number of queued datagrams.
 func (g *gate) waiting() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.queued
 }
 
-// enter says whether p may be served at once. Otherwise p waits, and shed is what had to go for it: of the
-// least urgent, the oldest of the path that has most waiting, whose client has waited longest and will soon
-// send again. That may be p itself.
+// enter reports whether p may be served at once, and queues p otherwise. If the queue is full, shed is the
+// datagram that was dropped: the oldest in the longest flow of the lowest urgency, because its client will
+// soon retransmit. shed may be p itself.
 func (g *gate) enter(p *packet) (now bool, shed *packet) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -101,8 +104,8 @@ func (g *gate) enter(p *packet) (now bool, shed *packet) {
 	return false, shed
 }
 
-// next returns what should be served by a worker that has done its work, or nil: then the worker's place is
-// free again, or that of one who comes back from resting.
+// next returns the next datagram for a worker that has finished an exchange. If it returns nil, the worker's
+// slot has been freed or passed to a resuming exchange.
 func (g *gate) next() *packet {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -117,8 +120,8 @@ func (g *gate) next() *packet {
 	return nil
 }
 
-// rest gives the place of an exchange that is going to wait to another, and returns what should be served by
-// a new worker, or nil.
+// rest gives up the slot of an exchange that is about to wait. It returns a datagram for a new worker, or
+// nil.
 func (g *gate) rest() *packet {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -132,9 +135,9 @@ func (g *gate) rest() *packet {
 	return p
 }
 
-// successor finds who computes next in the caller's place: one that has rested, which is told, or a datagram,
-// if a new exchange may begin. What the cluster has committed comes first: it is nearly done. Others that
-// come back and those that begin take turns: neither crowd is to keep the other waiting.
+// successor passes the caller's slot on: it wakes a suspended exchange or, if begin is set, returns a queued
+// datagram. Committed exchanges come first, because they are nearly finished. Other resuming exchanges
+// alternate with new ones, so that neither group starves.
 func (g *gate) successor(begin bool) (p *packet, handed bool) {
 	if handOver(&g.committed) {
 		return nil, true
@@ -151,7 +154,7 @@ func (g *gate) successor(begin bool) (p *packet, handed bool) {
 	return g.pop(), false
 }
 
-// handOver lets the first of those who wait go on, if there is any.
+// handOver wakes the first waiter and reports whether there was one.
 func handOver(waiting *[]chan struct{}) bool {
 	if len(*waiting) == 0 {
 		return false
@@ -161,7 +164,7 @@ func handOver(waiting *[]chan struct{}) bool {
 	return true
 }
 
-// resume waits until an exchange that has rested may go on.
+// resume blocks until a suspended exchange gets a slot.
 func (g *gate) resume(committed bool) {
 	g.mu.Lock()
 	if g.active < g.activeMax {
@@ -179,8 +182,8 @@ func (g *gate) resume(committed bool) {
 	<-turn
 }
 
-// pop takes what should be served next, the most urgent first, of equals one of each path in turn, and of a
-// path the oldest; nil if nothing waits.
+// pop removes and returns the next datagram to serve, or nil if the queue is empty. The highest urgency comes
+// first. Within one urgency the flows take turns, and each flow is served oldest first.
 func (g *gate) pop() *packet {
 	for u := urgencies - 1; u >= 0; u-- {
 		if g.queue[u].waiting() > 0 {
@@ -191,7 +194,7 @@ func (g *gate) pop() *packet {
 	return nil
 }
 
-// admit has p served by a goroutine of its own if there may be one more, else lets it wait or sheds.
+// admit starts a worker for p if a slot is free. Otherwise p is queued or shed.
 func (l *Listener) admit(ctx context.Context, p *packet) {
 	now, shed := l.gate.enter(p)
 	if now {
@@ -203,20 +206,20 @@ func (l *Listener) admit(ctx context.Context, p *packet) {
 	}
 }
 
-// shed ends p, for which there was no time.
+// shed drops p with the outcome Overloaded.
 func (l *Listener) shed(p *packet) {
 	l.opt.Observer.Ended(p.kind, outcome.Overloaded, 0)
 	endExchange(p.shown, outcome.Overloaded)
 }
 
-// reuse has another datagram read into p, which nobody needs any more.
+// reuse returns p to the buffer pool. The caller must not use p afterwards.
 func (l *Listener) reuse(p *packet) {
 	if len(p.b) == payloadMax {
 		l.buffers.Put(p)
 	}
 }
 
-// begin has p served by a goroutine of its own, one that has served others if there is any.
+// begin passes p to an idle worker, or starts a new worker if none is idle.
 func (l *Listener) begin(ctx context.Context, p *packet) {
 	if !l.pool.call(p) {
 		l.workers.Go(func() { l.work(ctx, p) })
@@ -226,14 +229,15 @@ func (l *Listener) begin(ctx context.Context, p *packet) {
 // Rest implements server.Turns.
 func (l *Listener) Rest() {
 	if p := l.gate.rest(); p != nil {
-		l.begin(l.serve, p) // Only a worker rests: the listener runs.
+		l.begin(l.serve, p) // Only workers call Rest, so Run has set l.serve.
 	}
 }
 
 // Resume implements server.Turns.
 func (l *Listener) Resume(committed bool) { l.gate.resume(committed) }
 
-// work serves p, then whatever waits, and then what comes, unless there are enough who wait for it.
+// work serves p and then the queued datagrams. After that it waits in the worker pool, unless the pool is
+// full.
 func (l *Listener) work(ctx context.Context, p *packet) {
 	for called := make(chan *packet, 1); p != nil; p = l.pool.wait(called) {
 		for ; p != nil; p = l.gate.next() {
@@ -244,8 +248,8 @@ func (l *Listener) work(ctx context.Context, p *packet) {
 	}
 }
 
-// exchange serves p. A panic costs p and nothing else: it is counted, and logged with the octets that caused
-// it, at most once a second (safety.md §8). It returns false if p's buffer might still be in use.
+// exchange serves p. A panic loses only p: it is counted, and logged with the octets that caused it, at a
+// limited rate (safety.md §8). exchange returns false if p's buffer might still be in use.
 func (l *Listener) exchange(ctx context.Context, p *packet) (done bool) {
 	began := time.Now()
 	defer func() {
@@ -266,16 +270,17 @@ func (l *Listener) exchange(ctx context.Context, p *packet) (done bool) {
 	return true
 }
 
-// panicked counts a panic while p was served, and logs it.
+// panicked counts and logs a panic that occurred while p was served.
 func (l *Listener) panicked(cause any, p *packet, began time.Time) {
 	now := time.Now()
 	endExchange(p.shown, outcome.Panicked)
-	// Told last: who sees the count finds the reason in the log.
+	// Count last, so that the reason is already in the log when the counter changes.
 	defer l.opt.Observer.Ended(p.kind, outcome.Panicked, now.Sub(began))
 	l.tellPanic("a datagram", cause, p.in.Ingress.Interface, p.in.Payload)
 }
 
-// tellPanic logs a panic over what came in by an interface: once a minute for each that says something else.
+// tellPanic logs a panic caused by input from an interface, at most once per minute for each distinct panic
+// text.
 func (l *Listener) tellPanic(over string, cause any, iface string, octets []byte) {
 	said := fmt.Sprint(cause)
 	if leftOut, due := l.panics.Due(warnings.Cause{Trouble: over, Place: said}, time.Now()); due {

@@ -11,7 +11,7 @@ import (
 	"port67/server/outcome"
 )
 
-// message returns a packet with a message of that type; bound sets ciaddr. Its xid tells it from others.
+// message returns a packet with a message of the given type, identified by xid. bound sets ciaddr.
 func message(kind byte, bound bool, xid byte) *packet {
 	p := newPacket()
 	b := p.b[:300]
@@ -83,8 +83,8 @@ func TestGate_ShedsTheOldestOfTheLeastUrgent(t *testing.T) {
 	}
 }
 
-// comesBack has an exchange that has rested want to go on, and returns when it waits for its turn. The channel
-// is closed when it goes on.
+// comesBack resumes a suspended exchange, and returns once the exchange is waiting for a slot. The channel is
+// closed when it gets one.
 func comesBack(g *gate, settled bool) <-chan struct{} {
 	waiting := func() int {
 		g.mu.Lock()
@@ -111,8 +111,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// Exchanges that rest leave their places to others, up to the bound of all, and when they come back they take
-// turns with those that have not begun.
+// Suspended exchanges give their slots to others, up to the overall limit. When they resume, they alternate
+// with new exchanges.
 func TestGate_RestsAndResumes(t *testing.T) {
 	g := gate{runningMax: 3, activeMax: 1}
 	g.enter(message(1, false, 1))
@@ -121,33 +121,33 @@ func TestGate_RestsAndResumes(t *testing.T) {
 			t.Fatalf("%d was served at once beside one that computes", xid)
 		}
 	}
-	for xid := byte(2); xid <= 3; xid++ { // The first rests, then the second.
+	for xid := byte(2); xid <= 3; xid++ { // Suspend the first, then the second.
 		if p := g.rest(); p == nil || p.b[7] != xid {
 			t.Fatalf("rest = %v, want %d", p, xid)
 		}
 	}
-	if p := g.rest(); p != nil { // The third rests: three go on already.
+	if p := g.rest(); p != nil { // Suspend the third: three are already in progress.
 		t.Fatalf("rest = %v, want nothing: as many go on as may", p)
 	}
-	g.resume(false) // The first comes back, nobody computes.
+	g.resume(false) // The first resumes; none is active.
 	third, second := comesBack(&g, false), comesBack(&g, true)
 	if isClosed(second) || isClosed(third) {
 		t.Fatal("two compute at once")
 	}
-	if p := g.next(); p != nil { // The first ends: the second goes on, for which the log has spoken.
+	if p := g.next(); p != nil { // The first ends, and the committed second resumes.
 		t.Fatalf("next = %v, want nothing: one comes back", p)
 	}
 	<-second
 	fourth := comesBack(&g, false)
-	g.running++                  // One more that rests, to come back as well.
-	if p := g.next(); p != nil { // The second ends: the third goes on.
+	g.running++                  // Another suspended exchange, which will resume too.
+	if p := g.next(); p != nil { // The second ends, and the third resumes.
 		t.Fatalf("next = %v, want nothing: one comes back", p)
 	}
 	<-third
-	if p := g.next(); p == nil || p.b[7] != 4 || isClosed(fourth) { // The third ends: a new one has its turn.
+	if p := g.next(); p == nil || p.b[7] != 4 || isClosed(fourth) { // The third ends, and a new one starts.
 		t.Fatalf("next = %v, want 4, and the other to wait", p)
 	}
-	if p := g.next(); p != nil { // It ends: the other goes on.
+	if p := g.next(); p != nil { // The new one ends, and the fourth resumes.
 		t.Fatalf("next = %v, want nothing: one comes back", p)
 	}
 	<-fourth
@@ -159,7 +159,8 @@ func TestGate_RestsAndResumes(t *testing.T) {
 	}
 }
 
-// through returns a DISCOVER that came through a relay agent, by the last octet of its address; 0 for none.
+// through returns a DISCOVER from the relay agent whose address ends in the octet relay; 0 means a direct
+// client.
 func through(relay, xid byte) *packet {
 	p := message(1, false, xid)
 	if relay != 0 {
@@ -169,7 +170,7 @@ func through(relay, xid byte) *packet {
 	return p
 }
 
-// apart returns relay agents that are in flows of their own.
+// apart returns relay agents that hash to different flows.
 func apart(t *testing.T, n int) []byte {
 	t.Helper()
 	var relays []byte
@@ -186,7 +187,7 @@ func apart(t *testing.T, n int) []byte {
 	return relays
 }
 
-// What waits behind one relay agent does not stand before what came through another (W-053).
+// The backlog of one relay agent does not delay datagrams from another (W-053).
 func TestGate_W_053_PathsTakeTurns(t *testing.T) {
 	relays := apart(t, 3)
 	g := gate{runningMax: 1, activeMax: 1}
@@ -206,8 +207,8 @@ func TestGate_W_053_PathsTakeTurns(t *testing.T) {
 	}
 }
 
-// A queue that is full of one relay agent's is emptied of these, however many come, until it has no more than
-// another (W-053).
+// If one relay agent has filled the queue, its datagrams are shed until it has no more than any other
+// (W-053).
 func TestGate_W_053_TheLongestFlowIsShed(t *testing.T) {
 	relays := apart(t, 2)
 	g := gate{runningMax: 1, activeMax: 1}
@@ -224,7 +225,7 @@ func TestGate_W_053_TheLongestFlowIsShed(t *testing.T) {
 			shedOf[shed.b[7]]++
 		}
 	}
-	// The second takes its half of the places from the first, and loses only what comes beyond it.
+	// The second relay agent takes half of the queue from the first, and loses only its excess.
 	if kept := queueMax - shedOf[2]; kept < queueMax/2-1 || kept > queueMax/2+1 {
 		t.Errorf("of the second relay agent's %d were shed, want half of %d: %v", shedOf[2], queueMax, shedOf)
 	}
@@ -241,7 +242,8 @@ func TestGate_W_053_TheLongestFlowIsShed(t *testing.T) {
 	}
 }
 
-// After so long the client of a DISCOVER has sent another. A REQUEST is served: its client may have no other.
+// An old DISCOVER is dropped, because its client has retransmitted. An old REQUEST is served, because it may
+// be the only one.
 func TestExchange_DropsDiscoversThatHaveWaitedTooLong(t *testing.T) {
 	var served []byte
 	told := newTally()
@@ -270,7 +272,8 @@ func TestExchange_DropsDiscoversThatHaveWaitedTooLong(t *testing.T) {
 	}
 }
 
-// Many that wait have only the memory that their messages need, and keep it when the larger one is used again.
+// In a long queue, each packet has only the memory that its message needs, and keeps its content when the
+// large buffer is reused.
 func TestCompact(t *testing.T) {
 	told := newTally()
 	l := &Listener{opt: Options{Observer: told}}

@@ -7,15 +7,15 @@ import (
 	"slices"
 )
 
-// flowCount is into how many flows the paths of one protocol are divided by which datagrams come. Those of
-// IPv6 stand behind those of IPv4, so that no flood in one protocol uses up the turns of the other.
+// flowCount is the number of flows per IP version into which datagrams are hashed by their path. IPv6 has its
+// own flows, after those of IPv4, so that a flood in one protocol does not use up the turns of the other.
 const flowCount = 256
 
-// flowSeed makes it impossible to choose a relay agent's address that shares a flow with another.
+// flowSeed prevents an attacker from choosing a relay address that shares a flow with another relay agent.
 var flowSeed = maphash.MakeSeed()
 
-// flowOf returns the flow of a datagram: that of its relay agent, or of the interface of direct clients.
-// Paths that share one by chance share their turns.
+// flowOf returns the flow of a datagram: a hash of its relay agent, or of the interface for direct clients.
+// Paths whose hashes collide share their turns.
 func flowOf(relay netip.Addr, ifIndex int) uint16 {
 	var path [20]byte
 	octets := relay.As16()
@@ -30,17 +30,17 @@ func flowOf(relay netip.Addr, ifIndex int) uint16 {
 	return flow
 }
 
-// fairQueue is datagrams of one urgency that wait. Each path has its flow, and the flows take turns, so that
-// what comes through one relay agent waits behind its like and not in front of everybody.
+// fairQueue holds the queued datagrams of one urgency. Its flows are served round-robin, so that a flood
+// through one relay agent delays only the clients of that relay agent.
 type fairQueue struct {
-	flows [2 * flowCount][]*packet // the oldest first
+	flows [2 * flowCount][]*packet // oldest first
 	turns []uint16                 // the flows that are not empty, in the order of their turns
 	count int
 }
 
 func (q *fairQueue) waiting() int { return q.count }
 
-// add lets p wait in its flow.
+// add appends p to its flow.
 func (q *fairQueue) add(p *packet) {
 	if len(q.flows[p.flow]) == 0 {
 		q.turns = append(q.turns, p.flow)
@@ -49,7 +49,7 @@ func (q *fairQueue) add(p *packet) {
 	q.count++
 }
 
-// next takes the oldest of the flow whose turn it is. There must be one.
+// next removes the oldest datagram of the next flow. The queue must not be empty.
 func (q *fairQueue) next() *packet {
 	flow := q.turns[0]
 	q.turns = q.turns[1:]
@@ -60,7 +60,7 @@ func (q *fairQueue) next() *packet {
 	return p
 }
 
-// shed takes the oldest of the flow in which most wait. There must be one.
+// shed removes the oldest datagram of the longest flow. The queue must not be empty.
 func (q *fairQueue) shed() *packet {
 	longest := q.turns[0]
 	for _, flow := range q.turns {

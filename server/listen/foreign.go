@@ -13,7 +13,7 @@ import (
 	"port67/server"
 )
 
-// overhear reads what other DHCP servers say on the links of the served interfaces, until ctx ends.
+// overhear reads the replies of other DHCP servers on the served links until ctx ends.
 func (l *Listener) overhear(ctx context.Context) {
 	if err := l.readReplies(ctx); err != nil {
 		l.opt.Log.Warn("this node can no longer detect other DHCP servers", "error", err,
@@ -55,7 +55,7 @@ func (l *Listener) readReplies(ctx context.Context) error {
 	return nil
 }
 
-// overheard passes a reply on. A panic costs that reply and nothing else, as with datagrams.
+// overheard passes a reply to Options.Overhear. A panic loses only that reply.
 func (l *Listener) overheard(r server.OverheardReply) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -65,12 +65,12 @@ func (l *Listener) overheard(r server.OverheardReply) {
 	l.opt.Overhear(r)
 }
 
-// openReplies opens a socket that hears the replies of DHCP and BOOTP servers on all interfaces.
+// openReplies opens a socket that receives the replies of DHCP and BOOTP servers on all interfaces.
 func openReplies() (*os.File, error) { return openFiltered(etherTypeIPv4, repliesOnly()) }
 
-// openFiltered opens a socket that hears the packets of a protocol for which there is a filter, on all
-// interfaces, but not our own, which leave this machine: the kernel passes nothing else on. It begins to hear
-// when the filter is there.
+// openFiltered opens a packet socket that receives incoming packets of one protocol on all interfaces, if
+// they pass filter. It does not receive packets that this machine sends. The socket is bound after the filter
+// is attached, so no unfiltered packet gets in.
 func openFiltered(etherType uint16, filter []unix.SockFilter) (*os.File, error) {
 	const kind = unix.SOCK_DGRAM | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
 	fd, err := unix.Socket(unix.AF_PACKET, kind, 0)
@@ -90,8 +90,8 @@ func openFiltered(etherType uint16, filter []unix.SockFilter) (*os.File, error) 
 	return f, nil
 }
 
-// repliesOnly returns the filter for whole UDP datagrams over IPv4 that come from port 67 and begin with the
-// octet of a BOOTREPLY. Offsets are from the IP header on.
+// repliesOnly returns a filter that passes, in full, IPv4 UDP datagrams from port 67 whose first octet is
+// BOOTREPLY. Offsets are relative to the IP header.
 func repliesOnly() []unix.SockFilter {
 	const (
 		loadByte   = unix.BPF_LD | unix.BPF_B | unix.BPF_ABS
@@ -119,8 +119,8 @@ func repliesOnly() []unix.SockFilter {
 	}
 }
 
-// reply reads the IP packet b. It is false if the reply is of no interest: from another link than those
-// that are served, or from this machine.
+// reply parses the IP packet b. It returns false for a reply from this machine or from a link that is not
+// served.
 func (l *Listener) reply(b []byte, from unix.Sockaddr) (server.OverheardReply, bool) {
 	t := l.links.now()
 	ingress, drop := t.heardBy(from)
@@ -135,7 +135,7 @@ func (l *Listener) reply(b []byte, from unix.Sockaddr) (server.OverheardReply, b
 	}
 	size := int(binary.BigEndian.Uint16(b[header+4:]))
 	payload := b[header+udpLen:]
-	if n := size - udpLen; n >= 0 && n < len(payload) { // Behind it is the frame's padding.
+	if n := size - udpLen; n >= 0 && n < len(payload) { // The rest is frame padding.
 		payload = payload[:n]
 	}
 	l.showOverheard(ingress.name, b, payload)

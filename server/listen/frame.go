@@ -18,16 +18,16 @@ const (
 	timeToLive    = 64 // V4-029
 )
 
-// frame is what an Ethernet frame with a UDP datagram says beside its payload.
+// frame describes an Ethernet frame that carries a UDP datagram.
 type frame struct {
 	srcMAC, dstMAC [6]byte
 	src, dst       netip.AddrPort // IPv4
 	payload        []byte
 }
 
-// appendTo appends the frame to b. Both checksums are ours: nobody below will finish them, and a client that
-// reads raw frames checks them (V4-029, W-043). The datagram must not be fragmented, so it needs no
-// identification (RFC 6864 §4).
+// appendTo appends the frame to b. It computes both checksums, because no lower layer completes them and
+// clients that read raw frames verify them (V4-029, W-043). The datagram must not be fragmented, so it needs
+// no identification (RFC 6864 §4).
 func (f *frame) appendTo(b []byte) []byte {
 	b = append(append(b, f.dstMAC[:]...), f.srcMAC[:]...)
 	b = binary.BigEndian.AppendUint16(b, etherTypeIPv4)
@@ -36,10 +36,10 @@ func (f *frame) appendTo(b []byte) []byte {
 	return appendUDP(b, f.src, f.dst, f.payload)
 }
 
-// dontFragment is the flag in the header of IPv4, by the octet that it stands in.
+// dontFragment is the DF bit in the flags octet of the IPv4 header.
 const dontFragment = 0x40
 
-// appendIPv4 appends the header of IPv4, its checksum made, for a UDP datagram of so many octets.
+// appendIPv4 appends an IPv4 header, with its checksum, for a UDP datagram of the given length.
 func appendIPv4(b []byte, from, to netip.Addr, flags byte, octets int) []byte {
 	ip, src, dst := len(b), from.As4(), to.As4()
 	b = append(b, 0x45, 0) // version 4, header of five words; ordinary service
@@ -51,7 +51,7 @@ func appendIPv4(b []byte, from, to netip.Addr, flags byte, octets int) []byte {
 	return b
 }
 
-// appendUDP appends a UDP datagram to b, its checksum made.
+// appendUDP appends a UDP datagram, with its checksum, to b.
 func appendUDP(b []byte, from, to netip.AddrPort, payload []byte) []byte {
 	src, dst, udp := from.Addr().As4(), to.Addr().As4(), len(b)
 	b = binary.BigEndian.AppendUint16(b, from.Port())
@@ -62,14 +62,13 @@ func appendUDP(b []byte, from, to netip.AddrPort, payload []byte) []byte {
 	pseudo := sum(sum(uint64(protocolUDP)+uint64(len(b)-udp), src[:]), dst[:])
 	check := ^fold(sum(pseudo, b[udp:]))
 	if check == 0 {
-		check = 0xffff // 0 would say that there is none (RFC 768).
+		check = 0xffff // 0 would mean "no checksum" (RFC 768).
 	}
 	binary.BigEndian.PutUint16(b[udp+6:], check)
 	return b
 }
 
-// sum adds the 16-bit words of b to s (RFC 1071 §1); an odd last octet counts as a word with a zero behind
-// it.
+// sum adds the 16-bit words of b to s (RFC 1071 §1). An odd last octet is padded with zero.
 func sum(s uint64, b []byte) uint64 {
 	for ; len(b) >= 2; b = b[2:] {
 		s += uint64(binary.BigEndian.Uint16(b))
@@ -80,7 +79,7 @@ func sum(s uint64, b []byte) uint64 {
 	return s
 }
 
-// fold brings a sum of 16-bit words back to 16 bits by adding the carries.
+// fold reduces a sum of 16-bit words to 16 bits by adding the carries.
 func fold(s uint64) uint16 {
 	for s > 0xffff {
 		s = s>>16 + s&0xffff

@@ -15,7 +15,7 @@ import (
 	"port67/server/answering"
 )
 
-// link is one interface of this machine as it was when the table was read.
+// link is a snapshot of one network interface.
 type link struct {
 	index    int
 	name     string
@@ -23,23 +23,23 @@ type link struct {
 	ethernet bool // raw frames with mac can be sent
 	loopback bool
 	up       bool
-	above    int    // index of the bridge or the like whose port it is; 0: none
-	kind     string // as in bridge, bond, vlan; empty for hardware
+	above    int    // index of the master interface, such as a bridge; 0 if none
+	kind     string // for example bridge, bond or vlan; empty for hardware
 	mtu      int
 	local    netip.Addr     // the first address that is not secondary; may be invalid
-	prefixes []netip.Prefix // all IPv4 addresses with their lengths
-	lent     []netip.Addr   // those of them that are service addresses, here for now
+	prefixes []netip.Prefix // all IPv4 addresses with their prefix lengths
+	lent     []netip.Addr   // the service addresses among prefixes, which are temporary
 	served   bool
 
-	prefixes6 []netip.Prefix // all IPv6 addresses with their lengths, but for link-local ones
-	speaks6   bool           // it has an IPv6 address, be it a link-local one
-	served6   bool           // for clients of IPv6
+	prefixes6 []netip.Prefix // all IPv6 addresses with their prefix lengths, except link-local ones
+	speaks6   bool           // has an IPv6 address, even if only a link-local one
+	served6   bool           // DHCPv6 clients are served
 
-	loopbacks []netip.Addr // those of the table, the same for all links
-	elsewhere netip.Addr   // of this machine, if it has none here
+	loopbacks []netip.Addr // result of table.loopbacks, the same for all links
+	elsewhere netip.Addr   // another address of this machine, if the interface has none
 }
 
-// table is all interfaces at one moment. It is never changed.
+// table is an immutable snapshot of all interfaces.
 type table struct {
 	byIndex map[int]*link
 	sorted  []*link // by index
@@ -69,8 +69,8 @@ func (t *table) servedAddresses() []netip.Addr {
 	return slices.Compact(addrs)
 }
 
-// loopbacks returns what the loopback has beside itself: addresses on no link, such as one that all nodes
-// announce (anycast).
+// loopbacks returns the additional addresses of the loopback interface. They belong to no link; an example is
+// an anycast address that all nodes announce.
 func (t *table) loopbacks() []netip.Addr {
 	var addrs []netip.Addr
 	for _, l := range t.sorted {
@@ -83,8 +83,8 @@ func (t *table) loopbacks() []netip.Addr {
 	return addrs
 }
 
-// reachedAddresses returns those at which this node is asked: served ones, service addresses that are here
-// for now, and those on no link.
+// reachedAddresses returns the addresses on which this node receives requests: the addresses of served
+// interfaces, the service addresses that it currently holds, and the additional loopback addresses.
 func (t *table) reachedAddresses() []netip.Addr {
 	addrs := t.loopbacks()
 	for _, l := range t.sorted {
@@ -97,8 +97,8 @@ func (t *table) reachedAddresses() []netip.Addr {
 	return addrs
 }
 
-// Served returns for every interface on which clients are served how a message would come in by it, as far as
-// that does not depend on the message.
+// Served returns an Ingress for each served interface. Only the fields that do not depend on a message are
+// set.
 func (l *Listener) Served() []answering.Ingress {
 	var out []answering.Ingress
 	for _, i := range l.links.now().sorted {
@@ -109,7 +109,7 @@ func (l *Listener) Served() []answering.Ingress {
 	return out
 }
 
-// ingress returns how a message comes in by l, as far as that does not depend on the message.
+// ingress returns the Ingress of l. Only the fields that do not depend on a message are set.
 func (l *link) ingress() answering.Ingress {
 	return answering.Ingress{
 		IfIndex: l.index, Interface: l.name, Local: l.local, MTU: l.mtu, Prefixes: l.prefixes,
@@ -117,8 +117,8 @@ func (l *link) ingress() answering.Ingress {
 	}
 }
 
-// anyAddress returns an address of this machine that clients of a link without any may know it by: one on no
-// link, else one of another interface, if possible one that is served.
+// anyAddress returns an address that identifies this machine to clients on a link where it has no address. It
+// prefers an additional loopback address, then the address of a served interface, then any other.
 func (t *table) anyAddress() netip.Addr {
 	if own := t.loopbacks(); len(own) > 0 {
 		return own[0]
@@ -136,12 +136,12 @@ func (t *table) anyAddress() netip.Addr {
 	return found
 }
 
-// heardBy returns the served interface by which a frame came in, or why the frame must be dropped.
-// Whoever reads frames asks here.
+// heardBy returns the served interface on which a frame arrived, or the reason to drop the frame. Every
+// reader of frames calls it.
 //
-// What has a VLAN's tag comes by the interface of that VLAN. Where there is none the kernel takes the tag
-// off and shows the frame on the interface below, as somebody else's (PACKET_OTHERHOST): neither a server
-// nor a host in that VLAN is on our link.
+// A tagged frame arrives on the interface of its VLAN. If that interface does not exist, the kernel strips
+// the tag and delivers the frame on the parent interface as PACKET_OTHERHOST. Such a frame is dropped,
+// because servers and hosts in that VLAN are not on our link.
 func (t *table) heardBy(from unix.Sockaddr) (on *link, drop string) {
 	at, ok := from.(*unix.SockaddrLinklayer)
 	if !ok {
@@ -158,8 +158,8 @@ func (t *table) heardBy(from unix.Sockaddr) (on *link, drop string) {
 	return on, ""
 }
 
-// same says whether what others may know of the table is the same in both. IPv6 addresses come and go by
-// themselves, and nobody is told of them.
+// same reports whether two tables look the same to users of the listener. IPv6 addresses are ignored, because
+// they change on their own and are not reported.
 func (t *table) same(o *table) bool {
 	return slices.EqualFunc(t.sorted, o.sorted, func(a, b *link) bool {
 		return a.index == b.index && a.name == b.name && a.mac == b.mac && a.up == b.up && a.mtu == b.mtu &&
@@ -167,9 +167,9 @@ func (t *table) same(o *table) bool {
 	})
 }
 
-// links is the table of interfaces and the means to read it anew.
+// links holds the current table of interfaces and refreshes it.
 type links struct {
-	wanted  []string // names; none means all
+	wanted  []string // interface names; empty means all
 	handle  *netlink.Handle
 	mu      sync.Mutex // one refresh at a time
 	current atomic.Pointer[table]
@@ -192,10 +192,10 @@ func openLinks(wanted []string) (*links, error) {
 
 func (ls *links) close() { ls.handle.Close() }
 
-// now returns the table as it was read last.
+// now returns the most recent table.
 func (ls *links) now() *table { return ls.current.Load() }
 
-// refresh reads the interfaces anew and says whether anything is different.
+// refresh rereads the interfaces and reports whether anything has changed.
 func (ls *links) refresh() (changed bool, err error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -233,7 +233,7 @@ func (ls *links) refresh() (changed bool, err error) {
 	return !ls.current.Swap(t).same(t), nil
 }
 
-// linkOf returns what we need of an interface; addresses come later.
+// linkOf converts the attributes of an interface. table.add adds the addresses later.
 func linkOf(a *netlink.LinkAttrs) *link {
 	l := &link{
 		index: a.Index, name: a.Name, mtu: a.MTU, above: a.MasterIndex,
@@ -245,8 +245,8 @@ func linkOf(a *netlink.LinkAttrs) *link {
 	return l
 }
 
-// add notes an address. The kernel lists the addresses of an interface in the order in which they were given
-// to it, secondary ones marked.
+// add records an address. The kernel lists the addresses of an interface in the order of their assignment,
+// and flags the secondary ones.
 func (t *table) add(a netlink.Addr) {
 	l, ok := t.byIndex[a.LinkIndex]
 	if !ok || a.IPNet == nil {
@@ -276,10 +276,10 @@ func (t *table) add(a netlink.Addr) {
 	}
 }
 
-// refreshEvery is how often the interfaces are read even if the kernel tells of no change.
+// refreshEvery is the interval at which the interfaces are reread even if the kernel reports no change.
 const refreshEvery = 30 * time.Second
 
-// openEvents opens a socket on which the kernel tells of changes of interfaces and their addresses.
+// openEvents opens a netlink socket on which the kernel reports changes of interfaces and their addresses.
 func openEvents() (*os.File, error) {
 	const kind = unix.SOCK_RAW | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
 	fd, err := unix.Socket(unix.AF_NETLINK, kind, unix.NETLINK_ROUTE)
@@ -295,15 +295,16 @@ func openEvents() (*os.File, error) {
 }
 
 const (
-	// settleFor is how long no event must come before the interfaces are read, because events come in bursts.
+	// settleFor is the quiet time after an event before the interfaces are reread, because events come in
+	// bursts.
 	settleFor = 20 * time.Millisecond
-	// settleEvents is how many events are awaited so at most.
+	// settleEvents is the maximum number of events in a burst that delay the reread.
 	settleEvents = 100
 )
 
-// awaitEvent waits until something has changed, for at most so long. It says whether that is so, and whether
-// the socket is still open. What has changed is not looked at: the tables are read whole. A reader that was
-// too slow and missed events (ENOBUFS) is therefore none the worse.
+// awaitEvent waits for an event, but no longer than most. It reports whether an event arrived and whether the
+// socket is still open. Events are not parsed, because the tables are reread in full, so missed events
+// (ENOBUFS) do no harm.
 func awaitEvent(events *os.File, octets []byte, most time.Duration) (changed, open bool) {
 	_ = events.SetReadDeadline(time.Now().Add(most))
 	_, err := events.Read(octets)

@@ -20,76 +20,78 @@ import (
 )
 
 const (
-	// serverPort is where clients and relays send to (RFC 2131 §4.1), and serverPort6 the same for IPv6
-	// (RFC 9915 §7.2).
+	// serverPort is the port to which clients and relay agents send (RFC 2131 §4.1). serverPort6 is its
+	// DHCPv6 counterpart (RFC 9915 §7.2).
 	serverPort  = 67
 	serverPort6 = 547
-	// exchangesUsual is how many exchanges go on at once if nobody says otherwise. One that waits for the log
-	// costs a goroutine and a buffer, some 8 KiB.
+	// exchangesUsual is the default limit of concurrent exchanges. An exchange that waits for the log costs a
+	// goroutine and a buffer, about 8 KiB.
 	exchangesUsual = 4096
-	// activePerCPU is how many exchanges compute at once on a processor: enough that one which waits for a
-	// lock or for the socket leaves no gap.
+	// activePerCPU is the limit of active exchanges per processor. It is high enough to keep the processor
+	// busy while an exchange waits for a lock or for the socket.
 	activePerCPU = 8
-	// idleMax is how many workers without work are kept for the next datagrams. The stack of a new one has to
-	// grow first, which costs more than some exchanges.
+	// idleMax is the maximum number of idle workers. They are kept because growing the stack of a new
+	// goroutine costs more than several exchanges.
 	idleMax = 1024
-	// drainFor is how long Run waits for the exchanges in progress when it is told to stop: a little more
-	// than the time that the cluster may take for a proposal (safety.md §3).
+	// drainFor is the time that Run waits for exchanges in progress when it stops. It is slightly longer than
+	// the cluster may take for a proposal (safety.md §3).
 	drainFor = 3 * time.Second
 )
 
 // rawRemedy is the remedy for a refused raw socket.
 const rawRemedy = "give port67d CAP_NET_RAW, as its systemd unit does"
 
-// Options say where to listen and what to do with what is heard. Serve is the only one without a default.
+// Options configure where a Listener listens and how it passes messages on. Only Serve is required.
 type Options struct {
-	// Interfaces are the names of those on which clients are served. None means all that are up and have an
-	// address of the client's protocol, but for the loopback. Those that come later are served when they do.
+	// Interfaces names the interfaces on which clients are served. Empty means all interfaces, except the
+	// loopback, that are up and have an address of the client's protocol. Interfaces that appear later are
+	// served from then on.
 	Interfaces []string
-	// Port is where requests come in; 0 means 67.
+	// Port is the UDP port for requests; 0 means 67.
 	Port uint16
-	// Serve carries one datagram from the wire to its reply. It is called from many goroutines and may block;
-	// where it waits for others it says so by Rest and Resume.
-	// The datagram's payload is overwritten when it has returned.
+	// Serve processes one datagram and sends its reply. It is called from many goroutines and may block; it
+	// calls Rest before it waits for the cluster, and Resume afterwards. The datagram's payload is
+	// overwritten after Serve returns.
 	Serve func(context.Context, server.Datagram) outcome.Outcome
-	// Serve6 is Serve for what comes over IPv6; nil: nobody is heard there.
+	// Serve6 is like Serve, for DHCPv6. nil disables DHCPv6.
 	Serve6 func(context.Context, server.Datagram) outcome.Outcome
-	// Wanted6 says whether anybody could be answered over IPv6. It is asked every second while Run runs, and
-	// there is no socket for IPv6 while it says no; nil: always.
+	// Wanted6 reports whether any DHCPv6 client could be answered. Run polls it every second, and keeps the
+	// IPv6 sockets closed while it returns false. nil means always.
 	Wanted6 func() bool
-	// Admit says whether a datagram may become an exchange; nil lets all. It is called from one goroutine,
-	// before anything is spent on the datagram, and must not block. What it refuses it has counted.
+	// Admit reports whether a datagram may start an exchange; nil admits all. It is called from one
+	// goroutine, before any work is spent on the datagram, and must not block. Admit itself counts the
+	// datagrams that it refuses.
 	Admit func(server.Datagram) bool
 	// Standby takes the datagrams that other nodes should answer; nil: all datagrams are served.
 	Standby Standby
-	// LinksOf names interfaces on whose links an address is, for subnets in which this node has no address; nil:
-	// there are none.
+	// LinksOf returns the names of the interfaces on whose links an address lies, for subnets in which this
+	// node has no address. It may be nil.
 	LinksOf func(netip.Addr) []string
-	// ExchangesMax is how many calls of Serve go on at once, those that rest included; 0 means 4096.
+	// ExchangesMax limits the concurrent calls of Serve, including suspended ones; 0 means 4096.
 	ExchangesMax int
-	// RARP is what is done about devices that ask by RARP; the zero RARPOptions is nothing.
+	// RARP configures the RARP service. The zero value disables it.
 	RARP RARPOptions
-	// Overhear is told of the replies of DHCP servers that are heard on the links of served interfaces, and
-	// not sent by this machine; nil: nobody listens. It is called from one goroutine, and the payload is
-	// overwritten when it has returned.
+	// Overhear receives the replies that other machines' DHCP servers send on the served links; nil disables
+	// this. It is called from one goroutine, and the payload is overwritten after it returns.
 	Overhear func(server.OverheardReply)
-	// Tap is shown what is heard and sent; nil: nobody looks.
+	// Tap gets a copy of each received and sent message. It may be nil.
 	Tap      *tap.Tap
 	Log      *slog.Logger
 	Observer Observer
 }
 
-// Observer is told what did not become an exchange: datagrams that were shed (server.Overloaded) or made the
-// server panic (server.Panicked) by Ended, those that nobody looked at by the others. It must not block.
+// Observer counts the datagrams that did not complete an exchange. Ended gets those that were shed
+// (outcome.Overloaded) or caused a panic (outcome.Panicked); the other methods get those that were never
+// parsed. The methods must not block.
 type Observer interface {
 	server.Observer
-	// Dropped counts a datagram that was not looked at; reason is one of the Drop constants.
+	// Dropped counts a datagram that was dropped unparsed; reason is one of the Drop constants.
 	Dropped(reason string)
-	// Overflowed counts datagrams that the kernel threw away because nobody read them in time.
+	// Overflowed counts datagrams that the kernel dropped because the receive buffer was full.
 	Overflowed(datagrams uint32)
 }
 
-// Why a datagram was dropped by the listener. The words are metric labels.
+// Reasons why the listener drops a datagram. They are used as metric labels.
 const (
 	DropNotServed = "interface_not_served"
 	DropTooLong   = "too_long"
@@ -97,15 +99,15 @@ const (
 	DropNotForUs  = "not_for_us"
 )
 
-// Listener hears clients of DHCP and BOOTP and sends them replies. It implements server.Sender4 and Sender6.
+// Listener receives DHCP and BOOTP messages and sends the replies. It implements server.Sender4 and Sender6.
 type Listener struct {
 	opt     Options
 	sockets sockets
-	connOut *outlet  // replies by the socket for requests, if there is one for all interfaces
-	raw     *os.File // AF_PACKET socket; nil without the right to have one
-	replies *os.File // of other servers; nil: nobody listens
-	rawOut  *outlet  // frames by raw
-	events  *os.File // netlink socket that tells of changes
+	connOut *outlet  // sends on the request socket, if one socket serves all interfaces
+	raw     *os.File // AF_PACKET socket; nil without CAP_NET_RAW
+	replies *os.File // receives the replies of other servers; may be nil
+	rawOut  *outlet  // sends frames on raw
+	events  *os.File // netlink socket that reports interface changes
 	links   *links
 	gate    gate
 	serve   context.Context // of all exchanges; set by Run
@@ -117,21 +119,21 @@ type Listener struct {
 	pending chan struct{} // has an element if Standby has taken a datagram since sweep last looked
 	closed  sync.Once
 
-	summed    *os.File // raw IPv4 socket; nil without the right to have one
-	summedOut *outlet  // datagrams with a checksum of ours by summed
+	summed    *os.File // raw IPv4 socket; nil without CAP_NET_RAW
+	summedOut *outlet  // sends checksummed datagrams on summed
 
-	out6    atomic.Pointer[outlet6] // replies over IPv6; nil while there is no socket for them
-	raw6    *os.File                // raw IPv6 socket; nil unless sockets are apart
-	senders senders                 // Ethernet addresses of those who send over IPv6
+	out6    atomic.Pointer[outlet6] // sends replies over IPv6; nil while there is no IPv6 socket
+	raw6    *os.File                // raw IPv6 socket; nil unless sockets.apart is set
+	senders senders                 // Ethernet addresses of DHCPv6 senders
 
 	holdings  map[netip.Addr]*holding // only Hold uses it
-	reading   sync.Mutex              // one reader at a time hands requests on, and uses senders
-	panics    warnings.Limiter        // by their text
+	reading   sync.Mutex              // serializes handOn, and guards senders
+	panics    warnings.Limiter        // keyed by the text of the panic
 	perMinute *slog.Logger            // opt.Log for warnings that can repeat
 }
 
-// Open opens the sockets and reads the interfaces, so that whatever is wrong with them is known before the
-// node takes part in anything. From then on Send4 works; datagrams are read when Run is called.
+// Open opens the sockets and reads the interfaces, so that problems with them show up before the node joins
+// the cluster. Send4 works from then on, but datagrams are read only after Run is called.
 func Open(opt Options) (*Listener, error) {
 	if opt.Port == 0 {
 		opt.Port = serverPort
@@ -160,7 +162,7 @@ func Open(opt Options) (*Listener, error) {
 }
 
 func (l *Listener) open() (err error) {
-	if l.events, err = openEvents(); err != nil { // Before the first look, so that no change is missed.
+	if l.events, err = openEvents(); err != nil { // Subscribe first, so that no change is missed.
 		return err
 	}
 	if l.links, err = openLinks(l.opt.Interfaces); err != nil {
@@ -183,8 +185,8 @@ func (l *Listener) open() (err error) {
 	return nil
 }
 
-// Run reads datagrams and serves them until ctx ends. Then it reads no more, lets the exchanges in progress
-// come to their end, and closes the sockets last. It owns all goroutines of this package.
+// Run reads and serves datagrams until ctx ends. Then it stops reading, lets the exchanges in progress
+// finish, and closes the sockets. It owns all goroutines of this package.
 func (l *Listener) Run(ctx context.Context) error {
 	defer l.Close()
 	serve, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -212,7 +214,7 @@ func (l *Listener) Run(ctx context.Context) error {
 	})
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() { l.sweep(serve) })
-	l.watchLinks(watch) // Not in a goroutine of its own: it opens sockets where the caller is (setns(2)).
+	l.watchLinks(watch) // In this goroutine, to open sockets in the caller's namespace (setns(2)).
 	err := <-heard
 	close(l.pending)
 	sweeper.Wait()
@@ -221,15 +223,15 @@ func (l *Listener) Run(ctx context.Context) error {
 	return err
 }
 
-// drain waits for the exchanges in progress, and after drainFor ends their contexts.
+// drain waits for the exchanges in progress, and cancels their contexts after drainFor.
 func (l *Listener) drain(stop context.CancelFunc) {
 	hurry := time.AfterFunc(drainFor, stop)
 	defer hurry.Stop()
 	l.workers.Wait()
 }
 
-// Close closes the sockets. Run does so itself; Close is for a Listener that was never run, and harmless
-// afterwards.
+// Close closes the sockets of a Listener that was never run. Run closes them itself, and a further call has
+// no effect.
 func (l *Listener) Close() { l.closed.Do(l.close) }
 
 func (l *Listener) close() {
@@ -245,18 +247,18 @@ func (l *Listener) close() {
 	}
 }
 
-// Addresses returns the IPv4 addresses of the interfaces that are served, ascending: the server identifiers
-// that this node answers with.
+// Addresses returns the IPv4 addresses of the served interfaces in ascending order. They are the server
+// identifiers of this node.
 func (l *Listener) Addresses() []netip.Addr { return l.links.now().servedAddresses() }
 
-// Reached returns the IPv4 addresses at which this node may be asked: Addresses, and those that it has with
-// others or in turns with them.
+// Reached returns the IPv4 addresses on which this node receives requests: Addresses, plus anycast and
+// service addresses.
 func (l *Listener) Reached() []netip.Addr { return l.links.now().reachedAddresses() }
 
-// Changed is told, at least once, after what Addresses returns has changed.
+// Changed returns a channel that receives at least one value after the result of Addresses has changed.
 func (l *Listener) Changed() <-chan struct{} { return l.changed }
 
-// watchLinks keeps the table of interfaces true until ctx ends.
+// watchLinks keeps the table of interfaces up to date until ctx ends.
 func (l *Listener) watchLinks(ctx context.Context) {
 	octets := make([]byte, 1<<16)
 	for ctx.Err() == nil {
@@ -269,7 +271,7 @@ func (l *Listener) watchLinks(ctx context.Context) {
 				"error", err, "remedy", "restart port67d if interfaces or addresses have changed")
 			continue
 		}
-		_ = l.updateSockets() // What cannot be heard was logged, and is tried again.
+		_ = l.updateSockets() // Errors have been logged, and the next round retries.
 		if changed {
 			t := l.links.now()
 			l.opt.Log.Info("interfaces changed",
@@ -282,8 +284,8 @@ func (l *Listener) watchLinks(ctx context.Context) {
 	}
 }
 
-// awaitChange waits until interfaces have changed, or whether IPv6 is wanted has, and for refreshEvery at
-// most. It returns false when the listener closes.
+// awaitChange waits until the interfaces or the result of Wanted6 change, but no longer than refreshEvery. It
+// returns false when the listener closes.
 func (l *Listener) awaitChange(octets []byte) bool {
 	for until := time.Now().Add(refreshEvery); time.Now().Before(until) && !l.turn6(); {
 		if changed, open := awaitEvent(l.events, octets, beat.Until(wantedEvery)); changed || !open {
@@ -293,7 +295,7 @@ func (l *Listener) awaitChange(octets []byte) bool {
 	return true
 }
 
-// nobody is an Observer that forgets.
+// nobody is an Observer that does nothing.
 type nobody struct{}
 
 func (nobody) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
@@ -311,5 +313,5 @@ var (
 	_ server.Turns   = (*Listener)(nil)
 )
 
-// trouble wraps an error of the operating system in the words of the place where it happened.
+// trouble prefixes a system error with the operation that failed.
 func trouble(place string, err error) error { return fmt.Errorf("%s: %w", place, err) }

@@ -23,7 +23,7 @@ import (
 	"port67/server/outcome"
 )
 
-// The source is kept but for its hardware address, which a UDP socket does not tell
+// The source is recorded, except for its hardware address, which a UDP socket does not report
 // (docs/design/sockets.md#receiving).
 func TestListener_V4_001_BroadcastAndIngress(t *testing.T) {
 	w := newWorld(t)
@@ -52,7 +52,8 @@ func TestListener_V4_001_BroadcastAndIngress(t *testing.T) {
 	}
 }
 
-// The client's kernel leaves the checksum for the cable's other end to finish, and that is us.
+// The client's kernel leaves the checksum unfinished, and the datagram arrives like that over the virtual
+// cable.
 func TestListener_V4_001_V4_019_UnicastWithUnfinishedChecksum(t *testing.T) {
 	w := newWorld(t)
 	_, calls := w.listener(Options{})
@@ -80,8 +81,8 @@ func TestListener_V4_001_SubnetBroadcastIsBroadcast(t *testing.T) {
 	}
 }
 
-// A service address may lie on any interface of the machine, as an anycast address does: the one that the datagram
-// came in by is told all the same.
+// A service address may be on any interface of the machine, as with anycast. The interface on which the
+// datagram arrived is still reported.
 func TestListener_V4_001_ServiceAddressOnLoopback(t *testing.T) {
 	w := newWorld(t)
 	w.address("lo", "10.99.0.67/32")
@@ -130,7 +131,7 @@ func TestListener_OtherInterfaceIsNotServed(t *testing.T) {
 	}
 }
 
-// Whoever asks over a connection may do so at an address that nodes share, as by datagram.
+// Shared addresses of the nodes accept TCP queries as well as datagrams.
 func TestTable_ReachedAddresses(t *testing.T) {
 	at := netip.MustParsePrefix
 	table := table{sorted: []*link{
@@ -282,7 +283,8 @@ func TestListener_AtMostExchangesMax(t *testing.T) {
 	}
 }
 
-// What the hook refuses costs no exchange, nothing else is asked about it, and the others go on.
+// A datagram that Admit refuses starts no exchange and reaches no other hook. Other datagrams are still
+// served.
 func TestListener_W_053_WhatIsNotAdmittedIsNotServed(t *testing.T) {
 	w := newWorld(t)
 	asked := make(chan server.Datagram, 8)
@@ -305,7 +307,7 @@ func TestListener_W_053_WhatIsNotAdmittedIsNotServed(t *testing.T) {
 	for range 2 {
 		served = append(served, next(t, calls, "an admitted datagram").payload[7])
 	}
-	slices.Sort(served) // Each has a goroutine of its own.
+	slices.Sort(served) // Each is served in its own goroutine.
 	if !slices.Equal(served, []byte{0, 2}) {
 		t.Errorf("served %v, want 0 and 2", served)
 	}
@@ -322,18 +324,19 @@ func TestListener_OverflowIsTold(t *testing.T) {
 	}})
 	w.must(err)
 	w.must(l.sockets.open[place{}].conn.SetReadBuffer(1))
-	for i := range byte(100) { // Nobody reads yet.
+	for i := range byte(100) { // Nothing is reading yet.
 		w.send(w.raw, w.discover(i))
 	}
 	w.run(l)
 	next(t, served, "what the kernel kept")
-	w.send(w.raw, w.discover(200)) // Carries the news of what was lost before it.
+	w.send(w.raw, w.discover(200)) // Carries the count of the earlier drops.
 	if lost := next(t, count.lost, "the count of lost datagrams"); lost == 0 || lost >= 100 {
 		t.Errorf("lost = %d of 100, want some and not all", lost)
 	}
 }
 
-// A listener that may not have the buffer it needs says so, and how to get it; one that has it says nothing.
+// A listener whose receive buffer is too small logs a warning with the remedy. With a sufficient buffer it
+// logs nothing.
 func TestOpen_SmallReceiveBuffer(t *testing.T) {
 	newWorld(t)
 	var log lockedBuffer
@@ -369,7 +372,7 @@ func TestListener_OverflowCounterWraps(t *testing.T) {
 	}
 }
 
-// lockedBuffer is a bytes.Buffer for a logger and its reader.
+// lockedBuffer is a bytes.Buffer that a logger and a test can use concurrently.
 type lockedBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer

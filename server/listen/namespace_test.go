@@ -22,8 +22,8 @@ import (
 	"port67/server/outcome"
 )
 
-// world is two network namespaces: the server's, in which the test runs, with srv0 at 10.67.0.2/24 and
-// 10.67.0.3/24, and the client's with its end of the cable, cli0 at 10.67.0.100/24.
+// world is two network namespaces joined by a cable. The test runs in the server's, where srv0 has
+// 10.67.0.2/24 and 10.67.0.3/24. In the client's, cli0 has 10.67.0.100/24.
 type world struct {
 	t              testing.TB
 	server, client netns.NsHandle
@@ -33,7 +33,7 @@ type world struct {
 	raw            *os.File     // frames in and out of cli0
 }
 
-// newWorld makes the namespaces. The test's goroutine stays on its thread, which ends with it.
+// newWorld creates the namespaces. It locks the test's goroutine to its thread, which exits with the test.
 func newWorld(t testing.TB) *world {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -89,7 +89,7 @@ func (w *world) inClient(f func()) {
 	w.must(netns.Set(w.server))
 }
 
-// pair lays a cable from interface ours to interface theirs of the client.
+// pair connects the server's interface ours to the client's interface theirs.
 func (w *world) pair(ours, theirs string) {
 	w.t.Helper()
 	attrs := netlink.NewLinkAttrs()
@@ -135,7 +135,7 @@ func (w *world) openFrames(index int) *os.File {
 	return os.NewFile(uintptr(fd), "frames")
 }
 
-// send puts a frame on the client's end of the cable.
+// send sends a frame from the client's end of the cable.
 func (w *world) send(raw *os.File, frame []byte) {
 	w.t.Helper()
 	if _, err := raw.Write(frame); err != nil {
@@ -143,7 +143,7 @@ func (w *world) send(raw *os.File, frame []byte) {
 	}
 }
 
-// discover is a DHCPDISCOVER as a client without an address sends it, in a frame.
+// discover returns the frame with a DHCPDISCOVER from a client that has no address.
 func (w *world) discover(xid byte) []byte {
 	b := make([]byte, 300)
 	b[0], b[1], b[2], b[7] = 1, 1, 6, xid
@@ -158,7 +158,7 @@ func (w *world) discover(xid byte) []byte {
 	return f.appendTo(nil)
 }
 
-// nextFrame returns the next frame with UDP to port 68 that comes to the client.
+// nextFrame returns the next frame that arrives for the client's UDP port 68.
 func (w *world) nextFrame() []byte {
 	w.t.Helper()
 	b := make([]byte, 4096)
@@ -174,7 +174,8 @@ func (w *world) nextFrame() []byte {
 	}
 }
 
-// nextDatagram returns what the client's kernel took for it: its checksums were right.
+// nextDatagram returns the next datagram that the client's kernel has accepted, which implies correct
+// checksums.
 func (w *world) nextDatagram() (payload []byte, from netip.AddrPort) {
 	w.t.Helper()
 	b := make([]byte, 4096)
@@ -186,18 +187,18 @@ func (w *world) nextDatagram() (payload []byte, from netip.AddrPort) {
 	return b[:n], netip.AddrPortFrom(from.Addr().Unmap(), from.Port())
 }
 
-// heard is what a test's Serve saw.
+// heard is the input of one call of a test's Serve.
 type heard struct {
 	payload []byte
 	in      server.Datagram
 }
 
-// tally is an Observer that counts and tells.
+// tally is an Observer that counts calls and reports them on channels.
 type tally struct {
 	mu         sync.Mutex
 	dropped    map[string]int
 	overflowed uint32
-	lost       chan uint32 // if not nil, is told each Overflowed
+	lost       chan uint32 // if not nil, receives each Overflowed count
 	told       chan string
 }
 
@@ -236,7 +237,8 @@ func (c *tally) Overflowed(n uint32) {
 	}
 }
 
-// listener opens a Listener that sends what it hears to the channel, runs it, and ends it with the test.
+// listener opens a Listener that sends each datagram to the returned channel, and runs it until the test
+// ends.
 func (w *world) listener(opt Options) (*Listener, <-chan heard) {
 	w.t.Helper()
 	calls := make(chan heard, 16)
@@ -252,12 +254,13 @@ func (w *world) listener(opt Options) (*Listener, <-chan heard) {
 	return l, calls
 }
 
-// run runs l until the test ends, in the server's namespace: l opens sockets for interfaces that come later.
+// run runs l until the test ends. It does so in the server's namespace, because l opens sockets for
+// interfaces that appear later.
 func (w *world) run(l *Listener) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() {
-		runtime.LockOSThread() // It ends with its goroutine.
+		runtime.LockOSThread() // The thread exits with this goroutine.
 		if err := netns.Set(w.server); err != nil {
 			ended <- err
 			return
@@ -272,7 +275,7 @@ func (w *world) run(l *Listener) {
 	})
 }
 
-// next returns the next value of c; a test that waits for long has failed.
+// next returns the next value of c, and fails the test after a timeout.
 func next[T any](t testing.TB, c <-chan T, what string) T {
 	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), 10*time.Second, errors.New("nothing came"))

@@ -14,19 +14,19 @@ import (
 	"port67/server/listen/holder"
 )
 
-// receiveBuffer is how many octets of datagrams the kernel keeps for us: a burst of some 10,000 requests.
+// receiveBuffer is the requested size of the receive buffer in bytes: enough for about 10,000 requests.
 const receiveBuffer = 8 << 20
 
-// openUDP opens a socket for requests that come in by the interface of that name, or by any if it is
-// empty, and that are sent to addr, or to any address and to all if it stands for all. On its interfaces
-// it shares its port with nobody, so that a second server there is an error and not a riddle.
+// openUDP opens a request socket on the named interface, or on all interfaces if device is empty. The socket
+// receives datagrams sent to addr; the unspecified address means any address, including broadcasts. The port
+// is not shared on the socket's interfaces, so a second server there causes a clear error.
 func openUDP(port uint16, device string, addr netip.Addr) (*net.UDPConn, error) {
-	beside := !addr.IsUnspecified() // the socket of the interface
+	beside := !addr.IsUnspecified() // next to the interface's own socket
 	conn, err := bindUDP(port, device, addr, beside)
 	if errors.Is(err, unix.EADDRINUSE) && device != "" && !beside && !met(port, device, addr) {
 		if conn, err = bindUDP(port, device, addr, true); errors.Is(err, unix.EADDRINUSE) && addr.Is4() {
-			// It is Kea, which shares with nobody, but takes its own address only. What is sent to ours comes to
-			// their sockets.
+			// The holder is Kea, which does not share its port but binds only its own address. Unicasts to
+			// our addresses arrive on the per-address sockets.
 			conn, err = bindUDP(port, device, limitedBroadcast(), true)
 		}
 	}
@@ -44,11 +44,12 @@ func openUDP(port uint16, device string, addr netip.Addr) (*net.UDPConn, error) 
 	return conn, err
 }
 
-// bindUDP makes the socket. With share it has the port beside others that share it.
+// bindUDP creates and binds the socket. share sets SO_REUSEADDR, so that other sockets with that option can
+// use the same port.
 func bindUDP(port uint16, device string, addr netip.Addr, share bool) (*net.UDPConn, error) {
 	network, options := "udp4", options4()
 	if addr.Is6() {
-		network, options = "udp6", options6() // It leaves IPv4 to the others.
+		network, options = "udp6", options6() // The socket does not receive IPv4.
 	}
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return control(c, func(fd int) error {
@@ -69,14 +70,14 @@ func bindUDP(port uint16, device string, addr netip.Addr, share bool) (*net.UDPC
 	return conn.(*net.UDPConn), nil
 }
 
-// met says whether somebody who has the port may serve clients of an interface. A server for other
-// interfaces may well have it on all of them: ISC dhcpd, and the dnsmasq of a connection that
-// NetworkManager shares.
+// met reports whether a holder of the port might serve clients on the interface. A server for other
+// interfaces may still bind the port on all of them, as ISC dhcpd does, and the dnsmasq that NetworkManager
+// starts for a shared connection.
 func met(port uint16, device string, addr netip.Addr) bool {
 	return slices.ContainsFunc(holders(port, addr), func(h holder.Holder) bool { return h.Meets(device) })
 }
 
-// holders returns who has a port of the protocol of addr.
+// holders returns the holders of a port in the address family of addr.
 func holders(port uint16, addr netip.Addr) []holder.Holder {
 	if addr.Is6() {
 		return holder.UDP6(port)
@@ -84,9 +85,9 @@ func holders(port uint16, addr netip.Addr) []holder.Holder {
 	return holder.UDP(port)
 }
 
-// shareElsewhere lets others have the port of a socket that is bound to an interface, on other
-// interfaces. dnsmasq names its interface only after it has bound its port, and by then must not find one
-// that nobody shares. A second server that does not share finds this one all the same.
+// shareElsewhere lets other servers use the port of an interface-bound socket on other interfaces. dnsmasq
+// binds its port before it names its interface, and would fail if the port were not shared. A second server
+// that does not share its port still conflicts with this socket.
 func shareElsewhere(conn *net.UDPConn) error {
 	c, err := conn.SyscallConn()
 	if err != nil {
@@ -105,7 +106,8 @@ func control(c syscall.RawConn, f func(fd int) error) (err error) {
 	return err
 }
 
-// inUse says who has the port on an interface, or on any if device is empty.
+// inUse returns an error that names the holder of the port on an interface, or on any interface if device is
+// empty.
 func inUse(port uint16, device string, addr netip.Addr) error {
 	who := holder.Unknown
 	for _, h := range holders(port, addr) {
@@ -117,25 +119,25 @@ func inUse(port uint16, device string, addr netip.Addr) error {
 	return fmt.Errorf("UDP port %d is in use by %s: stop it; see ss -lunp 'sport = :%d'", port, who, port)
 }
 
-// socketOption is one that is on or off.
+// socketOption is a boolean socket option.
 type socketOption struct {
 	name         string
 	level, which int
 }
 
-// options4 make the kernel tell with each datagram on which interface, at which address and when it came in,
-// and how many it had to throw away.
+// options4 returns the options that make the kernel report the interface, destination address and arrival
+// time of each datagram, and the number of dropped datagrams.
 func options4() []socketOption {
 	return []socketOption{
 		{"SO_BROADCAST", unix.SOL_SOCKET, unix.SO_BROADCAST},
-		{"SO_NO_CHECK", unix.SOL_SOCKET, unix.SO_NO_CHECK}, // Of what is sent: see sendUDP.
+		{"SO_NO_CHECK", unix.SOL_SOCKET, unix.SO_NO_CHECK}, // Applies to sending: see sendUDP.
 		{"IP_PKTINFO", unix.IPPROTO_IP, unix.IP_PKTINFO},
 		{"SO_TIMESTAMPNS", unix.SOL_SOCKET, unix.SO_TIMESTAMPNS},
 		{"SO_RXQ_OVFL", unix.SOL_SOCKET, unix.SO_RXQ_OVFL},
 	}
 }
 
-// setOptions turns options on, and has the kernel keep a burst of datagrams.
+// setOptions enables the options and enlarges the receive buffer for bursts.
 func setOptions(fd int, options []socketOption) error {
 	for _, o := range options {
 		if err := unix.SetsockoptInt(fd, o.level, o.which, 1); err != nil {
@@ -145,15 +147,15 @@ func setOptions(fd int, options []socketOption) error {
 	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) == nil {
 		return nil
 	}
-	// Without CAP_NET_ADMIN the kernel gives what net.core.rmem_max allows; checkBuffer looks at it.
+	// Without CAP_NET_ADMIN, net.core.rmem_max caps the size. checkBuffer warns about that.
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer); err != nil {
 		return trouble("socket option SO_RCVBUF", err)
 	}
 	return nil
 }
 
-// grantedBuffer returns how many octets of datagrams the kernel keeps for conn. It tells twice that number,
-// the other half being for its own records (socket(7)).
+// grantedBuffer returns the size of conn's receive buffer in bytes. The kernel reports twice that size, to
+// allow for its bookkeeping (socket(7)).
 func grantedBuffer(conn syscall.Conn) (int, error) {
 	c, err := conn.SyscallConn()
 	if err != nil {
@@ -168,7 +170,7 @@ func grantedBuffer(conn syscall.Conn) (int, error) {
 	return octets / 2, err
 }
 
-// checkBuffer warns of a receive buffer that is smaller than what was asked for: a burst of clients would
+// checkBuffer warns if the receive buffer is smaller than requested, because a burst of clients would
 // overflow it.
 func (l *Listener) checkBuffer(conn *net.UDPConn) {
 	octets, err := grantedBuffer(conn)

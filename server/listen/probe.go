@@ -19,7 +19,7 @@ import (
 
 const (
 	etherTypeARP = 0x0806
-	arpLen       = 28 // of a packet about IPv4 addresses on Ethernet (RFC 826)
+	arpLen       = 28 // length of an ARP packet for IPv4 over Ethernet (RFC 826)
 	arpRequest   = 1
 
 	echoRequest = 8 // RFC 792
@@ -28,9 +28,10 @@ const (
 	icmpFilter  = 1 // ICMP_FILTER of linux/icmp.h
 )
 
-// Probe asks who uses the targets, by ARP and ICMP echo as each of them wants, and waits for their answers
-// as long as the longest of them says (server.Prober). It opens sockets of its own and closes them: what
-// comes in otherwise costs nothing. ARP reaches only what is on a link of an interface that is served.
+// Probe checks whether the targets are in use, with ARP and ICMP echo as each target specifies. It waits for
+// answers up to the longest timeout among the targets (server.Prober). Each call opens and closes its own
+// sockets, so ARP and ICMP traffic costs nothing between probes. ARP reaches only the links of served
+// interfaces.
 func (l *Listener) Probe(ctx context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
 	p := prober{
 		listener: l, links: l.links.now(), on: make([]*link, len(targets)),
@@ -51,17 +52,17 @@ func (l *Listener) Probe(ctx context.Context, targets []dhcp4.Probe) ([]server.P
 	return p.answers, errs
 }
 
-// prober is one call of Probe. It belongs to one goroutine.
+// prober holds the state of one call of Probe. It belongs to one goroutine.
 type prober struct {
 	listener  *Listener
 	links     *table
 	arp, icmp int // sockets; -1 if none is open
 	id        uint32
-	token     uint64 // comes back with each echo, so that nobody answers who was not asked
+	token     uint64 // returned in each echo reply, so that unsolicited replies are ignored
 	answers   []server.ProbeAnswer
-	on        []*link // where each target was asked for by ARP; nil if it was not
+	on        []*link // the link on which each target was probed with ARP, or nil
 	byAddr    map[netip.Addr]int
-	open      int // targets that were asked for and have not answered
+	open      int // number of probed targets that have not answered
 }
 
 func (p *prober) close() {
@@ -72,7 +73,7 @@ func (p *prober) close() {
 	}
 }
 
-// send asks for one target.
+// send probes one target.
 func (p *prober) send(i int, t dhcp4.Probe) error {
 	if !t.Addr.Is4() {
 		return nil
@@ -95,8 +96,8 @@ func (p *prober) send(i int, t dhcp4.Probe) error {
 	return errors.Join(arpErr, icmpErr)
 }
 
-// linkOf returns the served interface on whose link a is, by its own addresses or by the configuration, or
-// nil.
+// linkOf returns the served interface on whose link a lies, according to the interface's addresses or the
+// configuration. It returns nil if there is none.
 func (l *Listener) linkOf(t *table, a netip.Addr) *link {
 	if on := t.linkOf(a); on != nil || l.opt.LinksOf == nil {
 		return on
@@ -124,8 +125,8 @@ func (t *table) linkOf(a netip.Addr) *link {
 	return nil
 }
 
-// sendARP sends an ARP request. It names our own address as its sender, if there is one: a client that probes
-// the address at this moment would take a request without a sender for a conflict (RFC 5227 §2.1.1).
+// sendARP sends an ARP request, with our own address as the sender if we have one on the link. A client that
+// is probing the same address would treat a request without a sender address as a conflict (RFC 5227 §2.1.1).
 func (p *prober) sendARP(on *link, a netip.Addr) (err error) {
 	if p.arp < 0 {
 		if p.arp, err = openPacket(etherTypeARP); err != nil {
@@ -142,13 +143,14 @@ func (p *prober) sendARP(on *link, a netip.Addr) (err error) {
 	return sendARP(p.arp, on, sender, a)
 }
 
-// sendARP asks by a packet socket who has target. Who names target as the sender too tells that he has it.
+// sendARP sends an ARP request for target on a packet socket. If sender equals target, the request is an
+// announcement.
 func sendARP(socket int, on *link, sender, target netip.Addr) error {
 	from, to := sender.As4(), target.As4()
 	b := make([]byte, 0, etherLen+arpLen)
 	b = append(append(b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff), on.mac[:]...)
 	b = binary.BigEndian.AppendUint16(b, etherTypeARP)
-	b = append(b, 0, 1, 8, 0, 6, 4, 0, arpRequest) // Ethernet, IPv4, lengths of addresses
+	b = append(b, 0, 1, 8, 0, 6, 4, 0, arpRequest) // Ethernet, IPv4, address lengths
 	b = append(append(b, on.mac[:]...), from[:]...)
 	b = append(append(b, 0, 0, 0, 0, 0, 0), to[:]...)
 	at := unix.SockaddrLinklayer{Protocol: networkOrder(etherTypeARP), Ifindex: on.index, Halen: 6}
@@ -169,7 +171,7 @@ func openPacket(etherType uint16) (int, error) {
 	return fd, nil
 }
 
-// sendEcho sends an ICMP echo request the way that the routes of this machine say.
+// sendEcho sends an ICMP echo request according to the routing table.
 func (p *prober) sendEcho(a netip.Addr) (err error) {
 	if p.icmp < 0 {
 		if p.icmp, err = openICMP(); err != nil {
@@ -187,7 +189,7 @@ func (p *prober) sendEcho(a netip.Addr) (err error) {
 	return nil
 }
 
-// openICMP opens a socket that hears nothing but echo replies.
+// openICMP opens a socket that receives only echo replies.
 func openICMP() (int, error) {
 	const kind = unix.SOCK_RAW | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
 	fd, err := unix.Socket(unix.AF_INET, kind, unix.IPPROTO_ICMP)
@@ -202,7 +204,7 @@ func openICMP() (int, error) {
 	return fd, nil
 }
 
-// hear takes answers until all are in, the deadline has passed or ctx has ended.
+// hear collects answers until all targets have answered, the deadline has passed or ctx has ended.
 func (p *prober) hear(ctx context.Context, deadline time.Time) {
 	var octets [512]byte
 	for p.open > 0 && ctx.Err() == nil {
@@ -231,8 +233,7 @@ func (p *prober) hear(ctx context.Context, deadline time.Time) {
 	}
 }
 
-// heardARP looks at an ARP packet: whoever says that an address is its own, in a reply or in a request, uses
-// it.
+// heardARP processes an ARP packet. The sender address of a reply or a request counts as in use.
 func (p *prober) heardARP(b []byte, from unix.Sockaddr) {
 	ingress, drop := p.links.heardBy(from)
 	if drop != "" || len(b) < etherLen+arpLen {
@@ -249,7 +250,7 @@ func (p *prober) heardARP(b []byte, from unix.Sockaddr) {
 	p.answered(a, string(hardware), "arp")
 }
 
-// heardEcho looks at an echo reply, which comes with its IP header.
+// heardEcho processes an echo reply, which includes its IP header.
 func (p *prober) heardEcho(b []byte, from unix.Sockaddr) {
 	at, ok := from.(*unix.SockaddrInet4)
 	if !ok || len(b) < ipLen {
@@ -267,7 +268,7 @@ func (p *prober) heardEcho(b []byte, from unix.Sockaddr) {
 	p.answered(a, p.neighbour(a), "icmp")
 }
 
-// answered notes who uses address a, if that was asked for.
+// answered records the user of address a, if a was probed.
 func (p *prober) answered(a netip.Addr, hardware, by string) {
 	i, ok := p.byAddr[a]
 	if !ok || !p.answers[i].Asked || p.answers[i].InUse {
@@ -277,8 +278,8 @@ func (p *prober) answered(a netip.Addr, hardware, by string) {
 	p.open--
 }
 
-// neighbour returns the hardware address behind a, as the kernel has just found it out, or nothing if a
-// router stands between.
+// neighbour returns the hardware address of a from the kernel's neighbour table, or "" if a is behind a
+// router.
 func (p *prober) neighbour(a netip.Addr) string {
 	on := p.listener.linkOf(p.links, a)
 	if on == nil {

@@ -15,8 +15,8 @@ import (
 	"port67/server/dhcp4"
 )
 
-// TestProbe_V4_108: who uses an address answers by ARP or ICMP, with its hardware address; others are
-// silent, and what cannot be asked is not taken for silence.
+// An address in use answers ARP or ICMP with its hardware address, and unused addresses do not answer. An
+// address that cannot be probed is not reported as unused.
 func TestProbe_V4_108(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{Interfaces: []string{"srv0"}})
@@ -53,8 +53,7 @@ func TestProbe_V4_108(t *testing.T) {
 	}
 }
 
-// TestOverhear: replies of other servers are heard, and nothing else that comes to the interface, nor our
-// own.
+// The replies of other servers are received, but no other traffic, and not our own replies.
 func TestOverhear(t *testing.T) {
 	w := newWorld(t)
 	told := make(chan server.OverheardReply, 16)
@@ -73,7 +72,7 @@ func TestOverhear(t *testing.T) {
 	reply := append([]byte{2, 1, 6, 0}, make([]byte, 296)...)
 	inVLAN := append([]byte{2, 1, 6, 20}, make([]byte, 296)...)
 	request := append([]byte{1, 1, 6, 0}, make([]byte, 296)...)
-	// The socket opens while the listener starts: what is sent before is not heard.
+	// The socket opens while the listener starts, so early frames are missed.
 	for heard := false; !heard; {
 		w.inClient(func() { w.send(w.raw, frameFrom(67, reply)) })
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
@@ -106,18 +105,18 @@ func TestOverhear(t *testing.T) {
 	}
 }
 
-// Who answers in another VLAN uses an address of that VLAN, and none of the link that is probed.
+// An answer from another VLAN concerns an address in that VLAN, not on the probed link.
 func TestProbe_OtherVLAN(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{Interfaces: []string{"srv0"}})
-	tags := w.answerARP(20, 0) // What is asked first is answered in VLAN 20, the rest with a tag that names none.
+	tags := w.answerARP(20, 0) // The first probe is answered in VLAN 20, the next with a tag without a VLAN ID.
 	target := []dhcp4.Probe{{Addr: netip.MustParseAddr("10.67.0.77"), ARP: true, Millis: 100}}
 	got, err := l.Probe(t.Context(), target)
 	if err != nil || got[0] != (server.ProbeAnswer{Asked: true}) {
 		t.Errorf("answered in VLAN 20: %+v, %v; want nobody", got[0], err)
 	}
 	next(t, tags, "the answer in VLAN 20")
-	target[0].Millis = 10_000 // Ends with the answer.
+	target[0].Millis = 10_000 // The answer ends the wait.
 	got, err = l.Probe(t.Context(), target)
 	if want := (server.ProbeAnswer{Asked: true, InUse: true, Hardware: string(w.cliMAC[:]), By: "arp"}); err != nil ||
 		got[0] != want {
@@ -126,7 +125,8 @@ func TestProbe_OtherVLAN(t *testing.T) {
 	next(t, tags, "the answer with a priority tag")
 }
 
-// An address of a subnet in which this node has none is asked for where the configuration says that it is.
+// If this node has no address in a subnet, its addresses are probed on the interface that the configuration
+// names.
 func TestProbe_SubnetWithoutAnAddressOfOurs(t *testing.T) {
 	w := newWorld(t)
 	w.second()
@@ -145,7 +145,8 @@ func TestProbe_SubnetWithoutAnAddressOfOurs(t *testing.T) {
 	}
 }
 
-// answerARP answers an ARP request for each of the VLANs in turn, tagged so, and tells when it has.
+// answerARP answers one ARP request for each of the VLANs in turn, with that VLAN's tag, and reports each
+// answer on the channel.
 func (w *world) answerARP(vlans ...byte) <-chan byte {
 	var f *os.File
 	w.inClient(func() {

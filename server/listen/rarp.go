@@ -17,34 +17,34 @@ import (
 	"port67/server/rarp"
 )
 
-// RARPOptions say when devices are to be heard that ask by RARP (RFC 903), and what to do with what is heard.
-// The zero RARPOptions is never.
+// RARPOptions configure when RARP requests (RFC 903) are received and how they are served. The zero value
+// disables RARP.
 type RARPOptions struct {
-	// Wanted says whether anybody could be answered. It is asked every second, or as often as Every says, and
-	// there is no socket while it says no.
+	// Wanted reports whether any device could be answered. It is polled at the interval Every, by default
+	// every second. The socket is closed while Wanted returns false.
 	Wanted func() bool
 	Every  time.Duration
-	// Serve carries one frame from the wire to its reply. It is called from one goroutine; the frame's octets
-	// are overwritten when it has returned.
+	// Serve processes one frame and sends its reply. It is called from one goroutine, and the frame's octets
+	// are overwritten after it returns.
 	Serve func(context.Context, server.RARPFrame) outcome.Outcome
 }
 
 const (
-	// wantedEvery is how soon a change of the configuration is followed.
+	// wantedEvery is the interval at which the configuration is polled.
 	wantedEvery = time.Second
-	// rarpOctetsMax is how much of a frame is read; the rest is padding.
+	// rarpOctetsMax is the number of octets read from a frame; the rest is padding.
 	rarpOctetsMax = 128
 )
 
 var (
-	// errNoRaw means that this process may not send frames.
+	// errNoRaw means that this process is not permitted to send raw frames.
 	errNoRaw = errors.New("cannot send raw frames: give port67d CAP_NET_RAW")
-	// errDeaf means that a socket yields nothing but errors.
+	// errDeaf means that every read from a socket fails.
 	errDeaf = errors.New("too many errors in a row")
 )
 
-// runRARP hears RARP while it is wanted, until ctx ends. A socket that cannot be opened or read is tried
-// again, and warned of once.
+// runRARP serves RARP while it is wanted, until ctx ends. If the socket cannot be opened or read, runRARP
+// warns once and keeps retrying.
 func (l *Listener) runRARP(ctx context.Context) {
 	o := l.opt.RARP
 	if o.Every <= 0 {
@@ -70,7 +70,7 @@ func (l *Listener) runRARP(ctx context.Context) {
 	}
 }
 
-// hearRARP opens a socket and serves what it hears until nobody is wanted any more or ctx ends.
+// hearRARP opens a socket and serves its frames until RARP is not wanted any more or ctx ends.
 func (l *Listener) hearRARP(ctx context.Context, o *RARPOptions) error {
 	if l.raw == nil {
 		return errNoRaw
@@ -81,7 +81,7 @@ func (l *Listener) hearRARP(ctx context.Context, o *RARPOptions) error {
 	}
 	defer s.file.Close()
 	l.opt.Log.Info("listening for RARP", "interfaces", l.links.now().servedNames())
-	// Wakes the reader, which looks at ctx after it has set a deadline of its own.
+	// Wake the reader, which checks ctx after it has set its own deadline.
 	defer context.AfterFunc(ctx, func() { _ = s.file.SetReadDeadline(time.Unix(1, 0)) })()
 	for ctx.Err() == nil && o.Wanted() {
 		if err := s.file.SetReadDeadline(time.Now().Add(o.Every)); err != nil {
@@ -95,17 +95,17 @@ func (l *Listener) hearRARP(ctx context.Context, o *RARPOptions) error {
 	return nil
 }
 
-// rarpSocket hears the RARP frames of all interfaces. One socket does: the kernel says by which interface
-// each frame came, a VLAN being an interface of its own, and those that come and go need no care.
+// rarpSocket receives the RARP frames of all interfaces. One socket is enough, because the kernel reports the
+// interface (or VLAN interface) of each frame, and interfaces can come and go without any action.
 type rarpSocket struct {
 	file      *os.File
 	conn      syscall.RawConn
 	octets    [rarpOctetsMax]byte
 	control   [256]byte
-	overflows uint32 // as the kernel last told
+	overflows uint32 // the kernel's last drop count
 }
 
-// openRARP opens the socket. It is told what to hear last, so that each frame comes with its time.
+// openRARP opens the socket. It binds last, so that every frame has a timestamp.
 func openRARP() (*rarpSocket, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
@@ -165,7 +165,7 @@ func (l *Listener) readRARP(ctx context.Context, s *rarpSocket, o *RARPOptions) 
 	return nil
 }
 
-// describeRARP says by which interface a frame came, or why it must be dropped (RP-013).
+// describeRARP returns the interface on which a frame arrived, or the reason to drop the frame (RP-013).
 func (l *Listener) describeRARP(from unix.Sockaddr) (in server.RARPFrame, drop string) {
 	ingress, drop := l.links.now().heardBy(from)
 	if drop != "" {
@@ -182,7 +182,7 @@ func (l *Listener) describeRARP(from unix.Sockaddr) (in server.RARPFrame, drop s
 	}, ""
 }
 
-// serveRARP serves one frame. A panic costs that frame and nothing else, as with datagrams.
+// serveRARP serves one frame. A panic loses only that frame.
 func (l *Listener) serveRARP(ctx context.Context, o *RARPOptions, in *server.RARPFrame) {
 	began := time.Now()
 	defer func() {
@@ -196,8 +196,8 @@ func (l *Listener) serveRARP(ctx context.Context, o *RARPOptions, in *server.RAR
 	o.Serve(ctx, *in)
 }
 
-// SendRARP puts a frame on the wire by the interface with that index (server.SenderRARP). It waits at most
-// for room in the socket's buffer, and not for long.
+// SendRARP sends a frame on the interface with the given index (server.SenderRARP). It blocks only briefly,
+// if the send buffer is full.
 func (l *Listener) SendRARP(ctx context.Context, ifIndex int, frame []byte) error {
 	out, ok := l.links.now().byIndex[ifIndex]
 	switch {

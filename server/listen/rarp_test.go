@@ -27,7 +27,7 @@ import (
 	"port67/server/rarp"
 )
 
-// station is a world with a listener that hears RARP.
+// station is a world with a listener that serves RARP.
 type station struct {
 	*world
 	l      *Listener
@@ -37,7 +37,7 @@ type station struct {
 	wanted atomic.Bool
 }
 
-// Write implements io.Writer for a log handler: one line a call.
+// Write implements io.Writer for a log handler, which writes one line per call.
 func (s *station) Write(line []byte) (int, error) { s.logged <- string(line); return len(line), nil }
 
 // newStation opens a listener; RARP is wanted from the beginning. serve may be nil.
@@ -56,8 +56,8 @@ func newStation(w *world, opt Options, serve func(context.Context, server.RARPFr
 	opt.Serve = func(context.Context, server.Datagram) outcome.Outcome { return 0 }
 	opt.RARP = RARPOptions{
 		Every: 10 * time.Millisecond, Serve: serve,
-		// Asked in the goroutine that opens the socket, which has to do so in the server's namespace. Its
-		// thread ends with it.
+		// Wanted is called in the goroutine that opens the socket, which has to be in the server's namespace.
+		// The thread exits with that goroutine.
 		Wanted: func() bool {
 			if !inside {
 				runtime.LockOSThread()
@@ -76,7 +76,7 @@ func newStation(w *world, opt Options, serve func(context.Context, server.RARPFr
 	return s
 }
 
-// listening runs the listener until it says that it hears RARP.
+// listening starts the listener and waits until it logs that it is listening for RARP.
 func (s *station) listening() *station {
 	s.t.Helper()
 	s.run(s.l)
@@ -91,7 +91,7 @@ func (s *station) says(part string) {
 	}
 }
 
-// ask is the RARP request of a device, 42 octets or more.
+// ask returns the RARP request of a device, at least 42 octets long.
 func (w *world) ask(device byte) []byte {
 	m := rarp.MAC{2, 0x67, 0, 0, 0, device}
 	f := rarp.Frame{
@@ -125,13 +125,13 @@ func (w *world) read(f *os.File) []byte {
 	return b[:n]
 }
 
-// tagged puts a VLAN's tag into a frame.
+// tagged inserts a VLAN tag into a frame.
 func tagged(frame []byte, vlan byte) []byte {
 	return slices.Concat(frame[:12], []byte{0x81, 0, 0, vlan}, frame[12:])
 }
 
-// Requests are heard with their interface, and nothing else is: neither other kinds of frames nor what is sent
-// on the other links of this machine.
+// RARP requests are received with their interface. Other kinds of frames, and frames on the machine's other
+// links, are not received.
 func TestRARP_RP_001_RP_004_HearsRARPOnly(t *testing.T) {
 	w := newWorld(t)
 	s := newStation(w, Options{}, nil).listening()
@@ -158,7 +158,7 @@ func TestRARP_RP_001_RP_004_HearsRARPOnly(t *testing.T) {
 	if got.Own != rarp.MAC(w.srvMAC) || got.Heard.IsZero() {
 		t.Errorf("own address %x, heard at %v; want %x and a time", got.Own, got.Heard, w.srvMAC)
 	}
-	long := append(w.ask(4), make([]byte, 1000)...) // RP-005: padding that is not looked at.
+	long := append(w.ask(4), make([]byte, 1000)...) // RP-005: padding is ignored.
 	w.send(w.raw, long)
 	if got := next(t, s.frames, "a long request"); !bytes.Equal(got.Octets, long[:rarpOctetsMax]) {
 		t.Errorf("%d octets of a padded frame, want the first %d", len(got.Octets), rarpOctetsMax)
@@ -215,8 +215,8 @@ func TestRARP_InterfaceThatComesLaterAndGoes(t *testing.T) {
 	}
 }
 
-// What comes with a VLAN's tag is heard by the interface of the VLAN, and the reply leaves with the tag. Without
-// that interface nobody hears it.
+// A tagged request is received on the interface of its VLAN, and the reply is tagged too. Without that
+// interface the request is not received.
 func TestRARP_RP_013_VLAN(t *testing.T) {
 	w := newWorld(t)
 	kernelHas := w.vlan(w.srv0, "srv0.10")
@@ -248,7 +248,7 @@ func TestRARP_RP_013_VLAN(t *testing.T) {
 	if got := w.read(client); !bytes.Equal(got, reply) {
 		t.Errorf("in VLAN 10\n% x, want\n% x", got, reply)
 	}
-	// The socket on cli0 is shown what the interface took apart for cli0.10, too; it came with a tag.
+	// The socket on cli0 also gets the frames that were untagged for cli0.10. This frame arrived with a tag.
 	_, from := w.readFrom(untagged)
 	if index, _ := w.clientLink("cli0.10"); from.Ifindex != index {
 		t.Errorf("the reply came to the client's interface %d, want that of the VLAN, %d", from.Ifindex, index)
@@ -262,7 +262,7 @@ func TestRARP_RP_013_VLAN(t *testing.T) {
 	}
 }
 
-// vlan makes an interface for VLAN 10, or returns false if the kernel cannot.
+// vlan creates an interface for VLAN 10, or returns false if the kernel does not support it.
 func (w *world) vlan(parent int, name string) bool {
 	w.t.Helper()
 	attrs := netlink.NewLinkAttrs()
@@ -301,7 +301,7 @@ func (w *world) clientLink(name string) (index int, mac [6]byte) {
 	return index, mac
 }
 
-// hasRARPSocket says whether anybody in the server's namespace hears RARP.
+// hasRARPSocket reports whether the server's namespace has a RARP socket.
 func hasRARPSocket(t *testing.T) bool {
 	t.Helper()
 	b, err := os.ReadFile("/proc/thread-self/net/packet")
@@ -370,7 +370,7 @@ func TestRARP_PanicCostsOneFrame(t *testing.T) {
 	}
 }
 
-// What the kernel throws away because nobody reads is counted.
+// Frames that the kernel drops because they are not read are counted.
 func TestRARP_OverflowIsCounted(t *testing.T) {
 	text, err := os.ReadFile("/proc/sys/net/core/rmem_default")
 	if err != nil {
@@ -380,7 +380,7 @@ func TestRARP_OverflowIsCounted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const least = 256 // octets of a socket's buffer that any frame takes
+	const least = 256 // minimum buffer space that a frame uses
 	w := newWorld(t)
 	busy, free := make(chan struct{}, room/least+2), make(chan struct{})
 	s := newStation(w, Options{}, func(ctx context.Context, _ server.RARPFrame) outcome.Outcome {
@@ -396,7 +396,7 @@ func TestRARP_OverflowIsCounted(t *testing.T) {
 		w.send(w.raw, w.ask(2))
 	}
 	close(free)
-	for range 50 { // Now there is room for one more frame, with which the count comes.
+	for range 50 { // Make room for one more frame, which carries the drop count.
 		next(t, busy, "a request that waited")
 	}
 	w.send(w.raw, w.ask(3))

@@ -15,30 +15,31 @@ import (
 	"port67/server/answering"
 )
 
-// limitedBroadcast is every host on the link (RFC 919 §7).
+// limitedBroadcast returns the address of all hosts on the link (RFC 919 §7).
 func limitedBroadcast() netip.Addr { return netip.AddrFrom4([4]byte{255, 255, 255, 255}) }
 
-// roomWait is how long a reply waits for room in the socket's buffer, behind those that wait already. An
-// interface that does not send for so long is stuck, and the client will have asked again.
+// roomWait is the maximum time that a reply waits for space in the send buffer, including the wait behind
+// other replies. An interface that sends nothing for that long is stuck, and the client will retransmit.
 const roomWait = 100 * time.Millisecond
 
 var (
-	// errNoLink means that the interface by which a reply must leave is gone.
+	// errNoLink means that the outgoing interface of a reply has disappeared.
 	errNoLink = errors.New("interface is gone")
-	// errNoRoom means that replies are not sent as fast as they come, or not at all.
+	// errNoRoom means that replies are produced faster than the interface sends them, or that it sends
+	// nothing.
 	errNoRoom = fmt.Errorf("the send buffer has been full for %v: an interface is not sending", roomWait)
 )
 
-// outlet is a socket that many goroutines send by. None of them waits longer than roomWait, and who finds
-// room does not wait behind who found none. That is why the first attempt is made by Control: Write would
-// queue it behind a waiting one, for which a deadline does not help.
+// outlet is a socket on which many goroutines send. No sender waits longer than roomWait, and a sender that
+// finds buffer space does not wait behind one that found none. Therefore the first attempt uses Control:
+// Write would queue it behind a waiting sender, regardless of any deadline.
 type outlet struct {
 	conn     syscall.RawConn
-	deadline func(time.Time) error // sets that of Write
-	turn     chan struct{}         // holds one: who waits for room at the socket
+	deadline func(time.Time) error // sets the write deadline
+	turn     chan struct{}         // capacity 1; held by the sender that waits on the socket
 }
 
-// newOutlet makes an outlet of a socket that does not block.
+// newOutlet wraps a non-blocking socket in an outlet.
 func newOutlet(s interface {
 	syscall.Conn
 	SetWriteDeadline(time.Time) error
@@ -50,8 +51,8 @@ func newOutlet(s interface {
 	return &outlet{conn: conn, deadline: s.SetWriteDeadline, turn: make(chan struct{}, 1)}, nil
 }
 
-// send calls try, which sends by fd, until it returns something else than EAGAIN. It returns errNoRoom after
-// roomWait, ctx.Err() if ctx ends before try could be called again, or what try returned.
+// send calls try, which sends on fd, until it returns something other than EAGAIN, and returns that result.
+// It returns errNoRoom after roomWait, or ctx.Err() if ctx ends before the next attempt.
 func (o *outlet) send(ctx context.Context, try func(fd int) error) error {
 	var sent error
 	if err := o.conn.Control(func(fd uintptr) { sent = try(int(fd)) }); err != nil {
@@ -87,12 +88,12 @@ func (o *outlet) send(ctx context.Context, try func(fd int) error) error {
 	return sent
 }
 
-// Send4 sends payload to its destination. It waits at most for room in the socket's buffer, and not for long.
+// Send4 sends payload to its destination. It blocks only briefly, if the send buffer is full.
 //
-// A reply to a client that has no address yet leaves as a frame by the interface on which the client was
-// heard, never by the routing table (V4-030). Where no frame can be sent (no CAP_NET_RAW, not Ethernet) or
-// the reply is larger than the interface takes in one piece, it is broadcast through the UDP socket instead,
-// which RFC 2131 §4.1 allows, and the kernel fragments it.
+// A reply to a client that has no address yet is sent as a frame on the interface on which the request
+// arrived, never through the routing table (V4-030). If no frame can be sent (no CAP_NET_RAW, or not
+// Ethernet) or the reply exceeds the MTU, it is broadcast through the UDP socket instead, as RFC 2131 §4.1
+// allows, and the kernel fragments it.
 func (l *Listener) Send4(ctx context.Context, payload []byte, to answering.Dest) error {
 	shown := l.showSent(payload, &to)
 	err := l.send4(ctx, payload, to)
@@ -108,8 +109,8 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 	if to.Kind == answering.DestRouted {
 		return l.sendUDP(ctx, t, payload, to)
 	}
-	// Every host on the link, and never the broadcast address of a subnet: a client that has no address yet
-	// would not take that for its own (V4-023).
+	// Use the limited broadcast address, because a client without an address would not accept a subnet's
+	// broadcast address (V4-023).
 	everyone := limitedBroadcast()
 	out, ok := t.byIndex[to.IfIndex]
 	if !ok {
@@ -125,10 +126,10 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 	return l.sendUDP(ctx, t, payload, to)
 }
 
-// sendUDP sends by the routing table. The checksum is ours: the kernel leaves it to the interface, and
-// between machines on one host nobody makes it then (design/sockets.md#udp-checksums). Where the kernel
-// chooses the source, which the checksum covers, there is none. Without the right to raw sockets the reply
-// leaves by the socket on which requests come in, without a checksum, too.
+// sendUDP sends through the routing table. It computes the checksum itself, because the kernel leaves that to
+// the interface, and between virtual machines on one host no interface does it
+// (design/sockets.md#udp-checksums). The checksum covers the source address, so it is omitted if the kernel
+// chooses the source. Without CAP_NET_RAW the reply is sent on the request socket, also without a checksum.
 func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to answering.Dest) error {
 	at := netip.AddrPortFrom(to.Addr, to.Port)
 	if !to.Addr.Is4() {
@@ -148,7 +149,7 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to ans
 		*buf = appendIPv4((*buf)[:0], to.Source, to.Addr, 0, udpLen+len(payload))
 		*buf = appendUDP(*buf, netip.AddrPortFrom(to.Source, l.opt.Port), at, payload)
 		if to.Source.IsUnspecified() {
-			(*buf)[ipLen+6], (*buf)[ipLen+7] = 0, 0 // none (RFC 768)
+			(*buf)[ipLen+6], (*buf)[ipLen+7] = 0, 0 // no checksum (RFC 768)
 		}
 		out, payload = l.summedOut, *buf
 	}
@@ -162,9 +163,9 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to ans
 	return nil
 }
 
-// openSummed opens the socket for datagrams whose headers we make. The kernel finds the way, and fills in the
-// source and the identification. It is fast because exchanges can send by it at the same time: where the
-// kernel makes the IP header, one waits for the other, and a reply costs twice as much under load.
+// openSummed opens the raw socket for datagrams whose headers we build. The kernel routes them and fills in
+// the source and the identification. Exchanges can send on this socket concurrently. If the kernel built the
+// IP header, senders would be serialized, and a reply would cost twice as much under load.
 func openSummed() (*os.File, *outlet, error) {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.IPPROTO_RAW)
 	if err != nil {
@@ -180,8 +181,8 @@ func openSummed() (*os.File, *outlet, error) {
 	return f, o, nil
 }
 
-// sendFragments sends a UDP datagram that is larger than the interface takes in one piece, as seldom happens:
-// by a socket that has the kernel make the IP header, and fragments.
+// sendFragments sends a UDP datagram that exceeds the MTU, which is rare. It uses a temporary socket on which
+// the kernel builds the IP header and fragments the datagram.
 func sendFragments(datagram, control []byte, to *unix.SockaddrInet4) error {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_UDP)
 	if err != nil {
@@ -194,7 +195,7 @@ func sendFragments(datagram, control []byte, to *unix.SockaddrInet4) error {
 	return unix.Sendmsg(fd, datagram, control, to, 0)
 }
 
-// sendFrame sends payload as a frame by out.
+// sendFrame sends payload as a frame on the interface out.
 func (l *Listener) sendFrame(ctx context.Context, t *table, out *link, payload []byte, to answering.Dest,
 ) error {
 	f := frame{
@@ -215,8 +216,8 @@ func (l *Listener) sendFrame(ctx context.Context, t *table, out *link, payload [
 	return nil
 }
 
-// source returns the IP source of a frame: what the reply names as its server identifier, or else an address
-// of the interface, or of the machine, or none.
+// source returns the IP source address of a frame. In order of preference, that is the reply's server
+// identifier, an address of the interface, another address of the machine, or 0.0.0.0.
 func source(t *table, out *link, wished netip.Addr) netip.Addr {
 	if wished.Is4() && !wished.IsUnspecified() {
 		return wished
@@ -230,7 +231,7 @@ func source(t *table, out *link, wished netip.Addr) netip.Addr {
 	return netip.IPv4Unspecified()
 }
 
-// networkOrder returns v with its octets in the order of the network on any machine.
+// networkOrder converts v from host to network byte order.
 func networkOrder(v uint16) uint16 {
 	return binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, v))
 }

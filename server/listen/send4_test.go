@@ -23,7 +23,7 @@ func reply(n int) []byte {
 func TestSend4_V4_024_V4_029_RawUnicast(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{})
-	for _, n := range []int{300, 301} { // An odd length, too: its checksum pads.
+	for _, n := range []int{300, 301} { // An odd length tests the checksum's padding.
 		payload := reply(n)
 		w.must(l.Send4(t.Context(), payload, answering.Dest{
 			Kind: answering.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
@@ -51,7 +51,7 @@ func TestSend4_V4_023_Broadcast(t *testing.T) {
 	}
 }
 
-// checkFrame checks the headers of a frame by the RFCs and not with the code under test.
+// checkFrame checks the headers of a frame against the RFCs, without using the code under test.
 func checkFrame(t *testing.T, f []byte, src, dst [6]byte, ipSrc, ipDst string) {
 	t.Helper()
 	if !bytes.Equal(f[0:6], dst[:]) || !bytes.Equal(f[6:12], src[:]) || f[12] != 8 || f[13] != 0 {
@@ -79,7 +79,7 @@ func checkFrame(t *testing.T, f []byte, src, dst [6]byte, ipSrc, ipDst string) {
 	}
 }
 
-// onesComplement adds b up bit by bit of the definition: with end-around carry after each word.
+// onesComplement sums b exactly by the definition, with an end-around carry after each word.
 func onesComplement(b []byte) uint16 {
 	total := uint32(0)
 	for i, octet := range b {
@@ -122,8 +122,8 @@ func TestSend4_V4_022_Routed(t *testing.T) {
 	}
 }
 
-// Clients and relay agents that read frames throw away what has an unfinished checksum, as the kernel leaves it
-// between machines on one host.
+// Clients and relay agents that read raw frames discard datagrams with an unfinished checksum, which the
+// kernel sends between virtual machines on one host.
 func TestSend4_RoutedChecksumIsWhole(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{})
@@ -156,7 +156,7 @@ func TestSend4_RoutedChecksumIsWhole(t *testing.T) {
 	none("no right to raw sockets")
 }
 
-// The socket that only sends is not given a copy of what this machine hears.
+// The send-only socket gets no copies of received datagrams.
 func TestOpenSummed_HearsNothing(t *testing.T) {
 	w := newWorld(t)
 	l, heard := w.listener(Options{})
@@ -220,8 +220,8 @@ func TestSend4_InterfaceGone(t *testing.T) {
 	}
 }
 
-// Replies that find a stuck socket are given up, all of them and not one after the other; when there is room
-// again, they are sent.
+// Replies on a stuck socket time out concurrently, not one after the other. Once there is buffer space again,
+// replies are sent.
 func TestOutlet_StuckSocket(t *testing.T) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -242,7 +242,7 @@ func TestOutlet_StuckSocket(t *testing.T) {
 	if !errors.Is(err, errNoRoom) {
 		t.Fatalf("error after %d replies = %v, want %v", filled, err, errNoRoom)
 	}
-	const waiters = 500 // One after the other they would take 50 s.
+	const waiters = 500 // In sequence they would take 50 s.
 	ended := make(chan error, waiters)
 	for range waiters {
 		go func() { ended <- out.send(t.Context(), try) }()

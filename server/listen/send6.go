@@ -12,21 +12,21 @@ import (
 	"port67/server/answering"
 )
 
-// ip6Len is the length of the header of IPv6.
+// ip6Len is the length of the IPv6 header.
 const ip6Len = 40
 
 // errNo6 means that there is no socket for IPv6.
 var errNo6 = errors.New("port67d is not listening on IPv6")
 
-// outlet6 sends replies over IPv6: by the socket on which requests come in, if there is one for all
-// interfaces. One that is bound to an interface cannot send by another, as the routing table may want for a
-// relay agent: then there is a raw socket, which wants the UDP header, too.
+// outlet6 sends replies over IPv6. It uses the request socket if one socket serves all interfaces. A socket
+// that is bound to an interface cannot send on another, which the route to a relay agent may require. In that
+// case outlet6 uses a raw socket, and the caller builds the UDP header.
 type outlet6 struct {
 	*outlet
 	raw bool
 }
 
-// openRaw6 opens the socket for datagrams whose UDP header we make, but for the checksum. It hears nothing.
+// openRaw6 opens the send-only socket for datagrams whose UDP header we build. The kernel adds the checksum.
 func (l *Listener) openRaw6() error {
 	const kind = unix.SOCK_RAW | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
 	fd, err := unix.Socket(unix.AF_INET6, kind, unix.IPPROTO_UDP)
@@ -38,7 +38,7 @@ func (l *Listener) openRaw6() error {
 	filter := unix.SockFprog{Len: 1, Filter: &nothing}
 	out, err := newOutlet(f)
 	err = errors.Join(err, unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &filter),
-		unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_CHECKSUM, 6)) // where it stands in the header
+		unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_CHECKSUM, 6)) // offset in the header
 	if err != nil {
 		_ = f.Close()
 		return trouble("raw IPv6 socket", err)
@@ -48,9 +48,9 @@ func (l *Listener) openRaw6() error {
 	return nil
 }
 
-// Send6 sends payload to its destination, one datagram, which the kernel fragments if it must. A link-local
-// destination is on the interface of to; the way to others is that of the routing table. It waits at most for
-// room in the socket's buffer, and not for long.
+// Send6 sends payload to its destination as one datagram, which the kernel fragments if necessary. A
+// link-local destination is reached on the interface in to, and any other through the routing table. Send6
+// blocks only briefly, if the send buffer is full.
 func (l *Listener) Send6(ctx context.Context, payload []byte, to answering.Dest) error {
 	shown := l.showSent(payload, &to)
 	err := l.send6(ctx, payload, to)
@@ -71,7 +71,7 @@ func (l *Listener) send6(ctx context.Context, payload []byte, to answering.Dest)
 	var info unix.Inet6Pktinfo
 	dst := unix.SockaddrInet6{Addr: to.Addr.As16(), Port: int(to.Port)}
 	if to.Addr.IsLinkLocalUnicast() {
-		dst.ZoneId = uint32(to.IfIndex) // The kernel takes the link-local address of the interface.
+		dst.ZoneId = uint32(to.IfIndex) // The kernel uses the interface's link-local address as the source.
 	} else if to.Source.Is6() && l.links.now().local[to.Source] {
 		info.Addr = to.Source.As16()
 	}

@@ -13,22 +13,23 @@ import (
 	"port67/server/dhcp6"
 )
 
-// sendersMax is how many senders are remembered: more than the kernel keeps frames for us.
+// sendersMax is the maximum number of remembered senders. It exceeds the number of frames that the kernel
+// buffers.
 const sendersMax = 16_384
 
-// senders knows the Ethernet addresses of hosts that send DHCPv6 messages on our links. A UDP socket does not
-// tell them, and the messages need not say them.
+// senders records the Ethernet addresses of hosts that send DHCPv6 messages on our links. A UDP socket does
+// not report these addresses, and the messages need not contain them.
 //
-// A packet socket hears the same messages. The kernel shows it a frame before it gives the datagram to the
-// UDP socket: who reads the frames after a datagram finds that of the datagram among them.
+// A packet socket receives the same messages. The kernel delivers a frame to the packet socket before it
+// delivers the datagram to the UDP socket, so the frame is always available once the datagram has been read.
 type senders struct {
-	file  *os.File // nil before IPv6 is heard, or without the right to have a packet socket
+	file  *os.File // nil until IPv6 is served, and without CAP_NET_RAW
 	conn  syscall.RawConn
 	tried bool
 	known *recent.Map[sender, string]
 }
 
-// sender is a host by its link-local address.
+// sender identifies a host by its interface and link-local address.
 type sender struct {
 	ifIndex int
 	addr    netip.Addr
@@ -58,7 +59,7 @@ func (s *senders) close() {
 	}
 }
 
-// read takes in the frames that have come. One reader at a time calls it.
+// read records the senders of all pending frames. It must not be called concurrently.
 func (s *senders) read() {
 	if s.file == nil {
 		return
@@ -78,9 +79,9 @@ func (s *senders) read() {
 	})
 }
 
-// hardware returns the Ethernet address, in raw octets, of the host that sent a datagram from a: as its frame
-// said, else as its address says (EUI-64, RFC 4291 appendix A). It is empty if the host is behind a router,
-// or if neither says anything.
+// hardware returns the Ethernet address, in raw octets, of the host that sent a datagram from a. It takes the
+// address from the frame, or else derives it from a (EUI-64, RFC 4291 appendix A). The result is empty if the
+// host is behind a router or neither source has the address.
 func (s *senders) hardware(on *link, a netip.Addr) string {
 	if !a.IsLinkLocalUnicast() || !on.ethernet {
 		return ""
@@ -94,8 +95,8 @@ func (s *senders) hardware(on *link, a netip.Addr) string {
 	return made
 }
 
-// senderOnly returns the filter for the IPv6 headers of UDP datagrams to port 547 from link-local addresses.
-// Offsets are from the IP header on.
+// senderOnly returns a filter that passes the IPv6 headers of UDP datagrams from link-local addresses to port
+// 547. Offsets are relative to the IP header.
 func senderOnly() []unix.SockFilter {
 	const (
 		loadByte = unix.BPF_LD | unix.BPF_B | unix.BPF_ABS

@@ -14,25 +14,25 @@ import (
 )
 
 const (
-	// lentFor is how many seconds the kernel keeps a service address that is not renewed: whoever hangs or
-	// dies has it no longer than that.
+	// lentFor is the lifetime of a service address in seconds. The kernel removes an address that is not
+	// renewed, so a node that hangs or dies loses it after that time.
 	lentFor = 3
-	// renewEvery is when Hold renews what it holds.
+	// renewEvery is the interval at which Hold renews its addresses.
 	renewEvery = time.Second
-	// announcements is how often the neighbours are told who has a new address, a second apart: some miss
-	// one.
+	// announcements is the number of ARP announcements for a new address. They are sent one second apart,
+	// because neighbours can miss one.
 	announcements = 3
 )
 
-// holding is a service address that this machine has.
+// holding is a service address that this machine holds.
 type holding struct {
 	on        *link
 	renewed   time.Time
 	announced int
 }
 
-// Hold has this machine have these service addresses and no others. The kernel takes them away again if Hold
-// is not called for lentFor seconds. It must not be called by two goroutines at a time.
+// Hold assigns exactly the wanted service addresses to this machine. The kernel removes them if Hold is not
+// called for lentFor seconds. Hold must not be called concurrently.
 func (l *Listener) Hold(wanted []netip.Addr) error {
 	var errs []error
 	for _, a := range slices.SortedFunc(maps.Keys(l.holdings), netip.Addr.Compare) {
@@ -46,7 +46,8 @@ func (l *Listener) Hold(wanted []netip.Addr) error {
 	return errors.Join(errs...)
 }
 
-// keep takes or renews a service address. One that the machine has anyway, as with anycast, is left alone.
+// keep adds or renews a service address. An address that the machine has permanently, as with anycast, is
+// left alone.
 func (l *Listener) keep(a netip.Addr) error {
 	t := l.links.now()
 	if t.own(a) {
@@ -76,13 +77,13 @@ func (l *Listener) keep(a netip.Addr) error {
 	return announce(on, a)
 }
 
-// drop gives a service address up.
+// drop removes a service address.
 func (l *Listener) drop(a netip.Addr) error {
 	on := l.holdings[a].on
 	delete(l.holdings, a)
 	l.opt.Log.Info("service address given up", "address", a, "interface", on.name)
 	err := l.links.handle.AddrDel(on.device(), lent(a))
-	if err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) { // The kernel may have been faster.
+	if err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) { // The address may already have expired.
 		return trouble(fmt.Sprintf("service address %v on %s", a, on.name), err)
 	}
 	return nil
@@ -92,7 +93,7 @@ func (l *link) device() netlink.Link {
 	return &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: l.index}}
 }
 
-// lent is a as the kernel gets it.
+// lent returns a in netlink form, with the lifetime of a service address.
 func lent(a netip.Addr) *netlink.Addr {
 	return &netlink.Addr{
 		IPNet:    &net.IPNet{IP: a.AsSlice(), Mask: net.CIDRMask(a.BitLen(), a.BitLen())},
@@ -100,18 +101,18 @@ func lent(a netip.Addr) *netlink.Addr {
 	}
 }
 
-// own says whether a is one of this machine's own addresses, on any interface.
+// own reports whether a is one of this machine's own addresses, on any interface.
 func (t *table) own(a netip.Addr) bool {
 	return t.local[a] && !slices.ContainsFunc(t.sorted, func(l *link) bool { return slices.Contains(l.lent, a) })
 }
 
-// isLent says whether an address is a service address, and none of this machine's own: nothing else is given
-// for so short a time.
+// isLent reports whether an address is a service address rather than a permanent one. No other address has
+// such a short lifetime.
 func isLent(a *netlink.Addr, bits int) bool {
 	return bits == 32 && a.ValidLft > 0 && a.ValidLft <= lentFor
 }
 
-// announce tells all neighbours that a is here now (RFC 5227 §3).
+// announce sends an ARP announcement for a (RFC 5227 §3).
 func announce(on *link, a netip.Addr) error {
 	if !on.ethernet {
 		return nil

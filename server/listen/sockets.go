@@ -12,47 +12,46 @@ import (
 	"time"
 )
 
-// socket is a socket on which requests come in.
+// socket is a socket that receives requests.
 type socket struct {
 	place
 	name      string // of the interface
 	conn      *net.UDPConn
-	overflows uint32       // as the kernel last told; only its reader uses it
-	joined    map[int]bool // interfaces on which it hears the groups of IPv6
+	overflows uint32       // the kernel's last drop count; only the socket's reader uses it
+	joined    map[int]bool // interfaces on which the socket has joined the IPv6 multicast groups
 }
 
-// place is what a socket for requests is bound to.
+// place is the interface and address to which a request socket is bound.
 type place struct {
-	index int // of the only interface that it hears; 0: all
-	// addr is the only address at which it hears. Invalid: all of IPv4, and broadcasts; ::, all of IPv6, and
-	// groups.
+	index int // interface index; 0 means all interfaces
+	// addr is the bound address. The invalid address means all IPv4 addresses and broadcasts, and :: means
+	// all IPv6 addresses and multicast groups.
 	addr netip.Addr
 }
 
-// sockets are those on which requests come in. A node that names interfaces has one for each, bound to it:
-// then another DHCP server can have the port on other interfaces of this machine, as those of virtual
-// networks do (design/sockets.md#sharing-port-67). Otherwise there is one for all.
+// sockets is the set of request sockets. If the node file names interfaces, each interface gets its own bound
+// socket, so that another DHCP server, for example that of a virtual network, can use the port on other
+// interfaces (design/sockets.md#sharing-port-67). Otherwise one socket serves all interfaces.
 type sockets struct {
 	mu       sync.Mutex
-	apart    bool     // one for each interface
-	on6      bool     // IPv6 is to be heard
-	served6  []string // interfaces on which it is, by name
-	mute6    bool     // it is to be heard, and no interface has an address of it
+	apart    bool     // one socket per interface
+	on6      bool     // DHCPv6 is wanted
+	served6  []string // names of the interfaces on which DHCPv6 is served
+	mute6    bool     // DHCPv6 is wanted, but no interface has an IPv6 address
 	open     map[place]*socket
-	unserved map[string]string // interfaces that are to be served, and why they are not
-	read     func(*socket)     // begins to read; nil while the listener does not run
+	unserved map[string]string // wanted interfaces that are not served, with the reason
+	read     func(*socket)     // starts a reader; nil while the listener is not running
 }
 
-// Unserved returns the interfaces that were named and on which nobody is heard, with the reason.
+// Unserved returns the configured interfaces that are not served, each with the reason.
 func (l *Listener) Unserved() map[string]string {
 	l.sockets.mu.Lock()
 	defer l.sockets.mu.Unlock()
-	return l.sockets.unserved // Never changed, but replaced.
+	return l.sockets.unserved // The map is replaced, never modified.
 }
 
-// openSockets opens the sockets for requests. Replies that the routing table sends must leave by a socket
-// that is bound to no interface: without the right to have such a one beside those for requests, these
-// cannot be apart.
+// openSockets opens the request sockets. Routed replies need a socket that is not bound to an interface.
+// Without CAP_NET_RAW that has to be the request socket, so per-interface sockets are not possible.
 func (l *Listener) openSockets() error {
 	l.sockets.open = make(map[place]*socket)
 	l.sockets.on6 = l.opt.Serve6 != nil && l.opt.Wanted6 == nil
@@ -75,9 +74,9 @@ func (l *Listener) openSockets() error {
 	return nil
 }
 
-// updateSockets opens and closes sockets as interfaces come and go: those that were named are heard as soon
-// as they are there. It returns an error if nothing can be heard although there is an interface; one that is
-// missing is waited for.
+// updateSockets opens and closes sockets as interfaces come and go, so that a configured interface is served
+// as soon as it exists. It returns an error if an interface exists but no socket could be opened. A missing
+// interface is not an error.
 func (l *Listener) updateSockets() error {
 	e := &l.sockets
 	e.mu.Lock()
@@ -87,7 +86,7 @@ func (l *Listener) updateSockets() error {
 	var errs []error
 	for at, old := range e.open {
 		if !t.hearsAt(at) || at.addr.Is6() && !e.on6 {
-			_ = old.conn.Close() // Its reader ends.
+			_ = old.conn.Close() // This stops its reader.
 			delete(e.open, at)
 		}
 	}
@@ -121,21 +120,22 @@ func (l *Listener) updateSockets() error {
 	return errors.Join(errs...)
 }
 
-// listenAt has a socket of its own for each address at which on is asked. The kernel gives what is sent to
-// an address to a socket that shares its port in groups (SO_REUSEPORT) and is bound to nothing, rather than
-// to one that is bound to the interface: renewals would go to the dnsmasq of another network.
+// listenAt opens a separate socket for each address that receives requests on the interface. For unicasts,
+// the kernel prefers an unbound socket with SO_REUSEPORT to a socket that is bound only to the interface, so
+// renewals would otherwise go to the dnsmasq of another network.
 func (l *Listener) listenAt(on *link) {
 	if !l.sockets.apart {
 		return
 	}
 	for _, a := range on.hears() {
 		if at := (place{on.index, a}); l.sockets.open[at] == nil {
-			_ = l.listenOn(&socket{place: at, name: on.name}) // The socket of the interface hears it, too.
+			_ = l.listenOn(&socket{place: at, name: on.name}) // The interface socket is the fallback.
 		}
 	}
 }
 
-// hears returns the addresses of this machine at which l may be asked: its own, and those on no link.
+// hears returns the local addresses that receive requests on l: its own and the additional loopback
+// addresses.
 func (l *link) hears() []netip.Addr {
 	out := slices.Clone(l.loopbacks)
 	for _, p := range l.prefixes {
@@ -146,7 +146,7 @@ func (l *link) hears() []netip.Addr {
 	return out
 }
 
-// hearsAt says whether a socket at that place is still of use.
+// hearsAt reports whether a socket with the given binding is still needed.
 func (t *table) hearsAt(at place) bool {
 	on := t.byIndex[at.index]
 	switch {
@@ -160,7 +160,7 @@ func (t *table) hearsAt(at place) bool {
 	return on.served && (!at.addr.IsValid() || slices.Contains(on.hears(), at.addr))
 }
 
-// listenOn opens the socket of new, and has it read if the listener runs.
+// listenOn opens the socket that new describes, and starts its reader if the listener is running.
 func (l *Listener) listenOn(new *socket) (err error) {
 	port, addr := l.portFor(new.addr), new.addr
 	if !addr.IsValid() {
@@ -177,7 +177,7 @@ func (l *Listener) listenOn(new *socket) (err error) {
 	return nil
 }
 
-// tellUnserved logs what is different about the interfaces on which nobody is heard.
+// tellUnserved stores the set of unserved interfaces and logs the changes.
 func (l *Listener) tellUnserved(unserved map[string]string) {
 	before := l.sockets.unserved
 	l.sockets.unserved = unserved
@@ -205,7 +205,7 @@ func (t *table) named(name string) *link {
 	return t.sorted[i]
 }
 
-// whyUnheard returns why nothing is heard by an interface that is there.
+// whyUnheard returns the reason why an existing interface receives no requests, or "".
 func (t *table) whyUnheard(on *link) string {
 	if !on.up {
 		return "the interface is down: ip link set " + on.name + " up"
@@ -218,8 +218,7 @@ func (t *table) whyUnheard(on *link) string {
 		"%s instead", above.kind, above.name, above.name)
 }
 
-// hear reads requests until ctx ends, or until that is not possible any more. It returns when all readers
-// have.
+// hear reads requests until ctx ends or reading fails permanently. It returns after all readers have stopped.
 func (l *Listener) hear(ctx context.Context) error {
 	e := &l.sockets
 	var readers sync.WaitGroup
@@ -257,8 +256,7 @@ func (l *Listener) hear(ctx context.Context) error {
 	return err
 }
 
-// lose gives up a socket that yields nothing but errors. Another is opened when the interfaces are looked
-// at next.
+// lose closes a socket on which every read fails. The next refresh of the interfaces opens a new socket.
 func (l *Listener) lose(one *socket, why error) {
 	l.sockets.mu.Lock()
 	defer l.sockets.mu.Unlock()

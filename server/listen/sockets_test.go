@@ -19,7 +19,7 @@ import (
 	"port67/server/outcome"
 )
 
-// second makes srv1 at 10.68.0.2/24, and returns frames of the client's end of its cable.
+// second creates srv1 with 10.68.0.2/24, and returns a frame socket on the client's end of its cable.
 func (w *world) second() *os.File {
 	w.t.Helper()
 	w.pair("srv1", "cli1")
@@ -37,7 +37,7 @@ func (w *world) framesOf(name string) (f *os.File) {
 	return f
 }
 
-// dhcpd is the body of a process that has port 67 as ISC dhcpd has it, which serves an interface by frames.
+// dhcpd is a script that binds port 67 like ISC dhcpd, which serves an interface through a packet socket.
 const dhcpd = `import socket, sys
 u = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 u.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -48,7 +48,7 @@ print("ready", flush=True)
 sys.stdin.read()
 `
 
-// A server that is bound to no interface is in the way only where it serves the same one.
+// A server that is not bound to an interface conflicts only on the interfaces that it serves.
 func TestOpen_BesideAServerOfAllInterfaces(t *testing.T) {
 	for serves, free := range map[string]bool{"srv1": true, "srv0": false} {
 		w := newWorld(t)
@@ -73,7 +73,7 @@ func TestOpen_BesideAServerOfAllInterfaces(t *testing.T) {
 	}
 }
 
-// Kea has the port at the address of its interface, and shares it with nobody.
+// Kea binds the port on the address of its interface, and does not share it.
 func TestListener_BesideKea(t *testing.T) {
 	w := newWorld(t)
 	w.second()
@@ -108,7 +108,7 @@ sys.stdin.read()
 	}
 }
 
-// likeDnsmasq has UDP port 67 as dnsmasq has it: shared, bound to all interfaces first and then to one.
+// likeDnsmasq binds UDP port 67 like dnsmasq: shared, first on all interfaces and then on one.
 func (w *world) likeDnsmasq(device string) {
 	w.t.Helper()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
@@ -124,8 +124,7 @@ func (w *world) likeDnsmasq(device string) {
 	}
 }
 
-// A DHCP server for the virtual networks of this machine keeps no node from starting, nor the other way
-// round.
+// A node and a DHCP server for this machine's virtual networks can start in either order.
 func TestOpen_BesideAnotherServer(t *testing.T) {
 	for _, first := range []bool{true, false} {
 		w := newWorld(t)
@@ -144,8 +143,8 @@ func TestOpen_BesideAnotherServer(t *testing.T) {
 	}
 }
 
-// A server that is bound to no interface, as the dnsmasq for a shared connection, does not get what is sent
-// to the addresses of ours.
+// An unbound server, such as the dnsmasq of a shared connection, does not get datagrams sent to our
+// addresses.
 func TestListener_UnicastBesideAnUnboundServer(t *testing.T) {
 	w := newWorld(t)
 	_, calls := w.listener(Options{Interfaces: []string{"srv0"}})
@@ -167,7 +166,7 @@ func TestListener_UnicastBesideAnUnboundServer(t *testing.T) {
 	}
 }
 
-// Another server on an interface that is to be served is an error, and named.
+// Another server on an interface to be served causes an error that names the server.
 func TestOpen_PortInUseOnTheInterface(t *testing.T) {
 	w := newWorld(t)
 	w.second()
@@ -196,7 +195,7 @@ func TestOpen_PortInUseOnTheInterface(t *testing.T) {
 	}
 }
 
-// An interface that is late, or renamed, keeps nobody else waiting, and is served when it comes.
+// A missing or renamed interface does not delay the others, and is served when it appears.
 func TestListener_NamedInterfaceThatComesLater(t *testing.T) {
 	w := newWorld(t)
 	l, calls := w.listener(Options{Interfaces: []string{"srv0", "srv1"}})
@@ -205,7 +204,7 @@ func TestListener_NamedInterfaceThatComesLater(t *testing.T) {
 	}
 	w.send(w.raw, w.discover(1))
 	next(t, calls, "a DISCOVER on srv0")
-	for range 2 { // The second one is another interface of that name.
+	for range 2 { // The second round uses a new interface with the same name.
 		other := w.second()
 		for len(l.Unserved()) > 0 {
 			next(t, l.Changed(), "the news of srv1")
@@ -223,7 +222,7 @@ func TestListener_NamedInterfaceThatComesLater(t *testing.T) {
 	}
 }
 
-// A node none of whose interfaces is there waits for them.
+// A node waits for its interfaces if none of them exists yet.
 func TestOpen_NoInterfaceYet(t *testing.T) {
 	w := newWorld(t)
 	l, calls := w.listener(Options{Interfaces: []string{"srv1"}})
@@ -235,7 +234,7 @@ func TestOpen_NoInterfaceYet(t *testing.T) {
 	next(t, calls, "a DISCOVER on srv1")
 }
 
-// What comes in by the port of a bridge belongs to the bridge.
+// Traffic on a bridge port belongs to the bridge.
 func TestListener_PortOfABridge(t *testing.T) {
 	w := newWorld(t)
 	w.second()
@@ -252,8 +251,8 @@ func TestListener_PortOfABridge(t *testing.T) {
 	}
 }
 
-// With sockets that are bound to interfaces, replies leave as the routing table says: also by an
-// interface that is not served, and whatever source the kernel chooses.
+// With interface-bound sockets, replies still follow the routing table, even over an interface that is not
+// served and with a source that the kernel chooses.
 func TestSend4_RoutedByAnotherInterface(t *testing.T) {
 	w := newWorld(t)
 	other := w.second()
@@ -273,7 +272,8 @@ func TestSend4_RoutedByAnotherInterface(t *testing.T) {
 	}
 }
 
-// BenchmarkListener is requests in and replies out, by one socket for all interfaces and by one for each.
+// BenchmarkListener measures receiving requests and sending replies, with one socket for all interfaces and
+// with one socket per interface.
 func BenchmarkListener(b *testing.B) {
 	for name, interfaces := range map[string][]string{"all": nil, "apart": {"srv0"}} {
 		b.Run(name, func(b *testing.B) {

@@ -13,7 +13,8 @@ import (
 	"port67/server/tap"
 )
 
-// showHeard shows a datagram to those who capture. p remembers it, so that they hear how its exchange ended.
+// showHeard passes a datagram to the running captures. p keeps the message, so that the outcome can be added
+// later.
 func (l *Listener) showHeard(p *packet) {
 	p.shown = nil
 	if !l.opt.Tap.Open() {
@@ -26,7 +27,7 @@ func (l *Listener) showHeard(p *packet) {
 	})
 }
 
-// showOverheard shows the reply of another server, the payload of the IP packet.
+// showOverheard captures the reply of another server. payload is the UDP payload of the IP packet.
 func (l *Listener) showOverheard(iface string, packet, payload []byte) {
 	if !l.opt.Tap.Open() {
 		return
@@ -41,7 +42,7 @@ func (l *Listener) showOverheard(iface string, packet, payload []byte) {
 	}).End("overheard", "The reply of another server.")
 }
 
-// showSent shows a reply that is about to be sent, before the client can answer it.
+// showSent captures a reply just before it is sent, so that it precedes the client's next message.
 func (l *Listener) showSent(payload []byte, to *answering.Dest) *tap.Message {
 	if !l.opt.Tap.Open() {
 		return nil
@@ -54,7 +55,7 @@ func (l *Listener) showSent(payload []byte, to *answering.Dest) *tap.Message {
 		At: time.Now(), Sent: true, Payload: payload,
 		Src: netip.AddrPortFrom(source, l.portFor(to.Addr)), Dst: netip.AddrPortFrom(to.Addr, to.Port),
 	}
-	for _, out := range l.links.now().sorted { // One that the routing table sends: where its source is at home.
+	for _, out := range l.links.now().sorted { // A routed reply gets the interface of its source address.
 		if out.index == to.IfIndex || to.IfIndex == 0 && out.has(source) {
 			m.Interface = out.name
 		}
@@ -67,7 +68,8 @@ func (l *Listener) showSent(payload []byte, to *answering.Dest) *tap.Message {
 	return l.opt.Tap.Show(m)
 }
 
-// sourceFor returns the source that the kernel takes for what is sent over IPv6; :: if it cannot be sent.
+// sourceFor returns the source address that the kernel selects for an IPv6 destination, or :: if it is
+// unreachable.
 func sourceFor(to *answering.Dest) netip.Addr {
 	at := net.UDPAddr{IP: to.Addr.AsSlice(), Port: int(to.Port)}
 	if to.Addr.IsLinkLocalUnicast() {
@@ -81,20 +83,20 @@ func sourceFor(to *answering.Dest) netip.Addr {
 	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().WithZone("")
 }
 
-// has says whether a is an address of the interface.
+// has reports whether a is an address of the interface.
 func (l *link) has(a netip.Addr) bool {
 	is := func(p netip.Prefix) bool { return p.Addr() == a }
 	return slices.ContainsFunc(l.prefixes, is) || slices.ContainsFunc(l.prefixes6, is)
 }
 
-// endExchange tells those who capture how an exchange ended.
+// endExchange adds the outcome of an exchange to its captured message.
 func endExchange(m *tap.Message, o outcome.Outcome) {
 	if m != nil {
 		m.End(o.String(), o.Meaning())
 	}
 }
 
-// endSending tells them what came of sending.
+// endSending adds the result of sending to a captured reply.
 func endSending(m *tap.Message, err error) {
 	switch {
 	case m == nil:

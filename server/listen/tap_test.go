@@ -12,7 +12,7 @@ import (
 	"port67/server/tap"
 )
 
-// What is heard comes before what is answered, each with its ends, and with how it ended.
+// A capture shows the request before its reply, each with its addresses and its result.
 func TestTap_HeardAndSent(t *testing.T) {
 	w := newWorld(t)
 	messages := new(tap.Tap)
@@ -48,7 +48,7 @@ func TestTap_HeardAndSent(t *testing.T) {
 	}
 }
 
-// Whatever becomes of a datagram, those who capture hear of it.
+// A capture shows every datagram, whatever its outcome.
 func TestTap_NotServed(t *testing.T) {
 	w := newWorld(t)
 	messages := new(tap.Tap)

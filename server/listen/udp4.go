@@ -23,28 +23,29 @@ import (
 )
 
 const (
-	// payloadMax is the longest request that is read: larger than any real one, and a bound on what an
-	// attacker can make us chew.
+	// payloadMax is the maximum length of a request. It exceeds every real request and limits the work that
+	// an attacker can cause.
 	payloadMax = 4096
-	// readErrorsMax is how many errors in a row the reader bears before it gives up.
+	// readErrorsMax is the number of consecutive errors after which a reader gives up.
 	readErrorsMax = 100
 )
 
-// packet is a datagram in a buffer that is used again. The reader of each protocol fills in what the gate
-// goes by: kind, urgency and flow.
+// packet is a datagram in a reusable buffer. The reader of each protocol sets the fields that the gate uses:
+// kind, urgency and flow.
 type packet struct {
 	in      server.Datagram
 	kind    answering.Kind
 	urgency urgency
 	flow    uint16
-	shown   *tap.Message // nil unless somebody captures it
+	shown   *tap.Message // nil unless the datagram is captured
 	b       []byte
 }
 
 func newPacket() *packet { return &packet{b: make([]byte, payloadMax)} }
 
-// compact returns a copy of p that takes no more memory than its message needs. It sheds what is larger than
-// a frame, and returns nil: no client sends such messages, and so many would take all memory.
+// compact returns a copy of p whose buffer is just large enough for the message. A message larger than a
+// frame is shed and nil is returned: no client sends such messages, and a full queue of them would exhaust
+// the memory.
 func (l *Listener) compact(p *packet) *packet {
 	if len(p.in.Payload) > frameMost {
 		l.shed(p)
@@ -58,19 +59,20 @@ func (l *Listener) compact(p *packet) *packet {
 	return &small
 }
 
-// batchMax is how many datagrams are read at once, and controlMax the room for what the kernel says of each.
+// batchMax is the maximum number of datagrams per read, and controlMax the buffer size for the control
+// messages of each datagram.
 const (
 	batchMax   = 32
 	controlMax = 128
 )
 
-// batch is room for datagrams that are read with one call. In a flood that is what lets the reader see all of
-// them, and drop by rule, before the kernel has to drop at random.
+// batch holds the datagrams of one read call. In a flood, batching lets the reader keep up and drop datagrams
+// by priority, before the kernel has to drop them at random.
 type batch struct {
 	conn interface {
 		ReadBatch(messages []ipv4.Message, flags int) (int, error)
 	}
-	packets  [batchMax]*packet // nil where one was handed on
+	packets  [batchMax]*packet // nil after take
 	messages [batchMax]ipv4.Message
 	pacer    pacer
 }
@@ -86,8 +88,7 @@ func newBatch(from *socket) *batch {
 	return b
 }
 
-// read waits for datagrams and returns how many there are. It takes packets from the pool for those that were
-// handed on.
+// read waits for datagrams and returns their number. It first replaces the taken packets from the pool.
 func (b *batch) read(pool *sync.Pool) (int, error) {
 	for i := range b.packets {
 		if b.packets[i] == nil {
@@ -98,7 +99,7 @@ func (b *batch) read(pool *sync.Pool) (int, error) {
 	return b.conn.ReadBatch(b.messages[:], 0)
 }
 
-// take hands the datagram i on.
+// take removes packet i from the batch and returns it.
 func (b *batch) take(i int) *packet {
 	p := b.packets[i]
 	b.packets[i] = nil
@@ -164,14 +165,14 @@ func (l *Listener) handOn(b *batch, n int, from *socket) {
 	}
 }
 
-// sort4 fills in what the gate goes by, without reading more of the message than it must.
+// sort4 sets the kind, urgency and flow of p without parsing the whole message.
 func (p *packet) sort4() {
 	kind, purpose := wire4.Peek(p.in.Payload)
 	p.kind, p.urgency = kind, urgencyOf(purpose)
 	p.flow = flowOf(wire4.GIAddr(p.in.Payload), p.in.Ingress.IfIndex)
 }
 
-// describe fills in how p reached us, and returns why it must be dropped, or nothing.
+// describe sets p.in from the received message. It returns the reason to drop p, or "".
 func (l *Listener) describe(p *packet, m *ipv4.Message, overflows *uint32) (drop string) {
 	arrival := l.readControl(m.OOB[:m.NN], overflows)
 	if m.Flags&unix.MSG_TRUNC != 0 {
@@ -193,16 +194,16 @@ func (l *Listener) describe(p *packet, m *ipv4.Message, overflows *uint32) (drop
 	return ""
 }
 
-// arrival is what the kernel tells about a datagram beside its octets.
+// arrival holds the metadata that the kernel reports with a datagram.
 type arrival struct {
 	ifIndex int
 	dst     netip.Addr
 	at      time.Time
 }
 
-// readControl reads the control messages of one datagram or frame, and counts those that its socket lost
-// before it, of which overflows is what the kernel last told. The time of receipt is the kernel's; should it
-// be missing, it is now.
+// readControl parses the control messages of one datagram or frame, and counts the datagrams that the socket
+// dropped before it. overflows holds the kernel's last drop count. The arrival time is the kernel's
+// timestamp, or the current time if that is missing.
 func (l *Listener) readControl(b []byte, overflows *uint32) (a arrival) {
 	for len(b) > 0 {
 		h, data, rest, err := unix.ParseOneSocketControlMessage(b)
@@ -242,8 +243,8 @@ func timespec(b []byte) time.Time {
 	return time.Time{}
 }
 
-// countOverflow takes the kernel's count of what was lost since a socket was opened, and keeps it in last; it
-// wraps.
+// countOverflow reports the increase of the kernel's drop count for a socket, and stores the new total in
+// last. The count wraps around.
 func (l *Listener) countOverflow(last *uint32, total uint32) {
 	if lost := total - *last; lost != 0 {
 		*last = total
@@ -251,8 +252,8 @@ func (l *Listener) countOverflow(last *uint32, total uint32) {
 	}
 }
 
-// openRaw opens the socket for frames to clients that cannot be reached by IP yet. It hears nothing
-// (protocol 0) and serves all interfaces, one of which each frame names.
+// openRaw opens the socket for frames to clients that have no IP address yet. It receives nothing (protocol
+// 0) and is not bound, so each send names its interface.
 func openRaw() (*os.File, *outlet, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {

@@ -14,13 +14,13 @@ import (
 	"port67/server/wire6"
 )
 
-// groups6 are where clients and relay agents send to that know no address of a server (RFC 9915 §7.1):
-// all servers and relay agents of a link, and all servers of a site.
+// groups6 returns the multicast groups for clients and relay agents that know no server address
+// (RFC 9915 §7.1): all servers and relay agents of a link, and all servers of a site.
 func groups6() []netip.Addr {
 	return []netip.Addr{netip.MustParseAddr("ff02::1:2"), netip.MustParseAddr("ff05::1:3")}
 }
 
-// options6 make the kernel tell the same of datagrams of IPv6 as options4.
+// options6 is the IPv6 counterpart of options4.
 func options6() []socketOption {
 	return []socketOption{
 		{"IPV6_RECVPKTINFO", unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO},
@@ -29,7 +29,7 @@ func options6() []socketOption {
 	}
 }
 
-// portFor returns the port of servers in the protocol of an address.
+// portFor returns the server port for the address family of a.
 func (l *Listener) portFor(a netip.Addr) uint16 {
 	if a.Is6() {
 		return serverPort6
@@ -37,7 +37,7 @@ func (l *Listener) portFor(a netip.Addr) uint16 {
 	return l.opt.Port
 }
 
-// turn6 asks whether IPv6 is wanted, and says whether that has changed.
+// turn6 polls Options.Wanted6 and reports whether its result has changed.
 func (l *Listener) turn6() bool {
 	if l.opt.Serve6 == nil || l.opt.Wanted6 == nil {
 		return false
@@ -50,14 +50,14 @@ func (l *Listener) turn6() bool {
 	return changed
 }
 
-// updateSockets6 opens the sockets for IPv6 and has them hear the groups, as interfaces come and go. What
-// cannot be heard is no error: a node that serves IPv4 stays up, and unserved says why.
+// updateSockets6 opens the IPv6 sockets and joins the multicast groups as interfaces come and go. A failure
+// is only recorded in unserved, so that the node keeps serving IPv4.
 func (l *Listener) updateSockets6(t *table, unserved map[string]string) {
 	e, served := &l.sockets, []string{}
 	var one *socket
 	var err error
 	if e.on6 {
-		l.senders.open(l.opt.Log) // Before there are datagrams.
+		l.senders.open(l.opt.Log) // Before the first datagram can arrive.
 		if !e.apart {
 			if one, err = l.listenOn6(place{addr: netip.IPv6Unspecified()}, ""); err == nil {
 				one.leave(t)
@@ -96,7 +96,7 @@ func (l *Listener) updateSockets6(t *table, unserved map[string]string) {
 	e.mute6 = mute
 }
 
-// listenOn6 returns the socket at a place, which it opens if there is none.
+// listenOn6 returns the socket with the given binding, and opens it if necessary.
 func (l *Listener) listenOn6(at place, name string) (*socket, error) {
 	e := &l.sockets
 	if one := e.open[at]; one != nil {
@@ -116,17 +116,17 @@ func (l *Listener) listenOn6(at place, name string) (*socket, error) {
 	return one, err
 }
 
-// listenAt6 does for IPv6 what listenAt does: what relay agents send to an address of ours must not go to
-// another server. An address that is not ready yet gets its socket when it is.
+// listenAt6 is the IPv6 counterpart of listenAt: it keeps another server from receiving what relay agents
+// send to our addresses. A tentative address gets its socket when it becomes usable.
 func (l *Listener) listenAt6(on *link) {
 	for _, p := range on.prefixes6 {
 		if at := (place{on.index, p.Addr()}); l.sockets.open[at] == nil {
-			_ = l.listenOn(&socket{place: at, name: on.name}) // The socket of the interface hears it, too.
+			_ = l.listenOn(&socket{place: at, name: on.name}) // The interface socket is the fallback.
 		}
 	}
 }
 
-// join has s hear the groups on an interface.
+// join joins the multicast groups on an interface.
 func (s *socket) join(on *link) error {
 	if s.joined[on.index] {
 		return nil
@@ -138,7 +138,7 @@ func (s *socket) join(on *link) error {
 		case errors.Is(err, unix.ENOMEM), errors.Is(err, unix.ENOBUFS):
 			return fmt.Errorf("too many interfaces for one socket (%w): raise net.core.optmem_max, or name "+
 				"interfaces in the node file", err)
-		case err != nil && !errors.Is(err, unix.EADDRINUSE): // It has joined before.
+		case err != nil && !errors.Is(err, unix.EADDRINUSE): // EADDRINUSE: already a member.
 			return trouble("joining the group "+group.String(), err)
 		}
 	}
@@ -146,8 +146,8 @@ func (s *socket) join(on *link) error {
 	return nil
 }
 
-// leave forgets the groups on interfaces that are not served any more: when they come back they have to be
-// joined again.
+// leave leaves the multicast groups on interfaces that are not served any more, so that the groups are joined
+// again if the interfaces return.
 func (s *socket) leave(t *table) {
 	for index := range s.joined {
 		if on := t.byIndex[index]; on != nil && on.served6 {
@@ -161,7 +161,7 @@ func (s *socket) leave(t *table) {
 	}
 }
 
-// sort6 fills in what the gate goes by, without reading more of the message than it must.
+// sort6 sets the kind, urgency and flow of p without parsing the whole message.
 func (p *packet) sort6() {
 	kind, purpose := wire6.Peek(p.in.Payload)
 	p.kind, p.urgency = kind, urgencyOf(purpose)
@@ -172,7 +172,7 @@ func (p *packet) sort6() {
 	p.flow = flowOf(relay, p.in.Ingress.IfIndex)
 }
 
-// describe6 fills in how p reached us, and returns why it must be dropped, or nothing.
+// describe6 sets p.in from the received message. It returns the reason to drop p, or "".
 func (l *Listener) describe6(p *packet, m *ipv6.Message, overflows *uint32) (drop string) {
 	arrival := l.readControl(m.OOB[:m.NN], overflows)
 	if m.Flags&unix.MSG_TRUNC != 0 {

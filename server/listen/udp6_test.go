@@ -24,7 +24,8 @@ import (
 	"port67/server/tap"
 )
 
-// address6 gives an interface addresses that it can use at once, without a look for duplicates.
+// address6 adds addresses to an interface without duplicate address detection, so that they are usable at
+// once.
 func (w *world) address6(name string, addrs ...string) {
 	w.t.Helper()
 	l, err := netlink.LinkByName(name)
@@ -37,7 +38,8 @@ func (w *world) address6(name string, addrs ...string) {
 	}
 }
 
-// six gives both ends of the first cable addresses. The client's link-local one says nothing of its hardware.
+// six adds IPv6 addresses to both ends of the first cable. The client's link-local address is not derived
+// from its hardware address.
 func (w *world) six() {
 	w.t.Helper()
 	w.address6("srv0", "fe80::2/64", "2001:db8:67::2/64")
@@ -62,10 +64,10 @@ func (w *world) socket6(name, addr string, port int) (conn *net.UDPConn, zone st
 	return conn, zone
 }
 
-// solicit6 is a SOLICIT with that transaction ID.
+// solicit6 returns a SOLICIT with the given transaction ID.
 func solicit6(xid byte) []byte { return []byte{1, 0, 0, xid, 0, 1, 0, 4, 0, 3, 0, 1} }
 
-// heard6 returns a function for Serve6, and the channel that is told what it is given.
+// heard6 returns a function for Serve6, and a channel that receives its input.
 func heard6() (func(context.Context, server.Datagram) outcome.Outcome, <-chan heard) {
 	calls := make(chan heard, 64)
 	return func(_ context.Context, d server.Datagram) outcome.Outcome {
@@ -74,7 +76,7 @@ func heard6() (func(context.Context, server.Datagram) outcome.Outcome, <-chan he
 	}, calls
 }
 
-// A node that names interfaces has a socket for each, and others one for all.
+// both runs a test with named interfaces (one socket each) and without (one socket for all).
 func both(t *testing.T, test func(t *testing.T, interfaces []string)) {
 	t.Run("all interfaces", func(t *testing.T) { test(t, nil) })
 	t.Run("named interfaces", func(t *testing.T) { test(t, []string{"srv0"}) })
@@ -105,7 +107,7 @@ func TestListener_V6_001_MulticastAndReply(t *testing.T) {
 			t.Errorf("ingress (-want +got):\n%s", diff)
 		}
 
-		w.must(l.Send6(t.Context(), reply(1800), answering.Dest{ // Longer than the link takes in one piece.
+		w.must(l.Send6(t.Context(), reply(1800), answering.Dest{ // Exceeds the MTU.
 			Kind: answering.DestRouted, Addr: got.in.Ingress.Src.Addr(), Port: 546, IfIndex: got.in.Ingress.IfIndex,
 		}))
 		payload, from := w.answer6(client)
@@ -118,7 +120,7 @@ func TestListener_V6_001_MulticastAndReply(t *testing.T) {
 	})
 }
 
-// answer6 returns the next datagram for the client, whose kernel has looked at its checksum.
+// answer6 returns the next datagram for the client, whose kernel has verified the checksum.
 func (w *world) answer6(client *net.UDPConn) ([]byte, netip.AddrPort) {
 	w.t.Helper()
 	b := make([]byte, 4096)
@@ -128,8 +130,8 @@ func (w *world) answer6(client *net.UDPConn) ([]byte, netip.AddrPort) {
 	return b[:n], from
 }
 
-// A relay agent sends to an address of ours, also where another server is bound to no interface, or to all
-// servers of the site.
+// A relay agent can send to one of our addresses, even if another unbound server is running, or to the group
+// of all servers of the site.
 func TestListener_V6_001_V6_003_RelayAgent(t *testing.T) {
 	both(t, func(t *testing.T, interfaces []string) {
 		w := newWorld(t)
@@ -161,7 +163,7 @@ func TestListener_V6_001_V6_003_RelayAgent(t *testing.T) {
 	})
 }
 
-// likeDnsmasq6 has UDP port 547 on all interfaces, shared, as dnsmasq has it.
+// likeDnsmasq6 binds UDP port 547 like dnsmasq: shared, on all interfaces.
 func (w *world) likeDnsmasq6() {
 	w.t.Helper()
 	fd, err := unix.Socket(unix.AF_INET6, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
@@ -173,7 +175,7 @@ func (w *world) likeDnsmasq6() {
 	w.must(unix.Bind(fd, &unix.SockaddrInet6{Port: 547}))
 }
 
-// Routed replies leave by an interface that has no socket for requests.
+// Routed replies can leave on an interface that has no request socket.
 func TestSend6_RoutedByAnotherInterface(t *testing.T) {
 	w := newWorld(t)
 	w.second()
@@ -191,12 +193,13 @@ func TestSend6_RoutedByAnotherInterface(t *testing.T) {
 	}
 }
 
-// An interface without an IPv4 address is served as soon as it speaks IPv6, and IPv4 knows nothing of it.
+// An interface without an IPv4 address is served for DHCPv6 as soon as it has an IPv6 address, and is not
+// served for DHCPv4.
 func TestListener_V6_001_InterfaceThatComesLater(t *testing.T) {
 	w := newWorld(t)
 	serve, calls := heard6()
 	l, _ := w.listener(Options{Serve6: serve})
-	for range 2 { // The second one is another interface of that name.
+	for range 2 { // The second round uses a new interface with the same name.
 		w.pair("srv1", "cli1")
 		w.address6("srv1", "fe80::2/64")
 		w.inClient(func() { w.address6("cli1", "fe80::c2/64") })
@@ -214,7 +217,7 @@ func TestListener_V6_001_InterfaceThatComesLater(t *testing.T) {
 	}
 }
 
-// until6 has a client send until it is heard, as clients do, and returns how its message came.
+// until6 retransmits like a client until the message is received, and returns its Ingress.
 func (w *world) until6(client *net.UDPConn, zone string, calls <-chan heard) answering.Ingress {
 	w.t.Helper()
 	for range 200 {
@@ -230,7 +233,7 @@ func (w *world) until6(client *net.UDPConn, zone string, calls <-chan heard) ans
 	panic("unreachable")
 }
 
-// There is a socket for IPv6 only while somebody could be answered.
+// The IPv6 socket is open only while a DHCPv6 client could be answered.
 func TestListener_Wanted6(t *testing.T) {
 	w := newWorld(t)
 	w.six()
@@ -249,13 +252,13 @@ func TestListener_Wanted6(t *testing.T) {
 	client, zone := w.socket6("cli0", "fe80::c1", 546)
 	w.until6(client, zone, calls)
 	wanted.Store(false)
-	for range 4 { // Told before, asked before, answered, and asked again when that was followed.
+	for range 4 { // Two polls may predate the change, one sees it, and one follows its effect.
 		next(t, asked, "the question")
 	}
 	w.port547Free()
 }
 
-// port547Free takes UDP port 547 for a moment: nobody else has it.
+// port547Free checks that UDP port 547 is free by binding it briefly.
 func (w *world) port547Free() {
 	w.t.Helper()
 	conn, err := net.ListenUDP("udp6", &net.UDPAddr{Port: 547})
@@ -263,7 +266,8 @@ func (w *world) port547Free() {
 	conn.Close()
 }
 
-// Another server for IPv6 keeps no node from serving IPv4, and the node takes over when it has gone.
+// Another DHCPv6 server does not keep a node from serving IPv4, and the node takes over the port when that
+// server stops.
 func TestListener_Port547InUse(t *testing.T) {
 	both(t, func(t *testing.T, interfaces []string) {
 		w := newWorld(t)
@@ -284,7 +288,7 @@ func TestListener_Port547InUse(t *testing.T) {
 		w.send(w.raw, w.discover(1))
 		next(t, calls4, "a DISCOVER")
 		other.Close()
-		w.address6("srv0", "2001:db8:67::3/64") // So that it looks at once.
+		w.address6("srv0", "2001:db8:67::3/64") // Triggers an immediate refresh.
 		client, zone := w.socket6("cli0", "fe80::c1", 546)
 		w.until6(client, zone, calls)
 		if left := l.Unserved(); len(left) > 0 {
@@ -293,7 +297,7 @@ func TestListener_Port547InUse(t *testing.T) {
 	})
 }
 
-// What both protocols have waiting takes turns, and a flood in one costs the other nothing.
+// The queues of both protocols take turns, so a flood in one protocol does not affect the other.
 func TestGate_W_053_ProtocolsTakeTurns(t *testing.T) {
 	g := gate{runningMax: 1, activeMax: 1}
 	g.enter(message(1, false, 0))
@@ -316,7 +320,7 @@ func TestGate_W_053_ProtocolsTakeTurns(t *testing.T) {
 	}
 }
 
-// A capture shows what came over IPv6 with its addresses and ports, and how it ended.
+// A capture shows IPv6 datagrams with their addresses, ports and outcome.
 func TestListener_TapOfIPv6(t *testing.T) {
 	w := newWorld(t)
 	w.six()
@@ -352,7 +356,7 @@ func TestListener_TapOfIPv6(t *testing.T) {
 	}
 }
 
-// Without a frame, only an address that is made of it tells the hardware address (EUI-64).
+// Without a frame, the hardware address is known only from an EUI-64 address.
 func TestSenders_WithoutFrames(t *testing.T) {
 	on := &link{index: 1, ethernet: true}
 	for addr, want := range map[string]string{
@@ -364,7 +368,7 @@ func TestSenders_WithoutFrames(t *testing.T) {
 	}
 }
 
-// Where IPv6 is switched off the log says so: nothing else shows why clients get no answer.
+// If IPv6 is disabled, a warning is logged, because nothing else shows why clients get no answer.
 func TestListener_NoIPv6Address(t *testing.T) {
 	both(t, func(t *testing.T, interfaces []string) {
 		w := newWorld(t)

@@ -2,16 +2,16 @@ package listen
 
 import "sync"
 
-// workerPool is the workers without work. Who ended last is called first: its stack has grown, and those of
-// the others may shrink in peace. If all took turns, each collection of garbage would shrink the stacks of
-// all.
+// workerPool holds the idle workers in LIFO order. The most recent worker already has a grown stack, and the
+// stacks of the others may shrink. With round-robin, every garbage collection would shrink the stacks of all
+// workers.
 type workerPool struct {
 	mu   sync.Mutex
-	idle []chan *packet // each with room for one
+	idle []chan *packet // each with capacity 1
 	over bool
 }
 
-// call gives p to an idle worker, and is false if there is none.
+// call passes p to an idle worker and reports whether there was one.
 func (c *workerPool) call(p *packet) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -24,7 +24,7 @@ func (c *workerPool) call(p *packet) bool {
 	return true
 }
 
-// wait returns what the worker that is called by mine should serve next, nil if it is not needed any more.
+// wait parks the worker with the channel mine, and returns its next packet, or nil if the worker should exit.
 func (c *workerPool) wait(mine chan *packet) *packet {
 	c.mu.Lock()
 	if c.over || len(c.idle) == idleMax {
@@ -36,7 +36,7 @@ func (c *workerPool) wait(mine chan *packet) *packet {
 	return <-mine
 }
 
-// dismiss lets all go who are idle or will be.
+// dismiss stops all idle workers, and all workers that become idle later.
 func (c *workerPool) dismiss() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

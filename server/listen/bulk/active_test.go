@@ -18,17 +18,17 @@ import (
 	"port67/storage/lease"
 )
 
-// activeQuery is a DHCPACTIVELEASEQUERY as it goes over a connection.
+// activeQuery returns a framed DHCPACTIVELEASEQUERY.
 func activeQuery(xid uint32, options ...byte) []byte {
 	b := query(xid, options...)
 	b[2+242] = byte(dhcp4.ActiveLeaseQuery)
 	return b
 }
 
-// since is a query-start-time.
+// since returns a query-start-time option.
 func since(unix uint32) []byte { return binary.BigEndian.AppendUint32([]byte{154, 4}, unix) }
 
-// said is one message: its type, its status if it has one, the address it is about.
+// said summarises one message: its type, its status if any, and its address.
 type said struct {
 	kind   dhcp4.MessageType
 	status byte
@@ -42,7 +42,7 @@ const (
 
 func (s said) String() string { return fmt.Sprintf("%d/%d %s", s.kind, s.status, s.addr) }
 
-// hear reads one message to the query.
+// hear reads one message of the query with the given xid.
 func hear(t *testing.T, conn net.Conn, xid uint32) (said, error) {
 	t.Helper()
 	var length [2]byte
@@ -98,7 +98,7 @@ func TestListener_ActiveTellsChangesAsTheyHappen(t *testing.T) {
 	wantSaid(t, conn, 7, said{dhcp4.LeaseUnassigned, 0, a})
 
 	write(t, conn, activeQuery(8))
-	wantSaid(t, conn, 8, said{status, 4, ""}) // One is enough, and goes on.
+	wantSaid(t, conn, 8, said{status, 4, ""}) // The second query is refused, and the first continues.
 	r.outcomes(outcome.LeaseQueryNotAllowed)
 	write(t, conn, query(9, 61, 9, 'c', 'l', 'i', 'e', 'n', 't', ' ', '1', 255)) // No such client.
 	wantSaid(t, conn, 9, said{done, 0, ""})
@@ -116,7 +116,8 @@ func TestListener_ActiveTellsChangesAsTheyHappen(t *testing.T) {
 	}
 }
 
-// What the clock alone changes is told, too, once; and a connection on which nothing changes is shown to live.
+// Changes caused only by the passage of time are reported once, and an idle connection gets keep-alive
+// messages.
 func TestListener_ActiveTellsWhatTheClockChanges(t *testing.T) {
 	r := newRig(t, 0, Options{}, "127.0.0.0/8")
 	a := r.bind(1)
@@ -133,10 +134,10 @@ func TestListener_ActiveTellsWhatTheClockChanges(t *testing.T) {
 	r.later.Add(60)
 	wantSaid(t, conn, 7, said{status, 6, ""})
 	r.later.Store(int64(l.FreeFrom() - lease.Genesis))
-	wantAfterQuiet(t, conn, said{dhcp4.LeaseUnassigned, 0, a}) // Its grace, too.
+	wantAfterQuiet(t, conn, said{dhcp4.LeaseUnassigned, 0, a}) // Its grace period has ended too.
 }
 
-// wantAfterQuiet is wantSaid after any number of ConnectionActive.
+// wantAfterQuiet is like wantSaid, but skips ConnectionActive messages.
 func wantAfterQuiet(t *testing.T, conn net.Conn, want said) {
 	t.Helper()
 	for {
@@ -150,13 +151,13 @@ func wantAfterQuiet(t *testing.T, conn net.Conn, want said) {
 	}
 }
 
-// lease returns what is known of an address.
+// lease returns the lease of an address.
 func (r *rig) lease(a string) (l lease.Lease) {
 	r.Read(func(v storage.View) { l, _ = v.Lease(netip.MustParseAddr(a)) })
 	return l
 }
 
-// What the journal knows decides whether a catch-up is whole.
+// A catch-up is complete only if the journal covers the requested period.
 func TestListener_LQ_012_CatchUp(t *testing.T) {
 	const unix = 1_799_999_000
 	gone := netip.MustParseAddr("10.64.200.99")
@@ -174,7 +175,7 @@ func TestListener_LQ_012_CatchUp(t *testing.T) {
 		r.past = tt.past
 		conn := r.dial()
 		write(t, conn, activeQuery(7, since(unix)...))
-		want := []said{{status, 5, ""}} // RFC 7724 §7.4.1: that is all of the past.
+		want := []said{{status, 5, ""}} // RFC 7724 §7.4.1: this ends the catch-up.
 		if tt.whole {
 			want = []said{
 				{dhcp4.LeaseActive, 0, "10.64.1.0"}, {dhcp4.LeaseUnassigned, 0, gone.String()}, {status, 7, ""},
@@ -193,7 +194,7 @@ func TestListener_LQ_012_CatchUp(t *testing.T) {
 	}
 }
 
-// Who missed changes hears so, and has to begin anew.
+// A requester that has missed changes is notified and has to start again.
 func TestListener_ActiveBehind(t *testing.T) {
 	for name, do := range map[string]func(r *rig){
 		"more than the ring holds": func(r *rig) {
@@ -214,7 +215,7 @@ func TestListener_ActiveBehind(t *testing.T) {
 	}
 }
 
-// A requester that takes nothing holds up neither the log nor others.
+// A requester that reads nothing delays neither the log nor other requesters.
 func TestListener_ActiveSlowReader(t *testing.T) {
 	r := newRig(t, 1, Options{Stall: 300 * time.Millisecond}, "127.0.0.0/8")
 	slow, quick := r.dial(), r.dial()
@@ -224,7 +225,7 @@ func TestListener_ActiveSlowReader(t *testing.T) {
 		wantSaid(t, conn, 7, said{status, 6, ""})
 	}
 	for ended := false; !ended; {
-		a := r.bind(5) // Hangs if anybody waits for the slow one.
+		a := r.bind(5) // Hangs if anything waits for the slow requester.
 		wantSaid(t, quick, 7, said{dhcp4.LeaseActive, 0, a})
 		select {
 		case o := <-r.ended:
@@ -237,8 +238,8 @@ func TestListener_ActiveSlowReader(t *testing.T) {
 	}
 }
 
-// The kernel gives up a requester that reads nothing, while the node has nothing more to write. The requester has not
-// ended the query, so the query does not count as answered.
+// The kernel times out a requester that reads nothing while the node has nothing more to write. The requester
+// has not ended the query, so the query does not count as answered.
 func TestListener_ActiveRequesterTimesOut(t *testing.T) {
 	r := newRig(t, 1, Options{Stall: 300 * time.Millisecond}, "127.0.0.0/8")
 	conn := r.dial()
@@ -246,7 +247,7 @@ func TestListener_ActiveRequesterTimesOut(t *testing.T) {
 	write(t, conn, activeQuery(7))
 	wantSaid(t, conn, 7, said{status, 6, ""})
 	for {
-		r.bind(5) // So slowly that the send buffer of the node never fills.
+		r.bind(5) // Slowly enough that the node's send buffer never fills.
 		select {
 		case o := <-r.ended:
 			if o != outcome.LeaseQueryAborted {

@@ -1,6 +1,5 @@
-// Package bulk owns the port on which relay agents ask for many leases at once, or for changes as they
-// happen, and its connections (RFC 6926, RFC 7724). It knows limits and deadlines; what is asked and told it
-// does not know.
+// Package bulk owns the TCP port and the connections for bulk and active leasequery (RFC 6926, RFC 7724). It
+// enforces limits and deadlines, but does not interpret the messages.
 //
 // Read bulk.go, then connection.go.
 //
@@ -27,59 +26,61 @@ import (
 	"port67/server/outcome"
 )
 
-// What holds if nobody says otherwise.
+// Defaults.
 const (
 	addressUsual = "0.0.0.0:67"
-	// connectionsUsual is how many connections are open at once, and connectionsEach how many of them belong to
-	// one requester (RFC 6926 §8.1). One costs two goroutines and some 200 KiB.
+	// connectionsUsual is the maximum number of open connections, and connectionsEach the maximum per
+	// requester (RFC 6926 §8.1). A connection costs two goroutines and about 200 KiB.
 	connectionsUsual = 32
 	connectionsEach  = 4
-	// queriesUsual is how many queries of a connection are answered in turn; the next one is read when one of
-	// them has ended.
+	// queriesUsual is the maximum number of interleaved queries on a connection. The next query is read when
+	// one of them has finished.
 	queriesUsual = 8
-	// idleUsual is how long a connection without a query stays open (BULK_LQ_DATA_TIMEOUT, RFC 6926 §6.3).
+	// idleUsual is the timeout of a connection without a query (BULK_LQ_DATA_TIMEOUT, RFC 6926 §6.3).
 	idleUsual = 300 * time.Second
-	// stallUsual is how long a requester may take nothing of what is sent, nor confirm that it came.
+	// stallUsual is the timeout for a requester that stops reading or acknowledging data.
 	stallUsual = 300 * time.Second
-	// lookUsual is how often the configuration is looked at: whether anybody may ask.
+	// lookUsual is the interval at which the configuration is checked for permitted requesters.
 	lookUsual = time.Second
-	// handshakeUsual is how long the change to TLS may take.
+	// handshakeUsual is the timeout of the TLS handshake.
 	handshakeUsual = 10 * time.Second
-	// partingTime is what a connection has for its last messages when the node stops.
+	// partingTime is the time that a connection gets for its last messages when the node stops.
 	partingTime = time.Second
 )
 
-// Server is what the port needs of package server.
+// Server is the part of package server that the listener uses.
 type Server interface {
-	// AnswersLeaseQueries says whether anybody may ask this node: only then is the port open.
+	// AnswersLeaseQueries reports whether any requester may query this node. The port is open only while it
+	// returns true.
 	AnswersLeaseQueries() bool
-	// MayQueryLeases says whether the requester at a may ask.
+	// MayQueryLeases reports whether the requester at address a may send queries.
 	MayQueryLeases(a netip.Addr) bool
-	// StartTLS4 says of the first message whether the connection shall go on by TLS, and what is sent before.
+	// StartTLS4 reports whether the first message of a connection starts TLS, and returns the frame to send
+	// before the handshake.
 	StartTLS4(requester, local netip.Addr, message []byte) (frame []byte, ok bool)
-	// OpenLeaseQuery4 begins with one message, which came by TLS or not.
+	// OpenLeaseQuery4 starts the query in message. secure is true if the message arrived over TLS.
 	OpenLeaseQuery4(requester, local netip.Addr, secure bool, message []byte) (server.LeaseQuery4, error)
 }
 
-// Options say where to listen and how much is served at once. Server is the only one without a default.
+// Options configure the address and the limits of a Listener. Only Server is required.
 type Options struct {
 	Server Server
-	// Addresses returns the addresses of this node that are served; nil means all.
+	// Addresses returns the local addresses on which queries are served; nil means all.
 	Addresses func() []netip.Addr
-	// Identity is what this node shows when a connection changes to TLS, and which authority it believes if a
-	// requester shows something, too. nil: there is no TLS.
+	// Identity returns this node's TLS certificate, and the authority that verifies a requester's certificate
+	// if it presents one. nil disables TLS.
 	Identity func() (tls.Certificate, *x509.CertPool, error)
 	Address  string // where to listen; empty means port 67 of all addresses
 	Observer server.Observer
 	Log      *slog.Logger
 
-	ConnectionsMax, ConnectionsEach, QueriesMax int // 0 means the usual
+	ConnectionsMax, ConnectionsEach, QueriesMax int // 0 selects the default
 	Idle, Stall, Look                           time.Duration
-	// Opened is told where the port opened. It may be nil.
+	// Opened is called with the local address when the port has been opened. It may be nil.
 	Opened func(netip.AddrPort)
 }
 
-// Listener is the port. Run owns all its goroutines.
+// Listener serves leasequery connections. Run owns all its goroutines.
 type Listener struct {
 	opt Options
 
@@ -88,7 +89,7 @@ type Listener struct {
 	all  int
 }
 
-// New returns a Listener, which does nothing before Run.
+// New returns a Listener, which does nothing until Run is called.
 func New(o Options) *Listener {
 	usual := func(n *int, otherwise int) {
 		if *n <= 0 {
@@ -116,9 +117,9 @@ func New(o Options) *Listener {
 	return &Listener{opt: o, open: make(map[netip.Addr]int)}
 }
 
-// Run keeps the port open while the configuration allows anybody to ask, until ctx ends. Connections end with
-// the port: their queries are told that this node cannot go on. That the port cannot be opened is no reason
-// to serve no clients: it is logged, and tried again.
+// Run keeps the port open while the configuration permits any requester, until ctx ends. When the port
+// closes, its connections close too, and their queries are aborted with a status message. If the port cannot
+// be opened, Run logs the error and retries, so that the node keeps serving DHCP clients.
 func (l *Listener) Run(ctx context.Context) error {
 	warned := false
 	for {
@@ -138,7 +139,7 @@ func (l *Listener) Run(ctx context.Context) error {
 	}
 }
 
-// serve opens the port, and serves connections until ctx ends or nobody may ask any more.
+// serve opens the port and serves connections until ctx ends or no requester is permitted any more.
 func (l *Listener) serve(ctx context.Context) error {
 	port, err := new(net.ListenConfig).Listen(ctx, "tcp4", l.opt.Address)
 	if err != nil {
@@ -168,7 +169,7 @@ func (l *Listener) serve(ctx context.Context) error {
 	}
 }
 
-// watch returns when ctx ends or nobody may ask any more.
+// watch returns when ctx ends or no requester is permitted any more.
 func (l *Listener) watch(ctx context.Context) {
 	for l.opt.Server.AnswersLeaseQueries() {
 		select {
@@ -181,7 +182,8 @@ func (l *Listener) watch(ctx context.Context) {
 		"serve clients")
 }
 
-// accept serves a connection if its requester may ask and has not too many, and closes it otherwise.
+// accept serves a connection if its requester is permitted and within the connection limits, and closes it
+// otherwise.
 func (l *Listener) accept(ctx context.Context, all *sync.WaitGroup, conn *net.TCPConn) {
 	requester, local := addrOf(conn.RemoteAddr()), addrOf(conn.LocalAddr())
 	served := l.opt.Addresses == nil || slices.Contains(l.opt.Addresses(), local)
@@ -200,10 +202,10 @@ func (l *Listener) accept(ctx context.Context, all *sync.WaitGroup, conn *net.TC
 		})
 		return
 	}
-	_ = conn.Close() // There is nothing to lose.
+	_ = conn.Close() // Nothing has been written.
 }
 
-// enter takes a place for a connection of the requester, if there is one.
+// enter reserves a connection slot for the requester and reports whether one was free.
 func (l *Listener) enter(requester netip.Addr) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -26,25 +26,25 @@ import (
 	"port67/storage/lease"
 )
 
-// patience is how long a test waits for what must happen, ringMax how many changes a follower may be behind.
+// patience is the timeout for expected events, and ringMax the number of changes by which a follower may lag.
 const (
 	patience = 30 * time.Second
 	ringMax  = 64
 )
 
-// site is a state with leases, and all ports of a Server on it.
+// site is a state with leases. It implements all dependencies of a Server.
 type site struct {
 	mu    sync.RWMutex
 	state *storage.State
 	index uint64
 	ended chan outcome.Outcome
 	feed  *feed.Feed
-	past  history.Page // what the journal says
+	past  history.Page // the content of the journal
 	asked chan history.Query
-	later atomic.Int64 // seconds that have passed since the leases were made
+	later atomic.Int64 // seconds since the leases were created
 }
 
-// changes is what the site tells of its changes.
+// changes is the site's feed of lease changes.
 type changes struct {
 	*feed.Feed
 	*site
@@ -100,7 +100,7 @@ func (s *site) Ended(kind answering.Kind, o outcome.Outcome, _ time.Duration) {
 	}
 }
 
-// allow lets requesters ask.
+// allow configures the permitted requesters.
 func (s *site) allow(t *testing.T, requesters ...string) {
 	t.Helper()
 	c := &config.Config{Subnets: []config.Subnet{{
@@ -116,10 +116,10 @@ func (s *site) allow(t *testing.T, requesters ...string) {
 	if r := s.apply(storage.SetConfig{Expected: revision, Config: c}); r.Refusal != storage.Granted {
 		t.Fatalf("configuration refused: %s", r.Detail)
 	}
-	s.apply(storage.Tick{}) // Makes the index whole.
+	s.apply(storage.Tick{}) // Completes the index.
 }
 
-// rig is a site with n leases, and a port that asks for it.
+// rig is a site with n leases and a Listener that serves it.
 type rig struct {
 	*site
 	t    *testing.T
@@ -176,7 +176,7 @@ func next[T any](t *testing.T, from <-chan T, what string) T {
 	}
 }
 
-// outcomes demands that the next queries end so, in any order.
+// outcomes checks that the next queries end with these outcomes, in any order.
 func (r *rig) outcomes(want ...outcome.Outcome) {
 	r.t.Helper()
 	count := map[outcome.Outcome]int{}
@@ -204,7 +204,7 @@ func (r *rig) dial() *net.TCPConn {
 	return conn.(*net.TCPConn)
 }
 
-// query is a DHCPBULKLEASEQUERY as it goes over a connection.
+// query returns a framed DHCPBULKLEASEQUERY.
 func query(xid uint32, options ...byte) []byte {
 	b := make([]byte, 240)
 	b[0] = 1
@@ -223,7 +223,7 @@ func write(t *testing.T, conn net.Conn, b ...[]byte) {
 	}
 }
 
-// told is what came of one query.
+// told holds the answers to one query.
 type told struct {
 	leases int
 	status byte // of DHCPLEASEQUERYDONE
@@ -294,12 +294,12 @@ func TestListener_LQ_008_SeveralQueriesOnAConnection(t *testing.T) {
 	}
 }
 
-// A requester that takes nothing holds up neither the log nor others, and loses its connection.
+// A requester that reads nothing delays neither the log nor other requesters, and loses its connection.
 func TestListener_LQ_008_SlowReader(t *testing.T) {
 	r := newRig(t, 3000, Options{Stall: 500 * time.Millisecond}, "127.0.0.0/8")
 	slow := r.dial()
 	_ = slow.SetReadBuffer(4096)
-	for i := range 8 { // More than the kernel keeps for a connection.
+	for i := range 8 { // More than the kernel buffers for a connection.
 		write(t, slow, query(uint32(i)))
 	}
 	for range 20 {
@@ -355,7 +355,7 @@ func TestListener_LQ_008_Limits(t *testing.T) {
 func TestListener_LQ_008_IdleIsClosed(t *testing.T) {
 	r := newRig(t, 3, Options{Idle: 50 * time.Millisecond}, "127.0.0.0/8")
 	conn := r.dial()
-	write(t, conn, query(1)[:50]) // Half a query is none.
+	write(t, conn, query(1)[:50]) // An incomplete query does not count.
 	if _, err := read(t, conn, 1); err == nil || errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%v, want the end of an idle connection", err)
 	}
@@ -375,7 +375,7 @@ func TestListener_MalformedIsClosed(t *testing.T) {
 	}
 }
 
-// A node that stops tells what is under way that it cannot go on, and waits for nobody for long.
+// A stopping node aborts the queries in progress, and waits only briefly for the requesters.
 func TestListener_LQ_008_DrainsWithTheNode(t *testing.T) {
 	r := newRig(t, 3000, Options{}, "127.0.0.0/8")
 	conn := r.dial()
@@ -395,13 +395,13 @@ func TestListener_LQ_008_DrainsWithTheNode(t *testing.T) {
 	if _, err := read(t, idle, 1); err == nil {
 		t.Error("an idle connection outlives the node")
 	}
-	_ = conn.SetReadBuffer(1 << 20) // What is on its way comes slowly otherwise.
+	_ = conn.SetReadBuffer(1 << 20) // Otherwise the pending data arrives slowly.
 	if _, err := read(t, conn, 9); err == nil {
 		t.Error("a connection outlives the node")
 	}
 }
 
-// The port is open only while somebody may ask.
+// The port is open only while a requester is permitted.
 func TestListener_LQ_002_OpensAndClosesWithTheConfiguration(t *testing.T) {
 	r := newRig(t, 3, Options{}, "127.0.0.0/8")
 	conn := r.dial()

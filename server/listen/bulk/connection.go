@@ -22,22 +22,22 @@ import (
 	"port67/server/wire4"
 )
 
-// connection is one requester's. A reader takes its queries; a writer answers them in turn, a page of each,
-// and makes a page only when the last one was taken. One of the queries may be an active one, which ends when
-// the requester closes its side.
+// connection is the TCP connection of one requester. A reader goroutine receives the queries. A writer
+// answers them in turn, one page each, and builds a page only after the previous page has been sent. One
+// query may be an active leasequery, which ends when the requester closes its side.
 type connection struct {
 	l         *Listener
 	raw       *net.TCPConn
-	conn      net.Conn // raw, or TLS over it; the reader changes it before it passes on the first query
+	conn      net.Conn // raw, or TLS over raw; the reader sets it before it passes on the first query
 	secure    bool
 	requester netip.Addr
 	local     netip.Addr
 	queries   chan server.LeaseQuery4 // closed by the reader
-	busy      atomic.Int32            // queries that have not ended
-	timedOut  bool                    // the kernel has given up the requester; set before queries is closed
+	busy      atomic.Int32            // number of unfinished queries
+	timedOut  bool                    // the kernel has timed out the connection; set before queries is closed
 }
 
-// run serves the connection to its end, and closes it.
+// run serves the connection until it ends, and closes it.
 func (c *connection) run(ctx context.Context) {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
@@ -61,20 +61,20 @@ func (c *connection) run(ctx context.Context) {
 	_ = c.conn.Close()
 }
 
-// bound has the kernel give up a requester that confirms nothing for as long as one may take nothing: little
-// is sent to an active query, and a host that is gone would keep its connection for a quarter of an hour.
+// bound makes the kernel drop the connection if the requester acknowledges nothing for Options.Stall. An
+// active query sends little data, so a dead host would otherwise keep its connection for 15 minutes.
 func (c *connection) bound() {
 	raw, err := c.raw.SyscallConn()
 	if err != nil {
-		return // It is gone already, which reading shows.
+		return // The connection is closed, which the reader will notice.
 	}
 	most := int(c.l.opt.Stall / time.Millisecond)
 	_ = raw.Control(func(fd uintptr) {
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, most) // Else it takes longer.
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, most) // Best effort.
 	})
 }
 
-// guard calls f. A panic costs the connection and nothing else (docs/safety.md §8).
+// guard calls f. A panic closes only this connection (docs/safety.md §8).
 func (c *connection) guard(f func()) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -83,14 +83,15 @@ func (c *connection) guard(f func()) {
 				"panic", fmt.Sprint(cause), "from", c.requester, "stack", string(debug.Stack()),
 				"remedy", "report the fault and include this log line")
 			c.l.opt.Observer.Ended(dhcp4.BulkLeaseQuery.Kind(), outcome.Panicked, 0)
-			_ = c.raw.SetDeadline(time.Unix(1, 0)) // Ends the other half.
+			_ = c.raw.SetDeadline(time.Unix(1, 0)) // Stops the other goroutine.
 		}
 	}()
 	f()
 }
 
-// read takes queries until the requester ends, sends what is none, or is idle for too long: nothing under way
-// and nothing said. It stops reading while as many queries are under way as may be.
+// read receives queries until the requester closes the connection, sends something that is not a query, or
+// stays idle for too long with no query in progress. It pauses while the maximum number of queries is in
+// progress.
 func (c *connection) read(ctx context.Context) {
 	buf := make([]byte, 0, 2*wire4.FrameMax)
 	for first := true; ; {
@@ -133,8 +134,9 @@ func (c *connection) read(ctx context.Context) {
 	}
 }
 
-// startTLS sends the answer to a DHCPTLS and goes on by TLS (RFC 7724). What came behind the question, from
-// whomever, came without TLS: such a connection is closed.
+// startTLS sends the reply to a DHCPTLS message and runs the TLS handshake (RFC 7724). behind is the number
+// of octets that followed the message. They were not protected by TLS, so the connection is closed if there
+// are any.
 func (c *connection) startTLS(ctx context.Context, frame []byte, behind int) bool {
 	cert, authority, err := c.l.opt.Identity()
 	if err != nil {
@@ -164,7 +166,7 @@ func (c *connection) startTLS(ctx context.Context, frame []byte, behind int) boo
 	return true
 }
 
-// receive reads what has come. A connection with queries under way is not idle, however little is asked.
+// receive reads from the connection. The idle timeout does not apply while queries are in progress.
 func (c *connection) receive(ctx context.Context, into []byte) (int, error) {
 	for {
 		_ = c.raw.SetReadDeadline(time.Now().Add(c.l.opt.Idle))
@@ -179,14 +181,14 @@ func (c *connection) receive(ctx context.Context, into []byte) (int, error) {
 	}
 }
 
-// writer is what the writer of a connection has under way.
+// writer holds the queries that a connection is answering.
 type writer struct {
 	running []server.LeaseQuery4
-	active  *server.Active4 // one of running, if any is
-	over    bool            // no more queries will come
+	active  *server.Active4 // an element of running, or nil
+	over    bool            // no more queries will arrive
 }
 
-// write answers queries until there are no more, or nothing can be sent.
+// write answers queries until there are no more or sending fails.
 func (c *connection) write(ctx context.Context) {
 	var w writer
 	defer func() {
@@ -213,14 +215,14 @@ func (c *connection) write(ctx context.Context) {
 			c.busy.Add(-1)
 			w.running = append(w.running[:i], w.running[i+1:]...)
 			if w.active != nil && q == w.active {
-				return // Its requester begins anew, here or at another node.
+				return // The requester reconnects, to this node or another.
 			}
 		}
 	}
 }
 
-// take adds the queries that have come to those that are running, as many as may run at once, and waits for
-// one only if there is nothing to tell. It is false if there is nothing more to do.
+// take adds newly received queries to w, up to QueriesMax. It blocks only if there is nothing to send, and
+// returns false if no work is left.
 func (c *connection) take(ctx context.Context, w *writer) bool {
 	idle, wake, most := len(w.running) == 0, (<-chan struct{})(nil), time.Duration(0)
 	if w.active != nil && len(w.running) == 1 {
@@ -242,7 +244,7 @@ func (c *connection) take(ctx context.Context, w *writer) bool {
 	if w.over && c.timedOut {
 		return false
 	}
-	if w.over && w.active != nil && ctx.Err() == nil { // Its requester has closed its side.
+	if w.over && w.active != nil && ctx.Err() == nil { // The requester has closed its side.
 		w.active.Finish()
 		w.running = slices.DeleteFunc(w.running, func(q server.LeaseQuery4) bool { return q == w.active })
 		w.active = nil
@@ -251,8 +253,8 @@ func (c *connection) take(ctx context.Context, w *writer) bool {
 	return len(w.running) > 0
 }
 
-// next returns a query that has come, and ok is false if none will come any more. If idle is set it waits for
-// it, until something is to be told. It is not timely if there is no query now.
+// next returns a received query; ok is false if no more queries will arrive. If idle is set, next waits for a
+// query until the active query has something to send. timely is false if no query is available.
 func (c *connection) next(ctx context.Context, idle bool, wake <-chan struct{}, most time.Duration,
 ) (q server.LeaseQuery4, ok, timely bool) {
 	if !idle {
@@ -279,7 +281,7 @@ func (c *connection) next(ctx context.Context, idle bool, wake <-chan struct{}, 
 	return nil, true, false
 }
 
-// add takes a query that has come. A connection has room for one active query.
+// add appends a received query. A connection can have only one active query.
 func (w *writer) add(q server.LeaseQuery4) {
 	w.running = append(w.running, q)
 	if a, ok := q.(*server.Active4); ok {
@@ -291,7 +293,7 @@ func (w *writer) add(q server.LeaseQuery4) {
 	}
 }
 
-// send writes b. Who takes nothing for too long is cut off.
+// send writes b. It fails if the requester reads nothing for Options.Stall.
 func (c *connection) send(ctx context.Context, b []byte) error {
 	if len(b) == 0 {
 		return nil

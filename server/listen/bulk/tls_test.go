@@ -16,7 +16,7 @@ import (
 	"port67/storage/config"
 )
 
-// identity returns a certificate that vouches for itself, as a node would show it, and who believes it.
+// identity returns a self-signed node certificate and a pool that trusts it.
 func identity(t *testing.T) (func() (tls.Certificate, *x509.CertPool, error), *x509.CertPool) {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(nil)
@@ -42,7 +42,7 @@ func identity(t *testing.T) (func() (tls.Certificate, *x509.CertPool, error), *x
 	}, pool
 }
 
-// mode sets what is said of TLS.
+// mode sets leasequery.tls.
 func (r *rig) mode(mode config.LeaseQueryTLS) {
 	r.t.Helper()
 	var c config.Config
@@ -54,14 +54,14 @@ func (r *rig) mode(mode config.LeaseQueryTLS) {
 	}
 }
 
-// tlsQuery is a DHCPTLS as it goes over a connection.
+// tlsQuery returns a framed DHCPTLS.
 func tlsQuery(xid uint32) []byte {
 	b := query(xid)
 	b[2+242] = byte(dhcp4.TLS)
 	return b
 }
 
-// RFC 7724: a connection changes to TLS by its first message, and goes on as any other.
+// RFC 7724: the first message switches a connection to TLS, after which it works like any other.
 func TestListener_TLS(t *testing.T) {
 	id, pool := identity(t)
 	r := newRig(t, 3, Options{Identity: id}, "127.0.0.0/8")
@@ -82,7 +82,7 @@ func TestListener_TLS(t *testing.T) {
 	wantSaid(t, secure, 3, said{status, 6, ""})
 	wantSaid(t, secure, 3, said{dhcp4.LeaseActive, 0, r.bind(1)})
 	write(t, secure, tlsQuery(4))
-	wantSaid(t, secure, 4, said{dhcp4.TLS, 8, ""}) // Once is enough.
+	wantSaid(t, secure, 4, said{dhcp4.TLS, 8, ""}) // A second DHCPTLS is refused.
 }
 
 func TestListener_TLSByMode(t *testing.T) {
@@ -102,7 +102,7 @@ func TestListener_TLSByMode(t *testing.T) {
 		if got, err := read(t, plain, 1); got[2].status != want.plain || err != nil {
 			t.Errorf("%s: a query without TLS: %+v, %v, want status %d", mode, got, err, want.plain)
 		}
-		if mode == "off" { // The connection goes on as it was.
+		if mode == "off" { // The connection continues without TLS.
 			write(t, conn, query(3))
 			if got, err := read(t, conn, 1); got[3].leases != 1 || err != nil {
 				t.Errorf("after a refusal: %+v, %v", got, err)
@@ -111,7 +111,7 @@ func TestListener_TLSByMode(t *testing.T) {
 	}
 }
 
-// Nobody can put a query before the handshake that counts as the requester's behind it.
+// A query that is injected before the handshake is not accepted as a query of the TLS session.
 func TestListener_TLSNothingBehindDHCPTLS(t *testing.T) {
 	id, _ := identity(t)
 	r := newRig(t, 1, Options{Identity: id, Addresses: func() []netip.Addr {
@@ -127,13 +127,13 @@ func TestListener_TLSNothingBehindDHCPTLS(t *testing.T) {
 	write(t, garbage, tlsQuery(1))
 	wantSaid(t, garbage, 1, said{dhcp4.TLS, 0, ""})
 	write(t, garbage, query(2))
-	const alert = 7 // octets of a TLS record that says what is wrong
+	const alert = 7 // length of a TLS alert record
 	if n := readAll(garbage); n > alert {
 		t.Errorf("%d octets in answer to a query instead of a handshake", n)
 	}
 }
 
-// readAll reads to the end of a connection, and says how much came.
+// readAll reads a connection to its end and returns the number of octets.
 func readAll(conn net.Conn) (n int) {
 	b := make([]byte, 4096)
 	for {

@@ -1,5 +1,5 @@
-// Package dns owns port 53 of the node's addresses, by UDP and TCP, while clients have names in the DNS. What
-// is asked and answered it does not know.
+// Package dns owns UDP and TCP port 53 on the node's addresses while DNS names for clients are enabled. It
+// does not interpret the messages.
 //
 // This package is a shell.
 package dns
@@ -22,49 +22,49 @@ import (
 	"port67/internal/warnings"
 )
 
-// What holds if nobody says otherwise.
+// Defaults.
 const (
 	portUsual = 53
-	// lookUsual is how often the node's addresses are looked at, and whether there are names at all.
+	// lookUsual is the interval at which Options.Addresses and Options.Wanted are polled.
 	lookUsual = time.Second
-	// connectionsMax is how many connections an address has at once; resolvers ask by UDP and come here for
-	// what is too long for that.
+	// connectionsMax is the maximum number of TCP connections per address. Resolvers use TCP only for answers
+	// that are too long for UDP.
 	connectionsMax = 64
-	// patienceUsual is also how long a connection without a question stays open (RFC 7766 §6.2.3).
+	// patienceUsual is also the timeout of an idle connection (RFC 7766 §6.2.3).
 	patienceUsual = 10 * time.Second
 )
 
-// messageMax is the longest message that there is.
+// messageMax is the maximum length of a DNS message.
 const messageMax = 65_535
 
-// Options say what the port is for. Port, Look and Log may be zero.
+// Options configure a Listener. Port, Look and Log may be zero.
 type Options struct {
-	// Answer returns the reply to a message that came by UDP, nil if it deserves none.
+	// Answer returns the reply to a message received over UDP, or nil to send no reply.
 	Answer func(message []byte, from netip.Addr) []byte
-	// Answers returns the replies to one that came by TCP; none if the connection is to end. whole says that
-	// they are a whole zone, for a secondary server: few get one at the same time.
+	// Answers returns the replies to a message received over TCP; no replies close the connection. whole is
+	// true for a zone transfer to a secondary server, of which only a few run at the same time.
 	Answers func(message []byte, from netip.Addr) (replies iter.Seq[[]byte], whole bool)
-	// Transferred counts transfers of whole zones by how they ended. It may be nil.
+	// Transferred counts zone transfers by result. It may be nil.
 	Transferred func(result string)
-	// Wanted says whether there are names.
+	// Wanted reports whether there are names to serve.
 	Wanted func() bool
-	// Addresses returns the addresses of this node at which it is asked.
+	// Addresses returns the local addresses on which queries are answered.
 	Addresses func() []netip.Addr
 	Port      uint16
 	Look      time.Duration
-	// Patience is how long the other side of a connection may take for a message. See also transfer.go.
+	// Patience is the time that the peer of a connection gets for one message. See also transfer.go.
 	Patience time.Duration
 	Log      *slog.Logger
 }
 
-// Listener is the port. Run owns all its goroutines.
+// Listener serves DNS queries. Run owns all its goroutines.
 type Listener struct {
 	opt       Options
 	open      map[netip.Addr]*sockets
-	transfers chan struct{} // a place for each transfer of a zone
+	transfers chan struct{} // semaphore for zone transfers
 }
 
-// New returns a Listener, which does nothing before Run.
+// New returns a Listener, which does nothing until Run is called.
 func New(o Options) *Listener {
 	if o.Port == 0 {
 		o.Port = portUsual
@@ -87,8 +87,8 @@ func New(o Options) *Listener {
 	}
 }
 
-// Run keeps the port open at the node's addresses while there are names, until ctx ends. An address at which
-// another server has the port is no reason to be silent at the others: it is logged, and tried again.
+// Run keeps the port open on the node's addresses while there are names, until ctx ends. If another server
+// uses the port on one address, Run logs the error, retries, and keeps serving the other addresses.
 func (l *Listener) Run(ctx context.Context) error {
 	for {
 		var wanted []netip.Addr
@@ -106,7 +106,7 @@ func (l *Listener) Run(ctx context.Context) error {
 	}
 }
 
-// follow opens and closes sockets until those at the addresses that are wanted are open.
+// follow opens and closes sockets so that exactly the wanted addresses are served.
 func (l *Listener) follow(ctx context.Context, wanted []netip.Addr) {
 	for a, s := range l.open {
 		if !slices.Contains(wanted, a) {
@@ -132,7 +132,7 @@ func (l *Listener) follow(ctx context.Context, wanted []netip.Addr) {
 	}
 }
 
-// sockets are those at one address.
+// sockets holds the UDP and TCP sockets of one address.
 type sockets struct {
 	udp  *net.UDPConn
 	tcp  net.Listener
@@ -164,7 +164,7 @@ func (s *sockets) close() {
 	s.all.Wait()
 }
 
-// datagrams answers what comes by UDP until the socket is closed.
+// datagrams answers UDP queries until the socket is closed.
 func (l *Listener) datagrams(conn *net.UDPConn) {
 	b := make([]byte, messageMax)
 	for {
@@ -173,15 +173,15 @@ func (l *Listener) datagrams(conn *net.UDPConn) {
 			return
 		}
 		if err != nil {
-			continue // Somebody did not take its answer.
+			continue // An earlier reply could not be delivered.
 		}
 		if reply := l.opt.Answer(b[:n], from.Addr()); reply != nil {
-			_, _ = conn.WriteToUDPAddrPort(reply, from) // Whoever does not get it asks again.
+			_, _ = conn.WriteToUDPAddrPort(reply, from) // The resolver retries if the reply is lost.
 		}
 	}
 }
 
-// connections answers what comes by TCP until the socket is closed.
+// connections accepts and serves TCP connections until the socket is closed.
 func (l *Listener) connections(ctx context.Context, s *sockets) {
 	places := make(chan struct{}, connectionsMax)
 	for {
@@ -190,7 +190,7 @@ func (l *Listener) connections(ctx context.Context, s *sockets) {
 			return
 		}
 		if err != nil {
-			select { // This process has too many files open, as it seems.
+			select { // The process has probably run out of file descriptors.
 			case <-ctx.Done():
 			case <-time.After(l.opt.Look):
 			}
@@ -212,7 +212,8 @@ func (l *Listener) connections(ctx context.Context, s *sockets) {
 	}
 }
 
-// questions answers the messages of one connection, each of which has its length before it (RFC 1035 §4.2.2).
+// questions answers the queries of one connection. Each message is prefixed with its length
+// (RFC 1035 §4.2.2).
 func (l *Listener) questions(ctx context.Context, conn net.Conn, from netip.Addr) {
 	for {
 		if conn.SetDeadline(time.Now().Add(l.opt.Patience)) != nil {
@@ -239,8 +240,8 @@ func (l *Listener) questions(ctx context.Context, conn net.Conn, from netip.Addr
 	}
 }
 
-// send sends messages, and returns how many. For each the other side has some time, for all until end if
-// that is not zero.
+// send writes messages and returns the number written. patience is the timeout for each message, and end,
+// unless it is zero, is the deadline for all of them.
 func send(conn net.Conn, messages iter.Seq[[]byte], patience time.Duration, end time.Time,
 ) (n int, err error) {
 	for m := range messages {

@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// The port is open at the node's addresses while there are names, by UDP and TCP, and at the others while
-// one of them is taken.
+// UDP and TCP are served on the node's addresses while there are names. If the port is in use on one address,
+// the others are still served.
 func TestListener(t *testing.T) {
 	taken, err := net.ListenPacket("udp", "127.0.67.1:0")
 	if err != nil {
@@ -66,7 +66,7 @@ func TestListener(t *testing.T) {
 	}
 }
 
-// ask sends a message twice over one socket, and wants the same answer twice.
+// ask sends a message twice over one socket, and expects the same answer twice.
 func ask(t *testing.T, network, at string, message, want []byte) {
 	t.Helper()
 	var conn net.Conn
@@ -92,7 +92,7 @@ func ask(t *testing.T, network, at string, message, want []byte) {
 	}
 }
 
-// A message that deserves no answer ends its connection, and no other.
+// A message that gets no answer closes only its own connection.
 func TestListener_NoAnswer(t *testing.T) {
 	l := New(Options{Answers: func([]byte, netip.Addr) (iter.Seq[[]byte], bool) {
 		return func(func([]byte) bool) {}, false

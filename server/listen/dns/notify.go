@@ -12,50 +12,51 @@ import (
 )
 
 const (
-	// notifyLook is how often the zones are looked at: secondary servers have a new name within a second.
+	// notifyLook is the interval at which the zones are checked for changes, so that secondary servers have a
+	// new name within a second.
 	notifyLook = 250 * time.Millisecond
-	// notifyPatience is how long a secondary server has to answer.
+	// notifyPatience is the timeout for the answer of a secondary server.
 	notifyPatience = 500 * time.Millisecond
-	// notifyRest is for how long one is left alone that does not answer, or does not have the zone. It asks for
-	// changes itself, too.
+	// notifyRest is the pause after a secondary server has not answered, or does not have the zone. Secondary
+	// servers also poll for changes themselves.
 	notifyRest = 10 * time.Second
 )
 
-// Notice is what a secondary server is told when a zone has changed (RFC 1996).
+// Notice is the NOTIFY message that secondary servers get when a zone has changed (RFC 1996).
 type Notice struct {
 	Zone    string
 	Serial  uint32
 	Message []byte
 	To      []netip.AddrPort
-	// Pause is for how long nobody is told again: a large zone takes a while to transfer.
+	// Pause is the minimum time until the next notice, because a large zone takes a while to transfer.
 	Pause time.Duration
 }
 
-// Notifier tells secondary servers of changed zones.
+// Notifier notifies secondary servers of changed zones.
 type Notifier struct {
 	notices func() []Notice
 	told    map[secondary]telling
 }
 
-// secondary is a server that may have a zone.
+// secondary identifies one zone on one secondary server.
 type secondary struct {
 	zone string
 	at   netip.AddrPort
 }
 
-// telling is what a secondary server was told last, and until when it is left alone.
+// telling holds the last serial number sent to a secondary server, and the earliest time for the next notice.
 type telling struct {
 	serial uint32
 	until  time.Time
 }
 
-// NewNotifier returns a Notifier. notices returns the zones as they are now, none while another node tells
-// of them.
+// NewNotifier returns a Notifier. notices returns the current state of the zones, or nothing while another
+// node sends the notices.
 func NewNotifier(notices func() []Notice) *Notifier {
 	return &Notifier{notices: notices, told: make(map[secondary]telling)}
 }
 
-// Run tells of changes until ctx ends.
+// Run sends notices until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
 	for {
 		select {
@@ -67,7 +68,8 @@ func (n *Notifier) Run(ctx context.Context) error {
 	}
 }
 
-// look tells all secondary servers that have to hear of a change, each of one zone after the other.
+// look sends all notices that are due. Servers are notified concurrently, and the zones of one server in
+// sequence.
 func (n *Notifier) look(ctx context.Context, now time.Time) {
 	present := make(map[secondary]telling)
 	due := make(map[netip.AddrPort][]Notice)
@@ -80,7 +82,7 @@ func (n *Notifier) look(ctx context.Context, now time.Time) {
 			}
 		}
 	}
-	n.told = present // What is no zone any more is forgotten.
+	n.told = present // Forget zones and servers that have been removed.
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for at, notices := range due {
@@ -103,7 +105,7 @@ func (n *Notifier) look(ctx context.Context, now time.Time) {
 	all.Wait()
 }
 
-// tell sends a notice. answered says that somebody is there, and has that it is a server for the zone.
+// tell sends a notice. answered is true if the server replied, and has is true if it serves the zone.
 func tell(ctx context.Context, at netip.AddrPort, message []byte) (answered, has bool) {
 	conn, err := new(net.Dialer).DialContext(ctx, "udp", at.String())
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A secondary server hears of each change once, and of a zone that it does not have no more for a while.
+// A secondary server is notified once of each change. If it does not have the zone, it gets no notices for a
+// while.
 func TestNotifier(t *testing.T) {
 	conn, err := net.ListenPacket("udp", "127.0.67.3:0")
 	if err != nil {

@@ -11,23 +11,24 @@ import (
 )
 
 const (
-	// transfersMax is how many secondary servers get a whole zone at the same time; the others wait.
+	// transfersMax is the maximum number of concurrent zone transfers. Further transfers wait.
 	transfersMax = 2
-	// transferPatience is how long one transfer may take, and how long a server waits for its turn, in times of
-	// Options.Patience. A server that reads slowly, or not at all, holds up the others no longer.
+	// transferPatience limits the duration of a transfer, and turnPatience the wait for a slot, both as
+	// multiples of Options.Patience. They bound the delay that a slow or stalled server causes for the
+	// others.
 	transferPatience, turnPatience = 12, 3
 )
 
-// How the transfer of a zone ends.
+// Results of a zone transfer.
 const (
 	transferDone   = "done"
 	transferSlow   = "slow"   // the secondary server did not read the zone in time
-	transferBroken = "broken" // it has closed the connection
-	transferBusy   = "busy"   // others got zones all the time
+	transferBroken = "broken" // the secondary server closed the connection
+	transferBusy   = "busy"   // no transfer slot became free in time
 )
 
-// transfer sends a whole zone when it is the server's turn. It returns false if the connection is to end: the
-// server asks again by itself.
+// transfer waits for a slot and sends a whole zone. It returns false if the connection must be closed, in
+// which case the secondary server retries on its own.
 func (l *Listener) transfer(ctx context.Context, conn net.Conn, from netip.Addr, zone iter.Seq[[]byte]) bool {
 	turn := time.NewTimer(turnPatience * l.opt.Patience)
 	defer turn.Stop()

@@ -13,8 +13,8 @@ import (
 	"port67/internal/bubble"
 )
 
-// A secondary server that asks for a zone and does not read it, or reads a little now and then, is given up. The
-// others wait for their turn, but not for ever.
+// A transfer is aborted if the secondary server reads the zone slowly or not at all. Other servers wait for a
+// slot, but only for a limited time.
 func TestListener_SlowSecondary(t *testing.T) {
 	zone := slices.Repeat([][]byte{[]byte("names")}, 100)
 	const patience = 10 * time.Second
@@ -28,9 +28,9 @@ func TestListener_SlowSecondary(t *testing.T) {
 	}
 	for _, c := range []struct {
 		what string
-		read []func(net.Conn) // by each secondary server
+		read []func(net.Conn) // one for each secondary server
 		want []string
-		last time.Duration // until all have ended
+		last time.Duration // time until all have finished
 	}{
 		{"reads at once", []func(net.Conn){func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }}, []string{"done"}, patience},
 		{"never reads", []func(net.Conn){never}, []string{"slow"}, patience},

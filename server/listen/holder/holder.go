@@ -1,4 +1,4 @@
-// Package holder says which processes have a port.
+// Package holder finds the processes that use a UDP port.
 //
 // This package is a shell.
 package holder
@@ -19,17 +19,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Unknown is the process that has a port, where this one may not look at it.
+// Unknown describes a process that this process is not permitted to inspect.
 const Unknown = "another process"
 
-// Holder is who has a port: a socket of a process.
+// Holder describes a process's socket that is bound to a port.
 type Holder struct {
-	// Process is in words, as in dnsmasq (pid 67), or Unknown.
+	// Process is a description such as "dnsmasq (pid 67)", or Unknown.
 	Process string
-	// Interface is the only one by which the socket is reached; empty: all, or not known.
+	// Interface is the interface to which the socket is bound. Empty means all, or unknown.
 	Interface string
-	// Serves are the interfaces at which the process has other sockets, if it has none for all of them: a
-	// server that hears all interfaces and answers on these. Empty: not known.
+	// Serves lists the interfaces on which the process has other sockets, unless one of those sockets covers
+	// all interfaces. Such a server receives on all interfaces but answers only on these. Empty means
+	// unknown.
 	Serves []string
 }
 
@@ -44,7 +45,7 @@ func (h Holder) String() string {
 	return h.Process
 }
 
-// Meets says whether the process may serve clients of an interface, as far as is to be seen.
+// Meets reports whether the process might serve clients on the named interface.
 func (h Holder) Meets(name string) bool {
 	if h.Interface != "" {
 		return h.Interface == name
@@ -52,13 +53,15 @@ func (h Holder) Meets(name string) bool {
 	return len(h.Serves) == 0 || slices.Contains(h.Serves, name)
 }
 
-// UDP returns who has a UDP port of IPv4 in this thread's network namespace, as far as this process may know.
+// UDP returns the holders of an IPv4 UDP port in this thread's network namespace, as far as this process can
+// see them.
 func UDP(port uint16) []Holder { return holders(port, unix.AF_INET, "udp") }
 
-// UDP6 returns the same for a port of IPv6.
+// UDP6 is like UDP, for an IPv6 port.
 func UDP6(port uint16) []Holder { return holders(port, unix.AF_INET6, "udp6") }
 
-// holders returns who has a UDP port of a family, whose sockets are also in the kernel's table of that name.
+// holders returns the holders of a UDP port of an address family. table names the family's file in /proc,
+// which is the fallback.
 func holders(port uint16, family uint8, table string) []Holder {
 	sockets := diagnosed(family)
 	if sockets == nil {
@@ -81,15 +84,15 @@ func holders(port uint16, family uint8, table string) []Holder {
 	return out
 }
 
-// socket is one of UDP.
+// socket is a UDP socket.
 type socket struct {
 	inode, device string
 	port          uint16
 	addr          netip.Addr
 }
 
-// diagnosed asks the kernel for the UDP sockets and what they are bound to. It returns nil if the kernel
-// does not tell (without its module udp_diag).
+// diagnosed asks the kernel for all UDP sockets and their bindings. It returns nil if the kernel lacks the
+// module udp_diag.
 func diagnosed(family uint8) []socket {
 	list, err := netlink.SocketDiagUDP(family)
 	if err != nil {
@@ -115,9 +118,9 @@ func nameOf(index int) string {
 	return "interface " + strconv.Itoa(index)
 }
 
-// serves returns the interfaces at which a process has sockets, by their inodes: those that read frames, as
-// DHCP servers have them, and those at an address. One for names at all addresses (port 53) says that it
-// serves all.
+// serves returns the interfaces on which a process has packet sockets, as DHCP servers do, or sockets bound
+// to an address. inodes identifies the sockets of the process. A DNS socket (port 53) on the wildcard address
+// means that the process serves all interfaces, and the result is nil.
 func serves(inodes map[string]bool, sockets []socket) []string {
 	var out []string
 	add := func(name string) {
@@ -146,7 +149,7 @@ func serves(inodes map[string]bool, sockets []socket) []string {
 	return out
 }
 
-// packetSockets returns the interfaces of the sockets that read frames, by inode; 0 is all.
+// packetSockets returns the interface index of each packet socket by inode; 0 means all interfaces.
 func packetSockets() map[string]int {
 	out := make(map[string]int)
 	table, err := os.ReadFile("/proc/thread-self/net/packet")
@@ -156,13 +159,13 @@ func packetSockets() map[string]int {
 	for line := range strings.Lines(string(table)) {
 		// sk RefCnt Type Proto Iface R Rmem User Inode
 		if columns := strings.Fields(line); len(columns) == 9 {
-			out[columns[8]], _ = strconv.Atoi(columns[4]) // The heading becomes one of no inode.
+			out[columns[8]], _ = strconv.Atoi(columns[4]) // The heading matches no inode.
 		}
 	}
 	return out
 }
 
-// interfaceAt returns the interface that has address a, or nothing.
+// interfaceAt returns the name of the interface that has address a, or "".
 func interfaceAt(a netip.Addr) string {
 	all, _ := net.Interfaces()
 	for _, i := range all {
@@ -176,7 +179,7 @@ func interfaceAt(a netip.Addr) string {
 	return ""
 }
 
-// listed reads one of the kernel's tables of UDP sockets, which do not know of interfaces.
+// listed reads a table of UDP sockets in /proc. These tables do not show interfaces.
 func listed(port uint16, name string) []socket {
 	table, err := os.Open("/proc/thread-self/net/" + name)
 	if err != nil {
@@ -194,8 +197,8 @@ func listed(port uint16, name string) []socket {
 	return out
 }
 
-// processOf returns in words which process has a socket, and the inodes of all its sockets. Those of others
-// only root can see: then there is nothing.
+// processOf returns a description of the process that owns a socket, and the inodes of all its sockets. Only
+// root can see the sockets of other users; without that right the results are empty.
 func processOf(inode string) (words string, inodes map[string]bool) {
 	descriptors, err := filepath.Glob("/proc/[0-9]*/fd/*")
 	if err != nil {
@@ -220,7 +223,7 @@ func processOf(inode string) (words string, inodes map[string]bool) {
 	return "", nil
 }
 
-// inodeOf returns the inode of the socket behind a descriptor, or nothing.
+// inodeOf returns the inode of the socket to which a descriptor refers, or "".
 func inodeOf(descriptor string) string {
 	target, err := os.Readlink(descriptor)
 	inode, is := strings.CutPrefix(target, "socket:[")
