@@ -9,10 +9,10 @@ import (
 	"port67/storage/zone"
 )
 
-// Action is what a Change is about.
+// Action is the kind of a Change.
 type Action uint8
 
-// The actions. The first two concern the zone of the name, the others that of the address.
+// The actions. The first two apply to the forward zone, the others to the reverse zone.
 const (
 	AddForward Action = iota + 1
 	RemoveForward
@@ -20,70 +20,72 @@ const (
 	RemoveReverse
 )
 
-// Change is what is to become of the name of an address in one zone.
+// Change is the addition or removal of an address's name in one zone.
 type Change struct {
 	Zone   *config.Zone
 	Action Action
 	Name   string
 	Addr   netip.Addr
-	// Beside are the other addresses to which the name is to lead, of the same family.
+	// Beside lists the other addresses of the same family to which the name should resolve.
 	Beside []netip.Addr
-	// Ours are all addresses to which the name may lead by the cluster's word already.
+	// Ours lists all addresses that the cluster may already have written for the name.
 	Ours []netip.Addr
-	// Owner is whose DHCID stands beside the name.
+	// Owner is the client whose DHCID record marks the name.
 	Owner lease.Key
-	// Refresh says that the client has had the name for a while. It takes it back from nobody.
+	// Refresh is true if the client has had the name for a while. A refresh never takes the name from another
+	// owner.
 	Refresh bool
 	// Pointer is the name of the PTR record, for the reverse actions.
 	Pointer string
 	TTL     uint32
 }
 
-// Step is one message about a name, or how it ended.
+// Step is the next message of a Change, or its final result.
 type Step uint8
 
-// The steps, and the ends.
+// The steps, followed by the results.
 const (
-	Look    Step = iota + 1 // a question: where does the name lead? Only where no DHCID says whose it is
-	Create                  // the name is new
-	Replace                 // the name is there
-	Ask                     // a question: does a DHCID stand beside the name?
-	Remove                  // the name is to lead to the address no more
-	Clear                   // nothing is left of the name but its DHCID
-	Point                   // the address is to have the name
-	Unpoint                 // the address is to have it no more
+	Look    Step = iota + 1 // query the name's addresses; only if no DHCID identifies the owner
+	Create                  // add a new name
+	Replace                 // update an existing name
+	Ask                     // query whether the name has a DHCID record
+	Remove                  // remove the address from the name
+	Clear                   // remove the DHCID record if it is the name's last record
+	Point                   // write the PTR record
+	Unpoint                 // remove the PTR record
 
-	Stands // end: the record is in the zone
-	Gone   // end: it is not there, or is not ours any more
-	Taken  // end: another client has the name
-	Static // end: somebody has written the name who is no DHCP server
+	Stands // result: the record is in the zone
+	Gone   // result: the record is absent, or is not ours any more
+	Taken  // result: another client has the name
+	Static // result: the name was not written by a DHCP server
 )
 
 // Code is the response code of a DNS server.
 type Code uint16
 
-// The codes that say something about names, not about servers or zones (RFC 2136 §2.2).
+// The response codes that concern names rather than servers or zones (RFC 2136 §2.2).
 const (
 	NoError  Code = 0
-	NXDomain Code = 3 // the name is not there
-	YXDomain Code = 6 // the name is there
-	YXRRSet  Code = 7 // records are there that must not be
-	NXRRSet  Code = 8 // records are not there that must be
+	NXDomain Code = 3 // the name does not exist
+	YXDomain Code = 6 // the name exists
+	YXRRSet  Code = 7 // records exist that must not exist
+	NXRRSet  Code = 8 // required records do not exist
 )
 
-// OfName says whether c is about the names in a message.
+// OfName reports whether c is about the names in a message.
 func (c Code) OfName() bool {
 	return c == NoError || c == NXDomain || c == YXDomain || c == YXRRSet || c == NXRRSet
 }
 
-// Answer is what a server said to a message or a question.
+// Answer is a server's response to an update or a query.
 type Answer struct {
 	Code Code
-	// Found is what was asked for: records of the name, ClassIN. One of TypeCNAME says that it is an alias.
+	// Found holds the queried records of the name, in ClassIN. A record of TypeCNAME means that the name is
+	// an alias.
 	Found []RR
 }
 
-// Course is how far a Change has come. All its messages may be sent again: what was done twice was done once.
+// Course tracks the progress of a Change. All its messages are idempotent, so they may be sent again.
 type Course struct {
 	Change
 	Step Step
@@ -115,13 +117,13 @@ func Begin(c Change) Course {
 	return out
 }
 
-// marked says whether prerequisites can tell whose a name is, or whether that is of no matter.
+// marked reports whether prerequisites can identify the owner of a name, or the owner does not matter.
 func (c *Change) marked() bool { return c.Zone.DHCID || c.Zone.Conflict == config.ConflictOverwrite }
 
-// Done says whether there is nothing more to send.
+// Done reports whether there is nothing more to send.
 func (c *Course) Done() bool { return c.Step >= Stands }
 
-// Refused returns why the zone does not take the name, 0 if it does.
+// Refused returns the reason why the name cannot be written to the zone, or 0.
 func (c *Course) Refused() zone.Reason {
 	switch c.Step {
 	case Taken:
@@ -133,7 +135,7 @@ func (c *Course) Refused() zone.Reason {
 	}
 }
 
-// Questions returns the types of records that are to be asked for; none if the step is an update.
+// Questions returns the record types to query, or nil if the step is an update.
 func (c *Course) Questions() []Type {
 	switch c.Step {
 	case Look:
@@ -208,7 +210,7 @@ func (c *Course) afterReplace(code Code) Step {
 	case code == NoError:
 		return Stands
 	case code == NXDomain, code == NXRRSet && !c.created && c.marked():
-		// The name is gone meanwhile, or the zone has lost the DHCID beside it.
+		// The name has been removed in the meantime, or has lost its DHCID record.
 		return Create
 	case code == YXRRSet:
 		return Static // An alias.
@@ -217,7 +219,7 @@ func (c *Course) afterReplace(code Code) Step {
 	}
 }
 
-// clash is the step after it turned out that the name is not for this client: why not?
+// clash returns the step that determines why the client cannot have the name.
 func (c *Course) clash() Step {
 	if c.Zone.DHCID {
 		return Ask

@@ -40,7 +40,7 @@ var words = map[dnsupdate.Step]string{
 	dnsupdate.Stands: "stands", dnsupdate.Gone: "gone", dnsupdate.Taken: "taken", dnsupdate.Static: "static",
 }
 
-// play goes through all steps of a change with a zone, and returns them.
+// play runs all steps of a change against a zone, and returns the steps.
 func play(t *testing.T, z *zonetest.Zone, c dnsupdate.Change) string {
 	t.Helper()
 	course := dnsupdate.Begin(c)
@@ -162,7 +162,7 @@ func TestCourse_RFC4703_5_4_Reverse(t *testing.T) {
 	}
 }
 
-// Whoever has taken the name since by another DHCP server is the newest client: a refresh leaves it there.
+// A refresh does not take a name back from a newer client that got it through another DHCP server.
 func TestCourse_ARefreshTakesNothingBack(t *testing.T) {
 	c := dnsupdate.Change{
 		Zone: &config.Zone{Conflict: "newest", DHCID: true}, Action: dnsupdate.AddForward, Name: laptop, Addr: addr,
@@ -179,7 +179,7 @@ func TestCourse_ARefreshTakesNothingBack(t *testing.T) {
 	}
 }
 
-// A host has one name by both families: each comes and goes without the other, under one DHCID.
+// A host has one name and one DHCID for both families. Each address is added and removed independently.
 func TestCourse_BothFamiliesShareAName(t *testing.T) {
 	var z zonetest.Zone
 	c := dnsupdate.Change{Zone: &config.Zone{DHCID: true}, Action: dnsupdate.AddForward, Name: laptop, Addr: addr, Owner: ours}

@@ -7,7 +7,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The types of identifiers, and the one digest (RFC 4701 §3.3, §3.4).
+// The identifier types and the only digest type (RFC 4701 §3.3, §3.4).
 const (
 	identifierHardware uint16 = 0
 	identifierClientID uint16 = 1
@@ -16,9 +16,9 @@ const (
 	digestSHA256 = 1
 )
 
-// DHCID returns the data of the DHCID record beside a name that is client's (RFC 4701 §3.5). A client of
-// DHCPv4 that shows its DUID has the same one as by DHCPv6 (RFC 4361 §4.2). A name that is reserved for a
-// device which was never seen has that of the empty identifier.
+// DHCID returns the data of the DHCID record that marks name as belonging to client (RFC 4701 §3.5). A DHCPv4
+// client that sends its DUID gets the same DHCID as in DHCPv6 (RFC 4361 §4.2). A name reserved for a device
+// that has never been seen gets the DHCID of the empty identifier.
 func DHCID(client lease.Key, name string) string {
 	kind, identifier := identifierClientID, client.Identifier()
 	if duid := client.DUID(); duid != "" {

@@ -41,7 +41,7 @@ func TestDHCID_RFC4701_3_6_Examples(t *testing.T) {
 	}
 }
 
-// A host that shows its DUID by DHCPv4, too, has one DHCID for both (RFC 4361 §4.2).
+// A host that also sends its DUID in DHCPv4 has the same DHCID for both protocols (RFC 4361 §4.2).
 func TestDHCID_RFC4361_BothProtocolsAgree(t *testing.T) {
 	duid := octets(t, "0003000102670000000a")
 	by4 := lease.ClientIDKey(append(octets(t, "ff00000001"), duid...))

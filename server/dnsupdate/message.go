@@ -1,9 +1,9 @@
-// Package dnsupdate knows how the name of a client gets into a zone of DNS servers and out of it again, by
-// dynamic updates (RFC 2136): which message comes next, and what is in it.
+// Package dnsupdate builds the dynamic updates (RFC 2136) that add a client's name to a DNS zone and remove
+// it again. It decides which message comes next and what the message contains.
 //
-// Several DHCP servers and people may write into one zone. Prerequisites in the messages keep them from
-// taking each other's names (RFC 4703), and a DHCID record beside a name says whose it is (RFC 4701). Read
-// course.go first. Messages are sent by server/dnsupdate/client, in the order of server/dnsupdate/writer.
+// Several DHCP servers and administrators may write to one zone. Prerequisites in the messages keep them from
+// taking each other's names (RFC 4703), and a DHCID record identifies the owner of a name (RFC 4701). Read
+// course.go first. server/dnsupdate/client sends the messages, and server/dnsupdate/writer schedules them.
 //
 // This package is pure.
 package dnsupdate
@@ -13,10 +13,10 @@ import (
 	"strings"
 )
 
-// Type is the type of a record in the DNS.
+// Type is the type of a DNS record.
 type Type uint16
 
-// The types that updates have to do with.
+// The record types that updates use.
 const (
 	TypeA     Type = 1
 	TypeNS    Type = 2
@@ -27,12 +27,12 @@ const (
 	TypeAny   Type = 255
 )
 
-// Class is the class of a record. In an update it says what the record is there for.
+// Class is the class of a record. In an update it encodes the record's role.
 type Class uint16
 
-// The classes. As a prerequisite (RFC 2136 §2.4) a record of ClassIN stands for records that are there just
-// so, ClassAny for some that are there, ClassNone for none. As a change (§2.5) ClassIN adds the record,
-// ClassNone removes it, and ClassAny removes all of its name and type.
+// The classes. In a prerequisite (RFC 2136 §2.4), ClassIN requires exactly these records, ClassAny at least
+// one record, and ClassNone no record. In a change (§2.5), ClassIN adds the record, ClassNone removes it, and
+// ClassAny removes all records of its name and type.
 const (
 	ClassIN   Class = 1
 	ClassNone Class = 254
@@ -41,24 +41,24 @@ const (
 
 // RR is a record in an update.
 type RR struct {
-	Name  string // without a dot at the end
+	Name  string // without a trailing dot
 	Type  Type
 	Class Class
 	TTL   uint32
-	Data  string // octets as on the wire
+	Data  string // in wire format
 }
 
-// Message is an update of one zone: if all of Needs is so, the server carries out all of Changes, else
-// nothing.
+// Message is an update of one zone. The server applies all Changes if all Needs (prerequisites) hold, and
+// nothing otherwise.
 type Message struct{ Needs, Changes []RR }
 
-// Join adds what is in o: both happen, or neither.
+// Join appends o to m, so that the server applies both or neither.
 func (m *Message) Join(o Message) {
 	m.Needs = append(m.Needs, o.Needs...)
 	m.Changes = append(m.Changes, o.Changes...)
 }
 
-// typeOf returns the type of the record that leads to a.
+// typeOf returns the type of the address record for a.
 func typeOf(a netip.Addr) Type {
 	if a.Is4() {
 		return TypeA
@@ -66,7 +66,7 @@ func typeOf(a netip.Addr) Type {
 	return TypeAAAA
 }
 
-// wire returns a name as it stands in messages (RFC 1035 §3.1), in lower case.
+// wire returns a name in wire format (RFC 1035 §3.1), in lower case.
 func wire(name string) string {
 	var b strings.Builder
 	for label := range strings.SplitSeq(strings.ToLower(name), ".") {

@@ -6,7 +6,7 @@ import (
 	"port67/storage/config"
 )
 
-// Update returns the message of the step; it is empty if the step is a question.
+// Update returns the message for the current step. It is empty if the step is a query.
 func (c *Course) Update() Message {
 	switch c.Step {
 	case Create:
@@ -55,7 +55,7 @@ func (c *Course) Update() Message {
 	}
 }
 
-// records are what is to stand at the name, as far as the family of the address is concerned.
+// records returns the records that the name should have for the address's family.
 func (c *Course) records() []RR {
 	var out []RR
 	for _, a := range append([]netip.Addr{c.Addr}, c.Beside...) {
@@ -71,8 +71,8 @@ func (c *Course) dhcid(ttl uint32) RR {
 	return RR{Name: c.Name, Type: TypeDHCID, Class: ClassIN, TTL: ttl, Data: DHCID(c.Owner, c.Name)}
 }
 
-// replaceable is what must hold so that the client may have a name that is there (RFC 4703 §5.3). An alias is
-// always excluded: servers take an address beside it without an error, and write nothing.
+// replaceable returns the prerequisites under which the client may take an existing name (RFC 4703 §5.3). An
+// alias is always excluded, because servers silently ignore an address record that is added to an alias.
 func (c *Course) replaceable() []RR {
 	needs := []RR{
 		{Name: c.Name, Type: TypeAny, Class: ClassAny},
@@ -92,7 +92,7 @@ func (c *Course) replaceable() []RR {
 	return needs
 }
 
-// unchanged holds if the records of a type are still those that were seen.
+// unchanged returns prerequisites that hold if the records of a type are still those that were queried.
 func (c *Course) unchanged(t Type) (needs []RR) {
 	for _, a := range c.seen {
 		if typeOf(a) == t {

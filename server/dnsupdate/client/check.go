@@ -9,17 +9,17 @@ import (
 	"port67/storage/zone"
 )
 
-// Checked is what a server says to updates of a zone.
+// Checked is the result of a test update on one server of a zone.
 type Checked struct {
 	Server config.ZoneServer
-	Err    error // in words for people; nil: names can be written
+	Err    error // a message for operators; nil if names can be written
 }
 
-// checkedName is the name that Check removes. Nobody has it: a host name has no underscore.
+// checkedName is the name that Check removes. No client has it, because host names contain no underscore.
 const checkedName = "_port67-check"
 
-// Check asks all servers of a zone whether names can be written with a key. It removes records that are not
-// there, so that the zone stays as it is, its serial number included.
+// Check tests whether each server of a zone accepts updates with a key. It removes records that do not exist,
+// so the zone and its serial number do not change.
 func (c *Client) Check(ctx context.Context, z *config.Zone, key *zone.Key) []Checked {
 	name := checkedName + "." + z.Name
 	types := []dnsupdate.Type{dnsupdate.TypeA}
@@ -44,7 +44,7 @@ func (c *Client) Check(ctx context.Context, z *config.Zone, key *zone.Key) []Che
 	return out
 }
 
-// NoKey returns the Trouble of a zone whose key the cluster does not have.
+// NoKey returns the Trouble for a zone whose key is missing from the cluster.
 func NoKey(z *config.Zone) *Trouble {
 	return trouble("key", "there is no key %s for %s: dhcpctl zone key add %s < FILE", z.Key, z.Name, z.Key)
 }

@@ -1,7 +1,8 @@
 // Package client sends dynamic updates to DNS servers, and verifies their answers (RFC 2136, RFC 8945).
 //
-// What a server says about names goes back to server/dnsupdate, which knows what to send next. All else is a
-// Trouble, in words for operators: trouble.go. Another way to sign than by a common secret is a Signer.
+// Response codes about names go back to server/dnsupdate, which decides what to send next. Every other
+// failure is a Trouble with a message for operators (trouble.go). A Signer signs messages without a shared
+// secret.
 //
 // This package is a shell.
 package client
@@ -22,10 +23,10 @@ import (
 )
 
 const (
-	// waitUsual is how long a server has for an answer.
+	// waitUsual is the default timeout for an answer.
 	waitUsual = 2 * time.Second
-	// SentMax is how long after its note in the log an update may leave. The next leader waits that long
-	// before its first one, so that no update of a leader that was stopped for a while comes after it.
+	// SentMax is the maximum time between noting an update in the log and sending it. A new leader waits that
+	// long before its first update, so that no update from a paused former leader can arrive after it.
 	SentMax = 5 * time.Second
 )
 
@@ -33,13 +34,13 @@ const (
 var ErrLate = errors.New("the update was not sent in time after it was noted in the log, so it will be " +
 	"noted again")
 
-// Options say how a Client works. All may be zero.
+// Options configure a Client. All fields may be zero.
 type Options struct {
 	Signer Signer        // for keys with the algorithm gss-tsig
-	Wait   time.Duration // for an answer
+	Wait   time.Duration // timeout for an answer
 }
 
-// Client sends messages to DNS servers. It keeps nothing between two of them.
+// Client sends messages to DNS servers. It keeps no state between messages.
 type Client struct{ opt Options }
 
 // New returns a Client.
@@ -50,23 +51,24 @@ func New(o Options) *Client {
 	return &Client{opt: o}
 }
 
-// Target is where a message goes, and how it is signed.
+// Target is the destination of a message and the key that signs it.
 type Target struct {
 	Server config.ZoneServer
 	Zone   string
 	Key    *zone.Key // nil: messages are not signed
-	// Noted is when the note of the update was proposed to the log; the zero Time if it needs none.
+	// Noted is the time at which the update's note was proposed to the log, or zero if it needs no note.
 	Noted time.Time
 }
 
-// Late says whether it is too late to send. The clock of the machine counts, too: the other one stands still
-// while a virtual machine is suspended.
+// Late reports whether it is too late to send the update. It also checks the wall clock, because the
+// monotonic clock stops while a virtual machine is suspended.
 func (t Target) Late() bool {
 	now := time.Now()
 	return !t.Noted.IsZero() && (now.Sub(t.Noted) > SentMax || now.Round(0).Sub(t.Noted.Round(0)) > SentMax)
 }
 
-// Update sends an update, and returns the server's word about the names in it. A long one goes by TCP.
+// Update sends an update and returns the server's response code for its names. Long updates are sent over
+// TCP.
 func (c *Client) Update(ctx context.Context, to Target, u dnsupdate.Message) (dnsupdate.Code, error) {
 	m := new(dns.Msg)
 	m.SetUpdate(dns.Fqdn(to.Zone))
@@ -82,7 +84,7 @@ func (c *Client) Update(ctx context.Context, to Target, u dnsupdate.Message) (dn
 	}
 	answer, err := c.exchange(ctx, to, network, m)
 	if errors.Is(err, errUnverified) && to.Key.Algorithm == AlgorithmGSS {
-		// Samba signs some answers wrongly. A refusal is believed; whether the rest was done is looked up.
+		// Samba signs some answers incorrectly. Accept a refusal as it is, and verify a success with a query.
 		c.opt.Signer.Forget(to.Server)
 		if err = nil; answer.Rcode == dns.RcodeSuccess {
 			err = c.confirm(ctx, to, u)
@@ -94,10 +96,10 @@ func (c *Client) Update(ctx context.Context, to Target, u dnsupdate.Message) (dn
 	return dnsupdate.Code(answer.Rcode), nil
 }
 
-// tsigMax is about how long the signature of a message is.
+// tsigMax is the approximate length of a message's signature.
 const tsigMax = 160
 
-// Query returns the records of a name as the server has them.
+// Query returns the server's records for a name.
 func (c *Client) Query(ctx context.Context, to Target, name string, types []dnsupdate.Type,
 ) (dnsupdate.Answer, error) {
 	var out dnsupdate.Answer
@@ -116,7 +118,7 @@ func (c *Client) Query(ctx context.Context, to Target, name string, types []dnsu
 		for _, r := range answer.Answer {
 			var raw dns.RFC3597
 			if dns.CanonicalName(r.Header().Name) != dns.CanonicalName(name) || raw.ToRFC3597(r) != nil {
-				continue // What an alias leads to.
+				continue // Skip the records of an alias's target.
 			}
 			data, err := hex.DecodeString(raw.Rdata)
 			if err != nil {
@@ -131,10 +133,10 @@ func (c *Client) Query(ctx context.Context, to Target, name string, types []dnsu
 	return out, nil
 }
 
-// errUnverified means that the signature of an answer is wrong.
+// errUnverified means that the signature of an answer is invalid.
 var errUnverified = errors.New("the signature of the answer is invalid")
 
-// exchange sends m and returns the answer, if it is the server's and about names.
+// exchange sends m and returns the answer, if it is authentic and its response code is about names.
 func (c *Client) exchange(ctx context.Context, to Target, network string, m *dns.Msg) (*dns.Msg, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opt.Wait)
 	defer cancel()
@@ -149,7 +151,7 @@ func (c *Client) exchange(ctx context.Context, to Target, network string, m *dns
 	if conn.Conn, err = dialer.DialContext(ctx, network, to.Server.Addr.String()); err != nil {
 		return nil, c.silent(to, network, err)
 	}
-	defer func() { _ = conn.Close() }() // All that matters has been read.
+	defer func() { _ = conn.Close() }() // The answer has been read by then.
 	if deadline, ok := ctx.Deadline(); ok {
 		_ = conn.SetDeadline(deadline)
 	}
@@ -180,8 +182,8 @@ func (c *Client) silent(to Target, network string, err error) error {
 		"route and firewalls to it", to.Server.Addr.Addr(), to.Server.Addr.Port(), network, why)
 }
 
-// judged returns an answer that is about names, else the Trouble that it means. A refusal is one also without
-// a signature: a server cannot sign with a key that it does not know.
+// judged returns the answer if its response code is about names, and the corresponding Trouble otherwise. A
+// refusal is accepted without a signature, because a server cannot sign with a key that it does not know.
 func (c *Client) judged(to Target, answer *dns.Msg, verified error) (*dns.Msg, error) {
 	signature := answer.IsTsig()
 	if !dnsupdate.Code(answer.Rcode).OfName() {
@@ -210,7 +212,7 @@ func (c *Client) judged(to Target, answer *dns.Msg, verified error) (*dns.Msg, e
 	return answer, nil
 }
 
-// confirm asks whether the changes of an update are in the zone.
+// confirm queries the server to verify that the changes of an update are in the zone.
 func (c *Client) confirm(ctx context.Context, to Target, u dnsupdate.Message) error {
 	to.Key = nil
 	for _, r := range u.Changes {
@@ -230,7 +232,7 @@ func (c *Client) confirm(ctx context.Context, to Target, u dnsupdate.Message) er
 	return nil
 }
 
-// record returns r for the library.
+// record converts r to the record type of the DNS library.
 func record(r dnsupdate.RR) dns.RR {
 	return &dns.RFC3597{
 		Hdr: dns.RR_Header{

@@ -26,12 +26,12 @@ const secret = "a secret of thirty-two octets..."
 // server is a DNS server on this machine.
 type server struct {
 	zone  zonetest.Zone
-	codes map[string]int // the answer to updates of a zone, if it is not the zone's
+	codes map[string]int // forced response codes for updates, by zone
 	mute  bool
 	plain atomic.Bool // answers are not signed
 }
 
-// start returns the Target of a server for example.org, with a key that it knows.
+// start starts a server for example.org, and returns its Target with a key that the server knows.
 func (s *server) start(t *testing.T) Target {
 	t.Helper()
 	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -60,7 +60,7 @@ func (s *server) start(t *testing.T) Target {
 
 func accept(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept }
 
-// ServeDNS answers a message, as far as the server does.
+// ServeDNS implements dns.Handler.
 func (s *server) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	if s.mute {
 		return
@@ -93,7 +93,7 @@ func (s *server) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	_ = w.WriteMsg(out)
 }
 
-// read returns records as they were before they were sent.
+// read converts received records back to dnsupdate.RR.
 func read(all []dns.RR) (out []dnsupdate.RR) {
 	for _, r := range all {
 		var raw dns.RFC3597
@@ -112,7 +112,7 @@ func read(all []dns.RR) (out []dnsupdate.RR) {
 	return out
 }
 
-// add returns the message by which a name comes into the zone.
+// add returns the message that adds a name to the zone.
 func add(name string) dnsupdate.Message {
 	c := dnsupdate.Begin(dnsupdate.Change{
 		Zone: &config.Zone{Name: "example.org", DHCID: true}, Action: dnsupdate.AddForward, Name: name,
@@ -130,7 +130,7 @@ func TestClient_WritesAndAsks(t *testing.T) {
 	if code, err := c.Update(t.Context(), to, add("laptop.example.org")); code != dnsupdate.YXRRSet || err != nil {
 		t.Errorf("the same again: %v, %v, want the server's word that the name is there", code, err)
 	}
-	var many dnsupdate.Message // By TCP: it is too long for a datagram.
+	var many dnsupdate.Message // Too long for a datagram, so it is sent over TCP.
 	for _, name := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
 		many.Join(add(name + ".example.org"))
 	}
@@ -182,7 +182,7 @@ func TestClient_ASilentServer(t *testing.T) {
 	check(t, New(Options{Wait: time.Millisecond}), s.start(t), "silent", "does not answer")
 }
 
-// A leader that was stopped for a while writes nothing: another one may have written since.
+// A leader that was paused sends nothing, because another leader may have written in the meantime.
 func TestClient_SendsNothingLate(t *testing.T) {
 	var s server
 	to := s.start(t)

@@ -16,20 +16,21 @@ import (
 // AlgorithmGSS is the algorithm of keys whose messages a Signer signs.
 const AlgorithmGSS = "gss-tsig"
 
-// fudge is how many seconds the clocks of a server and of the cluster may differ (RFC 8945 §10).
+// fudge is the permitted clock difference between a server and the cluster, in seconds (RFC 8945 §10).
 const fudge = 300
 
-// Signer signs messages by what the cluster and a server have agreed on, in place of a secret that both keep
-// (RFC 3645). Its methods may be called from any number of goroutines.
+// Signer signs messages with a security context that is negotiated with the server, instead of a shared
+// secret (RFC 3645). Its methods are safe for concurrent use.
 type Signer interface {
-	// Agree returns the name under which the server knows the agreement, with a dot at the end, and what signs
-	// messages and verifies answers by it. It agrees anew if there is none, or if that is about to end.
+	// Agree returns the key name of the security context, with a trailing dot, and a provider that signs
+	// messages and verifies answers. It negotiates a new context if there is none or the current one is about
+	// to expire.
 	Agree(ctx context.Context, server config.ZoneServer, key zone.Key) (string, dns.TsigProvider, error)
-	// Forget ends the agreement with a server that knows it no longer.
+	// Forget discards the security context for a server that does not recognize it any more.
 	Forget(server config.ZoneServer)
 }
 
-// sign prepares m to be signed when it is sent by conn.
+// sign prepares m to be signed when conn sends it.
 func (c *Client) sign(ctx context.Context, to Target, m *dns.Msg, conn *dns.Conn) error {
 	if to.Key == nil {
 		return nil
@@ -52,7 +53,7 @@ func (c *Client) sign(ctx context.Context, to Target, m *dns.Msg, conn *dns.Conn
 	return nil
 }
 
-// ValidAlgorithm says whether messages can be signed with a key of that algorithm.
+// ValidAlgorithm returns an error unless messages can be signed with the given algorithm.
 func ValidAlgorithm(algorithm string) error {
 	switch dns.CanonicalName(algorithm) {
 	case dns.HmacSHA1, dns.HmacSHA224, dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512, AlgorithmGSS + ".":

@@ -6,13 +6,13 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Trouble is why a server takes no updates of a zone, or none with this key.
+// Trouble is the reason why a server does not accept updates for a zone, at all or with the given key.
 type Trouble struct {
-	Result string // a word for metrics
-	Text   string // for people: the cause, and what to do
+	Result string // a metric label
+	Text   string // for operators: the cause and the remedy
 }
 
-// Refused is the Result if a server does not let the key write a name, or none of the zone.
+// Refused is the Result if a server does not allow the key to write a name, or any name in the zone.
 const Refused = "refused"
 
 // Error returns the Text.
@@ -22,8 +22,8 @@ func trouble(result, format string, args ...any) *Trouble {
 	return &Trouble{Result: result, Text: fmt.Sprintf(format, args...)}
 }
 
-// refusal returns the Trouble that a response code means, and the error in the signature's record (RFC 8945
-// §5.2), which is 0 if there is none.
+// refusal returns the Trouble for a response code and the error field of the TSIG record (RFC 8945 §5.2).
+// signature is 0 if there is no TSIG error.
 func refusal(to Target, code int, signature uint16) *Trouble {
 	server, key := to.Server.Addr.Addr(), "no key"
 	if to.Key != nil {

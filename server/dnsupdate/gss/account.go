@@ -17,29 +17,29 @@ import (
 	"port67/storage/zone"
 )
 
-// account is who the cluster is in a realm of Kerberos.
+// account is the cluster's account in a Kerberos realm.
 type account struct {
 	*credentials.Credentials
 	keys  *keytab.Keytab
-	types []int32  // the ciphers for which there are keys, the strongest first
-	kdcs  []string // host and port of each
+	types []int32  // the ciphers that have keys, strongest first
+	kdcs  []string // host:port of each KDC
 	conf  *config.Config
 }
 
-// signing are the ciphers by which tokens are signed as RFC 4121 says. Those of RC4 look different, and every
-// server that has a domain of today knows one of these.
+// signing lists the ciphers whose tokens are signed according to RFC 4121. RC4 tokens have a different
+// format, and every current domain supports one of these ciphers.
 var signing = [...]int32{
 	etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA384_192,
 	etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA256_128,
 }
 
-// Check returns what is wrong with the words of a key, as far as one can know without asking anybody.
+// Check returns the problems of a key that can be found without contacting any server.
 func Check(key zone.Key) error {
 	_, err := newAccount(key)
 	return err
 }
 
-// newAccount reads the keytab of a key. Its errors never have anything of the keytab but names.
+// newAccount reads the keytab of a key. Its errors reveal nothing from the keytab except principal names.
 func newAccount(key zone.Key) (*account, error) {
 	user, realm, ok := strings.Cut(key.Principal, "@")
 	if !ok || user == "" || realm == "" {
@@ -57,7 +57,7 @@ func newAccount(key zone.Key) (*account, error) {
 			others = append(others, name)
 			continue
 		}
-		// Names of Active Directory have any case; those of keys have one.
+		// Active Directory ignores the case of names, but key lookup does not, so use the keytab's spelling.
 		user, realm, _ = strings.Cut(name, "@")
 		a.keys.Entries = append(a.keys.Entries, e)
 	}
@@ -82,7 +82,7 @@ func newAccount(key zone.Key) (*account, error) {
 	return a, nil
 }
 
-// readKeytab reads a keytab. The errors of the library show the keys, so they are replaced.
+// readKeytab parses a keytab. It replaces the library's errors, because they contain the keys.
 func readKeytab(octets []byte) (k *keytab.Keytab, err error) {
 	defer func() {
 		if recover() != nil {
@@ -98,8 +98,8 @@ func readKeytab(octets []byte) (k *keytab.Keytab, err error) {
 
 var errKeytab = errors.New("the file is not a keytab: use the file that ktpass, ktutil or kadmin has written")
 
-// onlyNewest keeps one key for each cipher, the last: a keytab keeps those from before a change of the
-// password. ktpass writes no times, so versions count.
+// onlyNewest keeps only the newest key of each cipher, because a keytab retains keys from before a password
+// change. It compares key versions, because ktpass writes no timestamps.
 func (a *account) onlyNewest() {
 	all := a.keys.Entries
 	a.keys.Entries = nil
@@ -117,8 +117,7 @@ func (a *account) onlyNewest() {
 	}
 }
 
-// kdcs reads the addresses or names of KDCs, separated by commas or spaces. Their port is 88 if none is
-// named.
+// kdcs parses a list of KDC addresses or names, separated by commas or spaces. The default port is 88.
 func kdcs(list string) ([]string, error) {
 	var all []string
 	for word := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' || r == ' ' }) {

@@ -29,7 +29,7 @@ func keytabOf(t *testing.T, entries ...entry) []byte {
 	t.Helper()
 	k := keytab.New()
 	for _, e := range entries {
-		// ktpass writes no times.
+		// ktpass writes no timestamps.
 		err := k.AddEntry(e.principal, "AD.EXAMPLE.ORG", e.password, time.Unix(0, 0), e.version, e.cipher)
 		if err != nil {
 			t.Fatal(err)
@@ -54,7 +54,7 @@ func TestCheck(t *testing.T) {
 	for _, c := range []struct {
 		what   string
 		change func(*zone.Key)
-		want   string // in the error; empty: there is none
+		want   string // part of the error; empty for no error
 	}{
 		{"good", func(*zone.Key) {}, ""},
 		{"another case", func(k *zone.Key) { k.Principal = "Port67@ad.example.org" }, ""},
@@ -77,7 +77,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// A keytab keeps old keys, in any order. The newest of each cipher counts, and the strongest comes first.
+// A keytab contains old keys in any order. The newest key of each cipher is used, strongest cipher first.
 func TestNewAccount_NewestKeys(t *testing.T) {
 	key := adKey(t)
 	aes, rc4 := int32(etypeID.AES256_CTS_HMAC_SHA1_96), int32(etypeID.RC4_HMAC)
@@ -108,7 +108,7 @@ func TestKDCs(t *testing.T) {
 	}
 }
 
-// A dead KDC leaves time for the next, and is not asked again.
+// A dead KDC leaves time for the next KDC, and is not tried again.
 func TestAsk_PassesDeadKDC(t *testing.T) {
 	dead, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -26,25 +26,25 @@ import (
 
 const (
 	algorithm = "gss-tsig."
-	// lifetime is how long an agreement is used, if the ticket lasts as long. Servers forget them earlier
-	// after a restart, and say so.
+	// lifetime is the maximum time for which a security context is used; its ticket may expire earlier. A
+	// server that restarts loses its contexts and reports an error.
 	lifetime = time.Hour
-	// modeGSS is the mode of a TKEY record by which tokens are exchanged (RFC 2930 §2.5).
+	// modeGSS is the TKEY mode for exchanging GSS-API tokens (RFC 2930 §2.5).
 	modeGSS = 3
 )
 
-// agreement is a key that this node and one DNS server have for some time: a security context of the GSS-API.
+// agreement is a GSS-API security context: a temporary key that this node shares with one DNS server.
 type agreement struct {
-	name  string // by which the server knows it, with a dot at the end
+	name  string // the key name known to the server, with a trailing dot
 	key   zone.Key
 	until time.Time
 
-	session  types.EncryptionKey // of the ticket
-	chosen   types.EncryptionKey // by the server in its place; may be empty
-	sequence atomic.Uint64       // of the next message
+	session  types.EncryptionKey // session key of the ticket
+	chosen   types.EncryptionKey // the server's subkey, which replaces session; may be empty
+	sequence atomic.Uint64       // sequence number of the next message
 }
 
-// Generate signs a message (RFC 4121 §4.2.6.1). It is called by the library for DNS.
+// Generate signs a message (RFC 4121 §4.2.6.1). The DNS library calls it.
 func (a *agreement) Generate(message []byte, _ *dns.TSIG) ([]byte, error) {
 	token := gssapi.MICToken{SndSeqNum: a.sequence.Add(1) - 1, Payload: message}
 	key := a.session
@@ -58,8 +58,8 @@ func (a *agreement) Generate(message []byte, _ *dns.TSIG) ([]byte, error) {
 	return token.Marshal()
 }
 
-// Verify returns an error if the server did not sign this message. Sequence numbers are not looked at: what
-// is signed contains the signature of the question.
+// Verify returns an error if the server did not sign the message. Sequence numbers are not checked, because
+// the signed data includes the signature of the request.
 func (a *agreement) Verify(message []byte, signature *dns.TSIG) error {
 	octets, err := hex.DecodeString(signature.MAC)
 	if err != nil {
@@ -73,18 +73,18 @@ func (a *agreement) Verify(message []byte, signature *dns.TSIG) error {
 	if token.Flags&gssapi.MICTokenFlagAcceptorSubkey != 0 {
 		key = a.chosen
 	}
-	// Samba 4.17 leaves out the two octets before the signature of the question, which say its length (RFC
-	// 8945 §5.3.1). All signatures by one key have the same length, so they say nothing.
+	// Samba 4.17 omits the two length octets before the request's signature (RFC 8945 §5.3.1). That is
+	// harmless, because all signatures of one key have the same length.
 	for _, signed := range [][]byte{message, message[min(2, len(message)):]} {
 		token.Payload = signed
 		if ok, _ := token.Verify(key, keyusage.GSSAPI_ACCEPTOR_SIGN); ok {
 			return nil
 		}
 	}
-	return dns.ErrSig // The error of the library shows both sums.
+	return dns.ErrSig // The library's error would reveal both checksums.
 }
 
-// exchange shows the ticket to its server, and hears by which key both sign from now on (RFC 3645 §3).
+// exchange presents the ticket to its server and negotiates the signing key (RFC 3645 §3).
 func (t *ticket) exchange(ctx context.Context, server config.ZoneServer) (*agreement, error) {
 	const options = gssapi.ContextFlagMutual | gssapi.ContextFlagReplay | gssapi.ContextFlagInteg
 	owner := client.NewWithKeytab(t.owner.UserName(), t.owner.Domain(), t.owner.keys, t.owner.conf)
@@ -110,7 +110,7 @@ func (t *ticket) exchange(ctx context.Context, server config.ZoneServer) (*agree
 	if err != nil {
 		return nil, err
 	}
-	// The numbers go on from that of the token, which the library has encrypted already.
+	// Sequence numbers continue from the one in the token, which the library has already encrypted.
 	if err := shown.APReq.DecryptAuthenticator(t.session); err != nil {
 		return nil, fmt.Errorf("token for %s: %w", server.Name, err)
 	}
@@ -118,7 +118,7 @@ func (t *ticket) exchange(ctx context.Context, server config.ZoneServer) (*agree
 	return a, a.accept(token, shown.APReq.Authenticator, server.Name)
 }
 
-// newName returns a name that the server has not heard yet (RFC 3645 §3.1), in the form of nsupdate.
+// newName returns a unique key name (RFC 3645 §3.1), in the format that nsupdate uses.
 func newName(server string) string {
 	var n [8]byte
 	_, _ = rand.Read(n[:]) // It never fails.
@@ -140,8 +140,8 @@ func (a *agreement) question(token []byte) *dns.Msg {
 	return m
 }
 
-// askServer speaks TCP, since tickets are long. The answer may be signed by the key that it is about; what
-// counts is the token in it, which only the server can make.
+// askServer sends a query over TCP, because tickets are large. The answer may be signed with the key being
+// negotiated. That signature is ignored: the token in the answer authenticates the server.
 func askServer(ctx context.Context, server config.ZoneServer, question *dns.Msg) (*dns.Msg, error) {
 	conn, err := dial(ctx, server.Addr.String())
 	if err != nil {
@@ -166,7 +166,7 @@ func askServer(ctx context.Context, server config.ZoneServer, question *dns.Msg)
 	return answer, nil
 }
 
-// tokenOf returns the server's token, or why there is none.
+// tokenOf returns the server's token, or an error that explains why the answer has none.
 func tokenOf(answer *dns.Msg, server string) ([]byte, error) {
 	for _, r := range answer.Answer {
 		t, ok := r.(*dns.TKEY)
@@ -185,7 +185,8 @@ func tokenOf(answer *dns.Msg, server string) ([]byte, error) {
 		"a server with a keytab", server, dns.RcodeToString[answer.Rcode])
 }
 
-// accept finishes the agreement by the server's token, which proves that it could read the ticket.
+// accept completes the security context with the server's token, which proves that the server could decrypt
+// the ticket.
 func (a *agreement) accept(octets []byte, sent types.Authenticator, server string) error {
 	var token spnego.KRB5Token
 	if err := token.Unmarshal(octets); err != nil {
@@ -207,7 +208,7 @@ func (a *agreement) accept(octets []byte, sent types.Authenticator, server strin
 	return nil
 }
 
-// refusedBy says why a DNS server has not accepted a ticket.
+// refusedBy explains why a DNS server rejected a ticket.
 func refusedBy(e messages.KRBError, server string) error {
 	switch {
 	case skewed(e.STime):

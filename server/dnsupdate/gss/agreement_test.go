@@ -31,14 +31,14 @@ var (
 	serversKey = types.EncryptionKey{KeyType: etypeID.AES256_CTS_HMAC_SHA1_96, KeyValue: []byte(strings.Repeat("c", 32))}
 )
 
-// dnsServer answers TKEY questions on a port of the loopback interface. It knows the session key as if it had read
-// it in the ticket.
+// dnsServer answers TKEY queries on a loopback port. It knows the session key as if it had decrypted the
+// ticket.
 type dnsServer struct {
 	t     *testing.T
 	key   types.EncryptionKey
 	rcode int
 	error uint16
-	// refuse is a code of Kerberos, if the token is to be an error.
+	// refuse is a Kerberos error code, if the token should be an error.
 	refuse int32
 }
 
@@ -57,7 +57,7 @@ func (s *dnsServer) ServeDNS(w dns.ResponseWriter, question *dns.Msg) {
 	}
 }
 
-// token answers that of a client (RFC 4121 §4.1). The library cannot write what only servers write.
+// token builds the answer to a client's token (RFC 4121 §4.1). The library cannot build server tokens.
 func (s *dnsServer) token(sent []byte) []byte {
 	var request spnego.KRB5Token
 	if err := request.Unmarshal(sent); err != nil {
@@ -96,7 +96,7 @@ func mechToken(kind string, content []byte) []byte {
 	return asn1tools.AddASNAppTag(append([]byte(kerberos+kind), content...), 0)
 }
 
-// talk has a ticket exchanged with a server.
+// talk runs a ticket exchange with a server.
 func talk(t *testing.T, s *dnsServer) (*agreement, error) {
 	t.Helper()
 	s.t = t
@@ -137,8 +137,8 @@ func TestExchange_RFC3645_Refusals(t *testing.T) {
 	}
 }
 
-// Both sides sign by the key that the server has chosen. Its answers are verified, also those of Samba, which sign two
-// octets less.
+// Both sides sign with the key that the server has chosen. The server's answers are verified, including those
+// of Samba, whose signed data lacks two octets.
 func TestAgreement_RFC4121_4_2_6_1_Signatures(t *testing.T) {
 	a, err := talk(t, &dnsServer{key: sessionKey})
 	if err != nil {

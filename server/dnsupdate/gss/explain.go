@@ -9,8 +9,8 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 )
 
-// skewMax is how far clocks may be apart: Kerberos and TSIG have the same limit (RFC 4120 §8.2, RFC 8945
-// §10).
+// skewMax is the maximum clock difference. Kerberos and TSIG have the same limit (RFC 4120 §8.2,
+// RFC 8945 §10).
 const skewMax = 5 * time.Minute
 
 func skewed(other time.Time) bool { return time.Since(other).Abs() > skewMax }
@@ -24,17 +24,17 @@ func wrongClock(other time.Time) error {
 		"minutes: synchronise both with the same NTP servers", apart, way)
 }
 
-// oldKey is what an account hears whose password is another one than that of its keytab.
+// oldKey returns the error for a keytab that does not match the account's current password.
 func (a *account) oldKey() error {
 	return fmt.Errorf("the keytab of %s is out of date, because the account's password was changed: make a "+
 		"new keytab, and add it with dhcpctl zone key add", a.Principal())
 }
 
-// Principal returns the account as people write it.
+// Principal returns the account's name in the form user@REALM.
 func (a *account) Principal() string { return a.UserName() + "@" + a.Domain() }
 
-// explain says what a KDC means by its refusal, and who can do what about it. server is that for which a
-// ticket was asked; empty while the account logs in. Other errors stay as they are.
+// explain converts a KDC error into a message with a remedy, and returns other errors unchanged. server is
+// the server for which a ticket was requested, or empty during the login.
 func (a *account) explain(err error, server string) error {
 	var refused messages.KRBError
 	if !errors.As(err, &refused) {

@@ -21,17 +21,18 @@ import (
 )
 
 const (
-	// answerMax is how long a KDC or DNS server may take for one answer.
+	// answerMax is the timeout for one answer from a KDC or DNS server.
 	answerMax = 3 * time.Second
-	// ticketMax is the longest answer of a KDC that is read. Tickets list the groups of an account.
+	// ticketMax is the maximum size of a KDC's answer. Tickets can be large, because they list the account's
+	// groups.
 	ticketMax = 256 << 10
 )
 
-// ticket says to one server who its owner is.
+// ticket is a Kerberos service ticket, which authenticates its owner to one server.
 type ticket struct {
 	messages.Ticket
 	owner   *account
-	session types.EncryptionKey // known to the owner and, by the ticket, to the server
+	session types.EncryptionKey // known to the owner and, through the ticket, to the server
 	until   time.Time
 }
 
@@ -70,7 +71,8 @@ func (a *account) ticketFor(ctx context.Context, server string) (*ticket, error)
 	}, nil
 }
 
-// login gets the ticket by which others are got. The KDC first says which cipher it wants to see.
+// login gets a ticket-granting ticket. The KDC's first answer names the ciphers that it accepts for
+// pre-authentication.
 func (a *account) login(ctx context.Context) (*messages.ASRep, error) {
 	request, err := messages.NewASReqForTGT(a.Domain(), a.conf, a.CName())
 	if err != nil {
@@ -93,8 +95,8 @@ func (a *account) login(ctx context.Context) (*messages.ASRep, error) {
 		return nil, fmt.Errorf("the KDC of %s sent an invalid answer to the login: check its address",
 			a.Domain())
 	}
-	// The library wants the version that the KDC names, but there are keytabs with the right key and a wrong
-	// one.
+	// The library requires the key version that the KDC names, but some keytabs have the right key under a
+	// wrong version.
 	for i := range a.keys.Entries {
 		a.keys.Entries[i].KVNO = uint32(reply.EncPart.KVNO)
 	}
@@ -118,7 +120,7 @@ func (a *account) send(ctx context.Context, request *messages.ASReq) ([]byte, er
 	return a.ask(ctx, octets)
 }
 
-// prove adds the present time to a request, encrypted by a key that the KDC accepts (RFC 4120 §5.2.7.2).
+// prove adds the current time to a request, encrypted with a key that the KDC accepts (RFC 4120 §5.2.7.2).
 func (a *account) prove(request *messages.ASReq, wanted messages.KRBError) error {
 	key := a.keys.Entries[0]
 	var hints types.PADataSequence
@@ -154,12 +156,12 @@ func (a *account) prove(request *messages.ASReq, wanted messages.KRBError) error
 	return nil
 }
 
-// ask sends a request to one KDC after the other until one answers, and stays with that. What it refuses is a
-// messages.KRBError.
+// ask tries the KDCs in order until one answers, and starts with that KDC from then on. A refusal is returned
+// as a messages.KRBError.
 func (a *account) ask(ctx context.Context, request []byte) ([]byte, error) {
 	var silent []string
 	for i, kdc := range a.kdcs {
-		// Whoever asks may have little time: a dead KDC must leave some for the others.
+		// Divide the remaining time, so that a dead KDC leaves some for the others.
 		each, cancel := context.WithTimeout(ctx, left(ctx)/time.Duration(len(a.kdcs)-i))
 		answer, err := askOne(each, kdc, request)
 		cancel()
@@ -178,7 +180,8 @@ func (a *account) ask(ctx context.Context, request []byte) ([]byte, error) {
 		"nodes to reach them on TCP port 88", a.Domain(), strings.Join(silent, "; "))
 }
 
-// askOne speaks TCP (RFC 4120 §7.2.2): the tickets of Active Directory are longer than a datagram.
+// askOne sends a request over TCP (RFC 4120 §7.2.2), because Active Directory tickets do not fit into a
+// datagram.
 func askOne(ctx context.Context, kdc string, request []byte) ([]byte, error) {
 	conn, err := dial(ctx, kdc)
 	if err != nil {
@@ -201,7 +204,7 @@ func askOne(ctx context.Context, kdc string, request []byte) ([]byte, error) {
 	return answer, err
 }
 
-// left returns how long ctx lasts, at most answerMax.
+// left returns the time until the deadline of ctx, at most answerMax.
 func left(ctx context.Context) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
 		return min(time.Until(end), answerMax)
@@ -209,8 +212,7 @@ func left(ctx context.Context) time.Duration {
 	return answerMax
 }
 
-// dial connects by TCP. The connection ends by itself after answerMax, or at the deadline of ctx if that is
-// earlier.
+// dial opens a TCP connection that times out after answerMax, or at the deadline of ctx if that is earlier.
 func dial(ctx context.Context, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerMax)
 	defer cancel()

@@ -1,9 +1,8 @@
-// Package gss signs updates for DNS servers of Active Directory (GSS-TSIG, RFC 3645): it gets a ticket for
-// the server by Kerberos, agrees with it on a key by one exchange of TKEY records, and signs by that key for
-// an hour.
+// Package gss signs updates for Active Directory DNS servers (GSS-TSIG, RFC 3645). It gets a Kerberos ticket
+// for the server, negotiates a key in one TKEY exchange, and signs with that key for an hour.
 //
-// An account is a principal, its keytab, and the addresses of who gives tickets; no file of this machine is
-// read. Every error says in words what is wrong and who has to do what.
+// An account consists of a principal, its keytab and the addresses of the KDCs; no local file is read. Errors
+// state the problem and the remedy.
 //
 // This package is a shell.
 package gss
@@ -24,14 +23,14 @@ import (
 )
 
 const (
-	// exchangeMax is how long it may take to agree with a server: three questions to a KDC, one to the
-	// server.
+	// exchangeMax is the timeout for a negotiation: three requests to a KDC and one to the server.
 	exchangeMax = 15 * time.Second
-	// spare is how long before its end an agreement is not used any more: an update may be under way.
+	// spare is the margin before its expiry in which a security context is not used, so that an update in
+	// flight stays valid.
 	spare = time.Minute
 )
 
-// Signer has what this node has agreed on with DNS servers. It is for use by several goroutines.
+// Signer caches this node's security contexts with DNS servers. It is safe for concurrent use.
 type Signer struct {
 	exchanges singleflight.Group
 
@@ -39,18 +38,18 @@ type Signer struct {
 	agreed map[place]*agreement
 }
 
-// place is where an agreement holds. Two zones of one server may have different accounts.
+// place identifies a security context. Two zones of one server may use different accounts.
 type place struct {
 	server config.ZoneServer
-	key    string // its name
+	key    string // the key's name
 }
 
-// New returns a Signer without any agreement.
+// New returns a Signer without security contexts.
 func New() *Signer { return &Signer{agreed: make(map[place]*agreement)} }
 
-// Agree returns the name under which the server knows the agreement, with a dot at the end, and what signs
-// messages and verifies answers by it. It speaks with others only if there is no agreement, or if it is about
-// to end; who asks meanwhile gets the same answer. An error is a sentence for people, with the remedy.
+// Agree returns the key name of the security context, with a trailing dot, and a provider that signs messages
+// and verifies answers. It negotiates only if there is no context or the current one is about to expire, and
+// concurrent callers share the result. Errors are written for operators and include the remedy.
 func (s *Signer) Agree(
 	ctx context.Context, server config.ZoneServer, key zone.Key,
 ) (name string, signs dns.TsigProvider, err error) {
@@ -78,15 +77,16 @@ func (s *Signer) Agree(
 	return a.name, a, nil
 }
 
-// Forget ends all agreements with a server, because it knows them no longer, or signs wrongly by them.
+// Forget discards all security contexts for a server that does not recognize them any more or signs
+// incorrectly with them.
 func (s *Signer) Forget(server config.ZoneServer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.agreed, func(at place, _ *agreement) bool { return at.server == server })
 }
 
-// present returns the agreement that holds, or nil. One that was made by another account does not: somebody
-// has replaced the key.
+// present returns the valid security context, or nil. A context is invalid if the key has been replaced since
+// it was negotiated.
 func (s *Signer) present(at place, key zone.Key) *agreement {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,8 +100,8 @@ func (s *Signer) present(at place, key zone.Key) *agreement {
 	return a
 }
 
-// agree makes a new agreement. The library looks at what others send without asking for its length
-// everywhere: a panic is an answer that makes no sense.
+// agree negotiates a new security context. The library does not check all lengths in received messages, so a
+// panic is reported as a malformed answer.
 func agree(ctx context.Context, server config.ZoneServer, key zone.Key) (a *agreement, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {

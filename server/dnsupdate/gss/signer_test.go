@@ -13,7 +13,7 @@ import (
 	"port67/storage/config"
 )
 
-// An agreement is used until shortly before its end, as long as the key is the same and nobody has forgotten it.
+// A security context is used until shortly before it expires, unless the key changes or Forget is called.
 func TestSigner_Present(t *testing.T) {
 	dc1 := config.ZoneServer{Name: "dc1.ad.example.org", Addr: netip.MustParseAddrPort("10.67.0.10:53")}
 	key := adKey(t)
@@ -58,7 +58,7 @@ func TestExplain(t *testing.T) {
 	for _, c := range []struct {
 		code   int32
 		server string
-		clock  time.Duration // of the KDC, before ours
+		clock  time.Duration // offset of the KDC's clock
 		want   string
 	}{
 		{errorcode.KDC_ERR_C_PRINCIPAL_UNKNOWN, login, 0, "has no account port67@AD.EXAMPLE.ORG"},

@@ -14,32 +14,33 @@ import (
 	"port67/storage/zone"
 )
 
-// errDeposed means that another node leads: this one writes nothing more.
+// errDeposed means that another node has become the leader, so this node must stop writing.
 var errDeposed = errors.New("another node has taken over the DNS updates")
 
-// refusedMost is how many single names a server may refuse before that is taken for the zone's trouble.
+// refusedMost is the number of individually refused names after which the refusal is attributed to the whole
+// zone.
 const refusedMost = 3
 
-// batch is some names of one zone that are written together, and then what came of it.
+// batch is a group of names in one zone that are written together, with the result.
 type batch struct {
 	*Writer
 	term  uint64
-	zone  string // empty: there is nothing to write, only to note
+	zone  string // empty if the records only have to be noted in the log
 	addrs []netip.Addr
-	// server is the place of the server that is asked first, then of the one that was asked last.
+	// server is the index of the server to try first. After run, it is the index of the last server tried.
 	server int
 
 	config  *config.Zone
 	key     *zone.Key
-	trouble zone.Trouble // what is known of the zone already
+	trouble zone.Trouble // the zone's trouble as noted in the log
 	works   []*work
-	taken   int   // updates that the server has taken
-	denied  int   // single names that it has refused
-	err     error // why it ended early; a client.Trouble if the reason is the zone's
+	taken   int   // number of updates that the server has accepted
+	denied  int   // number of names that the server has refused individually
+	err     error // why the batch ended early; a client.Trouble if the zone is the cause
 }
 
-// run carries b out: a note in the log, the updates, another note. What was not finished is still to be done
-// then, and is found again by looking at the addresses.
+// run executes b: a note in the log, the updates, and another note. Unfinished work is found again when the
+// addresses are checked afterwards.
 func (b *batch) run(ctx context.Context) {
 	b.opt.Reader.Read(b.read)
 	switch {
@@ -57,8 +58,8 @@ func (b *batch) run(ctx context.Context) {
 	b.finish(ctx)
 }
 
-// tryServers writes the names by the first server that takes them. If none does, it returns the trouble of
-// the first one: that is the primary, as a rule.
+// tryServers writes the names to the first server that accepts them. If none does, it returns the trouble of
+// the first server, which is usually the primary.
 func (b *batch) tryServers(ctx context.Context) error {
 	var first error
 	for range b.config.Servers {
@@ -76,7 +77,8 @@ func (b *batch) tryServers(ctx context.Context) error {
 	return first
 }
 
-// read finds out what is to be done in the zone. Two clients that want one name go one after the other.
+// read determines the work for the zone. If two clients want the same name, only the first is included in
+// this batch.
 func (b *batch) read(v storage.View) {
 	seen := make(map[string]bool)
 	for _, a := range b.addrs {
@@ -105,14 +107,14 @@ func (b *batch) read(v storage.View) {
 	}
 }
 
-// write brings all names as far as one server lets it.
+// write advances all names as far as one server allows.
 func (b *batch) write(ctx context.Context) error {
 	b.denied = 0
 	for _, w := range b.works {
 		w.denied = false
 	}
 	to := client.Target{Server: b.config.Servers[b.server%len(b.config.Servers)], Zone: b.zone, Key: b.key}
-	// Whether a name is free is asked before it is noted: what the cluster has noted is its own.
+	// Query whether a name is free before noting it, because the cluster treats noted names as its own.
 	if err := b.ask(ctx, to); err != nil {
 		return err
 	}
@@ -139,7 +141,7 @@ func (b *batch) write(ctx context.Context) error {
 	}
 }
 
-// ask asks the server about those names whose next step is a question.
+// ask sends the queries for all names whose next step is a query.
 func (b *batch) ask(ctx context.Context, to client.Target) error {
 	for _, w := range b.works {
 		if types := w.course.Questions(); len(types) > 0 {
@@ -153,8 +155,8 @@ func (b *batch) ask(ctx context.Context, to client.Target) error {
 	return nil
 }
 
-// advance sends the next updates of all names in one message. The server carries out all of it or nothing. If
-// nothing, each half goes by itself, down to the names that are the reason.
+// advance sends the next updates of all names in one message, which the server applies atomically. If the
+// message fails, advance splits it in halves recursively to isolate the names that caused the failure.
 func (b *batch) advance(ctx context.Context, to client.Target, all []*work) error {
 	var m dnsupdate.Message
 	for _, w := range all {
@@ -186,7 +188,7 @@ func (b *batch) advance(ctx context.Context, to client.Target, all []*work) erro
 	return nil
 }
 
-// finish notes what has become of the names, and whether the zone is in trouble.
+// finish notes the result for each name, and the zone's trouble if there is one.
 func (b *batch) finish(ctx context.Context) {
 	var clock lease.Instant
 	b.opt.Reader.Read(func(v storage.View) { clock = v.Clock() })
@@ -206,7 +208,7 @@ func (b *batch) finish(ctx context.Context) {
 	}
 }
 
-// troubles returns what is to be noted of the zone, if that has changed.
+// troubles returns the zone's new trouble state, or nil if it has not changed.
 func (b *batch) troubles(clock lease.Instant) []zone.Trouble {
 	now := zone.Trouble{Zone: b.zone}
 	var t *client.Trouble
@@ -229,8 +231,9 @@ func (b *batch) troubles(clock lease.Instant) []zone.Trouble {
 	return []zone.Trouble{now}
 }
 
-// note commits what is known of records and zones. change brings a record up to date: another batch may have
-// changed its other half meanwhile. It fails if another node leads.
+// note commits the state of records and zones to the log. change is applied to the current record, because
+// another batch may have changed its forward or reverse half in the meantime. note fails if another node
+// leads.
 func (b *batch) note(ctx context.Context, change func(*work, *zone.Record), troubles []zone.Trouble) error {
 	b.noting.Lock()
 	defer b.noting.Unlock()

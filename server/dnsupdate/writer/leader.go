@@ -13,16 +13,17 @@ import (
 
 const (
 	roundEvery = 50 * time.Millisecond
-	// readMost is how many addresses are looked at while the state is read, so that nobody waits for it.
+	// readMost is the maximum number of addresses checked in one read of the state, so that the read does not
+	// block others.
 	readMost = 200
 )
 
-// leader is one term of a Writer. All its fields are of one goroutine.
+// leader holds the state of a Writer for one term. Its fields belong to one goroutine.
 type leader struct {
 	*Writer
 	term    uint64
 	queues  map[string]*queue
-	busy    map[netip.Addr]bool // what is in a batch: it is looked at again after that
+	busy    map[netip.Addr]bool // addresses in a running batch; they are checked again afterwards
 	next    uint64              // the number of the next change
 	scan    scan
 	ended   chan *batch
@@ -73,7 +74,7 @@ func (w *Writer) lead(ctx context.Context) {
 	}
 }
 
-// search goes on with the scan if there is room for what it finds, and returns when to do so again.
+// search continues the scan if the queues have room, and returns the time until the next call.
 func (l *leader) search() time.Duration {
 	if l.room() {
 		var found []netip.Addr
@@ -86,8 +87,8 @@ func (l *leader) search() time.Duration {
 	return roundEvery
 }
 
-// awaitFormer waits until no update of the leader before can leave any more. There is none if nothing was
-// noted.
+// awaitFormer waits until the previous leader cannot send any more updates. It does not wait if no record has
+// been noted.
 func (l *leader) awaitFormer(ctx context.Context) bool {
 	noted := false
 	l.opt.Reader.Read(func(v storage.View) { noted = len(v.ZoneRecords(netip.Addr{}, 1)) > 0 })
@@ -104,7 +105,7 @@ func (l *leader) awaitFormer(ctx context.Context) bool {
 	}
 }
 
-// follow looks at the addresses whose leases have changed.
+// follow checks the addresses whose leases have changed.
 func (l *leader) follow() {
 	changed, next, ok := l.opt.Changes.After(nil, l.next, readMost)
 	l.next = next
@@ -116,7 +117,7 @@ func (l *leader) follow() {
 	l.look(changed)
 }
 
-// look puts addresses into the queues of those zones in which something is to be done for them.
+// look adds each address to the queues of the zones that need an update for it.
 func (l *leader) look(addrs []netip.Addr) {
 	for len(addrs) > 0 {
 		n := min(len(addrs), readMost)
@@ -143,7 +144,7 @@ func (l *leader) queue(zone string) *queue {
 	return q
 }
 
-// room says whether the queues of all zones that take names have room.
+// room reports whether the queues of all working zones have room.
 func (l *leader) room() bool {
 	for _, q := range l.queues {
 		if q.failures == 0 && len(q.waiting) > queueMost/2 {
@@ -153,7 +154,7 @@ func (l *leader) room() bool {
 	return true
 }
 
-// start sends a batch to each zone that has none on its way.
+// start starts a batch for each zone that has none running.
 func (l *leader) start(ctx context.Context) {
 	for name, q := range l.queues {
 		l.tellWaiting(name, len(q.waiting)+q.running)
@@ -176,14 +177,14 @@ func (l *leader) start(ctx context.Context) {
 	}
 }
 
-// tellWaiting says how many names wait for a zone.
+// tellWaiting reports the number of names that are waiting for a zone.
 func (l *leader) tellWaiting(zone string, count int) {
-	if zone != "" { // Those only have to be noted.
+	if zone != "" { // The queue without a zone needs no updates.
 		l.opt.Observer.NamesWaiting(zone, count)
 	}
 }
 
-// took goes on after a batch. It returns false if another node leads.
+// took processes a finished batch. It returns false if another node leads.
 func (l *leader) took(b *batch) bool {
 	q := l.queues[b.zone]
 	q.running, q.server = 0, b.server

@@ -29,7 +29,7 @@ const (
 	reverseZone = "67.10.in-addr.arpa"
 )
 
-// world is a cluster of nodes that agree at once, and two zones on a DNS server that does what it likes.
+// world is a cluster with instant consensus, and two zones on an unreliable DNS server.
 type world struct {
 	t     *testing.T
 	began time.Time
@@ -42,7 +42,7 @@ type world struct {
 	leader int
 	faulty bool
 	down   string         // a zone whose server does not answer
-	sent   map[string]int // messages that have come, by zone
+	sent   map[string]int // number of received messages, by zone
 	notes  int
 }
 
@@ -76,7 +76,7 @@ func newWorld(t *testing.T, seed uint64, change func(*config.Config)) *world {
 	return w
 }
 
-// run has so many nodes write names, until the function it returns is called.
+// run starts writers on the given number of nodes, and returns a function that stops them.
 func (w *world) run(nodes int) (stop func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var all sync.WaitGroup
@@ -90,7 +90,7 @@ func (w *world) run(nodes int) (stop func()) {
 		})
 		all.Go(func() { _ = writer.Run(ctx) })
 	}
-	all.Go(func() { // The clock of the cluster.
+	all.Go(func() { // Advances the cluster's clock.
 		for tick := time.NewTicker(10 * time.Second); ; {
 			select {
 			case <-ctx.Done():
@@ -130,7 +130,7 @@ func (w *world) apply(c storage.Command) storage.Result {
 	return r
 }
 
-// Propose applies c. While there are faults, its proposer sometimes does not hear of it, or it is lost.
+// Propose applies c. While faults are enabled, the command or its result is sometimes lost.
 func (w *world) Propose(_ context.Context, c storage.Command) (storage.Result, error) {
 	if w.happens(20) {
 		return storage.Result{}, storage.ErrNoLeader
@@ -142,7 +142,7 @@ func (w *world) Propose(_ context.Context, c storage.Command) (storage.Result, e
 	return r, nil
 }
 
-// happens says whether a fault happens that does so once in so many times.
+// happens reports whether to inject a fault, with a probability of 1/once.
 func (w *world) happens(once int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -150,7 +150,7 @@ func (w *world) happens(once int) bool {
 }
 
 func (w *world) Update(_ context.Context, to client.Target, m dnsupdate.Message) (dnsupdate.Code, error) {
-	if w.happens(10) { // The node is stopped for a while. Another one may lead by then.
+	if w.happens(10) { // Pause the node. Another node may lead afterwards.
 		<-time.After(time.Duration(1+w.below(20)) * time.Second)
 	}
 	if to.Late() {
@@ -199,7 +199,7 @@ func (w *world) below(n int) int {
 func (w *world) NamesWritten(string, string, int) {}
 func (w *world) NamesWaiting(string, int)         {}
 
-// bind has client n get an address under a name.
+// bind gives client n an address and a name.
 func (w *world) bind(n int, name string) {
 	c := storage.Client{HType: 1, CHAddr: string([]byte{2, 0x67, 1, 0, byte(n >> 8), byte(n)}), Hostname: name}
 	c.Key = lease.HardwareKey(1, []byte(c.CHAddr))
@@ -225,7 +225,8 @@ func (w *world) release(n int) {
 	}
 }
 
-// judge compares the zones with the names of the living. byHand are records that somebody wrote.
+// judge compares the zones with the names of the current leases. byHand lists the records that an
+// administrator wrote.
 func (w *world) judge(byHand []string, marked bool) {
 	w.t.Helper()
 	defer func() {
@@ -265,8 +266,8 @@ func (w *world) judge(byHand []string, marked bool) {
 	}
 }
 
-// Whatever happens to clients, to the DNS server and to the leaders: in the end the zones have exactly the names
-// of the living, and what people wrote there was never touched.
+// Whatever happens to the clients, the DNS server and the leaders, the zones end up with exactly the names of
+// the current leases, and manually written records are never touched.
 func TestWriter_ModelOfClientsServersAndLeaders(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -296,7 +297,7 @@ func play(t *testing.T, seed uint64) {
 			w.release(n)
 		case 3:
 			w.mu.Lock()
-			w.leader = w.chance.IntN(4) // Sometimes nobody leads.
+			w.leader = w.chance.IntN(4) // Sometimes no node leads.
 			w.mu.Unlock()
 		default:
 			w.bind(n, labels[w.below(len(labels))])
@@ -305,7 +306,7 @@ func play(t *testing.T, seed uint64) {
 	w.mu.Lock()
 	w.faulty, w.leader = false, int(seed%3)
 	w.mu.Unlock()
-	<-time.After(time.Hour + retryLast) // For so long names and zones may be left alone after failures.
+	<-time.After(time.Hour + retryLast) // The longest retry delay of names and zones.
 	w.judge(byHand, marked)
 	if len(w.zones[reverseZone].Lines()) == 0 {
 		t.Error("no client is left: the play is too short")

@@ -15,22 +15,22 @@ import (
 )
 
 const (
-	// A record is written again once a day. What a server has denied is tried again each hour: somebody may
-	// have changed its rules.
+	// A record is refreshed once a day. A denied record is retried every hour, because the server's rules may
+	// have changed.
 	day, hour lease.Instant = 86_400, 3600
-	// ttlLeast is the shortest time for which resolvers keep a name whose zone has no ttl (RFC 4702 §5), and
-	// ttlReserved that of a name without a lease.
+	// ttlLeast is the minimum TTL in a zone without a configured ttl (RFC 4702 §5). ttlReserved is the TTL of
+	// a name without a lease.
 	ttlLeast    = 600
 	ttlReserved = 3600
 )
 
-// need is what has to be done next about a record, in one zone.
+// need is the next action for a record in one zone.
 type need struct {
 	record zone.Record
-	change dnsupdate.Change // its Zone is nil if the record only has to be noted: its zone is not ours any more
+	change dnsupdate.Change // Zone is nil if the zone is not configured any more: only a note is needed
 }
 
-// zone returns the name of the zone that has to be written, empty for a note alone.
+// zone returns the name of the zone to update, or "" if only a note is needed.
 func (n *need) zone() string {
 	if n.change.Zone == nil {
 		return ""
@@ -38,7 +38,7 @@ func (n *need) zone() string {
 	return n.change.Zone.Name
 }
 
-// needsOf compares what is to stand in the DNS for an address with what does.
+// needsOf compares the records that an address should have in the DNS with those that have been written.
 func needsOf(v storage.View, a netip.Addr) (out []need) {
 	if v.Config() == nil {
 		return nil
@@ -47,7 +47,7 @@ func needsOf(v storage.View, a netip.Addr) (out []need) {
 	name, client, forward := names.Wanted(v, a)
 	l, _ := v.Lease(a)
 	if _, node := v.OwnerOfAddress(a); node || l.Bits != 0 {
-		name = "" // Who runs the nodes has named them, if anybody wants that; a prefix is no host.
+		name = "" // Administrators name the nodes themselves, and a prefix is not a host.
 	}
 	if name != "" && !slices.ContainsFunc(records, func(r zone.Record) bool { return r.Name == name }) {
 		records = append(slices.Clone(records), zone.Record{Addr: a, Name: name, Client: client})
@@ -60,15 +60,15 @@ func needsOf(v storage.View, a netip.Addr) (out []need) {
 	return out
 }
 
-// needOf returns what has to be done next about r. wanted says that the address is to have the name, forward
-// that the name is to lead to the address, too.
+// needOf returns the next action for r. wanted is true if the address should have the name, and forward if
+// the name should also resolve to the address.
 func needOf(v storage.View, r zone.Record, wanted, forward bool) (need, bool) {
 	to, hasForward := v.Config().ZoneOf(r.Name)
 	from, pointer, hasReverse := v.Config().ReverseZoneOf(r.Addr)
 	l, _ := v.Lease(r.Addr)
 	forward = forward && hasForward
 	due, news := refreshDue(&r, v.Clock()), r.Written == 0 || l.Start > r.Written
-	// What was refused waits until something has changed.
+	// A refused record waits until something has changed.
 	waits := r.Refused != 0 && !due && !news
 	if waits && r.Refused == zone.Denied {
 		return need{}, false
@@ -104,11 +104,12 @@ func needOf(v storage.View, r zone.Record, wanted, forward bool) (need, bool) {
 	if !hasReverse {
 		n.record.Reverse = zone.Absent
 	}
-	return n, n.record != r // Its zone is not written any more, or it was refused to a client that is gone.
+	return n, n.record != r // The zone was removed, or the refused client is gone.
 }
 
-// claim finds out what the cluster has written at the name already. One DHCID stands there for all of it.
-// After a restore from a backup it does not know all of that: what leads to the client counts as its own.
+// claim collects the records that the cluster has already written for the name. They share one DHCID. After a
+// restore from a backup that knowledge is incomplete, so a record with the client's address counts as the
+// cluster's own.
 func (n *need) claim(v storage.View) {
 	if v.Recovery() != 0 {
 		n.change.Ours = append(n.change.Ours, n.change.Addr)
@@ -127,7 +128,7 @@ func (n *need) claim(v storage.View) {
 	}
 }
 
-// ttl returns how long resolvers may keep the name of a client, in seconds.
+// ttl returns the TTL of a client's name in seconds.
 func ttl(z *config.Zone, l *lease.Lease) uint32 {
 	switch {
 	case z.TTL != 0:
@@ -138,7 +139,8 @@ func ttl(z *config.Zone, l *lease.Lease) uint32 {
 	return uint32(max(ttlLeast, l.Told/3))
 }
 
-// refreshDue says whether a record has to be written again: each has its own time of day.
+// refreshDue reports whether a record has to be written again. Each address has its own time of day, which
+// spreads the load.
 func refreshDue(r *zone.Record, now lease.Instant) bool {
 	every := day
 	if r.Refused == zone.Denied {
@@ -150,14 +152,15 @@ func refreshDue(r *zone.Record, now lease.Instant) bool {
 	return r.Written != 0 && (now+every-at)/every > (r.Written+every-at)/every
 }
 
-// settled says whether nothing has to be done about a record unless somebody says so: its client is there.
+// settled reports whether a record needs no action until its lease changes: it is written and fresh, and its
+// lease is bound.
 func settled(v storage.View, r *zone.Record) bool {
 	l, ok := v.Lease(r.Addr)
 	return ok && l.StatusAt(v.Clock()) == lease.Bound && r.Written != 0 && r.Forward != zone.Uncertain &&
 		r.Reverse != zone.Uncertain && !refreshDue(r, v.Clock())
 }
 
-// related returns the addresses that had, have or may now get the name.
+// related returns the addresses that had the name, have it, or may get it.
 func related(v storage.View, name string) (out []netip.Addr) {
 	if v.Config() == nil {
 		return nil

@@ -6,25 +6,25 @@ import (
 )
 
 const (
-	// batchMost is how many names are written in one message.
+	// batchMost is the maximum number of names in one message.
 	batchMost = 100
-	// queueMost is how many addresses wait for one zone. Further ones are found again by a scan.
+	// queueMost is the maximum number of queued addresses per zone. A scan finds the others later.
 	queueMost = 10_000
-	// retryFirst and retryLast are the waits after a failure: each is twice the one before.
+	// retryFirst and retryLast bound the delay after a failure, which doubles with each failure.
 	retryFirst = time.Second
 	retryLast  = 5 * time.Minute
 )
 
-// queue has the addresses whose names wait for one zone, the first to come first.
+// queue is a FIFO of the addresses whose names are waiting to be written to one zone.
 type queue struct {
 	waiting []netip.Addr
 	has     map[netip.Addr]bool
-	missed  bool // there was no room for some
+	missed  bool // addresses were dropped because the queue was full
 
-	running  int // how many addresses are in the batch that is on its way
-	size     int // how many names the next batch may have
-	server   int // the place of the server that answered last
-	failures int // in a row
+	running  int // number of addresses in the running batch
+	size     int // maximum size of the next batch
+	server   int // index of the server that answered last
+	failures int // consecutive failures
 	again    time.Time
 }
 
@@ -41,7 +41,8 @@ func (q *queue) add(a netip.Addr) {
 	}
 }
 
-// take removes the first addresses from the queue that are not busy with another zone.
+// take removes and returns the addresses for the next batch. It skips addresses that are in another zone's
+// batch.
 func (q *queue) take(busy map[netip.Addr]bool) (out []netip.Addr) {
 	var kept []netip.Addr
 	for i, a := range q.waiting {
@@ -60,10 +61,10 @@ func (q *queue) take(busy map[netip.Addr]bool) (out []netip.Addr) {
 	return out
 }
 
-// succeeded lets more names go at once, up to batchMost.
+// succeeded doubles the batch size, up to batchMost.
 func (q *queue) succeeded() { q.failures, q.size = 0, min(2*q.size, batchMost) }
 
-// failed lets one name go after a while, to see whether the trouble is over.
+// failed schedules a retry with a single name, to test whether the zone works again.
 func (q *queue) failed(now time.Time) {
 	wait := retryLast
 	if q.failures < 9 {

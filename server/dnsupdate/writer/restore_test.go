@@ -17,7 +17,7 @@ import (
 	"port67/storage/zone"
 )
 
-// restore makes the cluster one that was restored from backup.
+// restore restores the cluster from backup.
 func (w *world) restore(backup []byte) {
 	w.t.Helper()
 	s, err := storage.Restore(bytes.NewReader(backup))
@@ -37,7 +37,7 @@ func (w *world) restore(backup []byte) {
 	}
 }
 
-// renew has client n renew the address to which its name leads in lines.
+// renew renews the address that lines shows for the name of client n.
 func (w *world) renew(n int, lines []string) {
 	w.t.Helper()
 	name := fmt.Sprint("client-", n)
@@ -65,8 +65,8 @@ func (w *world) backup() []byte {
 	return b.Bytes()
 }
 
-// After a restore from a backup, names stay that the backup knows, until their clients had time to renew. Who
-// came after the backup has its name with its next renewal, also where no DHCID says whose it is.
+// After a restore, the names in the backup remain until their clients have had time to renew. A client that
+// arrived after the backup gets its name with its next renewal, even without a DHCID.
 func TestWriter_AfterARestore(t *testing.T) {
 	for _, marked := range []bool{true, false} {
 		bubble.Test(t, func(t *testing.T) {
@@ -105,7 +105,7 @@ func TestWriter_AfterARestore(t *testing.T) {
 				}
 			})
 			w.apply(storage.EndRecovery{})
-			for _, a := range w.fromBackup() { // Their names stay for as long as their leases.
+			for _, a := range w.fromBackup() { // Their names last as long as their leases.
 				w.apply(storage.DeleteLease{Addr: a, Force: true})
 			}
 			<-time.After(time.Minute)

@@ -10,41 +10,41 @@ import (
 )
 
 const (
-	// scanEvery is the time between two scans of records, and wholeEvery that between two of everything.
+	// scanEvery is the interval between scans of the records, and wholeEvery the interval between full scans.
 	scanEvery  = 5 * time.Second
 	wholeEvery = 10 * time.Minute
-	// partMost is how many leases or records one part of a scan goes through.
+	// partMost is the maximum number of leases or records in one step of a scan.
 	partMost = 2000
 )
 
-// phase is what a scan goes through.
+// phase is the part of the state that a scan is reading.
 type phase uint8
 
 const (
 	idle     phase = iota
-	reserved       // addresses that the configuration reserves
-	recorded       // those that are reserved beside it
+	reserved       // addresses reserved in the configuration
+	recorded       // addresses reserved outside the configuration
 	leases         // all clients
-	records        // what was written
+	records        // records that have been written
 )
 
-// scan goes through everything that has a name or had one, part by part. It finds what no change of a lease
-// tells: leases that have ended, records to be refreshed, another configuration. The zero scan begins with a
-// whole one.
+// scan iterates in steps over everything that has or had a name. It finds what the lease changes do not
+// report: expired leases, records that need a refresh, and configuration changes. The zero scan starts with a
+// full scan.
 type scan struct {
 	phase    phase
 	revision uint64       // of the configuration
-	reserved []netip.Addr // what is still to be looked at
+	reserved []netip.Addr // reserved addresses that remain to be checked
 	spot     reservation.Spot
 	from     netip.Addr // the next lease, or the last record
-	again    time.Time  // when the next scan begins
-	whole    time.Time  // when the next one of everything begins
+	again    time.Time  // start of the next scan
+	whole    time.Time  // start of the next full scan
 }
 
-// restart has the next scan go through everything.
+// restart makes the next scan a full scan.
 func (s *scan) restart() { *s = scan{revision: s.revision} }
 
-// next goes on, and returns the addresses that have to be looked at.
+// next runs one step and returns the addresses that have to be checked.
 func (s *scan) next(v storage.View, now time.Time) (out []netip.Addr) {
 	if v.Revision() != s.revision {
 		s.restart()
@@ -80,7 +80,7 @@ func (s *scan) recorded(v storage.View) (out []netip.Addr) {
 			s.spot = r
 			return out
 		}
-		out = append(out, r.Addr) // Where a record has no address, nothing has a name.
+		out = append(out, r.Addr) // A reservation without an address yields no name.
 	}
 	s.phase, s.from = leases, netip.Addr{}
 	return out
@@ -104,7 +104,7 @@ func (s *scan) leases(v storage.View) (out []netip.Addr) {
 func (s *scan) records(v storage.View, now time.Time) (out []netip.Addr) {
 	all := v.ZoneRecords(s.from, partMost)
 	for i, r := range all {
-		// There may be more records of the last address: it is looked at in any case.
+		// The last address may have more records beyond this step, so always check it.
 		if s.from = r.Addr; i == partMost-1 || !settled(v, &r) {
 			out = append(out, r.Addr)
 		}

@@ -12,8 +12,7 @@ import (
 	"port67/storage/storagetest"
 )
 
-// TestScan_Reserved: a whole scan comes to all reserved addresses, in and beside the configuration, a part at a
-// time.
+// A full scan visits all reserved addresses, inside and outside the configuration, in steps.
 func TestScan_Reserved(t *testing.T) {
 	const beside = partMost + 10
 	net := netip.MustParsePrefix("10.67.0.0/16")

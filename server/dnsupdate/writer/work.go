@@ -9,21 +9,21 @@ import (
 	"port67/storage/zone"
 )
 
-// work is one name on its way into a zone or out of it.
+// work is one name that is being added to or removed from a zone.
 type work struct {
 	need
 	course dnsupdate.Course
-	denied bool // the server takes other names, but not this one
-	// refused is why the name is not in the zone, 0 if it is or that is not known.
+	denied bool // the server accepts other names, but not this one
+	// refused is the reason why the name is not in the zone, or 0 if it is there or the result is unknown.
 	refused zone.Reason
 }
 
-// forward says whether the work is about the name's zone, and not the address's.
+// forward reports whether the work applies to the forward zone rather than the reverse zone.
 func (w *work) forward() bool {
 	return w.change.Action == dnsupdate.AddForward || w.change.Action == dnsupdate.RemoveForward
 }
 
-// status returns what is known of the record that the work is about.
+// status returns the status field of r that the work affects.
 func (w *work) status(r *zone.Record) *zone.Status {
 	if w.forward() {
 		return &r.Forward
@@ -31,11 +31,11 @@ func (w *work) status(r *zone.Record) *zone.Status {
 	return &r.Reverse
 }
 
-// forgotten is how a record is noted that stands in a zone which is not the cluster's any more.
+// forgotten updates the note of a record whose zone is not configured any more.
 func (w *work) forgotten(r *zone.Record) { *r = w.record }
 
-// begun is how a record is noted before the first update: from then on it may stand in the zone, or not any
-// more.
+// begun updates the note of a record before the first update is sent. From then on it is uncertain whether
+// the record is in the zone.
 func (w *work) begun(r *zone.Record) {
 	if w.course.Done() {
 		return
@@ -50,8 +50,8 @@ func (w *work) begun(r *zone.Record) {
 	}
 }
 
-// replaced returns the records that the update takes out of the zone: whether they stand there is uncertain
-// until its answer is known.
+// replaced returns the records that the update removes from the zone. They are marked as uncertain until the
+// answer arrives.
 func (w *work) replaced(v storage.View) (out []zone.Record) {
 	switch w.change.Action {
 	case dnsupdate.AddForward:
@@ -73,7 +73,7 @@ func (w *work) replaced(v storage.View) (out []zone.Record) {
 	return out
 }
 
-// close draws the conclusion after the last answer. well says that the zone takes names.
+// close sets the result after the last answer. well is true if the zone accepts updates.
 func (w *work) close(well bool) {
 	w.refused = w.course.Refused()
 	if w.denied && well {
@@ -81,20 +81,20 @@ func (w *work) close(well bool) {
 	}
 }
 
-// ended is how a record is noted after the last answer, if there was one.
+// ended updates the note of a record after the last answer, if there was one.
 func (w *work) ended(r *zone.Record, now lease.Instant) {
 	s := w.status(r)
 	if w.refused != 0 {
 		r.Written, r.Refused = now, w.refused
 	}
 	switch {
-	case w.refused == zone.Denied: // What an earlier update has done is not known.
+	case w.refused == zone.Denied: // The effect of an earlier update is unknown.
 	case w.refused != 0:
 		*s = zone.Absent
 	case w.course.Step == dnsupdate.Stands:
 		*s, r.Written = zone.Standing, now
 		if w.forward() && r.Reverse == zone.Standing {
-			r.Reverse = zone.Uncertain // A refresh: the other zone's turn is next.
+			r.Reverse = zone.Uncertain // After a refresh, the reverse zone is next.
 		}
 	case w.course.Step == dnsupdate.Gone:
 		*s = zone.Absent

@@ -1,10 +1,9 @@
-// Package writer brings the names of clients into the zones of DNS servers, and out of them again. It runs on
-// the node that leads.
+// Package writer adds the names of clients to DNS zones and removes them again. It runs on the leader.
 //
-// It compares what is to stand in the DNS (server/names) with what the cluster has written there
-// (storage/zone), and carries out the difference: plan.go. A name is noted in the log before its update
-// leaves, and again when the server has answered, so that the next leader goes on where this one ended:
-// batch.go. Which addresses have to be looked at says leader.go, with a queue for each zone.
+// plan.go compares the names that should be in the DNS (server/names) with those that the cluster has written
+// (storage/zone), and derives the updates. batch.go notes a name in the log before its update is sent and
+// again after the server has answered, so that a new leader continues where the previous one stopped.
+// leader.go selects the addresses to check, and keeps a queue for each zone.
 //
 // This package is a shell.
 package writer
@@ -22,15 +21,15 @@ import (
 	"port67/storage"
 )
 
-// Reader lends the replicated state for the duration of a call.
+// Reader gives access to the replicated state for the duration of a call.
 type Reader interface{ Read(f func(storage.View)) }
 
-// Proposer brings commands into the log.
+// Proposer commits commands to the log.
 type Proposer interface {
 	Propose(ctx context.Context, c storage.Command) (storage.Result, error)
 }
 
-// Changes has the recent changes of leases, as cluster/feed does.
+// Changes provides the recent lease changes. cluster/feed implements it.
 type Changes interface {
 	Follow() (next uint64)
 	Unfollow()
@@ -38,25 +37,25 @@ type Changes interface {
 	Grown(next uint64) <-chan struct{}
 }
 
-// Updater speaks with DNS servers, as server/dnsupdate/client does.
+// Updater sends messages to DNS servers. server/dnsupdate/client implements it.
 type Updater interface {
 	Update(ctx context.Context, to client.Target, m dnsupdate.Message) (dnsupdate.Code, error)
 	Query(ctx context.Context, to client.Target, name string, types []dnsupdate.Type) (dnsupdate.Answer, error)
 }
 
-// Observer counts.
+// Observer receives the metrics of a Writer.
 type Observer interface {
-	// NamesWritten counts names that were written into a zone or found to be refused, with the result Written,
-	// or failures with another one.
+	// NamesWritten counts finished names, whether written or refused, under the result Written. It counts
+	// failures under other results.
 	NamesWritten(zone, result string, count int)
-	// NamesWaiting says how many names wait for a zone.
+	// NamesWaiting reports the number of names that are waiting for a zone.
 	NamesWaiting(zone string, count int)
 }
 
-// Written is the result of updates that went well.
+// Written is the result of successful updates.
 const Written = "written"
 
-// Options is what a Writer is made of. Log may be nil.
+// Options are the dependencies of a Writer. Log may be nil.
 type Options struct {
 	Node     storage.NodeID
 	Leads    func() bool // whether this node leads the cluster
@@ -71,10 +70,10 @@ type Options struct {
 // Writer writes names while its node leads. Run owns its goroutines.
 type Writer struct {
 	opt    Options
-	noting sync.Mutex // held from reading records to noting how they have changed
+	noting sync.Mutex // held from reading records until their changes are noted
 }
 
-// New returns a Writer, which does nothing before Run.
+// New returns a Writer, which does nothing until Run is called.
 func New(o Options) *Writer {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -82,10 +81,10 @@ func New(o Options) *Writer {
 	return &Writer{opt: o}
 }
 
-// lookEvery is how often a Writer without work looks whether there is some.
+// lookEvery is the interval at which an idle Writer checks for work.
 const lookEvery = 250 * time.Millisecond
 
-// Run writes names until ctx ends. It costs nothing while no zone is configured and none was written.
+// Run writes names until ctx ends. It stays idle while no zone is configured and no record has been written.
 func (w *Writer) Run(ctx context.Context) error {
 	for {
 		if w.opt.Leads() && w.hasZones() {
@@ -99,7 +98,7 @@ func (w *Writer) Run(ctx context.Context) error {
 	}
 }
 
-// hasZones says whether there are zones to write, or records in zones that were.
+// hasZones reports whether zones are configured, or records remain from former zones.
 func (w *Writer) hasZones() (has bool) {
 	w.opt.Reader.Read(func(v storage.View) {
 		has = v.Config() != nil && len(v.Config().Zones()) > 0 || len(v.ZoneRecords(netip.Addr{}, 1)) > 0
@@ -107,7 +106,7 @@ func (w *Writer) hasZones() (has bool) {
 	return has
 }
 
-// propose commits c, or gives up after a while: without a majority nothing is written.
+// propose commits c with a timeout. Without a quorum, nothing is written.
 func (w *Writer) propose(ctx context.Context, c storage.Command) (storage.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, client.SentMax)
 	defer cancel()

@@ -15,18 +15,18 @@ import (
 	"port67/storage/zone"
 )
 
-// long has leases last for some days.
+// long sets a lease time of several days.
 func long(c *config.Config) {
 	span := lease.Seconds(3 * day)
 	c.Lease.Default, c.Lease.Max = &span, &span
 }
 
-// everything is what the zones have, the reverse one first.
+// everything returns the records of both zones, the reverse zone first.
 func (w *world) everything() []string {
 	return append(w.zones[reverseZone].Lines(), w.zones[forwardZone].Lines()...)
 }
 
-// A building comes back after a power cut: names go together, in messages to the servers and in the log.
+// When a building is powered on after an outage, names are batched in the updates and in the log.
 func TestWriter_ManyNamesAtOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const clients = 2000
@@ -44,7 +44,8 @@ func TestWriter_ManyNamesAtOnce(t *testing.T) {
 	})
 }
 
-// Telephones are called by their model. All addresses have the name, which leads to the last that came.
+// Phones use their model as their name. All addresses get the name, and the name resolves to the newest
+// client.
 func TestWriter_ManyClientsOfOneName(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, long)
@@ -60,7 +61,8 @@ func TestWriter_ManyClientsOfOneName(t *testing.T) {
 	})
 }
 
-// A zone that was restored from an old copy has its names again after a day; nothing is written more often.
+// A zone that was restored from an old copy has its names again within a day. Records are not rewritten more
+// often than that.
 func TestWriter_ALostZoneHeals(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, long)
@@ -83,7 +85,7 @@ func TestWriter_ALostZoneHeals(t *testing.T) {
 	})
 }
 
-// A server that does not answer is asked about one name now and then, and holds up no other zone.
+// A server that does not answer is retried occasionally with one name, and does not delay other zones.
 func TestWriter_TroubleOfOneZone(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *config.Config) {
@@ -120,7 +122,7 @@ func TestWriter_TroubleOfOneZone(t *testing.T) {
 	})
 }
 
-// Somebody deletes what was written by hand, and does not want to wait for a day.
+// An administrator deletes a manually written record and requests a retry instead of waiting a day.
 func TestWriter_RetriesWhenAsked(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, long)
@@ -160,7 +162,8 @@ func TestWriter_DoesNothingWithoutZones(t *testing.T) {
 	})
 }
 
-// A host shows a hardware address by DHCPv4 and a DUID by DHCPv6. Neither protocol takes the name from the other.
+// A host is identified by its hardware address in DHCPv4 and by its DUID in DHCPv6. Neither protocol takes
+// the name from the other.
 func TestWriter_BothFamiliesOfAHost(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, func(c *config.Config) {

@@ -1,5 +1,5 @@
-// Package zonetest has a zone in memory that takes dynamic updates as DNS servers do (RFC 2136 §3), for tests
-// of what is written into zones.
+// Package zonetest provides an in-memory zone that applies dynamic updates like a DNS server (RFC 2136 §3),
+// for tests of the code that writes to zones.
 //
 // This package is test machinery.
 package zonetest
@@ -16,20 +16,20 @@ import (
 	"port67/server/dnsupdate"
 )
 
-// Zone is a zone. The zero Zone is empty. Its methods may be called from any number of goroutines.
+// Zone is an in-memory DNS zone. The zero Zone is empty. Its methods are safe for concurrent use.
 type Zone struct {
 	mu      sync.Mutex
 	records []dnsupdate.RR
 }
 
-// Add writes records by hand.
+// Add inserts records directly, as an administrator would.
 func (z *Zone) Add(records ...dnsupdate.RR) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	z.records = append(z.records, records...)
 }
 
-// Address returns the record by which a name leads to an address.
+// Address returns the A or AAAA record for a name and an address.
 func Address(name, addr string) dnsupdate.RR {
 	a := netip.MustParseAddr(addr)
 	t := dnsupdate.TypeAAAA
@@ -39,7 +39,8 @@ func Address(name, addr string) dnsupdate.RR {
 	return dnsupdate.RR{Name: name, Type: t, Class: dnsupdate.ClassIN, Data: string(a.AsSlice())}
 }
 
-// Lines returns what is in the zone, a line for each record, in order; each DHCID as the word alone.
+// Lines returns the sorted content of the zone, one line per record. A DHCID record is shown without its
+// data.
 func (z *Zone) Lines() []string {
 	z.mu.Lock()
 	defer z.mu.Unlock()
@@ -61,7 +62,7 @@ func (z *Zone) Lines() []string {
 	return out
 }
 
-// text returns a name that stands in a record.
+// text decodes a name in wire format.
 func text(data string) string {
 	var labels []string
 	for len(data) > 1 {
@@ -72,7 +73,7 @@ func text(data string) string {
 	return strings.Join(labels, ".")
 }
 
-// Query returns the records of a name and type, or the alias that it is.
+// Query returns the records of a name and type, or the CNAME record if the name is an alias.
 func (z *Zone) Query(name string, t dnsupdate.Type) []dnsupdate.RR {
 	z.mu.Lock()
 	defer z.mu.Unlock()
@@ -81,7 +82,7 @@ func (z *Zone) Query(name string, t dnsupdate.Type) []dnsupdate.RR {
 	})
 }
 
-// Update carries out a message, or says which prerequisite does not hold.
+// Update applies a message, or returns the code of the prerequisite that failed.
 func (z *Zone) Update(m dnsupdate.Message) dnsupdate.Code {
 	z.mu.Lock()
 	defer z.mu.Unlock()
@@ -147,7 +148,7 @@ func (z *Zone) find(is func(dnsupdate.RR) bool) (out []dnsupdate.RR) {
 	return out
 }
 
-// matching says which records have the name and the type of n.
+// matching returns a predicate for records with the name and type of n.
 func matching(n dnsupdate.RR) func(dnsupdate.RR) bool {
 	return func(r dnsupdate.RR) bool {
 		return r.Name == n.Name && (r.Type == n.Type || n.Type == dnsupdate.TypeAny)
