@@ -19,27 +19,27 @@ import (
 )
 
 const (
-	// dialMax is how long a connection may take, sendMax how long until the receiver has answered.
+	// dialMax is the timeout for connecting, and sendMax the timeout for the receiver's answer.
 	dialMax = 5 * time.Second
 	sendMax = 15 * time.Second
 )
 
-// Client sends events to one receiver. It is for one goroutine.
+// Client sends events to one receiver. It is not safe for concurrent use.
 type Client interface {
-	// Send sends events, and returns when the receiver has them. Other errors than a *Trouble are those of ctx.
+	// Send returns when the receiver has the events. An error is either a *Trouble or the error of ctx.
 	Send(ctx context.Context, events []*adminv1.Event) error
 	Close()
 }
 
-// Origin is from where events come.
+// Origin identifies the node that sends the events.
 type Origin struct {
 	Node, Version string
-	// Identity returns the certificate of this node, for receivers that ask for one; nil: there is none.
+	// Identity returns this node's certificate, for receivers that request one. It may be nil.
 	Identity func() (*tls.Certificate, error)
 }
 
-// show returns the certificate for a receiver that asks for one. One that names authorities which have not
-// signed it gets none: it may do without.
+// show returns the client certificate for a receiver that requests one. If the receiver lists only
+// authorities that have not signed it, no certificate is sent, because the receiver may not require one.
 func (o Origin) show(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	if o.Identity != nil {
 		if own, err := o.Identity(); err != nil || asked.SupportsCertificate(own) == nil {
@@ -49,7 +49,7 @@ func (o Origin) show(asked *tls.CertificateRequestInfo) (*tls.Certificate, error
 	return &tls.Certificate{}, nil
 }
 
-// NewClient returns what speaks with r. key may be nil. The error says what the operator has to do first.
+// NewClient returns a Client for r. key may be nil. An error says what the operator has to do first.
 func NewClient(r *config.Receiver, key *receiver.Key, from Origin) (Client, error) {
 	if key == nil {
 		key = &receiver.Key{}
@@ -61,7 +61,7 @@ func NewClient(r *config.Receiver, key *receiver.Key, from Origin) (Client, erro
 	trust := &tls.Config{MinVersion: tls.VersionTLS12, GetClientCertificate: from.show}
 	if len(key.Authority) > 0 {
 		trust.RootCAs = x509.NewCertPool()
-		trust.RootCAs.AppendCertsFromPEM(key.Authority) // It was checked; else no server is trusted.
+		trust.RootCAs.AppendCertsFromPEM(key.Authority) // Validated before. If invalid, no server is trusted.
 	}
 	if r.URL != "" {
 		if len(key.Secrets) == 0 {
@@ -71,13 +71,13 @@ func NewClient(r *config.Receiver, key *receiver.Key, from Origin) (Client, erro
 		}
 		return newWebhook(r, key, trust, from), nil
 	}
-	trust.ServerName = t.Host // With HTTP it depends: the connection may be one to a proxy.
+	trust.ServerName = t.Host // Not for HTTP, where the connection may go to a proxy.
 	return &syslog{
 		target: t, trust: trust, from: from, address: net.JoinHostPort(t.Host, strconv.Itoa(int(t.Port))),
 	}, nil
 }
 
-// CheckAuthority says what is wrong with certificates in PEM. None is nothing wrong.
+// CheckAuthority returns an error if pem is not empty and contains no certificate.
 func CheckAuthority(pem []byte) error {
 	if len(pem) > 0 && !x509.NewCertPool().AppendCertsFromPEM(pem) {
 		return errors.New("the file contains no certificate: use a file with -----BEGIN CERTIFICATE-----")
@@ -85,18 +85,20 @@ func CheckAuthority(pem []byte) error {
 	return nil
 }
 
-// Trouble is why a receiver did not take events.
+// Trouble is the reason why a receiver did not accept events.
 type Trouble struct {
-	Text string // for people: the cause, and what to do
-	// Refused says that it did not like what it got: others may go. Gone says that it wants no events any more.
+	Text string // for operators: the cause and the remedy
+	// Refused is true if the receiver rejected these events but may accept others. Gone is true if it wants
+	// no more events.
 	Refused, Gone bool
-	After         time.Duration // how long it wants to be left alone; 0: it did not say
+	After         time.Duration // the delay that the receiver requested, or 0
 }
 
 // Error returns the text.
 func (t *Trouble) Error() string { return t.Text }
 
-// dialer opens connections to receivers, wherever their names lead, but not to where none can be.
+// dialer returns a Dialer that refuses addresses at which no receiver can be. It checks after name
+// resolution.
 func dialer() *net.Dialer {
 	return &net.Dialer{Timeout: dialMax, Control: func(_, address string, _ syscall.RawConn) error {
 		at, err := netip.ParseAddrPort(address)
@@ -110,13 +112,13 @@ func dialer() *net.Dialer {
 	}}
 }
 
-// explain turns an error of a connection into what an operator can act on.
+// explain converts a connection error into a Trouble with a remedy.
 func explain(err error, address string) *Trouble {
 	var known *Trouble
 	if errors.As(err, &known) {
 		return known
 	}
-	var op *net.OpError // Its text has the port of this side, which is another each time.
+	var op *net.OpError // Its text contains the local port, which differs each time.
 	alert := errors.As(err, &op) && op.Op == "remote error"
 	if op != nil && !op.Timeout() {
 		err = op.Err

@@ -1,15 +1,15 @@
-// Package notify tells receivers of the configuration what happens, by webhooks and syslog. It runs on the
-// node that leads.
+// Package notify sends events to the configured receivers, as webhooks and syslog messages. It runs on the
+// leader.
 //
-// Each receiver has a goroutine and a queue: what it was not told yet, in the order of the log (queue.go).
-// It gets the next events when it has confirmed those before (stream.go). How far it was told is noted in the
-// log every few seconds, so that the next leader goes on from there, and may repeat a little
+// Each receiver has a goroutine and a queue of undelivered events in log order (queue.go). It gets the next
+// events after it has confirmed the previous ones (stream.go). Its progress is noted in the log every few
+// seconds, so a new leader continues from there and may repeat a few events
 // (design/history.md#webhooks-and-syslog).
 //
-//	notify.go   which receivers there are, and the notes
-//	queue.go    what comes next for one of them
-//	stream.go   sending, and what comes of a refusal
-//	client.go   connections; webhook.go, syslog.go: what goes over them
+//	notify.go   the set of receivers, and the notes of their progress
+//	queue.go    the undelivered events of one receiver
+//	stream.go   delivery, retries and refusals
+//	client.go   connections; webhook.go, syslog.go: the two protocols
 //
 // This package is a shell.
 package notify
@@ -30,41 +30,42 @@ import (
 )
 
 const (
-	// lookEvery is how often the receivers are compared with the configuration.
+	// lookEvery is the interval at which the streams are compared with the configuration.
 	lookEvery = 250 * time.Millisecond
-	// noteEvery is how often it is noted how far they were told.
+	// noteEvery is the interval at which the progress of the receivers is noted in the log.
 	noteEvery = 5 * time.Second
-	// noteMax is how long a note may take, lastMax the last one when this node stops to lead.
+	// noteMax is the timeout of a note, and lastMax the timeout of the final note when this node stops
+	// leading.
 	noteMax = 10 * time.Second
 	lastMax = time.Second
 )
 
-// Reader lends the replicated state for the duration of a call.
+// Reader gives access to the replicated state for the duration of a call.
 type Reader interface{ Read(f func(storage.View)) }
 
-// Proposer brings commands into the log.
+// Proposer commits commands to the log.
 type Proposer interface {
 	Propose(ctx context.Context, c storage.Command) (storage.Result, error)
 }
 
-// Teller has what happens in the words of the admin API.
+// Teller converts events of the log into messages of the admin API.
 type Teller interface {
-	// Describe translates an event of the log.
+	// Describe converts one event of the log.
 	Describe(e *history.Entry) *adminv1.Event
-	// Expired returns the leases that ended after a moment, as events; up to which moment that is; and up to
-	// which entry of the log everything happened before.
+	// Expired returns events for the leases that expired after the given instant and up to until. All log
+	// entries up to index happened before until.
 	Expired(ctx context.Context, after lease.Instant) (all []*adminv1.Event, until lease.Instant, index uint64)
-	// Alarms returns those of now: their texts by subject. The caller does not change them.
+	// Alarms returns the texts of the current alarms by subject. The caller must not modify the map.
 	Alarms() map[string]string
 }
 
-// Observer counts.
+// Observer receives the metrics of a Notifier.
 type Observer interface {
-	// EventsTold counts events that a receiver got (result told), or attempts that went wrong (failed), or
-	// events that it will not get (refused, lost).
+	// EventsTold counts delivered events (result told), failed attempts (failed), or events that the receiver
+	// will never get (refused, lost).
 	EventsTold(receiver, result string, count int)
-	// EventsBehind says for how long the oldest event has been waiting for a receiver; gone: there is none any
-	// more, or another node tells it.
+	// EventsBehind reports the age of a receiver's oldest undelivered event. gone is true if the receiver has
+	// been removed or another node serves it.
 	EventsBehind(receiver string, behind time.Duration, gone bool)
 }
 
@@ -76,25 +77,25 @@ const (
 	Lost    = "lost"
 )
 
-// Options is what a Notifier is made of. Log may be nil.
+// Options are the dependencies of a Notifier. Log may be nil.
 type Options struct {
 	Leads    func() bool // whether this node leads the cluster
 	Reader   Reader
 	Proposer Proposer
-	// Follow returns a function that reads on in the journal after a position: some records at each call, none
-	// at the end. Gaps are what no node knows.
+	// Follow returns a function that reads the journal after a position. Each call returns some records, or
+	// none at the end. A gap stands for records that no node has.
 	Follow   func(after history.Position) (next func() ([]history.Record, error))
 	Teller   Teller
 	Observer Observer
-	// Connect returns what speaks with a receiver, as NewClient does.
+	// Connect returns the Client for a receiver, as NewClient does.
 	Connect func(*config.Receiver, *receiver.Key) (Client, error)
 	Log     *slog.Logger
 }
 
-// Notifier tells receivers what happens while its node leads. Run owns its goroutines.
+// Notifier sends events to receivers while its node leads. Run owns its goroutines.
 type Notifier struct{ opt Options }
 
-// New returns a Notifier, which does nothing before Run.
+// New returns a Notifier, which does nothing until Run is called.
 func New(o Options) *Notifier {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -102,7 +103,7 @@ func New(o Options) *Notifier {
 	return &Notifier{o}
 }
 
-// Run tells receivers until ctx ends. It costs nothing while none is configured.
+// Run delivers events until ctx ends. It stays idle while no receiver is configured.
 func (n *Notifier) Run(ctx context.Context) error {
 	for {
 		if n.opt.Leads() && len(n.wanted()) > 0 {
@@ -116,13 +117,13 @@ func (n *Notifier) Run(ctx context.Context) error {
 	}
 }
 
-// wish is a receiver as it is to be told: anything else in it needs another stream.
+// wish is the configuration and key of a receiver. A change in either restarts its stream.
 type wish struct {
 	config config.Receiver
 	key    *receiver.Key
 }
 
-// wanted returns the receivers that want events, by name.
+// wanted returns the configured receivers by name.
 func (n *Notifier) wanted() map[string]wish {
 	var out map[string]wish
 	n.opt.Reader.Read(func(v storage.View) {
@@ -141,7 +142,7 @@ func (n *Notifier) wanted() map[string]wish {
 	return out
 }
 
-// noted returns what the log knows of the receivers, by name.
+// noted returns the receivers' state as noted in the log, by name.
 func (n *Notifier) noted() map[string]receiver.Receiver {
 	out := make(map[string]receiver.Receiver)
 	n.opt.Reader.Read(func(v storage.View) {
@@ -152,7 +153,7 @@ func (n *Notifier) noted() map[string]receiver.Receiver {
 	return out
 }
 
-// lead tells receivers until another node leads, or none is left.
+// lead delivers events until another node leads or no receiver is left.
 func (n *Notifier) lead(ctx context.Context) {
 	streams := make(map[string]*stream)
 	defer func() {
@@ -161,7 +162,7 @@ func (n *Notifier) lead(ctx context.Context) {
 		}
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastMax)
 		defer cancel()
-		n.note(last, streams) // Without it the next leader repeats the last seconds.
+		n.note(last, streams) // Otherwise the next leader repeats the last few seconds.
 	}()
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
@@ -189,7 +190,7 @@ func (n *Notifier) lead(ctx context.Context) {
 	}
 }
 
-// follow has a stream for each receiver that wants events, and none for others.
+// follow starts, restarts and stops streams so that each configured receiver has exactly one.
 func (n *Notifier) follow(ctx context.Context, streams map[string]*stream, wanted map[string]wish) {
 	noted := n.noted()
 	for name, s := range streams {
@@ -212,7 +213,7 @@ func (n *Notifier) follow(ctx context.Context, streams map[string]*stream, wante
 	}
 }
 
-// note brings into the log how far the receivers are that were told something since the last note.
+// note commits the progress of all receivers whose state has changed since the last note.
 func (n *Notifier) note(ctx context.Context, streams map[string]*stream) {
 	var c storage.NoteReceivers
 	for _, s := range streams {
@@ -225,7 +226,7 @@ func (n *Notifier) note(ctx context.Context, streams map[string]*stream) {
 	}
 	r, err := n.opt.Proposer.Propose(ctx, c)
 	if err != nil || r.Refusal != storage.Granted {
-		return // It is tried again.
+		return // The next round retries.
 	}
 	for _, at := range c.Receivers {
 		streams[at.Name].noted(at)

@@ -33,8 +33,8 @@ type world struct {
 	expired []*adminv1.Event
 	alarms  map[string]string
 
-	slow   time.Duration // for each event
-	got    []string      // IDs of events, as they came
+	slow   time.Duration // delay per event
+	got    []string      // event IDs in order of arrival
 	answer func(events []*adminv1.Event) error
 	counts map[string]int
 	behind time.Duration
@@ -78,7 +78,7 @@ func (w *world) Propose(_ context.Context, c storage.Command) (storage.Result, e
 	return w.state.Apply(c), nil
 }
 
-// happen writes events of leases into the journal, each an entry of its own.
+// happen appends lease events to the journal, one per entry.
 func (w *world) happen(n int, what history.What) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -91,7 +91,7 @@ func (w *world) happen(n int, what history.What) {
 	}
 }
 
-// follow reads two records at a time, so that there are many pieces.
+// follow returns two records per call, so that reading takes many calls.
 func (w *world) follow(after history.Position) func() ([]history.Record, error) {
 	return func() (out []history.Record, err error) {
 		w.mu.Lock()
@@ -161,7 +161,7 @@ func (w *world) Send(_ context.Context, events []*adminv1.Event) error {
 	return nil
 }
 
-// run runs a node, and returns how to end it.
+// run starts a node and returns a function that stops it.
 func (w *world) run(node int) (end func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	n := New(Options{
@@ -192,7 +192,7 @@ func (w *world) ids() (out []string) {
 	return out
 }
 
-// first returns all IDs in the order in which they came first.
+// first returns the IDs in the order of their first arrival.
 func first(got []string) (out []string) {
 	for _, id := range got {
 		if !slices.Contains(out, id) {
@@ -202,8 +202,8 @@ func first(got []string) (out []string) {
 	return out
 }
 
-// A receiver gets everything, in order, from one leader after the other. Of what the first one was told that has no note yet, it gets
-// some again.
+// A receiver gets all events in order across a change of leader. Events that the first leader delivered after
+// its last note may be repeated.
 func TestNotifier_GoesOnWithTheNextLeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -211,7 +211,7 @@ func TestNotifier_GoesOnWithTheNextLeader(t *testing.T) {
 		defer w.run(2)()
 		failing := 0
 		w.answer = func(events []*adminv1.Event) error {
-			if failing++; failing%7 == 0 { // It has them, but its answer is lost.
+			if failing++; failing%7 == 0 { // The events arrive, but the answer is lost.
 				for _, e := range events {
 					w.got = append(w.got, e.GetId())
 				}
@@ -246,7 +246,8 @@ func TestNotifier_GoesOnWithTheNextLeader(t *testing.T) {
 	})
 }
 
-// An event that the receiver cannot read is left out, and counted, if it takes others. If it takes none, nothing is.
+// An event that the receiver refuses is skipped and counted if the receiver accepts others. If it accepts
+// none, nothing is skipped.
 func TestNotifier_ARefusedEventHoldsUpNobody(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -274,8 +275,8 @@ func TestNotifier_ARefusedEventHoldsUpNobody(t *testing.T) {
 	})
 }
 
-// A receiver that needs a second for each event gets no more of them together than it can take in time. Else it would be sent the same
-// ones for ever.
+// A receiver that needs a second per event gets batches that it can finish in time. Otherwise it would get
+// the same batch forever.
 func TestNotifier_ASlowReceiverGetsFewerTogether(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -289,7 +290,8 @@ func TestNotifier_ASlowReceiverGetsFewerTogether(t *testing.T) {
 	})
 }
 
-// A receiver that wants no more events is left alone until an operator resumes it, and then has missed nothing.
+// A receiver that wants no more events gets none until an operator resumes it, and then gets all that it has
+// missed.
 func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -303,7 +305,8 @@ func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
 		defer w.run(1)()
 		w.happen(3, history.Bound)
 		<-time.After(time.Hour)
-		if r := w.standing(); asked != 1 || !r.Stopped || w.behind < 50*time.Minute { // Else no alert tells of it.
+		// The alert depends on behind.
+		if r := w.standing(); asked != 1 || !r.Stopped || w.behind < 50*time.Minute {
 			t.Fatalf("asked %d times, %+v, behind by %v", asked, r, w.behind)
 		}
 		w.mu.Lock()
@@ -319,8 +322,8 @@ func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
 	})
 }
 
-// Gaps are told and counted, alarms begin and end once, also with another leader, leases expire in their place in the order, and what the
-// receiver does not want costs it nothing.
+// Gaps are reported and counted. Each alarm begins and ends once, even across a change of leader. Expired
+// leases are reported in order, and unwanted events are not sent.
 func TestNotifier_WhatStandsInNoEntry(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -347,7 +350,8 @@ func TestNotifier_WhatStandsInNoEntry(t *testing.T) {
 			kind, _, _ := strings.Cut(id, "-")
 			kinds = append(kinds, kind)
 		}
-		slices.Sort(kinds[2:4]) // The end of the alarm and of the lease are not in the log: either may be first.
+		// The end of the alarm and of the lease are not in the log, so either may come first.
+		slices.Sort(kinds[2:4])
 		if want := []string{"gap", "alarm", "alarm", "expired", last}; !slices.Equal(kinds, want) {
 			t.Errorf("got %v, want %v", w.got, want)
 		}

@@ -22,34 +22,34 @@ import (
 )
 
 const (
-	// queueMost is how many events wait in memory; the others stand in the journal.
+	// queueMost is the maximum number of events queued in memory. The others remain in the journal.
 	queueMost = 1000
-	// lapseEvery is how often it is looked for leases that expired, at least; lapseShare how many times as long
-	// as the last look took.
+	// lapseEvery is the minimum interval between searches for expired leases. The interval is also at least
+	// lapseShare times the duration of the last search.
 	lapseEvery = time.Second
 	lapseShare = 100
 	alarmEvery = time.Second
 )
 
-// item is an event for a receiver, with what it knows after it.
+// item is an event for a receiver, with a function that advances the receiver's state after delivery.
 type item struct {
 	event *adminv1.Event
 	after func(*receiver.Receiver)
-	lost  bool // it says that events are missing
+	lost  bool // the event reports a gap
 }
 
-// queue is what a receiver was not told yet, in order.
+// queue holds the undelivered events of a receiver, in order.
 type queue struct {
 	opt    *Options
 	wish   *config.Receiver
 	items  []item
-	at     receiver.Place // the end of items in the log
+	at     receiver.Place // log position after the last item
 	next   func() ([]history.Record, error)
-	known  map[string]string // alarms, when all items are told
+	known  map[string]string // the alarms that the receiver knows once all items are delivered
 	alarms uint64
 
-	lapsesAt, alarmsAt time.Time // when to look again
-	idle               bool      // the journal was read to its end
+	lapsesAt, alarmsAt time.Time // times of the next checks
+	idle               bool      // the journal has been read to its end
 }
 
 func newQueue(opt *Options, wish *config.Receiver, from *receiver.Receiver) *queue {
@@ -61,8 +61,8 @@ func newQueue(opt *Options, wish *config.Receiver, from *receiver.Receiver) *que
 	return q
 }
 
-// fill adds what has happened since the last call. What happened before leases expired is told before that,
-// what happened later is told later.
+// fill appends the events since the last call. Expired leases are inserted in chronological order among the
+// events of the log.
 func (q *queue) fill(ctx context.Context) error {
 	ended, until, index := q.ended(ctx)
 	for q.idle = false; len(q.items) < queueMost && !q.idle; {
@@ -86,7 +86,8 @@ func (q *queue) fill(ctx context.Context) error {
 	return nil
 }
 
-// take adds events of the log. If the last ones are none for the receiver, it has passed them all the same.
+// take appends events of the log. If the receiver does not want the last record, an empty item still advances
+// its position.
 func (q *queue) take(records []history.Record) {
 	for i := range records {
 		r := &records[i]
@@ -105,7 +106,7 @@ func (q *queue) take(records []history.Record) {
 	}
 }
 
-// Wants says whether a receiver is told an event of the log.
+// Wants reports whether a receiver gets an event of the log.
 func Wants(r *config.Receiver, e *history.Entry) bool {
 	kind := config.EventNode
 	switch {
@@ -123,7 +124,7 @@ func Wants(r *config.Receiver, e *history.Entry) bool {
 	return r.Wants(kind) && (!e.Addr.IsValid() || r.Covers(e.Addr))
 }
 
-// gapOf tells that nobody knows what happened for a while.
+// gapOf returns the event that reports a gap in the history.
 func gapOf(r *history.Record) *adminv1.Event {
 	gap := &adminv1.HistoryGap{
 		EndTime: moment(r.Gap.End), BeginTime: moment(r.Gap.Begin), LostEntries: r.Gap.LostWritings,
@@ -144,7 +145,8 @@ func moment(seconds int64) *timestamppb.Timestamp {
 	return timestamppb.New(time.Unix(seconds, 0))
 }
 
-// ended looks for leases that expired, if it is time for that. Far behind in the log it would be too early.
+// ended searches for expired leases when a search is due. It waits until the queue has caught up with the
+// log, because the events would otherwise come too early.
 func (q *queue) ended(ctx context.Context) (events []*adminv1.Event, until lease.Instant, index uint64) {
 	began := time.Now()
 	if !q.idle || began.Before(q.lapsesAt) || !q.wish.Wants(config.EventLease) {
@@ -155,7 +157,7 @@ func (q *queue) ended(ctx context.Context) (events []*adminv1.Event, until lease
 	return events, until, index
 }
 
-// lapsed adds leases that expired.
+// lapsed appends the events of expired leases.
 func (q *queue) lapsed(events []*adminv1.Event, until lease.Instant) {
 	told := false
 	for _, e := range events {
@@ -173,18 +175,19 @@ func (q *queue) lapsed(events []*adminv1.Event, until lease.Instant) {
 // addressOf returns the address of a lease, or the first one of its prefix.
 func addressOf(l *adminv1.LeaseEvent) netip.Addr {
 	text, _, _ := strings.Cut(l.GetAddress(), "/")
-	a, _ := netip.ParseAddr(text) // It is one.
+	a, _ := netip.ParseAddr(text) // The API returns only valid addresses.
 	return a
 }
 
-// alarm adds the alarms that began or ended since the last look. One whose text changes goes on.
+// alarm appends the alarms that have begun or ended since the last check. A changed text does not count as a
+// new alarm.
 func (q *queue) alarm() {
 	if time.Now().Before(q.alarmsAt) || len(q.items) >= queueMost || !q.wish.Wants(config.EventAlarm) {
 		return
 	}
 	q.alarmsAt = time.Now().Add(alarmEvery)
 	standing := q.opt.Teller.Alarms()
-	own := "receiver " + q.wish.Name // It would be told that it is not told anything.
+	own := "receiver " + q.wish.Name // A receiver does not get the alarm about its own failure.
 	for _, subject := range slices.Sorted(maps.Keys(q.known)) {
 		if _, stands := standing[subject]; !stands {
 			text := q.known[subject]

@@ -13,23 +13,23 @@ import (
 )
 
 const (
-	// roundEvery is how often a receiver that knows everything is told what is new.
+	// roundEvery is the interval at which an up-to-date receiver gets new events.
 	roundEvery = 100 * time.Millisecond
-	// stoppedEvery is how often it is told for how long the events of a receiver wait that wants none.
+	// stoppedEvery is the interval at which the backlog of a stopped receiver is reported.
 	stoppedEvery = time.Minute
-	// batchMost is how many events are sent together at most.
+	// batchMost is the maximum number of events in one message.
 	batchMost = 100
-	// refusedMost is how many single events in a row a receiver may refuse before that is taken for a trouble of
-	// the receiver, and nothing is left out.
+	// refusedMost is the number of consecutive individually refused events after which the receiver itself
+	// counts as faulty, and no event is skipped.
 	refusedMost = 3
-	// pauseMin and pauseMax are between two attempts: the pause doubles with each that fails.
+	// pauseMin and pauseMax bound the delay between attempts, which doubles with each failure.
 	pauseMin = time.Second
 	pauseMax = 5 * time.Minute
-	// quick is within which time a receiver that may get more events together takes those that it gets.
+	// quick is the response time below which the batch size of a receiver grows.
 	quick = sendMax / 4
 )
 
-// stream tells one receiver what happens, in a goroutine of its own.
+// stream delivers events to one receiver, in its own goroutine.
 type stream struct {
 	opt    *Options
 	wish   wish
@@ -37,17 +37,17 @@ type stream struct {
 	ended  chan struct{}
 
 	mu      sync.Mutex
-	at      receiver.Receiver // what it was told
-	changed bool              // since the last note
-	hurry   bool              // a trouble has begun or ended: that is noted at once
+	at      receiver.Receiver // the receiver's progress
+	changed bool              // at has changed since the last note
+	hurry   bool              // a failure has begun or ended, which is noted at once
 
-	// What follows is of the goroutine alone.
+	// Only the stream's goroutine uses the following fields.
 	queue  *queue
 	client Client
-	size   int // how many events are sent together
+	size   int // current batch size
 }
 
-// begin starts to tell a receiver what happened after a place.
+// begin starts a stream that delivers the events after the position in at.
 func (n *Notifier) begin(ctx context.Context, w wish, at receiver.Receiver) *stream {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &stream{opt: &n.opt, wish: w, cancel: cancel, ended: make(chan struct{}), at: at, size: batchMost}
@@ -59,14 +59,14 @@ func (n *Notifier) begin(ctx context.Context, w wish, at receiver.Receiver) *str
 	return s
 }
 
-// end ends the stream, and returns when nothing is sent any more.
+// end stops the stream and waits for its goroutine.
 func (s *stream) end() {
 	s.cancel()
 	<-s.ended
 	s.opt.Observer.EventsBehind(s.wish.config.Name, 0, true)
 }
 
-// standing returns what the receiver was told, and whether that is to be noted.
+// standing returns the receiver's progress, and whether it has to be noted.
 func (s *stream) standing() (receiver.Receiver, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +79,7 @@ func (s *stream) urgent() bool {
 	return s.hurry
 }
 
-// noted says that at stands in the log.
+// noted records that at has been committed to the log.
 func (s *stream) noted(at receiver.Receiver) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,7 +89,7 @@ func (s *stream) noted(at receiver.Receiver) {
 	}
 }
 
-// run tells the receiver what happens until ctx ends.
+// run delivers events until ctx ends.
 func (s *stream) run(ctx context.Context) {
 	defer func() {
 		if s.client != nil {
@@ -106,7 +106,7 @@ func (s *stream) run(ctx context.Context) {
 		switch {
 		case ctx.Err() != nil:
 			return
-		case at.Stopped: // It wants no more. Only how long its events wait is still told.
+		case at.Stopped: // The receiver wants no more events, so only report its backlog.
 			pause = stoppedEvery
 		case err != nil:
 			pause = max(min(pauseMin<<min(failures, 10), pauseMax), s.failed(err))
@@ -124,10 +124,10 @@ func (s *stream) run(ctx context.Context) {
 	}
 }
 
-// deliver sends what is in the queue. A receiver may refuse a message because of one event in it. Then the
-// others go without, and that one is left out as soon as the receiver has taken a later one. If it takes
-// none, the reason is not the event. One that is too slow for a message, or behind a proxy that does not
-// wait, gets fewer events together: it would be sent the same ones for ever.
+// deliver sends the queued events. If the receiver refuses a message because of one event, the others are
+// sent without it, and the refused event is skipped once the receiver has accepted a later one. If it accepts
+// none, the event is not the cause. After a timeout, of the receiver or of a proxy, the batch is halved,
+// because the same message would otherwise fail forever.
 func (s *stream) deliver(ctx context.Context) error {
 	if s.client == nil {
 		client, err := s.opt.Connect(&s.wish.config, s.wish.key)
@@ -136,11 +136,11 @@ func (s *stream) deliver(ctx context.Context) error {
 		}
 		s.client = client
 	}
-	refused, bad := 0, 0 // how many items at the head were refused, and how many events are in them
+	refused, bad := 0, 0 // refused items at the head of the queue, and the events in them
 	var last error
 	for refused < len(s.queue.items) {
 		events, n := s.batch(s.queue.items[refused:])
-		if len(events) == 0 && refused > 0 { // Nothing was taken that says who is to blame.
+		if len(events) == 0 && refused > 0 { // No later event can show whether the receiver is at fault.
 			break
 		}
 		var err error
@@ -171,7 +171,7 @@ func (s *stream) deliver(ctx context.Context) error {
 	return last
 }
 
-// batch returns the events that are sent next, and how many items that is.
+// batch returns the events for the next message, and the number of items that they cover.
 func (s *stream) batch(items []item) (events []*adminv1.Event, n int) {
 	for n < len(items) && (items[n].event == nil || len(events) < s.size) {
 		if items[n].event != nil {
@@ -182,8 +182,7 @@ func (s *stream) batch(items []item) (events []*adminv1.Event, n int) {
 	return events, n
 }
 
-// told notes that the receiver has the events in n items, and that it does not get the bad ones in those that
-// it has refused before them.
+// told records the delivery of n items, and skips the refused items before them, which contain bad events.
 func (s *stream) told(refused, n, bad, events int) {
 	name := s.wish.config.Name
 	s.mu.Lock()
@@ -215,7 +214,7 @@ func (s *stream) told(refused, n, bad, events int) {
 	s.opt.Observer.EventsTold(name, Lost, lost)
 }
 
-// recovered notes that the receiver has taken everything.
+// recovered records that the receiver has accepted all events.
 func (s *stream) recovered() {
 	s.mu.Lock()
 	over := s.at.Why != ""
@@ -228,7 +227,7 @@ func (s *stream) recovered() {
 	}
 }
 
-// failed notes why the receiver does not take events, and returns how long it wants to be left alone.
+// failed records why the receiver does not accept events, and returns the delay that it requested.
 func (s *stream) failed(err error) time.Duration {
 	var t *Trouble
 	if !errors.As(err, &t) {
@@ -252,7 +251,7 @@ func (s *stream) failed(err error) time.Duration {
 	return t.After
 }
 
-// waiting returns for how long the oldest event has been waiting.
+// waiting returns the age of the oldest queued event.
 func (q *queue) waiting(now time.Time) time.Duration {
 	for i := range q.items {
 		if e := q.items[i].event; e != nil {

@@ -23,47 +23,50 @@ import (
 )
 
 const (
-	// facility is that of system daemons, and the next three are severities (RFC 5424 §6.2.1).
+	// facility is the code for system daemons. The next three constants are severities (RFC 5424 §6.2.1).
 	facility = 3
 	warning  = 4
 	notice   = 5
 	informal = 6
 	// established is the state of a TCP connection that neither side has closed.
 	established = 1
-	// tcpCheck is between two looks whether the receiver has everything.
+	// tcpCheck is the interval for checking whether the receiver has acknowledged all data.
 	tcpCheck = 2 * time.Millisecond
-	// judgeMax is how long a server may take to dislike the certificate of this node.
+	// judgeMax is the time that a server gets to reject this node's certificate.
 	judgeMax = time.Second
-	// udpMax is how long the same UDP socket is used: its server may move, and its name lead elsewhere.
+	// udpMax is the lifetime of a UDP socket. A new socket resolves the name again, in case the server has
+	// moved.
 	udpMax = time.Minute
-	// messageMax is what servers take for one message unless told otherwise. rsyslog takes the rest for another.
+	// messageMax is the default message size limit of syslog servers. rsyslog treats the excess as a new
+	// message.
 	messageMax = 8192
 )
 
-// syslog sends events by RFC 5424: over UDP one in a datagram (RFC 5426), over TCP and TLS with their length
-// before them (RFC 6587 §3.4.1, RFC 5425 §4.3).
+// syslog sends events as RFC 5424 messages: over UDP one per datagram (RFC 5426), and over TCP and TLS with a
+// length prefix (RFC 6587 §3.4.1, RFC 5425 §4.3).
 //
-// Syslog has no answers. What a server gets in the moment in which it closes its connection would be lost. So
-// events count as sent when the server's machine has confirmed all octets and the connection still stands.
+// Syslog has no acknowledgements, and data that arrives while the server closes the connection is lost.
+// Therefore events count as sent when TCP has acknowledged all octets and the connection is still
+// established.
 type syslog struct {
 	target  config.Target
 	address string
 	trust   *tls.Config
 	from    Origin
 	conn    net.Conn
-	since   time.Time    // of conn
-	tcp     *net.TCPConn // below conn; nil for UDP
-	ended   chan error   // why the server has ended conn; nil for UDP
+	since   time.Time    // when conn was opened
+	tcp     *net.TCPConn // underlies conn; nil for UDP
+	ended   chan error   // receives the reason when the server closes conn; nil for UDP
 }
 
 func (s *syslog) Close() {
 	if s.conn != nil {
-		_ = s.conn.Close() // There is nothing left to lose.
+		_ = s.conn.Close() // No unconfirmed data counts as sent.
 		s.conn, s.tcp = nil, nil
 	}
 }
 
-// Send writes events, and waits until the server's machine has them.
+// Send writes events and, over TCP, waits until the server's host has acknowledged them.
 func (s *syslog) Send(ctx context.Context, events []*adminv1.Event) error {
 	ctx, cancel := context.WithTimeout(ctx, sendMax)
 	defer cancel()
@@ -111,7 +114,7 @@ func (s *syslog) send(ctx context.Context, events []*adminv1.Event) error {
 	return s.over()
 }
 
-// stands says whether the connection can be used: the server may have been restarted since, or have moved.
+// stands reports whether the connection is still usable. The server may have restarted or moved.
 func (s *syslog) stands() bool {
 	if s.tcp == nil {
 		return time.Since(s.since) < udpMax
@@ -119,7 +122,8 @@ func (s *syslog) stands() bool {
 	return s.over() == nil && standing(s.tcp)
 }
 
-// over returns why the server has ended the connection; nil: it has not. It may only be asked until then.
+// over returns the reason why the server closed the connection, or nil if it is open. The reason is returned
+// only once.
 func (s *syslog) over() error {
 	select {
 	case err := <-s.ended:
@@ -160,8 +164,8 @@ func (s *syslog) connect(ctx context.Context) error {
 	if !asked {
 		return nil
 	}
-	// For this side a handshake is over before the server has looked at the certificate (RFC 8446 §4.4.4). What
-	// it gets meanwhile it throws away.
+	// The client finishes the handshake before the server has checked the certificate (RFC 8446 §4.4.4). A
+	// server that rejects the certificate discards the data that was sent in the meantime.
 	select {
 	case err := <-s.ended:
 		return err
@@ -172,7 +176,7 @@ func (s *syslog) connect(ctx context.Context) error {
 	}
 }
 
-// listen waits for the end of a connection. A server says nothing else.
+// listen waits until the connection is closed. A syslog server sends no data.
 func listen(c net.Conn, ended chan<- error) {
 	_, err := io.Copy(io.Discard, c)
 	if err == nil {
@@ -181,7 +185,7 @@ func listen(c net.Conn, ended chan<- error) {
 	ended <- err
 }
 
-// confirmed waits until the other machine has all that was written.
+// confirmed waits until the peer has acknowledged all written data.
 func confirmed(ctx context.Context, c *net.TCPConn) error {
 	tick := time.NewTicker(tcpCheck)
 	defer tick.Stop()
@@ -219,8 +223,8 @@ func infoOf(c *net.TCPConn) (info *unix.TCPInfo, err error) {
 	return info, errors.Join(inner, err)
 }
 
-// Message returns an event as a message for a log (RFC 5424 §6). Its text is that of people, and its
-// structured data has the fields that the API has for what the event is about.
+// Message formats an event as a syslog message (RFC 5424 §6). The text is the event's readable text, and the
+// structured data contains the API fields of the event's subject.
 func Message(e *adminv1.Event, from Origin) []byte {
 	severity := informal
 	switch e.GetKind() {
@@ -238,7 +242,7 @@ func Message(e *adminv1.Event, from Origin) []byte {
 	b := fmt.Appendf(nil, "<%d>1 %s %s port67 - %s [event@32473 id=\"%s\"", facility*8+severity,
 		e.GetTime().AsTime().Format(time.RFC3339), printable(from.Node), kind, escaped(e.GetId()))
 	e.ProtoReflect().Range(func(fd protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		if fd.Kind() == protoreflect.MessageKind && fd.Name() != "time" { // The one that the event is about.
+		if fd.Kind() == protoreflect.MessageKind && fd.Name() != "time" { // The event's subject.
 			b = appendParams(b, v.Message())
 		}
 		return true
@@ -247,7 +251,7 @@ func Message(e *adminv1.Event, from Origin) []byte {
 	return bytes.ToValidUTF8(b[:min(len(b), messageMax)], nil)
 }
 
-// appendParams appends the fields of m that say something.
+// appendParams appends the populated fields of m.
 func appendParams(b []byte, m protoreflect.Message) []byte {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
@@ -264,7 +268,7 @@ func appendParams(b []byte, m protoreflect.Message) []byte {
 		if json.Unmarshal(value, &plain) == nil {
 			text = plain
 		}
-		if fd.Kind() == protoreflect.EnumKind { // LEASE_EVENT_KIND_BOUND is bound.
+		if fd.Kind() == protoreflect.EnumKind { // LEASE_EVENT_KIND_BOUND becomes bound.
 			if _, word, ok := strings.Cut(text, "_KIND_"); ok {
 				text = word
 			}
@@ -275,12 +279,13 @@ func appendParams(b []byte, m protoreflect.Message) []byte {
 	return b
 }
 
-// escaped returns a value as it stands between quotes (RFC 5424 §6.3.3), in one line.
+// escaped returns a value escaped for use between quotes (RFC 5424 §6.3.3), on one line.
 func escaped(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `"`, `\"`, `]`, `\]`).Replace(inLine(s))
 }
 
-// inLine returns s without control characters: clients choose their names, and terminals show logs.
+// inLine replaces control characters with spaces, because clients choose their own names and logs are read on
+// terminals.
 func inLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
@@ -290,7 +295,7 @@ func inLine(s string) string {
 	}, s)
 }
 
-// printable returns the name of a machine as the header takes it (RFC 5424 §6.2.4).
+// printable returns a host name in the form that the header allows (RFC 5424 §6.2.4).
 func printable(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r <= ' ' || r > '~' {

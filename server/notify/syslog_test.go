@@ -33,7 +33,7 @@ func TestMessage_RFC5424(t *testing.T) {
 	if got := string(Message(alarm, Origin{})); !strings.HasPrefix(got, "<28>1 2027-01-15T08:00:00Z - port67 - alarm ") || strings.Contains(got, "\n") {
 		t.Errorf("alarm: %s", got)
 	}
-	// Clients choose their names. What is longer than a server reads would be another message for it.
+	// Clients choose their own names. A server would treat text beyond its size limit as another message.
 	alarm.Alarm.Text, alarm.Text = "a\x1b[2J\x00", strings.Repeat("ü", messageMax)
 	got = string(Message(alarm, Origin{}))
 	if !strings.Contains(got, `text="a [2J "`) {
@@ -44,10 +44,10 @@ func TestMessage_RFC5424(t *testing.T) {
 	}
 }
 
-// A server that wants to know who sends gets the certificate of the node. One that does not like it says so after the handshake, when
-// the first events are on their way: they do not count as sent.
+// A server that requests a client certificate gets the node's certificate. A server rejects it only after the
+// handshake, when the first events may be in flight, so those events do not count as sent.
 func TestSyslog_TLSWithCertificates(t *testing.T) {
-	web := httptest.NewTLSServer(nil) // It has a certificate.
+	web := httptest.NewTLSServer(nil) // Only for its certificate.
 	web.Close()
 	own := web.TLS.Certificates[0]
 	key := &receiver.Key{Authority: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: own.Certificate[0]})}
@@ -55,7 +55,7 @@ func TestSyslog_TLSWithCertificates(t *testing.T) {
 		name string
 		want tls.ClientAuthType
 		from Origin
-		says string // empty: it gets the event
+		says string // empty if the server gets the event
 	}{
 		{"it does not ask", tls.NoClientCert, Origin{}, ""},
 		{"it asks, and gets none", tls.RequireAnyClientCert, Origin{}, "configure it to trust the file ca.crt"},
@@ -76,7 +76,7 @@ func TestSyslog_TLSWithCertificates(t *testing.T) {
 				}
 				defer conn.Close()
 				octets := make([]byte, 1000)
-				n, _ := conn.Read(octets) // An error is what the client hears of.
+				n, _ := conn.Read(octets) // The test checks the error on the client's side.
 				got <- string(octets[:n])
 				_, _ = io.Copy(io.Discard, conn)
 			}()
@@ -99,8 +99,8 @@ func TestSyslog_TLSWithCertificates(t *testing.T) {
 	}
 }
 
-// Over UDP each event is a datagram of its own. The socket is another one after a while, because nothing else shows that the server has
-// moved.
+// Over UDP each event is one datagram. The socket is replaced periodically, because nothing else reveals that
+// the server has moved.
 func TestSyslog_UDP(t *testing.T) {
 	server, err := net.ListenPacket("udp", "[::1]:0")
 	if err != nil {
@@ -142,7 +142,7 @@ func syslogTo(t *testing.T, l net.Listener) Client {
 	return c
 }
 
-// read reads one message with its length before it (RFC 6587 §3.4.1).
+// read reads one message with a length prefix (RFC 6587 §3.4.1).
 func read(t *testing.T, from *bufio.Reader) string {
 	t.Helper()
 	length, err := from.ReadString(' ')
@@ -157,7 +157,8 @@ func read(t *testing.T, from *bufio.Reader) string {
 	return string(body)
 }
 
-// A server that was restarted gets the next event, although the first write into a connection that it has closed succeeds.
+// A restarted server gets the next event, although the first write to a connection that it has closed would
+// succeed.
 func TestSyslog_NothingIsLostWhenTheServerRestarts(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -182,7 +183,8 @@ func TestSyslog_NothingIsLostWhenTheServerRestarts(t *testing.T) {
 		if err := conn.Close(); err != nil {
 			t.Fatal(err)
 		}
-		// The client learns of the end when the kernel does, which on one machine is at once.
+		// Without a server, Send returns an error and nothing counts as sent. The client notices a closed
+		// connection when the kernel does, which on one machine is immediate.
 	}
 }
 

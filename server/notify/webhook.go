@@ -25,17 +25,18 @@ import (
 )
 
 const (
-	// answerMax is how much of an answer is read, and toldMax how much of it is shown.
+	// answerMax is the maximum number of bytes read from an answer, and toldMax the maximum shown in an
+	// error.
 	answerMax = 4096
 	toldMax   = 200
-	// restMax is how long a receiver may want to be left alone.
+	// restMax is the maximum delay that a receiver can request.
 	restMax = time.Hour
-	// skewMax is how much the clocks of a receiver and of this node may differ: libraries for Standard Webhooks
-	// refuse what was signed more than 5 min before or after.
+	// skewMax is the clock difference to a receiver above which errors mention the clocks. Libraries for
+	// Standard Webhooks refuse signatures that are more than 5 minutes off.
 	skewMax = 4 * time.Minute
 )
 
-// webhook sends events by the specification Standard Webhooks.
+// webhook sends events according to the Standard Webhooks specification.
 type webhook struct {
 	url  string
 	key  *receiver.Key
@@ -50,12 +51,12 @@ func newWebhook(r *config.Receiver, key *receiver.Key, trust *tls.Config, from O
 			TLSHandshakeTimeout: dialMax, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
 			ForceAttemptHTTP2: true, OnProxyConnectResponse: passed,
 		},
-		// What is signed for one server is not sent to another.
+		// Do not send a message that was signed for one server to another.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
-// passed says why a proxy makes no connection to a receiver.
+// passed returns a Trouble if a proxy refuses to connect to a receiver.
 func passed(_ context.Context, proxy *url.URL, wish *http.Request, resp *http.Response) error {
 	if resp.StatusCode == http.StatusOK {
 		return nil
@@ -66,7 +67,7 @@ func passed(_ context.Context, proxy *url.URL, wish *http.Request, resp *http.Re
 
 func (w *webhook) Close() { w.http.CloseIdleConnections() }
 
-// body returns what is sent, and its ID: that of another body is another one.
+// body returns the request body and its ID, which is derived from the IDs of the events.
 func (w *webhook) body(events []*adminv1.Event, now time.Time) (body []byte, id string) {
 	sum := sha256.New()
 	body = fmt.Appendf(nil, `{"type":"port67.events","timestamp":%q,"text":`, now.UTC().Format(time.RFC3339))
@@ -85,7 +86,7 @@ func (w *webhook) body(events []*adminv1.Event, now time.Time) (body []byte, id 
 	return append(body, `]}}`...), "msg_" + hex.EncodeToString(sum.Sum(nil)[:16])
 }
 
-// signatures signs a message with all secrets, so that the receiver may know the new or the old one.
+// signatures signs a message with all secrets, so that the receiver can use either the new or the old secret.
 func signatures(secrets [][]byte, id, moment string, body []byte) string {
 	var out []string
 	for _, secret := range secrets {
@@ -116,21 +117,21 @@ func (w *webhook) Send(ctx context.Context, events []*adminv1.Event) error {
 	if w.key.Authorization != "" {
 		req.Header.Set("Authorization", w.key.Authorization)
 	}
-	// Without a value it is not sent, but has net/http send again what met the end of an idle connection.
+	// A nil header is not sent, but makes net/http retry a request that hit a closed idle connection.
 	req.Header["Idempotency-Key"] = nil
 	resp, err := w.http.Do(req)
 	if err != nil {
-		w.Close() // By HTTP/2 a connection that a firewall has forgotten would be used again and again.
+		w.Close() // HTTP/2 would keep reusing a connection that a firewall has dropped.
 		return w.explain(err, req.URL.Host)
 	}
 	defer resp.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(resp.Body, answerMax)) // The status has the say.
+	said, _ := io.ReadAll(io.LimitReader(resp.Body, answerMax)) // Only the status decides.
 	return judge(resp, said, req.URL.Host, now)
 }
 
-// explain says why there is no answer from a host, or from the proxy before it.
+// explain returns the Trouble for a request that got no answer from the host or its proxy.
 func (w *webhook) explain(err error, host string) *Trouble {
-	var u *url.Error // It has the whole URL in its text.
+	var u *url.Error // Its text contains the whole URL.
 	if errors.As(err, &u) {
 		err = u.Err
 	}
@@ -143,7 +144,7 @@ func (w *webhook) explain(err error, host string) *Trouble {
 	return explain(err, host)
 }
 
-// judge says what an answer means; nil: the receiver has the events.
+// judge returns the Trouble for a response, or nil if the receiver has accepted the events.
 func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 	if resp.StatusCode/100 == 2 {
 		return nil
@@ -175,7 +176,7 @@ func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 	return t
 }
 
-// restWanted reads Retry-After (RFC 9110 §10.2.3): seconds, or a date.
+// restWanted parses Retry-After (RFC 9110 §10.2.3), which is a number of seconds or a date.
 func restWanted(resp *http.Response, now time.Time) time.Duration {
 	text := resp.Header.Get("Retry-After")
 	var rest time.Duration

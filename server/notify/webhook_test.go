@@ -21,7 +21,7 @@ import (
 	"port67/storage/receiver"
 )
 
-// sample is an event about a lease.
+// sample returns a lease event.
 func sample(id string) *adminv1.Event {
 	return &adminv1.Event{
 		Id: id, LogIndex: 8812, Kind: adminv1.EventKind_EVENT_KIND_LEASE, Text: "10.67.1.5 bound: laptop 02:67:00:00:00:05",
@@ -49,7 +49,8 @@ func clientTo(t *testing.T, url string, key *receiver.Key) Client {
 	return c
 }
 
-// The signature is that of the example in the specification Standard Webhooks, as its libraries have it in their tests.
+// The signature matches the example of the Standard Webhooks specification, which its libraries use in their
+// tests.
 func TestSignatures_OfTheSpecification(t *testing.T) {
 	secret, err := base64.StdEncoding.DecodeString("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")
 	if err != nil {
@@ -62,8 +63,8 @@ func TestSignatures_OfTheSpecification(t *testing.T) {
 	}
 }
 
-// A receiver over TLS, by an authority of its own, gets JSON with the events in order. The ID of a message is that of its events: who
-// gets some of them again with others does not take that for a repeat.
+// A TLS receiver with a private authority gets the events in order as JSON. The message ID is derived from
+// the events, so a different batch that repeats some events is not mistaken for a duplicate.
 func TestWebhook_WhatAReceiverGets(t *testing.T) {
 	type message struct {
 		header http.Header
@@ -118,7 +119,7 @@ func TestWebhook_WhatAReceiverGets(t *testing.T) {
 	}
 }
 
-// Each answer that is no yes says what to do, and only some mean that a single event is to blame.
+// Each error status comes with a remedy, and only some statuses blame a single event.
 func TestWebhook_Answers(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a redirect was followed") }))
 	defer elsewhere.Close()
@@ -164,8 +165,8 @@ func TestWebhook_Answers(t *testing.T) {
 	}
 }
 
-// A receiver that says nothing costs a limited time; one that is not there is told apart; nothing leaves without a key, and a name that
-// leads to a link-local address is refused when it is looked up.
+// A silent receiver times out, and an absent one gets a different error. Nothing is sent without a key, and a
+// name that resolves to a link-local address is refused.
 func TestWebhook_NoAnswer(t *testing.T) {
 	release := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
@@ -192,9 +193,10 @@ func TestWebhook_NoAnswer(t *testing.T) {
 	}
 }
 
-// Servers close idle connections after a few seconds, and may do so in the moment in which a webhook comes. That is no trouble.
+// Servers close idle connections after a few seconds, possibly just as a webhook arrives. That does not count
+// as a failure.
 func TestWebhook_MeetsTheEndOfAConnection(t *testing.T) {
-	const most = 3 // on one connection
+	const most = 3 // requests per connection
 	asked, answered := map[string]int{}, 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if asked[r.RemoteAddr]++; asked[r.RemoteAddr] > most {
@@ -214,7 +216,8 @@ func TestWebhook_MeetsTheEndOfAConnection(t *testing.T) {
 	}
 }
 
-// Who reads that a receiver refuses something looks there. If it was a proxy, that is said.
+// If a proxy refuses a webhook, the error names the proxy, so that the operator does not search at the
+// receiver.
 func TestWebhook_ProxyInTheWay(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
 	defer proxy.Close()
