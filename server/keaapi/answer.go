@@ -13,19 +13,19 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// object is a JSON object. It is written with its keys in order, as Kea does.
+// object is a JSON object. Its keys are written in sorted order, as in Kea.
 type object = map[string]any
 
-// answer is what Kea says to a command.
+// answer is the response to a command, in Kea's format.
 type answer struct {
 	Result    int    `json:"result"`
 	Text      string `json:"text,omitempty"`
 	Arguments any    `json:"arguments,omitempty"`
-	// leases, if set, are the arguments, and Result and Text follow from them.
+	// leases, if set, supplies the arguments, Result and Text.
 	leases *leaseList
 }
 
-// The results of Kea.
+// Kea's result codes.
 const (
 	success     = 0
 	failure     = 1
@@ -33,15 +33,15 @@ const (
 	empty       = 3 // nothing was found
 )
 
-// leaseList is the leases of an answer. They are read while they are written, because there may be millions.
+// leaseList streams the leases of an answer, because there may be millions.
 type leaseList struct {
 	family  string
-	counted bool // whether their number stands beside them
+	counted bool // whether the answer includes the count
 	numbers *numbers
 	all     iter.Seq2[*adminv1.Lease, error]
 }
 
-// write writes an answer with leases. Its result comes last: it may be that not all could be read.
+// write writes an answer with leases. The result comes last, because reading the leases can fail midway.
 func (l *leaseList) write(w *bufio.Writer) error {
 	_, _ = w.WriteString(`{"arguments":{"leases":[`) // The writer keeps its first error.
 	n, end := 0, answer{}
@@ -80,10 +80,10 @@ func writeJSON(w *bufio.Writer, v any) error {
 	return err
 }
 
-// failed is the answer to a command that was refused.
+// failed returns the answer for a refused command.
 func failed(err error) answer { return answer{Result: failure, Text: textOf(err)} }
 
-// found is the answer with a list of so many things.
+// found returns the answer for a list of n items.
 func found(n int, text string, arguments any) answer {
 	a := answer{Result: success, Text: text, Arguments: arguments}
 	if n == 0 {
@@ -92,7 +92,8 @@ func found(n int, text string, arguments any) answer {
 	return a
 }
 
-// writeAll sends the answers of one or several servers. Who has gone needs none.
+// writeAll sends the answers of one or more servers. Write errors are ignored, because they mean that the
+// caller has disconnected.
 func writeAll(w http.ResponseWriter, answers []answer) {
 	out := begin(w, http.StatusOK)
 	for i, a := range answers {
@@ -111,7 +112,7 @@ func writeAll(w http.ResponseWriter, answers []answer) {
 	_ = out.Flush()
 }
 
-// writeOne sends the answer to a request that is none.
+// writeOne sends the error answer for a request that is not a valid command.
 func writeOne(w http.ResponseWriter, code int, text string) {
 	out := begin(w, code)
 	_ = writeJSON(out, answer{Result: code, Text: text})
@@ -125,7 +126,7 @@ func begin(w http.ResponseWriter, code int) *bufio.Writer {
 	return bufio.NewWriter(w)
 }
 
-// refuse answers somebody who is nobody to the admin API.
+// refuse answers a caller that the admin API has not authenticated.
 func refuse(w http.ResponseWriter, err error) {
 	said, code := status.Convert(err), http.StatusServiceUnavailable
 	switch said.Code() {

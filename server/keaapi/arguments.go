@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// query is a command for one version of IP, with its arguments.
+// query is a command for one IP version, with its arguments.
 type query struct {
 	name string
 	v6   bool
 	arguments
 }
 
-// arguments are those of a command: nil if there are none.
+// arguments holds the arguments of a command, or nil if there are none.
 type arguments object
 
-// family is how Kea's texts call the version of IP.
+// family returns the IP version as Kea's texts spell it.
 func (q *query) family() string {
 	if q.v6 {
 		return "IPv6"
@@ -26,7 +26,7 @@ func (q *query) family() string {
 	return "IPv4"
 }
 
-// service is the server of Kea that a command is for.
+// service returns the name of the Kea server that the command addresses.
 func (q *query) service() string {
 	if q.v6 {
 		return dhcp6
@@ -34,7 +34,7 @@ func (q *query) service() string {
 	return dhcp4
 }
 
-// complaint is an error in the words of Kea, by which some programs tell one from another.
+// complaint is an error in Kea's exact wording, which some programs match.
 type complaint string
 
 // Error implements error.
@@ -42,13 +42,13 @@ func (c complaint) Error() string { return string(c) }
 
 func complain(format string, a ...any) error { return complaint(fmt.Sprintf(format, a...)) }
 
-// noArguments is what Kea says where there are none.
+// noArguments is Kea's error for a command without arguments.
 const noArguments complaint = "Parameters missing or are not a map."
 
-// has says whether an argument was given.
+// has reports whether an argument was given.
 func (a arguments) has(name string) bool { _, ok := a[name]; return ok }
 
-// text returns an argument that is a text and has to be there.
+// text returns a required string argument.
 func (a arguments) text(name string) (string, error) {
 	switch v := a[name].(type) {
 	case nil:
@@ -62,7 +62,7 @@ func (a arguments) text(name string) (string, error) {
 	return "", complain("'%s' is not a string.", name)
 }
 
-// number returns an argument that is a whole number of 32 bits and has to be there.
+// number returns a required unsigned 32-bit integer argument.
 func (a arguments) number(name string) (uint32, error) {
 	v, there := a[name]
 	if !there {
@@ -75,13 +75,13 @@ func (a arguments) number(name string) (uint32, error) {
 	return n, nil
 }
 
-// numberOf returns a whole number of 32 bits, as JSON has it.
+// numberOf converts a JSON number to an unsigned 32-bit integer.
 func numberOf(v any) (uint32, bool) {
 	n, ok := v.(float64)
 	return uint32(n), ok && n >= 0 && n <= math.MaxUint32 && n == math.Trunc(n)
 }
 
-// address returns the argument ip-address, which has to be of the right version of IP.
+// address returns the argument ip-address, which must have the query's IP version.
 func (q *query) address() (netip.Addr, error) {
 	text, err := q.text("ip-address")
 	if err != nil {
@@ -97,8 +97,8 @@ func (q *query) address() (netip.Addr, error) {
 	return a, nil
 }
 
-// octets returns an argument that is pairs of hexadecimal digits, with colons between them or not, as digits
-// in lower case; or a text in single quotes, as Kea takes it for identifiers.
+// octets returns an identifier argument as lower-case hexadecimal digits. As in Kea, the argument is either
+// pairs of hexadecimal digits, with or without colons, or a text in single quotes.
 func (a arguments) octets(name string) (string, error) {
 	text, err := a.text(name)
 	if err != nil {
@@ -114,12 +114,12 @@ func (a arguments) octets(name string) (string, error) {
 	return digits, nil
 }
 
-// digitsOf returns octets as digits in lower case, whether colons, hyphens, blanks or nothing is between
-// them.
+// digitsOf returns octets as lower-case hexadecimal digits. They may be separated by colons, hyphens, spaces
+// or nothing.
 func digitsOf(text string) string {
 	separators := ": "
 	if !strings.Contains(text, ":") {
-		separators = "- " // Kea does not take hyphens, but people who come from Windows have them.
+		separators = "- " // Kea does not accept hyphens, but Windows users write them.
 	}
 	parts := strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(separators, c) })
 	for i, p := range parts {
@@ -130,7 +130,7 @@ func digitsOf(text string) string {
 	return strings.ToLower(strings.Join(parts, ""))
 }
 
-// withColons writes digits as Kea writes addresses of hardware and DUIDs.
+// withColons formats digits as Kea formats hardware addresses and DUIDs.
 func withColons(digits string) string {
 	var b strings.Builder
 	for i := range len(digits) {

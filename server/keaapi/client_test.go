@@ -7,7 +7,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// What programs ask beside what Kea 2.2 was recorded with: each row is a request of one of them.
+// Requests of real programs that the recording of Kea 2.2 does not cover, one per row.
 func TestPrograms(t *testing.T) {
 	n := serve(t)
 	const subnet = "subnet[172195840]."

@@ -11,17 +11,17 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// command is one that is answered.
+// command is a supported command.
 type command struct {
 	name string
-	// service is the one server of Kea that has it; empty: both have it.
+	// service is the only Kea server that has the command, or empty if both have it.
 	service string
 	run     func(*server, context.Context, *query) (answer, error)
-	// asAgent answers it where no server is named; nil: the Control Agent does not know it.
+	// asAgent answers the command if no server is named. It is nil if the Control Agent lacks the command.
 	asAgent func(*server, context.Context) (answer, error)
 }
 
-// commands returns all that are answered.
+// commands returns all supported commands.
 func commands() []command {
 	all := []command{
 		{name: "list-commands", run: (*server).listCommands, asAgent: (*server).listAgentCommands},
@@ -70,11 +70,11 @@ func commands() []command {
 	return all
 }
 
-// servicesMax is how many servers Kea has behind its Control Agent.
+// servicesMax is the number of servers behind Kea's Control Agent.
 const servicesMax = 3
 
-// answerAll answers a request, once for each server that it names. Where it names none, the command may do
-// so, or meant does.
+// answerAll answers a request once for each server that it names. If it names none, meant or the command's
+// name selects the server.
 func (s *server) answerAll(ctx context.Context, said any, meant string) []answer {
 	fail := func(text string) []answer { return []answer{{Result: failure, Text: text}} }
 	asked, ok := said.(object)
@@ -106,7 +106,7 @@ func (s *server) answerAll(ctx context.Context, said any, meant string) []answer
 	return out
 }
 
-// textOf returns what an error says, with all that is wrong with a configuration.
+// textOf returns the message of an error, including all configuration problems in its details.
 func textOf(err error) string {
 	said := status.Convert(err)
 	text := said.Message()
@@ -147,7 +147,7 @@ func (s *server) answer(ctx context.Context, name string, service, said any) (an
 	return c.run(s, ctx, q)
 }
 
-// instead says what to use in the place of a command that is missing here.
+// instead returns advice on what to use instead of an unsupported command.
 func instead(name string) string {
 	for _, c := range [...]struct{ begins, use string }{
 		{"lease4-add", "import the leases of another server with dhcpctl import kea --leases"},
@@ -169,7 +169,7 @@ func instead(name string) string {
 	return "list-commands returns the supported commands"
 }
 
-// configInstead is what to use for changes of the configuration.
+// configInstead is the advice for commands that change the configuration.
 const configInstead = "change the configuration with dhcpctl config apply, or in the web console"
 
 // listCommands answers with the commands of one server.
@@ -177,7 +177,7 @@ func (s *server) listCommands(_ context.Context, q *query) (answer, error) {
 	return namesOf(func(c *command) bool { return c.service == "" || c.service == q.service() }), nil
 }
 
-// listAgentCommands answers with those of the Control Agent.
+// listAgentCommands answers with the commands of the Control Agent.
 func (s *server) listAgentCommands(context.Context) (answer, error) {
 	return namesOf(func(c *command) bool { return c.asAgent != nil }), nil
 }

@@ -13,7 +13,8 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// hooks are the libraries of Kea whose commands are answered: programs look here for what they can ask.
+// hooks returns the Kea hook libraries whose commands are supported. Programs use this list to discover the
+// commands.
 func hooks() []object {
 	var out []object
 	for _, name := range []string{"lease_cmds", "stat_cmds", "host_cmds", "subnet_cmds"} {
@@ -22,8 +23,8 @@ func hooks() []object {
 	return out
 }
 
-// config answers config-get with what holds for each subnet. What is inherited stands in each of them, so the
-// levels above are empty.
+// config answers config-get with the effective settings of each subnet. Inherited settings are repeated in
+// each subnet, so the levels above are empty.
 func (s *server) config(ctx context.Context, q *query) (answer, error) {
 	hosts, err := s.hosts(ctx, q.v6, "")
 	if err != nil {
@@ -50,8 +51,8 @@ func (s *server) config(ctx context.Context, q *query) (answer, error) {
 	return answer{Arguments: object{top: conf}}, nil
 }
 
-// onLinks returns the subnets that are wanted as they stand in Kea's configuration: those that are links by
-// themselves, and the shared networks with theirs.
+// onLinks returns the wanted subnets in the form of Kea's configuration: the standalone subnets, and the
+// shared networks with their subnets.
 func (s *server) onLinks(ctx context.Context, q *query, reserved map[uint32][]object,
 	wanted func(*adminv1.Subnet) bool,
 ) (subnets, networks []object, err error) {
@@ -60,7 +61,7 @@ func (s *server) onLinks(ctx context.Context, q *query, reserved map[uint32][]ob
 		return nil, nil, err
 	}
 	subnets, networks = []object{}, []object{}
-	members := map[string]int{} // where in networks one is
+	members := map[string]int{} // index into networks, by name
 	for _, sub := range all {
 		if !wanted(sub) {
 			continue
@@ -124,13 +125,13 @@ func (s *server) network(ctx context.Context, q *query) (answer, error) {
 	}, nil
 }
 
-// writeConfig answers config-write, which programs send after each change: a change is kept as soon as it is
-// made.
+// writeConfig answers config-write, which programs send after each change. It has nothing to do, because the
+// cluster stores every change immediately.
 func (s *server) writeConfig(context.Context, *query) (answer, error) {
 	return answer{Text: "The cluster has already stored its configuration."}, nil
 }
 
-// agentConfig answers config-get for the Control Agent: programs look there for the servers behind it.
+// agentConfig answers config-get for the Control Agent. Programs use the answer to discover the servers.
 func (s *server) agentConfig(context.Context) (answer, error) {
 	socket := func(name string) object { return object{"socket-type": "unix", "socket-name": name} }
 	return answer{Arguments: object{"Control-agent": object{
@@ -138,10 +139,10 @@ func (s *server) agentConfig(context.Context) (answer, error) {
 	}}}, nil
 }
 
-// subnetObject returns a subnet as it stands in Kea's configuration, with its own of the reservations.
+// subnetObject returns a subnet in the form of Kea's configuration, with its reservations.
 func (s *server) subnetObject(ctx context.Context, sub *adminv1.Subnet, reserved map[uint32][]object,
 ) (object, error) {
-	// The list that sub is from was that of the whole cluster, so this node knows it.
+	// A stale read is enough, because sub comes from a consistent read on this node.
 	full, err := s.subnets.GetSubnet(ctx, &adminv1.GetSubnetRequest{Prefix: sub.GetPrefix(), Stale: true})
 	if err != nil {
 		return nil, err
@@ -186,7 +187,7 @@ func (s *server) subnetObject(ctx context.Context, sub *adminv1.Subnet, reserved
 	return o, nil
 }
 
-// bootSettings are the settings for machines that boot, by Kea's names.
+// bootSettings returns the network boot settings under Kea's names.
 func bootSettings(set *adminv1.EffectiveSettings) map[string]string {
 	return map[string]string{
 		"next-server": set.GetNextServer(), "server-hostname": set.GetServerName(),
@@ -194,13 +195,13 @@ func bootSettings(set *adminv1.EffectiveSettings) map[string]string {
 	}
 }
 
-// noAddress is what Kea says where an IPv4 address is not set.
+// noAddress is Kea's value for an IPv4 address that is not set.
 const noAddress = "0.0.0.0"
 
-// orNone returns a list that is written as one even if it is empty.
+// orNone returns a non-nil list, so that an empty list is encoded as [] rather than null.
 func orNone(list []string) []string { return append([]string{}, list...) }
 
-// secondsOf returns a lease time as Kea has it, which has a number for those without end.
+// secondsOf returns a lease time in Kea's form, in which the maximum number means infinite.
 func secondsOf(d *durationpb.Duration) int64 {
 	if d == nil {
 		return math.MaxUint32
@@ -208,7 +209,7 @@ func secondsOf(d *durationpb.Duration) int64 {
 	return min(d.GetSeconds(), math.MaxUint32)
 }
 
-// optionData returns the options that clients of a subnet get. Their names are those of Kea.
+// optionData returns the options that clients of a subnet get, under Kea's names.
 func optionData(set *adminv1.EffectiveSettings, v6 bool) []object {
 	out := []object{}
 	for _, o := range set.GetOptions() {
@@ -217,8 +218,8 @@ func optionData(set *adminv1.EffectiveSettings, v6 bool) []object {
 	return out
 }
 
-// datumOf returns an option with its value: fields with commas between them, or octets. Where an option is
-// made of several parts, these are named as in our configuration.
+// datumOf returns an option with its value, as comma-separated fields or as octets. The parts of a structured
+// option keep the names from our configuration.
 func datumOf(o *adminv1.Option, v6, always bool) object {
 	out := object{
 		"code": o.GetCode(), "space": dhcp4, "always-send": always, "csv-format": true, "data": o.GetValue(),

@@ -1,18 +1,18 @@
-// Package keaapi answers the control commands of Kea by HTTP, so that programs made for Kea go on with this
-// service: a POST with {"command", "service", "arguments"} gets [{"result", "text", "arguments"}]. It
-// translates: what it tells and what it changes is the admin API's, with the rights of the caller's account.
+// Package keaapi answers Kea's control commands over HTTP, so that programs written for Kea keep working: a
+// POST of {"command", "service", "arguments"} returns [{"result", "text", "arguments"}]. It translates each
+// command into calls of the admin API, with the rights of the caller's account.
 //
 //	handler.go answer.go       requests and answers
-//	login.go                   which account a caller is
-//	command.go arguments.go    the commands, and what to use instead of missing ones; their arguments
+//	login.go                   authentication of callers
+//	command.go arguments.go    the commands, and advice for unsupported ones; their arguments
 //	lease.go                   leases
-//	reservation.go newhost.go  reservations; what a new or changed one may have
-//	ownhost.go                 reservations with settings of their own, which stand in the configuration
-//	subnet.go number.go        subnets, and the numbers that they have in Kea
+//	reservation.go newhost.go  reservations; the arguments of a new or changed reservation
+//	ownhost.go                 reservations with their own settings, which are stored in the configuration
+//	subnet.go number.go        subnets, and their Kea subnet IDs
 //	config.go                  the configuration
-//	status.go statistic.go     versions and states; figures
+//	status.go statistic.go     version and status; statistics
 //
-// The forms of all answers are those of Kea 2.2, whose own answers are in testdata.
+// All answers have the format of Kea 2.2, whose real answers are in testdata.
 //
 // This package is a shell.
 package keaapi
@@ -28,11 +28,11 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// Path is where the commands are answered on a port that has other things as well. Kea's own has nothing
-// else, and any path will do there.
+// Path is the URL path of the commands on a port that also serves other things. The dedicated Kea port
+// accepts any path.
 const Path = "/kea"
 
-// server answers commands by calls of the admin API.
+// server answers commands by calling the admin API.
 type server struct {
 	logins       *logins
 	leases       adminv1.LeaseServiceClient
@@ -45,8 +45,8 @@ type server struct {
 	started      time.Time
 }
 
-// New returns what answers commands. Its calls on api carry on the context of the request, which names the
-// caller.
+// New returns the handler for Kea commands. Its calls on api carry the request's context, which identifies
+// the caller.
 func New(api *grpc.ClientConn) http.Handler {
 	return &server{
 		logins: newLogins(adminv1.NewAccessServiceClient(api)),
@@ -61,14 +61,14 @@ func New(api *grpc.ClientConn) http.Handler {
 const (
 	dhcp4 = "dhcp4"
 	dhcp6 = "dhcp6"
-	agent = "" // the Control Agent, which passes commands on to them
+	agent = "" // the Control Agent, which forwards commands to the servers
 )
 
-// commandMax is how long a command may be. The longest ones name a reservation.
+// commandMax is the maximum size of a command. The largest commands contain a reservation.
 const commandMax = 1 << 20
 
-// ServeHTTP implements http.Handler. The last part of the path may name the server that is meant, for
-// programs that speak to kea-dhcp4 and kea-dhcp6 themselves, as they can from Kea 3.0 on.
+// ServeHTTP implements http.Handler. The last element of the path may name the server, for programs that talk
+// directly to kea-dhcp4 and kea-dhcp6, which is possible since Kea 3.0.
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, err := s.logins.enter(r)
 	if err != nil {

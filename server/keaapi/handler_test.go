@@ -21,11 +21,11 @@ import (
 	"port67/server/keaapi"
 )
 
-// node answers the commands for the sample cluster on a port of its own.
+// node answers the commands for the sample cluster on its own port.
 type node struct {
 	url    string
 	client *http.Client
-	root   *grpc.ClientConn // calls of the admin API, by the local socket
+	root   *grpc.ClientConn // admin API over the local socket
 }
 
 // serve returns a node; its client has the certificate of an administrator.
@@ -34,7 +34,7 @@ func serve(t *testing.T) *node {
 	return serveBy(t, "https")
 }
 
-// serveBy returns a node that is reached by https or http.
+// serveBy returns a node that is reached over https or http.
 func serveBy(t *testing.T, scheme string) *node {
 	t.Helper()
 	cluster, err := admintest.Sample()
@@ -86,8 +86,8 @@ func serveBy(t *testing.T, scheme string) *node {
 	return n
 }
 
-// post sends a body to a path and returns the status and the body of the answer. as is a header that says who
-// asks, in the place of the certificate.
+// post sends a body to a path, and returns the response and its body. as is an Authorization header that
+// replaces the certificate.
 func (n *node) post(t *testing.T, path, body, as string) (*http.Response, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, n.url+path, strings.NewReader(body))
@@ -109,14 +109,15 @@ func (n *node) post(t *testing.T, path, body, as string) (*http.Response, string
 	return resp, string(b)
 }
 
-// answer is one of a node or of Kea.
+// answer is an answer of a node or of Kea.
 type answer struct {
 	Result    int
 	Text      string
 	Arguments any
 }
 
-// ask sends a command to a server of Kea, none for the Control Agent, and returns the only answer.
+// ask sends a command to a Kea server, or to the Control Agent if service is empty, and returns the single
+// answer.
 func (n *node) ask(t *testing.T, service, command, arguments string) answer {
 	t.Helper()
 	body := `{"command":"` + command + `"`
@@ -134,7 +135,7 @@ func (n *node) ask(t *testing.T, service, command, arguments string) answer {
 	return got[0]
 }
 
-// The port may be without TLS. Then callers still have to say who they are.
+// The port may run without TLS. Callers still have to authenticate.
 func TestPort_WithoutTLS(t *testing.T) {
 	n := serveBy(t, "http")
 	n.withAccount(t, "netbox", adminv1.Role_ROLE_VIEWER)
@@ -159,7 +160,7 @@ func TestPort_InUse(t *testing.T) {
 	}
 }
 
-// One request may name several servers, and the path may name one in the place of the request.
+// A request may name several servers, or the path may name the server instead.
 func TestServices(t *testing.T) {
 	n := serve(t)
 	for _, c := range []struct{ name, path, body, want string }{

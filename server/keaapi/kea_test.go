@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// recorded is a command with what Kea 2.2 answered. Its servers had the subnets, reservations and leases of
-// the sample cluster, and our numbers of the subnets.
+// recorded is a command with the answer of Kea 2.2. Kea had the subnets, subnet IDs, reservations and leases
+// of the sample cluster.
 type recorded struct {
 	service, command, arguments string
 	answer                      answer
@@ -38,8 +38,8 @@ func recording(t *testing.T) (out []recorded) {
 	return out
 }
 
-// volatile are values of which only the type is the same: times, what a process says of itself, what the two
-// were not given alike (lease_cmds does not count leases that it adds as assigned ever), and pools, which Kea
+// volatile lists the values of which only the type has to match: times, process information, values that were
+// set up differently (lease_cmds does not add its leases to the cumulative count), and pools, which Kea
 // writes as prefixes if it can.
 var volatile = map[string]bool{
 	"cltt": true, "valid-lft": true, "preferred-lft": true, "timestamp": true, "pid": true, "uptime": true,
@@ -47,8 +47,8 @@ var volatile = map[string]bool{
 	"t2-percent": true,
 }
 
-// differences compares one of our values with Kea's: it has to be of the same type and, unless it is
-// volatile, the same. Where some is true, we need not have all that Kea has.
+// differences compares one of our values with Kea's. It must have the same type and, unless it is volatile,
+// the same value. If some is true, keys of Kea's may be missing from ours.
 func differences(at string, kea, ours any, some bool) (out []string) {
 	if k, o := fmt.Sprintf("%T", kea), fmt.Sprintf("%T", ours); k != o {
 		return []string{fmt.Sprintf("%s: got %s %v, want %s %v", at, o, ours, k, kea)}
@@ -57,7 +57,7 @@ func differences(at string, kea, ours any, some bool) (out []string) {
 	case map[string]any:
 		o := ours.(map[string]any)
 		for name, v := range o {
-			// Later releases of Kea number pools and count for each of them.
+			// Later releases of Kea number the pools and have statistics for each.
 			later := name == "pool-id" || strings.Contains(name, "pool[")
 			if _, known := k[name]; !known && !later {
 				out = append(out, fmt.Sprintf("%s.%s: got %v, Kea has no such field", at, name, v))
@@ -88,7 +88,7 @@ func differences(at string, kea, ours any, some bool) (out []string) {
 	return out
 }
 
-// What Kea has answered is answered here.
+// The answers match the recorded answers of Kea.
 func TestKea_Answers(t *testing.T) {
 	n := serve(t)
 	for _, r := range recording(t) {
@@ -108,7 +108,7 @@ func TestKea_Answers(t *testing.T) {
 	}
 }
 
-// latest leaves of all samples of each figure the latest, without its value and with the length of its time.
+// latest reduces each statistic to its latest sample, without the value and with only the length of the time.
 func latest(figures any) {
 	for name, samples := range figures.(map[string]any) {
 		sample := samples.([]any)[0].([]any)

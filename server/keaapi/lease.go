@@ -16,24 +16,25 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// pageMax is how many leases the admin API tells at a time at most.
+// pageMax is the maximum page size of the admin API for leases.
 const pageMax = 5000
 
-// The states that Kea's leases have.
+// Kea's lease states.
 const (
 	stateAssigned = 0
 	stateDeclined = 1
 )
 
-// kept are the leases that Kea would have, too: it forgets clients whose lease is over.
+// kept returns the statuses of the leases that Kea would also have. Kea forgets clients whose lease has
+// ended.
 func kept() []adminv1.LeaseStatus {
 	return []adminv1.LeaseStatus{
 		adminv1.LeaseStatus_LEASE_STATUS_BOUND, adminv1.LeaseStatus_LEASE_STATUS_DECLINED,
 	}
 }
 
-// leaseObject returns a lease as Kea tells it. Its time runs from the last word of the client that the log
-// has to the end of the booking: until then it may have renewed without the log.
+// leaseObject returns a lease in Kea's format. Its lifetime runs from the client's last message in the log to
+// the end of the booking, because until then the client may have renewed without a log entry.
 func leaseObject(l *adminv1.Lease, known *numbers) object {
 	address, length, isPrefix := strings.Cut(l.GetAddress(), "/")
 	heard, end, state := l.GetLastTime().GetSeconds(), l.GetBookedTime().GetSeconds(), stateAssigned
@@ -64,7 +65,7 @@ func leaseObject(l *adminv1.Lease, known *numbers) object {
 	return o
 }
 
-// numberIn returns the number that digits are.
+// numberIn converts decimal digits to a number.
 func numberIn(digits string) (n int) {
 	for _, d := range digits {
 		n = n*10 + int(d-'0')
@@ -72,7 +73,7 @@ func numberIn(digits string) (n int) {
 	return n
 }
 
-// list returns the leases that a request is for.
+// list returns the leases that match a request.
 func (s *server) list(ctx context.Context, q *query, req *adminv1.ListLeasesRequest,
 ) iter.Seq2[*adminv1.Lease, error] {
 	if req.Statuses == nil {
@@ -100,7 +101,7 @@ func (s *server) list(ctx context.Context, q *query, req *adminv1.ListLeasesRequ
 	}
 }
 
-// leasesFound is the answer with leases.
+// leasesFound returns an answer that streams the leases.
 func (s *server) leasesFound(ctx context.Context, q *query, all iter.Seq2[*adminv1.Lease, error],
 ) (answer, error) {
 	known, err := s.numbers(ctx)
@@ -141,8 +142,8 @@ func (s *server) allLeases(ctx context.Context, q *query) (answer, error) {
 	})
 }
 
-// leasePage answers lease4-get-page and lease6-get-page: so many leases behind an address, which need not
-// have one itself.
+// leasePage answers lease4-get-page and lease6-get-page with a limited number of leases after an address.
+// That address need not have a lease.
 func (s *server) leasePage(ctx context.Context, q *query) (answer, error) {
 	if q.arguments == nil {
 		return answer{}, fmt.Errorf("no parameters specified for the %s command", q.name)
@@ -174,7 +175,7 @@ func (s *server) leasePage(ctx context.Context, q *query) (answer, error) {
 	return a, err
 }
 
-// first returns so many leases in places. The zero place is everywhere.
+// first returns up to limit leases in the given prefixes. The zero prefix matches all leases.
 func (s *server) first(ctx context.Context, q *query, limit int, places []netip.Prefix,
 ) iter.Seq2[*adminv1.Lease, error] {
 	return func(yield func(*adminv1.Lease, error) bool) {
@@ -185,7 +186,8 @@ func (s *server) first(ctx context.Context, q *query, limit int, places []netip.
 				req.Subnet = place.String()
 			}
 			for l, err := range s.list(ctx, q, req) {
-				// Where a place is a subnet that delegates prefixes, the API adds those, which lie elsewhere.
+				// For a subnet that delegates prefixes, the API also returns those prefixes, which lie
+				// outside it.
 				if err == nil && place.IsValid() && !place.Contains(firstAddress(l)) {
 					continue
 				}
@@ -200,11 +202,11 @@ func (s *server) first(ctx context.Context, q *query, limit int, places []netip.
 // firstAddress returns the address of a lease, or the first one of its prefix.
 func firstAddress(l *adminv1.Lease) netip.Addr {
 	words, _, _ := strings.Cut(l.GetAddress(), "/")
-	a, _ := netip.ParseAddr(words) // The API has no others.
+	a, _ := netip.ParseAddr(words) // The API returns only valid addresses.
 	return a
 }
 
-// behind returns the prefixes that hold all addresses behind a, ascending.
+// behind returns the prefixes that cover all addresses after a, in ascending order.
 func behind(a netip.Addr) (out []netip.Prefix) {
 	octets := a.AsSlice()
 	for bit := a.BitLen() - 1; bit >= 0; bit-- {
@@ -220,7 +222,7 @@ func behind(a netip.Addr) (out []netip.Prefix) {
 	return out
 }
 
-// leasesByState answers lease4-get-by-state and lease6-get-by-state, which Kea has from 3.1.5 on.
+// leasesByState answers lease4-get-by-state and lease6-get-by-state, which exist since Kea 3.1.5.
 func (s *server) leasesByState(ctx context.Context, q *query) (answer, error) {
 	state, err := q.number("state")
 	if err != nil {
@@ -231,7 +233,7 @@ func (s *server) leasesByState(ctx context.Context, q *query) (answer, error) {
 	case stateAssigned:
 	case stateDeclined:
 		status = adminv1.LeaseStatus_LEASE_STATUS_DECLINED
-	default: // Clients that have gone are not told here, as in the other answers.
+	default: // Ended leases are omitted, as in the other answers.
 		return s.leasesFound(ctx, q, func(func(*adminv1.Lease, error) bool) {})
 	}
 	return s.leasesFound(ctx, q, s.list(ctx, q, &adminv1.ListLeasesRequest{
@@ -239,9 +241,8 @@ func (s *server) leasesByState(ctx context.Context, q *query) (answer, error) {
 	}))
 }
 
-// declined answers with the addresses that clients have found in use. Before there were commands by state,
-// programs asked for them by an empty address of hardware or an empty DUID: Kea takes these out of their
-// leases.
+// declined answers with the declined addresses. Before Kea had the commands by state, programs queried them
+// with an empty hardware address or DUID, because Kea clears these fields in declined leases.
 func (s *server) declined(ctx context.Context, q *query) (answer, error) {
 	state := arguments{"state": float64(stateDeclined)}
 	return s.leasesByState(ctx, &query{name: q.name, v6: q.v6, arguments: state})
@@ -270,7 +271,7 @@ func (s *server) leasesByClientID(ctx context.Context, q *query) (answer, error)
 
 // leasesByDUID answers lease6-get-by-duid.
 func (s *server) leasesByDUID(ctx context.Context, q *query) (answer, error) {
-	if q.arguments["duid"] == "0" { // A DUID of one octet that is zero is Kea's empty one.
+	if q.arguments["duid"] == "0" { // Kea's empty DUID is a single zero octet.
 		return s.declined(ctx, q)
 	}
 	digits, err := q.octets("duid")
@@ -280,8 +281,8 @@ func (s *server) leasesByDUID(ctx context.Context, q *query) (answer, error) {
 	return s.leasesOf(ctx, q, duidOf(digits))
 }
 
-// duidOf returns a client with that DUID, as the admin API has it. People who search try any digits: that
-// they look like an address of hardware is no mistake here.
+// duidOf returns the admin API's name for the client with a DUID. It uses the hex: form, because people
+// search for arbitrary digits, and digits that look like a hardware address must not cause an error.
 func duidOf(digits string) string { return "duid:hex:" + digits }
 
 // leasesOf answers with the leases of a client.
@@ -305,8 +306,8 @@ func (s *server) leasesByHostname(ctx context.Context, q *query) (answer, error)
 	})
 }
 
-// find returns the one lease that arguments name, by its address or by its client in a subnet; nil if there
-// is none.
+// find returns the lease that the arguments identify, by address or by client and subnet, or nil if there is
+// none.
 func (s *server) find(ctx context.Context, q *query) (*adminv1.Lease, error) {
 	if q.arguments == nil {
 		return nil, noArguments
@@ -323,7 +324,7 @@ func (s *server) find(ctx context.Context, q *query) (*adminv1.Lease, error) {
 		return nil, nil
 	}
 	l := resp.GetLease()
-	// An address in a delegated prefix has the lease of that.
+	// For an address inside a delegated prefix, the API returns the lease of the prefix.
 	first, _, isPrefix := strings.Cut(l.GetAddress(), "/")
 	if first != address.String() || isPrefix != (q.arguments["type"] == "IA_PD") || !isKept(l) {
 		return nil, err
@@ -396,7 +397,7 @@ func (s *server) lease(ctx context.Context, q *query) (answer, error) {
 	return answer{Text: q.family() + " lease found.", Arguments: leaseObject(l, known)}, nil
 }
 
-// deleteLease answers lease4-del and lease6-del. As in Kea the address is free at once.
+// deleteLease answers lease4-del and lease6-del. As in Kea, the address is free at once.
 func (s *server) deleteLease(ctx context.Context, q *query) (answer, error) {
 	l, err := s.find(ctx, q)
 	if err != nil {
@@ -411,7 +412,7 @@ func (s *server) deleteLease(ctx context.Context, q *query) (answer, error) {
 	return answer{Text: q.family() + " lease deleted."}, err
 }
 
-// reclaimLeases answers leases-reclaim, which scripts send to free the addresses of clients that have gone.
+// reclaimLeases answers leases-reclaim, which scripts send to free the addresses of expired leases.
 func (s *server) reclaimLeases(context.Context, *query) (answer, error) {
 	return answer{Text: "Nothing to reclaim: each address is free as soon as its booking ends."}, nil
 }

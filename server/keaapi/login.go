@@ -15,28 +15,28 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// loginsMax is how many names with their passwords are remembered.
+// loginsMax is the maximum number of cached logins.
 const loginsMax = 256
 
-// tokenBegins is how every token of the admin API begins.
+// tokenBegins is the prefix of every token of the admin API.
 const tokenBegins = "p67_"
 
-// logins turns names with passwords, which programs for Kea send each time, into tokens of the admin API. It
-// logs in once for many requests: a login is checked slowly on purpose, and costs an entry of the log.
+// logins converts the user names and passwords that Kea clients send with every request into tokens of the
+// admin API. It caches the tokens, because a login is deliberately slow and costs a log entry.
 type logins struct {
 	access adminv1.AccessServiceClient
 
 	mu     sync.Mutex
-	tokens *recent.Map[[sha256.Size]byte, string] // by the hash of the header that it is for
+	tokens *recent.Map[[sha256.Size]byte, string] // by the hash of the Authorization header
 }
 
 func newLogins(access adminv1.AccessServiceClient) *logins {
 	return &logins{access: access, tokens: recent.NewMap[[sha256.Size]byte, string](loginsMax)}
 }
 
-// enter returns the context for calls as the account that a request shows, or that it shows none. A token may
-// also stand where the password does, whatever the name is then. Each time the admin API is asked: it knows
-// who was disabled, or has another password.
+// enter returns a context for calls with the request's credentials, if it has any. A token is also accepted
+// as the password, with any user name. Every request is checked with the admin API, so that a disabled
+// account or a changed password takes effect at once.
 func (l *logins) enter(r *http.Request) (context.Context, error) {
 	said := r.Header.Get("Authorization")
 	name, password, basic := r.BasicAuth()
@@ -66,8 +66,8 @@ func (l *logins) enter(r *http.Request) (context.Context, error) {
 	return l.as(r.Context(), token)
 }
 
-// as returns the context for calls that show a token, if it is worth something. Without one the certificate
-// of the connection counts.
+// as returns a context for calls with a token, and verifies the token. Without a token, the connection's
+// certificate identifies the caller.
 func (l *logins) as(ctx context.Context, token string) (context.Context, error) {
 	if token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", token)

@@ -69,7 +69,8 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// Programs for Kea send the password each time. That is one login, which counts as long as the account does.
+// Kea clients send the password with every request. That causes one login, which stays valid as long as the
+// account.
 func TestLogin_Once(t *testing.T) {
 	n := serve(t)
 	n.withAccount(t, "netbox", adminv1.Role_ROLE_VIEWER)
@@ -80,7 +81,7 @@ func TestLogin_Once(t *testing.T) {
 		}
 	}
 	tokens, err := accounts.ListAPITokens(t.Context(), &adminv1.ListAPITokensRequest{Account: "netbox", Logins: true})
-	if err != nil || len(tokens.GetApiTokens()) != 2 { // That of withAccount is the other.
+	if err != nil || len(tokens.GetApiTokens()) != 2 { // The other token is from withAccount.
 		t.Errorf("got %v, %v; want one login", tokens, err)
 	}
 	_, err = accounts.UpdateAccount(t.Context(), &adminv1.UpdateAccountRequest{

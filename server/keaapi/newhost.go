@@ -12,15 +12,15 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// reserved returns the reservation that the arguments of a new host describe, without its subnet. What it
-// could not keep is refused.
+// reserved returns the reservation that the arguments of a new host describe, without its subnet. It refuses
+// arguments that it cannot store.
 func (q *query) reserved() (*adminv1.Reservation, error) {
 	r := &adminv1.Reservation{}
 	for name := range q.arguments {
 		var err error
 		switch name {
 		case "subnet-id", "option-data", "next-server", "server-hostname", "boot-file-name":
-			// The first is for the caller, the others are for ownSetting.
+			// The caller reads subnet-id, and ownSetting reads the others.
 		case "user-context", "comment": // Nothing depends on them.
 		case "ip-address":
 			r.Address, err = q.text(name)
@@ -45,7 +45,7 @@ func (q *query) reserved() (*adminv1.Reservation, error) {
 	return r, nil
 }
 
-// only returns the element of a list that has one at most.
+// only returns the single element of a list, or "" if the list is empty.
 func (q *query) only(name string) (string, error) {
 	list, ok := q.arguments[name].([]any)
 	switch {
@@ -76,7 +76,8 @@ func (q *query) identify(r *adminv1.Reservation, name string) error {
 	return err
 }
 
-// ownSetting returns a setting of a new host that its subnet does not have as well; empty if there is none.
+// ownSetting returns the name of a setting in which a new host differs from its subnet, or "" if there is
+// none.
 func (s *server) ownSetting(ctx context.Context, q *query, subnet string) (string, error) {
 	set := &adminv1.EffectiveSettings{}
 	if subnet != globalSubnet {
@@ -105,8 +106,8 @@ func (s *server) ownSetting(ctx context.Context, q *query, subnet string) (strin
 	return "", nil
 }
 
-// updateReservation answers reservation-update of later releases of Kea: the host with the identifier is from
-// then on as the arguments say. Settings of its own are changed by deleting it and adding it again.
+// updateReservation answers reservation-update of later Kea releases: it replaces the host that has the given
+// identifier. To change a host's own settings, the caller has to delete it and add it again.
 func (s *server) updateReservation(ctx context.Context, q *query) (answer, error) {
 	said, r, in, err := s.saidReservation(ctx, q)
 	if err != nil {
@@ -145,5 +146,5 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 	return answer{Text: "Host updated."}, err
 }
 
-// plain returns the value of an option without blanks, which mean nothing beside commas.
+// plain returns the value of an option without spaces, which are insignificant next to commas.
 func plain(v any) string { return strings.ReplaceAll(fmt.Sprint(v), " ", "") }

@@ -7,29 +7,29 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// numbers are those by which Kea's commands name subnets, in one revision of the configuration.
+// numbers maps between subnets and their Kea subnet IDs, for one revision of the configuration.
 type numbers struct {
 	revision uint64
 	ids      map[string]uint32 // by prefix
 	prefixes map[subnetKey]string
 }
 
-// subnetKey is a number with the version of IP: Kea numbers the subnets of each by themselves.
+// subnetKey is a subnet ID with its IP version, because Kea numbers IPv4 and IPv6 subnets separately.
 type subnetKey struct {
 	v6 bool
 	id uint32
 }
 
-// of returns the number of the subnet with a prefix; 0, which is no subnet, if there is none.
+// of returns the ID of the subnet with a prefix, or 0 if there is no such subnet.
 func (n *numbers) of(prefix string) uint32 { return n.ids[prefix] }
 
-// numbering remembers the numbers: most commands tell some, and few change them.
+// numbering caches the subnet IDs, which most commands need and which rarely change.
 type numbering struct {
 	mu   sync.Mutex
 	last *numbers // nil at first
 }
 
-// numbers returns the numbers that subnets have now.
+// numbers returns the current subnet IDs.
 func (s *server) numbers(ctx context.Context) (*numbers, error) {
 	now, err := s.subnets.ListSubnets(ctx, &adminv1.ListSubnetsRequest{PageSize: 1})
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// number gives the subnets of the sample cluster the numbers that they had in Kea.
+// number gives the subnets of the sample cluster the IDs that they had in Kea.
 func (n *node) number(t *testing.T, ids map[string]string) {
 	t.Helper()
 	configs := adminv1.NewConfigServiceClient(n.root)
@@ -28,7 +28,8 @@ func (n *node) number(t *testing.T, ids map[string]string) {
 	}
 }
 
-// Every command takes and gives the number that the configuration has for a subnet. One of IPv6 may have the same.
+// Every command accepts and returns the configured subnet ID. An IPv6 subnet may have the same ID as an IPv4
+// subnet.
 func TestNumbers_FromTheConfiguration(t *testing.T) {
 	n := serve(t)
 	const before = `"subnet-id":172195840`

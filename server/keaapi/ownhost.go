@@ -19,11 +19,12 @@ import (
 	"port67/storage/configfile"
 )
 
-// editsMax is how often a reservation is written into the configuration while others change it, too.
+// editsMax is the maximum number of attempts to write a reservation into the configuration when others change
+// it concurrently.
 const editsMax = 5
 
-// configure writes a reservation with settings of its own into the configuration, which alone has room for
-// them. They are understood as when a configuration of Kea is imported.
+// configure writes a reservation with its own settings into the configuration, which is the only place that
+// can store them. The settings are converted as in an import of a Kea configuration.
 func (s *server) configure(ctx context.Context, q *query, subnet string) error {
 	made, err := q.imported(subnet)
 	if err != nil {
@@ -84,7 +85,7 @@ func (q *query) imported(subnet string) (*config.Reservation, error) {
 	return &in.Config.Subnets[0].Reservations[0], nil
 }
 
-// withReservation returns the text of a configuration with one more reservation in a subnet.
+// withReservation returns the text of a configuration with a reservation added to a subnet.
 func withReservation(text, subnet string, made *config.Reservation) (string, error) {
 	old, problems := configfile.Decode("the active configuration", []byte(text))
 	updated, _ := configfile.Decode("", []byte(text)) // A copy.
@@ -100,15 +101,15 @@ func withReservation(text, subnet string, made *config.Reservation) (string, err
 	return configfile.Edit{Subnet: i, Index: len(*list) - 1, Kind: configfile.Add}.Rewrite(text, old, updated)
 }
 
-// configured is what reservations in the configuration say of booting, which the admin API does not tell. It
-// is read once for each revision.
+// configured caches the boot settings of the reservations in the configuration, which the admin API does not
+// return. They are read once per revision.
 type configured struct {
 	mu       sync.Mutex
 	revision uint64
 	boot     map[string]*config.Settings // by address
 }
 
-// bootOf returns what machines with a reserved address boot, as far as reservations say so.
+// bootOf returns the boot settings of reservations by reserved address.
 func (s *server) bootOf(ctx context.Context) (map[string]*config.Settings, error) {
 	now, err := s.configs.GetConfig(ctx, &adminv1.GetConfigRequest{Stale: true})
 	if err != nil {

@@ -13,22 +13,23 @@ import (
 	"port67/storage/config"
 )
 
-// globalSubnet is what the admin API calls the place of reservations that are in no subnet.
+// globalSubnet is the admin API's subnet name for reservations that belong to no subnet.
 const globalSubnet = "global"
 
-// host is a reservation as Kea has it: for one identifier. One of ours that names several is as many hosts.
+// host is a reservation in Kea's model, which has exactly one identifier. A reservation with several
+// identifiers becomes several hosts.
 type host struct {
 	*adminv1.Reservation
-	kind   string           // of the identifier, as Kea calls it
-	digits string           // its octets
-	key    string           // by which the admin API knows the reservation
+	kind   string           // Kea's name for the identifier type
+	digits string           // the identifier in hexadecimal
+	key    string           // the reservation's key in the admin API
 	alone  bool             // whether the reservation has no other identifier
-	boot   *config.Settings // nil if it says nothing of booting
-	subnet uint32           // its number; 0 stands for none
+	boot   *config.Settings // nil if the reservation has no boot settings
+	subnet uint32           // subnet ID; 0 for a global reservation
 }
 
-// hosts returns the reservations of one version of IP, in a subnet or everywhere. Kea has none for what only
-// a class or several words of a relay agent say.
+// hosts returns the reservations of one IP version, in one subnet or in all. It omits reservations that match
+// only by class or by several relay agent sub-options, because Kea cannot express them.
 func (s *server) hosts(ctx context.Context, v6 bool, subnet string) (out []host, err error) {
 	req := &adminv1.ListReservationsRequest{Subnet: subnet, PageSize: pageMax}
 	for more := true; more; more = req.PageToken != "" {
@@ -55,9 +56,10 @@ func (s *server) hosts(ctx context.Context, v6 bool, subnet string) (out []host,
 	return out, nil
 }
 
-// hostsOf returns what a reservation is for Kea, none if it is for the other version of IP.
+// hostsOf converts a reservation into Kea hosts. It returns none if the reservation is for the other IP
+// version.
 func hostsOf(r *adminv1.Reservation, v6 bool) (out []host) {
-	// One that is for clients on any link and has no address is for both versions.
+	// A global reservation without an address applies to both versions.
 	place := r.GetSubnet() + r.GetAddress() + r.GetPrefix()
 	if place != globalSubnet && isIPv6(place) != v6 {
 		return nil
@@ -86,7 +88,7 @@ func hostsOf(r *adminv1.Reservation, v6 bool) (out []host) {
 	return out
 }
 
-// object returns a host as it stands in Kea's configuration.
+// object returns a host in the form of Kea's configuration.
 func (h *host) object(v6 bool) object {
 	o := object{
 		h.kind: strings.ToUpper(h.digits), "hostname": h.GetHostname(), "client-classes": orNone(nil),
@@ -122,7 +124,7 @@ func (h *host) object(v6 bool) object {
 	return o
 }
 
-// bySubnet returns hosts as they stand in their subnets, by the numbers of these.
+// bySubnet groups the objects of hosts by subnet ID.
 func bySubnet(hosts []host, v6 bool) map[uint32][]object {
 	out := make(map[uint32][]object)
 	for i := range hosts {
@@ -132,14 +134,14 @@ func bySubnet(hosts []host, v6 bool) map[uint32][]object {
 	return out
 }
 
-// hostAlone returns a host as it is told by itself, with its subnet.
+// hostAlone returns a host as a standalone object, which includes its subnet ID.
 func (q *query) hostAlone(h *host) object {
 	o := h.object(q.v6)
 	o["subnet-id"] = h.subnet
 	return o
 }
 
-// hostsFound is the answer with those of hosts that are wanted.
+// hostsFound returns an answer with the wanted hosts.
 func hostsFound(q *query, hosts []host, err error, wanted func(*host) bool) (answer, error) {
 	list := []object{}
 	for i := range hosts {
@@ -151,7 +153,7 @@ func hostsFound(q *query, hosts []host, err error, wanted func(*host) bool) (ans
 	return found(len(list), text, object{"hosts": list}), err
 }
 
-// scope returns where the argument subnet-id says that a reservation is, as the admin API has it.
+// scope converts the argument subnet-id into the admin API's subnet name.
 func (s *server) scope(ctx context.Context, q *query) (string, error) {
 	if id, err := q.number("subnet-id"); err == nil && id == 0 {
 		return globalSubnet, nil
@@ -160,7 +162,7 @@ func (s *server) scope(ctx context.Context, q *query) (string, error) {
 	return sub.GetPrefix(), err
 }
 
-// hostsNamed returns the hosts in the subnet of the argument subnet-id, which may be left out.
+// hostsNamed returns the hosts in the subnet of the optional argument subnet-id, or all hosts.
 func (s *server) hostsNamed(ctx context.Context, q *query) ([]host, error) {
 	if !q.has("subnet-id") {
 		return s.hosts(ctx, q.v6, "")
@@ -185,9 +187,10 @@ func (s *server) reservationsOfSubnet(ctx context.Context, q *query) (answer, er
 	return hostsFound(q, hosts, err, func(*host) bool { return true })
 }
 
-// reservationPage answers reservation-get-page. A host's number is its place in the list. Of Kea's sources, 0
-// is its configuration, and programs change only what they find in others, its databases. Here all hosts are
-// told in the configuration and can be changed, so each source has all, and none follows another.
+// reservationPage answers reservation-get-page. A host's number is its index in the list. In Kea, source 0 is
+// the configuration, and programs change only the hosts in the other sources, its databases. Here every host
+// appears in the configuration and can be changed, so each source has all hosts, and paging never moves to
+// another source.
 func (s *server) reservationPage(ctx context.Context, q *query) (answer, error) {
 	if q.arguments == nil {
 		return answer{}, noArguments
@@ -249,7 +252,7 @@ func (s *server) reservationsByID(ctx context.Context, q *query) (answer, error)
 	return hostsFound(q, hosts, err, is)
 }
 
-// identifier returns what is true for hosts with the identifier in the arguments.
+// identifier returns a predicate for hosts with the identifier in the arguments.
 func (q *query) identifier() (func(*host) bool, error) {
 	kind, err := q.text("identifier-type")
 	if err != nil {
@@ -262,7 +265,7 @@ func (q *query) identifier() (func(*host) bool, error) {
 	return func(h *host) bool { return h.kind == kind && h.digits == digits }, nil
 }
 
-// findHost returns the host that the arguments name in a subnet, by its address or its identifier; nil if
+// findHost returns the host that the arguments identify in a subnet, by address or identifier, or nil if
 // there is none.
 func (s *server) findHost(ctx context.Context, q *query) (*host, error) {
 	if q.arguments == nil {
@@ -321,10 +324,11 @@ func (s *server) deleteReservation(ctx context.Context, q *query) (answer, error
 	return answer{Text: "Host deleted."}, err
 }
 
-// hostAdded is what Kea says when it has a new reservation.
+// hostAdded is Kea's text for a new reservation.
 const hostAdded = "Host added."
 
-// saidReservation returns what a command says of one reservation, and the subnet that it is in.
+// saidReservation parses the argument reservation. It returns its fields as a query, the reservation, and its
+// subnet.
 func (s *server) saidReservation(ctx context.Context, q *query,
 ) (said *query, r *adminv1.Reservation, in string, err error) {
 	fields, ok := q.arguments["reservation"].(object)

@@ -18,8 +18,8 @@ func (a answer) words(t *testing.T) string {
 	return string(b)
 }
 
-// The library of Kea with these commands is not in Debian: what is wanted here is from its source and its
-// manual.
+// Debian does not ship Kea's hook library for these commands, so the expected answers come from its source
+// and manual.
 func TestReservations(t *testing.T) {
 	n := serve(t)
 	const subnet = `"subnet-id":172195840`
@@ -83,7 +83,7 @@ func TestReservations(t *testing.T) {
 	}
 }
 
-// A reservation of several devices is one host for each of them, and goes with its address only.
+// A reservation for several devices appears as one host per device, and can be deleted only by its address.
 func TestReservations_OfSeveralDevices(t *testing.T) {
 	n := serve(t)
 	_, err := adminv1.NewReservationServiceClient(n.root).CreateReservation(t.Context(),
@@ -107,7 +107,7 @@ func TestReservations_OfSeveralDevices(t *testing.T) {
 	}
 }
 
-// What a reservation has for itself alone goes into the configuration, and is told as it was said.
+// A reservation's own settings are stored in the configuration, and are returned as they were given.
 func TestReservations_SettingsOfTheirOwn(t *testing.T) {
 	n := serve(t)
 	const subnet = `"subnet-id":172195840`

@@ -11,14 +11,14 @@ import (
 	"port67/server/outcome"
 )
 
-// usage is how full a subnet is.
+// usage holds the utilisation of a subnet.
 type usage struct {
 	id                        uint32
 	total, assigned, declined int64 // addresses
 	prefixes, delegated       int64
 }
 
-// usageOf counts for one subnet.
+// usageOf returns the utilisation of one subnet.
 func usageOf(sub *adminv1.Subnet) usage {
 	of := sub.GetUsage()
 	u := usage{
@@ -34,8 +34,8 @@ func usageOf(sub *adminv1.Subnet) usage {
 	return u
 }
 
-// poolFigures adds those of the pools of a subnet, by the names that Kea has for them from 2.4 on. As in
-// config-get, the pool-id of a pool is its place among those of its kind.
+// poolFigures adds the statistics of a subnet's pools, under the names that Kea uses since 2.4. As in
+// config-get, a pool-id is the pool's index among the pools of its kind.
 func poolFigures(figures map[string]int64, sub *adminv1.Subnet) {
 	places := map[string]int{}
 	for _, p := range sub.GetPools() {
@@ -58,14 +58,14 @@ func poolFigures(figures map[string]int64, sub *adminv1.Subnet) {
 	}
 }
 
-// countOf returns a number that is no greater than those that Kea tells.
+// countOf caps n at the largest number that Kea reports.
 func countOf(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
 
-// stamp is how Kea writes a time.
+// stamp formats a time as Kea does.
 func stamp(t time.Time) string { return t.Format("2006-01-02 15:04:05.000000") }
 
-// leaseStatistics answers stat-lease4-get and stat-lease6-get. Nobody counts the addresses that were ever
-// assigned: those that are now stand there as well.
+// leaseStatistics answers stat-lease4-get and stat-lease6-get. The cluster has no cumulative count of
+// assigned addresses, so those columns repeat the current count.
 func (s *server) leaseStatistics(ctx context.Context, q *query) (answer, error) {
 	which, err := q.selection()
 	if err != nil {
@@ -109,11 +109,11 @@ func (s *server) leaseStatistics(ctx context.Context, q *query) (answer, error) 
 	}, nil
 }
 
-// selection is the subnets that statistics are asked for: those with numbers from first to last.
+// selection is the range of subnet IDs, from first to last, for which statistics are requested.
 type selection struct {
 	first, last uint32
-	words       string // for it, in Kea's answers
-	missing     string // what Kea says if there are none
+	words       string // describes the selection in Kea's answers
+	missing     string // Kea's text if no subnet matches
 }
 
 // selection returns what the arguments select.
@@ -142,12 +142,12 @@ func (s *server) statistics(ctx context.Context, q *query) (answer, error) {
 	figures, err := s.figures(ctx, q)
 	now, said := stamp(time.Now()), object{}
 	for name, n := range figures {
-		said[name] = [][]any{{n, now}} // Kea tells earlier values as well, which nobody keeps here.
+		said[name] = [][]any{{n, now}} // Kea also reports earlier samples, which are not kept here.
 	}
 	return answer{Arguments: said}, err
 }
 
-// statistic answers statistic-get. As Kea does, it tells nothing of a figure that there is not.
+// statistic answers statistic-get. As in Kea, an unknown name yields an empty answer.
 func (s *server) statistic(ctx context.Context, q *query) (answer, error) {
 	name, err := q.text("name")
 	if err != nil {
@@ -161,8 +161,8 @@ func (s *server) statistic(ctx context.Context, q *query) (answer, error) {
 	return answer{Arguments: said}, err
 }
 
-// figures returns what there is of Kea's figures, by their names: messages, which this node counts since its
-// start, and how full the subnets are.
+// figures returns the supported Kea statistics by name: this node's message counts since its start, and the
+// utilisation of the subnets.
 func (s *server) figures(ctx context.Context, q *query) (map[string]int64, error) {
 	all, err := s.subnetsOf(ctx, q.v6)
 	if err != nil {
@@ -181,7 +181,7 @@ func (s *server) figures(ctx context.Context, q *query) (map[string]int64, error
 		figures["declined-addresses"] += u.declined
 		if !q.v6 {
 			of("total-addresses", u.total)
-			of("assigned-addresses", u.assigned+u.declined) // Here Kea counts these as well.
+			of("assigned-addresses", u.assigned+u.declined) // Kea includes declined addresses here.
 			of("cumulative-assigned-addresses", u.assigned)
 			continue
 		}
@@ -195,8 +195,8 @@ func (s *server) figures(ctx context.Context, q *query) (map[string]int64, error
 	return figures, nil
 }
 
-// figureNames returns Kea's names for messages of one version of IP: by our types of what clients send, and
-// by what outcome.ReplyOf says of the answers.
+// figureNames returns Kea's statistic names for one IP version. received is keyed by our message types, and
+// sent by the results of outcome.ReplyOf.
 func figureNames(v6 bool) (received, sent map[string]string) {
 	if v6 {
 		return map[string]string{
@@ -215,7 +215,7 @@ func figureNames(v6 bool) (received, sent map[string]string) {
 		}
 }
 
-// messages counts the messages of one version of IP under the names that Kea has for them.
+// messages counts the messages of one IP version under Kea's statistic names.
 func messages(v6 bool, traffic []*adminv1.Traffic) map[string]int64 {
 	all := "pkt4"
 	if v6 {

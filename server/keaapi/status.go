@@ -8,13 +8,13 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// keaVersion is the release of Kea whose answers these are. Programs decide by it what they can expect.
+// keaVersion is the Kea release whose answers this package imitates. Programs use it to detect features.
 const keaVersion = "2.2.0"
 
 // version answers version-get.
 func (s *server) version(ctx context.Context, _ *query) (answer, error) { return s.agentVersion(ctx) }
 
-// agentVersion answers it for the Control Agent.
+// agentVersion answers version-get for the Control Agent.
 func (s *server) agentVersion(ctx context.Context) (answer, error) {
 	node, err := s.cluster.GetNode(ctx, &adminv1.GetNodeRequest{})
 	own := "Port67 " + node.GetNode().GetVersion() + ", compatible with this release of Kea"
@@ -38,7 +38,7 @@ func (s *server) status(ctx context.Context, _ *query) (answer, error) {
 	return a, err
 }
 
-// agentStatus answers it for the Control Agent. A new configuration is no new beginning here.
+// agentStatus answers status-get for the Control Agent. A configuration change does not count as a reload.
 func (s *server) agentStatus(context.Context) (answer, error) {
 	uptime := int64(time.Since(s.started) / time.Second)
 	return answer{Arguments: object{"pid": os.Getpid(), "uptime": uptime, "reload": uptime}}, nil

@@ -14,10 +14,10 @@ import (
 	"port67/storage/config"
 )
 
-// isIPv6 says of an address or a prefix in words which version of IP it is of.
+// isIPv6 reports whether an address or prefix in text form is IPv6.
 func isIPv6(words string) bool { return strings.Contains(words, ":") }
 
-// subnetsOf returns the subnets of one version of IP by ascending prefix.
+// subnetsOf returns the subnets of one IP version, sorted by prefix.
 func (s *server) subnetsOf(ctx context.Context, v6 bool) (out []*adminv1.Subnet, err error) {
 	req := &adminv1.ListSubnetsRequest{}
 	for {
@@ -36,7 +36,7 @@ func (s *server) subnetsOf(ctx context.Context, v6 bool) (out []*adminv1.Subnet,
 	}
 }
 
-// subnetAt returns the subnet with a prefix, nil if there is none.
+// subnetAt returns the subnet with a prefix, or nil if there is none.
 func (s *server) subnetAt(ctx context.Context, prefix string) (*adminv1.Subnet, error) {
 	resp, err := s.subnets.GetSubnet(ctx, &adminv1.GetSubnetRequest{Prefix: prefix})
 	if code := status.Code(err); code == codes.NotFound || code == codes.InvalidArgument {
@@ -45,7 +45,7 @@ func (s *server) subnetAt(ctx context.Context, prefix string) (*adminv1.Subnet, 
 	return resp.GetSubnet(), err
 }
 
-// subnetOf returns the subnet with a number, nil if there is none.
+// subnetOf returns the subnet with a Kea ID, or nil if there is none.
 func (s *server) subnetOf(ctx context.Context, q *query, id uint32) (*adminv1.Subnet, error) {
 	known, err := s.numbers(ctx)
 	if err != nil {
@@ -72,7 +72,7 @@ func (s *server) subnetNamed(ctx context.Context, q *query) (*adminv1.Subnet, er
 	return sub, err
 }
 
-// subnetWord is how Kea calls subnets of the version of IP.
+// subnetWord returns Kea's key for subnets of the query's IP version.
 func (q *query) subnetWord() string {
 	if q.v6 {
 		return "subnet6"
@@ -144,7 +144,7 @@ func (s *server) subnet(ctx context.Context, q *query) (answer, error) {
 	}, nil
 }
 
-// firstOf returns the first of list that is wanted, the zero value if none is.
+// firstOf returns the first wanted element of list, or the zero value.
 func firstOf[T any](list []T, wanted func(T) bool) (none T) {
 	for _, v := range list {
 		if wanted(v) {
@@ -154,8 +154,8 @@ func firstOf[T any](list []T, wanted func(T) bool) (none T) {
 	return none
 }
 
-// rangeOf writes a pool of addresses with its first and its last one. Kea does so unless the pool is a
-// prefix; programs that look for the hyphen get one here in any case.
+// rangeOf formats an address pool as first-last. Kea does so unless the pool is a prefix. Here the format is
+// always used, for programs that expect the hyphen.
 func rangeOf(pool string) string {
 	if p, err := netip.ParsePrefix(pool); err == nil {
 		return p.Addr().String() + "-" + config.LastAddr(p).String()
