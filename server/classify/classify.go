@@ -1,9 +1,9 @@
-// Package classify finds the classes that a client is in: it compiles the expressions of a configuration's
-// classes once, and evaluates them for a message, as far as the configuration uses them.
+// Package classify determines the classes of a client. It compiles the class expressions of a configuration
+// once, and evaluates those that the configuration uses for each message.
 //
-// Read this file first, then words.go and words6.go, which have the vocabulary of the expressions;
-// docs/operations/classes.md is the same for administrators. It is the only package that knows the library
-// for expressions (CEL).
+// Read this file first, then words.go and words6.go, which define the vocabulary of the expressions;
+// docs/operations/classes.md describes it for administrators. No other package uses the expression library
+// (CEL).
 //
 // This package is a codec.
 package classify
@@ -21,25 +21,25 @@ import (
 	"port67/storage/option"
 )
 
-// Packet is what expressions may read of a client's message.
+// Packet holds the parts of a client's message that expressions can read.
 type Packet struct {
 	Type                           string // DISCOVER, REQUEST, DECLINE, RELEASE, INFORM or BOOTP
 	HType, HLen, Hops              uint8
 	XID                            uint32
 	Secs, Flags                    uint16
-	CIAddr, GIAddr, Source, Target netip.Addr // an invalid one reads as 0.0.0.0
-	CHAddr                         []byte     // as many octets as HLen says
+	CIAddr, GIAddr, Source, Target netip.Addr // an invalid address reads as 0.0.0.0
+	CHAddr                         []byte     // HLen octets
 	Interface                      string
 	Relayed                        bool
 	RelayInfo                      []byte        // option 82; empty if there is none
-	Options                        Options       // all others
-	Now                            config.Moment // when the message is judged
-	// IPv6 returns what only DHCPv6 has, and is asked only if a class reads it; nil for messages of DHCPv4. What
-	// both have stands above, in the form that DHCPv4 has for it.
+	Options                        Options       // all other options
+	Now                            config.Moment // time of the evaluation
+	// IPv6 returns the DHCPv6-only parts, and is called only if a class reads them. It is nil for DHCPv4
+	// messages. The parts that both protocols have are in the fields above, in their DHCPv4 form.
 	IPv6 func() *Packet6
 }
 
-// get returns the value of an option and whether it is there.
+// get returns the value of an option and whether it is present.
 func (p *Packet) get(code uint8) ([]byte, bool) {
 	if code == optRelayInfo {
 		return p.RelayInfo, len(p.RelayInfo) > 0
@@ -47,45 +47,45 @@ func (p *Packet) get(code uint8) ([]byte, bool) {
 	return p.Options.Get(code)
 }
 
-// Options are the options of a message, their pieces joined (RFC 3396).
+// Options gives access to the options of a message, with split options concatenated (RFC 3396).
 type Options interface {
-	// Get returns the value of an option and whether it was there.
+	// Get returns the value of an option and whether it is present.
 	Get(code uint8) ([]byte, bool)
 }
 
-// Set is the classes of one configuration, ready to be evaluated. It is immutable.
+// Set holds the compiled classes of one configuration. It is immutable.
 type Set struct {
 	named       []named
 	classes     []class
 	byName      map[string]int
 	definitions *option.Definitions
-	templates   []int             // into classes: those of whose values reserved knows some
-	reserved    func(string) bool // says whether a reservation is for a class
+	templates   []int             // indexes into classes of the templates that reservations use
+	reserved    func(string) bool // reports whether a reservation exists for a class
 }
 
-// class is a class of the file with its expression.
+// class is a configured class with its compiled expression.
 type class struct {
 	name     string
 	template bool
-	program  cel.Program // nil: it could not be compiled, or is a value of a template
+	program  cel.Program // nil if compilation failed, or if the class is a value of a template
 }
 
-// named is a class that decides about something.
+// named is a class that the configuration uses.
 type named struct {
 	name      string
 	readyMade bool
-	index     int    // into Set.classes: of the class, or of the template that it is a value of
-	value     string // of that template
-	// values says that every value of the template decides: each has a limit.
+	index     int    // into Set.classes: the class, or the template of which it is a value
+	value     string // the template's value
+	// values is true if every value of the template matters, because each has a limit.
 	values bool
-	// dated are the classes that hold for everybody, before at or from it on.
+	// dated marks a class that contains all clients, either before the moment at or from then on.
 	dated, before bool
 	at            config.Moment
 }
 
-// New compiles the expressions of c. A class whose expression cannot be compiled is told of as a problem, and
-// the clients' lists of classes then say of it that it is undecided. That does not happen to a configuration
-// that was checked by the same release.
+// New compiles the expressions of c. An expression that does not compile is returned as a problem, and its
+// class appears as undecided in the class lists of clients. This cannot happen if the same release has
+// checked the configuration.
 func New(c *config.Compiled) (*Set, []config.Problem) {
 	s := &Set{byName: make(map[string]int), definitions: c.Config.Definitions()}
 	var problems []config.Problem
@@ -112,8 +112,8 @@ func New(c *config.Compiled) (*Set, []config.Problem) {
 	return s, problems
 }
 
-// Check returns what is wrong with the expressions of c, in the order of the file, or nothing. What Validate
-// finds is not repeated.
+// Check returns the problems of the expressions in c, in file order. It does not repeat the problems that
+// Validate finds.
 func Check(c *config.Config) []config.Problem {
 	if len(c.Classes) == 0 {
 		return nil
@@ -121,12 +121,12 @@ func Check(c *config.Config) []config.Problem {
 	return new(Set).compile(c)
 }
 
-// Accept returns everything that is wrong with a configuration beyond what Validate finds: expressions that
-// do not compile, and what contradicts itself. Whoever takes a configuration from people passes it to the
-// reader of the file, so that all take and refuse the same.
+// Accept returns all problems of a configuration that Validate does not find: expressions that do not
+// compile, and contradictions. Every program that reads a user's configuration passes Accept to the file
+// decoder, so that all programs accept the same files.
 func Accept(c *config.Config) []config.Problem { return append(Check(c), c.Contradictions()...) }
 
-// compile fills in the classes of c, and returns what is wrong with them.
+// compile compiles the classes of c into s and returns their problems.
 func (s *Set) compile(c *config.Config) []config.Problem {
 	s.byName = make(map[string]int, len(c.Classes))
 	s.definitions = c.Definitions()
@@ -155,11 +155,11 @@ func (s *Set) compile(c *config.Config) []config.Problem {
 	return problems
 }
 
-// Of returns the names of the classes that the sender of p is in, of those that the configuration uses, in
-// its order; known says whether it has a reservation on its link. A test that fails is false: errors says
-// which did and why. p is not kept.
+// Of returns the classes of the sender of p, among those that the configuration uses and in its order. known
+// is true if the sender has a reservation on its link. A test that fails counts as false and is reported in
+// errors. Of keeps no reference to p.
 //
-// The evaluation is bounded: expressions have no loops, and each may cost so much only (costMax).
+// The evaluation is bounded: expressions have no loops, and each has a cost limit (costMax).
 func (s *Set) Of(p *Packet, known bool) (names []string, errors []error) {
 	if len(s.named)+len(s.templates) == 0 {
 		return nil, nil
@@ -195,8 +195,8 @@ func (s *Set) Of(p *Packet, known bool) (names []string, errors []error) {
 	return names, e.errors
 }
 
-// withValue appends the class of a value that a template made, unless it decides by itself: then it has its
-// own place.
+// withValue appends the class for a template's value, unless the configuration names that class, in which
+// case Of appends it separately.
 func (s *Set) withValue(names []string, template, value string) []string {
 	name, ok := config.ClassOfValue(template, value)
 	if !ok || slices.ContainsFunc(s.named, func(n named) bool { return n.name == name }) {
@@ -205,7 +205,7 @@ func (s *Set) withValue(names []string, template, value string) []string {
 	return append(names, name)
 }
 
-// made returns the class of the value that template i makes, if it makes one.
+// made returns the class for the value that template i yields, if it yields one.
 func (e *evaluation) made(i int) (string, bool) {
 	if !e.in(i, "") {
 		return "", false
@@ -213,35 +213,36 @@ func (e *evaluation) made(i int) (string, bool) {
 	return config.ClassOfValue(e.set.classes[i].name, e.done[i].value)
 }
 
-// undecided says whether nobody can tell who is in the class, because it was not compiled.
+// undecided reports whether membership in the class is unknown, because the class was not compiled.
 func (c *class) undecided(n *named) bool { return c.program == nil && (n.value == "" || c.template) }
 
-// evaluation is the classes of one message, as far as somebody asked for them.
+// evaluation evaluates the classes of one message on demand, and caches the results.
 type evaluation struct {
 	set     *Set
 	packet  *Packet
 	packet6 *Packet6 // nil until an expression reads it
 	known   bool
-	done    []verdict // by index of the class; nil until the first is evaluated
+	done    []verdict // by class index; nil until the first class is evaluated
 	errors  []error
-	absent  bool // the present expression looks at an option that the message does not have
+	absent  bool // the current expression has read an option that the message lacks
 }
 
-// verdict is what came of one expression.
+// verdict is the result of one expression.
 type verdict struct {
 	judged bool
 	in     bool
-	value  string // that the template made
+	value  string // the value of a template
 }
 
-// in says whether the client is in class i, or in that of a value if i is a template and value not empty.
+// in reports whether the client is in class i. If i is a template and value is not empty, the template must
+// also yield that value.
 func (e *evaluation) in(i int, value string) bool {
 	if e.done == nil {
 		e.done = make([]verdict, len(e.set.classes))
 	}
 	v := &e.done[i]
 	if !v.judged {
-		v.judged = true // Before: no class can ask for itself.
+		v.judged = true // Set first, so that a class cannot recurse into itself.
 		in, made, err := e.judge(&e.set.classes[i])
 		if err != nil {
 			e.errors = append(e.errors, fmt.Errorf("class %s: %w", e.set.classes[i].name, err))
@@ -251,16 +252,16 @@ func (e *evaluation) in(i int, value string) bool {
 	return v.in && (value == "" || v.value == value)
 }
 
-// noOverload is what the library says when a function gets a value of a type that it does not take.
+// noOverload is the library's error text for an argument of the wrong type.
 const noOverload = "no such overload"
 
-// judge evaluates the expression of c. One that fails at an option which is not there is no failure: most
-// messages do not have the options that classes are made of.
+// judge evaluates the expression of c. A type error caused by an absent option counts as false and is not
+// reported, because most messages lack the options that classes test.
 func (e *evaluation) judge(c *class) (in bool, value string, err error) {
 	if c.program == nil {
 		return false, "", nil
 	}
-	outer := e.absent // One expression may ask for the class of another.
+	outer := e.absent // Evaluations nest when an expression calls member.
 	e.absent = false
 	result, _, err := c.program.Eval(e)
 	absent := e.absent
@@ -289,7 +290,7 @@ func (e *evaluation) judge(c *class) (in bool, value string, err error) {
 		}
 		return true, string(r), nil
 	case types.Null:
-		return false, "", nil // An option that is not there.
+		return false, "", nil // The option is absent.
 	}
 	want := "true or false"
 	if c.template {
@@ -298,7 +299,7 @@ func (e *evaluation) judge(c *class) (in bool, value string, err error) {
 	return false, "", fmt.Errorf("the result is of type %s, but must be %s", result.Type().TypeName(), want)
 }
 
-// member says whether the client is in the class of that name; the compiler has seen to it that there is one.
+// member reports whether the client is in the named class. The compiler has verified that the class exists.
 func (e *evaluation) member(name string) bool {
 	if i, ok := e.set.byName[name]; ok && e.set.classes[i].program != nil {
 		return e.in(i, "")

@@ -12,12 +12,12 @@ import (
 	"port67/storage/config"
 )
 
-// options are the options of a message by code.
+// options holds the options of a message by code.
 type options map[uint8][]byte
 
 func (o options) Get(code uint8) ([]byte, bool) { b, ok := o[code]; return b, ok }
 
-// packet is a relayed DISCOVER with something in every field.
+// packet returns a relayed DISCOVER with every field set.
 func packet() *Packet {
 	return &Packet{
 		Type: "DISCOVER", HType: 1, HLen: 6, Hops: 1, XID: 0xfedcba98, Secs: 3, Flags: 0x8000,
@@ -35,7 +35,7 @@ func packet() *Packet {
 	}
 }
 
-// one is a configuration with class "it", which a guard names.
+// one returns a configuration with the class "it", which a guard uses.
 func one(class config.Class) *config.Config {
 	c := &config.Config{Classes: []config.Class{class}, Deny: []string{class.Name}}
 	c.OptionDefinitions = []config.OptionDefinition{{Name: "acme", Code: 242, Type: []string{"empty"}}}
@@ -55,7 +55,7 @@ func compile(t testing.TB, c *config.Config) *Set {
 	return s
 }
 
-// Every word of the vocabulary: the expression is true for packet().
+// Each expression tests a part of the vocabulary, and is true for packet().
 func TestWords(t *testing.T) {
 	for _, test := range []string{
 		// Options by name and by number, typed by the registry.
@@ -70,7 +70,7 @@ func TestWords(t *testing.T) {
 		`pkt.option("dhcp-client-identifier") == b"\001\002g\000\000\000\257"`,
 		`pkt.option("domain-search") == ["a.org"] || pkt.option("domain-search") == b"\001a\003org\000"`,
 		`pkt.option("static-routes") == ["10.0.0.1 10.0.0.2"]`,
-		`pkt.option("merit-dump") == "\u00ffa"`, // no UTF-8
+		`pkt.option("merit-dump") == "\u00ffa"`, // not UTF-8
 		`pkt.option("acme") == true`,
 		`pkt.option("time-offset") == null && pkt.option(200) == null`,
 		`pkt.option("time-offset") != 7`,
@@ -78,11 +78,11 @@ func TestWords(t *testing.T) {
 		`pkt.raw("dhcp-requested-address") == b"\012\103\000\143" && pkt.raw(50).size() == 4`,
 		`pkt.raw(82).size() == 20 && pkt.has(82) && pkt.raw("time-offset") == b"" && pkt.raw(200).size() == 0`,
 		`pkt.has("host-name") && pkt.has(12) && pkt.has("acme") && !pkt.has("time-offset")`,
-		// What is inside of options.
+		// Sub-options.
 		`pkt.sub("vendor-encapsulated-options", 1) == b"ok" && pkt.sub(43, 9) == b"" && pkt.sub(43, 0) == b""`,
 		`pkt.sub(82, 0) == b"\007" && pkt.sub("relay-agent-information", 2) == b"\312\376" && pkt.sub(82, 300) == b""`,
 		`pkt.vendor(4491, 1) == b"x" && pkt.vendor(4491, 2) == b"" && pkt.vendor(9, 1) == b"" && pkt.vendor(-1, 1) == b""`,
-		// The fixed header and the way of the message.
+		// The fixed header and the path of the message.
 		`pkt.hardware == "02:67:00:00:00:af" && pkt.chaddr == b"\002g\000\000\000\257"`,
 		`pkt.htype == 1 && pkt.hlen == 6 && pkt.secs == 3 && pkt.flags == 32768 && pkt.xid == 4275878552 && pkt.hops == 1`,
 		`pkt.ciaddr == "0.0.0.0" && pkt.giaddr == "10.67.0.1" && pkt.src == pkt.giaddr && pkt.dst == "10.67.0.2"`,
@@ -106,7 +106,7 @@ func TestWords(t *testing.T) {
 		`split("a:b::c", ":", 1) == "a" && split("a:b::c", ":", 2) == "b" && split("a:b::c", ":", 3) == ""`,
 		`split("a:b::c", ":", 4) == "c" && split("a", ":", 2) == "" && split("a", ":", 0) == "" && split("a", "", 1) == "a"`,
 		`split("a", "", 2) == "" && split("a--b", "--", 2) == "b"`,
-		// CEL's own.
+		// CEL's built-in functions.
 		`pkt.option("vendor-class-identifier").startsWith("docsis") && pkt.option(60).matches("^docsis[0-9.]+:")`,
 		`pkt.option(12).endsWith(".org") && pkt.option(12).contains("7") && pkt.option(12) in ["x", "Host-7.example.org"]`,
 		`(pkt.has(60) ? "a" + "b" : "") == "ab" && b"a" + b"b" == b"ab" && size(pkt.option(93)) == 2`,
@@ -119,10 +119,10 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// A test that cannot be evaluated is false, and says so.
+// A test that cannot be evaluated is false and reports an error.
 func TestOf_ErrorsAreFalse(t *testing.T) {
 	for test, why := range map[string]string{
-		`pkt.option("time-offset") > 7`:                         "", // absent, which is no failure
+		`pkt.option("time-offset") > 7`:                         "", // absent, which is not an error
 		`pkt.option(17).startsWith("/")`:                        "",
 		`pkt.option(17).matches("/")`:                           "",
 		`7 in pkt.option("time-servers")`:                       "",
@@ -147,7 +147,7 @@ func TestOf_ErrorsAreFalse(t *testing.T) {
 	}
 }
 
-// An expression that costs too much is stopped and false.
+// An expression that exceeds the cost limit is stopped and counts as false.
 func TestOf_CostIsBounded(t *testing.T) {
 	long := make([]byte, 60_000)
 	p := packet()
@@ -185,8 +185,9 @@ func TestOf_Template(t *testing.T) {
 	}
 }
 
-// A template of which reservations name values is evaluated once, however many these are, and told only if the
-// client's value is one of them. A class with a test is told like any other that decides.
+// A template that reservations use is evaluated once, however many values they name, and its class is
+// returned only if a reservation names the client's value. A class with a test is returned like any other
+// used class.
 func TestOf_ReservedClasses(t *testing.T) {
 	c := &config.Config{
 		Classes: []config.Class{
@@ -204,7 +205,7 @@ func TestOf_ReservedClasses(t *testing.T) {
 	}
 }
 
-// What nothing depends on is not evaluated: it would fail here.
+// An unused class is not evaluated. This one would fail.
 func TestOf_OnlyWhatIsUsed(t *testing.T) {
 	c := &config.Config{
 		Classes: []config.Class{
@@ -223,7 +224,7 @@ func TestOf_OnlyWhatIsUsed(t *testing.T) {
 	}
 }
 
-// A class whose expression this node cannot compile is neither in nor out.
+// A class whose expression this node cannot compile is undecided.
 func TestNew_Undecided(t *testing.T) {
 	compiled, problems := config.Compile(&config.Config{
 		Classes: []config.Class{
@@ -297,7 +298,7 @@ func TestCheck_Problems(t *testing.T) {
 			t.Errorf("not found: %s", w)
 		}
 	}
-	if len(got) != len(want)+2 { // Of exists, its variable is unknown twice, too.
+	if len(got) != len(want)+2 { // The variable of exists is also reported twice as unknown.
 		t.Errorf("%d problems, want %d", len(got), len(want)+2)
 	}
 	if t.Failed() || slices.ContainsFunc(got, func(g string) bool { return strings.HasPrefix(g, "classes[14]") }) {

@@ -14,8 +14,8 @@ import (
 	"port67/storage/option"
 )
 
-// What one expression may be and cost at most. It is evaluated while a client waits, perhaps thousands of
-// times a second. The library counts about one for each step and a tenth for each octet that a step touches.
+// Limits of one expression, which is evaluated while a client waits, possibly thousands of times per second.
+// The library's cost is about 1 per step plus 0.1 per octet that the step touches.
 const (
 	nestingMax      = 64
 	regexProgramMax = 2048
@@ -36,7 +36,7 @@ func newCompiler(c *config.Config, s *Set) (*compiler, error) {
 	}
 	options := append([]cel.EnvOption{
 		cel.CustomTypeProvider(fields{registry}), cel.CustomTypeAdapter(registry),
-		cel.ClearMacros(), // They are loops; without them every expression ends soon.
+		cel.ClearMacros(), // Macros are loops; without them every expression terminates quickly.
 		cel.ParserRecursionLimit(nestingMax),
 		cel.RegexProgramSizeLimit(regexProgramMax),
 		cel.ASTValidators(cel.ValidateRegexLiterals()),
@@ -48,8 +48,8 @@ func newCompiler(c *config.Config, s *Set) (*compiler, error) {
 	return &compiler{env: env, config: c, definitions: s.definitions}, nil
 }
 
-// compile returns the program of an expression of class i that yields want, or what is wrong with it. It
-// survives the library's panics: nothing in a file may end a node.
+// compile returns the program for an expression of class i with the result type want, or its problems. It
+// recovers from panics in the library, because no configuration may crash a node.
 func (c *compiler) compile(i int, path, text string, want *cel.Type,
 ) (p cel.Program, problems []config.Problem) {
 	report := func(line, column int, format string, args ...any) {
@@ -97,12 +97,12 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 	return p, nil
 }
 
-// inOurWords returns a message of the library as administrators can use it.
+// inOurWords rewrites a message of the library for administrators.
 func inOurWords(message string) string {
 	if message == "invalid matches argument" {
 		return "the pattern of matches is not a valid regular expression (RE2), or is too large"
 	}
-	message, _, _ = strings.Cut(message, " expecting {") // Every character that could stand there.
+	message, _, _ = strings.Cut(message, " expecting {") // Drop the long list of expected tokens.
 	message = strings.ReplaceAll(message, " (in container '')", "")
 	message = strings.ReplaceAll(message, "\n", " ")
 	if strings.HasPrefix(message, "undeclared reference") {
@@ -112,8 +112,8 @@ func inOurWords(message string) string {
 	return message
 }
 
-// objection says what is wrong with a call in the expression of class i: an option that nobody knows, a class
-// that is not above it, a pattern that is not written out. The library does not know of these.
+// objection returns the problem with a call in the expression of class i, or "": an unknown option, a class
+// that is not defined above, or a pattern that is not a literal. The library cannot check these.
 func (c *compiler) objection(i int, tree *ast.AST, e ast.Expr) string {
 	if e.Kind() != ast.CallKind {
 		return ""
@@ -137,7 +137,8 @@ func (c *compiler) objection(i int, tree *ast.AST, e ast.Expr) string {
 	return ""
 }
 
-// noOption says why there is no option v in a message or in what a relay agent says; empty if there is.
+// noOption returns the reason why v does not name an option of the given type of message or relay agent, or
+// "".
 func (c *compiler) noOption(of string, v ref.Val) string {
 	var err error
 	switch of {
@@ -152,7 +153,7 @@ func (c *compiler) noOption(of string, v ref.Val) string {
 	return ""
 }
 
-// noMember says why class i cannot ask for the members of name; empty if it can.
+// noMember returns the reason why class i cannot refer to the class name, or "".
 func (c *compiler) noMember(i int, name string) string {
 	above := config.ReadyMade()
 	for _, class := range c.config.Classes[:i] {

@@ -9,7 +9,7 @@ import (
 	"port67/storage/configfile"
 )
 
-// Every example for administrators is a configuration that compiles, and every word is on the page.
+// Every example in the administrators' page compiles, and the page mentions every word of the vocabulary.
 func TestDocument_ExamplesCompile(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations/classes.md")
 	if err != nil {
@@ -48,7 +48,7 @@ func TestDocument_ExamplesCompile(t *testing.T) {
 	}
 }
 
-// A problem in an expression is shown where it stands in the file.
+// A problem in an expression is reported at its position in the file.
 func TestCheck_PlaceInTheFile(t *testing.T) {
 	for src, want := range map[string]string{
 		"classes:\n  - name: a\n    test: pkt.option(\"vendor-clas\") == \"x\"\n":           "dhcp.yaml:3:21: classes[0].test: option vendor-clas unknown",
@@ -63,7 +63,7 @@ func TestCheck_PlaceInTheFile(t *testing.T) {
 			t.Errorf("%s%v\nwant %s", src, problems, want)
 		}
 	}
-	// What is wrong beside the expressions comes with them, all at once.
+	// Other problems are reported together with those of the expressions.
 	_, problems := configfile.Decode("dhcp.yaml", []byte("classes:\n  - {name: a, test: x}\n  - {name: a, test: y}\nt1: 0%\n"), Check)
 	if len(problems) != 4 {
 		t.Errorf("%v\nwant four problems", problems)

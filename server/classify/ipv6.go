@@ -13,25 +13,26 @@ import (
 	"port67/storage/option6"
 )
 
-// Packet6 is what only messages of DHCPv6 have.
+// Packet6 holds the parts that only DHCPv6 messages have.
 type Packet6 struct {
 	Options6
 	DUID                []byte
 	Addresses, Prefixes []uint32 // the IAIDs of IA_NA and of IA_PD
-	Relays              []Relay6 // the one nearest to this server first
+	Relays              []Relay6 // starting with the relay agent nearest to this server
 }
 
-// Relay6 is what a relay agent has written around the message of a client. The zero Relay6 is none.
+// Relay6 holds the header and options that a relay agent has wrapped around a client's message. The zero
+// Relay6 means no relay agent.
 type Relay6 struct {
 	Options6
 	Hops       uint8
 	Link, Peer netip.Addr
 }
 
-// Options6 are the options of a message, or of a relay agent, in their order. nil is none.
+// Options6 iterates over the options of a message or relay agent in order. nil means no options.
 type Options6 iter.Seq2[uint16, []byte]
 
-// The options of DHCPv6 that are read by words of their own, or in a form of their own.
+// The DHCPv6 options that have their own fields or functions in expressions, or a special format.
 const (
 	optUserClass6    = 15
 	optVendorClass6  = 16
@@ -55,8 +56,8 @@ func (o Options6) get(code uint16) ([]byte, bool) {
 	return nil, false
 }
 
-// option returns the value of an option as the registry types it; null if it is absent. Sub-options, named
-// fields, and what is not of its type, are octets.
+// option returns the value of an option with its type from the registry, or null if it is absent. Options
+// with sub-options or named fields, and malformed values, are returned as octets.
 func (o Options6) option(def option6.Def) ref.Val {
 	var all [][]byte
 	if o != nil {
@@ -69,7 +70,7 @@ func (o Options6) option(def option6.Def) ref.Val {
 	if len(all) == 0 {
 		return types.NullValue
 	}
-	if def.Code == optUserClass6 { // A text or a list, as that of DHCPv4.
+	if def.Code == optUserClass6 { // A string or a list, as in DHCPv4.
 		var list []string
 		for one, rest := first16(all[0]); one != nil; one, rest = first16(rest) {
 			list = append(list, textOf(one))
@@ -98,7 +99,7 @@ func (o Options6) option(def option6.Def) ref.Val {
 	return valueOf(v, fields, all[0])
 }
 
-// sub returns the first sub-option of that code in octets that hold options of two octets of code and two of
+// sub6 returns the first sub-option with the given code. Sub-options have a two-octet code and a two-octet
 // length.
 func sub6(data []byte, code uint16) ([]byte, bool) {
 	for len(data) >= 4 {
@@ -114,7 +115,8 @@ func sub6(data []byte, code uint16) ([]byte, bool) {
 	return nil, false
 }
 
-// of returns what option code says for an enterprise, behind its number (RFC 9915 §21.16, §21.17).
+// of returns the data that follows the enterprise number in the option with the given code and enterprise
+// (RFC 9915 §21.16, §21.17).
 func (o Options6) of(code uint16, enterprise uint32) ([]byte, bool) {
 	if o != nil {
 		for c, b := range o {
@@ -126,7 +128,7 @@ func (o Options6) of(code uint16, enterprise uint32) ([]byte, bool) {
 	return nil, false
 }
 
-// first16 returns the first value of a list with two octets for the length of each, and those behind it.
+// first16 splits a list of values with two-octet length prefixes into the first value and the rest.
 func first16(b []byte) (one, rest []byte) {
 	if len(b) < 2 || len(b) < 2+int(binary.BigEndian.Uint16(b)) {
 		return nil, nil
@@ -135,8 +137,8 @@ func first16(b []byte) (one, rest []byte) {
 	return b[2:end:end], b[end:]
 }
 
-// relay returns relay agent n as Kea counts them: 0 is the nearest to this server, -1 the nearest to the
-// client. It is the zero Relay6 if there is none.
+// relay returns relay agent n in Kea's numbering: 0 is nearest to this server, and -1 is nearest to the
+// client. It returns the zero Relay6 if there is no such agent.
 func (p *Packet6) relay(n int64) *Relay6 {
 	if n < 0 {
 		n += int64(len(p.Relays))
@@ -147,7 +149,7 @@ func (p *Packet6) relay(n int64) *Relay6 {
 	return &p.Relays[n]
 }
 
-// six returns what only DHCPv6 has of the message; nothing of one of DHCPv4.
+// six returns the DHCPv6-only parts of the message, which are empty for DHCPv4.
 func (e *evaluation) six() *Packet6 {
 	if e.packet6 == nil {
 		e.packet6 = &Packet6{}
@@ -158,7 +160,7 @@ func (e *evaluation) six() *Packet6 {
 	return e.packet6
 }
 
-// numbers returns a list of IAIDs as expressions see it.
+// numbers converts a list of IAIDs into a CEL list.
 func numbers(ids []uint32) ref.Val {
 	items := make([]ref.Val, 0, len(ids))
 	for _, id := range ids {

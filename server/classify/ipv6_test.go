@@ -8,7 +8,7 @@ import (
 	"port67/storage/config"
 )
 
-// list returns options with these values, each behind its code.
+// list builds options from alternating codes and values.
 func list(options ...any) Options6 {
 	return func(yield func(uint16, []byte) bool) {
 		for i := 0; i < len(options); i += 2 {
@@ -19,7 +19,7 @@ func list(options ...any) Options6 {
 	}
 }
 
-// packet6 is a SOLICIT of a router behind a switch and a relay agent.
+// packet6 returns a SOLICIT from a router behind a switch and a relay agent.
 func packet6() *Packet {
 	p := &Packet{Type: "SOLICIT", HType: 1, HLen: 6, CHAddr: []byte{2, 0x67, 0, 0, 0, 7}, Relayed: true}
 	p.Options = options{60: []byte("docsis3.1")}
@@ -45,7 +45,7 @@ func packet6() *Packet {
 	return p
 }
 
-// Every word for DHCPv6: the expression is true for packet6(), and false for a message that has nothing of it.
+// Each DHCPv6 expression is true for packet6(), and false for a message without DHCPv6 parts.
 func TestWords_DHCPv6(t *testing.T) {
 	for _, test := range []string{
 		`pkt6.duid == b"\x00\x03\x00\x01\x02g\x00\x00\x00\x07"`,
@@ -88,7 +88,7 @@ func TestWords_DHCPv6(t *testing.T) {
 	}
 }
 
-// An option that nobody knows is told where it stands, also one of DHCPv4 that DHCPv6 does not have.
+// An unknown option is reported at its position. That includes a DHCPv4 option that DHCPv6 does not have.
 func TestCheck_OptionsOfDHCPv6(t *testing.T) {
 	for test, want := range map[string]string{
 		`pkt6.has("ia-pdd")`: "option ia-pdd unknown (did you mean ia-pd?)",

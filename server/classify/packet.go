@@ -16,7 +16,7 @@ var (
 	relayType  = types.NewObjectType("port67.Relay")
 )
 
-// ResolveName implements the library's activation: pkt, relay and pkt6 are the only variables.
+// ResolveName implements cel.Activation. The only variables are pkt, relay and pkt6.
 func (e *evaluation) ResolveName(name string) (any, bool) {
 	switch name {
 	case "pkt":
@@ -29,7 +29,7 @@ func (e *evaluation) ResolveName(name string) (any, bool) {
 	return nil, false
 }
 
-// packetValue is pkt, relayValue is relay.
+// packetValue is the value of pkt, and relayValue the value of relay.
 type (
 	packetValue struct {
 		noNative
@@ -41,13 +41,13 @@ type (
 	}
 )
 
-// noNative is a value that expressions ask for something, and do not convert.
+// noNative is embedded in values that support fields and functions but no conversion.
 type noNative struct{}
 
 var errNoNative = errors.New("pkt, pkt6 and relay agents cannot be used as values: use one of their fields " +
 	"or functions")
 
-// ConvertToNative and the methods below implement the library's values.
+// ConvertToNative and the methods below implement ref.Val.
 func (noNative) ConvertToNative(reflect.Type) (any, error) { return nil, errNoNative }
 func (noNative) ConvertToType(ref.Type) ref.Val            { return types.WrapErr(errNoNative) }
 func (v packetValue) Equal(other ref.Val) ref.Val          { return types.Bool(ref.Val(v) == other) }
@@ -57,10 +57,10 @@ func (relayValue) Type() ref.Type                          { return relayType }
 func (v packetValue) Value() any                           { return v.packet }
 func (v relayValue) Value() any                            { return v.packet }
 
-// fields is the library's types with those of messages and relay agents.
+// fields extends the library's type provider with the types of messages and relay agents.
 type fields struct{ types.Provider }
 
-// FindStructType returns our types beside the library's.
+// FindStructType looks up our types first, and then the library's.
 func (f fields) FindStructType(name string) (*types.Type, bool) {
 	for _, t := range []*types.Type{packetType, relayType, packet6Type, relay6Type} {
 		if t.TypeName() == name {
@@ -106,7 +106,7 @@ type packetField struct {
 	of   func(*Packet) ref.Val
 }
 
-// packetFieldOf returns a field of pkt, the zero packetField if there is none of that name.
+// packetFieldOf returns the named field of pkt, or the zero packetField if there is none.
 func packetFieldOf(name string) packetField {
 	text := func(of func(*Packet) string) packetField {
 		return packetField{types.StringType, func(p *Packet) ref.Val { return types.String(of(p)) }}
@@ -149,9 +149,9 @@ func packetFieldOf(name string) packetField {
 	return packetField{}
 }
 
-// relayFieldOf returns a field of relay: a sub-option of option 82 by the name that the registry has for it,
-// with underscores (RFC 3046, RFC 3256, RFC 3527, RFC 3993, RFC 4014, RFC 4243, RFC 5010, RFC 5107, RFC 6607,
-// RFC 6925, RFC 7839).
+// relayFieldOf returns the named field of relay. The fields are the sub-options of option 82 under their
+// registry names, with underscores (RFC 3046, RFC 3256, RFC 3527, RFC 3993, RFC 4014, RFC 4243, RFC 5010,
+// RFC 5107, RFC 6607, RFC 6925, RFC 7839).
 func relayFieldOf(name string) packetField {
 	codes := map[string]uint8{
 		"circuit_id": 1, "remote_id": 2, "docsis_device_class": 4, "link_selection": 5, "subscriber_id": 6,
@@ -169,7 +169,7 @@ func relayFieldOf(name string) packetField {
 	}}
 }
 
-// addressOf returns an address as expressions see it.
+// addressOf formats an address for expressions.
 func addressOf(a netip.Addr) string {
 	if !a.IsValid() {
 		return "0.0.0.0"
@@ -177,5 +177,5 @@ func addressOf(a netip.Addr) string {
 	return a.Unmap().WithZone("").String()
 }
 
-// Parent implements the library's activation: there is none.
+// Parent implements cel.Activation. An evaluation has no parent.
 func (e *evaluation) Parent() cel.Activation { return nil }

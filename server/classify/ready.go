@@ -8,7 +8,7 @@ import (
 	"port67/storage/config"
 )
 
-// The options that the ready-made classes look at.
+// The options that the ready-made classes read.
 const (
 	optVendorClass  = 60
 	optUserClass    = 77
@@ -21,8 +21,8 @@ const (
 // htypeEthernet is the hardware type of addresses that have a locally administered bit.
 const htypeEthernet = 1
 
-// readyMade says whether the sender of p is in the class of that name that needs no definition. known says
-// whether it has a reservation on its link.
+// readyMade reports whether the sender of p is in the named ready-made class. known is true if the sender has
+// a reservation on its link.
 func readyMade(name string, p *Packet, known bool) bool {
 	switch name {
 	case config.Known:
@@ -53,13 +53,13 @@ func readyMade(name string, p *Packet, known bool) bool {
 	return false
 }
 
-// vendor says whether the vendor class begins with prefix.
+// vendor reports whether the vendor class begins with prefix.
 func (p *Packet) vendor(prefix string) bool {
 	b, _ := p.get(optVendorClass)
 	return bytes.HasPrefix(b, []byte(prefix))
 }
 
-// boots says whether the vendor class begins with prefix and option 93 lists any of the architectures.
+// boots reports whether the vendor class begins with prefix and option 93 lists any of the architectures.
 func (p *Packet) boots(prefix string, architectures ...uint16) bool {
 	b, _ := p.get(optClientSystem)
 	for ; len(b) >= 2; b = b[2:] {
@@ -70,8 +70,8 @@ func (p *Packet) boots(prefix string, architectures ...uint16) bool {
 	return false
 }
 
-// userClasses returns what option 77 holds: the classes of RFC 3004 §4, or one class that is the whole value,
-// as many clients send it.
+// userClasses returns the classes in option 77: a list according to RFC 3004 §4, or else the whole value as
+// one class, as many clients send it.
 func (p *Packet) userClasses() []string {
 	b, _ := p.get(optUserClass)
 	if len(b) == 0 {

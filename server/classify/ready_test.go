@@ -11,10 +11,10 @@ import (
 	"port67/storage/config"
 )
 
-// all is a configuration that names every ready-made class.
+// all returns a configuration that uses every ready-made class.
 func all() *config.Config { return &config.Config{Deny: config.ReadyMade()} }
 
-// arch is option 93 with those architectures.
+// arch returns the value of option 93 for the given architectures.
 func arch(list ...byte) []byte {
 	var b []byte
 	for _, a := range list {
@@ -66,7 +66,7 @@ func TestReadyMade(t *testing.T) {
 	}
 }
 
-// FuzzOf: no message makes an evaluation panic, and what comes of it is of the classes that are used.
+// FuzzOf checks that no message makes an evaluation panic, and that only used classes are returned.
 func FuzzOf(f *testing.F) {
 	c := all()
 	c.Classes = []config.Class{{Name: "t", Template: `text(pkt.raw(77))`}}
@@ -115,7 +115,7 @@ func FuzzOf(f *testing.F) {
 	})
 }
 
-// TestOf_Dated: the ends of periods are judged by the moment of the message.
+// Dated classes are evaluated against the time of the message.
 func TestOf_Dated(t *testing.T) {
 	c := &config.Config{Subnets: []config.Subnet{{
 		Prefix: netip.MustParsePrefix("10.67.0.0/24"), Period: config.Period{From: 100, Until: 200},
@@ -131,7 +131,7 @@ func TestOf_Dated(t *testing.T) {
 	}
 }
 
-// TestOf_ValuesWithLimits: where every value of a template has a limit, the value of the client is named, once.
+// If every value of a template has a limit, the class of the client's value is returned exactly once.
 func TestOf_ValuesWithLimits(t *testing.T) {
 	s := compile(t, &config.Config{Classes: []config.Class{
 		{Name: "port", Template: "hex(relay.circuit_id)", Limit: 2}, {Name: "port:0a", Limit: 3},

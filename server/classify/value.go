@@ -14,15 +14,15 @@ import (
 	"port67/storage/option"
 )
 
-// option returns the value of an option as d types it; null if it is absent. A value that is not of its type
-// is octets, and so is one of sub-options or named fields.
+// option returns the value of an option with its type from d, or null if it is absent. Options with
+// sub-options or named fields, and malformed values, are returned as octets.
 func (p *Packet) option(d *option.Definitions, def option.Def) ref.Val {
 	data, ok := p.get(def.Code)
 	if !ok {
 		return types.NullValue
 	}
 	if def.Code == optUserClass {
-		// RFC 3004 has a list, most clients send a bare text; an expression should not have to care.
+		// RFC 3004 specifies a list, but most clients send a plain string. Expressions work with both.
 		list := p.userClasses()
 		if len(list) == 1 {
 			return types.String(list[0])
@@ -47,8 +47,8 @@ func (p *Packet) option(d *option.Definitions, def option.Def) ref.Val {
 	return valueOf(v, fields, data)
 }
 
-// valueOf returns the value v of an option with these fields as expressions see it; its octets if it has
-// sub-options or named fields.
+// valueOf converts the decoded value v of an option into a CEL value. It returns the raw octets if the option
+// has sub-options or named fields.
 func valueOf(v any, fields []option.Field, data []byte) ref.Val {
 	switch v := v.(type) {
 	case string:
@@ -69,7 +69,7 @@ func valueOf(v any, fields []option.Field, data []byte) ref.Val {
 	return types.Bytes(data)
 }
 
-// scalarOf returns one field of a value, from its text.
+// scalarOf converts the text of one field into a CEL value.
 func scalarOf(k option.Kind, text string) ref.Val {
 	switch k {
 	case option.Uint8, option.Uint16, option.Uint32, option.Uint64, option.Int8, option.Int16, option.Int32:
@@ -82,9 +82,9 @@ func scalarOf(k option.Kind, text string) ref.Val {
 	return types.String(text)
 }
 
-// sub returns the first sub-option of that code in an option that holds options of one octet of code and one
-// of length. In option 43 0 is a filler and 255 ends the list (RFC 2132 §8.4), elsewhere they are codes (RFC
-// 3046 §2.0).
+// sub returns the first sub-option with the given code. Sub-options have a one-octet code and a one-octet
+// length. In option 43, 0 is padding and 255 ends the list (RFC 2132 §8.4); elsewhere both are ordinary codes
+// (RFC 3046 §2.0).
 func (p *Packet) sub(option, code uint8) ([]byte, bool) {
 	const vendorOptions = 43
 	data, _ := p.get(option)
@@ -104,7 +104,7 @@ func (p *Packet) sub(option, code uint8) ([]byte, bool) {
 	return nil, false
 }
 
-// vendorInfo returns the first sub-option of that code that option 125 holds for an enterprise (RFC 3925 §4).
+// vendorInfo returns the first sub-option with the given code for an enterprise in option 125 (RFC 3925 §4).
 func (p *Packet) vendorInfo(enterprise uint32, code uint8) []byte {
 	data, _ := p.get(optVendorInfo)
 	for len(data) >= 5 && len(data) >= 5+int(data[4]) {
@@ -120,10 +120,10 @@ func (p *Packet) vendorInfo(enterprise uint32, code uint8) []byte {
 	return nil
 }
 
-// trimNUL returns b without the NULs that some clients put behind a text (V4-017).
+// trimNUL removes the trailing NULs that some clients append to a string (V4-017).
 func trimNUL(b []byte) []byte { return bytes.TrimRight(b, "\x00") }
 
-// textOf returns octets as text; where they are not UTF-8, each octet as the character of its number.
+// textOf converts octets to a string. Octets that are not valid UTF-8 are all read as Latin-1.
 func textOf(b []byte) string {
 	if utf8.Valid(b) {
 		return string(b)
@@ -150,8 +150,8 @@ func hexOf(b []byte, separator string) string {
 	return string(s)
 }
 
-// substring returns length octets of b from start on, as many of them as there are. A negative start counts
-// from the end; a negative length means all up to the end.
+// substring returns up to length octets of b, beginning at start. A negative start counts from the end, and a
+// negative length means the rest of b.
 func substring(b []byte, start, length int64) []byte {
 	size := int64(len(b))
 	if start < 0 {
@@ -168,7 +168,7 @@ func substring(b []byte, start, length int64) []byte {
 	return b[start:end]
 }
 
-// field returns the n-th of the fields of s, from 1; none is empty.
+// field returns the n-th field of s, counting from 1, or "" if there is no such field.
 func field(s, separator string, n int64) string {
 	if separator == "" {
 		if n == 1 {
@@ -190,7 +190,7 @@ func field(s, separator string, n int64) string {
 	return s
 }
 
-// ascii returns s with the letters from first to last in the other case.
+// ascii swaps the case of the letters of s that lie between first and last.
 func ascii(s string, first, last byte) string {
 	b := []byte(s)
 	for i, c := range b {

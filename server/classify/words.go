@@ -15,10 +15,11 @@ import (
 	"port67/storage/option"
 )
 
-// memberCall is what member("NAME") becomes: a question to pkt. Nobody can write it.
+// memberCall is the method of pkt into which member("NAME") expands. Its name cannot be written in an
+// expression.
 const memberCall = "@member"
 
-// words returns the vocabulary of expressions: what is declared, typed and bound.
+// words returns the vocabulary of expressions: the variables and functions with their types and bindings.
 func words(d *option.Definitions) []cel.EnvOption {
 	out := []cel.EnvOption{
 		cel.Variable("pkt", packetType), cel.Variable("relay", relayType),
@@ -34,7 +35,7 @@ func words(d *option.Definitions) []cel.EnvOption {
 	return append(out, octetWords()...)
 }
 
-// expandMember turns member("NAME") into a call that the packet answers.
+// expandMember expands member("NAME") into a method call on pkt.
 func expandMember(h parser.ExprHelper, _ ast.Expr, args []ast.Expr) (ast.Expr, *common.Error) {
 	if _, ok := literal(args[0]).(types.String); !ok {
 		return nil, h.NewError(args[0].ID(), "member requires the name of a class in quotes")
@@ -42,7 +43,7 @@ func expandMember(h parser.ExprHelper, _ ast.Expr, args []ast.Expr) (ast.Expr, *
 	return h.NewMemberCall(memberCall, h.NewIdent("pkt"), args[0]), nil
 }
 
-// literal returns the value of a literal, nil for any other expression.
+// literal returns the value of a literal, or nil for any other expression.
 func literal(e ast.Expr) ref.Val {
 	if e.Kind() == ast.LiteralKind {
 		return e.AsLiteral()
@@ -50,9 +51,9 @@ func literal(e ast.Expr) ref.Val {
 	return nil
 }
 
-// packetWords are the functions of pkt.
+// packetWords declares the functions of pkt.
 func packetWords(d *option.Definitions) []cel.EnvOption {
-	// ofOption declares a function of an option, by name or code.
+	// ofOption declares a function whose argument is an option name or code.
 	ofOption := func(name string, result *cel.Type, f func(packetValue, option.Def) ref.Val,
 	) cel.EnvOption {
 		bind := cel.BinaryBinding(func(p, code ref.Val) ref.Val {
@@ -120,13 +121,13 @@ func optionOf(d *option.Definitions, v ref.Val) (option.Def, error) {
 	return d.Find("")
 }
 
-// octet returns a number of the code of a sub-option.
+// octet converts v to a sub-option code, and reports whether it is in range.
 func octet(v ref.Val) (uint8, bool) {
 	n, ok := v.(types.Int)
 	return uint8(n), ok && n >= 0 && n <= 255
 }
 
-// relayWords are the functions of relay.
+// relayWords declares the functions of relay.
 func relayWords() []cel.EnvOption {
 	args := []*cel.Type{relayType, cel.IntType}
 	get := func(r, code ref.Val) ([]byte, bool) {
@@ -150,7 +151,7 @@ func relayWords() []cel.EnvOption {
 	}
 }
 
-// octetWords are the functions of octets and text.
+// octetWords declares the functions on octets and strings.
 func octetWords() []cel.EnvOption {
 	ofBytes := func(name string, result *cel.Type, f func([]byte) ref.Val) cel.EnvOption {
 		return cel.Function(name, cel.Overload(name+"_bytes", []*cel.Type{cel.BytesType}, result,

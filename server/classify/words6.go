@@ -12,13 +12,13 @@ import (
 	"port67/storage/option6"
 )
 
-// The types of pkt6, and of a relay agent of DHCPv6, in expressions.
+// The types of pkt6 and of a DHCPv6 relay agent in expressions.
 var (
 	packet6Type = types.NewObjectType("port67.Packet6")
 	relay6Type  = types.NewObjectType("port67.Relay6")
 )
 
-// packet6Value is pkt6, relay6Value is pkt6.relay(N).
+// packet6Value is the value of pkt6, and relay6Value the value of pkt6.relay(N).
 type (
 	packet6Value struct {
 		noNative
@@ -31,7 +31,7 @@ type (
 	}
 )
 
-// Equal and the methods below implement the library's values.
+// Equal and the methods below implement ref.Val.
 func (v packet6Value) Equal(other ref.Val) ref.Val { return types.Bool(ref.Val(v) == other) }
 func (v relay6Value) Equal(other ref.Val) ref.Val  { return types.Bool(ref.Val(v) == other) }
 func (packet6Value) Type() ref.Type                { return packet6Type }
@@ -39,7 +39,7 @@ func (relay6Value) Type() ref.Type                 { return relay6Type }
 func (v packet6Value) Value() any                  { return v.six() }
 func (v relay6Value) Value() any                   { return v.of }
 
-// with returns the options that a value has, and whose evaluation it is part of.
+// with returns the options of pkt6 or of a relay agent, and the evaluation to which the value belongs.
 func with(v ref.Val) (Options6, *evaluation) {
 	if r, ok := v.(relay6Value); ok {
 		return r.of.Options6, r.e
@@ -48,7 +48,7 @@ func with(v ref.Val) (Options6, *evaluation) {
 	return e.six().Options6, e
 }
 
-// packet6FieldOf returns a field of pkt6, the zero field if there is none of that name.
+// packet6FieldOf returns the named field of pkt6, or the zero field6 if there is none.
 func packet6FieldOf(name string) field6 {
 	list := cel.ListType(cel.IntType)
 	switch name {
@@ -62,7 +62,7 @@ func packet6FieldOf(name string) field6 {
 	return field6{}
 }
 
-// relay6FieldOf returns a field of a relay agent, the zero field if there is none of that name.
+// relay6FieldOf returns the named field of a relay agent, or the zero field6 if there is none.
 func relay6FieldOf(name string) field6 {
 	octets := func(code uint16, skip int) field6 {
 		return field6{cel.BytesType, func(v any) ref.Val {
@@ -88,7 +88,7 @@ func relay6FieldOf(name string) field6 {
 	case "interface_id":
 		return octets(optInterfaceID6, 0)
 	case "remote_id":
-		return octets(optRemoteID6, 4) // behind the number of the enterprise
+		return octets(optRemoteID6, 4) // after the enterprise number
 	case "enterprise":
 		return field6{cel.IntType, func(v any) ref.Val {
 			if b, _ := v.(*Relay6).get(optRemoteID6); len(b) >= 4 {
@@ -103,7 +103,7 @@ func relay6FieldOf(name string) field6 {
 	case "hardware":
 		return field6{cel.StringType, func(v any) ref.Val {
 			b, _ := v.(*Relay6).get(optLinkLayer6)
-			return types.String(hexOf(b[min(2, len(b)):], ":")) // behind its type
+			return types.String(hexOf(b[min(2, len(b)):], ":")) // after the hardware type
 		}}
 	}
 	return field6{}
@@ -115,7 +115,7 @@ type field6 struct {
 	of   func(any) ref.Val
 }
 
-// packet6Words are the functions of pkt6, and of its relay agents.
+// packet6Words declares the functions of pkt6 and of its relay agents.
 func packet6Words() []cel.EnvOption {
 	return []cel.EnvOption{
 		cel.Variable("pkt6", packet6Type),
@@ -160,7 +160,7 @@ func packet6Words() []cel.EnvOption {
 	}
 }
 
-// ofOption6 declares a function of an option, by name or code, for pkt6 and for relay agents.
+// ofOption6 declares a function of pkt6 and relay agents whose argument is an option name or code.
 func ofOption6(name string, result *cel.Type, f func(ref.Val, option6.Def) ref.Val) cel.EnvOption {
 	bind := cel.BinaryBinding(func(v, code ref.Val) ref.Val {
 		def, err := option6Of(code)
@@ -179,7 +179,8 @@ func ofOption6(name string, result *cel.Type, f func(ref.Val, option6.Def) ref.V
 	return cel.Function(name, out...)
 }
 
-// inOption6 declares a function of an option, by name or code, and of a number of what stands in it.
+// inOption6 declares a function whose arguments are an option name or code, and a number that selects a part
+// of the option.
 func inOption6(name string, result *cel.Type, f func(ref.Val, option6.Def, ref.Val) ref.Val) cel.EnvOption {
 	bind := cel.FunctionBinding(func(args ...ref.Val) ref.Val {
 		def, err := option6Of(args[1])
@@ -198,18 +199,18 @@ func inOption6(name string, result *cel.Type, f func(ref.Val, option6.Def, ref.V
 	return cel.Function(name, out...)
 }
 
-// inFront returns how many octets stand in front of the sub-options of an option.
+// inFront returns the number of octets that precede the sub-options of an option.
 func inFront(code uint16) int {
 	switch code {
 	case 3, 25: // IAID, T1, T2
 		return 12
-	case optVendorInfo6: // the number of the enterprise
+	case optVendorInfo6: // enterprise number
 		return 4
 	}
 	return 0
 }
 
-// vendor6Words declares what finds a vendor option.
+// vendor6Words declares the function vendor, which returns a vendor option.
 func vendor6Words() cel.EnvOption {
 	bind := cel.FunctionBinding(func(args ...ref.Val) ref.Val {
 		b, _ := ofEnterprise(args[0], optVendorInfo6, args[1])
@@ -220,7 +221,7 @@ func vendor6Words() cel.EnvOption {
 		cel.MemberOverload("relay6_vendor", []*cel.Type{relay6Type, cel.IntType, cel.IntType}, cel.BytesType, bind))
 }
 
-// subOf returns the sub-option of that code in b; nothing if there is none.
+// subOf returns the sub-option with the given code in b, or empty octets.
 func subOf(b []byte, code ref.Val) ref.Val {
 	n, ok := code.(types.Int)
 	if !ok || n < 0 || n > 65535 {
@@ -230,7 +231,7 @@ func subOf(b []byte, code ref.Val) ref.Val {
 	return types.Bytes(value)
 }
 
-// ofEnterprise returns what option code of v says for an enterprise.
+// ofEnterprise returns the data for an enterprise in the option of v with the given code.
 func ofEnterprise(v ref.Val, code uint16, enterprise ref.Val) ([]byte, bool) {
 	n, ok := enterprise.(types.Int)
 	if !ok || n < 0 || n > 1<<32-1 {
