@@ -11,36 +11,37 @@ import (
 )
 
 const (
-	// quietUsual is after how many seconds without a message a requester is told that the connection lives
+	// quietUsual is the idle time in seconds after which a requester gets a keep-alive message
 	// (RFC 7724 §5.3).
 	quietUsual = 60
-	// slack is by how many seconds a catch-up begins before it is asked for: what the node that was heard last
-	// did not know yet then (design/leasequery.md#queries), and a clock or two that differ a little.
+	// slack is the number of seconds by which a catch-up starts earlier than requested. It covers changes
+	// that the requester's previous node had not applied yet (design/leasequery.md#queries), and small clock
+	// differences.
 	slack = 5
-	// LapsePage is how many leases one call of Lapsed looks at.
+	// LapsePage is the maximum number of leases that one call of Lapsed examines.
 	LapsePage = 1024
 )
 
-// usualActive is what a requester without a list is told.
+// usualActive lists the options for a requester that sends no parameter request list.
 var usualActive = []byte{
 	optLeaseTime, optT1, optT2, optLastTransaction, optStateStart, optState, optDataSource, optRelayInfo,
 }
 
-// Active is one DHCPACTIVELEASEQUERY (RFC 7724): first, if it is asked for, what changed since a moment, then
-// what changes, until somebody ends it. It belongs to one goroutine.
+// Active is one DHCPACTIVELEASEQUERY (RFC 7724). It first reports the changes since a given time, if
+// requested, and then each new change until either side ends the query. It belongs to one goroutine.
 //
-// An update tells what is known of the address when it is made. Of changes that follow each other faster than
-// they are taken the last one is told.
+// An update reports the state of the address at the time when the message is built. If changes come faster
+// than the requester reads them, only the last one is reported.
 type Active struct {
-	Bulk      // header, list, status, and the way through the leases while it catches up
+	Bulk      // header, option list, status, and the cursor of the catch-up
 	live      bool
-	missing   bool         // the requester must be told that changes are missing
-	forgotten []netip.Addr // of which the state may know nothing any more
-	told      int64        // when the last message was made, in seconds since 1970
+	missing   bool         // the requester has to be notified that changes are missing
+	forgotten []netip.Addr // changed addresses whose leases may have been deleted
+	told      int64        // Unix time of the last message
 }
 
-// NewActive returns the query q of the requester at an address, which came to the address local of this node.
-// What is wrong with q comes out of Next.
+// NewActive starts the query q, which requester sent to this node's address local. Next reports any error in
+// q.
 func NewActive(q *dhcp4.Query, requester, local netip.Addr) *Active {
 	a := &Active{Bulk: Bulk{
 		xid: q.XID, requester: requester, sid: local, list: usualActive,
@@ -62,32 +63,32 @@ func NewActive(q *dhcp4.Query, requester, local netip.Addr) *Active {
 	return a
 }
 
-// Since returns the second since 1970 from which on changes must be known, and false if nobody asks for past
-// ones. Whoever looks them up passes them to Recall before the first Next.
+// Since returns the Unix time from which changes must be reported, and false if no past changes are
+// requested. The caller looks them up and passes them to Recall before the first call of Next.
 func (a *Active) Since() (unix int64, ok bool) {
 	return int64(a.start), a.hasStart && a.status == Success
 }
 
-// Recall says which addresses the state may know nothing of any more, of those that changed since, and
-// whether that is all of them (LQ-012).
+// Recall supplies the addresses that have changed since then and whose leases may have been deleted. all is
+// true if the list is complete (LQ-012).
 func (a *Active) Recall(forgotten []netip.Addr, all bool) { a.forgotten, a.missing = forgotten, !all }
 
-// Second makes the query one too many on its connection.
+// Second refuses the query because its connection already has an active query.
 func (a *Active) Second() {
 	a.finish(NotAllowed, "this connection already has an active query, and only one is allowed")
 }
 
-// Behind makes the query end, because its requester missed changes that nobody remembers.
+// Behind ends the query because the requester has missed changes that are not stored any more.
 func (a *Active) Behind() {
 	a.finish(QueryTerminated, "updates were missed: repeat the query with query-start-time")
 }
 
-// Live says that all messages of the past were made: what comes next are changes.
+// Live reports whether the catch-up is complete, so that only new changes follow.
 func (a *Active) Live() bool { return a.live || a.status != Success }
 
-// Next returns the next messages, and false with the last of them, a DHCPLEASEQUERYSTATUS that says why
-// (RFC 7724 §8.4); then why is how the query ended. changed are the addresses that changed since the last
-// call; they are looked at once the query is live.
+// Next returns the next messages. more is false with the last one, a DHCPLEASEQUERYSTATUS that gives the
+// reason (RFC 7724 §8.4), and why is then the outcome of the query. changed lists the addresses that have
+// changed since the last call; it is ignored until the query is live.
 func (a *Active) Next(view storage.View, at Moment, changed []netip.Addr,
 ) (messages []dhcp4.Message, more bool, why outcome.Outcome) {
 	if why = a.judge(view, at); a.status != Success {
@@ -100,7 +101,7 @@ func (a *Active) Next(view storage.View, at Moment, changed []netip.Addr,
 				messages = append(messages, a.tell(&f))
 			}
 		}
-	case a.missing: // That ends the catch-up (RFC 7724 §7.4.1).
+	case a.missing: // This ends the catch-up (RFC 7724 §7.4.1).
 		a.live = true
 		messages = append(messages, a.state(DataMissing, at,
 			"not all changes since query-start-time are known: use a bulk leasequery to get all leases"))
@@ -119,7 +120,7 @@ func (a *Active) Next(view storage.View, at Moment, changed []netip.Addr,
 	return messages, true, outcome.LeaseQueryAnswered
 }
 
-// judge ends the query if it must not go on.
+// judge ends the query if it must not continue, and returns its outcome.
 func (a *Active) judge(view storage.View, at Moment) outcome.Outcome {
 	switch c := view.Config(); {
 	case c == nil || !c.MayQueryLeases(a.requester):
@@ -136,7 +137,8 @@ func (a *Active) judge(view storage.View, at Moment) outcome.Outcome {
 	return outcome.LeaseQueryAnswered
 }
 
-// catchUp returns the next page of what changed since the query's moment, as the leases stand now.
+// catchUp returns the next page of leases that have changed since the query's start time, in their current
+// state.
 func (a *Active) catchUp(view storage.View, at Moment, c *config.Compiled) (messages []dhcp4.Message) {
 	page, _ := a.selector.leases(view, a.from, pageLeases)
 	for i := range page {
@@ -178,7 +180,7 @@ func contains(list []netip.Addr, a netip.Addr) bool {
 	return false
 }
 
-// factOf returns what is known of one address.
+// factOf returns the current state of one address.
 func factOf(view storage.View, addr netip.Addr, at Moment, c *config.Compiled) fact {
 	f := fact{at: at, config: c}
 	if f.Lease, f.known = view.Lease(addr); !f.known {
@@ -187,11 +189,12 @@ func factOf(view storage.View, addr netip.Addr, at Moment, c *config.Compiled) f
 	return f
 }
 
-// onOffer says that nothing is known of the address but a hold: for requesters it is as free as before.
+// onOffer reports whether the address is only held for an offer, or is not IPv4. Requesters are not notified
+// of either.
 func (f *fact) onOffer() bool { return f.known && f.Status == lease.Offered || !f.Addr.Is4() }
 
-// Lapsed returns the addresses of leases from one address on that the clock alone changed in what requesters
-// are told, after one moment and up to another, and the address to go on from; the zero Addr is the end.
+// Lapsed returns the addresses, starting at from, whose reported state changed in the interval (after, upTo]
+// only because time passed. next is the address at which to continue, or the zero Addr at the end.
 func Lapsed(view storage.View, from netip.Addr, after, upTo lease.Instant,
 ) (addrs []netip.Addr, next netip.Addr) {
 	n := 0

@@ -14,12 +14,12 @@ import (
 	"port67/storage/lease"
 )
 
-// active is an active query of the agent at 10.67.0.1.
+// active returns an active query from the agent at 10.67.0.1.
 func active(change ...func(*dhcp4.Query)) *Active {
 	return NewActive(ask(dhcp4.ActiveLeaseQuery, change...), ip("10.67.0.1"), ip("10.67.0.2"))
 }
 
-// next is what one call of Next tells, a line a message. It demands that the query goes on.
+// next returns the messages of one call of Next, one per line. It fails the test if the query ends.
 func (w *world) next(a *Active, changed ...string) (told []string) {
 	w.t.Helper()
 	told, more, why := w.step(a, changed...)
@@ -55,11 +55,11 @@ func (w *world) want(what string, got []string, want ...string) {
 
 func (w *world) base() string { return fmt.Sprintf(" 152=%08x", wall+int64(w.now-lease.Genesis)) }
 
-// RFC 7724: without query-start-time only what changes from now on is told, in full.
+// RFC 7724: without query-start-time, only new changes are reported, each in full.
 func TestActive_TellsChanges(t *testing.T) {
 	w := newWorld(t)
 	relay := sub(1, "port 7") + sub(2, "modem")
-	w.bind(client(9, "", ""), "10.67.0.109") // Before: not told.
+	w.bind(client(9, "", ""), "10.67.0.109") // Before the query, so not reported.
 	a := active()
 	w.want("to begin with", w.next(a), `STATUS`+sid+` 151="\x06"`+w.base())
 	w.want("nothing", w.next(a))
@@ -94,7 +94,7 @@ func TestActive_ListIsHonoured(t *testing.T) {
 	w.want("bound", w.next(a, "10.67.0.100"), "ACTIVE 10.67.0.100 hw=1:1"+w.base()+" 156=02 3=0a430001")
 }
 
-// A connection on which nothing changes is shown to live every minute, and no more often.
+// An idle connection gets a keep-alive message every minute, and no more often.
 func TestActive_ConnectionActive(t *testing.T) {
 	w := newWorld(t)
 	a := active()
@@ -111,12 +111,13 @@ func TestActive_ConnectionActive(t *testing.T) {
 	w.want("after an update", w.next(a))
 }
 
-// What changed since query-start-time comes first, as it is now, with what nothing is known of any more.
+// The changes since query-start-time come first, in their current state, including addresses whose leases
+// have been deleted.
 func TestActive_LQ_012_CatchesUp(t *testing.T) {
 	w := newWorld(t)
 	w.bind(client(1, "", ""), "10.67.0.100")
 	w.bind(client(2, "", ""), "10.67.0.101")
-	w.bind(client(3, "", ""), "10.67.0.102") // All these before the moment asked for.
+	w.bind(client(3, "", ""), "10.67.0.102") // All of these precede the requested time.
 	w.pass(1000)
 	since := with(154, second(wall+1000+slack))
 	w.must(storage.Release{Addr: ip("10.67.0.101"), Key: client(2, "", "").Key})
@@ -218,7 +219,7 @@ func TestActive_Ends(t *testing.T) {
 	}
 }
 
-// A DHCPTLS is refused, and the connection goes on as it is (RFC 7724).
+// A DHCPTLS is refused, and the connection continues without TLS (RFC 7724).
 func TestBulk_TLSIsRefused(t *testing.T) {
 	got, why := newWorld(t).bulk(ask(dhcp4.TLS))
 	if want := `TLS` + sid + ` 151="\bTLS is off, or DHCPTLS was not the first message of the connection"`; len(got) != 1 || got[0] != want || why != outcome.LeaseQueryUnclear {
@@ -226,7 +227,7 @@ func TestBulk_TLSIsRefused(t *testing.T) {
 	}
 }
 
-// What the configuration says of TLS decides about DHCPTLS, and about queries without.
+// leasequery.tls determines the answer to DHCPTLS and to queries without TLS.
 func TestTLS(t *testing.T) {
 	for mode, want := range map[config.LeaseQueryTLS]struct{ begins, plain bool }{
 		"": {false, true}, "off": {false, true}, "allow": {true, true}, "require": {true, false},
@@ -266,7 +267,7 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// The clock ends bookings and graces without an entry of the log.
+// Bookings and grace periods end with time, without a log entry.
 func TestLapsed(t *testing.T) {
 	w := newWorld(t)
 	w.bind(client(1, "", ""), "10.67.0.100")

@@ -11,37 +11,36 @@ import (
 	"port67/storage/lease"
 )
 
-// Status is how a query ended, or how it goes on, as option 151 says it (RFC 6926 §6.2.2,
-// RFC 7724 §5.2.2).
+// Status is the status code of a query in option 151 (RFC 6926 §6.2.2, RFC 7724 §5.2.2).
 type Status uint8
 
-// The statuses. Success is not said.
+// The status codes. Success is never sent.
 const (
 	Success         Status = 0
 	QueryTerminated Status = 2
 	MalformedQuery  Status = 3
 	NotAllowed      Status = 4
 
-	DataMissing          Status = 5 // this and the rest: RFC 7724 §5.2.2
+	DataMissing          Status = 5 // this code and the following: RFC 7724 §5.2.2
 	ConnectionActive     Status = 6
 	CatchUpComplete      Status = 7
 	TLSConnectionRefused Status = 8
 )
 
 const (
-	// pageLeases is how many leases one call of Next looks at: some tenths of a millisecond, for which the state
-	// cannot change.
+	// pageLeases is the maximum number of leases that one call of Next examines. A page takes a fraction of a
+	// millisecond, during which the state cannot change.
 	pageLeases = 256
-	// bulkSize is what fits into a message on a connection.
+	// bulkSize is the maximum size of a message on a connection.
 	bulkSize = 4096
 )
 
-// usualBulk is what a requester without a list is told.
+// usualBulk lists the options for a requester that sends no parameter request list.
 var usualBulk = []byte{
 	optLeaseTime, optT1, optT2, optLastTransaction, optStateStart, optState, optRelayInfo,
 }
 
-// Bulk is one DHCPBULKLEASEQUERY on its way through the leases. It belongs to one goroutine.
+// Bulk is one DHCPBULKLEASEQUERY with its cursor in the leases. It belongs to one goroutine.
 type Bulk struct {
 	xid       uint32
 	requester netip.Addr
@@ -49,18 +48,17 @@ type Bulk struct {
 	selector  selector
 	list      []byte
 	from      netip.Addr
-	began     bool              // a message was made
-	last      dhcp4.MessageType // the type of the last one
+	began     bool              // the first message has been built
+	last      dhcp4.MessageType // type of the final message
 	status    Status
 	why       string
 
-	// The window: only what changed in these seconds since 1970 is told.
+	// The time window in Unix seconds. Only changes within it are reported.
 	start, end       uint32
 	hasStart, hasEnd bool
 }
 
-// NewBulk returns the query q of the requester at an address, which came to the address local of this node.
-// What is wrong with q comes out of Next.
+// NewBulk starts the query q, which requester sent to this node's address local. Next reports any error in q.
 func NewBulk(q *dhcp4.Query, requester, local netip.Addr) *Bulk {
 	b := &Bulk{xid: q.XID, requester: requester, sid: local, list: usualBulk, last: dhcp4.LeaseQueryDone}
 	if list, _ := q.Options.Get(optParameterList); len(list) > 0 {
@@ -68,7 +66,7 @@ func NewBulk(q *dhcp4.Query, requester, local netip.Addr) *Bulk {
 	}
 	found := append(byClient(q), byRelay(q)...)
 	switch {
-	case q.Type == dhcp4.TLS: // The connection goes on without (RFC 7724 §8.1).
+	case q.Type == dhcp4.TLS: // The connection continues without TLS (RFC 7724 §8.1).
 		b.last = dhcp4.TLS
 		b.finish(TLSConnectionRefused, "TLS is off, or DHCPTLS was not the first message of the connection")
 	case !q.CIAddr.IsUnspecified() || !q.YIAddr.IsUnspecified() || !q.SIAddr.IsUnspecified():
@@ -86,7 +84,7 @@ func NewBulk(q *dhcp4.Query, requester, local netip.Addr) *Bulk {
 	return b
 }
 
-// second reads a moment of the window.
+// second reads one bound of the time window.
 func (b *Bulk) second(q *dhcp4.Query, code uint8) (uint32, bool) {
 	data, ok := q.Options.Get(code)
 	if ok && len(data) != 4 {
@@ -99,22 +97,22 @@ func (b *Bulk) second(q *dhcp4.Query, code uint8) (uint32, bool) {
 	return binary.BigEndian.Uint32(data), true
 }
 
-// finish makes the query end, unless it has an end already.
+// finish sets the final status of the query, unless it already has one.
 func (b *Bulk) finish(s Status, why string) {
 	if b.status == Success {
 		b.status, b.why = s, why
 	}
 }
 
-// Plain makes the query end, because the configuration wants TLS and the connection has none.
+// Plain refuses the query because the configuration requires TLS and the connection does not use it.
 func (b *Bulk) Plain() {
 	if b.last != dhcp4.TLS {
 		b.finish(NotAllowed, "leasequery.tls is set to require: send DHCPTLS first")
 	}
 }
 
-// TLS decides about the first message of a connection: whether the connection shall go on by TLS, and then
-// the answer after which it does. A DHCPTLS that is refused is answered as any other query.
+// TLS reports whether the first message of a connection starts TLS, and returns the reply that precedes the
+// handshake. A refused DHCPTLS is answered like any other query.
 func TLS(view storage.View, q *dhcp4.Query, requester, local netip.Addr) (m dhcp4.Message, ok bool) {
 	c := view.Config()
 	if q.Type != dhcp4.TLS || c == nil || !c.MayQueryLeases(requester) || !wantsTLS(c.Config.LeaseQuery.TLS) {
@@ -124,7 +122,7 @@ func TLS(view storage.View, q *dhcp4.Query, requester, local netip.Addr) (m dhcp
 	return b.message(dhcp4.TLS), true
 }
 
-// RequiresTLS says whether the configuration wants all queries over connections to come by TLS.
+// RequiresTLS reports whether the configuration requires TLS for all queries over TCP.
 func RequiresTLS(view storage.View) bool {
 	c := view.Config()
 	return c != nil && c.Config.LeaseQuery.TLS == config.LeaseQueryTLSRequire
@@ -134,14 +132,14 @@ func wantsTLS(mode config.LeaseQueryTLS) bool {
 	return mode == config.LeaseQueryTLSAllow || mode == config.LeaseQueryTLSRequire
 }
 
-// Abort makes the query end with its next message, because this node cannot go on.
+// Abort ends the query with its next message, because this node cannot continue.
 func (b *Bulk) Abort() { b.finish(QueryTerminated, "this node cannot continue: query another node") }
 
-// Next returns the next messages, and false with the last of them, which is DHCPLEASEQUERYDONE; then why is
-// how the query ended. Every address with a lease, living or past, that was asked for comes once, by
-// ascending address: DHCPLEASEACTIVE if a client may hold it now, else DHCPLEASEUNASSIGNED (RFC 6926 §8.2).
-// What changes behind the cursor while the query is under way is not told again. Addresses that nobody ever
-// had are not told.
+// Next returns the next messages. more is false with the last one, a DHCPLEASEQUERYDONE, and why is then the
+// outcome of the query. Each selected address with a current or past lease is reported once, in ascending
+// order: as DHCPLEASEACTIVE if a client may hold it now, and as DHCPLEASEUNASSIGNED otherwise
+// (RFC 6926 §8.2). Changes to addresses that the cursor has passed are not reported, nor are addresses that
+// were never leased.
 func (b *Bulk) Next(view storage.View, at Moment) (messages []dhcp4.Message, more bool, why outcome.Outcome) {
 	c := view.Config()
 	switch {
@@ -178,8 +176,8 @@ func (b *Bulk) Next(view storage.View, at Moment) (messages []dhcp4.Message, mor
 	return append(messages, b.done()), false, outcome.LeaseQueryAnswered
 }
 
-// within says whether a change at that moment of cluster time lies in the window, which is in seconds of wall
-// time. Cluster time may run slow by half a percent; what may lie in the window is told.
+// within reports whether a change at an instant of cluster time lies in the window, which is in wall-clock
+// seconds. Cluster time may run up to 0.5 % slow, so borderline changes are included.
 func (b *Bulk) within(changed lease.Instant, at Moment) bool {
 	ago := func(second uint32) lease.Instant { return lease.Instant(at.Unix - int64(second)) }
 	if b.hasStart && changed < at.Cluster-ago(b.start)-1 {
@@ -189,7 +187,7 @@ func (b *Bulk) within(changed lease.Instant, at Moment) bool {
 	return !b.hasEnd || changed <= at.Cluster-past+max(0, past)/200+1
 }
 
-// tell returns the message about one address.
+// tell builds the message for one address.
 func (b *Bulk) tell(f *fact) dhcp4.Message {
 	m := b.message(dhcp4.LeaseUnassigned)
 	if f.active() {
@@ -205,7 +203,7 @@ func (b *Bulk) tell(f *fact) dhcp4.Message {
 	return m
 }
 
-// done returns the last message.
+// done returns the final message.
 func (b *Bulk) done() dhcp4.Message {
 	m := b.message(b.last)
 	if b.status != Success {
@@ -216,7 +214,7 @@ func (b *Bulk) done() dhcp4.Message {
 	return m
 }
 
-// message returns a message with its type, and with the server identifier if it is the first.
+// message returns a message of the given type. The first message of a query also gets the server identifier.
 func (b *Bulk) message(kind dhcp4.MessageType) dhcp4.Message {
 	none := netip.IPv4Unspecified()
 	m := dhcp4.Message{

@@ -15,7 +15,7 @@ import (
 	"port67/storage/lease"
 )
 
-// bulk is all that comes of a query, a line a message, and how it ended.
+// bulk returns all messages of a query, one per line, and its outcome.
 func (w *world) bulk(q *dhcp4.Query) ([]string, outcome.Outcome) {
 	w.t.Helper()
 	b := NewBulk(q, ip("10.67.0.1"), ip("10.67.0.2"))
@@ -100,7 +100,8 @@ func TestBulk_LQ_008(t *testing.T) {
 	}
 }
 
-// A lease that is past has a state and since when; the end of a booking is a change that no log entry makes.
+// A past lease has a state and a start time of that state. The end of a booking is a change without a log
+// entry.
 func TestBulk_StatesThatTheClockMakes(t *testing.T) {
 	w := newWorld(t)
 	w.bind(client(1, "", ""), "10.67.0.100")
@@ -123,7 +124,7 @@ func TestBulk_StatesThatTheClockMakes(t *testing.T) {
 	}
 }
 
-// bulkSince says whether anything is told to have changed since a second of wall time.
+// bulkSince reports whether any change since a Unix time is reported.
 func (w *world) bulkSince(unix int64) bool {
 	got, _ := w.bulk(ask(dhcp4.BulkLeaseQuery, with(154, second(unix))))
 	return len(got) > 1
@@ -150,7 +151,7 @@ func TestBulk_LQ_008_PagesMissAndRepeatNothing(t *testing.T) {
 	}
 }
 
-// What changes while a query is under way ends it where it must, and else shows in the pages to come.
+// A change during a query either ends the query, if it must, or shows up in later pages.
 func TestBulk_LQ_008_LQ_011_Interrupted(t *testing.T) {
 	for _, tt := range []struct {
 		name string

@@ -1,10 +1,10 @@
-// Package leasequery answers relay agents and access concentrators that ask who has which address: one
-// question in one datagram (RFC 4388, RFC 6148), a list of leases over a connection (RFC 6926), or changes of
-// leases as they happen (RFC 7724).
+// Package leasequery answers relay agents and access concentrators that ask which client has which address: a
+// single query in a datagram (RFC 4388, RFC 6148), a list of leases over TCP (RFC 6926), or lease changes as
+// they happen (RFC 7724).
 //
-// Read udp.go, then bulk.go and active.go; selector.go says what can be asked for, options.go what is told of
-// a lease. Nothing here changes anything, and nothing is asked of the log: answers come from this node's copy
-// of the state (design/leasequery.md).
+// Read udp.go, then bulk.go and active.go. selector.go defines the query keys, and options.go the reported
+// options. The package changes nothing and does not use the log: answers come from this node's copy of the
+// state (design/leasequery.md).
 //
 // This package is pure.
 package leasequery
@@ -16,19 +16,19 @@ import (
 	"port67/storage/lease"
 )
 
-// Moment is when a question is answered.
+// Moment is the time at which a query is answered.
 type Moment struct {
-	// Cluster is a moment that cluster time has certainly not passed: what is left of a lease then is left
-	// now. Fresh says that this node heard from the leader lately, so that its copy of the state may be
-	// believed; Cluster counts only if it is set.
+	// Cluster is an upper bound of the current cluster time, so the remaining time of a lease is never
+	// overstated. Fresh is true if this node has heard from the leader recently, so that its copy of the
+	// state can be trusted. Cluster is valid only if Fresh is set.
 	Cluster lease.Instant
 	Fresh   bool
-	// Unix is the second since 1970 by this machine's clock. It is told as base-time (RFC 6926 §6.2.3) and
-	// decides about nothing but the window of a query, which is in the same clock.
+	// Unix is this machine's wall clock in seconds. It is sent as base-time (RFC 6926 §6.2.3), and affects
+	// only the time window of a query, which uses the same clock.
 	Unix int64
 }
 
-// The options that this package reads or writes by itself (RFC 2132, and as named).
+// The options that this package reads or writes itself (RFC 2132, unless noted).
 const (
 	optSubnetMask      = 1
 	optHostname        = 12
@@ -48,7 +48,7 @@ const (
 	optLastTransaction = 91  // RFC 4388 §6.1
 	optAssociatedIP    = 92  // RFC 4388 §6.1
 	optSubnetSelection = 118 // RFC 3011
-	optStatus          = 151 // this and the next: RFC 6926 §6.2
+	optStatus          = 151 // this option and the following: RFC 6926 §6.2
 	optBaseTime        = 152
 	optStateStart      = 153
 	optQueryStart      = 154
@@ -57,7 +57,8 @@ const (
 	optDataSource      = 157
 )
 
-// identifier returns the address of this node that a message was sent to, else its address on the link.
+// identifier returns the server identifier: the local address to which the message was sent, or else this
+// node's address on the link.
 func identifier(in *answering.Ingress) (netip.Addr, bool) {
 	for _, a := range [...]netip.Addr{in.Dst, in.Local} {
 		if a.Is4() && !a.IsUnspecified() && !a.IsMulticast() && a.As4()[0] < 240 {

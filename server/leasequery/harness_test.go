@@ -15,7 +15,7 @@ import (
 
 func ip(s string) netip.Addr { return netip.MustParseAddr(s) }
 
-// world is a state with two subnets, in which the agent at 10.67.0.1 and those in 10.68.0.0/30 may ask.
+// world is a state with two subnets. The permitted requesters are 10.67.0.1 and 10.68.0.0/30.
 type world struct {
 	t     *testing.T
 	state *storage.State
@@ -24,7 +24,7 @@ type world struct {
 	fresh bool
 }
 
-const wall = 1_800_000_000 // of lease.Genesis
+const wall = 1_800_000_000 // Unix time of lease.Genesis
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
@@ -73,7 +73,7 @@ func (w *world) moment() Moment {
 
 func (w *world) view() storage.View { return storage.ViewOf(w.state) }
 
-// client is a client with a hardware address, and with an identifier if id is not empty.
+// client returns a client with a hardware address, and with an identifier if id is not empty.
 func client(n byte, id, relayInfo string) storage.Client {
 	hw := []byte{2, 0x67, 0, 0, 0, n}
 	c := storage.Client{Key: lease.HardwareKey(1, hw), HType: 1, CHAddr: string(hw), RelayInfo: relayInfo}
@@ -90,7 +90,7 @@ func (w *world) bind(c storage.Client, a string) {
 
 func sub(code byte, value string) string { return string([]byte{code, byte(len(value))}) + value }
 
-// ask is a question; what it names is added to it.
+// ask returns a query of the given type, modified by the change functions.
 func ask(kind dhcp4.MessageType, change ...func(*dhcp4.Query)) *dhcp4.Query {
 	zero := netip.IPv4Unspecified()
 	q := &dhcp4.Query{XID: 0x67, CIAddr: zero, YIAddr: zero, SIAddr: zero, GIAddr: zero, Cookie: true, Type: kind}
@@ -120,7 +120,7 @@ func with(code uint8, data string) func(*dhcp4.Query) {
 
 func listing(codes ...byte) func(*dhcp4.Query) { return with(optParameterList, string(codes)) }
 
-// ingress is how the question came to this node at 10.67.0.2.
+// ingress returns the Ingress of a query to this node at 10.67.0.2.
 func ingress() *answering.Ingress {
 	return &answering.Ingress{IfIndex: 3, Src: netip.MustParseAddrPort("10.67.0.1:67"), Dst: ip("10.67.0.2"),
 		Local: ip("10.67.0.2")}
@@ -131,7 +131,7 @@ var words = map[dhcp4.MessageType]string{
 	dhcp4.LeaseQueryDone: "DONE", dhcp4.LeaseQueryStatus: "STATUS", dhcp4.TLS: "TLS",
 }
 
-// describe tells a message in a line: type, ciaddr, last octet of the hardware address, options.
+// describe formats a message on one line: type, ciaddr, last octet of the hardware address, and options.
 func describe(m *dhcp4.Message) string {
 	var b strings.Builder
 	b.WriteString(words[m.Type])
@@ -159,7 +159,7 @@ func describe(m *dhcp4.Message) string {
 	return b.String()
 }
 
-// nobody is a copy of c in which nobody may ask.
+// nobody returns a copy of c that permits no requester.
 func nobody(c config.Config) *config.Config {
 	c.LeaseQuery = config.LeaseQuery{}
 	return &c

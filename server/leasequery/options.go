@@ -10,7 +10,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The states of an address as requesters know them (RFC 6926 §6.2.7).
+// The address states that are reported to requesters (RFC 6926 §6.2.7).
 const (
 	stateAvailable = 1
 	stateActive    = 2
@@ -19,21 +19,22 @@ const (
 	stateAbandoned = 5
 )
 
-// fact is what is told of one address.
+// fact holds the data that is reported for one address.
 type fact struct {
 	lease.Lease
 	at    Moment
-	known bool // there is a lease, living or past
-	// related is the client's other addresses, the one heard from last first.
+	known bool // a current or past lease exists
+	// related lists the client's other addresses, most recently used first.
 	related []netip.Addr
 	config  *config.Compiled
 }
 
-// active says whether a client may hold the address now: until the end of what the log has promised, for a
-// renewal within that need not have passed the log (docs/safety.md §3). A client that gave it back does not.
+// active reports whether a client may hold the address now. That is true until the booking ends, unless the
+// client has released the address, because renewals within the booking need not go through the log
+// (docs/safety.md §3).
 func (f *fact) active() bool { return f.known && f.StatusAt(f.at.Cluster) == lease.Bound }
 
-// state returns the state of the address, and since when it has it.
+// state returns the state of the address and the time at which it began.
 func (f *fact) state() (code uint8, since lease.Instant) {
 	now := f.at.Cluster
 	status := f.StatusAt(now)
@@ -52,13 +53,13 @@ func (f *fact) state() (code uint8, since lease.Instant) {
 	return stateAvailable, f.FreeFrom()
 }
 
-// changed returns when the log, or the clock, last changed something about the address.
+// changed returns the time of the address's last change, whether caused by the log or by the passage of time.
 func (f *fact) changed() lease.Instant {
 	_, since := f.state()
 	return max(since, f.Last)
 }
 
-// builder puts the options of one message in order.
+// builder collects the options of one message in order.
 type builder struct {
 	fact *fact
 	list []dhcp4.ReplyOption
@@ -72,7 +73,8 @@ func (b *builder) put(code uint8, rank uint16, data []byte) {
 	}
 }
 
-// wanted appends the options of a list, those first that a requester must not miss when there is little room.
+// wanted appends the requested options. Their rank follows the order of the list, and the lease time is kept
+// even if space is short.
 func (b *builder) wanted(list []byte) {
 	for i, code := range list {
 		rank := uint16(i) + 1
@@ -83,7 +85,7 @@ func (b *builder) wanted(list []byte) {
 	}
 }
 
-// value returns what is told of the address as option code, nil for nothing.
+// value returns the value of an option for the address, or nil to omit the option.
 func (b *builder) value(code uint8) []byte {
 	f := b.fact
 	switch code {
@@ -97,7 +99,7 @@ func (b *builder) value(code uint8) []byte {
 		state, _ := f.state()
 		return []byte{state}
 	case optDataSource:
-		return []byte{0} // Every node knows what the cluster knows: nothing is another server's.
+		return []byte{0} // All nodes share one state, so no data is remote.
 	case optLastTransaction:
 		if f.known {
 			return span(f.Last, f.at.Cluster)
@@ -120,8 +122,8 @@ func (b *builder) value(code uint8) []byte {
 	return nil
 }
 
-// remaining returns what is left of the lease, or until T1 or T2, which are reckoned from the last word that
-// went through the log; nothing of what has passed (RFC 4388 §6.4.2).
+// remaining returns the time left until the end of the lease, T1 or T2, or nil if that time has passed
+// (RFC 4388 §6.4.2). T1 and T2 count from the client's last message in the log.
 func (b *builder) remaining(code uint8) []byte {
 	f := b.fact
 	if !f.active() {
@@ -146,8 +148,8 @@ func (b *builder) remaining(code uint8) []byte {
 	return nil
 }
 
-// effective returns the settings that hold for the client at the address, nil if no subnet has it any more.
-// Classes that depend on what the client sent are unknown here: its reservation decides alone.
+// effective returns the settings for the client at the address, or nil if no subnet contains the address any
+// more. Classes that depend on the client's message are unknown here, so only its reservation is considered.
 func (b *builder) effective() *config.Effective {
 	f := b.fact
 	s, ok := f.config.SubnetOf(f.Addr)
@@ -164,7 +166,7 @@ func (b *builder) effective() *config.Effective {
 	return f.config.EffectiveFor(s, pool, r, []string{class})
 }
 
-// configured returns an option that the client of a lease has been sent, from the configuration.
+// configured returns, from the configuration, the value of an option that the client has been sent.
 func (b *builder) configured(code uint8) []byte {
 	f := b.fact
 	switch code {
@@ -196,13 +198,13 @@ func (b *builder) configured(code uint8) []byte {
 	return nil
 }
 
-// number returns n as it stands on the wire, the greatest that fits if it does not.
+// number encodes n as four octets, and caps it at the maximum value.
 func number(n uint64) []byte { return binary.BigEndian.AppendUint32(nil, uint32(min(n, 1<<32-1))) }
 
 // span returns the seconds from then to now.
 func span(then, now lease.Instant) []byte { return number(uint64(max(0, now-then))) }
 
-// addresses returns a list of addresses as it stands on the wire, nil if there is none.
+// addresses encodes a list of addresses, or returns nil if the list is empty.
 func addresses(list []netip.Addr) []byte {
 	var out []byte
 	for _, a := range list {
@@ -211,7 +213,7 @@ func addresses(list []netip.Addr) []byte {
 	return out
 }
 
-// client puts hardware address and client identifier of the fact into m.
+// client adds the hardware address and client identifier of the lease to m.
 func (b *builder) client(m *dhcp4.Message) {
 	m.HType, m.HLen = b.fact.HType, uint8(len(b.fact.CHAddr))
 	copy(m.CHAddr[:], b.fact.CHAddr)

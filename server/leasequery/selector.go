@@ -8,7 +8,8 @@ import (
 	"port67/storage/lease"
 )
 
-// selector is which leases a question is about. Exactly one of its fields is set; none: all leases.
+// selector is the key of a query. It selects by address, by client identifier or by facet. The zero selector
+// selects all leases.
 type selector struct {
 	addr  netip.Addr  // ciaddr
 	key   lease.Key   // client identifier
@@ -16,8 +17,8 @@ type selector struct {
 	value string
 }
 
-// byClient returns the selectors for address, hardware address and client identifier that q names. A hardware
-// address of zeros is none: some requesters fill in type and length whatever they ask for.
+// byClient returns the selectors for the address, hardware address and client identifier in q. An all-zero
+// hardware address is ignored, because some requesters always fill in its type and length.
 func byClient(q *dhcp4.Query) []selector {
 	var found []selector
 	if !q.CIAddr.IsUnspecified() {
@@ -34,7 +35,7 @@ func byClient(q *dhcp4.Query) []selector {
 	return found
 }
 
-// byRelay returns the selectors for remote-id and relay-id that q names.
+// byRelay returns the selectors for the remote-id and relay-id in q.
 func byRelay(q *dhcp4.Query) []selector {
 	info, _ := q.Options.Get(optRelayInfo)
 	asked := lease.Lease{RelayInfo: string(info)}
@@ -47,9 +48,9 @@ func byRelay(q *dhcp4.Query) []selector {
 	return found
 }
 
-// selectorOf returns what one datagram asks for. Option 82 is a key only where there is no other: a question
-// that passes a relay agent may have got one on the way (RFC 6148 §4). Of its sub-options a datagram may ask
-// by remote-id alone; by relay-id whole networks are asked for, which takes a connection (RFC 6926 §7.2).
+// selectorOf returns the key of a UDP query. Option 82 is a key only if there is no other, because a relay
+// agent may have added it on the way (RFC 6148 §4). Only its remote-id is accepted: a relay-id selects whole
+// networks, which requires TCP (RFC 6926 §7.2).
 func selectorOf(q *dhcp4.Query) (selector, bool) {
 	found := byClient(q)
 	if len(found) == 0 {
@@ -65,8 +66,8 @@ func selectorOf(q *dhcp4.Query) (selector, bool) {
 	return found[0], true
 }
 
-// leases returns the leases that s selects, living and past, from address from on by ascending address, at
-// most limit of them. It is false if this node cannot find them yet.
+// leases returns up to limit current and past leases that s selects, in ascending order starting at from. It
+// returns false if this node's index is not ready yet.
 func (s *selector) leases(view storage.View, from netip.Addr, limit int) ([]lease.Lease, bool) {
 	var out []lease.Lease
 	switch {

@@ -14,31 +14,31 @@ import (
 )
 
 const (
-	// relatedMax is how many other addresses of a client one option names.
+	// relatedMax is the maximum number of a client's other addresses in one option.
 	relatedMax = 63
-	// foundMax is among how many leases of one remote-id the one that was heard from last is looked for.
+	// foundMax is the maximum number of leases of one remote-id that are searched for the most recent one.
 	foundMax = 4096
-	// The size of a reply, as of any other (RFC 2132 §9.10).
+	// The size limits of a reply, which are the same as for other replies (RFC 2132 §9.10).
 	sizeMin = 576
 	sizeMax = 1500
 )
 
-// usual is what a requester without a list is told beside the client identifier (RFC 4388 §6.4.2). The other
-// addresses of the client are told only to those who ask for them.
+// usual lists the options, in addition to the client identifier, for a requester that sends no parameter
+// request list (RFC 4388 §6.4.2). The client's other addresses are sent only on request.
 var usual = []byte{optLeaseTime, optT1, optT2, optLastTransaction, optRelayInfo}
 
-// Answer returns the reply to the DHCPLEASEQUERY q, and where it goes: always to port 67 of the agent at
-// giaddr (RFC 4388 §6.4.3), so that whoever forges a question in the name of a requester hears nothing.
+// Answer returns the reply to the DHCPLEASEQUERY q and its destination. The destination is always port 67 at
+// giaddr (RFC 4388 §6.4.3), so an attacker who forges a requester's query gets no answer.
 //
-//	not allowed, or no single key          silence (LQ-001, LQ-002, LQ-007)
-//	by address: of no subnet               DHCPLEASEUNKNOWN (LQ-003)
-//	by address: nobody may hold it now     DHCPLEASEUNASSIGNED
+//	not allowed, or no single key          no reply (LQ-001, LQ-002, LQ-007)
+//	by address: in no subnet               DHCPLEASEUNKNOWN (LQ-003)
+//	by address: no client may hold it      DHCPLEASEUNASSIGNED
 //	by client or remote-id: none is held   DHCPLEASEUNKNOWN (LQ-004)
-//	else                                   DHCPLEASEACTIVE, with what LQ-005 wants
+//	else                                   DHCPLEASEACTIVE, with the options of LQ-005
 //
-// Every node that hears the question answers: the requester chose whom to ask, and all answers are the same.
-// A node whose copy of the state may be old keeps silent (LQ-011): a wrong DHCPLEASEUNASSIGNED cuts a client
-// off.
+// Every node that receives the query answers it, because the requester chose the nodes and all answers are
+// the same. A node whose copy of the state may be stale does not answer (LQ-011), because a wrong
+// DHCPLEASEUNASSIGNED cuts a client off.
 func Answer(view storage.View, q *dhcp4.Query, in *answering.Ingress, at Moment,
 ) (m dhcp4.Message, to answering.Dest, why outcome.Outcome) {
 	c := view.Config()
@@ -79,12 +79,12 @@ func Answer(view storage.View, q *dhcp4.Query, in *answering.Ingress, at Moment,
 	}
 	b.put(optMessageType, dhcp4.RankKeep, []byte{byte(m.Type)})
 	b.put(optServerID, dhcp4.RankKeep, sid.AsSlice())
-	if m.Type == dhcp4.LeaseActive { // The others say nothing more (RFC 4388 §6.4.2).
+	if m.Type == dhcp4.LeaseActive { // The other types have no further options (RFC 4388 §6.4.2).
 		b.client(&m)
 		b.wanted(list)
 	}
 	if info, _ := q.Options.Get(optRelayInfo); len(info) > 0 {
-		b.put(optRelayInfo, dhcp4.RankKeep, info) // LQ-006, unless the one in store was asked for.
+		b.put(optRelayInfo, dhcp4.RankKeep, info) // LQ-006, unless the stored option was requested.
 	}
 	m.Options = b.list
 	to = answering.Dest{Kind: answering.DestRouted, Addr: q.GIAddr, Port: dhcp4.ServerPort, Source: sid}
@@ -104,8 +104,9 @@ func header(q *dhcp4.Query, sid netip.Addr) dhcp4.Message {
 	}
 }
 
-// latest returns, of the leases that clients may hold now, the one whose client was heard from last, with the
-// others as related (RFC 4388 §6.4.1). If there is none, it is the lease that was last in use, or nothing.
+// latest returns the active lease whose client was seen most recently, with the other active leases as
+// related (RFC 4388 §6.4.1). If no lease is active, it returns the most recently used lease, or an empty
+// fact.
 func latest(found []lease.Lease, at Moment) fact {
 	slices.SortStableFunc(found, func(a, b lease.Lease) int { return cmp.Compare(b.Last, a.Last) })
 	var best fact

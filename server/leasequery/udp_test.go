@@ -23,7 +23,7 @@ var whys = map[outcome.Outcome]string{
 	outcome.LeaseQueryNotReady: "not indexed", outcome.NoIdentifier: "no identifier",
 }
 
-// answer is what a requester hears, or why it hears nothing.
+// answer returns the reply to a query as text, or the reason why there is none.
 func (w *world) answer(q *dhcp4.Query) string {
 	w.t.Helper()
 	m, to, why := Answer(w.view(), q, ingress(), w.moment())
@@ -40,9 +40,10 @@ func (w *world) answer(q *dhcp4.Query) string {
 	return describe(&m)
 }
 
-// TestAnswer is one scene of 1000 s: client 1 has 10.67.0.100 by its hardware address; client 2 has an
-// identifier and holds three addresses behind the relay 10.68.0.1, the last of them bound last; client 3 gave
-// its address back; the lease of client 4 has run out; 10.67.0.105 was declined; 10.67.0.106 is on offer.
+// TestAnswer uses one scenario of 1000 s. Client 1 has 10.67.0.100 by its hardware address. Client 2 has an
+// identifier and three addresses behind the relay agent 10.68.0.1, the last of which was bound last. Client 3
+// has released its address, and the lease of client 4 has expired. 10.67.0.105 was declined, and 10.67.0.106
+// is on offer.
 func TestAnswer(t *testing.T) {
 	w := newWorld(t)
 	remote := sub(1, "port 7") + sub(2, "modem") + sub(12, "relay")
@@ -120,8 +121,8 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-// What is left is reckoned to the end of the booking, by a moment that cluster time has not passed: never
-// more than the log has promised, and no less than the client may have been told.
+// The remaining time runs from an upper bound of cluster time to the end of the booking. It never exceeds the
+// booking, and is never less than the client may have been granted.
 func TestAnswer_LQ_005_RemainingIsWhatIsBooked(t *testing.T) {
 	w := newWorld(t)
 	w.bind(client(1, "", ""), "10.67.0.100")
@@ -133,11 +134,12 @@ func TestAnswer_LQ_005_RemainingIsWhatIsBooked(t *testing.T) {
 	}{
 		{w.now, "ACTIVE 10.67.0.100 hw=1:1" + sid + " 51=7200s 58=1800s 59=3150s"},
 		{w.now + 1800, "ACTIVE 10.67.0.100 hw=1:1" + sid + " 51=5400s 59=1350s"},
-		{w.now + 3600, "ACTIVE 10.67.0.100 hw=1:1" + sid + " 51=3600s"}, // A renewal inside the booking may be out.
+		// The client may have renewed within the booking.
+		{w.now + 3600, "ACTIVE 10.67.0.100 hw=1:1" + sid + " 51=3600s"},
 		{l.Booked - 1, "ACTIVE 10.67.0.100 hw=1:1" + sid + " 51=1s"},
 		{l.Booked, "UNASSIGNED 10.67.0.100" + sid},
 	} {
-		w.now = tt.at // Nothing has passed the log since.
+		w.now = tt.at // No log entry has been applied since.
 		if got := w.answer(q); got != tt.want {
 			t.Errorf("%d s after the ACK:\n got %s\nwant %s", tt.at-lease.Genesis, got, tt.want)
 		}
@@ -160,7 +162,7 @@ func TestAnswer_NotIndexedYetAndNoIdentifier(t *testing.T) {
 	w := newWorld(t)
 	c := *w.view().Config().Config
 	w.must(storage.SetConfig{Expected: 1, Config: nobody(c)})
-	w.must(storage.SetConfig{Expected: 2, Config: &c}) // The index is begun anew with the next entry.
+	w.must(storage.SetConfig{Expected: 2, Config: &c}) // The index is rebuilt with the next entry.
 	if got := w.answer(ask(dhcp4.LeaseQuery, byMAC(1))); got != "silent: not indexed" {
 		t.Errorf("by MAC: got %s, want silence rather than a wrong DHCPLEASEUNKNOWN", got)
 	}
