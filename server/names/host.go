@@ -6,23 +6,23 @@ import (
 	"port67/storage/lease"
 )
 
-// claim is a client that calls itself by a name.
+// claim is a lease whose client wants a name.
 type claim struct {
 	name   string
 	addr   netip.Addr
-	start  lease.Instant // when it got the address
+	start  lease.Instant // when the client got the address
 	client lease.Key
 	htype  uint8
-	chaddr string // its hardware address, empty if not known
+	chaddr string // hardware address, or empty if unknown
 }
 
 func claimOf(name string, l *lease.Lease) claim {
 	return claim{name, l.Addr, l.Start, l.Client, l.HType, l.CHAddr}
 }
 
-// winners returns the addresses of the host that has the name which all these clients claim, those of IPv4
-// first. It is that of the client which got its address last. IPv4 and IPv6 lead to the same host: what
-// another one has by the other protocol does not count.
+// winners returns the addresses, IPv4 first, of the host that wins a name that several clients claim. The
+// client that got its address last wins. IPv4 and IPv6 must resolve to the same host, so addresses of other
+// hosts in the other protocol are ignored.
 func winners(all []claim) (out []netip.Addr) {
 	last := newest(all, func(*claim) bool { return true })
 	for _, is4 := range []bool{true, false} {
@@ -39,7 +39,7 @@ func winners(all []claim) (out []netip.Addr) {
 	return out
 }
 
-// newest returns the claim of the client that came last among those that are meant, nil if there is none.
+// newest returns the most recent claim for which meant is true, or nil.
 func newest(all []claim, meant func(*claim) bool) (last *claim) {
 	for i := range all {
 		if c := &all[i]; meant(c) && (last == nil || c.start > last.start) {
@@ -49,8 +49,8 @@ func newest(all []claim, meant func(*claim) bool) (last *claim) {
 	return last
 }
 
-// counterpart returns by which claim the host of c has an address of the other protocol. Not every host can
-// be recognised there, by its DUID or hardware address: then it is a client that seems to be no other host.
+// counterpart returns the claim of c's host in the other protocol. If no claim matches by DUID or hardware
+// address, it falls back to a client that does not appear to be another host.
 func counterpart(all []claim, c *claim) *claim {
 	other := func(o *claim) bool { return o.addr.Is4() != c.addr.Is4() }
 	if found := newest(all, func(o *claim) bool { return other(o) && sameHost(o, c) }); found != nil {
@@ -68,7 +68,8 @@ func counterpart(all []claim, c *claim) *claim {
 	})
 }
 
-// sameClient says whether two claims of one protocol are of one client. One of IPv6 is known by its DUID.
+// sameClient reports whether two claims of one protocol belong to the same client. An IPv6 client is
+// identified by its DUID.
 func sameClient(a, b *claim) bool {
 	if a.client.IsIA() && b.client.IsIA() {
 		return a.client.Device() == b.client.Device()
@@ -76,7 +77,7 @@ func sameClient(a, b *claim) bool {
 	return a.client == b.client
 }
 
-// sameHost says whether two claims, of different protocols, are surely of one host.
+// sameHost reports whether two claims of different protocols certainly belong to the same host.
 func sameHost(a, b *claim) bool {
 	return a.client.DUID() != "" && a.client.DUID() == b.client.DUID() ||
 		a.chaddr != "" && a.chaddr == b.chaddr && a.htype == b.htype

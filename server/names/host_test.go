@@ -8,8 +8,8 @@ import (
 	"port67/storage/lease"
 )
 
-// Of two hosts with one name one has it, by both protocols. Hosts are told apart by hardware address and
-// DUID.
+// If two hosts use one name, one of them gets it for both protocols. Hosts are distinguished by hardware
+// address and DUID.
 func TestWinners(t *testing.T) {
 	duid := func(n byte) []byte { return []byte{0, 4, n} }
 	four := func(a string, start lease.Instant, chaddr string) claim {

@@ -12,10 +12,11 @@ import (
 	"port67/storage/lease"
 )
 
-// Leases returns the leases from an address on, ascending, as they were when the Basis was made.
+// Leases iterates in ascending order over the leases starting at an address, as they were when the Basis was
+// created.
 type Leases func(from netip.Addr) iter.Seq[lease.Lease]
 
-// In returns the names in a domain of clients, with their addresses.
+// In returns the names in a client domain, with their addresses.
 func (s *Basis) In(domain string, leases Leases) iter.Seq2[string, netip.Addr] {
 	return func(yield func(string, netip.Addr) bool) {
 		fixed := make(map[string]bool)
@@ -67,7 +68,7 @@ func domainOf(name string) string {
 // Of returns the names of the addresses in part.
 func (s *Basis) Of(part netip.Prefix, leases Leases) iter.Seq2[string, netip.Addr] {
 	return func(yield func(string, netip.Addr) bool) {
-		silent := make(map[netip.Addr]bool) // They have a name, but perhaps no lease.
+		silent := make(map[netip.Addr]bool) // Addresses that have a name but may have no lease.
 		for _, name := range s.config.ReservedNames() {
 			for _, r := range s.config.ReservedName(name) {
 				silent[r.Address] = true

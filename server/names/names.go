@@ -1,14 +1,14 @@
-// Package names knows which names clients have in the DNS.
+// Package names determines the DNS names of clients.
 //
-// Nothing is stored for that: names follow from the leases and the configuration
-// (design/dns.md#names-from-leases). So every node answers alike, and a failover is nothing to notice.
+// Names are not stored, but derived from the leases and the configuration (design/dns.md#names-from-leases).
+// Therefore all nodes give the same answers, and a failover is invisible.
 //
-//	names.go     who has a name
-//	host.go      which of several clients with one name has it
+//	names.go     the name of an address, and the addresses of a name
+//	host.go      conflicts between clients that claim the same name
 //	list.go      all names in a domain, or of the addresses in a prefix
-//	prospect.go  which name a client is going to have, for the answer to it
+//	prospect.go  the name that a client will get, for the reply to the client
 //
-// Questions about names are answered by server/names/zones. This package is pure.
+// server/names/zones answers DNS queries. This package is pure.
 package names
 
 import (
@@ -20,32 +20,33 @@ import (
 	"port67/storage/lease"
 )
 
-// sameNameMax is how many leases of clients with one name are compared. Where thousands of telephones have
-// the name of their model, it finds one of them.
+// sameNameMax is the maximum number of leases with the same name that are compared. If thousands of phones
+// use their model name, the name resolves to one of them.
 const sameNameMax = 1024
 
-// nameMax is how long a name may be, without the dot at its end (RFC 1035 §2.3.4).
+// nameMax is the maximum length of a name without its trailing dot (RFC 1035 §2.3.4).
 const nameMax = 253
 
-// Basis is what names follow from beside the leases. It is never changed, and may be kept.
+// Basis holds the data, other than the leases, from which names are derived. It is immutable and may be kept.
 type Basis struct {
 	config *config.Compiled
 	clock  lease.Instant
-	nodes  []storage.Node // that were not removed
-	// recovers says that the cluster was restored from a backup, and does not know who has renewed since.
+	nodes  []storage.Node // without removed nodes
+	// recovers is true while the cluster recovers from a restore, and does not know which clients have
+	// renewed since the backup.
 	recovers bool
 }
 
-// BasisOf returns the present Basis.
+// BasisOf returns the current Basis.
 func BasisOf(v storage.View) *Basis {
 	nodes := slices.DeleteFunc(v.Nodes(), func(n storage.Node) bool { return n.Removed })
 	return &Basis{v.Config(), v.Clock(), nodes, v.Recovery() != 0}
 }
 
-// Nodes returns the members of the cluster. The caller does not change them.
+// Nodes returns the members of the cluster. The caller must not modify them.
 func (s *Basis) Nodes() []storage.Node { return s.nodes }
 
-// node returns the member of that name: it has its name in every domain.
+// node returns the member with the given name. A node has its name in every domain.
 func (s *Basis) node(label string) (storage.Node, bool) {
 	for _, n := range s.nodes {
 		if config.FirstLabel(n.Name) == label {
@@ -55,17 +56,17 @@ func (s *Basis) node(label string) (storage.Node, bool) {
 	return storage.Node{}, false
 }
 
-// counts says whether l gives its client a name: until another client can get the address, unless the client
-// wants none. The serial numbers of the zones follow the same rule (storage/lease).
+// counts reports whether l gives its client a name. The name lasts until another client can get the address,
+// unless the client wants no name. The serial numbers of the zones follow the same rule (storage/lease).
 //
-// A restore from a backup cuts all bookings off, without the grace that follows others. Their clients may be
-// there all the same, and nobody else gets their addresses while the cluster recovers: they keep their names.
+// A restore from a backup ends all bookings without a grace period. Their clients keep their names, because
+// they may still be present and no other client gets their addresses during the recovery.
 func (s *Basis) counts(l *lease.Lease) bool {
 	return l.Status == lease.Bound && l.Bits == 0 && !l.Unnamed &&
 		(s.clock < l.FreeFrom() || s.recovers && l.Booked == l.Reusable)
 }
 
-// nameOf returns the name of whoever has address a, empty if it has none; l is what is known of a.
+// nameOf returns the name of address a, or "" if it has none. l is the lease of a.
 func (s *Basis) nameOf(a netip.Addr, l *lease.Lease) string {
 	for _, n := range s.nodes {
 		if slices.Contains(n.Addresses, a) {
@@ -77,23 +78,22 @@ func (s *Basis) nameOf(a netip.Addr, l *lease.Lease) string {
 		hostname = l.Hostname
 	}
 	name := s.config.NameOf(a, hostname)
-	_, own := s.node(config.FirstLabel(name)) // It calls itself like a node.
+	_, own := s.node(config.FirstLabel(name)) // The client uses the name of a node.
 	if own && len(s.config.ReservedName(name)) == 0 || len(name) > nameMax {
 		return ""
 	}
 	return name
 }
 
-// Of returns the name of whoever has address a, empty if it has none.
+// Of returns the name of address a, or "" if it has none.
 func Of(v storage.View, a netip.Addr) string {
 	l, _ := v.Lease(a)
 	return BasisOf(v).nameOf(a, &l)
 }
 
-// Addresses returns what a name stands for: a label in one of the domains of clients, both in lower case. A
-// reserved name stands for its address whether the device is on or not. A name that several clients have is
-// that of the one which got its address last: a laptop that left its dock has another card, and the same
-// name.
+// Addresses resolves a label in a client domain; both must be in lower case. A reserved name resolves to its
+// address whether the device is on or not. If several clients use a name, the one that got its address last
+// wins: a laptop that leaves its dock uses another network card but the same name.
 func Addresses(v storage.View, label, domain string) []netip.Addr {
 	return BasisOf(v).addresses(v, label+"."+domain)
 }
@@ -112,7 +112,7 @@ func (s *Basis) addresses(v storage.View, name string) []netip.Addr {
 	return winners(claims)
 }
 
-// fixed returns the addresses of a name that is reserved or a node's: it is no client's for the taking.
+// fixed returns the addresses of a reserved name or a node's name. Clients cannot claim these names.
 func (s *Basis) fixed(name string) (out []netip.Addr) {
 	for _, r := range s.config.ReservedName(name) {
 		out = append(out, r.Address)
@@ -123,9 +123,9 @@ func (s *Basis) fixed(name string) (out []netip.Addr) {
 	return out
 }
 
-// Wanted returns the name that a is to have in the DNS, empty if none, and whose it is. forward says that the
-// name leads to a, too: of several clients with one name it leads to the last that came. client is empty if
-// nobody has a, which has its name by a reservation or as a node's own address.
+// Wanted returns the name that a should have in the DNS, or "", and the client that owns it. forward is true
+// if the name also resolves to a; a name that several clients use resolves to the newest. client is empty if
+// a has no lease and is named by a reservation or is a node's address.
 func Wanted(v storage.View, a netip.Addr) (name string, client lease.Key, forward bool) {
 	l, _ := v.Lease(a)
 	s := BasisOf(v)

@@ -10,28 +10,28 @@ import (
 	"port67/storage/lease"
 )
 
-// rivalsMax is how many leases of clients with one name a Prospect looks at. It is made for each message with
-// option 81 or 39, and thousands of telephones may have the name of their model.
+// rivalsMax is the maximum number of leases with the same name that a Prospect examines. It is low because
+// every message with option 81 or 39 needs a Prospect, and thousands of phones may use their model name.
 const rivalsMax = 16
 
-// Prospect knows which name a client is going to have in the DNS, while its address is not settled yet.
-// Clients are told that name, and must not be told one that leads elsewhere.
+// Prospect predicts the DNS name of a client before its address is settled. The client is sent that name,
+// which must not resolve to another host.
 type Prospect struct {
-	hostname string // empty if the client gets no name but a reserved one
+	hostname string // empty if the client can only get a reserved name
 	client   storage.Client
-	held     []lease.Lease // what the client has already
-	rivals   []lease.Lease // of all clients that call themselves the same
-	refused  []place       // where DNS servers keep such a name from its client
+	held     []lease.Lease // the client's existing leases
+	rivals   []lease.Lease // leases of all clients that use the same name
+	refused  []place       // names and addresses that DNS servers have refused
 }
 
-// place is a name at an address.
+// place is a name paired with an address.
 type place struct {
 	name string
 	addr netip.Addr
 }
 
-// Expect returns the Prospect of c, which is known by the keys of its leases. c.Hostname is what it calls
-// itself; if it does not say, it keeps the name that it had.
+// Expect returns the Prospect of c, whose leases have the given keys. c.Hostname is the name that the client
+// sent. If it is empty, the client keeps its previous name.
 func Expect(v storage.View, c storage.Client, keys ...lease.Key) *Prospect {
 	p := &Prospect{hostname: c.Hostname, client: c}
 	for _, k := range keys {
@@ -62,16 +62,17 @@ func Expect(v storage.View, c storage.Client, keys ...lease.Key) *Prospect {
 	return p
 }
 
-// At returns the name that leads to the client if it gets address a; empty if none will, and if p is nil.
+// At returns the name that will resolve to the client if it gets address a. It returns "" if there will be
+// none, or if p is nil.
 func (p *Prospect) At(c *config.Compiled, a netip.Addr) string {
 	if p == nil {
 		return ""
 	}
-	hostname, start := p.hostname, lease.Instant(math.MaxInt64) // Nobody got an address later.
+	hostname, start := p.hostname, lease.Instant(math.MaxInt64) // A new lease is the newest claim.
 	for i := range p.held {
 		if l := &p.held[i]; l.Addr == a && l.Status == lease.Bound {
 			if start = l.Start; l.Unnamed && p.client.Hostname == "" {
-				hostname = "" // It wanted none before, and says nothing now.
+				hostname = "" // The client declined a name earlier and sends none now.
 			}
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"port67/storage/zone"
 )
 
-// site is a cluster of the node n1, whose clients have names in lab.example.org.
+// site is a cluster with the single node n1, whose clients have names in lab.example.org.
 type site struct {
 	*storagetest.Alone
 	t *testing.T
@@ -47,8 +47,8 @@ func newSite(t *testing.T) site {
 	return s
 }
 
-// bind gives address a to c, a second after whatever was before. It returns the name that c was told, and the
-// one that leads to it then.
+// bind gives address a to c, one second after the previous event. It returns the name that c was sent, and
+// the name that resolves to c afterwards.
 func (s site) bind(c storage.Client, a netip.Addr) (told, has string) {
 	s.t.Helper()
 	s.Pass(time.Second)
@@ -64,7 +64,7 @@ func (s site) bind(c storage.Client, a netip.Addr) (told, has string) {
 	return told, has
 }
 
-// machine returns client n, which calls itself hostname, and its address.
+// machine returns client n with the given host name, and its address.
 func machine(n byte, hostname string, six bool) (storage.Client, netip.Addr) {
 	c := storage.Client{HType: 1, CHAddr: string([]byte{2, 0x67, 1, 0, 0, n}), Hostname: hostname}
 	if six {
@@ -75,8 +75,9 @@ func machine(n byte, hostname string, six bool) (storage.Client, netip.Addr) {
 	return c, netip.AddrFrom4([4]byte{10, 67, 1, n})
 }
 
-// What a client is told before it has its address is what stands in the DNS afterwards: for names of nodes and
-// reservations, and if many clients come, return and change their names.
+// The name that a client is sent before it has its address is the name that it has in the DNS afterwards.
+// That holds for the names of nodes and reservations, and when many clients arrive, return and change their
+// names.
 func TestProspect_DD_001_IsWhatStands(t *testing.T) {
 	s := newSite(t)
 	r := rand.New(rand.NewPCG(67, 81))
@@ -96,7 +97,7 @@ func TestProspect_DD_001_IsWhatStands(t *testing.T) {
 	}
 }
 
-// A name that a DNS server keeps from the client is not told.
+// A name that a DNS server has refused is not sent to the client.
 func TestProspect_Refused(t *testing.T) {
 	s := newSite(t)
 	c, a := machine(1, "laptop", false)

@@ -1,10 +1,10 @@
-// Package zones answers questions of the DNS about the names of clients, and has whole zones of them for
-// secondary servers. Who has which name it learns from server/names.
+// Package zones answers DNS queries for the names of clients, and provides zone transfers for secondary
+// servers. It gets the names from server/names.
 //
-//	answer.go    questions and their answers
-//	zone.go      the zones that follow from the configuration
-//	transfer.go  whole zones, for secondary servers
-//	notice.go    what secondary servers are told when a zone changes
+//	answer.go    queries and their answers
+//	zone.go      the zones derived from the configuration
+//	transfer.go  zone transfers to secondary servers
+//	notice.go    NOTIFY messages for secondary servers
 //
 // This package is a codec.
 package zones
@@ -21,27 +21,28 @@ import (
 )
 
 const (
-	// ttl is how long resolvers may keep a name, in seconds, and noTTL how long that there is none: a device
-	// that was just switched on is to be found at once.
+	// ttl is the TTL of a name in seconds, and noTTL the TTL of a negative answer. noTTL is short so that a
+	// device can be found as soon as it is switched on.
 	ttl   = 60
 	noTTL = 1
 
-	// What secondary servers are told: how often to ask, and how long to answer when nobody does.
+	// The SOA timers for secondary servers, in seconds.
 	refresh = 60
 	retry   = 30
 	expire  = 7 * 86400
 )
 
-// The sizes of replies by UDP: without EDNS (RFC 1035 §4.2.1), and the most that passes every path whole.
+// The size limits of UDP replies: without EDNS (RFC 1035 §4.2.1), and the largest size that no path
+// fragments.
 const (
 	sizeUsual = 512
 	sizeMost  = 1232
 )
 
-// optUnsupported is the extended RCODE of an EDNS version that is not known (RFC 6891 §6.1.3).
+// optUnsupported is the extended RCODE for an unknown EDNS version (RFC 6891 §6.1.3).
 const optUnsupported dnsmessage.RCode = 16
 
-// The types of questions for whole zones (RFC 5936, RFC 1995).
+// The query types for zone transfers (RFC 5936, RFC 1995).
 const (
 	typeIXFR dnsmessage.Type = 251
 	typeAXFR                 = dnsmessage.TypeAXFR
@@ -50,16 +51,16 @@ const (
 // notAuthoritative is the RCODE for a zone that is not ours (RFC 5936 §2.2.1).
 const notAuthoritative dnsmessage.RCode = 9
 
-// request is a message with a question, as far as it was understood.
+// request is a parsed query.
 type request struct {
-	reply dnsmessage.Message // its header and question, and an error if it is known already
-	size  int                // how long a reply by UDP may be
+	reply dnsmessage.Message // header and question, and the RCODE if an error is already known
+	size  int                // maximum size of a UDP reply
 	edns  bool
-	// serial is that of the zone which a secondary server has, if it says so (RFC 1995 §3).
+	// serial is the serial number that the secondary server has, if the query includes it (RFC 1995 §3).
 	serial *uint32
 }
 
-// read reads a message, and returns nil if it deserves no reply.
+// read parses a message. It returns nil if the message gets no reply.
 func read(message []byte) *request {
 	var p dnsmessage.Parser
 	head, err := p.Start(message)
@@ -94,7 +95,7 @@ func read(message []byte) *request {
 	return r
 }
 
-// extend reads what EDNS says (RFC 6891).
+// extend reads the EDNS record (RFC 6891).
 func (r *request) extend(p *dnsmessage.Parser) {
 	for h, err := p.AdditionalHeader(); err == nil; h, err = p.AdditionalHeader() {
 		if h.Type == dnsmessage.TypeOPT {
@@ -110,19 +111,19 @@ func (r *request) extend(p *dnsmessage.Parser) {
 	}
 }
 
-// finish adds what EDNS wants to the reply.
+// finish adds the EDNS record to the reply if the query had one.
 func (r *request) finish() {
 	if r.edns {
 		var h dnsmessage.ResourceHeader
-		_ = h.SetEDNS0(sizeMost, r.reply.RCode, false) // Its only error is about a name, which is the root.
+		_ = h.SetEDNS0(sizeMost, r.reply.RCode, false) // Cannot fail for the root name.
 		r.reply.RCode &= 0xf
 		r.reply.Additionals = []dnsmessage.Resource{{Header: h, Body: &dnsmessage.OPTResource{}}}
 	}
 }
 
-// Answer returns the reply to a message of the DNS, nil if it deserves none. By UDP a reply is no longer
-// than the asker can take: one that is cut off says so, and is asked for again by TCP. There, ask TransferOf
-// first.
+// Answer returns the reply to a DNS message, or nil if it gets no reply. A UDP reply that exceeds the
+// requester's limit is marked as truncated, so that the requester retries over TCP. For TCP messages, call
+// TransferOf first.
 func Answer(v storage.View, message []byte, from netip.Addr, udp bool) []byte {
 	r := read(message)
 	if r == nil {
@@ -135,7 +136,7 @@ func Answer(v storage.View, message []byte, from netip.Addr, udp bool) []byte {
 	return packed(&r.reply, r.size, udp)
 }
 
-// Code returns the response code of a reply in the words of the DNS, none if there is no reply.
+// Code returns the mnemonic of a reply's response code, or "none" if there is no reply.
 func Code(reply []byte) string {
 	words := map[byte]string{
 		0: "NOERROR", 1: "FORMERR", 2: "SERVFAIL", 3: "NXDOMAIN", 4: "NOTIMP", 5: "REFUSED", 9: "NOTAUTH",
@@ -146,10 +147,10 @@ func Code(reply []byte) string {
 	return words[reply[3]&0xf]
 }
 
-// packed returns m as it goes over the wire.
+// packed returns m in wire format.
 func packed(m *dnsmessage.Message, size int, udp bool) []byte {
 	b, err := m.Pack()
-	if err != nil { // A name that is too long with its domain: there is no such name.
+	if err != nil { // A name is too long once its domain is appended.
 		m.RCode, m.Answers, m.Authorities = dnsmessage.RCodeServerFailure, nil, nil
 		b, _ = m.Pack()
 	}
@@ -160,14 +161,14 @@ func packed(m *dnsmessage.Message, size int, udp bool) []byte {
 	return b
 }
 
-// reply is what is said to a question.
+// reply is the result of a lookup.
 type reply struct {
 	rcode   dnsmessage.RCode
-	zone    *zone // to which the name belongs; nil: to none of ours
+	zone    *zone // the zone of the name, or nil if it is not one of ours
 	answers []dnsmessage.ResourceBody
 }
 
-// answerQuestion writes into m what is known of its question.
+// answerQuestion adds the answer to the question in m.
 func answerQuestion(v storage.View, m *dnsmessage.Message, from netip.Addr) {
 	q := m.Questions[0]
 	r := reply{rcode: dnsmessage.RCodeRefused}
@@ -186,17 +187,17 @@ func answerQuestion(v storage.View, m *dnsmessage.Message, from netip.Addr) {
 	}
 }
 
-// nameMax is how long a name may be, without the dot at its end (RFC 1035 §2.3.4).
+// nameMax is the maximum length of a name without its trailing dot (RFC 1035 §2.3.4).
 const nameMax = 253
 
-// wireName returns a name as messages have it. It is false if the name is too long with its domain: there is
-// no such name.
+// wireName converts a name for use in messages. It returns false if the name is empty or too long, and
+// therefore does not exist.
 func wireName(name string) (dnsmessage.Name, bool) {
 	out, err := dnsmessage.NewName(name + ".")
 	return out, err == nil && name != "" && len(name) <= nameMax
 }
 
-// textOf returns a name in lower case, without the dot at its end.
+// textOf returns a name in lower case, without its trailing dot.
 func textOf(name dnsmessage.Name) string {
 	return strings.ToLower(strings.TrimSuffix(name.String(), "."))
 }
@@ -221,7 +222,8 @@ func lookUp(v storage.View, q dnsmessage.Question, from netip.Addr) reply {
 	return reply{rcode: dnsmessage.RCodeRefused}
 }
 
-// forward answers about a name in a domain of clients; before is what stands before the domain.
+// forward answers a query for a name in a client domain. before is the part of the name in front of the
+// domain.
 func forward(v storage.View, z *zone, before string, kind dnsmessage.Type) reply {
 	r := reply{zone: z}
 	if before == "" {
@@ -258,9 +260,9 @@ func addressRecord(a netip.Addr) dnsmessage.ResourceBody {
 	return &dnsmessage.AAAAResource{AAAA: a.As16()}
 }
 
-// reverse answers about the name of the addresses in p: of one if whole, else of a part of the tree above
-// them, which is there if clients with names are below it. Resolvers go down the tree step by step (RFC
-// 9156).
+// reverse answers a query for the reverse name of p. If whole is set, p is a single address. Otherwise it is
+// an inner node of the tree, which exists if addresses below it can have names, because resolvers descend
+// label by label (RFC 9156).
 func reverse(v storage.View, p netip.Prefix, whole bool, kind dnsmessage.Type) reply {
 	z, ok := reverseZone(v.Config(), p)
 	if !ok {

@@ -8,13 +8,13 @@ import (
 	"port67/storage"
 )
 
-// opNotify is the code of messages that say that a zone has changed (RFC 1996 §3.2).
+// opNotify is the opcode of NOTIFY messages (RFC 1996 §3.2).
 const opNotify dnsmessage.OpCode = 4
 
-// zonesMax is how many reverse zones of one subnet secondary servers are told of.
+// zonesMax is the maximum number of reverse zones per subnet for which secondary servers are notified.
 const zonesMax = 256
 
-// Notice is what secondary servers are told of a zone (RFC 1996).
+// Notice is the NOTIFY message for a zone (RFC 1996).
 type Notice struct {
 	Zone    string
 	Serial  uint32
@@ -53,8 +53,8 @@ func Notices(v storage.View) (out []Notice) {
 	return out
 }
 
-// reverseZones returns the zones in which the addresses of a subnet may have their names: its own, and those
-// around it that people mostly have.
+// reverseZones returns the reverse zones that may contain a subnet's addresses: its own zones, and the
+// enclosing zones of the usual sizes.
 func reverseZones(subnet netip.Prefix) (out []netip.Prefix) {
 	own := zoneOf(subnet, subnet.Addr())
 	around := []int{8, 16}
@@ -72,10 +72,10 @@ func reverseZones(subnet netip.Prefix) (out []netip.Prefix) {
 	return out
 }
 
-// after returns the prefix of the same length behind p, the zero one behind the last.
+// after returns the next prefix of the same length, or the zero Prefix if p is the last.
 func after(p netip.Prefix) netip.Prefix {
 	b := p.Addr().AsSlice()
-	for bit := p.Bits() - 1; bit >= 0; bit-- { // Adds one to the part that the prefix has.
+	for bit := p.Bits() - 1; bit >= 0; bit-- { // Increment the network part.
 		mask := byte(0x80) >> (bit % 8)
 		b[bit/8] ^= mask
 		if b[bit/8]&mask != 0 {

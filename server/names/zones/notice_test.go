@@ -25,7 +25,7 @@ func TestReverseZones(t *testing.T) {
 	}
 }
 
-// Every zone has a notice with its serial number, and one that can be transferred.
+// Every zone has a notice with its serial number, and can be transferred.
 func TestNotices(t *testing.T) {
 	s := newSite(t)
 	all := Notices(storage.ViewOf(s.State))

@@ -12,11 +12,11 @@ import (
 	"port67/storage/config"
 )
 
-// recordsPerMessage is how many records one message of a transfer has: however long their names are, they
-// fit.
+// recordsPerMessage is the number of records in one message of a transfer. They fit even with names of
+// maximum length.
 const recordsPerMessage = 80
 
-// Transfer is a zone as it was at one moment, for a secondary server.
+// Transfer is a snapshot of a zone for a secondary server.
 type Transfer struct {
 	basis   *names.Basis
 	zone    zone
@@ -24,8 +24,8 @@ type Transfer struct {
 	apex    []dnsmessage.ResourceBody // SOA, then NS
 }
 
-// TransferOf returns the transfer of a whole zone that a message asks for. It is false if it asks for none,
-// may not have it, or has it already: then Answer has the reply.
+// TransferOf returns the zone transfer that a message requests. It returns false if the message requests
+// none, the sender is not permitted, or the sender is up to date. In those cases Answer provides the reply.
 func TransferOf(v storage.View, message []byte, from netip.Addr) (*Transfer, bool) {
 	r := read(message)
 	if r == nil || r.reply.RCode != 0 || v.Config() == nil || !mayTransfer(v, from) {
@@ -44,8 +44,8 @@ func TransferOf(v storage.View, message []byte, from netip.Addr) (*Transfer, boo
 	return &Transfer{names.BasisOf(v), z, r, z.apex(v, dnsmessage.TypeALL)}, true
 }
 
-// withoutTransfer answers a question for a whole zone that leads to no transfer. The answer to IXFR is the
-// start of authority: who asked by UDP sees whether to ask by TCP (RFC 1995 §2).
+// withoutTransfer answers a transfer request that does not result in a transfer. The answer to IXFR is the
+// SOA record, from which a UDP requester learns whether to retry over TCP (RFC 1995 §2).
 func withoutTransfer(v storage.View, name string, kind dnsmessage.Type, from netip.Addr) reply {
 	z, ok := zoneNamed(v.Config(), name)
 	switch {
@@ -53,14 +53,13 @@ func withoutTransfer(v storage.View, name string, kind dnsmessage.Type, from net
 		return reply{rcode: notAuthoritative}
 	case !mayTransfer(v, from):
 		return reply{rcode: dnsmessage.RCodeRefused}
-	case kind == typeAXFR: // It is for TCP only (RFC 5936 §4.2).
+	case kind == typeAXFR: // AXFR requires TCP (RFC 5936 §4.2).
 		return reply{rcode: dnsmessage.RCodeFormatError}
 	}
 	return reply{zone: &z, answers: []dnsmessage.ResourceBody{z.soa(v)}}
 }
 
-// mayTransfer says whether a server at that address may have whole zones: who stands in the configuration,
-// and the nodes.
+// mayTransfer reports whether an address may transfer zones. Configured addresses and the nodes may.
 func mayTransfer(v storage.View, from netip.Addr) bool {
 	from = from.Unmap()
 	id, own := v.OwnerOfAddress(from)
@@ -72,8 +71,8 @@ func mayTransfer(v storage.View, from netip.Addr) bool {
 	})
 }
 
-// Messages returns the messages of the transfer. leases returns the leases from an address on, ascending, as
-// they were when the transfer was made.
+// Messages returns the messages of the transfer. leases must show the leases as they were when the Transfer
+// was created.
 func (t *Transfer) Messages(leases names.Leases) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		m := t.request.reply
@@ -92,7 +91,7 @@ func (t *Transfer) Messages(leases names.Leases) iter.Seq[[]byte] {
 	}
 }
 
-// records returns all records of the zone, the start of authority at both ends (RFC 5936 §2.2).
+// records returns all records of the zone, with the SOA record first and last (RFC 5936 §2.2).
 func (t *Transfer) records(leases names.Leases) iter.Seq[dnsmessage.Resource] {
 	return func(yield func(dnsmessage.Resource) bool) {
 		apex := t.request.reply.Questions[0].Name

@@ -13,14 +13,14 @@ import (
 	"port67/storage/lease"
 )
 
-// The secondary server of newSite, and somebody else.
+// The secondary server of newSite, and an unrelated address.
 var (
 	secondary = netip.MustParseAddr("10.67.0.53")
 	stranger  = netip.MustParseAddr("10.67.1.200")
 )
 
-// transfer returns what a server gets that asks for a zone, one record a line, and in how many messages.
-// With a serial it asks for what changed since.
+// transfer returns the records of a zone transfer, one per line, and the number of messages. With a serial
+// number it requests an incremental transfer.
 func (s site) transfer(zone string, from netip.Addr, serial uint32) (lines []string, messages int) {
 	s.t.Helper()
 	apex := dnsmessage.MustNewName(zone + ".")
@@ -66,14 +66,14 @@ func (s site) serial(zone string) (n uint32) {
 	return n
 }
 
-// A secondary server has the very names that the nodes answer with.
+// A secondary server gets exactly the names with which the nodes answer.
 func TestTransfer(t *testing.T) {
 	s := newSite(t)
 	s.bind(1, "10.67.1.1", "Laptop")
 	s.bind(2, "10.67.1.2", "laptop")
 	s.bind(3, "10.67.1.3", "printer")
 	s.bind(4, "10.68.0.10", "nameless")
-	s.bind(5, "10.67.1.5", "N1") // like the node
+	s.bind(5, "10.67.1.5", "N1") // the name of the node
 	soa := fmt.Sprint("serial ", s.serial("lab.example.org"))
 	for zone, want := range map[string]string{
 		"lab.example.org": "lab.example.org. " + soa + ", lab.example.org. n1.lab.example.org., " +
@@ -103,7 +103,7 @@ func TestTransfer(t *testing.T) {
 	}
 }
 
-// Who has the zone as it is gets no other; who has an older one gets all of it.
+// An up-to-date secondary server gets no transfer, and an outdated one gets the whole zone.
 func TestTransfer_Incremental(t *testing.T) {
 	s := newSite(t)
 	s.bind(1, "10.67.1.1", "laptop")
@@ -118,7 +118,7 @@ func TestTransfer_Incremental(t *testing.T) {
 	}
 }
 
-// A large zone comes in many messages, with each name once.
+// A large zone is sent in many messages, with each name once.
 func TestTransfer_Large(t *testing.T) {
 	s := newSite(t)
 	domain := "lab.example.org"

@@ -12,14 +12,14 @@ import (
 	"port67/storage/config"
 )
 
-// zone is a part of the DNS for which the nodes answer.
+// zone is a DNS zone for which the nodes are authoritative.
 type zone struct {
-	name   string       // in lower case, without a dot at the end
-	domain string       // in which its clients have their names
-	part   netip.Prefix // the addresses of a reverse zone; invalid for others
+	name   string       // in lower case, without a trailing dot
+	domain string       // the domain of its clients' names
+	part   netip.Prefix // the addresses of a reverse zone; invalid for a forward zone
 }
 
-// has says whether names of clients of sub are in the zone.
+// has reports whether the zone contains names of clients in sub.
 func (z *zone) has(sub *config.CompiledSubnet) bool {
 	if z.part.IsValid() {
 		return sub.Effective.NameDomain != "" && sub.Prefix.Overlaps(z.part)
@@ -27,8 +27,8 @@ func (z *zone) has(sub *config.CompiledSubnet) bool {
 	return sub.Effective.NameDomain == z.domain
 }
 
-// forwardZone returns the zone of clients to which a name belongs, and the part of the name before it; the
-// longest one if several fit. It is false if there is none.
+// forwardZone returns the longest client zone that contains a name, and the part of the name in front of it.
+// It returns false if there is none.
 func forwardZone(c *config.Compiled, name string) (z zone, before string, ok bool) {
 	for _, d := range c.AnsweredDomains() {
 		if len(d) <= len(z.name) {
@@ -43,8 +43,8 @@ func forwardZone(c *config.Compiled, name string) (z zone, before string, ok boo
 	return z, before, ok
 }
 
-// reverseZone returns the zone with the names of the addresses in p: that of their subnet, or p itself if
-// somebody takes a larger part of the tree for ours. It is false if nobody there has a name.
+// reverseZone returns the reverse zone for the addresses in p: the zone of their subnet, or p itself if p is
+// larger than that zone. It returns false if no subnet with names overlaps p.
 func reverseZone(c *config.Compiled, p netip.Prefix) (z zone, ok bool) {
 	for _, sub := range c.Subnets() {
 		domain := sub.Effective.NameDomain
@@ -60,7 +60,7 @@ func reverseZone(c *config.Compiled, p netip.Prefix) (z zone, ok bool) {
 	return zone{}, false
 }
 
-// zoneNamed returns the zone that has this very name.
+// zoneNamed returns the zone whose apex is exactly name.
 func zoneNamed(c *config.Compiled, name string) (z zone, ok bool) {
 	if p, _, is := config.ParseReverseName(name); is {
 		z, ok = reverseZone(c, p)
@@ -70,22 +70,23 @@ func zoneNamed(c *config.Compiled, name string) (z zone, ok bool) {
 	return z, ok && before == ""
 }
 
-// zoneOf returns the zone of the reverse tree for address a of a subnet: as large as the subnet if that ends
-// with a label, else one of several smaller ones; of a subnet smaller than the last label, the one around it.
+// zoneOf returns the reverse zone for address a of a subnet. If the subnet ends on a label boundary, the zone
+// equals the subnet. Otherwise it is one of several smaller zones or, for a subnet smaller than the last
+// label, the enclosing zone.
 func zoneOf(subnet netip.Prefix, a netip.Addr) netip.Prefix {
 	width := 4
 	if a.Is4() {
 		width = 8
 	}
 	bits := min((subnet.Bits()+width-1)/width*width, a.BitLen()-width)
-	if !subnet.Contains(a) { // Asked for is a part of the tree above.
+	if !subnet.Contains(a) { // The query is for a node above the subnet.
 		a = subnet.Addr()
 	}
 	part, _ := a.Prefix(bits)
 	return part
 }
 
-// apex answers about a zone itself.
+// apex returns the records at the apex of the zone.
 func (z *zone) apex(v storage.View, kind dnsmessage.Type) (out []dnsmessage.ResourceBody) {
 	if kind == dnsmessage.TypeSOA || kind == dnsmessage.TypeALL {
 		out = append(out, z.soa(v))
@@ -98,7 +99,7 @@ func (z *zone) apex(v storage.View, kind dnsmessage.Type) (out []dnsmessage.Reso
 	return out
 }
 
-// servers returns the names of the nodes in the domain of the zone: each of them answers.
+// servers returns the name servers of the zone: the names of all nodes in its domain.
 func (z *zone) servers(v storage.View) (out []dnsmessage.Name) {
 	for _, n := range names.BasisOf(v).Nodes() {
 		if name, err := dnsmessage.NewName(config.FirstLabel(n.Name) + "." + z.domain + "."); err == nil {
@@ -108,7 +109,7 @@ func (z *zone) servers(v storage.View) (out []dnsmessage.Name) {
 	return out
 }
 
-// soa returns the start of authority.
+// soa returns the SOA record.
 func (z *zone) soa(v storage.View) *dnsmessage.SOAResource {
 	s := &dnsmessage.SOAResource{
 		Serial: z.serial(v), Refresh: refresh, Retry: retry, Expire: expire, MinTTL: noTTL,
@@ -120,9 +121,9 @@ func (z *zone) soa(v storage.View) *dnsmessage.SOAResource {
 	return s
 }
 
-// serial returns the serial number, which rises whenever a name changes and stays as it is otherwise
-// (design/dns.md#serial-numbers). It rises also when a cluster has recovered after a restore: the names of
-// those clients end that were not heard from since.
+// serial returns the serial number, which increases exactly when a name changes
+// (design/dns.md#serial-numbers). It also increases at the end of the recovery after a restore, which removes
+// the names of clients that have not been seen since.
 func (z *zone) serial(v storage.View) uint32 {
 	var highest uint64
 	for _, sub := range v.Config().Subnets() {

@@ -59,13 +59,13 @@ func newSite(t *testing.T) site {
 	return s
 }
 
-// bind gives an address to client n, which says that it has that name.
+// bind gives an address to client n, which sends the given name.
 func (s site) bind(n byte, a, name string) {
 	s.t.Helper()
 	s.bindAs(n, a, name, false)
 }
 
-// bindAs is bind for a client that may want no name in the DNS.
+// bindAs is like bind, for a client that may decline a name in the DNS.
 func (s site) bindAs(n byte, a, name string, unnamed bool) {
 	s.t.Helper()
 	s.Pass(time.Second)
@@ -80,7 +80,7 @@ func (s site) bindAs(n byte, a, name string, unnamed bool) {
 	}
 }
 
-// ask returns the reply to a question in one line: the RCODE if it is an error, and the data of the answers.
+// ask returns the reply to a query on one line: the RCODE if it is an error, and the data of the answers.
 func (s site) ask(name string, kind dnsmessage.Type) string {
 	s.t.Helper()
 	q := dnsmessage.Message{
@@ -134,7 +134,7 @@ const (
 	typePTR  = dnsmessage.TypePTR
 )
 
-// question is a question with its answer as ask returns it.
+// question is a query with its expected answer, in the format of ask.
 type question struct {
 	name string
 	kind dnsmessage.Type
@@ -160,8 +160,8 @@ func TestAnswer(t *testing.T) {
 		question{"laptop.lab.example.org", typeA, "10.67.1.1"},
 		question{"LAPTOP.Lab.example.org", typeAAAA, "2001:db8:67::3"},
 		question{"laptop.lab.example.org", dnsmessage.TypeALL, "10.67.1.1 2001:db8:67::3"},
-		question{"laptop.lab.example.org", dnsmessage.TypeMX, ""}, // The name is there.
-		question{"printer.lab.example.org", typeA, "10.67.1.2"},   // In the domain of its subnet, and no other.
+		question{"laptop.lab.example.org", dnsmessage.TypeMX, ""}, // The name exists.
+		question{"printer.lab.example.org", typeA, "10.67.1.2"},   // Only in the domain of its subnet.
 		question{"printer.somewhere.example", typeA, "Refused"},
 		question{"nobody.lab.example.org", typeA, "NameError"},
 		question{"a.laptop.lab.example.org", typeA, "NameError"},
@@ -176,7 +176,7 @@ func TestAnswer(t *testing.T) {
 		question{"9.0.67.10.in-addr.arpa", typePTR, "db-1.lab.example.org."},
 		question{"2.0.67.10.in-addr.arpa", typePTR, "n1.lab.example.org."},
 		question{"77.1.67.10.in-addr.arpa", typePTR, "NameError"},
-		question{"10.0.68.10.in-addr.arpa", typePTR, "Refused"}, // No names there.
+		question{"10.0.68.10.in-addr.arpa", typePTR, "Refused"}, // That subnet has no names.
 		question{"1.67.10.in-addr.arpa", typeA, ""},
 		question{"67.10.in-addr.arpa", typeA, ""},
 		question{"1.67.10.in-addr.arpa", dnsmessage.TypeNS, "n1.lab.example.org."},
@@ -186,7 +186,7 @@ func TestAnswer(t *testing.T) {
 	)
 }
 
-// A name goes to who got its address last, and ends with the lease.
+// A name belongs to the client that got its address last, and is removed with the lease.
 func TestAddresses_LastOneHasTheName(t *testing.T) {
 	s := newSite(t)
 	s.bind(1, "10.67.1.1", "laptop")
@@ -197,7 +197,7 @@ func TestAddresses_LastOneHasTheName(t *testing.T) {
 			t.Errorf("%s is to have the name %q, which leads to it: %t", a, name, got)
 		}
 	}
-	s.bind(1, "10.67.1.1", "laptop") // It renews, and has not come anew.
+	s.bind(1, "10.67.1.1", "laptop") // A renewal does not make it the newest.
 	s.check(question{"laptop.lab.example.org", typeA, "10.67.1.2"})
 	if err := s.Must(storage.Release{
 		Addr: netip.MustParseAddr("10.67.1.2"), Key: lease.HardwareKey(1, []byte{2, 0x67, 1, 0, 0, 2}),
@@ -211,7 +211,8 @@ func TestAddresses_LastOneHasTheName(t *testing.T) {
 	s.check(question{"1.1.67.10.in-addr.arpa", typePTR, "NameError"})
 }
 
-// Who wants no name has none, also after a renewal that says nothing of it, until it says something else.
+// A client that declines a name has none, even after a renewal that does not mention names, until it requests
+// one.
 func TestAddresses_DD_003_Unnamed(t *testing.T) {
 	s := newSite(t)
 	none := question{"phone.lab.example.org", typeA, "NameError"}
@@ -224,7 +225,7 @@ func TestAddresses_DD_003_Unnamed(t *testing.T) {
 	s.check(question{"phone.lab.example.org", typeA, "10.67.1.1"})
 }
 
-// Names that others rely on are no client's for the taking, in neither direction.
+// Clients cannot take reserved names or the names of nodes, in either forward or reverse lookups.
 func TestAddresses_NotForTheTaking(t *testing.T) {
 	s := newSite(t)
 	for i, name := range []string{"db-1", "N1", "wpad", "isatap", "localhost"} {
@@ -240,7 +241,7 @@ func TestAddresses_NotForTheTaking(t *testing.T) {
 	}
 }
 
-// What is no question to a server like this one gets the answer that the DNS has for it, or none.
+// Unsupported or malformed messages get the appropriate DNS error, or no answer.
 func TestAnswer_OtherMessages(t *testing.T) {
 	s := newSite(t)
 	v := storage.ViewOf(s.State)
@@ -299,8 +300,8 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-// After a restore from a backup the clients in it keep their names until they had time to renew. When that time
-// is over, secondary servers see that the zone has changed.
+// After a restore, the clients in the backup keep their names until they have had time to renew. After that,
+// secondary servers see that the zone has changed.
 func TestAnswer_AfterARestore(t *testing.T) {
 	s := newSite(t)
 	s.bind(1, "10.67.1.1", "gone")
@@ -320,7 +321,7 @@ func TestAnswer_AfterARestore(t *testing.T) {
 	)
 	recovering := s.serial("lab.example.org")
 	s.Apply(storage.EndRecovery{})
-	s.check(question{"laptop.lab.example.org", typeA, "10.67.1.2"}) // Its lease still holds.
+	s.check(question{"laptop.lab.example.org", typeA, "10.67.1.2"}) // Its lease is still valid.
 	s.Pass(48 * time.Hour)
 	s.Apply(storage.Tick{})
 	s.check(question{"laptop.lab.example.org", typeA, "NameError"})
