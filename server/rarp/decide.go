@@ -11,33 +11,33 @@ import (
 	"port67/storage/lease"
 )
 
-// Decision is what should be done about a frame, if it is this node's turn.
+// Decision says how to handle a frame if it is this node's turn to answer.
 type Decision struct {
-	// Why is how the exchange ends without an answer; 0: the frame is answered.
+	// Why is the outcome if the frame gets no answer, and 0 otherwise.
 	Why outcome.Outcome
-	// Key is the device that is asked about, if the frame is a request.
+	// Key identifies the target device of a request.
 	Key lease.Key
-	// Addr is the address that is reserved for it on the link, SPA ours beside it.
+	// Addr is the address reserved for the device on the link. SPA is this node's address on that link.
 	Addr, SPA netip.Addr
-	// Reserved is the address that the device has on another link, if it is ReservedElsewhere.
+	// Reserved is the device's address on another link, if Why is ReservedElsewhere.
 	Reserved netip.Addr
-	// Ahead is how many nodes should answer before this one.
+	// Ahead is the number of nodes that should answer before this one.
 	Ahead int
 }
 
-// Self is what a node knows of itself beside the state.
+// Self holds the facts about this node that are not part of the replicated state.
 type Self struct {
 	Node storage.NodeID
-	// InTouch says that the leader was heard of lately.
+	// InTouch is true if the node has heard from the leader recently.
 	InTouch bool
 }
 
-// Decide says what should be done about f, which came by in. It is decided from the reservations alone: the
-// device that counts is the target, whoever asks (RP-003), and a gratuitous frame for one that has a
-// reservation with rarp: on is a request like any, since a device that boots sends the same (RP-008).
+// Decide decides how to answer f, which arrived on in. It uses only the reservations. The target device
+// matters, not the sender (RP-003). A gratuitous frame for a device with a reservation with rarp: on counts
+// as a normal request, because a booting device sends the same frame (RP-008).
 //
-// A node that may not know the latest configuration keeps silent: another device may have the address by now,
-// and what RARP has told is not taken back. So nothing new is told without a quorum, as with leases.
+// A node that may lack the latest configuration does not answer, because another device may have the address
+// by now and a RARP reply cannot be revoked. So, as with leases, nothing new is assigned without a quorum.
 func Decide(v storage.View, f *Frame, in *answering.Ingress, self Self) Decision {
 	if f.Op != RequestReverse {
 		return Decision{Why: outcome.NotForServers} // RP-004
@@ -46,8 +46,8 @@ func Decide(v storage.View, f *Frame, in *answering.Ingress, self Self) Decision
 	if c == nil {
 		return Decision{Why: outcome.NoConfig}
 	}
-	// A device without a reservation that says rarp: on is not answered, whatever lease it has (RP-002, RP-007).
-	// Hypervisors send such frames for every virtual machine that has moved (RP-008).
+	// A device without a reservation with rarp: on gets no answer, even if it has a lease (RP-002, RP-007).
+	// Hypervisors send such frames for every migrated virtual machine (RP-008).
 	d := Decision{Why: outcome.NotReserved, Key: lease.HardwareKey(hrdEthernet, f.THA[:])}
 	promised := c.RARP(d.Key)
 	if len(promised) == 0 {
@@ -73,8 +73,8 @@ func Decide(v storage.View, f *Frame, in *answering.Ingress, self Self) Decision
 	return d
 }
 
-// ownOn returns an address of the interface on the link of r: in r's subnet, else in one beside it; the zero
-// Addr if the interface is on another link.
+// ownOn returns the interface's address on the link of r, preferably in r's subnet. It returns the zero Addr
+// if the interface is on another link.
 func ownOn(in *answering.Ingress, r *config.CompiledReservation) netip.Addr {
 	var beside netip.Addr
 	for _, p := range in.Prefixes {
@@ -88,20 +88,19 @@ func ownOn(in *answering.Ingress, r *config.CompiledReservation) netip.Addr {
 	return beside
 }
 
-// given says whether the device would be given the address of r if it asked for a lease, which it does not.
-// The answer is exact as far as the configuration of v is: since that came into force nobody else gets the
-// address.
+// given reports whether the device would get the address of r if it requested a lease. The result is exact
+// for the configuration of v, because no other client can get the address once that configuration is active.
 func given(v storage.View, r *config.CompiledReservation, tha MAC) bool {
 	client := storage.Client{
 		Key: lease.HardwareKey(hrdEthernet, tha[:]), HType: hrdEthernet, CHAddr: string(tha[:]),
 	}
-	var nothing lease.BucketSet // No free address is looked for.
+	var nothing lease.BucketSet // Do not search for a free address.
 	a, _ := v.Suitable(client, r.Subnet.Link.Name, netip.Addr{}, &nothing, nil)
 	return a == r.Address
 }
 
-// ahead returns how many nodes should answer before self: those that come before it in the order in which
-// DHCP is answered (RFC 3074), as far as they have an address on the link. The others do not hear it.
+// ahead returns the number of nodes that should answer before self: those that precede it in the DHCP
+// answering order (RFC 3074) and have an address on the link. Other nodes do not receive the frame.
 func ahead(v storage.View, l *config.Link, k lease.Key, self storage.NodeID) int {
 	bucket := k.Bucket()
 	owner, _ := v.BucketOwner(bucket)
@@ -117,8 +116,8 @@ func ahead(v storage.View, l *config.Link, k lease.Key, self storage.NodeID) int
 	return n
 }
 
-// Reply returns the answer to f from the station with address own (RP-001). It goes to the station that the
-// request came from, which may ask for another (RP-003); the same request has always the same answer
+// Reply returns the reply to f from the station with address own (RP-001). It goes to the sender of the
+// request, which may have asked about another station (RP-003). The same request always gets the same reply
 // (RP-014).
 func (d *Decision) Reply(f *Frame, own MAC) Frame {
 	return Frame{

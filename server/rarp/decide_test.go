@@ -39,7 +39,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// configured returns a world whose reservations are the third octet of the address and the last of both.
+// configured returns a world with the reservations of testConfig.
 func configured(t *testing.T) *world {
 	t.Helper()
 	w := newWorld(t)
@@ -101,7 +101,7 @@ func (w *world) configure(c *config.Config) {
 	w.must(storage.SetConfig{Config: c, Author: "test", Expected: w.view().Revision()})
 }
 
-// own gives the buckets to the nodes in turn.
+// own assigns the buckets to the nodes in turn.
 func (w *world) own(ids ...storage.NodeID) {
 	w.t.Helper()
 	_, epoch := w.view().BucketOwner(0)
@@ -112,7 +112,7 @@ func (w *world) own(ids ...storage.NodeID) {
 	w.must(b)
 }
 
-// on is an interface with these addresses.
+// on returns the Ingress of an interface with these addresses.
 func on(prefixes ...string) *answering.Ingress {
 	in := &answering.Ingress{}
 	for _, p := range prefixes {
@@ -121,7 +121,7 @@ func on(prefixes ...string) *answering.Ingress {
 	return in
 }
 
-// ask is a request about a device by another one.
+// ask returns a request from one device about another.
 func ask(last byte) *Frame {
 	return &Frame{
 		Dst: broadcast, Src: asker, Op: RequestReverse, SHA: asker, THA: MAC(mac(last)),
@@ -189,7 +189,7 @@ func TestDecide_KnowsTooLittle(t *testing.T) {
 	}
 }
 
-// bind gives a lease of an hour to the device.
+// bind gives the device a one-hour lease.
 func (w *world) bind(last byte, addr string) {
 	w.t.Helper()
 	w.must(storage.Bind{
@@ -198,8 +198,9 @@ func (w *world) bind(last byte, addr string) {
 	})
 }
 
-// RP-007 and RP-009: a lease is no reservation, the address of a reservation is nobody else's, and the same
-// for DHCP. What another client has held since before the reservation is not told until its booking has passed.
+// RP-007 and RP-009: a lease does not count as a reservation, and a reserved address is exclusive and the
+// same for RARP and DHCP. If another client has held the address since before the reservation, RARP is not
+// answered until that booking has ended.
 func TestDecide_RP_009_OneAddressForDHCPAndRARP(t *testing.T) {
 	w := newWorld(t)
 	c := testConfig()
@@ -268,11 +269,11 @@ func TestDecide_RP_010_WhoIsAhead(t *testing.T) {
 	}
 }
 
-// RP-014: the answer depends on the request and on nothing before it.
+// RP-014: the reply depends only on the request, not on earlier requests.
 func TestReply_RP_001_RP_014(t *testing.T) {
 	w := configured(t)
 	f := ask(1)
-	f.SHA = MAC{2, 0x67, 0, 0, 9, 9} // RP-001: the answer goes to the Ethernet source, whatever stands inside.
+	f.SHA = MAC{2, 0x67, 0, 0, 9, 9} // RP-001: the reply goes to the Ethernet source, whatever SHA says.
 	want := Frame{
 		Dst: asker, Src: own, Op: ReplyReverse, SHA: own, THA: diskless,
 		SPA: ip("10.67.0.2"), TPA: ip("10.67.0.101"),

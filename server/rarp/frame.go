@@ -5,23 +5,24 @@ import (
 	"net/netip"
 )
 
-// EtherType is that of RARP frames (RFC 903).
+// EtherType is the EtherType of RARP frames (RFC 903).
 const EtherType = 0x8035
 
 const (
 	etherLen = 14 // destination, source, type
-	bodyLen  = 28 // of an Ethernet address and an IPv4 address, two of each
-	// frameMin is an Ethernet frame without its checksum: what is shorter is padded (RP-005).
+	bodyLen  = 28 // with two Ethernet addresses and two IPv4 addresses
+	// frameMin is the minimum length of an Ethernet frame without its checksum. Shorter frames are padded
+	// (RP-005).
 	frameMin = 60
 
 	hrdEthernet = 1
 	proIPv4     = 0x0800
 )
 
-// Op is what a frame is for (RFC 903).
+// Op is the opcode of a frame (RFC 903).
 type Op uint16
 
-// The ops.
+// The opcodes.
 const (
 	RequestReverse Op = 3
 	ReplyReverse   Op = 4
@@ -30,11 +31,11 @@ const (
 // MAC is an Ethernet address.
 type MAC [6]byte
 
-// toOne says whether m is the address of one station: not of a group, and not nothing.
+// toOne reports whether m is a unicast address other than zero.
 func (m MAC) toOne() bool { return m[0]&1 == 0 && m != MAC{} }
 
-// Frame is an Ethernet frame with a RARP packet, fields named as in RFC 903 and RFC 826: S the sender, T the
-// target; HA a hardware address, PA an IPv4 address.
+// Frame is an Ethernet frame with a RARP packet. The field names follow RFC 903 and RFC 826: S is the sender,
+// T the target, HA a hardware address and PA an IPv4 address.
 type Frame struct {
 	Dst, Src MAC
 	Op       Op
@@ -42,9 +43,9 @@ type Frame struct {
 	SPA, TPA netip.Addr
 }
 
-// Parse reads a frame that begins with its Ethernet header, and says whether it is RARP about Ethernet and
-// IPv4 addresses, from a station that can be answered. What follows the packet is padding (RP-004, RP-005).
-// It keeps no reference to b.
+// Parse reads a frame that begins with its Ethernet header. It reports whether the frame is RARP for Ethernet
+// and IPv4 and has a unicast source. Octets after the packet are padding (RP-004, RP-005). Parse keeps no
+// reference to b.
 func Parse(b []byte) (Frame, bool) {
 	if len(b) < etherLen+bodyLen || binary.BigEndian.Uint16(b[12:]) != EtherType {
 		return Frame{}, false
@@ -63,8 +64,8 @@ func Parse(b []byte) (Frame, bool) {
 	return f, f.Src.toOne()
 }
 
-// Encode returns the octets of f, padded to the shortest frame that Ethernet carries, without its checksum.
-// SPA and TPA are IPv4 addresses.
+// Encode returns the octets of f, padded to the minimum Ethernet frame length, without the checksum. SPA and
+// TPA must be IPv4 addresses.
 func (f *Frame) Encode() []byte {
 	b := make([]byte, 0, frameMin)
 	b = append(append(b, f.Dst[:]...), f.Src[:]...)
@@ -76,5 +77,5 @@ func (f *Frame) Encode() []byte {
 	spa, tpa := f.SPA.As4(), f.TPA.As4()
 	b = append(append(b, f.SHA[:]...), spa[:]...)
 	b = append(append(b, f.THA[:]...), tpa[:]...)
-	return b[:frameMin] // Made of zeros.
+	return b[:frameMin] // The padding is zero.
 }

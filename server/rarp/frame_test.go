@@ -19,7 +19,7 @@ var (
 	byValue = cmpopts.EquateComparable(netip.Addr{})
 )
 
-// request is what a device that boots sends, octet by octet as RFC 903 has it.
+// request returns the octets that a booting device sends, according to RFC 903.
 func request() []byte {
 	return []byte{
 		0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 2, 0x67, 0, 0, 0, 0x77, 0x80, 0x35,
@@ -88,7 +88,8 @@ func TestEncode_RP_005_SixtyOctets(t *testing.T) {
 	}
 }
 
-// FuzzParse throws any octets at Parse: what it takes is RARP by its octets, and is read back when encoded.
+// FuzzParse checks that Parse accepts only valid RARP frames, and that they survive a round trip through
+// Encode.
 func FuzzParse(f *testing.F) {
 	f.Add(request())
 	f.Add(append(request(), make([]byte, 18)...))

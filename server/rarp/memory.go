@@ -5,56 +5,57 @@ import (
 	"port67/server/outcome"
 )
 
-// Millis is a moment in milliseconds since any beginning. It may go back when a clock is set.
+// Millis is a time in milliseconds since an arbitrary epoch. It may go backwards when a clock is set.
 type Millis int64
 
 const (
-	// retryWindow is how long a request that nobody has answered is remembered: the next one within it is the
-	// second (RP-010).
+	// retryWindow is the time for which an unanswered request is remembered. Another request within it counts
+	// as a retry (RP-010).
 	retryWindow Millis = 3000
-	// trust is how long a node that has answered a device is not suspected, whatever the device sends: a
-	// storm of requests would otherwise call up node after node.
+	// trust is the time for which a node that has answered a device is presumed alive, whatever the device
+	// sends. Otherwise a storm of requests would make one node after another answer.
 	trust Millis = 1000
-	// overtake is how much earlier than the request itself the word that it was answered may come.
+	// overtake is the maximum time by which another node's report of its answer can precede the request
+	// itself.
 	overtake Millis = 100
-	// RepliesMax is how often one device is answered within a second (RP-011).
+	// RepliesMax is the maximum number of replies per second to one device (RP-011).
 	RepliesMax = 4
 )
 
-// Memory is what a node remembers of the devices that ask by RARP: when they were last heard (RP-012), what
-// no other node has answered, and how often this one did. Only devices with a reservation come in, and the
-// oldest go out when it is full. What is forgotten costs a doubled or a late answer.
+// Memory tracks the devices that send RARP requests: when each was last seen (RP-012), its requests that no
+// other node has answered, and the number of this node's replies. Only devices with a reservation are stored,
+// and the oldest are evicted when it is full. An eviction can cause a duplicate or late reply.
 type Memory struct {
 	devices *recent.Map[uint64, *device]
 }
 
-// device is the last that was heard of one device.
+// device holds the recent history of one device.
 type device struct {
-	heard    Millis // the last request
+	heard    Millis // time of the last request
 	known    bool   // heard is set
-	pending  int    // requests since answered, each within retryWindow of the one before
-	answered Millis // when another node last said that it has answered
+	pending  int    // requests since answered, each within retryWindow of the previous one
+	answered Millis // when another node last reported that it had answered
 	trusted  bool   // answered is set
-	second   Millis // when the second began in which replies are counted
+	second   Millis // start of the second in which replies are counted
 	replies  int
 }
 
-// Heard is what a Memory says about one request.
+// Heard is the verdict of a Memory on one request.
 type Heard struct {
-	// Why is LeftToOthers (RP-010), TooMany (RP-011), or 0: this node answers.
+	// Why is LeftToOthers (RP-010), TooMany (RP-011), or 0 if this node answers.
 	Why outcome.Outcome
-	// Before is how long ago the device was heard before; Known says that it was.
+	// Before is the time since the device's previous request. It is valid if Known is set.
 	Before Millis
 	Known  bool
 }
 
-// NewMemory returns a Memory for so many devices.
+// NewMemory returns a Memory for up to limit devices.
 func NewMemory(limit int) *Memory { return &Memory{recent.NewMap[uint64, *device](limit)} }
 
-// Hear notes a request of a device at now and says whether it is this node's turn to answer, if ahead nodes
-// should do so before it: the first of them answers at once; the second when a device asks for the second
-// time and the first is not known to have answered; and so on. Who has begun to answer in another's place
-// goes on until that one is heard of.
+// Hear records a device's request at now, and decides whether it is this node's turn, given that ahead nodes
+// precede it. The first node answers at once. The second answers the second request if the first node is not
+// known to have answered, and so on. A node that has taken over keeps answering until the other node reports
+// an answer.
 func (m *Memory) Hear(id uint64, ahead int, now Millis) Heard {
 	d := m.device(id)
 	h := Heard{Before: now - d.heard, Known: d.known}
@@ -65,7 +66,7 @@ func (m *Memory) Hear(id uint64, ahead int, now Millis) Heard {
 	d.heard, d.known = now, true
 	switch {
 	case ahead == 0:
-		d.pending = 0 // Should another node be the owner by the next time, it has not missed any.
+		d.pending = 0 // If another node becomes the owner, it has missed no request.
 	case !d.trusted || !within(d.answered, now, overtake):
 		d.pending++
 	}
@@ -85,16 +86,16 @@ func (m *Memory) Hear(id uint64, ahead int, now Millis) Heard {
 	return h
 }
 
-// AnsweredElsewhere notes at now that another node says that it has answered a device.
+// AnsweredElsewhere records another node's report, received at now, that it has answered a device.
 func (m *Memory) AnsweredElsewhere(id uint64, now Millis) {
 	d := m.device(id)
 	d.pending, d.answered, d.trusted = 0, now, true
 }
 
-// Len returns how many devices are remembered.
+// Len returns the number of stored devices.
 func (m *Memory) Len() int { return m.devices.Len() }
 
-// device returns what is remembered of a device, made if there is nothing.
+// device returns the entry of a device, and creates it if necessary.
 func (m *Memory) device(id uint64) *device {
 	d, ok := m.devices.Get(id)
 	if !ok {
@@ -104,5 +105,6 @@ func (m *Memory) device(id uint64) *device {
 	return d
 }
 
-// within says whether now is less than span after then. A moment from the future is not: the clock was set.
+// within reports whether now is less than span after then. It is false if then lies in the future, which
+// happens after the clock was set back.
 func within(then, now, span Millis) bool { return then <= now && now-then < span }

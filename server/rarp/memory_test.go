@@ -6,7 +6,7 @@ import (
 )
 
 func TestMemory_RP_010_WhoseTurn(t *testing.T) {
-	const other = -1 // Not a request: another node says that it has answered.
+	const other = -1 // Not a request, but another node's report that it has answered.
 	type step struct {
 		at    Millis
 		ahead int
@@ -82,7 +82,7 @@ func TestMemory_RP_011_SoManyRepliesASecondToOneDevice(t *testing.T) {
 
 func TestMemory_RP_012_LastSeen(t *testing.T) {
 	m := NewMemory(2)
-	m.AnsweredElsewhere(1, 50) // Not seen by this node.
+	m.AnsweredElsewhere(1, 50) // This node has not seen the request.
 	if h := m.Hear(1, 0, 100); h.Known {
 		t.Errorf("heard before, %d ms ago; want never", h.Before)
 	}
