@@ -7,7 +7,7 @@ import (
 	"port67/server/dhcp4"
 )
 
-// bootreply is a BOOTREPLY with more options than a vendor area of 64 octets holds.
+// bootreply returns a BOOTREPLY with more options than a vendor area of 64 octets holds.
 func bootreply() dhcp4.Message {
 	return dhcp4.Message{
 		HType: 1, HLen: 6, Hops: 3, Secs: 7, MaxSize: 328, Options: []dhcp4.ReplyOption{
@@ -18,8 +18,8 @@ func bootreply() dhcp4.Message {
 	}
 }
 
-// BP-006, BP-009, BP-015: the vendor area has 64 octets with cookie and End, what finds no room is left out, the
-// least wanted first, and sname and file carry no options.
+// BP-006, BP-009, BP-015: the vendor area has 64 octets, including the cookie and End. Options that do not
+// fit are dropped, least wanted first, and sname and file carry no options.
 func TestEncode_BP_006_VendorArea(t *testing.T) {
 	b, dropped := Encode(bootreply(), nil)
 	if len(b) != 300 || !bytes.Equal(dropped, []byte{43, 42, 15}) {
@@ -44,7 +44,7 @@ func TestEncode_BP_006_VendorArea(t *testing.T) {
 	}
 }
 
-// BP-007, BP-008: what stands in the vendor area instead of options goes there and back as it is.
+// BP-007, BP-008: a vendor area without options is returned unchanged.
 func TestEncode_BP_007_VendorAreaAsItCame(t *testing.T) {
 	for name, vend := range map[string][]byte{
 		"nothing": nil, "CMU": []byte("CMU\x00\x00\x01"), "full": bytes.Repeat([]byte{7}, vendLen),

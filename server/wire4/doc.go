@@ -1,13 +1,13 @@
-// Package wire4 translates between the octets of a BOOTP or DHCPv4 message and the types of package dhcp4
-// (RFC 951, RFC 2131 §2, RFC 2132, RFC 3396). It is lenient in what it takes, because real clients are
+// Package wire4 converts between the octets of a BOOTP or DHCPv4 message and the types of package dhcp4
+// (RFC 951, RFC 2131 §2, RFC 2132, RFC 3396). It is lenient in what it accepts, because real clients are
 // careless, and strict in what it sends, because real clients are fragile.
 //
-// Read parse.go, then encode.go; the layout of the fixed header stands here.
+// Read parse.go, then encode.go. This file has the layout of the fixed header.
 //
 // This package is a codec.
 package wire4
 
-// The fixed header of a message (RFC 2131 §2), offsets in octets.
+// Offsets in the fixed header of a message, in octets (RFC 2131 §2).
 const (
 	opAt     = 0
 	hTypeAt  = 1
@@ -23,13 +23,13 @@ const (
 	chAddrAt = 28
 	snameAt  = 44
 	fileAt   = 108
-	vendAt   = 236 // the options: magic cookie first
+	vendAt   = 236 // the options, starting with the magic cookie
 
 	headerLen = vendAt
 	cookieLen = 4
 	snameLen  = fileAt - snameAt
 	fileLen   = vendAt - fileAt
-	vendLen   = 64 // of BOOTP (RFC 951 §3)
+	vendLen   = 64 // in BOOTP (RFC 951 §3)
 )
 
 // The values of op.
@@ -38,10 +38,10 @@ const (
 	bootReply   = 2
 )
 
-// magicCookie opens the options of every message that has some (RFC 2131 §3).
+// magicCookie precedes the options of a message (RFC 2131 §3).
 const magicCookie = "\x63\x82\x53\x63"
 
-// The options that this package must understand to do its work (RFC 2132).
+// The options that this package interprets (RFC 2132).
 const (
 	optPad            = 0
 	optRequestedAddr  = 50
@@ -60,7 +60,7 @@ const (
 	optEnd            = 255
 )
 
-// The bits of option 52: which of the fields carry options instead of a name (RFC 2132 §9.3).
+// The bits of option 52, which mark the fields that carry options instead of a name (RFC 2132 §9.3).
 const (
 	overloadFile  = 1
 	overloadSName = 2

@@ -9,38 +9,40 @@ import (
 )
 
 const (
-	// ipUDPLen is what IP and UDP headers take of a datagram's size (RFC 2132 §9.10).
+	// ipUDPLen is the length of the IP and UDP headers, which count towards a datagram's size
+	// (RFC 2132 §9.10).
 	ipUDPLen = 28
 	// payloadMin is the smallest payload that is sent. A BOOTP message has 300 octets, and some clients drop
 	// anything shorter (RFC 1542 §2.1; V4-031).
 	payloadMin = 300
-	// datagramMax is the largest datagram that Ethernet carries in one piece.
+	// datagramMax is the largest datagram that Ethernet carries without fragmentation.
 	datagramMax = 1500
-	// maxSizeUsual is the size of a datagram that every client takes (RFC 2131 §2; V4-032).
+	// maxSizeUsual is the datagram size that every client accepts (RFC 2131 §2; V4-032).
 	maxSizeUsual = 576
-	// pieceMax is the longest value that one option header can announce.
+	// pieceMax is the maximum value length of one option instance.
 	pieceMax = 255
 	// overloadLen is the size of option 52.
 	overloadLen = 3
 )
 
-// Encode appends the reply m to buf and returns the whole, and the codes of the options that found no room,
-// in the order in which they were dropped.
+// Encode appends the reply m to buf. It returns the extended buffer, and the codes of the options that did
+// not fit, in the order in which they were dropped.
 //
-// Options stand in the order of m. When they do not fit into m.MaxSize (0 counts as 576), those that find no
-// room in the options field go to file and then to sname, unless these carry a name, m is BOOTP or m forbids
-// it (V4-035, V4-036). What still finds no room is dropped, highest rank first and of equals the last
-// (V4-037). An option is never split to fill a field; only a value of more than 255 octets is, because it
-// must be (RFC 3396 §5). Options of RankKeep are sent even if the datagram becomes too long.
+// Options keep the order of m. If they exceed m.MaxSize (0 means 576), the overflow goes to file and then to
+// sname, unless those fields carry a name, m is BOOTP, or m forbids overloading (V4-035, V4-036). Options
+// that still do not fit are dropped: the highest rank first, and the last among equal ranks (V4-037). An
+// option is never split to fill a field; only a value of more than 255 octets is split, because it must be
+// (RFC 3396 §5). Options of RankKeep are sent even if the datagram becomes too long.
 //
-// A reply is padded to 300 octets, and to m.MinSize (V4-031, W-036). A Pad stands behind the name of the boot
-// file, if that is the last option and there is room (W-020).
+// A reply is padded to 300 octets, and to m.MinSize (V4-031, W-036). A Pad option follows the boot file name
+// if that is the last option and there is room (W-020).
 //
-// Relay agent information stands last in the options field and is not counted against m.MaxSize: the relay
-// takes it out again (RFC 3046 §2.2; V4-034, V4-038). Options leave room for it in a datagram of 1500 octets,
-// down to the 576 that every client takes; if it does not fit even then, it is dropped (V4-055). A message
-// without options has no magic cookie either, but m.Vend: it answers a BOOTP client that sent none. Names
-// longer than 63 and 127 octets are cut, so that a NUL ends them (V4-049).
+// Relay agent information comes last in the options field and does not count against m.MaxSize, because the
+// relay agent removes it (RFC 3046 §2.2; V4-034, V4-038). The other options leave room for it in a datagram
+// of 1500 octets, but always get the 576 octets that every client accepts. If it still does not fit, it is
+// dropped (V4-055). A message without options has m.Vend instead of the magic cookie, because it answers a
+// BOOTP client that sent no cookie. sname and file are truncated to 63 and 127 octets, so that a NUL
+// terminates them (V4-049).
 func Encode(m dhcp4.Message, buf []byte) (payload []byte, dropped []uint8) {
 	start := len(buf)
 	buf = appendHeader(slices.Grow(buf, maxSizeUsual), &m)
@@ -117,8 +119,8 @@ func agentInfo(m *dhcp4.Message) (size int, fits bool) {
 	return size, size <= datagramMax-maxSizeUsual
 }
 
-// optionRoom returns how many octets of options, without relay agent information and the End option, the
-// client of m takes in the options field. agent is the size of that information.
+// optionRoom returns the number of octets that the client of m accepts in the options field, excluding relay
+// agent information and the End option. agent is the size of the relay agent information.
 func optionRoom(m *dhcp4.Message, agent int) int {
 	size := m.MaxSize
 	if size == 0 {
@@ -128,7 +130,7 @@ func optionRoom(m *dhcp4.Message, agent int) int {
 	return max(size-ipUDPLen, payloadMin) - headerLen - cookieLen - 1
 }
 
-// optionsLen returns the size of all options but relay agent information.
+// optionsLen returns the size of all options except relay agent information.
 func optionsLen(options []dhcp4.ReplyOption) int {
 	n := 0
 	for _, o := range options {
@@ -139,14 +141,14 @@ func optionsLen(options []dhcp4.ReplyOption) int {
 	return n
 }
 
-// optionLen returns the size of an option with a value of n octets, headers of all its pieces included.
+// optionLen returns the size of an option with a value of n octets, including the headers of all its pieces.
 func optionLen(n int) int {
 	return n + 2*max(1, (n+pieceMax-1)/pieceMax)
 }
 
-// endsWithBootFile says whether the name of the boot file is the last option, and has no NUL of its own. Much
-// firmware reads it up to a NUL, whatever its length says, and asks for a file whose name goes on with what
-// follows. A Pad, which is 0, ends the name for it, and means nothing to those who go by the length
+// endsWithBootFile reports whether the boot file name is the last option and lacks a terminating NUL. A lot
+// of firmware ignores the length, reads up to a NUL, and requests a file name with trailing garbage. A Pad
+// option, which is 0, terminates the name for that firmware and is harmless to other clients
 // (design/dhcpv4.md#boot-file-option).
 func endsWithBootFile(options []dhcp4.ReplyOption) bool {
 	i := len(options) - 1

@@ -60,7 +60,7 @@ func TestEncode_V4_031_W_029_PaddedTo300(t *testing.T) {
 	}
 }
 
-// Firmware that reads the name of the boot file up to a NUL finds one, where there is room for it.
+// If there is room, a NUL follows the boot file name, for firmware that reads up to a NUL.
 func TestEncode_W_020_BootFileEndsWithANUL(t *testing.T) {
 	name := dhcp4.ReplyOption{Code: optBootFile, Rank: 1, Data: []byte("undionly.kpxe")}
 	closed := dhcp4.ReplyOption{Code: optBootFile, Rank: 1, Data: []byte("menu\x00")}
@@ -298,7 +298,7 @@ func checkFields(t *testing.T, b []byte, main, file, sname, got []uint8, overloa
 	}
 }
 
-// checkKept fails unless every option that was not dropped comes out of b whole, and no other.
+// checkKept fails unless b contains exactly the options that were not dropped, each in full.
 func checkKept(t *testing.T, b []byte, m dhcp4.Message, dropped []uint8) {
 	t.Helper()
 	b = bytes.Clone(b)

@@ -7,18 +7,18 @@ import (
 	"port67/server/dhcp4"
 )
 
-// field is a part of a message that can carry options, with what has been put into it.
+// field is a part of a message that can carry options, with its content so far.
 type field struct {
 	data []byte
 	room int // octets left
 }
 
-// fields are all of them, in the order in which a client reads them (RFC 3396 §5). A field with no room is
-// not used.
+// fields holds the three option fields in the order in which a client reads them (RFC 3396 §5). A field with
+// no room is not used.
 type fields struct{ options, file, sname field }
 
-// fit lays out the options of m where they do not all fit into room octets of the options field. It uses no
-// more fields and drops no more options than it must.
+// fit lays out the options of m when they exceed the room octets of the options field. It uses as few fields
+// and drops as few options as possible.
 func fit(m *dhcp4.Message, room int) (f fields, dropped []uint8) {
 	keep := slices.DeleteFunc(slices.Clone(m.Options), func(o dhcp4.ReplyOption) bool {
 		return o.Code == optRelayAgentInfo
@@ -49,7 +49,7 @@ func leastWanted(options []dhcp4.ReplyOption) int {
 	return worst
 }
 
-// layOut puts options into as few fields as will hold them, and says whether they all found room.
+// layOut puts options into as few fields as possible, and reports whether they all fit.
 func layOut(m *dhcp4.Message, options []dhcp4.ReplyOption, room int) (fields, bool) {
 	f := fields{options: field{room: room}}
 	if f.put(options) {
@@ -58,7 +58,7 @@ func layOut(m *dhcp4.Message, options []dhcp4.ReplyOption, room int) (fields, bo
 	if m.Type == 0 || m.NoOverload {
 		return f, false
 	}
-	fileRoom, snameRoom := fileLen-1, snameLen-1 // An End option closes each.
+	fileRoom, snameRoom := fileLen-1, snameLen-1 // Each field ends with an End option.
 	if m.File != "" {
 		fileRoom = 0
 	}
@@ -79,9 +79,9 @@ func layOut(m *dhcp4.Message, options []dhcp4.ReplyOption, room int) (fields, bo
 	return f, false
 }
 
-// put places options in order, each whole into the first field that has room for it: a small option may so
-// come before a larger one, but of equals the order stays. A value of more than 255 octets is laid across the
-// fields in pieces. It says whether all options found room.
+// put places each option, whole and in order, into the first field that has room for it, and reports whether
+// all options fit. A small option can thus overtake a larger one, but options of equal size keep their order.
+// A value of more than 255 octets is split across the fields.
 func (f *fields) put(options []dhcp4.ReplyOption) bool {
 	all := [...]*field{&f.options, &f.file, &f.sname}
 	for _, o := range options {
@@ -107,8 +107,8 @@ func (f *fields) put(options []dhcp4.ReplyOption) bool {
 	return true
 }
 
-// close ends the fields that carry options and says in option 52 which ones they are. Option 52 is the last
-// in the options field but for relay agent information.
+// close terminates the overloaded fields and lists them in option 52. Only relay agent information follows
+// option 52 in the options field.
 func (f *fields) close() {
 	used := uint8(0)
 	if len(f.file.data) > 0 {

@@ -7,7 +7,7 @@ import (
 	"port67/server/dhcp4"
 )
 
-// FuzzEncode builds a reply from octets (four for an option: code, rank, length) and checks what must hold of
+// FuzzEncode builds a reply from octets (four per option: code, rank, length) and checks the invariants of
 // every reply, however full.
 func FuzzEncode(f *testing.F) {
 	f.Add([]byte{1, 0, 0, 4, 3, 9, 0, 8, 43, 5, 0, 250, 121, 7, 1, 44, 82, 0, 0, 30}, uint16(576), byte(0))
@@ -46,8 +46,8 @@ func FuzzEncode(f *testing.F) {
 	})
 }
 
-// checkSize fails if b is too long although something could have been dropped, or if what must be kept was
-// dropped, or something was dropped too late: while a less wanted option stayed.
+// checkSize fails if b is too long although an option could have been dropped, if a required option was
+// dropped, or if an option was dropped while a less wanted one was kept.
 func checkSize(t *testing.T, b []byte, m dhcp4.Message, dropped []uint8) {
 	t.Helper()
 	rank := map[uint8]uint16{}

@@ -6,25 +6,24 @@ import (
 )
 
 const (
-	// frameLen is the length in octets of what stands before each message on a connection: its own length
-	// (RFC 6926 §6.1).
+	// frameLen is the size in octets of the length prefix of each message on a connection (RFC 6926 §6.1).
 	frameLen = 2
-	// FrameMax is the longest message that is taken from a connection: as long as the longest datagram that is
-	// read.
+	// FrameMax is the maximum length of a message received on a connection. It equals the limit for
+	// datagrams.
 	FrameMax = 4096
 )
 
-// ErrFrame means that a message on a connection is shorter than a header or longer than FrameMax. Where the
-// next one begins cannot be known, so the connection is of no more use.
+// ErrFrame means that a message on a connection is shorter than a header or longer than FrameMax. The
+// connection is unusable, because the start of the next message is unknown.
 var ErrFrame = errors.New("the length of a message on the connection is not between 236 and 4096 octets")
 
-// AppendFrame appends message to buf as it goes over a connection. It has at most 65 535 octets.
+// AppendFrame appends message to buf with its length prefix. message must not exceed 65,535 octets.
 func AppendFrame(buf, message []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(buf, uint16(len(message))), message...)
 }
 
-// CutFrame returns the first message in b, what came over a connection so far, and what follows it. message
-// is nil as long as it is not whole. Both are parts of b. Its error is ErrFrame.
+// CutFrame splits b, the data received on a connection so far, into the first message and the rest. message
+// is nil while it is incomplete. Both results alias b. The only error is ErrFrame.
 func CutFrame(b []byte) (message, rest []byte, err error) {
 	if len(b) < frameLen {
 		return nil, b, nil

@@ -43,7 +43,7 @@ func TestCutFrame_LQ_008(t *testing.T) {
 	}
 }
 
-// What was cut, put together again, is what came; what was cut parses or is refused, and nothing panics.
+// The parts from CutFrame add up to the input, each message is parsed or refused, and nothing panics.
 func FuzzCutFrame(f *testing.F) {
 	f.Add(AppendFrame(nil, bytes.Repeat([]byte{1}, headerLen)))
 	f.Add([]byte{0, 0})
@@ -68,7 +68,7 @@ func FuzzCutFrame(f *testing.F) {
 	})
 }
 
-// A question that the library wrote is read as it was meant, and the library reads the answer as it was meant.
+// This package reads the library's query correctly, and the library reads this package's answer correctly.
 func TestLeaseQuery_LibraryReadsTheSame(t *testing.T) {
 	hw := []byte{2, 0x67, 0, 0, 0, 1}
 	theirs, err := dhcpv4.New(dhcpv4.WithMessageType(dhcpv4.MessageType(dhcp4.LeaseQuery)), dhcpv4.WithHwAddr(hw),

@@ -12,8 +12,9 @@ import (
 
 const optClientID = 61
 
-// Look returns what b shows. It goes through the options field once, and through no other; what is malformed
-// is not there. A datagram that is no BOOTP message shows nothing but 0.0.0.0.
+// Look returns a summary of b. It makes one pass over the options field, ignores overloaded fields, and
+// treats malformed options as absent. For a datagram that is not a BOOTP message, only Relay is set, to
+// 0.0.0.0.
 func Look(b []byte) answering.Glance {
 	g := answering.Glance{Relay: GIAddr(b)}
 	if len(b) < headerLen {
@@ -61,8 +62,8 @@ func Skim(q *dhcp4.Query, b []byte) bool {
 	return q.Type != 0
 }
 
-// plainOptions returns the options in the options field of b, up to the first malformed one. b has a whole
-// header.
+// plainOptions returns the options in the options field of b, up to the first malformed one. b must contain a
+// complete header.
 func plainOptions(b []byte) iter.Seq2[uint8, []byte] {
 	return func(yield func(uint8, []byte) bool) {
 		rest, ok := bytes.CutPrefix(b[headerLen:], []byte(magicCookie))
@@ -80,10 +81,10 @@ func plainOptions(b []byte) iter.Seq2[uint8, []byte] {
 	}
 }
 
-// bound says whether the client of b has its address already (ciaddr).
+// bound reports whether the client of b already has an address (ciaddr).
 func bound(b []byte) bool { return [4]byte(b[ciAddrAt:]) != [4]byte{} }
 
-// GIAddr returns the address of the relay agent in b, 0.0.0.0 if there is none.
+// GIAddr returns the address of the relay agent in b, or 0.0.0.0 if there is none.
 func GIAddr(b []byte) netip.Addr {
 	if len(b) < headerLen {
 		return netip.IPv4Unspecified()
@@ -91,7 +92,7 @@ func GIAddr(b []byte) netip.Addr {
 	return netip.AddrFrom4([4]byte(b[giAddrAt:]))
 }
 
-// CHAddr returns the client's hardware address in b, a part of it; empty if there is none.
+// CHAddr returns the client's hardware address as a slice of b. It is empty if there is none.
 func CHAddr(b []byte) []byte {
 	if len(b) < headerLen {
 		return nil

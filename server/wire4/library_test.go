@@ -12,8 +12,8 @@ import (
 	"port67/server/dhcp4"
 )
 
-// The clients of the load tests speak through a library that shares nothing with this package. What the two say
-// to each other must arrive, whatever options there are.
+// chance returns n random octets. The tests in this file exchange messages with random options with the
+// independent library that the clients of the load tests use.
 
 func chance(dice *rand.Rand, n int) []byte {
 	b := make([]byte, n)
@@ -23,7 +23,8 @@ func chance(dice *rand.Rand, n int) []byte {
 	return b
 }
 
-// length is mostly that of an address, sometimes 0, and sometimes more than one option can hold (RFC 3396).
+// length returns a random option length: usually that of an address, sometimes 0, and sometimes more than one
+// option can hold (RFC 3396).
 func length(dice *rand.Rand) int {
 	return []int{0, 1, 4, 4, 4, 16, 254, 255, 256, 255 * 2, 600}[dice.IntN(11)]
 }
@@ -43,7 +44,7 @@ func TestParse_WhatTheLibraryWrites(t *testing.T) {
 			}
 		}
 		b := m.ToBytes()
-		// What follows the End option is nobody's; without an End the options end with the message.
+		// Octets after the End option are ignored. Without an End option, the options end with the message.
 		if end := len(bytes.TrimRight(b, "\x00")); dice.IntN(2) == 0 {
 			b = append(b[:end:end], chance(dice, 20)...)
 		} else if dice.IntN(2) == 0 {

@@ -10,33 +10,33 @@ import (
 	"port67/server/dhcp4"
 )
 
-// Why a datagram is no message that anybody could answer. Each means silence and a counter.
+// Errors for datagrams that cannot be answered. Such a datagram is dropped and counted.
 var (
 	// ErrShort means that the datagram ends inside the fixed header of 236 octets (V4-003).
 	ErrShort = errors.New("datagram shorter than the 236 octets of a BOOTP header")
 	// ErrNotRequest means that op is not BOOTREQUEST: the message is meant for a client (V4-002).
 	ErrNotRequest = errors.New("op is not BOOTREQUEST")
-	// ErrHLen means a hardware address longer than the 16 octets that chaddr holds (V4-006).
+	// ErrHLen means that the hardware address is longer than the 16 octets of chaddr (V4-006).
 	ErrHLen = errors.New("hardware address longer than 16 octets")
-	// ErrOption means that option 53 is there but malformed or cut off: what the client wants is unknown,
-	// and it must not be taken for BOOTP (V4-016).
+	// ErrOption means that option 53 is malformed or truncated. The message type is unknown, and the message
+	// must not be treated as BOOTP (V4-016).
 	ErrOption = errors.New("option 53 malformed: the message type is unknown")
 )
 
-// optionsUsual is for how many options Parse makes room at once: more than most clients send.
+// optionsUsual is the number of options for which Parse preallocates memory. Most clients send fewer.
 const optionsUsual = 16
 
 // Parse reads one BOOTP or DHCP message from b, the payload of a UDP datagram. It keeps no reference to b.
 //
-// It takes what real clients send: fewer than 300 octets, no End option, padding anywhere, octets after the
-// End option, options in file and sname (RFC 2132 §9.3), options in several pieces (RFC 3396 §7), no magic
-// cookie at all (BOOTP, RFC 951). An option that runs past the end of its field, and a known option of a
-// length that it cannot have, are left out and counted in Broken. Option 52 is layout and is left out, too.
+// It accepts what real clients send: fewer than 300 octets, no End option, padding anywhere, octets after the
+// End option, options in file and sname (RFC 2132 §9.3), split options (RFC 3396 §7), and no magic cookie at
+// all (BOOTP, RFC 951). An option that runs past the end of its field, or a known option with an invalid
+// length, is omitted and counted in Broken. Option 52 only describes the layout, so it is omitted too.
 //
-// Its errors are ErrShort, ErrNotRequest, ErrHLen and ErrOption; then there is no message.
+// The errors are ErrShort, ErrNotRequest, ErrHLen and ErrOption. After an error the Query is empty.
 func Parse(b []byte) (dhcp4.Query, error) { return parsed(b, bootRequest) }
 
-// ParseReply is Parse for a BOOTREPLY, as another server sends it; ErrNotRequest is for everything else.
+// ParseReply is like Parse, for a BOOTREPLY from another server. It returns ErrNotRequest for any other op.
 func ParseReply(b []byte) (dhcp4.Query, error) { return parsed(b, bootReply) }
 
 func parsed(b []byte, op byte) (dhcp4.Query, error) {
@@ -45,8 +45,8 @@ func parsed(b []byte, op byte) (dhcp4.Query, error) {
 	return q, err
 }
 
-// ParseInto is Parse without a copy: q is good for as long as b is not written to. The memory of what q was
-// is used again.
+// ParseInto is like Parse, but does not copy b, so q is valid only while b is unchanged. It reuses the memory
+// of q.
 func ParseInto(q *dhcp4.Query, b []byte) error { return parse(q, b, bootRequest) }
 
 func parse(q *dhcp4.Query, b []byte, op byte) error {
@@ -111,8 +111,8 @@ func parseHeader(q *dhcp4.Query, b []byte, op byte) error {
 	return nil
 }
 
-// parseOptions reads the options of a message: those of the options field, then those of file and sname as
-// far as option 52 says that they stand there, in this order (RFC 3396 §5). It returns what option 52 says.
+// parseOptions reads the options field, and then file and sname if option 52 marks them as overloaded
+// (RFC 3396 §5). It returns the value of option 52.
 func parseOptions(q *dhcp4.Query, options, file, sname []byte) (overload uint8, err error) {
 	s := scan{q: q}
 	s.field(options, true)
@@ -142,7 +142,7 @@ func parseOptions(q *dhcp4.Query, options, file, sname []byte) (overload uint8, 
 	return overload, nil
 }
 
-// scan is the reading of a message's option fields.
+// scan holds the state of parsing a message's option fields.
 type scan struct {
 	q          *dhcp4.Query
 	overload   uint8
@@ -150,8 +150,8 @@ type scan struct {
 	misshapen  []uint8
 }
 
-// field reads the options of one field up to its End option. Only the options field itself, the first, may
-// say with option 52 where further options stand.
+// field reads the options of one field up to its End option. Option 52 is valid only in the first field, the
+// options field itself.
 func (s *scan) field(b []byte, first bool) {
 	for len(b) > 0 {
 		code := b[0]
@@ -181,8 +181,8 @@ func (s *scan) field(b []byte, first bool) {
 	}
 }
 
-// fixedLen returns the length that the value of an option must have, for the options that a server reads and
-// whose length is fixed. Option 53 is not among them: a message without its type cannot be read at all.
+// fixedLen returns the required length of a fixed-length option that a server reads. Option 53 is not
+// included, because a malformed type invalidates the whole message.
 func fixedLen(code uint8) (n int, known bool) {
 	switch code {
 	case optRequestedAddr, optLeaseTime, optServerID, optRenewal, optRebinding, optSubnetSelect:
@@ -197,7 +197,7 @@ func fixedLen(code uint8) (n int, known bool) {
 	return 0, false
 }
 
-// untilNUL returns the part of b before its first NUL, and nil if that is empty.
+// untilNUL returns the part of b before its first NUL, or nil if that part is empty.
 func untilNUL(b []byte) []byte {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		b = b[:i]
@@ -208,9 +208,8 @@ func untilNUL(b []byte) []byte {
 	return b[:len(b):len(b)]
 }
 
-// Peek returns the kind and the purpose of the datagram b, looking no further than it must. It returns type 0
-// for whatever has none in its options field. It is for those who must choose what to drop before they can
-// afford to Parse.
+// Peek returns the kind and purpose of the datagram b, reading as little as possible. The type is 0 if the
+// options field has none. Peek lets callers choose what to drop before they pay for Parse.
 func Peek(b []byte) (answering.Kind, answering.Purpose) {
 	if len(b) < headerLen {
 		return answering.Kind{}, answering.Other

@@ -12,7 +12,7 @@ import (
 	"port67/server/dhcp4"
 )
 
-// octets builds the octets of a request for the tests: a valid header, then what is asked for.
+// octets builds the octets of a test request: a valid header, followed by the given content.
 type octets struct {
 	b []byte
 }
@@ -242,7 +242,7 @@ func TestParse_Header(t *testing.T) {
 		{q.CIAddr, netip.AddrFrom4([4]byte{10, 67, 0, 1})},
 		{q.YIAddr, netip.AddrFrom4([4]byte{10, 67, 0, 2})},
 		{q.SIAddr, netip.AddrFrom4([4]byte{10, 67, 0, 3})},
-		{q.GIAddr, netip.AddrFrom4([4]byte{255, 255, 255, 255})}, // V4-010 is told as it came
+		{q.GIAddr, netip.AddrFrom4([4]byte{255, 255, 255, 255})}, // V4-010: returned unchanged
 	} {
 		if a.got != a.want {
 			t.Errorf("address = %v, want %v", a.got, a.want)
@@ -273,8 +273,8 @@ func TestParse_KeepsNoReference(t *testing.T) {
 	}
 }
 
-// TestParse_FewAllocations holds the hot path to one copy of the names and values, one list of options, and
-// one more that the race detector costs.
+// TestParse_FewAllocations limits the hot path to one allocation for the names and values, one for the list
+// of options, and one for the race detector.
 func TestParse_FewAllocations(t *testing.T) {
 	in := request(53, 1, 1, 12, 3, 'a', 'b', 'c', 55, 4, 1, 3, 6, 15, 61, 7, 1, 2, 0, 0, 0, 0, 1,
 		50, 4, 10, 67, 0, 9, 255)
@@ -287,8 +287,8 @@ func TestParse_FewAllocations(t *testing.T) {
 	}
 }
 
-// A datagram of nothing but fragments of one octet, which anybody can send, costs what it holds and not the
-// square of that.
+// A datagram that consists of one-octet fragments, which anybody can send, is parsed at linear rather than
+// quadratic cost.
 func TestParse_RFC3396_7_ManyFragments(t *testing.T) {
 	value := bytes.Repeat([]byte{'x'}, 1000)
 	in := request(cat([]byte{53, 1, 1}, bytes.Repeat([]byte{43, 1, 'x'}, len(value)), []byte{255})...)

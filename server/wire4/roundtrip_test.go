@@ -28,7 +28,7 @@ func flat(q dhcp4.Query) query {
 	return f
 }
 
-// Equal makes query comparable by go-cmp although dhcp4.Options has fields of its own.
+// Equal lets go-cmp compare queries, although dhcp4.Options has unexported fields.
 func (a query) Equal(b query) bool {
 	ha, hb := a.Header, b.Header
 	return ha.HType == hb.HType && ha.HLen == hb.HLen && ha.Hops == hb.Hops && ha.XID == hb.XID &&
@@ -38,7 +38,7 @@ func (a query) Equal(b query) bool {
 		bytes.Equal(ha.Vend, hb.Vend) && a.SName == b.SName && a.File == b.File && cmp.Equal(a.Options, b.Options)
 }
 
-// mirror is the reply that has the content of q.
+// mirror returns a reply with the content of q.
 func mirror(q dhcp4.Query) dhcp4.Message {
 	m := dhcp4.Message{
 		Type: q.Type, HType: q.HType, HLen: q.HLen, Hops: q.Hops, XID: q.XID, Secs: q.Secs, Flags: q.Flags,
@@ -51,7 +51,7 @@ func mirror(q dhcp4.Query) dhcp4.Message {
 	return m
 }
 
-// seeds are the malformed and unusual messages of the rows V4-003 … V4-019.
+// seeds returns the malformed and unusual messages of the rules V4-003 to V4-019.
 func seeds() [][]byte {
 	return [][]byte{
 		nil,
@@ -93,8 +93,8 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// checkRoundTrip fails if Parse(Encode(q)) is not q, but for what Encode must change: names that leave no
-// room for a NUL, and the place of relay agent information.
+// checkRoundTrip fails unless Parse(Encode(q)) equals q, apart from what Encode must change: names that leave
+// no room for a NUL, and the position of relay agent information.
 func checkRoundTrip(t *testing.T, q dhcp4.Query) {
 	t.Helper()
 	if q.Cookie && len(q.Options.All()) == 0 {
@@ -121,8 +121,8 @@ func checkRoundTrip(t *testing.T, q dhcp4.Query) {
 	}
 }
 
-// checkOracle fails if the library dhcpv4 takes b and reads other options in it than we did. The library
-// knows no overloading and demands an End option; such messages it cannot judge.
+// checkOracle fails if the library dhcpv4 accepts b and reads different options from it. The library cannot
+// judge overloaded messages or messages without an End option.
 func checkOracle(t *testing.T, b []byte, q dhcp4.Query) {
 	t.Helper()
 	theirs, err := dhcpv4.FromBytes(b)
