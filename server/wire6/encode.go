@@ -7,11 +7,11 @@ import (
 	"port67/server/dhcp6"
 )
 
-// Encode appends the reply m to buf, in the messages of the relay agents that it goes through, and returns
-// the whole. Nothing is left out: IPv6 fragments what is too long for a link, and each client can put 1500
-// octets together (RFC 8200 §5).
+// Encode appends the reply m to buf, wrapped in one message per relay agent, and returns the extended buffer.
+// Nothing is omitted, because IPv6 fragments long datagrams and every client can reassemble 1500 octets
+// (RFC 8200 §5).
 func Encode(m *dhcp6.Message, buf []byte) []byte {
-	var relayed [relaysMax]int // where the value of each option 9 begins
+	var relayed [relaysMax]int // offset of the value of each option 9
 	for i := range m.Relays {
 		buf = appendRelay(buf, &m.Relays[i])
 		buf = open(buf, optRelayMessage)
@@ -52,12 +52,12 @@ func appendAddr(buf []byte, a netip.Addr) []byte {
 	return append(buf, octets[:]...)
 }
 
-// open begins an option whose length is not known yet: shut fills it in.
+// open begins an option whose length is not known yet. shut fills in the length.
 func open(buf []byte, code uint16) []byte {
 	return append(binary.BigEndian.AppendUint16(buf, code), 0, 0)
 }
 
-// shut writes the length of the option whose value goes from start to the end of buf.
+// shut writes the length of the option whose value extends from start to the end of buf.
 func shut(buf []byte, start int) { binary.BigEndian.PutUint16(buf[start-2:], uint16(len(buf)-start)) }
 
 func appendOption(buf []byte, code uint16, data []byte) []byte {
@@ -66,7 +66,7 @@ func appendOption(buf []byte, code uint16, data []byte) []byte {
 	return append(buf, data...)
 }
 
-// appendStatus appends a status, unless it says no more than that all is well.
+// appendStatus appends a status option, unless the status is a success without a text.
 func appendStatus(buf []byte, s dhcp6.Status) []byte {
 	if s == (dhcp6.Status{}) {
 		return buf

@@ -14,8 +14,8 @@ import (
 	"port67/server/dhcp6"
 )
 
-// Clients and relay agents that speak through a library which shares nothing with this package are understood,
-// and understand what is answered.
+// chance returns n random octets. The tests in this file exchange random messages of clients and relay agents
+// with an independent library.
 
 func chance(dice *rand.Rand, n int) []byte {
 	b := make([]byte, n)
@@ -27,7 +27,7 @@ func chance(dice *rand.Rand, n int) []byte {
 
 func seconds(dice *rand.Rand) time.Duration { return time.Duration(dice.Uint32()) * time.Second }
 
-// theirs returns a message that the library makes, and what it says in words of both.
+// theirs returns a message built by the library, and a description of its content.
 func theirs(t *testing.T, dice *rand.Rand) (dhcpv6.DHCPv6, string) {
 	t.Helper()
 	m, err := dhcpv6.NewMessage(dhcpv6.WithClientID(&dhcpv6.DUIDOpaque{Type: 77, Data: chance(dice, 1+dice.IntN(128))}))
@@ -69,7 +69,7 @@ func theirs(t *testing.T, dice *rand.Rand) (dhcpv6.DHCPv6, string) {
 	return out, said
 }
 
-// ours returns what q says in the same words.
+// ours describes q in the same format as theirs.
 func ours(q *dhcp6.Query) (said string) {
 	for i := range q.Relays {
 		r := &q.Relays[i]

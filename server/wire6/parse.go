@@ -1,6 +1,6 @@
-// Package wire6 translates between the octets of a DHCPv6 message and the types of package dhcp6 (RFC 9915
-// §8, §9 and §21). What is malformed costs the option or the IA in which it stands, and the message only if
-// its client or its way back would be in doubt.
+// Package wire6 converts between the octets of a DHCPv6 message and the types of package dhcp6
+// (RFC 9915 §8, §9 and §21). A malformed part invalidates only its option or IA. The whole message is dropped
+// only if its client or its return path would be uncertain.
 //
 // This package is a codec.
 package wire6
@@ -14,18 +14,18 @@ import (
 	"port67/server/dhcp6"
 )
 
-// Why a datagram is no message that anybody could answer. Each means silence and a counter.
+// Errors for datagrams that cannot be answered. Such a datagram is dropped and counted.
 var (
 	// ErrShort means that the datagram ends inside the header of the message or of a relay agent.
 	ErrShort = errors.New("datagram ends inside a header")
-	// ErrOption means that an option runs past the end of the message, or of what a relay agent has written
-	// around it: nobody knows what follows (V6-011).
+	// ErrOption means that an option runs past the end of the message or of an enclosing relay message, so
+	// the rest cannot be parsed (V6-011).
 	ErrOption = errors.New("an option runs past the end of the message")
-	// ErrNoMessage means that a relay agent relays nothing, or two messages at once (V6-097).
+	// ErrNoMessage means that a relay message contains no message, or more than one (V6-097).
 	ErrNoMessage = errors.New("RELAY-FORW does not contain exactly one message")
-	// ErrNested means more relay agents around each other than anybody has (V6-014).
+	// ErrNested means that relay messages are nested more deeply than in any real network (V6-014).
 	ErrNested = errors.New("more than 32 relay agents")
-	// ErrDUID means that there are two client or server identifiers, or one of an impossible length (V6-009).
+	// ErrDUID means that a client or server identifier is duplicated or has an invalid length (V6-009).
 	ErrDUID = errors.New("client or server identifier is duplicated, or is not 3 to 130 octets long")
 )
 
@@ -33,7 +33,7 @@ const (
 	headerLen      = 4
 	relayHeaderLen = 34
 	relaysMax      = 32
-	// iasMax is how many IAs of a message are read. A router asks for two or three.
+	// iasMax is the maximum number of IAs that are read from a message. A router requests two or three.
 	iasMax = 32
 
 	iaHeaderLen = 12 // IAID, T1, T2
@@ -43,7 +43,7 @@ const (
 	duidMin, duidMax = 3, 130
 )
 
-// The options that this package must understand to do its work (RFC 9915 §21).
+// The options that this package interprets (RFC 9915 §21).
 const (
 	optClientID     = 1
 	optServerID     = 2
@@ -63,18 +63,18 @@ const (
 
 // Parse reads a message from b, the payload of a UDP datagram. It keeps no reference to b.
 //
-// An IA that is malformed, or comes a second time, and a known option of a length that it cannot have are
-// left out and counted in Broken. A RELAY-REPL message is not looked into: it is for relay agents.
+// A malformed or duplicate IA, or a known option with an invalid length, is omitted and counted in Broken.
+// The content of a RELAY-REPL message is not parsed, because it is meant for relay agents.
 //
-// Its errors are ErrShort, ErrOption, ErrNoMessage, ErrNested and ErrDUID; then there is no message.
+// The errors are ErrShort, ErrOption, ErrNoMessage, ErrNested and ErrDUID. After an error the Query is empty.
 func Parse(b []byte) (dhcp6.Query, error) {
 	var q dhcp6.Query
 	err := ParseInto(&q, bytes.Clone(b))
 	return q, err
 }
 
-// ParseInto is Parse without a copy: q is good for as long as b is not written to. The memory of what q was
-// is used again.
+// ParseInto is like Parse, but does not copy b, so q is valid only while b is unchanged. It reuses the memory
+// of q.
 func ParseInto(q *dhcp6.Query, b []byte) error {
 	q.Clear()
 	if err := parse(q, b); err != nil {
@@ -132,7 +132,7 @@ func parseHeaders(q *dhcp6.Query, b []byte) (options []byte, err error) {
 	return b[headerLen:], nil
 }
 
-// parseRelay reads what one relay agent has written, and returns the message in it.
+// parseRelay reads the header and options of one relay agent, and returns the enclosed message.
 func parseRelay(q *dhcp6.Query, b []byte) (relayed []byte, err error) {
 	if len(b) < relayHeaderLen {
 		return nil, ErrShort
@@ -163,7 +163,7 @@ func parseRelay(q *dhcp6.Query, b []byte) (relayed []byte, err error) {
 	return relayed, nil
 }
 
-// cut takes the first option off b. It is false if the option runs past the end of b.
+// cut splits the first option off b. It returns false if the option runs past the end of b.
 func cut(b []byte) (o dhcp6.Option, rest []byte, ok bool) {
 	if len(b) < 4 {
 		return o, nil, false
@@ -209,7 +209,8 @@ func parseOptions(q *dhcp6.Query, b []byte) error {
 	return nil
 }
 
-// parseIA reads an IA. It is false, and the IA is left out, if that is malformed or came before.
+// parseIA reads an IA. It omits the IA and returns false if the IA is malformed, a duplicate, or beyond
+// iasMax.
 func parseIA(q *dhcp6.Query, kind dhcp6.Kind, b []byte) bool {
 	if len(b) < iaHeaderLen || len(q.IAs) == iasMax {
 		return false
@@ -238,7 +239,7 @@ func parseIA(q *dhcp6.Query, kind dhcp6.Kind, b []byte) bool {
 	return true
 }
 
-// parseLease reads an address or a prefix. What the client adds to it means nothing to a server.
+// parseLease reads an address or a prefix. Its sub-options are ignored, because a server does not use them.
 func parseLease(o dhcp6.Option) (l dhcp6.Lease, ok bool) {
 	b := o.Data
 	if o.Code == optIAAddr {
@@ -259,8 +260,7 @@ func parseLease(o dhcp6.Option) (l dhcp6.Lease, ok bool) {
 	}, true
 }
 
-// fixedLen returns the length that the value of an option must have, for the options that a server reads and
-// whose length is fixed.
+// fixedLen returns the required length of a fixed-length option that a server reads.
 func fixedLen(code uint16) (n int, known bool) {
 	switch code {
 	case optRapidCommit, optReconfAccept:

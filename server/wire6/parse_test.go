@@ -12,7 +12,7 @@ import (
 	"port67/server/dhcp6"
 )
 
-// option returns an option with the values one behind the other.
+// option returns an option whose value is the concatenation of values.
 func option(code uint16, values ...string) string {
 	value := strings.Join(values, "")
 	b := binary.BigEndian.AppendUint16(nil, code)
@@ -27,14 +27,14 @@ const (
 	duid    = "\x00\x03\x00\x01\x02\x00\x00\x00\x00\x01"
 )
 
-// request is a REQUEST for an address and a prefix.
+// request returns a REQUEST for an address and a prefix.
 func request(more ...string) string {
 	return "\x03\x67\x00\x01" + option(optClientID, duid) + option(optServerID, "\x00\x04server") +
 		option(optIANA, "\x00\x00\x00\x01", times, option(optIAAddr, link, times)) +
 		option(optIAPD, "\x00\x00\x00\x01", times, option(optIAPrefix, times, "\x38", nowhere)) + strings.Join(more, "")
 }
 
-// relayed returns a message in that of a relay agent.
+// relayed wraps a message in a relay message.
 func relayed(hops byte, at, message string, more ...string) string {
 	return "\x0c" + string(hops) + at + client + strings.Join(more, "") + option(optRelayMessage, message)
 }
@@ -76,7 +76,7 @@ func sameIA(a, b dhcp6.IA) bool {
 	})
 }
 
-// nested returns a message behind n relay agents.
+// nested returns a message wrapped by n relay agents.
 func nested(n int) string {
 	b := request()
 	for i := range n {
@@ -112,13 +112,13 @@ func TestParse_NoMessage(t *testing.T) {
 	}
 }
 
-// V6-011: what is malformed costs the IA or the option in which it stands.
+// V6-011: a malformed part invalidates only its IA or option.
 func TestParse_V6_011_BrokenParts(t *testing.T) {
 	ia := func(more ...string) string { return option(optIANA, "\x00\x00\x00\x02", times, strings.Join(more, "")) }
 	for _, c := range []struct {
 		name   string
 		more   string
-		ias    int // beside those of request
+		ias    int // in addition to those of request
 		broken int
 	}{
 		{"another IA", ia(), 1, 0},
@@ -148,7 +148,7 @@ func TestParse_V6_011_BrokenParts(t *testing.T) {
 	}
 }
 
-// A query that is used again has nothing of the message before.
+// A reused query keeps nothing from the previous message.
 func TestParseInto_UsesMemoryAgain(t *testing.T) {
 	var q dhcp6.Query
 	first, second := []byte(nested(2)), []byte("\x01\x67\x00\x02"+option(optClientID, duid))
@@ -167,7 +167,7 @@ func TestParseInto_UsesMemoryAgain(t *testing.T) {
 	}
 }
 
-// unwrap takes a message out of the relay agents' around it, of which there are n.
+// unwrap removes n relay messages from around a message.
 func unwrap(t *testing.T, b []byte, n int) []byte {
 	t.Helper()
 	for range n {
@@ -191,7 +191,7 @@ func unwrap(t *testing.T, b []byte, n int) []byte {
 	return b
 }
 
-// FuzzParse: what can be read can be written, and is read the same again.
+// FuzzParse checks that every parsed message survives a round trip through Encode.
 func FuzzParse(f *testing.F) {
 	for _, s := range []string{request(), nested(3), relayed(1, link, request(), option(18, "x"), option(43, "\x00\x25"))} {
 		f.Add([]byte(s))

@@ -13,9 +13,9 @@ const (
 	optLinkLayer   = 79 // the client's hardware address, as a relay agent saw it (RFC 6939)
 )
 
-// Peek returns the kind and the purpose of the client's message in b, looking through the relay agents around
-// it and no further. The type is 0 if there is no such message. It is for those who must choose what to drop
-// before they can afford to Parse.
+// Peek returns the kind and purpose of the client's message in b, and reads only the relay messages around
+// it. The type is 0 if there is no such message. Peek lets callers choose what to drop before they pay for
+// Parse.
 func Peek(b []byte) (answering.Kind, answering.Purpose) {
 	for level := 0; Relayed(b) && level < relaysMax; level++ {
 		b = peel(b).message
@@ -23,9 +23,10 @@ func Peek(b []byte) (answering.Kind, answering.Purpose) {
 	return kindOf(b)
 }
 
-// Look returns what b shows: the client by its DUID, the relay agent by its address on the client's link, and
-// the circuit by its interface-id. A relay agent that says no link is a switch on the way to a router or to
-// us (RFC 6221), and counts as part of the link: then the address is ::. What is malformed is not there.
+// Look returns a summary of b: the client's DUID, the relay agent's link-address, and the interface-id as the
+// circuit. A relay agent without a link-address is a switch between the client and a router or this node
+// (RFC 6221). It counts as part of the link, so on its own it leaves the relay address at ::. Malformed parts
+// are treated as absent.
 func Look(b []byte) answering.Glance {
 	g := answering.Glance{Relay: netip.IPv6Unspecified()}
 	for level := 0; Relayed(b) && level < relaysMax; level++ {
@@ -59,17 +60,17 @@ func Look(b []byte) answering.Glance {
 	return g
 }
 
-// Relayed says whether b comes from a relay agent.
+// Relayed reports whether b comes from a relay agent.
 func Relayed(b []byte) bool { return len(b) > 0 && dhcp6.MessageType(b[0]) == dhcp6.RelayForward }
 
-// layer is what one relay agent has written around a message, as far as Look goes by it.
+// layer holds the parts of one relay message that Look uses.
 type layer struct {
 	link              netip.Addr
 	circuit, hardware []byte
 	message           []byte // nil if there is none
 }
 
-// peel reads a RELAY-FORW message as far as it can be read.
+// peel reads a RELAY-FORW message up to its first malformed option.
 func peel(b []byte) (r layer) {
 	if len(b) < relayHeaderLen {
 		return r
@@ -86,7 +87,7 @@ func peel(b []byte) (r layer) {
 		case optInterfaceID:
 			r.circuit = o.Data
 		case optLinkLayer:
-			if len(o.Data) > 2 { // Before it is the type of hardware.
+			if len(o.Data) > 2 { // The first two octets are the hardware type.
 				r.hardware = o.Data[2:]
 			}
 		}

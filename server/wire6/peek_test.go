@@ -68,7 +68,7 @@ func TestLook(t *testing.T) {
 	}
 }
 
-// What Parse reads, Peek and Look read likewise.
+// Peek and Look agree with Parse.
 func FuzzLook(f *testing.F) {
 	f.Add([]byte(request()))
 	f.Add([]byte(relayed(1, nowhere, relayed(0, link, request(), option(18, "x")))))
