@@ -12,17 +12,17 @@ import (
 	"port67/server/wire6"
 )
 
-// Filter says which messages are wanted: those to which everything applies that is set.
+// Filter selects the messages that match all of its non-zero fields.
 type Filter struct {
 	Interface string
 	Hardware  []byte     // the client's hardware address
 	ClientID  []byte     // option 61, or the DUID
-	Address   netip.Addr // that the client has, asks for, is given, or sends from
+	Address   netip.Addr // an address that the client has, requests, is given, or sends from
 }
 
 const optionRequested = 50
 
-// match says whether m is wanted. It looks no further than it must: the node waits for it.
+// match reports whether m passes the filter. It parses as little as possible, because it delays the node.
 func (f *Filter) match(m *Message) bool {
 	return (f.Interface == "" || f.Interface == m.Interface) &&
 		(f.Hardware == nil || bytes.Equal(f.Hardware, m.ClientHardware())) &&
@@ -30,7 +30,7 @@ func (f *Filter) match(m *Message) bool {
 		(!f.Address.IsValid() || f.Address == m.Src.Addr() || f.Address == m.Dst.Addr() || f.named(m))
 }
 
-// named says whether a message names the address that is wanted.
+// named reports whether a message contains the filter's address.
 func (f *Filter) named(m *Message) bool {
 	if m.six() {
 		q, err := wire6.Parse(m.Payload)
@@ -48,7 +48,7 @@ func (f *Filter) named(m *Message) bool {
 	return f.Address == q.CIAddr || f.Address == q.YIAddr || bytes.Equal(asked, f.Address.AsSlice())
 }
 
-// six says whether m went over IPv6.
+// six reports whether m was carried over IPv6.
 func (m *Message) six() bool { return m.Dst.Addr().Is6() }
 
 func (m *Message) look() answering.Glance {
@@ -58,7 +58,7 @@ func (m *Message) look() answering.Glance {
 	return wire4.Look(m.Payload)
 }
 
-// Type returns the type of m as the RFCs write it.
+// Type returns the name of m's message type as the RFCs spell it.
 func (m *Message) Type() string {
 	if m.six() {
 		return dhcp6.MessageType(m.look().Kind.Type).Word()
@@ -66,14 +66,15 @@ func (m *Message) Type() string {
 	return dhcp4.MessageType(m.look().Kind.Type).Word()
 }
 
-// DUIDs that are made of a hardware address (RFC 9915 §11), and what stands before it.
+// The DUID types that contain a hardware address (RFC 9915 §11), and the length of the header before that
+// address.
 const (
 	duidLLT, duidLLTHeader = 1, 8
 	duidLL, duidLLHeader   = 3, 4
 )
 
-// ClientHardware returns the hardware address of the client, a part of m; empty if nothing says it. Over IPv6
-// its frame does, or a relay agent, or its DUID, which may be that of another of its interfaces.
+// ClientHardware returns the client's hardware address as a slice of m, or nothing if it is unknown. For IPv6
+// it comes from a relay agent, the frame, or the DUID, which may belong to another interface of the client.
 func (m *Message) ClientHardware() []byte {
 	if !m.six() {
 		return wire4.CHAddr(m.Payload)

@@ -1,6 +1,6 @@
-// Package tap shows the DHCP messages that a node hears and sends to those who want to see them, while it
-// serves. The node never waits for them: what a capture does not take in time is dropped and counted. While
-// nobody captures, a message costs a look at one pointer.
+// Package tap captures the DHCP messages that a running node receives and sends. The node never waits for a
+// capture: messages that a capture does not read in time are dropped and counted. Without a capture, a
+// message costs one pointer load.
 //
 // This package is a shell.
 package tap
@@ -16,36 +16,36 @@ import (
 )
 
 const (
-	// capturesMax is how many may capture at a time: each looks at every message.
+	// capturesMax is the maximum number of concurrent captures. Each one inspects every message.
 	capturesMax = 8
-	// waitingMax is how many messages wait for who captures; a usual one takes 300 octets, the largest 4 KiB.
+	// waitingMax is the queue length of a capture. A typical message takes 300 bytes, and the largest 4 KiB.
 	waitingMax = 4096
 )
 
-// ErrTooMany means that as many capture already as one node bears.
+// ErrTooMany means that the maximum number of captures is already running.
 var ErrTooMany = errors.New("the maximum number of captures is already running on this node")
 
-// Message is one UDP datagram with a DHCP or BOOTP message. Who gets one must not change it.
+// Message is one UDP datagram with a DHCP or BOOTP message. Receivers must not modify it.
 type Message struct {
-	At        time.Time // heard or sent
-	Interface string    // empty if the routing table chose it
+	At        time.Time // when it was received or sent
+	Interface string    // empty if the routing table chose the interface
 	Src, Dst  netip.AddrPort
-	Sent      bool // by this node
+	Sent      bool // sent by this node
 	Payload   []byte
-	Hardware  []byte // Ethernet address of the client, where the message itself need not say it
+	Hardware  []byte // the client's Ethernet address, if the message itself may lack it
 
 	ending *ending
 }
 
-// ending is how an exchange ended, or what came of sending.
+// ending is the outcome of an exchange, or the result of sending.
 type ending struct {
 	once          sync.Once
 	known         chan struct{}
 	word, meaning string
 }
 
-// End says in a word and a sentence how the exchange that m began has ended, or why m was not sent; nothing
-// if it was. What is told first counts. A nil Message, which nobody wants to see, can be told too.
+// End records, as a word and a sentence, the outcome of the exchange that m began, or why m was not sent.
+// Both are empty if m was sent. Only the first call has an effect. End may be called on a nil Message.
 func (m *Message) End(word, meaning string) {
 	if m == nil {
 		return
@@ -56,10 +56,10 @@ func (m *Message) End(word, meaning string) {
 	})
 }
 
-// Ended is closed when Ending is known.
+// Ended returns a channel that is closed when End has been called.
 func (m *Message) Ended() <-chan struct{} { return m.ending.known }
 
-// Ending returns what End was told, and nothing before.
+// Ending returns the arguments of End, or empty strings before End is called.
 func (m *Message) Ending() (word, meaning string) {
 	select {
 	case <-m.ending.known:
@@ -69,17 +69,18 @@ func (m *Message) Ending() (word, meaning string) {
 	}
 }
 
-// Tap is where a node shows its messages. The zero Tap is ready, and a nil one shows nothing to anybody.
+// Tap distributes a node's messages to the captures. The zero Tap is ready to use, and a nil Tap is never
+// open.
 type Tap struct {
-	mu       sync.Mutex                 // held to change the list
-	captures atomic.Pointer[[]*Capture] // never changed, only replaced; nil: nobody captures
+	mu       sync.Mutex                 // serializes changes of captures
+	captures atomic.Pointer[[]*Capture] // replaced, never modified; nil if there is no capture
 }
 
-// Open says whether anybody captures: if not, there is no need to make a Message.
+// Open reports whether a capture is running. If not, the caller need not build a Message.
 func (t *Tap) Open() bool { return t != nil && t.captures.Load() != nil }
 
-// Show passes m on to all who want to see it, and returns it for End; nil if nobody does. It copies the
-// payload, and waits for nobody.
+// Show passes m to all captures that match it, and returns it for End, or nil if none matches. It copies the
+// payload and never blocks.
 func (t *Tap) Show(m Message) *Message {
 	captures := t.captures.Load()
 	if captures == nil {
@@ -100,7 +101,7 @@ func (t *Tap) Show(m Message) *Message {
 	return shown
 }
 
-// Capture is one who wants to see messages.
+// Capture is one running capture.
 type Capture struct {
 	tap      *Tap
 	wanted   Filter
@@ -110,7 +111,7 @@ type Capture struct {
 	dropped map[string]uint64 // by interface
 }
 
-// Capture begins to capture what the filter wants. Close ends it.
+// Capture starts a capture of the messages that match the filter. Close stops it.
 func (t *Tap) Capture(wanted Filter) (*Capture, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -129,7 +130,7 @@ func (t *Tap) Capture(wanted Filter) (*Capture, error) {
 	return c, nil
 }
 
-// Close ends c.
+// Close stops c.
 func (c *Capture) Close() {
 	c.tap.mu.Lock()
 	defer c.tap.mu.Unlock()
@@ -145,20 +146,20 @@ func (c *Capture) Close() {
 	c.tap.captures.Store(&left)
 }
 
-// Messages are those that c wants, in the order in which they were heard and sent.
+// Messages returns the captured messages in the order in which they were received and sent.
 func (c *Capture) Messages() <-chan *Message { return c.messages }
 
-// Pressed says whether messages come faster than they are taken, so that some will soon be dropped.
+// Pressed reports whether messages arrive faster than they are read, so that some will soon be dropped.
 func (c *Capture) Pressed() bool { return len(c.messages) > waitingMax/2 }
 
-// Dropped returns how many messages of an interface were dropped so far.
+// Dropped returns the number of messages of an interface that have been dropped so far.
 func (c *Capture) Dropped(iface string) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.dropped[iface]
 }
 
-// take lets m wait for who captures, or drops it.
+// take queues m, or drops it if the queue is full.
 func (c *Capture) take(m *Message) {
 	select {
 	case c.messages <- m:

@@ -10,7 +10,7 @@ import (
 	"port67/server/wire4"
 )
 
-// discover is a DISCOVER of a client that asks for 10.67.1.5.
+// discover returns a DISCOVER from a client that requests 10.67.1.5.
 func discover() []byte {
 	b := make([]byte, 300)
 	copy(b, []byte{1, 1, 6, 0})
@@ -47,7 +47,7 @@ func TestTap_NobodyCaptures(t *testing.T) {
 	}
 }
 
-// Everybody who wants a message gets the same one, with the octets as they were and, later, how it ended.
+// All matching captures get the same message, with a copy of its octets and, later, its outcome.
 func TestTap_Show(t *testing.T) {
 	tap := new(Tap)
 	a, _ := tap.Capture(Filter{})
@@ -71,7 +71,7 @@ func TestTap_Show(t *testing.T) {
 	}
 }
 
-// Who takes nothing costs nobody but himself, and hears how much he has missed.
+// A capture that reads nothing affects no other capture, and its dropped messages are counted.
 func TestTap_DropsAndCounts(t *testing.T) {
 	tap := new(Tap)
 	c, _ := tap.Capture(Filter{})
@@ -137,7 +137,7 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-// What goes over IPv6 shows its client in other ways.
+// The client of an IPv6 message is identified from other sources.
 func TestMessage_IPv6(t *testing.T) {
 	const solicit = "\x01\x00\x00\x01"
 	ll := "\x00\x01\x00\x0a\x00\x03\x00\x01\x02\x67\x00\x00\x00\x05"
