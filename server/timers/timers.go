@@ -1,4 +1,5 @@
-// Package timers finds out when a client renews its lease (T1) and when it turns to any server (T2).
+// Package timers computes when a client renews its lease (T1) and when it starts rebinding with any server
+// (T2).
 //
 // This package is pure.
 package timers
@@ -8,11 +9,11 @@ import (
 	"port67/storage/lease"
 )
 
-// million is the unit in which a client's share of the spread is counted.
+// million is the denominator of a client's share of the spread.
 const million = 1_000_000
 
-// ShareOf returns by how many millionths the timers of client k are moved: a hash of the client within
-// spread, to either side (V4-078). It is the same at every renewal and on every node.
+// ShareOf returns the shift of client k's timers in millionths: a hash of the client within ±spread (V4-078).
+// It is the same at every renewal and on every node.
 func ShareOf(k lease.Key, spread config.Permille) int64 {
 	if spread == 0 {
 		return 0
@@ -25,9 +26,9 @@ func ShareOf(k lease.Key, spread config.Permille) int64 {
 	return int64(h%(2*most+1)) - int64(most)
 }
 
-// Of returns T1 and T2 for a lease of valid seconds: what e says, moved by share
-// millionths of themselves and rounded down (RFC 2131 §4.4.5). Where e has spans, and one does not fit into
-// this lease, because the client asked for a short one, the share of the lease counts that would without it.
+// Of returns T1 and T2 for a lease of valid seconds: the values from e, shifted by share millionths and
+// rounded down (RFC 2131 §4.4.5). If e sets a timer as a duration that does not fit into this lease, because
+// the client requested a short one, the timer's fraction of the lease time applies instead.
 func Of(valid lease.Seconds, e *config.Effective, share int64) (lease.Seconds, lease.Seconds) {
 	first, second := timers(valid, e.T1, e.T2, share)
 	if valid == lease.Infinite {
@@ -48,16 +49,16 @@ func Of(valid lease.Seconds, e *config.Effective, share int64) (lease.Seconds, l
 	return first, second
 }
 
-// Of6 is Of for DHCPv6, where preferred is the shortest preferred lifetime of a client's leases.
+// Of6 is like Of, for DHCPv6. preferred is the shortest preferred lifetime of a client's leases.
 func Of6(preferred lease.Seconds, e *config.Effective, share int64) (lease.Seconds, lease.Seconds) {
 	six := config.Effective{T1: e.T1, T2: e.T2IPv6, T1After: e.T1After, T2After: e.T2After}
 	return Of(preferred, &six, share)
 }
 
-// timers returns T1 and T2 as thousandths of the lease time. A share that takes T2 to the end of the lease
-// is not followed; the configuration is checked for that, but not for every pool together with every
-// reservation. A timer that is 0 is not to be sent: a lease without end has none (V4-075), and of T1 < T2 <
-// valid the offending one is left out (V4-076).
+// timers computes T1 and T2 from thousandths of the lease time. A share that would move T2 to the end of the
+// lease is ignored; the configuration is checked for that, but not for every combination of pool and
+// reservation. A timer of 0 is not sent: an infinite lease has no timers (V4-075), and a timer that violates
+// T1 < T2 < valid is omitted (V4-076).
 func timers(valid lease.Seconds, t1, t2 config.Permille, share int64) (lease.Seconds, lease.Seconds) {
 	if valid == lease.Infinite {
 		return 0, 0

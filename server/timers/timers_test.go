@@ -29,7 +29,8 @@ func TestTimers_RFC2131_4_4_5(t *testing.T) {
 	}
 }
 
-// A span is exact whatever the lease time is, and gives way to the share where it does not fit.
+// A timer that is set as a duration is exact for any lease time. If it does not fit, the fraction applies
+// instead.
 func TestTimers_Spans(t *testing.T) {
 	for _, c := range []struct {
 		name                  string
@@ -50,7 +51,7 @@ func TestTimers_Spans(t *testing.T) {
 	}
 }
 
-// V4-078: each client's timers are moved by its own share, the same at each renewal.
+// V4-078: each client's timers are shifted by its own share, which is the same at every renewal.
 func TestShareOf(t *testing.T) {
 	var least, most lease.Seconds = 3600, 0
 	for i := range 10_000 {
