@@ -1,5 +1,5 @@
-// Package traces sends a share of the exchanges to an OpenTelemetry collector, each with the time that it
-// waited for the log and for the wire. It wraps ports of the spine, which knows nothing of it.
+// Package traces sends a sample of the exchanges to an OpenTelemetry collector, each with the time that it
+// spent on committing and sending. It wraps the interfaces of package server, which does not depend on it.
 //
 // This package is a shell.
 package traces
@@ -28,26 +28,27 @@ import (
 	"port67/storage"
 )
 
-// Options say where traces go and what they say of the node.
+// Options configure the collector and the attributes that identify the node.
 type Options struct {
-	Endpoint string  // URL of the collector's gRPC port; http is without TLS
-	Share    float64 // of the exchanges, 0 to 1
+	Endpoint string  // URL of the collector's gRPC port; the scheme http disables TLS
+	Share    float64 // fraction of the exchanges to trace, from 0 to 1
 	Node     string
 	Version  string
 	Log      *slog.Logger
 }
 
-// Tracer makes spans. Those that the collector does not take are lost: nobody waits for it.
+// Tracer creates spans. It never waits for the collector, so spans that the collector does not accept are
+// lost.
 type Tracer struct {
 	provider *sdk.TracerProvider
 	tracer   trace.Tracer
 	log      *slog.Logger
 }
 
-// flushMax is how long a node that ends waits for the collector to take the last spans.
+// flushMax is the time that a stopping node waits for the collector to accept the last spans.
 const flushMax = 2 * time.Second
 
-// New returns a tracer. It does not wait for the collector, which may come later.
+// New returns a Tracer. It does not wait for the collector, which may start later.
 func New(ctx context.Context, o Options) (*Tracer, error) {
 	exporter, err := otlptracegrpc.New(ctx, otlptracegrpc.WithEndpointURL(o.Endpoint))
 	if err != nil {
@@ -62,7 +63,7 @@ func New(ctx context.Context, o Options) (*Tracer, error) {
 	return &Tracer{provider: provider, tracer: provider.Tracer("port67"), log: o.Log}, nil
 }
 
-// Run ends with ctx, after the last spans have gone out.
+// Run waits until ctx ends, and then flushes the remaining spans.
 func (t *Tracer) Run(ctx context.Context) error {
 	<-ctx.Done()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushMax)
@@ -73,10 +74,10 @@ func (t *Tracer) Run(ctx context.Context) error {
 	return nil
 }
 
-// Serve is how a datagram is served.
+// Serve is a function that serves a datagram.
 type Serve func(context.Context, server.Datagram) outcome.Outcome
 
-// Serve returns serve with a span around each datagram that is chosen.
+// Serve wraps serve with a span for each sampled datagram.
 func (t *Tracer) Serve(serve Serve) Serve {
 	return func(ctx context.Context, in server.Datagram) outcome.Outcome {
 		protocol, look, word := "dhcp4", wire4.Look, word4
@@ -106,7 +107,7 @@ func (t *Tracer) Serve(serve Serve) Serve {
 func word4(kind uint8) string { return dhcp4.MessageType(kind).Word() }
 func word6(kind uint8) string { return dhcp6.MessageType(kind).Word() }
 
-// Proposer returns p with a span for the time that an exchange waits for the log.
+// Proposer wraps p with a span for the time that an exchange waits for the log.
 func (t *Tracer) Proposer(p server.Proposer) server.Proposer { return proposer{p, t.tracer} }
 
 type proposer struct {
@@ -121,13 +122,13 @@ func (p proposer) Propose(ctx context.Context, c storage.Command) (storage.Resul
 	return r, err
 }
 
-// Senders put replies of both protocols on the wire.
+// Senders sends the replies of both protocols.
 type Senders interface {
 	server.Sender4
 	server.Sender6
 }
 
-// Sender returns s with a span for the time that a reply takes to the wire.
+// Sender wraps s with a span for the time that sending a reply takes.
 func (t *Tracer) Sender(s Senders) Senders { return sender{s, t.tracer} }
 
 type sender struct {
@@ -149,7 +150,7 @@ func (s sender) Send6(ctx context.Context, payload []byte, to answering.Dest) er
 	return err
 }
 
-// begin starts a span within that of ctx, if that one is recorded.
+// begin starts a child span if the span in ctx is being recorded.
 func begin(ctx context.Context, t trace.Tracer, name string, about ...attribute.KeyValue,
 ) (within context.Context, end func(error)) {
 	if !trace.SpanFromContext(ctx).IsRecording() {

@@ -40,7 +40,7 @@ func (s *sink) Export(_ context.Context, in *collector.ExportTraceServiceRequest
 	return &collector.ExportTraceServiceResponse{}, nil
 }
 
-// ports are a log and a wire.
+// ports stubs the log and the network.
 type ports struct{ server.Proposer }
 
 func (ports) Propose(context.Context, storage.Command) (storage.Result, error) {
