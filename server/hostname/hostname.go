@@ -1,18 +1,18 @@
-// Package hostname reads what clients call themselves.
+// Package hostname parses and sanitises the host names that clients send.
 //
 // This package is pure.
 package hostname
 
 import "strings"
 
-// The longest label of a name, and the longest name (RFC 1035 §2.3.4).
+// The maximum lengths of a label and of a name (RFC 1035 §2.3.4).
 const (
 	labelMax = 63
 	lenMax   = 253
 )
 
-// FromLabels returns a name in the encoding of the DNS as text. One without the last, empty label is not
-// complete, and no less a name (RFC 4702 §2.3).
+// FromLabels converts a name from DNS wire format to text. A partial name, which lacks the final empty label,
+// is also accepted (RFC 4702 §2.3).
 func FromLabels(b []byte) (string, bool) {
 	var parts []string
 	for len(b) > 0 && b[0] != 0 {
@@ -29,8 +29,8 @@ func FromLabels(b []byte) (string, bool) {
 	return strings.Join(parts, "."), true
 }
 
-// Labels returns name in the encoding of the DNS. One without a dot is not complete, and ends without the
-// empty label (RFC 4704 §4.2).
+// Labels returns name in DNS wire format. A name without a dot is partial, and gets no final empty label
+// (RFC 4704 §4.2).
 func Labels(name string) []byte {
 	var out []byte
 	parts := strings.Split(strings.TrimSuffix(name, "."), ".")
@@ -44,14 +44,14 @@ func Labels(name string) []byte {
 	return out
 }
 
-// oddName stands for each character of a name of which nothing can be shown.
+// oddName replaces each character of a name that has no usable characters.
 const oddName = "x"
 
-// Clean returns name as a host name that the DNS takes: letters, digits and hyphens of ASCII, and dots.
-// People call devices "Anna's phone" or "TV (2nd floor)", and look for them as annas-phone and tv-2nd-floor:
-// an apostrophe goes, and all other characters between two that stay become one hyphen. So does an
-// underscore, which BIND refuses in the names of hosts. A name in another script is as many x as it has
-// characters: then it is seen that there is one.
+// Clean converts name into a valid DNS host name of ASCII letters, digits, hyphens and dots. People call
+// devices "Anna's phone" or "TV (2nd floor)" and look for them as annas-phone and tv-2nd-floor, so
+// apostrophes are removed, and each run of other invalid characters between valid ones becomes one hyphen.
+// That includes underscores, which BIND refuses in host names. A name entirely in another script becomes one
+// x per character, which shows that the device has a name.
 func Clean(name string) string {
 	var labels []string
 	for label := range strings.SplitSeq(name, ".") {
@@ -69,7 +69,7 @@ func Clean(name string) string {
 
 func cleanLabel(label string) string {
 	var b []byte
-	gap := false // something was left out since the last character
+	gap := false // characters were skipped since the last valid one
 	for _, r := range label {
 		switch {
 		case r >= '0' && r <= '9' || r|0x20 >= 'a' && r|0x20 <= 'z' || r == '-':

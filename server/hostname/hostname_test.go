@@ -2,7 +2,7 @@ package hostname
 
 import "testing"
 
-// Names that DHCP servers of others stumbled over, as devices send them.
+// Real device names that have caused problems in other DHCP servers.
 func TestClean(t *testing.T) {
 	for sent, want := range map[string]string{
 		"Ada's iPhone":             "Adas-iPhone",
