@@ -1,9 +1,9 @@
-// Package forcerenew is how a client is told to renew its lease at once (RFC 3203), and how it knows that the
-// word comes from the server that bound it (RFC 6704).
+// Package forcerenew builds the message that makes a client renew its lease at once (RFC 3203), and the
+// authentication that proves that the message comes from the client's server (RFC 6704).
 //
-// With the ACK the client gets a nonce; the DHCPFORCERENEW carries a digest made with it. Nothing is kept for
-// that: a nonce follows from a secret that all nodes have, the client's address and its exchange, so that any
-// node can make it again (design/dhcpv4.md#forcerenew).
+// The client gets a nonce in the ACK, and the DHCPFORCERENEW carries a digest keyed with that nonce. Nonces
+// are not stored: each is derived from a secret shared by all nodes, the client's address and its transaction
+// ID, so any node can compute it again (design/dhcpv4.md#forcerenew).
 //
 // This package is pure.
 package forcerenew
@@ -25,10 +25,10 @@ const Type = 9
 // HMACMD5 is the algorithm that a client must name in option 145 (RFC 6704 §3.1.1).
 const HMACMD5 = 1
 
-// Purpose is what the secret of the nonces is for (storage.View.Secret).
+// Purpose is the label under which the secret for the nonces is derived (storage.View.Secret).
 const Purpose = "nonces of DHCPFORCERENEW"
 
-// The option that carries nonce and digest (RFC 6704 §3.1.2).
+// The format of the message, and of the option that carries the nonce or digest (RFC 6704 §3.1.2).
 const (
 	optMessageType    = 53
 	optServerID       = 54
@@ -36,24 +36,25 @@ const (
 	optEnd            = 255
 
 	protocolKey  = 3 // reconfigure key
-	replayClock  = 0 // the counter rises
+	replayClock  = 0 // replay detection by an increasing counter
 	typeNonce    = 1
 	typeDigest   = 2
 	digestLen    = md5.Size
 	headerLen    = 236 // octets before the magic cookie (RFC 2131 §2)
 	bootReply    = 2
-	bootpLeast   = 300 // octets of the shortest message that every client takes (RFC 1542 §2.1)
+	bootpLeast   = 300 // minimum message length that every client accepts (RFC 1542 §2.1)
 	chaddrOffset = 28
 )
 
-// recently is by how many seconds the counter of a DHCPFORCERENEW lags behind that of an ACK. What the nodes
-// take for the present differs by less: so the ACK that follows has the higher one, whoever sends it.
+// recently is the number of seconds by which the counter of a DHCPFORCERENEW lags behind that of an ACK. The
+// nodes' estimates of cluster time differ by less, so the following ACK has a higher counter, whichever node
+// sends it.
 const recently = 10
 
-// Secret is what all nodes know and no client.
+// Secret is the key that all nodes share and no client knows.
 type Secret [32]byte
 
-// nonce returns the nonce of the exchange in which a client got address a, or renewed it.
+// nonce returns the nonce of the exchange in which a client got or renewed address a.
 func (s *Secret) nonce(a netip.Addr, xid uint32) []byte {
 	h := hmac.New(sha256.New, s[:])
 	h.Write(binary.BigEndian.AppendUint32(a.AsSlice(), xid))
@@ -65,14 +66,15 @@ func (s *Secret) Nonce(a netip.Addr, xid uint32, now lease.Instant) []byte {
 	return append(authentication(now, typeNonce), s.nonce(a, xid)...)
 }
 
-// authentication returns what stands in option 90 before nonce or digest.
+// authentication returns the part of option 90 that precedes the nonce or digest.
 func authentication(now lease.Instant, kind byte) []byte {
 	b := append(make([]byte, 0, 28), protocolKey, HMACMD5, replayClock)
 	return append(binary.BigEndian.AppendUint64(b, uint64(now)), kind)
 }
 
-// Message returns the DHCPFORCERENEW for the holder of l, from the server identifier server. It repeats the
-// last exchange's XID: RFC 3203 leaves it open, and dhcpcd takes no other. now is cluster time.
+// Message returns the DHCPFORCERENEW for the holder of l, with server as the server identifier. It repeats
+// the XID of the last exchange: RFC 3203 does not specify the XID, and dhcpcd accepts no other. now is
+// cluster time.
 func (s *Secret) Message(l *lease.Lease, server netip.Addr, now lease.Instant) []byte {
 	b := make([]byte, headerLen, bootpLeast)
 	b[0], b[1], b[2] = bootReply, l.HType, uint8(len(l.CHAddr))
@@ -94,5 +96,5 @@ func (s *Secret) Message(l *lease.Lease, server netip.Addr, now lease.Instant) [
 	return b
 }
 
-// Takes says whether the value of option 145 names an algorithm that we have.
+// Takes reports whether the value of option 145 names a supported algorithm.
 func Takes(algorithms []byte) bool { return slices.Contains(algorithms, HMACMD5) }

@@ -9,8 +9,8 @@ import (
 	"port67/storage/lease"
 )
 
-// scene is a secret of the octets 0 to 31 and a lease that was bound by it. What the tests want was computed
-// from these by other software (Python's hmac).
+// scene returns a secret of the octets 0 to 31 and a lease that was bound with it. The expected values were
+// computed from these with independent software (Python's hmac).
 func scene() (Secret, lease.Lease) {
 	var s Secret
 	for i := range s {
