@@ -1,4 +1,4 @@
-// Package clock is time as the spine of package server asks for it: the system's clock and its timers.
+// Package clock provides the system's clock and timers to package server.
 //
 // This package is a shell.
 package clock
@@ -11,10 +11,10 @@ import (
 // System is the machine's own clock. It implements server.Clock.
 type System struct{}
 
-// Now returns wall time, to be compared with the kernel's time of receipt.
+// Now returns the wall-clock time, which is comparable with the kernel's receive timestamps.
 func (System) Now() time.Time { return time.Now() }
 
-// WithTimeout returns ctx with an end after d.
+// WithTimeout returns a copy of ctx that times out after d.
 func (System) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, d)
 }
