@@ -106,8 +106,8 @@ func inOurWords(message string) string {
 	message = strings.ReplaceAll(message, " (in container '')", "")
 	message = strings.ReplaceAll(message, "\n", " ")
 	if strings.HasPrefix(message, "undeclared reference") {
-		message += `: read an option with pkt.option("vendor-class-identifier"); ` + "see " +
-			"docs/operations/classes.md"
+		message += `: read an option with pkt.option("vendor-class-identifier"); ` +
+			"see docs/operations/classes.md"
 	}
 	return message
 }
