@@ -65,9 +65,8 @@ func NewClient(r *config.Receiver, key *receiver.Key, from Origin) (Client, erro
 	}
 	if r.URL != "" {
 		if len(key.Secrets) == 0 {
-			return nil, errors.New("the receiver has no key to sign its webhooks: create one with dhcpctl " +
-				"receiver key set " +
-				r.Name)
+			return nil, errors.New("the receiver has no key to sign its webhooks: create one with " +
+				"dhcpctl receiver key set " + r.Name)
 		}
 		return newWebhook(r, key, trust, from), nil
 	}

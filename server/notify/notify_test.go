@@ -3,7 +3,9 @@ package notify
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -39,6 +41,7 @@ type world struct {
 	counts map[string]int
 	behind time.Duration
 	notes  int
+	log    *slog.Logger // may be nil
 }
 
 func newWorld(t *testing.T, change func(*config.Receiver)) *world {
@@ -166,7 +169,7 @@ func (w *world) run(node int) (end func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	n := New(Options{
 		Leads:  func() bool { w.mu.Lock(); defer w.mu.Unlock(); return w.leader == node },
-		Reader: w, Proposer: w, Follow: w.follow, Teller: w, Observer: w,
+		Reader: w, Proposer: w, Follow: w.follow, Teller: w, Observer: w, Log: w.log,
 		Connect: func(*config.Receiver, *receiver.Key) (Client, error) { return w, nil },
 	})
 	ended := make(chan struct{})
@@ -320,6 +323,38 @@ func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
 			t.Errorf("resumed: got %v, %+v", w.got, r)
 		}
 	})
+}
+
+// The log recommends a test after an ordinary failure. After 410 Gone, only resuming restarts the delivery.
+func TestNotifier_LogsTheRemedy(t *testing.T) {
+	const test, resume = "dhcpctl receiver test ipam", "dhcpctl receiver resume ipam"
+	down, gone := &Trouble{Text: "503 Service Unavailable"}, &Trouble{Text: "410 Gone", Gone: true}
+	for _, c := range []struct {
+		name    string
+		answers []*Trouble // the last one repeats
+		want    []string   // the command of each warning
+	}{
+		{"down", []*Trouble{down}, []string{test}},
+		{"gone", []*Trouble{gone}, []string{resume}},
+		{"down, then gone", []*Trouble{down, gone}, []string{test, resume}},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			w, attempts := newWorld(t, nil), 0
+			w.log = slog.New(slog.NewTextHandler(&log, nil))
+			w.answer = func([]*adminv1.Event) error {
+				attempts++
+				return c.answers[min(attempts, len(c.answers))-1]
+			}
+			end := w.run(1)
+			w.happen(1, history.Bound)
+			<-time.After(time.Minute)
+			end()
+			if got := regexp.MustCompile(`dhcpctl [^"]*`).FindAllString(log.String(), -1); !slices.Equal(got, c.want) {
+				t.Errorf("%s: the log recommends %q, want %q", c.name, got, c.want)
+			}
+		})
+	}
 }
 
 // Gaps are reported and counted. Each alarm begins and ends once, even across a change of leader. Expired

@@ -244,9 +244,13 @@ func (s *stream) failed(err error) time.Duration {
 	s.at.Why, s.at.Stopped = t.Text, t.Gone
 	s.changed, s.hurry = s.changed || differs, s.hurry || begins || t.Gone
 	s.mu.Unlock()
-	if begins || t.Gone {
-		s.opt.Log.Warn("cannot deliver events to a receiver", "receiver", s.wish.config.Name, "error", t.Text,
-			"remedy", "dhcpctl receiver test "+s.wish.config.Name)
+	switch name := s.wish.config.Name; {
+	case t.Gone:
+		s.opt.Log.Warn("a receiver wants no more events, so delivery has stopped", "receiver", name,
+			"error", t.Text, "remedy", "when the receiver accepts events again, run dhcpctl receiver resume "+name)
+	case begins:
+		s.opt.Log.Warn("cannot deliver events to a receiver", "receiver", name, "error", t.Text,
+			"remedy", "dhcpctl receiver test "+name)
 	}
 	return t.After
 }
