@@ -162,6 +162,7 @@ func TestClient_SaysWhatIsWrong(t *testing.T) {
 	unknown.Name, wrong.Secret = "nobody", []byte("another")
 	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &unknown}, "badkey", "does not know the key nobody")
 	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &wrong}, "badsig", "a different secret")
+	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &wrong}, "badsig", "dhcpctl zone key add "+wrong.Name+" < FILE")
 	gss := zone.Key{Name: "ad", Algorithm: AlgorithmGSS}
 	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &gss}, "key", "gss-tsig")
 	s.plain.Store(true)
@@ -212,5 +213,36 @@ func TestClient_CheckLeavesTheZoneAlone(t *testing.T) {
 	z.Name = "refused"
 	if got := c.Check(context.Background(), &z, to.Key); got[0].Err == nil {
 		t.Error("a zone that cannot be written is fine")
+	}
+}
+
+// The advice for a missing key is a complete command. Servers with host names may need Kerberos.
+func TestNoKey_PrintsTheCompleteCommand(t *testing.T) {
+	server := func(name, addr string) config.ZoneServer {
+		return config.ZoneServer{Name: name, Addr: netip.MustParseAddrPort(addr)}
+	}
+	const tsig = "dhcpctl zone key add ad < FILE"
+	for _, c := range []struct {
+		servers []config.ZoneServer
+		want    string // the end of the message
+	}{
+		{[]config.ZoneServer{server("", "10.67.0.53:53")}, tsig},
+		{
+			[]config.ZoneServer{server("dc1.ad.example.org", "10.67.0.10:53"), server("dc2.ad.example.org", "[2001:db8::11]:53")},
+			"dhcpctl zone key add ad --principal PRINCIPAL --keytab FILE --kdc 10.67.0.10,2001:db8::11",
+		},
+	} {
+		got := NoKey(&config.Zone{Name: "ad.example.org", Key: "ad", Servers: c.servers}).Text
+		if !strings.HasSuffix(got, c.want) || !strings.Contains(got, tsig) {
+			t.Errorf("%v: got %q, want it to contain %q and to end with %q", c.servers, got, tsig, c.want)
+		}
+	}
+}
+
+// A Kerberos key has no secret that the operator could add again.
+func TestRefusal_BadSignatureWithKerberos(t *testing.T) {
+	got := refusal(Target{Key: &zone.Key{Name: "ad", Algorithm: AlgorithmGSS}}, dns.RcodeNotAuth, dns.RcodeBadSig)
+	if got.Result != "badsig" || strings.Contains(got.Text, "dhcpctl") || !strings.Contains(got.Text, "see the log") {
+		t.Errorf("got %s: %q, want badsig and a pointer to the server's log", got.Result, got.Text)
 	}
 }

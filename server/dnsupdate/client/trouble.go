@@ -34,8 +34,12 @@ func refusal(to Target, code int, signature uint16) *Trouble {
 		return trouble("badkey", "%s does not know %s: add it on that server, with the same name "+
 			"and algorithm", server, key)
 	case dns.RcodeBadSig:
+		if to.Key == nil || to.Key.Algorithm == AlgorithmGSS { // There is no shared secret to correct.
+			return trouble("badsig", "%s rejects the signature of an update with %s: the node tries again; "+
+				"if the problem persists, see the log of that server", server, key)
+		}
 		return trouble("badsig", "%s has a different secret for %s: add the key again, on that server or "+
-			"here with dhcpctl zone key add", server, key)
+			"here with dhcpctl zone key add %s < FILE", server, key, to.Key.Name)
 	case dns.RcodeBadTime:
 		return trouble("badtime", "the clocks of %s and of this node differ by more than 5 minutes: "+
 			"synchronise both (chronyc tracking)", server)

@@ -24,6 +24,8 @@ type account struct {
 	types []int32  // the ciphers that have keys, strongest first
 	kdcs  []string // host:port of each KDC
 	conf  *config.Config
+	// replace is the command that replaces the keytab and keeps the other settings of the key.
+	replace string
 }
 
 // signing lists the ciphers whose tokens are signed according to RFC 4121. RC4 tokens have a different
@@ -49,7 +51,7 @@ func newAccount(key zone.Key) (*account, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &account{keys: keytab.New(), conf: config.New()}
+	a := &account{keys: keytab.New(), conf: config.New(), replace: replaceCommand(key)}
 	var others []string
 	for _, e := range all.Entries {
 		name := e.Principal.String()
@@ -120,7 +122,7 @@ func (a *account) onlyNewest() {
 // kdcs parses a list of KDC addresses or names, separated by commas or spaces. The default port is 88.
 func kdcs(list string) ([]string, error) {
 	var all []string
-	for word := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' || r == ' ' }) {
+	for _, word := range splitKDCs(list) {
 		if a, err := netip.ParseAddr(strings.Trim(word, "[]")); err == nil {
 			word = net.JoinHostPort(a.String(), portKDC)
 		} else if _, _, err := net.SplitHostPort(word); err != nil {
@@ -132,6 +134,11 @@ func kdcs(list string) ([]string, error) {
 		return nil, errors.New("no KDC is specified: give the address of a domain controller with --kdc")
 	}
 	return all, nil
+}
+
+// splitKDCs splits a list at commas and spaces.
+func splitKDCs(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
 const portKDC = "88"

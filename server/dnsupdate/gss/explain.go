@@ -3,10 +3,14 @@ package gss
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/messages"
+
+	"port67/storage/zone"
 )
 
 // skewMax is the maximum clock difference. Kerberos and TSIG have the same limit (RFC 4120 §8.2,
@@ -27,7 +31,24 @@ func wrongClock(other time.Time) error {
 // oldKey returns the error for a keytab that does not match the account's current password.
 func (a *account) oldKey() error {
 	return fmt.Errorf("the keytab of %s is out of date, because the account's password was changed: make a "+
-		"new keytab, and add it with dhcpctl zone key add", a.Principal())
+		"new keytab, and add it with %s", a.Principal(), a.replace)
+}
+
+// replaceCommand returns the command that gives key a new keytab. Only the name of the file is unknown here.
+func replaceCommand(key zone.Key) string {
+	return fmt.Sprintf("dhcpctl zone key add %s --principal %s --keytab FILE --kdc %s", key.Name,
+		shellWord(key.Principal), shellWord(strings.Join(splitKDCs(key.KDC), ",")))
+}
+
+// plainWord matches words that have no special meaning to a shell.
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// shellWord quotes a word for a shell, if necessary. For example, the name of a computer account ends in $.
+func shellWord(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // Principal returns the account's name in the form user@REALM.
@@ -52,8 +73,8 @@ func (a *account) explain(err error, server string) error {
 		return fmt.Errorf("the account %s is disabled, locked or expired: enable it in the domain",
 			a.Principal())
 	case code == errorcode.KDC_ERR_KEY_EXPIRED:
-		return fmt.Errorf("the password of %s has expired: set a new password that never expires, and make "+
-			"a new keytab", a.Principal())
+		return fmt.Errorf("the password of %s has expired: set a new password that never expires, make a "+
+			"new keytab, and add it with %s", a.Principal(), a.replace)
 	case code == errorcode.KDC_ERR_ETYPE_NOSUPP && server == "":
 		return fmt.Errorf("the domain accepts none of the ciphers in the keytab of %s: make a new keytab "+
 			"with ktpass -crypto AES256-SHA1", a.Principal())

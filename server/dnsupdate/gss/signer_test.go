@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
@@ -77,6 +78,29 @@ func TestExplain(t *testing.T) {
 		refused.STime = refused.STime.Add(c.clock)
 		if got := a.explain(refused, c.server).Error(); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s, want %q", errorcode.Lookup(c.code), got, c.want)
+		}
+	}
+}
+
+// The advice for an outdated keytab is a complete command that a shell accepts.
+func TestExplain_PrintsTheCompleteCommand(t *testing.T) {
+	for _, c := range []struct{ user, kdc, want string }{
+		{"port67", "10.67.0.10", "--principal port67@AD.EXAMPLE.ORG --keytab FILE --kdc 10.67.0.10"},
+		{"port67", "10.67.0.10, dc2.ad.example.org:88", "--principal port67@AD.EXAMPLE.ORG --keytab FILE --kdc 10.67.0.10,dc2.ad.example.org:88"},
+		{"DHCP$", "[2001:db8::10]:88", "--principal 'DHCP$@AD.EXAMPLE.ORG' --keytab FILE --kdc '[2001:db8::10]:88'"},
+	} {
+		key := adKey(t)
+		key.Principal, key.KDC = c.user+"@AD.EXAMPLE.ORG", c.kdc
+		key.Secret = keytabOf(t, entry{c.user, "secret", 2, etypeID.AES256_CTS_HMAC_SHA1_96})
+		a, err := newAccount(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, code := range []int32{errorcode.KDC_ERR_PREAUTH_FAILED, errorcode.KDC_ERR_KEY_EXPIRED} {
+			got := a.explain(messages.NewKRBError(types.PrincipalName{}, "AD.EXAMPLE.ORG", code, ""), "").Error()
+			if want := "dhcpctl zone key add ad " + c.want; !strings.HasSuffix(got, want) {
+				t.Errorf("%s: got %q, want it to end with %q", errorcode.Lookup(code), got, want)
+			}
 		}
 	}
 }
