@@ -21,7 +21,7 @@ const (
 	queueMax = 32768
 	// compactFrom is the queue length from which datagrams are copied into buffers of their exact size.
 	compactFrom = 1024
-	frameMost   = 1500
+	frameMax    = 1500
 	// discoverMax is the maximum time that a DISCOVER stays queued. After that its client retransmits
 	// (RFC 2131 §4.1).
 	discoverMax = 3 * time.Second
@@ -276,12 +276,12 @@ func (l *Listener) panicked(cause any, p *packet, began time.Time) {
 	endExchange(p.shown, outcome.Panicked)
 	// Count last, so that the reason is already in the log when the counter changes.
 	defer l.opt.Observer.Ended(p.kind, outcome.Panicked, now.Sub(began))
-	l.tellPanic("a datagram", cause, p.in.Ingress.Interface, p.in.Payload)
+	l.logPanic("a datagram", cause, p.in.Ingress.Interface, p.in.Payload)
 }
 
-// tellPanic logs a panic caused by input from an interface, at most once per minute for each distinct panic
+// logPanic logs a panic caused by input from an interface, at most once per minute for each distinct panic
 // text.
-func (l *Listener) tellPanic(over string, cause any, iface string, octets []byte) {
+func (l *Listener) logPanic(over string, cause any, iface string, octets []byte) {
 	said := fmt.Sprint(cause)
 	if leftOut, due := l.panics.Due(warnings.Cause{Trouble: over, Place: said}, time.Now()); due {
 		l.opt.Log.Error("fault in port67d: panic while processing "+over+", which was dropped", "panic", said,

@@ -21,7 +21,7 @@ func message(kind byte, bound bool, xid byte) *packet {
 	}
 	copy(b[236:], []byte{0x63, 0x82, 0x53, 0x63, 53, 1, kind, 255})
 	p.in = server.Datagram{Payload: b}
-	p.sort4()
+	p.classify4()
 	return p
 }
 
@@ -34,7 +34,7 @@ func TestGate_ServesTheMostUrgentFirst(t *testing.T) {
 		message(1, false, 1), message(3, false, 2), message(3, true, 3), message(7, true, 4),
 		message(1, false, 5), message(3, true, 6), {},
 	} {
-		p.sort4()
+		p.classify4()
 		if now, shed := g.enter(p); now || shed != nil {
 			t.Fatalf("enter = %v, %v; want to wait", now, shed)
 		}
@@ -165,7 +165,7 @@ func through(relay, xid byte) *packet {
 	p := message(1, false, xid)
 	if relay != 0 {
 		copy(p.b[24:], []byte{10, 67, 0, relay})
-		p.sort4()
+		p.classify4()
 	}
 	return p
 }
@@ -278,7 +278,7 @@ func TestCompact(t *testing.T) {
 	told := newTally()
 	l := &Listener{opt: Options{Observer: told}}
 	huge := message(3, false, 8)
-	if huge.in.Payload = huge.b[:frameMost+1]; l.compact(huge) != nil || len(told.told) != 1 {
+	if huge.in.Payload = huge.b[:frameMax+1]; l.compact(huge) != nil || len(told.told) != 1 {
 		t.Errorf("a message that is larger than a frame waits, or is not counted once: %d", len(told.told))
 	}
 	big := message(1, false, 7)

@@ -24,7 +24,7 @@ func (l *Listener) overhear(ctx context.Context) {
 func (l *Listener) readReplies(ctx context.Context) error {
 	conn, err := l.replies.SyscallConn()
 	if err != nil {
-		return trouble("socket for replies", err)
+		return wrapError("socket for replies", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = l.replies.SetReadDeadline(time.Unix(1, 0)) })()
 	octets := make([]byte, payloadMax)
@@ -40,10 +40,10 @@ func (l *Listener) readReplies(ctx context.Context) error {
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			return nil
 		case err != nil:
-			return trouble("reading replies", err)
+			return wrapError("reading replies", err)
 		case failed != nil:
 			if errorsInRow++; errorsInRow > readErrorsMax {
-				return trouble("reading replies", errors.Join(errDeaf, failed))
+				return wrapError("reading replies", errors.Join(errReadsFail, failed))
 			}
 			continue
 		}
@@ -59,7 +59,7 @@ func (l *Listener) readReplies(ctx context.Context) error {
 func (l *Listener) overheard(r server.OverheardReply) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			l.tellPanic("the reply of another server", cause, r.Interface, r.Payload)
+			l.logPanic("the reply of another server", cause, r.Interface, r.Payload)
 		}
 	}()
 	l.opt.Overhear(r)
@@ -75,7 +75,7 @@ func openFiltered(etherType uint16, filter []unix.SockFilter) (*os.File, error) 
 	const kind = unix.SOCK_DGRAM | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
 	fd, err := unix.Socket(unix.AF_PACKET, kind, 0)
 	if err != nil {
-		return nil, trouble("packet socket", err)
+		return nil, wrapError("packet socket", err)
 	}
 	f := os.NewFile(uintptr(fd), "packets")
 	err = unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER,
@@ -85,7 +85,7 @@ func openFiltered(etherType uint16, filter []unix.SockFilter) (*os.File, error) 
 	}
 	if err != nil {
 		_ = f.Close()
-		return nil, trouble("packet socket", err)
+		return nil, wrapError("packet socket", err)
 	}
 	return f, nil
 }
@@ -123,7 +123,7 @@ func repliesOnly() []unix.SockFilter {
 // served.
 func (l *Listener) reply(b []byte, from unix.Sockaddr) (server.OverheardReply, bool) {
 	t := l.links.now()
-	ingress, drop := t.heardBy(from)
+	ingress, drop := t.ingressOf(from)
 	if drop != "" || len(b) < ipLen {
 		return server.OverheardReply{}, false
 	}

@@ -10,8 +10,8 @@ const (
 	ipLen      = 20
 	udpLen     = 8
 	headersLen = etherLen + ipLen + udpLen
-	// frameUsual is the size of a frame buffer: an Ethernet frame.
-	frameUsual = 1514
+	// frameBufferSize is the size of a frame buffer: an Ethernet frame.
+	frameBufferSize = 1514
 
 	etherTypeIPv4 = 0x0800
 	protocolUDP   = 17

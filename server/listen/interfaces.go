@@ -136,13 +136,13 @@ func (t *table) anyAddress() netip.Addr {
 	return found
 }
 
-// heardBy returns the served interface on which a frame arrived, or the reason to drop the frame. Every
+// ingressOf returns the served interface on which a frame arrived, or the reason to drop the frame. Every
 // reader of frames calls it.
 //
 // A tagged frame arrives on the interface of its VLAN. If that interface does not exist, the kernel strips
 // the tag and delivers the frame on the parent interface as PACKET_OTHERHOST. Such a frame is dropped,
 // because servers and hosts in that VLAN are not on our link.
-func (t *table) heardBy(from unix.Sockaddr) (on *link, drop string) {
+func (t *table) ingressOf(from unix.Sockaddr) (on *link, drop string) {
 	at, ok := from.(*unix.SockaddrLinklayer)
 	if !ok {
 		return nil, DropNotServed
@@ -179,13 +179,13 @@ type links struct {
 func openLinks(wanted []string) (*links, error) {
 	handle, err := netlink.NewHandle(unix.NETLINK_ROUTE)
 	if err != nil {
-		return nil, trouble("netlink socket", err)
+		return nil, wrapError("netlink socket", err)
 	}
 	ls := &links{wanted: wanted, handle: handle}
 	ls.current.Store(&table{})
 	if _, err := ls.refresh(); err != nil {
 		ls.close()
-		return nil, trouble("list of interfaces", err)
+		return nil, wrapError("list of interfaces", err)
 	}
 	return ls, nil
 }
@@ -223,7 +223,7 @@ func (ls *links) refresh() (changed bool, err error) {
 		l.loopbacks = loopbacks
 		named := slices.Contains(ls.wanted, l.name)
 		l.served = named || len(ls.wanted) == 0 && l.up && !l.loopback && l.local.IsValid()
-		l.served6 = l.speaks6 && (named || len(ls.wanted) == 0 && !l.loopback) && t.whyUnheard(l) == ""
+		l.served6 = l.speaks6 && (named || len(ls.wanted) == 0 && !l.loopback) && t.whyUnserved(l) == ""
 	}
 	for _, l := range t.sorted {
 		if !l.local.IsValid() {
@@ -267,7 +267,7 @@ func (t *table) add(a netlink.Addr) {
 	}
 	l.prefixes = append(l.prefixes, netip.PrefixFrom(addr, bits))
 	t.local[addr] = true
-	if isLent(&a, bits) {
+	if isServiceAddress(&a, bits) {
 		l.lent = append(l.lent, addr)
 		return
 	}
@@ -284,12 +284,12 @@ func openEvents() (*os.File, error) {
 	const kind = unix.SOCK_RAW | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
 	fd, err := unix.Socket(unix.AF_NETLINK, kind, unix.NETLINK_ROUTE)
 	if err != nil {
-		return nil, trouble("netlink socket", err)
+		return nil, wrapError("netlink socket", err)
 	}
 	groups := uint32(unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV6_IFADDR)
 	if err := unix.Bind(fd, &unix.SockaddrNetlink{Family: unix.AF_NETLINK, Groups: groups}); err != nil {
 		_ = unix.Close(fd)
-		return nil, trouble("netlink socket", err)
+		return nil, wrapError("netlink socket", err)
 	}
 	return os.NewFile(uintptr(fd), "netlink"), nil
 }

@@ -24,9 +24,9 @@ const (
 	// DHCPv6 counterpart (RFC 9915 §7.2).
 	serverPort  = 67
 	serverPort6 = 547
-	// exchangesUsual is the default limit of concurrent exchanges. An exchange that waits for the log costs a
-	// goroutine and a buffer, about 8 KiB.
-	exchangesUsual = 4096
+	// exchangesDefault is the default limit of concurrent exchanges. An exchange that waits for the log costs
+	// a goroutine and a buffer, about 8 KiB.
+	exchangesDefault = 4096
 	// activePerCPU is the limit of active exchanges per processor. It is high enough to keep the processor
 	// busy while an exchange waits for a lock or for the socket.
 	activePerCPU = 8
@@ -103,11 +103,11 @@ const (
 type Listener struct {
 	opt     Options
 	sockets sockets
-	connOut *outlet  // sends on the request socket, if one socket serves all interfaces
-	raw     *os.File // AF_PACKET socket; nil without CAP_NET_RAW
-	replies *os.File // receives the replies of other servers; may be nil
-	rawOut  *outlet  // sends frames on raw
-	events  *os.File // netlink socket that reports interface changes
+	connOut *sendSocket // sends on the request socket, if one socket serves all interfaces
+	raw     *os.File    // AF_PACKET socket; nil without CAP_NET_RAW
+	replies *os.File    // receives the replies of other servers; may be nil
+	rawOut  *sendSocket // sends frames on raw
+	events  *os.File    // netlink socket that reports interface changes
 	links   *links
 	gate    gate
 	serve   context.Context // of all exchanges; set by Run
@@ -119,17 +119,17 @@ type Listener struct {
 	pending chan struct{} // has an element if Standby has taken a datagram since sweep last looked
 	closed  sync.Once
 
-	summed    *os.File // raw IPv4 socket; nil without CAP_NET_RAW
-	summedOut *outlet  // sends checksummed datagrams on summed
+	rawIP    *os.File    // raw IPv4 socket; nil without CAP_NET_RAW
+	rawIPOut *sendSocket // sends checksummed datagrams on rawIP
 
-	out6    atomic.Pointer[outlet6] // sends replies over IPv6; nil while there is no IPv6 socket
-	raw6    *os.File                // raw IPv6 socket; nil unless sockets.apart is set
-	senders senders                 // Ethernet addresses of DHCPv6 senders
+	out6    atomic.Pointer[sendSocket6] // sends replies over IPv6; nil while there is no IPv6 socket
+	raw6    *os.File                    // raw IPv6 socket; nil unless sockets.apart is set
+	senders senders                     // Ethernet addresses of DHCPv6 senders
 
-	holdings  map[netip.Addr]*holding // only Hold uses it
-	reading   sync.Mutex              // serializes handOn, and guards senders
-	panics    warnings.Limiter        // keyed by the text of the panic
-	perMinute *slog.Logger            // opt.Log for warnings that can repeat
+	holdings  map[netip.Addr]*serviceAddress // only Hold uses it
+	reading   sync.Mutex                     // serializes dispatch, and guards senders
+	panics    warnings.Limiter               // keyed by the text of the panic
+	perMinute *slog.Logger                   // opt.Log for warnings that can repeat
 }
 
 // Open opens the sockets and reads the interfaces, so that problems with them show up before the node joins
@@ -139,21 +139,21 @@ func Open(opt Options) (*Listener, error) {
 		opt.Port = serverPort
 	}
 	if opt.ExchangesMax <= 0 {
-		opt.ExchangesMax = exchangesUsual
+		opt.ExchangesMax = exchangesDefault
 	}
 	if opt.Log == nil {
 		opt.Log = slog.New(slog.DiscardHandler)
 	}
 	if opt.Observer == nil {
-		opt.Observer = nobody{}
+		opt.Observer = nopObserver{}
 	}
 	l := &Listener{
 		opt: opt, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1),
-		holdings: map[netip.Addr]*holding{}, perMinute: warnings.Limit(opt.Log, slog.LevelWarn),
+		holdings: map[netip.Addr]*serviceAddress{}, perMinute: warnings.Limit(opt.Log, slog.LevelWarn),
 	}
 	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * runtime.GOMAXPROCS(0)}
 	l.buffers.New = func() any { return newPacket() }
-	l.frames.New = func() any { b := make([]byte, 0, frameUsual); return &b }
+	l.frames.New = func() any { b := make([]byte, 0, frameBufferSize); return &b }
 	if err := l.open(); err != nil {
 		l.Close()
 		return nil, err
@@ -172,7 +172,7 @@ func (l *Listener) open() (err error) {
 		l.opt.Log.Warn("cannot send raw frames, so clients without an address get broadcast replies",
 			"error", err, "remedy", rawRemedy)
 	}
-	if l.summed, l.summedOut, err = openSummed(); err != nil {
+	if l.rawIP, l.rawIPOut, err = openRawIP(); err != nil {
 		l.opt.Log.Warn("routed replies have no UDP checksum, and some firewalls drop them", "error", err,
 			"remedy", rawRemedy)
 	}
@@ -237,7 +237,7 @@ func (l *Listener) Close() { l.closed.Do(l.close) }
 func (l *Listener) close() {
 	l.sockets.close()
 	l.senders.close()
-	for _, f := range []*os.File{l.raw, l.summed, l.events, l.replies, l.raw6} {
+	for _, f := range []*os.File{l.raw, l.rawIP, l.events, l.replies, l.raw6} {
 		if f != nil {
 			_ = f.Close()
 		}
@@ -287,7 +287,7 @@ func (l *Listener) watchLinks(ctx context.Context) {
 // awaitChange waits until the interfaces or the result of Wanted6 change, but no longer than refreshEvery. It
 // returns false when the listener closes.
 func (l *Listener) awaitChange(octets []byte) bool {
-	for until := time.Now().Add(refreshEvery); time.Now().Before(until) && !l.turn6(); {
+	for until := time.Now().Add(refreshEvery); time.Now().Before(until) && !l.pollWanted6(); {
 		if changed, open := awaitEvent(l.events, octets, beat.Until(wantedEvery)); changed || !open {
 			return open
 		}
@@ -295,17 +295,17 @@ func (l *Listener) awaitChange(octets []byte) bool {
 	return true
 }
 
-// nobody is an Observer that does nothing.
-type nobody struct{}
+// nopObserver is an Observer that does nothing.
+type nopObserver struct{}
 
-func (nobody) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
-func (nobody) Ignored(int)                                          {}
-func (nobody) Irregular(outcome.Irregularity)                       {}
-func (nobody) Limited(outcome.Limit)                                {}
-func (nobody) ClassErrors(int)                                      {}
-func (nobody) Omitted(int)                                          {}
-func (nobody) Dropped(string)                                       {}
-func (nobody) Overflowed(uint32)                                    {}
+func (nopObserver) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
+func (nopObserver) Ignored(int)                                          {}
+func (nopObserver) Irregular(outcome.Irregularity)                       {}
+func (nopObserver) Limited(outcome.Limit)                                {}
+func (nopObserver) ClassErrors(int)                                      {}
+func (nopObserver) Omitted(int)                                          {}
+func (nopObserver) Dropped(string)                                       {}
+func (nopObserver) Overflowed(uint32)                                    {}
 
 var (
 	_ server.Sender4 = (*Listener)(nil)
@@ -313,5 +313,5 @@ var (
 	_ server.Turns   = (*Listener)(nil)
 )
 
-// trouble prefixes a system error with the operation that failed.
-func trouble(place string, err error) error { return fmt.Errorf("%s: %w", place, err) }
+// wrapError prefixes a system error with the operation that failed.
+func wrapError(operation string, err error) error { return fmt.Errorf("%s: %w", operation, err) }

@@ -323,7 +323,7 @@ func TestListener_OverflowIsTold(t *testing.T) {
 		return outcome.Offered
 	}})
 	w.must(err)
-	w.must(l.sockets.open[place{}].conn.SetReadBuffer(1))
+	w.must(l.sockets.open[binding{}].conn.SetReadBuffer(1))
 	for i := range byte(100) { // Nothing is reading yet.
 		w.send(w.raw, w.discover(i))
 	}
@@ -348,10 +348,10 @@ func TestOpen_SmallReceiveBuffer(t *testing.T) {
 	if text := log.String(); strings.Contains(text, "receive buffer") {
 		t.Errorf("with CAP_NET_ADMIN:\n%s", text)
 	}
-	if err := l.sockets.open[place{}].conn.SetReadBuffer(1 << 16); err != nil {
+	if err := l.sockets.open[binding{}].conn.SetReadBuffer(1 << 16); err != nil {
 		t.Fatal(err)
 	}
-	l.checkBuffer(l.sockets.open[place{}].conn)
+	l.checkBuffer(l.sockets.open[binding{}].conn)
 	text := log.String()
 	for _, part := range []string{"receive buffer is small", "CAP_NET_ADMIN", "net.core.rmem_max", "octets=65536"} {
 		if !strings.Contains(text, part) {

@@ -23,7 +23,7 @@ const receiveBuffer = 8 << 20
 func openUDP(port uint16, device string, addr netip.Addr) (*net.UDPConn, error) {
 	beside := !addr.IsUnspecified() // next to the interface's own socket
 	conn, err := bindUDP(port, device, addr, beside)
-	if errors.Is(err, unix.EADDRINUSE) && device != "" && !beside && !met(port, device, addr) {
+	if errors.Is(err, unix.EADDRINUSE) && device != "" && !beside && !conflicts(port, device, addr) {
 		if conn, err = bindUDP(port, device, addr, true); errors.Is(err, unix.EADDRINUSE) && addr.Is4() {
 			// The holder is Kea, which does not share its port but binds only its own address. Unicasts to
 			// our addresses arrive on the per-address sockets.
@@ -36,7 +36,7 @@ func openUDP(port uint16, device string, addr netip.Addr) (*net.UDPConn, error) 
 	case errors.Is(err, unix.EACCES):
 		return nil, fmt.Errorf("UDP port %d: not permitted; run as root or with CAP_NET_BIND_SERVICE", port)
 	case err != nil:
-		return nil, trouble(fmt.Sprintf("UDP port %d", port), err)
+		return nil, wrapError(fmt.Sprintf("UDP port %d", port), err)
 	}
 	if device != "" {
 		err = shareElsewhere(conn)
@@ -70,10 +70,10 @@ func bindUDP(port uint16, device string, addr netip.Addr, share bool) (*net.UDPC
 	return conn.(*net.UDPConn), nil
 }
 
-// met reports whether a holder of the port might serve clients on the interface. A server for other
+// conflicts reports whether a holder of the port might serve clients on the interface. A server for other
 // interfaces may still bind the port on all of them, as ISC dhcpd does, and the dnsmasq that NetworkManager
 // starts for a shared connection.
-func met(port uint16, device string, addr netip.Addr) bool {
+func conflicts(port uint16, device string, addr netip.Addr) bool {
 	return slices.ContainsFunc(holders(port, addr), func(h holder.Holder) bool { return h.Meets(device) })
 }
 
@@ -141,7 +141,7 @@ func options4() []socketOption {
 func setOptions(fd int, options []socketOption) error {
 	for _, o := range options {
 		if err := unix.SetsockoptInt(fd, o.level, o.which, 1); err != nil {
-			return trouble("socket option "+o.name, err)
+			return wrapError("socket option "+o.name, err)
 		}
 	}
 	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) == nil {
@@ -149,7 +149,7 @@ func setOptions(fd int, options []socketOption) error {
 	}
 	// Without CAP_NET_ADMIN, net.core.rmem_max caps the size. checkBuffer warns about that.
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer); err != nil {
-		return trouble("socket option SO_RCVBUF", err)
+		return wrapError("socket option SO_RCVBUF", err)
 	}
 	return nil
 }

@@ -130,7 +130,7 @@ func (t *table) linkOf(a netip.Addr) *link {
 func (p *prober) sendARP(on *link, a netip.Addr) (err error) {
 	if p.arp < 0 {
 		if p.arp, err = openPacket(etherTypeARP); err != nil {
-			return trouble("socket for ARP probes", err)
+			return wrapError("socket for ARP probes", err)
 		}
 	}
 	sender := netip.IPv4Unspecified()
@@ -156,7 +156,7 @@ func sendARP(socket int, on *link, sender, target netip.Addr) error {
 	at := unix.SockaddrLinklayer{Protocol: networkOrder(etherTypeARP), Ifindex: on.index, Halen: 6}
 	copy(at.Addr[:], b)
 	if err := unix.Sendto(socket, b, 0, &at); err != nil {
-		return trouble("ARP on "+on.name, err)
+		return wrapError("ARP on "+on.name, err)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func openPacket(etherType uint16) (int, error) {
 func (p *prober) sendEcho(a netip.Addr) (err error) {
 	if p.icmp < 0 {
 		if p.icmp, err = openICMP(); err != nil {
-			return trouble("socket for ICMP probes", err)
+			return wrapError("socket for ICMP probes", err)
 		}
 	}
 	b := make([]byte, 0, echoLen)
@@ -184,7 +184,7 @@ func (p *prober) sendEcho(a netip.Addr) (err error) {
 	b = binary.BigEndian.AppendUint64(b, p.token)
 	binary.BigEndian.PutUint16(b[2:], ^fold(sum(0, b)))
 	if err := unix.Sendto(p.icmp, b, 0, &unix.SockaddrInet4{Addr: a.As4()}); err != nil {
-		return trouble(fmt.Sprintf("ICMP probe to %v", a), err)
+		return wrapError(fmt.Sprintf("ICMP probe to %v", a), err)
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ func (p *prober) hear(ctx context.Context, deadline time.Time) {
 
 // heardARP processes an ARP packet. The sender address of a reply or a request counts as in use.
 func (p *prober) heardARP(b []byte, from unix.Sockaddr) {
-	ingress, drop := p.links.heardBy(from)
+	ingress, drop := p.links.ingressOf(from)
 	if drop != "" || len(b) < etherLen+arpLen {
 		return
 	}

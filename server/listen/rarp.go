@@ -39,8 +39,8 @@ const (
 var (
 	// errNoRaw means that this process is not permitted to send raw frames.
 	errNoRaw = errors.New("cannot send raw frames: give port67d CAP_NET_RAW")
-	// errDeaf means that every read from a socket fails.
-	errDeaf = errors.New("too many errors in a row")
+	// errReadsFail means that every read from a socket fails.
+	errReadsFail = errors.New("too many errors in a row")
 )
 
 // runRARP serves RARP while it is wanted, until ctx ends. If the socket cannot be opened or read, runRARP
@@ -85,7 +85,7 @@ func (l *Listener) hearRARP(ctx context.Context, o *RARPOptions) error {
 	defer context.AfterFunc(ctx, func() { _ = s.file.SetReadDeadline(time.Unix(1, 0)) })()
 	for ctx.Err() == nil && o.Wanted() {
 		if err := s.file.SetReadDeadline(time.Now().Add(o.Every)); err != nil {
-			return trouble("RARP socket", err)
+			return wrapError("RARP socket", err)
 		}
 		if err := l.readRARP(ctx, s, o); err != nil {
 			return err
@@ -109,7 +109,7 @@ type rarpSocket struct {
 func openRARP() (*rarpSocket, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
-		return nil, trouble("RARP socket", err)
+		return nil, wrapError("RARP socket", err)
 	}
 	s := &rarpSocket{file: os.NewFile(uintptr(fd), "rarp")}
 	for _, option := range []int{unix.SO_TIMESTAMPNS, unix.SO_RXQ_OVFL} {
@@ -125,7 +125,7 @@ func openRARP() (*rarpSocket, error) {
 	}
 	if err != nil {
 		_ = s.file.Close()
-		return nil, trouble("RARP socket", err)
+		return nil, wrapError("RARP socket", err)
 	}
 	return s, nil
 }
@@ -144,11 +144,11 @@ func (l *Listener) readRARP(ctx context.Context, s *rarpSocket, o *RARPOptions) 
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			return nil
 		case err != nil:
-			return trouble("reading RARP", err)
+			return wrapError("reading RARP", err)
 		case failed != nil:
 			l.opt.Observer.Dropped(DropReadError)
 			if errorsInRow++; errorsInRow > readErrorsMax {
-				return trouble("reading RARP", errors.Join(errDeaf, failed))
+				return wrapError("reading RARP", errors.Join(errReadsFail, failed))
 			}
 			continue
 		}
@@ -167,7 +167,7 @@ func (l *Listener) readRARP(ctx context.Context, s *rarpSocket, o *RARPOptions) 
 
 // describeRARP returns the interface on which a frame arrived, or the reason to drop the frame (RP-013).
 func (l *Listener) describeRARP(from unix.Sockaddr) (in server.RARPFrame, drop string) {
-	ingress, drop := l.links.now().heardBy(from)
+	ingress, drop := l.links.now().ingressOf(from)
 	if drop != "" {
 		return in, drop
 	}
@@ -190,7 +190,7 @@ func (l *Listener) serveRARP(ctx context.Context, o *RARPOptions, in *server.RAR
 		if cause == nil {
 			return
 		}
-		l.tellPanic("a RARP frame", cause, in.Ingress.Interface, in.Octets)
+		l.logPanic("a RARP frame", cause, in.Ingress.Interface, in.Octets)
 		l.opt.Observer.Ended(answering.Kind{Family: answering.RARP}, outcome.Panicked, time.Since(began))
 	}()
 	o.Serve(ctx, *in)
@@ -206,12 +206,12 @@ func (l *Listener) SendRARP(ctx context.Context, ifIndex int, frame []byte) erro
 	case l.raw == nil:
 		return errNoRaw
 	case !ok:
-		return trouble(fmt.Sprintf("RARP reply on interface %d", ifIndex), errNoLink)
+		return wrapError(fmt.Sprintf("RARP reply on interface %d", ifIndex), errNoLink)
 	}
 	at := unix.SockaddrLinklayer{Protocol: networkOrder(rarp.EtherType), Ifindex: ifIndex, Halen: 6}
 	copy(at.Addr[:], frame) // A frame begins with its destination.
 	if err := l.rawOut.send(ctx, func(fd int) error { return unix.Sendto(fd, frame, 0, &at) }); err != nil {
-		return trouble("RARP reply on "+out.name, err)
+		return wrapError("RARP reply on "+out.name, err)
 	}
 	return nil
 }

@@ -30,30 +30,30 @@ var (
 	errNoRoom = fmt.Errorf("the send buffer has been full for %v: an interface is not sending", roomWait)
 )
 
-// outlet is a socket on which many goroutines send. No sender waits longer than roomWait, and a sender that
-// finds buffer space does not wait behind one that found none. Therefore the first attempt uses Control:
+// sendSocket is a socket on which many goroutines send. No sender waits longer than roomWait, and a sender
+// that finds buffer space does not wait behind one that found none. Therefore the first attempt uses Control:
 // Write would queue it behind a waiting sender, regardless of any deadline.
-type outlet struct {
+type sendSocket struct {
 	conn     syscall.RawConn
 	deadline func(time.Time) error // sets the write deadline
 	turn     chan struct{}         // capacity 1; held by the sender that waits on the socket
 }
 
-// newOutlet wraps a non-blocking socket in an outlet.
-func newOutlet(s interface {
+// newSendSocket wraps a non-blocking socket in an sendSocket.
+func newSendSocket(s interface {
 	syscall.Conn
 	SetWriteDeadline(time.Time) error
-}) (*outlet, error) {
+}) (*sendSocket, error) {
 	conn, err := s.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
-	return &outlet{conn: conn, deadline: s.SetWriteDeadline, turn: make(chan struct{}, 1)}, nil
+	return &sendSocket{conn: conn, deadline: s.SetWriteDeadline, turn: make(chan struct{}, 1)}, nil
 }
 
 // send calls try, which sends on fd, until it returns something other than EAGAIN, and returns that result.
 // It returns errNoRoom after roomWait, or ctx.Err() if ctx ends before the next attempt.
-func (o *outlet) send(ctx context.Context, try func(fd int) error) error {
+func (o *sendSocket) send(ctx context.Context, try func(fd int) error) error {
 	var sent error
 	if err := o.conn.Control(func(fd uintptr) { sent = try(int(fd)) }); err != nil {
 		return err
@@ -114,7 +114,7 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 	everyone := limitedBroadcast()
 	out, ok := t.byIndex[to.IfIndex]
 	if !ok {
-		return trouble(fmt.Sprintf("reply on interface %d", to.IfIndex), errNoLink)
+		return wrapError(fmt.Sprintf("reply on interface %d", to.IfIndex), errNoLink)
 	}
 	if to.Kind == answering.DestBroadcast {
 		to.Addr, to.HW = everyone, [6]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
@@ -133,7 +133,7 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to answering.Dest) error {
 	at := netip.AddrPortFrom(to.Addr, to.Port)
 	if !to.Addr.Is4() {
-		return trouble("reply to "+at.String(), unix.EAFNOSUPPORT)
+		return wrapError("reply to "+at.String(), unix.EAFNOSUPPORT)
 	}
 	info, dst := unix.Inet4Pktinfo{Ifindex: int32(to.IfIndex)}, unix.SockaddrInet4{Addr: to.Addr.As4()}
 	if !t.local[to.Source] {
@@ -141,7 +141,7 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to ans
 	}
 	info.Spec_dst = to.Source.As4()
 	control, out := unix.PktInfo4(&info), l.connOut
-	if l.summed == nil {
+	if l.rawIP == nil {
 		dst.Port = int(to.Port)
 	} else {
 		buf := l.frames.Get().(*[]byte)
@@ -151,32 +151,32 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to ans
 		if to.Source.IsUnspecified() {
 			(*buf)[ipLen+6], (*buf)[ipLen+7] = 0, 0 // no checksum (RFC 768)
 		}
-		out, payload = l.summedOut, *buf
+		out, payload = l.rawIPOut, *buf
 	}
 	err := out.send(ctx, func(fd int) error { return unix.Sendmsg(fd, payload, control, &dst, 0) })
-	if l.summed != nil && errors.Is(err, unix.EMSGSIZE) {
+	if l.rawIP != nil && errors.Is(err, unix.EMSGSIZE) {
 		err = sendFragments(payload[ipLen:], control, &dst)
 	}
 	if err != nil {
-		return trouble("reply to "+at.String(), err)
+		return wrapError("reply to "+at.String(), err)
 	}
 	return nil
 }
 
-// openSummed opens the raw socket for datagrams whose headers we build. The kernel routes them and fills in
+// openRawIP opens the raw socket for datagrams whose headers we build. The kernel routes them and fills in
 // the source and the identification. Exchanges can send on this socket concurrently. If the kernel built the
 // IP header, senders would be serialized, and a reply would cost twice as much under load.
-func openSummed() (*os.File, *outlet, error) {
+func openRawIP() (*os.File, *sendSocket, error) {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.IPPROTO_RAW)
 	if err != nil {
-		return nil, nil, trouble("raw socket", err)
+		return nil, nil, wrapError("raw socket", err)
 	}
 	f := os.NewFile(uintptr(fd), "raw")
 	err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BROADCAST, 1)
-	o, refused := newOutlet(f)
+	o, refused := newSendSocket(f)
 	if err = errors.Join(err, refused); err != nil {
 		_ = f.Close()
-		return nil, nil, trouble("raw socket", err)
+		return nil, nil, wrapError("raw socket", err)
 	}
 	return f, o, nil
 }
@@ -186,11 +186,11 @@ func openSummed() (*os.File, *outlet, error) {
 func sendFragments(datagram, control []byte, to *unix.SockaddrInet4) error {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_UDP)
 	if err != nil {
-		return trouble("raw socket", err)
+		return wrapError("raw socket", err)
 	}
 	defer unix.Close(fd)
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BROADCAST, 1); err != nil {
-		return trouble("raw socket", err)
+		return wrapError("raw socket", err)
 	}
 	return unix.Sendmsg(fd, datagram, control, to, 0)
 }
@@ -211,7 +211,7 @@ func (l *Listener) sendFrame(ctx context.Context, t *table, out *link, payload [
 	copy(at.Addr[:], to.HW[:])
 
 	if err := l.rawOut.send(ctx, func(fd int) error { return unix.Sendto(fd, *buf, 0, &at) }); err != nil {
-		return trouble(fmt.Sprintf("reply to %v on %s", to.Addr, out.name), err)
+		return wrapError(fmt.Sprintf("reply to %v on %s", to.Addr, out.name), err)
 	}
 	return nil
 }

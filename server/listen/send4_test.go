@@ -151,8 +151,8 @@ func TestSend4_RoutedChecksumIsWhole(t *testing.T) {
 	to.Source = netip.MustParseAddr("192.0.2.1")
 	none("the kernel chooses the source")
 	to.Source = netip.MustParseAddr("10.67.0.3")
-	l.summed.Close()
-	l.summed = nil
+	l.rawIP.Close()
+	l.rawIP = nil
 	none("no right to raw sockets")
 }
 
@@ -162,7 +162,7 @@ func TestOpenSummed_HearsNothing(t *testing.T) {
 	l, heard := w.listener(Options{})
 	w.send(w.raw, w.discover(1))
 	next(t, heard, "the DISCOVER")
-	n, _, err := unix.Recvfrom(int(l.summed.Fd()), make([]byte, 2048), unix.MSG_DONTWAIT)
+	n, _, err := unix.Recvfrom(int(l.rawIP.Fd()), make([]byte, 2048), unix.MSG_DONTWAIT)
 	if !errors.Is(err, unix.EAGAIN) {
 		t.Errorf("%d octets and error %v, want nothing to read", n, err)
 	}
@@ -230,7 +230,7 @@ func TestOutlet_StuckSocket(t *testing.T) {
 	ours, theirs := os.NewFile(uintptr(fds[0]), "ours"), os.NewFile(uintptr(fds[1]), "theirs")
 	defer ours.Close()
 	defer theirs.Close()
-	out, err := newOutlet(ours)
+	out, err := newSendSocket(ours)
 	if err != nil {
 		t.Fatal(err)
 	}

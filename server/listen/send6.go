@@ -18,11 +18,11 @@ const ip6Len = 40
 // errNo6 means that there is no socket for IPv6.
 var errNo6 = errors.New("port67d is not listening on IPv6")
 
-// outlet6 sends replies over IPv6. It uses the request socket if one socket serves all interfaces. A socket
-// that is bound to an interface cannot send on another, which the route to a relay agent may require. In that
-// case outlet6 uses a raw socket, and the caller builds the UDP header.
-type outlet6 struct {
-	*outlet
+// sendSocket6 sends replies over IPv6. It uses the request socket if one socket serves all interfaces. A
+// socket that is bound to an interface cannot send on another, which the route to a relay agent may require.
+// In that case sendSocket6 uses a raw socket, and the caller builds the UDP header.
+type sendSocket6 struct {
+	*sendSocket
 	raw bool
 }
 
@@ -31,20 +31,20 @@ func (l *Listener) openRaw6() error {
 	const kind = unix.SOCK_RAW | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
 	fd, err := unix.Socket(unix.AF_INET6, kind, unix.IPPROTO_UDP)
 	if err != nil {
-		return trouble("raw IPv6 socket", err)
+		return wrapError("raw IPv6 socket", err)
 	}
 	f := os.NewFile(uintptr(fd), "raw6")
 	nothing := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}
 	filter := unix.SockFprog{Len: 1, Filter: &nothing}
-	out, err := newOutlet(f)
+	out, err := newSendSocket(f)
 	err = errors.Join(err, unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &filter),
 		unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_CHECKSUM, 6)) // offset in the header
 	if err != nil {
 		_ = f.Close()
-		return trouble("raw IPv6 socket", err)
+		return wrapError("raw IPv6 socket", err)
 	}
 	l.raw6 = f
-	l.out6.Store(&outlet6{outlet: out, raw: true})
+	l.out6.Store(&sendSocket6{sendSocket: out, raw: true})
 	return nil
 }
 
@@ -64,9 +64,9 @@ func (l *Listener) send6(ctx context.Context, payload []byte, to answering.Dest)
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !to.Addr.Is6():
-		return trouble("reply to "+at.String(), unix.EAFNOSUPPORT)
+		return wrapError("reply to "+at.String(), unix.EAFNOSUPPORT)
 	case out == nil:
-		return trouble("reply to "+at.String(), errNo6)
+		return wrapError("reply to "+at.String(), errNo6)
 	}
 	var info unix.Inet6Pktinfo
 	dst := unix.SockaddrInet6{Addr: to.Addr.As16(), Port: int(to.Port)}
@@ -87,7 +87,7 @@ func (l *Listener) send6(ctx context.Context, payload []byte, to answering.Dest)
 	control := unix.PktInfo6(&info)
 	err := out.send(ctx, func(fd int) error { return unix.Sendmsg(fd, payload, control, &dst, 0) })
 	if err != nil {
-		return trouble("reply to "+at.String(), err)
+		return wrapError("reply to "+at.String(), err)
 	}
 	return nil
 }

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// lentFor is the lifetime of a service address in seconds. The kernel removes an address that is not
-	// renewed, so a node that hangs or dies loses it after that time.
-	lentFor = 3
+	// serviceLifetime is the lifetime of a service address in seconds. The kernel removes an address that is
+	// not renewed, so a node that hangs or dies loses it after that time.
+	serviceLifetime = 3
 	// renewEvery is the interval at which Hold renews its addresses.
 	renewEvery = time.Second
 	// announcements is the number of ARP announcements for a new address. They are sent one second apart,
@@ -24,15 +24,15 @@ const (
 	announcements = 3
 )
 
-// holding is a service address that this machine holds.
-type holding struct {
+// serviceAddress is a service address that this machine holds.
+type serviceAddress struct {
 	on        *link
 	renewed   time.Time
 	announced int
 }
 
 // Hold assigns exactly the wanted service addresses to this machine. The kernel removes them if Hold is not
-// called for lentFor seconds. Hold must not be called concurrently.
+// called for serviceLifetime seconds. Hold must not be called concurrently.
 func (l *Listener) Hold(wanted []netip.Addr) error {
 	var errs []error
 	for _, a := range slices.SortedFunc(maps.Keys(l.holdings), netip.Addr.Compare) {
@@ -62,11 +62,11 @@ func (l *Listener) keep(a netip.Addr) error {
 		return nil
 	}
 	if err := l.links.handle.AddrReplace(on.device(), lent(a)); err != nil {
-		return trouble(fmt.Sprintf("service address %v on %s", a, on.name), err)
+		return wrapError(fmt.Sprintf("service address %v on %s", a, on.name), err)
 	}
 	if h == nil || h.on.index != on.index {
 		l.opt.Log.Info("service address taken", "address", a, "interface", on.name)
-		h = &holding{}
+		h = &serviceAddress{}
 		l.holdings[a] = h
 	}
 	h.on, h.renewed = on, time.Now()
@@ -84,7 +84,7 @@ func (l *Listener) drop(a netip.Addr) error {
 	l.opt.Log.Info("service address given up", "address", a, "interface", on.name)
 	err := l.links.handle.AddrDel(on.device(), lent(a))
 	if err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) { // The address may already have expired.
-		return trouble(fmt.Sprintf("service address %v on %s", a, on.name), err)
+		return wrapError(fmt.Sprintf("service address %v on %s", a, on.name), err)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (l *link) device() netlink.Link {
 func lent(a netip.Addr) *netlink.Addr {
 	return &netlink.Addr{
 		IPNet:    &net.IPNet{IP: a.AsSlice(), Mask: net.CIDRMask(a.BitLen(), a.BitLen())},
-		ValidLft: lentFor, PreferedLft: lentFor,
+		ValidLft: serviceLifetime, PreferedLft: serviceLifetime,
 	}
 }
 
@@ -106,10 +106,10 @@ func (t *table) own(a netip.Addr) bool {
 	return t.local[a] && !slices.ContainsFunc(t.sorted, func(l *link) bool { return slices.Contains(l.lent, a) })
 }
 
-// isLent reports whether an address is a service address rather than a permanent one. No other address has
-// such a short lifetime.
-func isLent(a *netlink.Addr, bits int) bool {
-	return bits == 32 && a.ValidLft > 0 && a.ValidLft <= lentFor
+// isServiceAddress reports whether an address is a service address rather than a permanent one. No other
+// address has such a short lifetime.
+func isServiceAddress(a *netlink.Addr, bits int) bool {
+	return bits == 32 && a.ValidLft > 0 && a.ValidLft <= serviceLifetime
 }
 
 // announce sends an ARP announcement for a (RFC 5227 §3).
@@ -119,7 +119,7 @@ func announce(on *link, a netip.Addr) error {
 	}
 	fd, err := openPacket(etherTypeARP)
 	if err != nil {
-		return trouble("socket for ARP announcements", err)
+		return wrapError("socket for ARP announcements", err)
 	}
 	defer unix.Close(fd)
 	return sendARP(fd, on, a, a)

@@ -14,15 +14,15 @@ import (
 
 // socket is a socket that receives requests.
 type socket struct {
-	place
+	binding
 	name      string // of the interface
 	conn      *net.UDPConn
 	overflows uint32       // the kernel's last drop count; only the socket's reader uses it
 	joined    map[int]bool // interfaces on which the socket has joined the IPv6 multicast groups
 }
 
-// place is the interface and address to which a request socket is bound.
-type place struct {
+// binding is the interface and address to which a request socket is bound.
+type binding struct {
 	index int // interface index; 0 means all interfaces
 	// addr is the bound address. The invalid address means all IPv4 addresses and broadcasts, and :: means
 	// all IPv6 addresses and multicast groups.
@@ -38,7 +38,7 @@ type sockets struct {
 	on6      bool     // DHCPv6 is wanted
 	served6  []string // names of the interfaces on which DHCPv6 is served
 	mute6    bool     // DHCPv6 is wanted, but no interface has an IPv6 address
-	open     map[place]*socket
+	open     map[binding]*socket
 	unserved map[string]string // wanted interfaces that are not served, with the reason
 	read     func(*socket)     // starts a reader; nil while the listener is not running
 }
@@ -53,9 +53,9 @@ func (l *Listener) Unserved() map[string]string {
 // openSockets opens the request sockets. Routed replies need a socket that is not bound to an interface.
 // Without CAP_NET_RAW that has to be the request socket, so per-interface sockets are not possible.
 func (l *Listener) openSockets() error {
-	l.sockets.open = make(map[place]*socket)
+	l.sockets.open = make(map[binding]*socket)
 	l.sockets.on6 = l.opt.Serve6 != nil && l.opt.Wanted6 == nil
-	l.sockets.apart = len(l.opt.Interfaces) > 0 && l.summed != nil
+	l.sockets.apart = len(l.opt.Interfaces) > 0 && l.rawIP != nil
 	if !l.sockets.apart && len(l.opt.Interfaces) > 0 {
 		l.opt.Log.Info("port67d uses port 67 on all interfaces: give it CAP_NET_RAW so that another DHCP " +
 			"server can use the port on other interfaces")
@@ -64,8 +64,8 @@ func (l *Listener) openSockets() error {
 		return err
 	}
 	var err error
-	if l.connOut, err = newOutlet(l.sockets.open[place{}].conn); err != nil {
-		return trouble("UDP socket", err)
+	if l.connOut, err = newSendSocket(l.sockets.open[binding{}].conn); err != nil {
+		return wrapError("UDP socket", err)
 	}
 	if len(l.links.now().servedNames()) == 0 && len(l.opt.Interfaces) == 0 {
 		l.opt.Log.Warn("no interface is up with an IPv4 address, so no client is served",
@@ -85,12 +85,12 @@ func (l *Listener) updateSockets() error {
 	unserved := make(map[string]string)
 	var errs []error
 	for at, old := range e.open {
-		if !t.hearsAt(at) || at.addr.Is6() && !e.on6 {
+		if !t.needsSocket(at) || at.addr.Is6() && !e.on6 {
 			_ = old.conn.Close() // This stops its reader.
 			delete(e.open, at)
 		}
 	}
-	if !e.apart && e.open[place{}] == nil {
+	if !e.apart && e.open[binding{}] == nil {
 		errs = append(errs, l.listenOn(&socket{}))
 	}
 	for _, name := range l.opt.Interfaces {
@@ -99,21 +99,21 @@ func (l *Listener) updateSockets() error {
 		case on == nil:
 			unserved[name] = "the interface does not exist; it will be served when it appears"
 			continue
-		case e.apart && e.open[place{index: on.index}] == nil:
-			if err := l.listenOn(&socket{place: place{index: on.index}, name: name}); err != nil {
+		case e.apart && e.open[binding{index: on.index}] == nil:
+			if err := l.listenOn(&socket{binding: binding{index: on.index}, name: name}); err != nil {
 				unserved[name] = err.Error()
 				errs = append(errs, err)
 				continue
 			}
 		}
 		l.listenAt(on)
-		if why := t.whyUnheard(on); why != "" {
+		if why := t.whyUnserved(on); why != "" {
 			unserved[name] = why
 		}
 	}
 	heard := len(e.open) > 0
 	l.updateSockets6(t, unserved)
-	l.tellUnserved(unserved)
+	l.logUnserved(unserved)
 	if heard {
 		return nil
 	}
@@ -127,16 +127,16 @@ func (l *Listener) listenAt(on *link) {
 	if !l.sockets.apart {
 		return
 	}
-	for _, a := range on.hears() {
-		if at := (place{on.index, a}); l.sockets.open[at] == nil {
-			_ = l.listenOn(&socket{place: at, name: on.name}) // The interface socket is the fallback.
+	for _, a := range on.listenAddresses() {
+		if at := (binding{on.index, a}); l.sockets.open[at] == nil {
+			_ = l.listenOn(&socket{binding: at, name: on.name}) // The interface socket is the fallback.
 		}
 	}
 }
 
-// hears returns the local addresses that receive requests on l: its own and the additional loopback
+// listenAddresses returns the local addresses that receive requests on l: its own and the additional loopback
 // addresses.
-func (l *link) hears() []netip.Addr {
+func (l *link) listenAddresses() []netip.Addr {
 	out := slices.Clone(l.loopbacks)
 	for _, p := range l.prefixes {
 		if !p.Addr().IsLoopback() {
@@ -146,8 +146,8 @@ func (l *link) hears() []netip.Addr {
 	return out
 }
 
-// hearsAt reports whether a socket with the given binding is still needed.
-func (t *table) hearsAt(at place) bool {
+// needsSocket reports whether a socket with the given binding is still needed.
+func (t *table) needsSocket(at binding) bool {
 	on := t.byIndex[at.index]
 	switch {
 	case at.index == 0:
@@ -157,7 +157,7 @@ func (t *table) hearsAt(at place) bool {
 	case at.addr.Is6():
 		return on.served6 && (at.addr.IsUnspecified() || on.has(at.addr))
 	}
-	return on.served && (!at.addr.IsValid() || slices.Contains(on.hears(), at.addr))
+	return on.served && (!at.addr.IsValid() || slices.Contains(on.listenAddresses(), at.addr))
 }
 
 // listenOn opens the socket that new describes, and starts its reader if the listener is running.
@@ -170,15 +170,15 @@ func (l *Listener) listenOn(new *socket) (err error) {
 		return err
 	}
 	l.checkBuffer(new.conn)
-	l.sockets.open[new.place] = new
+	l.sockets.open[new.binding] = new
 	if l.sockets.read != nil {
 		l.sockets.read(new)
 	}
 	return nil
 }
 
-// tellUnserved stores the set of unserved interfaces and logs the changes.
-func (l *Listener) tellUnserved(unserved map[string]string) {
+// logUnserved stores the set of unserved interfaces and logs the changes.
+func (l *Listener) logUnserved(unserved map[string]string) {
 	before := l.sockets.unserved
 	l.sockets.unserved = unserved
 	for _, name := range slices.Sorted(maps.Keys(unserved)) {
@@ -205,8 +205,8 @@ func (t *table) named(name string) *link {
 	return t.sorted[i]
 }
 
-// whyUnheard returns the reason why an existing interface receives no requests, or "".
-func (t *table) whyUnheard(on *link) string {
+// whyUnserved returns the reason why an existing interface receives no requests, or "".
+func (t *table) whyUnserved(on *link) string {
 	if !on.up {
 		return "the interface is down: ip link set " + on.name + " up"
 	}
@@ -228,7 +228,7 @@ func (l *Listener) hear(ctx context.Context) error {
 			err := l.read(ctx, one)
 			switch {
 			case err == nil:
-			case one.place == (place{}):
+			case one.binding == (binding{}):
 				failed <- err
 			default:
 				l.lose(one, err)
@@ -261,10 +261,10 @@ func (l *Listener) lose(one *socket, why error) {
 	l.sockets.mu.Lock()
 	defer l.sockets.mu.Unlock()
 	_ = one.conn.Close()
-	if l.sockets.open[one.place] != one {
+	if l.sockets.open[one.binding] != one {
 		return // It was closed because its interface is gone.
 	}
-	delete(l.sockets.open, one.place)
+	delete(l.sockets.open, one.binding)
 	name := one.name
 	if name == "" {
 		name = "all"

@@ -64,7 +64,7 @@ func (l *Listener) standBy(p *packet) (taken bool) {
 	}
 	defer func() {
 		if cause := recover(); cause != nil {
-			l.tellPanic("a datagram", cause, p.in.Ingress.Interface, p.in.Payload)
+			l.logPanic("a datagram", cause, p.in.Ingress.Interface, p.in.Payload)
 		}
 	}()
 	if taken = l.opt.Standby.StandBy(p.in); taken {
@@ -87,9 +87,9 @@ func (l *Listener) sweep(ctx context.Context) {
 			for _, in := range due {
 				p := &packet{in: in}
 				if in.Ingress.Dst.Is6() {
-					p.sort6()
+					p.classify6()
 				} else {
-					p.sort4()
+					p.classify4()
 				}
 				l.admit(ctx, p)
 			}

@@ -47,7 +47,7 @@ func newPacket() *packet { return &packet{b: make([]byte, payloadMax)} }
 // frame is shed and nil is returned: no client sends such messages, and a full queue of them would exhaust
 // the memory.
 func (l *Listener) compact(p *packet) *packet {
-	if len(p.in.Payload) > frameMost {
+	if len(p.in.Payload) > frameMax {
 		l.shed(p)
 		l.reuse(p)
 		return nil
@@ -116,14 +116,14 @@ func (l *Listener) read(ctx context.Context, from *socket) error {
 				return nil
 			}
 			if errorsInRow++; errorsInRow > readErrorsMax || errors.Is(err, net.ErrClosed) {
-				return trouble("reading requests", err)
+				return wrapError("reading requests", err)
 			}
 			l.opt.Observer.Dropped(DropReadError)
 			continue
 		}
 		errorsInRow = 0
 		l.reading.Lock()
-		l.handOn(b, n, from)
+		l.dispatch(b, n, from)
 		l.reading.Unlock()
 		if n < batchMax {
 			b.pacer.pause(l.opt.Standby)
@@ -131,12 +131,12 @@ func (l *Listener) read(ctx context.Context, from *socket) error {
 	}
 }
 
-// handOn gives the first n datagrams of b to workers.
-func (l *Listener) handOn(b *batch, n int, from *socket) {
-	describe, sort := l.describe, (*packet).sort4
+// dispatch gives the first n datagrams of b to workers.
+func (l *Listener) dispatch(b *batch, n int, from *socket) {
+	describe, sort := l.describe, (*packet).classify4
 	if from.addr.Is6() {
 		l.senders.read()
-		describe, sort = l.describe6, (*packet).sort6
+		describe, sort = l.describe6, (*packet).classify6
 	}
 	waiting := l.gate.waiting()
 	for i := range b.messages[:n] {
@@ -165,8 +165,8 @@ func (l *Listener) handOn(b *batch, n int, from *socket) {
 	}
 }
 
-// sort4 sets the kind, urgency and flow of p without parsing the whole message.
-func (p *packet) sort4() {
+// classify4 sets the kind, urgency and flow of p without parsing the whole message.
+func (p *packet) classify4() {
 	kind, purpose := wire4.Peek(p.in.Payload)
 	p.kind, p.urgency = kind, urgencyOf(purpose)
 	p.flow = flowOf(wire4.GIAddr(p.in.Payload), p.in.Ingress.IfIndex)
@@ -254,16 +254,16 @@ func (l *Listener) countOverflow(last *uint32, total uint32) {
 
 // openRaw opens the socket for frames to clients that have no IP address yet. It receives nothing (protocol
 // 0) and is not bound, so each send names its interface.
-func openRaw() (*os.File, *outlet, error) {
+func openRaw() (*os.File, *sendSocket, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
-		return nil, nil, trouble("packet socket", err)
+		return nil, nil, wrapError("packet socket", err)
 	}
 	f := os.NewFile(uintptr(fd), "packet")
-	o, err := newOutlet(f)
+	o, err := newSendSocket(f)
 	if err != nil {
 		_ = f.Close()
-		return nil, nil, trouble("packet socket", err)
+		return nil, nil, wrapError("packet socket", err)
 	}
 	return f, o, nil
 }

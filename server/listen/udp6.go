@@ -37,8 +37,8 @@ func (l *Listener) portFor(a netip.Addr) uint16 {
 	return l.opt.Port
 }
 
-// turn6 polls Options.Wanted6 and reports whether its result has changed.
-func (l *Listener) turn6() bool {
+// pollWanted6 polls Options.Wanted6 and reports whether its result has changed.
+func (l *Listener) pollWanted6() bool {
 	if l.opt.Serve6 == nil || l.opt.Wanted6 == nil {
 		return false
 	}
@@ -59,7 +59,7 @@ func (l *Listener) updateSockets6(t *table, unserved map[string]string) {
 	if e.on6 {
 		l.senders.open(l.opt.Log) // Before the first datagram can arrive.
 		if !e.apart {
-			if one, err = l.listenOn6(place{addr: netip.IPv6Unspecified()}, ""); err == nil {
+			if one, err = l.listenOn6(binding{addr: netip.IPv6Unspecified()}, ""); err == nil {
 				one.leave(t)
 			}
 		}
@@ -69,7 +69,7 @@ func (l *Listener) updateSockets6(t *table, unserved map[string]string) {
 			continue
 		}
 		if e.apart {
-			one, err = l.listenOn6(place{on.index, netip.IPv6Unspecified()}, on.name)
+			one, err = l.listenOn6(binding{on.index, netip.IPv6Unspecified()}, on.name)
 			l.listenAt6(on)
 		}
 		why := err
@@ -88,7 +88,7 @@ func (l *Listener) updateSockets6(t *table, unserved map[string]string) {
 		l.opt.Log.Info("listening for DHCPv6", "port", serverPort6, "interfaces", served)
 	}
 	mute := e.on6 && !slices.ContainsFunc(t.sorted, func(on *link) bool { return on.served6 }) &&
-		slices.ContainsFunc(t.sorted, func(on *link) bool { return on.served && t.whyUnheard(on) == "" })
+		slices.ContainsFunc(t.sorted, func(on *link) bool { return on.served && t.whyUnserved(on) == "" })
 	if mute && !e.mute6 {
 		l.opt.Log.Warn("no interface has an IPv6 address, so this node serves no DHCPv6 clients",
 			"remedy", "configure an address; if that fails, run sysctl net.ipv6.conf.all.disable_ipv6=0")
@@ -97,7 +97,7 @@ func (l *Listener) updateSockets6(t *table, unserved map[string]string) {
 }
 
 // listenOn6 returns the socket with the given binding, and opens it if necessary.
-func (l *Listener) listenOn6(at place, name string) (*socket, error) {
+func (l *Listener) listenOn6(at binding, name string) (*socket, error) {
 	e := &l.sockets
 	if one := e.open[at]; one != nil {
 		return one, nil
@@ -107,12 +107,12 @@ func (l *Listener) listenOn6(at place, name string) (*socket, error) {
 			return nil, err
 		}
 	}
-	one := &socket{place: at, name: name, joined: make(map[int]bool)}
+	one := &socket{binding: at, name: name, joined: make(map[int]bool)}
 	if err := l.listenOn(one); err != nil || e.apart {
 		return one, err
 	}
-	out, err := newOutlet(one.conn)
-	l.out6.Store(&outlet6{outlet: out})
+	out, err := newSendSocket(one.conn)
+	l.out6.Store(&sendSocket6{sendSocket: out})
 	return one, err
 }
 
@@ -120,8 +120,8 @@ func (l *Listener) listenOn6(at place, name string) (*socket, error) {
 // send to our addresses. A tentative address gets its socket when it becomes usable.
 func (l *Listener) listenAt6(on *link) {
 	for _, p := range on.prefixes6 {
-		if at := (place{on.index, p.Addr()}); l.sockets.open[at] == nil {
-			_ = l.listenOn(&socket{place: at, name: on.name}) // The interface socket is the fallback.
+		if at := (binding{on.index, p.Addr()}); l.sockets.open[at] == nil {
+			_ = l.listenOn(&socket{binding: at, name: on.name}) // The interface socket is the fallback.
 		}
 	}
 }
@@ -139,7 +139,7 @@ func (s *socket) join(on *link) error {
 			return fmt.Errorf("too many interfaces for one socket (%w): raise net.core.optmem_max, or name "+
 				"interfaces in the node file", err)
 		case err != nil && !errors.Is(err, unix.EADDRINUSE): // EADDRINUSE: already a member.
-			return trouble("joining the group "+group.String(), err)
+			return wrapError("joining the group "+group.String(), err)
 		}
 	}
 	s.joined[on.index] = true
@@ -161,8 +161,8 @@ func (s *socket) leave(t *table) {
 	}
 }
 
-// sort6 sets the kind, urgency and flow of p without parsing the whole message.
-func (p *packet) sort6() {
+// classify6 sets the kind, urgency and flow of p without parsing the whole message.
+func (p *packet) classify6() {
 	kind, purpose := wire6.Peek(p.in.Payload)
 	p.kind, p.urgency = kind, urgencyOf(purpose)
 	relay := netip.IPv6Unspecified()

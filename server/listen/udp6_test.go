@@ -305,7 +305,7 @@ func TestGate_W_053_ProtocolsTakeTurns(t *testing.T) {
 		p := newPacket()
 		p.in.Payload = p.b[:copy(p.b, solicit6(xid))]
 		p.in.Ingress.Src = netip.MustParseAddrPort("[fe80::c1]:546")
-		p.sort6()
+		p.classify6()
 		return p
 	}
 	for range queueMax {

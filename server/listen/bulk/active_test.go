@@ -28,8 +28,8 @@ func activeQuery(xid uint32, options ...byte) []byte {
 // since returns a query-start-time option.
 func since(unix uint32) []byte { return binary.BigEndian.AppendUint32([]byte{154, 4}, unix) }
 
-// said summarises one message: its type, its status if any, and its address.
-type said struct {
+// messageSummary summarises one message: its type, its status if any, and its address.
+type messageSummary struct {
 	kind   dhcp4.MessageType
 	status byte
 	addr   string
@@ -40,23 +40,23 @@ const (
 	done   = dhcp4.LeaseQueryDone
 )
 
-func (s said) String() string { return fmt.Sprintf("%d/%d %s", s.kind, s.status, s.addr) }
+func (s messageSummary) String() string { return fmt.Sprintf("%d/%d %s", s.kind, s.status, s.addr) }
 
 // hear reads one message of the query with the given xid.
-func hear(t *testing.T, conn net.Conn, xid uint32) (said, error) {
+func hear(t *testing.T, conn net.Conn, xid uint32) (messageSummary, error) {
 	t.Helper()
 	var length [2]byte
 	if _, err := io.ReadFull(conn, length[:]); err != nil {
-		return said{}, err
+		return messageSummary{}, err
 	}
 	b := make([]byte, binary.BigEndian.Uint16(length[:]))
 	if _, err := io.ReadFull(conn, b); err != nil {
-		return said{}, err
+		return messageSummary{}, err
 	}
 	if got := binary.BigEndian.Uint32(b[4:]); got != xid {
 		t.Errorf("xid %d, want %d", got, xid)
 	}
-	s := said{kind: dhcp4.MessageType(b[242])}
+	s := messageSummary{kind: dhcp4.MessageType(b[242])}
 	if a := netip.AddrFrom4([4]byte(b[12:16])); !a.IsUnspecified() {
 		s.addr = a.String()
 	}
@@ -68,7 +68,7 @@ func hear(t *testing.T, conn net.Conn, xid uint32) (said, error) {
 	return s, nil
 }
 
-func wantSaid(t *testing.T, conn net.Conn, xid uint32, want ...said) {
+func wantMessages(t *testing.T, conn net.Conn, xid uint32, want ...messageSummary) {
 	t.Helper()
 	for _, w := range want {
 		if got, err := hear(t, conn, xid); got != w || err != nil {
@@ -91,19 +91,19 @@ func TestListener_ActiveTellsChangesAsTheyHappen(t *testing.T) {
 	r := newRig(t, 3, Options{Idle: 20 * time.Millisecond}, "127.0.0.0/8")
 	conn := r.dial()
 	write(t, conn, activeQuery(7))
-	wantSaid(t, conn, 7, said{status, 6, ""})
+	wantMessages(t, conn, 7, messageSummary{status, 6, ""})
 	a := r.bind(1)
-	wantSaid(t, conn, 7, said{dhcp4.LeaseActive, 0, a})
+	wantMessages(t, conn, 7, messageSummary{dhcp4.LeaseActive, 0, a})
 	r.apply(storage.Release{Addr: netip.MustParseAddr(a), Key: lease.ClientIDKey([]byte{1})})
-	wantSaid(t, conn, 7, said{dhcp4.LeaseUnassigned, 0, a})
+	wantMessages(t, conn, 7, messageSummary{dhcp4.LeaseUnassigned, 0, a})
 
 	write(t, conn, activeQuery(8))
-	wantSaid(t, conn, 8, said{status, 4, ""}) // The second query is refused, and the first continues.
+	wantMessages(t, conn, 8, messageSummary{status, 4, ""}) // The second query is refused, and the first continues.
 	r.outcomes(outcome.LeaseQueryNotAllowed)
 	write(t, conn, query(9, 61, 9, 'c', 'l', 'i', 'e', 'n', 't', ' ', '1', 255)) // No such client.
-	wantSaid(t, conn, 9, said{done, 0, ""})
+	wantMessages(t, conn, 9, messageSummary{done, 0, ""})
 	r.outcomes(outcome.LeaseQueryAnswered)
-	wantSaid(t, conn, 7, said{dhcp4.LeaseActive, 0, r.bind(2)})
+	wantMessages(t, conn, 7, messageSummary{dhcp4.LeaseActive, 0, r.bind(2)})
 	if err := conn.CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
@@ -124,25 +124,25 @@ func TestListener_ActiveTellsWhatTheClockChanges(t *testing.T) {
 	conn, second := r.dial(), r.dial()
 	for _, c := range []net.Conn{conn, second} {
 		write(t, c, activeQuery(7))
-		wantSaid(t, c, 7, said{status, 6, ""})
+		wantMessages(t, c, 7, messageSummary{status, 6, ""})
 	}
 	l := r.lease(a)
 	r.later.Store(int64(l.Booked - lease.Genesis))
 	for _, c := range []net.Conn{conn, second} {
-		wantAfterQuiet(t, c, said{dhcp4.LeaseUnassigned, 0, a}) // Its booking has ended.
+		wantAfterQuiet(t, c, messageSummary{dhcp4.LeaseUnassigned, 0, a}) // Its booking has ended.
 	}
 	r.later.Add(60)
-	wantSaid(t, conn, 7, said{status, 6, ""})
+	wantMessages(t, conn, 7, messageSummary{status, 6, ""})
 	r.later.Store(int64(l.FreeFrom() - lease.Genesis))
-	wantAfterQuiet(t, conn, said{dhcp4.LeaseUnassigned, 0, a}) // Its grace period has ended too.
+	wantAfterQuiet(t, conn, messageSummary{dhcp4.LeaseUnassigned, 0, a}) // Its grace period has ended too.
 }
 
-// wantAfterQuiet is like wantSaid, but skips ConnectionActive messages.
-func wantAfterQuiet(t *testing.T, conn net.Conn, want said) {
+// wantAfterQuiet is like wantMessages, but skips ConnectionActive messages.
+func wantAfterQuiet(t *testing.T, conn net.Conn, want messageSummary) {
 	t.Helper()
 	for {
 		got, err := hear(t, conn, 7)
-		if err != nil || got != want && got != (said{status, 6, ""}) {
+		if err != nil || got != want && got != (messageSummary{status, 6, ""}) {
 			t.Fatalf("got %v, %v, want %v", got, err, want)
 		}
 		if got == want {
@@ -175,9 +175,9 @@ func TestListener_LQ_012_CatchUp(t *testing.T) {
 		r.past = tt.past
 		conn := r.dial()
 		write(t, conn, activeQuery(7, since(unix)...))
-		want := []said{{status, 5, ""}} // RFC 7724 §7.4.1: this ends the catch-up.
+		want := []messageSummary{{status, 5, ""}} // RFC 7724 §7.4.1: this ends the catch-up.
 		if tt.whole {
-			want = []said{
+			want = []messageSummary{
 				{dhcp4.LeaseActive, 0, "10.64.1.0"}, {dhcp4.LeaseUnassigned, 0, gone.String()}, {status, 7, ""},
 			}
 		}
@@ -190,7 +190,7 @@ func TestListener_LQ_012_CatchUp(t *testing.T) {
 		if !q.Gone || q.Since != unix-5 || q.Limit == 0 {
 			t.Errorf("%s: the journal is asked %+v", name, q)
 		}
-		wantSaid(t, conn, 7, said{dhcp4.LeaseActive, 0, r.bind(1)})
+		wantMessages(t, conn, 7, messageSummary{dhcp4.LeaseActive, 0, r.bind(1)})
 	}
 }
 
@@ -205,9 +205,9 @@ func TestListener_ActiveBehind(t *testing.T) {
 		r := newRig(t, 1, Options{}, "127.0.0.0/8")
 		conn := r.dial()
 		write(t, conn, activeQuery(7))
-		wantSaid(t, conn, 7, said{status, 6, ""})
+		wantMessages(t, conn, 7, messageSummary{status, 6, ""})
 		do(r)
-		wantSaid(t, conn, 7, said{status, 2, ""})
+		wantMessages(t, conn, 7, messageSummary{status, 2, ""})
 		if got, err := hear(t, conn, 7); !errors.Is(err, io.EOF) {
 			t.Errorf("%s: then %v, %v, want the end", name, got, err)
 		}
@@ -222,11 +222,11 @@ func TestListener_ActiveSlowReader(t *testing.T) {
 	_ = slow.SetReadBuffer(4096)
 	for _, conn := range []net.Conn{slow, quick} {
 		write(t, conn, activeQuery(7))
-		wantSaid(t, conn, 7, said{status, 6, ""})
+		wantMessages(t, conn, 7, messageSummary{status, 6, ""})
 	}
 	for ended := false; !ended; {
 		a := r.bind(5) // Hangs if anything waits for the slow requester.
-		wantSaid(t, quick, 7, said{dhcp4.LeaseActive, 0, a})
+		wantMessages(t, quick, 7, messageSummary{dhcp4.LeaseActive, 0, a})
 		select {
 		case o := <-r.ended:
 			ended = true
@@ -245,7 +245,7 @@ func TestListener_ActiveRequesterTimesOut(t *testing.T) {
 	conn := r.dial()
 	_ = conn.SetReadBuffer(4096)
 	write(t, conn, activeQuery(7))
-	wantSaid(t, conn, 7, said{status, 6, ""})
+	wantMessages(t, conn, 7, messageSummary{status, 6, ""})
 	for {
 		r.bind(5) // Slowly enough that the node's send buffer never fills.
 		select {
@@ -266,7 +266,7 @@ func TestListener_ActiveEndsWithTheNodeAndThePermission(t *testing.T) {
 		r := newRig(t, 1, Options{}, "127.0.0.0/8")
 		conn := r.dial()
 		write(t, conn, activeQuery(7))
-		wantSaid(t, conn, 7, said{status, 6, ""})
+		wantMessages(t, conn, 7, messageSummary{status, 6, ""})
 		do(r)
 		got, err := hear(t, conn, 7)
 		if err != nil || got.kind != status || got.status != 2 && got.status != 4 {

@@ -28,24 +28,24 @@ import (
 
 // Defaults.
 const (
-	addressUsual = "0.0.0.0:67"
-	// connectionsUsual is the maximum number of open connections, and connectionsEach the maximum per
+	addressDefault = "0.0.0.0:67"
+	// connectionsDefault is the maximum number of open connections, and connectionsEach the maximum per
 	// requester (RFC 6926 §8.1). A connection costs two goroutines and about 200 KiB.
-	connectionsUsual = 32
-	connectionsEach  = 4
-	// queriesUsual is the maximum number of interleaved queries on a connection. The next query is read when
-	// one of them has finished.
-	queriesUsual = 8
-	// idleUsual is the timeout of a connection without a query (BULK_LQ_DATA_TIMEOUT, RFC 6926 §6.3).
-	idleUsual = 300 * time.Second
-	// stallUsual is the timeout for a requester that stops reading or acknowledging data.
-	stallUsual = 300 * time.Second
-	// lookUsual is the interval at which the configuration is checked for permitted requesters.
-	lookUsual = time.Second
-	// handshakeUsual is the timeout of the TLS handshake.
-	handshakeUsual = 10 * time.Second
-	// partingTime is the time that a connection gets for its last messages when the node stops.
-	partingTime = time.Second
+	connectionsDefault = 32
+	connectionsEach    = 4
+	// queriesDefault is the maximum number of interleaved queries on a connection. The next query is read
+	// when one of them has finished.
+	queriesDefault = 8
+	// idleDefault is the timeout of a connection without a query (BULK_LQ_DATA_TIMEOUT, RFC 6926 §6.3).
+	idleDefault = 300 * time.Second
+	// stallDefault is the timeout for a requester that stops reading or acknowledging data.
+	stallDefault = 300 * time.Second
+	// pollDefault is the interval at which the configuration is checked for permitted requesters.
+	pollDefault = time.Second
+	// handshakeTimeout is the timeout of the TLS handshake.
+	handshakeTimeout = 10 * time.Second
+	// shutdownTimeout is the time that a connection gets for its last messages when the node stops.
+	shutdownTimeout = time.Second
 )
 
 // Server is the part of package server that the listener uses.
@@ -96,20 +96,20 @@ func New(o Options) *Listener {
 			*n = otherwise
 		}
 	}
-	usual(&o.ConnectionsMax, connectionsUsual)
+	usual(&o.ConnectionsMax, connectionsDefault)
 	usual(&o.ConnectionsEach, connectionsEach)
-	usual(&o.QueriesMax, queriesUsual)
+	usual(&o.QueriesMax, queriesDefault)
 	if o.Address == "" {
-		o.Address = addressUsual
+		o.Address = addressDefault
 	}
 	long := func(d *time.Duration, otherwise time.Duration) {
 		if *d <= 0 {
 			*d = otherwise
 		}
 	}
-	long(&o.Idle, idleUsual)
-	long(&o.Stall, stallUsual)
-	long(&o.Look, lookUsual)
+	long(&o.Idle, idleDefault)
+	long(&o.Stall, stallDefault)
+	long(&o.Look, pollDefault)
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}

@@ -223,16 +223,16 @@ func write(t *testing.T, conn net.Conn, b ...[]byte) {
 	}
 }
 
-// told holds the answers to one query.
-type told struct {
+// queryResult holds the answers to one query.
+type queryResult struct {
 	leases int
 	status byte // of DHCPLEASEQUERYDONE
 }
 
 // read reads until n queries are done, or the connection ends.
-func read(t *testing.T, conn net.Conn, n int) (map[uint32]told, error) {
+func read(t *testing.T, conn net.Conn, n int) (map[uint32]queryResult, error) {
 	t.Helper()
-	all := map[uint32]told{}
+	all := map[uint32]queryResult{}
 	for n > 0 {
 		var length [2]byte
 		if _, err := io.ReadFull(conn, length[:]); err != nil {
@@ -270,7 +270,7 @@ func TestListener_LQ_008_SeveralQueriesOnAConnection(t *testing.T) {
 	frames := append(append(append(query(1), one...), bad...), query(4)...)
 	write(t, conn, frames[:100], frames[100:300], frames[300:])
 	got, err := read(t, conn, 4)
-	want := map[uint32]told{1: {700, 0}, 2: {1, 0}, 3: {0, 3}, 4: {700, 0}}
+	want := map[uint32]queryResult{1: {700, 0}, 2: {1, 0}, 3: {0, 3}, 4: {700, 0}}
 	for xid, w := range want {
 		if got[xid] != w {
 			t.Errorf("query %d: %+v, want %+v (%v)", xid, got[xid], w, err)

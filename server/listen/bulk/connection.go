@@ -43,7 +43,7 @@ func (c *connection) run(ctx context.Context) {
 	defer stop()
 	interrupt := context.AfterFunc(reading, func() {
 		_ = c.raw.SetReadDeadline(time.Unix(1, 0)) // Wakes the reader.
-		_ = c.raw.SetWriteDeadline(time.Now().Add(partingTime))
+		_ = c.raw.SetWriteDeadline(time.Now().Add(shutdownTimeout))
 	})
 	defer interrupt()
 	c.bound()
@@ -147,9 +147,9 @@ func (c *connection) startTLS(ctx context.Context, frame []byte, behind int) boo
 		c.l.opt.Observer.Ended(dhcp4.TLS.Kind(), outcome.Malformed, 0)
 		return false
 	}
-	ctx, stop := context.WithTimeout(ctx, handshakeUsual)
+	ctx, stop := context.WithTimeout(ctx, handshakeTimeout)
 	defer stop()
-	_ = c.raw.SetDeadline(time.Now().Add(handshakeUsual))
+	_ = c.raw.SetDeadline(time.Now().Add(handshakeTimeout))
 	secure := tls.Server(c.raw, &tls.Config{
 		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}, ClientCAs: authority,
 		ClientAuth: tls.VerifyClientCertIfGiven, SessionTicketsDisabled: true,
@@ -300,7 +300,7 @@ func (c *connection) send(ctx context.Context, b []byte) error {
 	}
 	_ = c.raw.SetWriteDeadline(time.Now().Add(c.l.opt.Stall))
 	if ctx.Err() != nil {
-		_ = c.raw.SetWriteDeadline(time.Now().Add(partingTime))
+		_ = c.raw.SetWriteDeadline(time.Now().Add(shutdownTimeout))
 	}
 	_, err := c.conn.Write(b)
 	return err

@@ -68,7 +68,7 @@ func TestListener_TLS(t *testing.T) {
 	r.mode("require")
 	conn := r.dial()
 	write(t, conn, tlsQuery(1))
-	wantSaid(t, conn, 1, said{dhcp4.TLS, 0, ""})
+	wantMessages(t, conn, 1, messageSummary{dhcp4.TLS, 0, ""})
 	secure := tls.Client(conn, &tls.Config{RootCAs: pool, ServerName: "node"})
 	if err := secure.Handshake(); err != nil {
 		t.Fatal(err)
@@ -79,10 +79,10 @@ func TestListener_TLS(t *testing.T) {
 	}
 	r.outcomes(outcome.LeaseQueryAnswered)
 	write(t, secure, activeQuery(3))
-	wantSaid(t, secure, 3, said{status, 6, ""})
-	wantSaid(t, secure, 3, said{dhcp4.LeaseActive, 0, r.bind(1)})
+	wantMessages(t, secure, 3, messageSummary{status, 6, ""})
+	wantMessages(t, secure, 3, messageSummary{dhcp4.LeaseActive, 0, r.bind(1)})
 	write(t, secure, tlsQuery(4))
-	wantSaid(t, secure, 4, said{dhcp4.TLS, 8, ""}) // A second DHCPTLS is refused.
+	wantMessages(t, secure, 4, messageSummary{dhcp4.TLS, 8, ""}) // A second DHCPTLS is refused.
 }
 
 func TestListener_TLSByMode(t *testing.T) {
@@ -125,7 +125,7 @@ func TestListener_TLSNothingBehindDHCPTLS(t *testing.T) {
 	}
 	garbage := r.dial()
 	write(t, garbage, tlsQuery(1))
-	wantSaid(t, garbage, 1, said{dhcp4.TLS, 0, ""})
+	wantMessages(t, garbage, 1, messageSummary{dhcp4.TLS, 0, ""})
 	write(t, garbage, query(2))
 	const alert = 7 // length of a TLS alert record
 	if n := readAll(garbage); n > alert {

@@ -24,14 +24,14 @@ import (
 
 // Defaults.
 const (
-	portUsual = 53
-	// lookUsual is the interval at which Options.Addresses and Options.Wanted are polled.
-	lookUsual = time.Second
+	portDefault = 53
+	// pollDefault is the interval at which Options.Addresses and Options.Wanted are polled.
+	pollDefault = time.Second
 	// connectionsMax is the maximum number of TCP connections per address. Resolvers use TCP only for answers
 	// that are too long for UDP.
 	connectionsMax = 64
-	// patienceUsual is also the timeout of an idle connection (RFC 7766 §6.2.3).
-	patienceUsual = 10 * time.Second
+	// timeoutDefault is also the timeout of an idle connection (RFC 7766 §6.2.3).
+	timeoutDefault = 10 * time.Second
 )
 
 // messageMax is the maximum length of a DNS message.
@@ -67,13 +67,13 @@ type Listener struct {
 // New returns a Listener, which does nothing until Run is called.
 func New(o Options) *Listener {
 	if o.Port == 0 {
-		o.Port = portUsual
+		o.Port = portDefault
 	}
 	if o.Look == 0 {
-		o.Look = lookUsual
+		o.Look = pollDefault
 	}
 	if o.Patience == 0 {
-		o.Patience = patienceUsual
+		o.Patience = timeoutDefault
 	}
 	if o.Transferred == nil {
 		o.Transferred = func(string) {}

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// notifyLook is the interval at which the zones are checked for changes, so that secondary servers have a
-	// new name within a second.
-	notifyLook = 250 * time.Millisecond
-	// notifyPatience is the timeout for the answer of a secondary server.
-	notifyPatience = 500 * time.Millisecond
-	// notifyRest is the pause after a secondary server has not answered, or does not have the zone. Secondary
-	// servers also poll for changes themselves.
-	notifyRest = 10 * time.Second
+	// notifyInterval is the interval at which the zones are checked for changes, so that secondary servers
+	// have a new name within a second.
+	notifyInterval = 250 * time.Millisecond
+	// notifyTimeout is the timeout for the answer of a secondary server.
+	notifyTimeout = 500 * time.Millisecond
+	// notifyBackoff is the pause after a secondary server has not answered, or does not have the zone.
+	// Secondary servers also poll for changes themselves.
+	notifyBackoff = 10 * time.Second
 )
 
 // Notice is the NOTIFY message that secondary servers get when a zone has changed (RFC 1996).
@@ -35,7 +35,7 @@ type Notice struct {
 // Notifier notifies secondary servers of changed zones.
 type Notifier struct {
 	notices func() []Notice
-	told    map[secondary]telling
+	states  map[secondary]notifyState
 }
 
 // secondary identifies one zone on one secondary server.
@@ -44,8 +44,9 @@ type secondary struct {
 	at   netip.AddrPort
 }
 
-// telling holds the last serial number sent to a secondary server, and the earliest time for the next notice.
-type telling struct {
+// notifyState holds the last serial number sent to a secondary server, and the earliest time for the next
+// notice.
+type notifyState struct {
 	serial uint32
 	until  time.Time
 }
@@ -53,7 +54,7 @@ type telling struct {
 // NewNotifier returns a Notifier. notices returns the current state of the zones, or nothing while another
 // node sends the notices.
 func NewNotifier(notices func() []Notice) *Notifier {
-	return &Notifier{notices: notices, told: make(map[secondary]telling)}
+	return &Notifier{notices: notices, states: make(map[secondary]notifyState)}
 }
 
 // Run sends notices until ctx ends.
@@ -62,7 +63,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-beat.After(notifyLook):
+		case <-beat.After(notifyInterval):
 			n.look(ctx, time.Now())
 		}
 	}
@@ -71,30 +72,30 @@ func (n *Notifier) Run(ctx context.Context) error {
 // look sends all notices that are due. Servers are notified concurrently, and the zones of one server in
 // sequence.
 func (n *Notifier) look(ctx context.Context, now time.Time) {
-	present := make(map[secondary]telling)
+	present := make(map[secondary]notifyState)
 	due := make(map[netip.AddrPort][]Notice)
 	for _, notice := range n.notices() {
 		for _, at := range notice.To {
 			s := secondary{notice.Zone, at}
-			present[s] = n.told[s]
-			if t := n.told[s]; t.serial != notice.Serial && !now.Before(t.until) {
+			present[s] = n.states[s]
+			if t := n.states[s]; t.serial != notice.Serial && !now.Before(t.until) {
 				due[at] = append(due[at], notice)
 			}
 		}
 	}
-	n.told = present // Forget zones and servers that have been removed.
+	n.states = present // Forget zones and servers that have been removed.
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for at, notices := range due {
 		all.Go(func() {
 			for i := range notices {
-				answered, has := tell(ctx, at, notices[i].Message)
-				t := telling{serial: notices[i].Serial, until: now.Add(notices[i].Pause)}
+				answered, has := sendNotice(ctx, at, notices[i].Message)
+				t := notifyState{serial: notices[i].Serial, until: now.Add(notices[i].Pause)}
 				if !has {
-					t = telling{until: now.Add(notifyRest)}
+					t = notifyState{until: now.Add(notifyBackoff)}
 				}
 				mu.Lock()
-				n.told[secondary{notices[i].Zone, at}] = t
+				n.states[secondary{notices[i].Zone, at}] = t
 				mu.Unlock()
 				if !answered {
 					return
@@ -105,15 +106,15 @@ func (n *Notifier) look(ctx context.Context, now time.Time) {
 	all.Wait()
 }
 
-// tell sends a notice. answered is true if the server replied, and has is true if it serves the zone.
-func tell(ctx context.Context, at netip.AddrPort, message []byte) (answered, has bool) {
+// sendNotice sends a notice. answered is true if the server replied, and has is true if it serves the zone.
+func sendNotice(ctx context.Context, at netip.AddrPort, message []byte) (answered, has bool) {
 	conn, err := new(net.Dialer).DialContext(ctx, "udp", at.String())
 	if err != nil {
 		return false, false
 	}
 	defer conn.Close()
 	reply := make([]byte, messageMax)
-	if conn.SetDeadline(time.Now().Add(notifyPatience)) != nil {
+	if conn.SetDeadline(time.Now().Add(notifyTimeout)) != nil {
 		return false, false
 	}
 	if _, err := conn.Write(message); err != nil {

@@ -48,7 +48,7 @@ func TestNotifier(t *testing.T) {
 		{"a change", 0, []Notice{notice("mine", 2), notice("other", 2)}, 1},
 		{"another one, too soon", 0, []Notice{notice("mine", 3), notice("other", 2)}, 0},
 		{"a second later", time.Second, []Notice{notice("mine", 3), notice("other", 2)}, 1},
-		{"later", notifyRest, []Notice{notice("mine", 3), notice("other", 2)}, 1},
+		{"later", notifyBackoff, []Notice{notice("mine", 3), notice("other", 2)}, 1},
 		{"another node leads", 0, nil, 0},
 		{"this one leads again", 0, []Notice{notice("mine", 3)}, 1},
 	} {

@@ -63,9 +63,9 @@ func UDP6(port uint16) []Holder { return holders(port, unix.AF_INET6, "udp6") }
 // holders returns the holders of a UDP port of an address family. table names the family's file in /proc,
 // which is the fallback.
 func holders(port uint16, family uint8, table string) []Holder {
-	sockets := diagnosed(family)
+	sockets := socketsFromDiag(family)
 	if sockets == nil {
-		sockets = listed(port, table)
+		sockets = socketsFromProc(port, table)
 	}
 	var out []Holder
 	for _, s := range sockets {
@@ -91,9 +91,9 @@ type socket struct {
 	addr          netip.Addr
 }
 
-// diagnosed asks the kernel for all UDP sockets and their bindings. It returns nil if the kernel lacks the
-// module udp_diag.
-func diagnosed(family uint8) []socket {
+// socketsFromDiag asks the kernel for all UDP sockets and their bindings. It returns nil if the kernel lacks
+// the module udp_diag.
+func socketsFromDiag(family uint8) []socket {
 	list, err := netlink.SocketDiagUDP(family)
 	if err != nil {
 		return nil
@@ -179,8 +179,8 @@ func interfaceAt(a netip.Addr) string {
 	return ""
 }
 
-// listed reads a table of UDP sockets in /proc. These tables do not show interfaces.
-func listed(port uint16, name string) []socket {
+// socketsFromProc reads a table of UDP sockets in /proc. These tables do not show interfaces.
+func socketsFromProc(port uint16, name string) []socket {
 	table, err := os.Open("/proc/thread-self/net/" + name)
 	if err != nil {
 		return nil
