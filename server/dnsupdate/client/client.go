@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// waitUsual is the default timeout for an answer.
-	waitUsual = 2 * time.Second
+	// waitDefault is the default timeout for an answer.
+	waitDefault = 2 * time.Second
 	// SentMax is the maximum time between noting an update in the log and sending it. A new leader waits that
 	// long before its first update, so that no update from a paused former leader can arrive after it.
 	SentMax = 5 * time.Second
@@ -46,7 +46,7 @@ type Client struct{ opt Options }
 // New returns a Client.
 func New(o Options) *Client {
 	if o.Wait == 0 {
-		o.Wait = waitUsual
+		o.Wait = waitDefault
 	}
 	return &Client{opt: o}
 }
@@ -167,7 +167,7 @@ func (c *Client) exchange(ctx context.Context, to Target, network string, m *dns
 			return nil, c.silent(to, network, err)
 		}
 		if answer.Id == m.Id && answer.Response {
-			return c.judged(to, answer, err)
+			return c.checkAnswer(to, answer, err)
 		}
 	}
 }
@@ -182,9 +182,10 @@ func (c *Client) silent(to Target, network string, err error) error {
 		"route and firewalls to it", to.Server.Addr.Addr(), to.Server.Addr.Port(), network, why)
 }
 
-// judged returns the answer if its response code is about names, and the corresponding Trouble otherwise. A
-// refusal is accepted without a signature, because a server cannot sign with a key that it does not know.
-func (c *Client) judged(to Target, answer *dns.Msg, verified error) (*dns.Msg, error) {
+// checkAnswer returns the answer if its response code is about names, and the corresponding Trouble
+// otherwise. A refusal is accepted without a signature, because a server cannot sign with a key that it does
+// not know.
+func (c *Client) checkAnswer(to Target, answer *dns.Msg, verified error) (*dns.Msg, error) {
 	signature := answer.IsTsig()
 	if !dnsupdate.Code(answer.Rcode).OfName() {
 		var wrong uint16

@@ -33,8 +33,8 @@ const (
 	modeGSS = 3
 )
 
-// agreement is a GSS-API security context: a temporary key that this node shares with one DNS server.
-type agreement struct {
+// securityContext is a GSS-API security context: a temporary key that this node shares with one DNS server.
+type securityContext struct {
 	name  string // the key name known to the server, with a trailing dot
 	key   zone.Key
 	until time.Time
@@ -45,7 +45,7 @@ type agreement struct {
 }
 
 // Generate signs a message (RFC 4121 §4.2.6.1). The DNS library calls it.
-func (a *agreement) Generate(message []byte, _ *dns.TSIG) ([]byte, error) {
+func (a *securityContext) Generate(message []byte, _ *dns.TSIG) ([]byte, error) {
 	token := gssapi.MICToken{SndSeqNum: a.sequence.Add(1) - 1, Payload: message}
 	key := a.session
 	if a.chosen.KeyType != 0 {
@@ -60,7 +60,7 @@ func (a *agreement) Generate(message []byte, _ *dns.TSIG) ([]byte, error) {
 
 // Verify returns an error if the server did not sign the message. Sequence numbers are not checked, because
 // the signed data includes the signature of the request.
-func (a *agreement) Verify(message []byte, signature *dns.TSIG) error {
+func (a *securityContext) Verify(message []byte, signature *dns.TSIG) error {
 	octets, err := hex.DecodeString(signature.MAC)
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (a *agreement) Verify(message []byte, signature *dns.TSIG) error {
 }
 
 // exchange presents the ticket to its server and negotiates the signing key (RFC 3645 §3).
-func (t *ticket) exchange(ctx context.Context, server config.ZoneServer) (*agreement, error) {
+func (t *ticket) exchange(ctx context.Context, server config.ZoneServer) (*securityContext, error) {
 	const options = gssapi.ContextFlagMutual | gssapi.ContextFlagReplay | gssapi.ContextFlagInteg
 	owner := client.NewWithKeytab(t.owner.UserName(), t.owner.Domain(), t.owner.keys, t.owner.conf)
 	shown, err := spnego.NewKRB5TokenAPREQ(owner, t.Ticket, t.session, []int{options},
@@ -97,7 +97,7 @@ func (t *ticket) exchange(ctx context.Context, server config.ZoneServer) (*agree
 	if err != nil {
 		return nil, fmt.Errorf("token for %s: %w", server.Name, err)
 	}
-	a := &agreement{name: newName(server.Name), session: t.session, until: time.Now().Add(lifetime)}
+	a := &securityContext{name: newName(server.Name), session: t.session, until: time.Now().Add(lifetime)}
 	if t.until.Before(a.until) {
 		a.until = t.until
 	}
@@ -125,7 +125,7 @@ func newName(server string) string {
 	return hex.EncodeToString(n[:]) + ".sig-" + dns.CanonicalName(server)
 }
 
-func (a *agreement) question(token []byte) *dns.Msg {
+func (a *securityContext) question(token []byte) *dns.Msg {
 	now := time.Now()
 	m := new(dns.Msg)
 	m.SetQuestion(a.name, dns.TypeTKEY)
@@ -187,7 +187,7 @@ func tokenOf(answer *dns.Msg, server string) ([]byte, error) {
 
 // accept completes the security context with the server's token, which proves that the server could decrypt
 // the ticket.
-func (a *agreement) accept(octets []byte, sent types.Authenticator, server string) error {
+func (a *securityContext) accept(octets []byte, sent types.Authenticator, server string) error {
 	var token spnego.KRB5Token
 	if err := token.Unmarshal(octets); err != nil {
 		return fmt.Errorf("the DNS server %s sent a token that is not a Kerberos token: %w", server, err)

@@ -97,7 +97,7 @@ func mechToken(kind string, content []byte) []byte {
 }
 
 // talk runs a ticket exchange with a server.
-func talk(t *testing.T, s *dnsServer) (*agreement, error) {
+func talk(t *testing.T, s *dnsServer) (*securityContext, error) {
 	t.Helper()
 	s.t = t
 	l, err := net.Listen("tcp", "127.0.0.1:0")

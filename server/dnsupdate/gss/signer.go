@@ -25,27 +25,27 @@ import (
 const (
 	// exchangeMax is the timeout for a negotiation: three requests to a KDC and one to the server.
 	exchangeMax = 15 * time.Second
-	// spare is the margin before its expiry in which a security context is not used, so that an update in
-	// flight stays valid.
-	spare = time.Minute
+	// expiryMargin is the margin before its expiry in which a security context is not used, so that an update
+	// in flight stays valid.
+	expiryMargin = time.Minute
 )
 
 // Signer caches this node's security contexts with DNS servers. It is safe for concurrent use.
 type Signer struct {
 	exchanges singleflight.Group
 
-	mu     sync.Mutex
-	agreed map[place]*agreement
+	mu       sync.Mutex
+	contexts map[contextKey]*securityContext
 }
 
-// place identifies a security context. Two zones of one server may use different accounts.
-type place struct {
+// contextKey identifies a security context. Two zones of one server may use different accounts.
+type contextKey struct {
 	server config.ZoneServer
 	key    string // the key's name
 }
 
 // New returns a Signer without security contexts.
-func New() *Signer { return &Signer{agreed: make(map[place]*agreement)} }
+func New() *Signer { return &Signer{contexts: make(map[contextKey]*securityContext)} }
 
 // Agree returns the key name of the security context, with a trailing dot, and a provider that signs messages
 // and verifies answers. It negotiates only if there is no context or the current one is about to expire, and
@@ -53,7 +53,7 @@ func New() *Signer { return &Signer{agreed: make(map[place]*agreement)} }
 func (s *Signer) Agree(
 	ctx context.Context, server config.ZoneServer, key zone.Key,
 ) (name string, signs dns.TsigProvider, err error) {
-	at := place{server, key.Name}
+	at := contextKey{server, key.Name}
 	if a := s.present(at, key); a != nil {
 		return a.name, a, nil
 	}
@@ -61,19 +61,19 @@ func (s *Signer) Agree(
 		if a := s.present(at, key); a != nil {
 			return a, nil
 		}
-		a, err := agree(ctx, server, key)
+		a, err := negotiate(ctx, server, key)
 		if err != nil {
 			return nil, err
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.agreed[at] = a
+		s.contexts[at] = a
 		return a, nil
 	})
 	if err != nil {
 		return "", nil, err
 	}
-	a := made.(*agreement)
+	a := made.(*securityContext)
 	return a.name, a, nil
 }
 
@@ -82,17 +82,19 @@ func (s *Signer) Agree(
 func (s *Signer) Forget(server config.ZoneServer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.agreed, func(at place, _ *agreement) bool { return at.server == server })
+	maps.DeleteFunc(s.contexts, func(at contextKey, _ *securityContext) bool { return at.server == server })
 }
 
 // present returns the valid security context, or nil. A context is invalid if the key has been replaced since
 // it was negotiated.
-func (s *Signer) present(at place, key zone.Key) *agreement {
+func (s *Signer) present(at contextKey, key zone.Key) *securityContext {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(s.agreed, func(_ place, a *agreement) bool { return now.After(a.until.Add(-spare)) })
-	a := s.agreed[at]
+	maps.DeleteFunc(s.contexts, func(_ contextKey, a *securityContext) bool {
+		return now.After(a.until.Add(-expiryMargin))
+	})
+	a := s.contexts[at]
 	if a == nil || a.key.Principal != key.Principal || a.key.KDC != key.KDC ||
 		!bytes.Equal(a.key.Secret, key.Secret) {
 		return nil
@@ -100,9 +102,9 @@ func (s *Signer) present(at place, key zone.Key) *agreement {
 	return a
 }
 
-// agree negotiates a new security context. The library does not check all lengths in received messages, so a
-// panic is reported as a malformed answer.
-func agree(ctx context.Context, server config.ZoneServer, key zone.Key) (a *agreement, err error) {
+// negotiate negotiates a new security context. The library does not check all lengths in received messages,
+// so a panic is reported as a malformed answer.
+func negotiate(ctx context.Context, server config.ZoneServer, key zone.Key) (a *securityContext, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			a, err = nil, fmt.Errorf("key %s: the KDC or %s sent a malformed answer (%v): check "+

@@ -18,17 +18,17 @@ import (
 func TestSigner_Present(t *testing.T) {
 	dc1 := config.ZoneServer{Name: "dc1.ad.example.org", Addr: netip.MustParseAddrPort("10.67.0.10:53")}
 	key := adKey(t)
-	at := place{dc1, key.Name}
+	at := contextKey{dc1, key.Name}
 	s := New()
-	is := func(what string, want *agreement) {
+	is := func(what string, want *securityContext) {
 		t.Helper()
 		if got := s.present(at, key); got != want {
 			t.Errorf("%s: %p, want %p", what, got, want)
 		}
 	}
 	is("nothing agreed", nil)
-	a := &agreement{key: key, until: time.Now().Add(lifetime)}
-	s.agreed[at] = a
+	a := &securityContext{key: key, until: time.Now().Add(lifetime)}
+	s.contexts[at] = a
 	is("agreed", a)
 	if name, signs, err := s.Agree(t.Context(), dc1, key); name != a.name || signs != a || err != nil {
 		t.Errorf("agreed anew: %s, %v, %v", name, signs, err)
@@ -36,9 +36,9 @@ func TestSigner_Present(t *testing.T) {
 	key.KDC = "10.67.0.11"
 	is("another KDC", nil)
 	key = a.key
-	a.until = time.Now().Add(spare / 2)
+	a.until = time.Now().Add(expiryMargin / 2)
 	is("about to end", nil)
-	s.agreed[at] = &agreement{key: key, until: time.Now().Add(lifetime)}
+	s.contexts[at] = &securityContext{key: key, until: time.Now().Add(lifetime)}
 	s.Forget(dc1)
 	is("forgotten", nil)
 }

@@ -47,7 +47,7 @@ func (b *batch) run(ctx context.Context) {
 	case len(b.works) == 0:
 		return
 	case b.config == nil:
-		b.err = b.note(ctx, (*work).forgotten, nil)
+		b.err = b.note(ctx, (*work).markUnmanaged, nil)
 		return
 	case b.config.Key != "" && b.key == nil:
 		b.err = client.NoKey(b.config)
@@ -82,8 +82,8 @@ func (b *batch) tryServers(ctx context.Context) error {
 func (b *batch) read(v storage.View) {
 	seen := make(map[string]bool)
 	for _, a := range b.addrs {
-		for _, n := range needsOf(v, a) {
-			w := &work{need: n, course: dnsupdate.Begin(n.change)}
+		for _, n := range pendingChanges(v, a) {
+			w := &work{pendingChange: n, course: dnsupdate.Begin(n.change)}
 			if n.zone() != b.zone || w.forward() && seen[n.change.Name] {
 				continue
 			}
@@ -119,7 +119,7 @@ func (b *batch) write(ctx context.Context) error {
 		return err
 	}
 	to.Noted = time.Now()
-	if err := b.note(ctx, (*work).begun, nil); err != nil {
+	if err := b.note(ctx, (*work).markStarted, nil); err != nil {
 		return err
 	}
 	for {

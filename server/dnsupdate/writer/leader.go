@@ -49,7 +49,7 @@ func (w *Writer) lead(ctx context.Context) {
 		for range l.ended { // What was written is in the log; the next leader finds the rest.
 		}
 		for name := range l.queues {
-			l.tellWaiting(name, 0)
+			l.reportWaiting(name, 0)
 		}
 	}()
 	if !l.awaitFormer(ctx) {
@@ -63,7 +63,7 @@ func (w *Writer) lead(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case b := <-l.ended:
-			if !l.took(b) {
+			if !l.finishBatch(b) {
 				return
 			}
 		case <-l.opt.Changes.Grown(l.next):
@@ -126,8 +126,8 @@ func (l *leader) look(addrs []netip.Addr) {
 				if l.busy[a] {
 					continue
 				}
-				for _, need := range needsOf(v, a) {
-					l.queue(need.zone()).add(a)
+				for _, p := range pendingChanges(v, a) {
+					l.queue(p.zone()).add(a)
 				}
 			}
 		})
@@ -157,7 +157,7 @@ func (l *leader) room() bool {
 // start starts a batch for each zone that has none running.
 func (l *leader) start(ctx context.Context) {
 	for name, q := range l.queues {
-		l.tellWaiting(name, len(q.waiting)+q.running)
+		l.reportWaiting(name, len(q.waiting)+q.running)
 		if q.running > 0 || len(q.waiting) == 0 || time.Now().Before(q.again) {
 			continue
 		}
@@ -177,15 +177,15 @@ func (l *leader) start(ctx context.Context) {
 	}
 }
 
-// tellWaiting reports the number of names that are waiting for a zone.
-func (l *leader) tellWaiting(zone string, count int) {
+// reportWaiting reports the number of names that are waiting for a zone.
+func (l *leader) reportWaiting(zone string, count int) {
 	if zone != "" { // The queue without a zone needs no updates.
 		l.opt.Observer.NamesWaiting(zone, count)
 	}
 }
 
-// took processes a finished batch. It returns false if another node leads.
-func (l *leader) took(b *batch) bool {
+// finishBatch processes a finished batch. It returns false if another node leads.
+func (l *leader) finishBatch(b *batch) bool {
 	q := l.queues[b.zone]
 	q.running, q.server = 0, b.server
 	for _, a := range b.addrs {

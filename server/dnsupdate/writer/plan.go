@@ -24,22 +24,23 @@ const (
 	ttlReserved = 3600
 )
 
-// need is the next action for a record in one zone.
-type need struct {
+// pendingChange is the next action for a record in one zone.
+type pendingChange struct {
 	record zone.Record
 	change dnsupdate.Change // Zone is nil if the zone is not configured any more: only a note is needed
 }
 
 // zone returns the name of the zone to update, or "" if only a note is needed.
-func (n *need) zone() string {
+func (n *pendingChange) zone() string {
 	if n.change.Zone == nil {
 		return ""
 	}
 	return n.change.Zone.Name
 }
 
-// needsOf compares the records that an address should have in the DNS with those that have been written.
-func needsOf(v storage.View, a netip.Addr) (out []need) {
+// pendingChanges compares the records that an address should have in the DNS with those that have been
+// written.
+func pendingChanges(v storage.View, a netip.Addr) (out []pendingChange) {
 	if v.Config() == nil {
 		return nil
 	}
@@ -53,16 +54,16 @@ func needsOf(v storage.View, a netip.Addr) (out []need) {
 		records = append(slices.Clone(records), zone.Record{Addr: a, Name: name, Client: client})
 	}
 	for _, r := range records {
-		if n, some := needOf(v, r, r.Name == name, r.Name == name && forward); some {
+		if n, some := nextChange(v, r, r.Name == name, r.Name == name && forward); some {
 			out = append(out, n)
 		}
 	}
 	return out
 }
 
-// needOf returns the next action for r. wanted is true if the address should have the name, and forward if
-// the name should also resolve to the address.
-func needOf(v storage.View, r zone.Record, wanted, forward bool) (need, bool) {
+// nextChange returns the next action for r. wanted is true if the address should have the name, and forward
+// if the name should also resolve to the address.
+func nextChange(v storage.View, r zone.Record, wanted, forward bool) (pendingChange, bool) {
 	to, hasForward := v.Config().ZoneOf(r.Name)
 	from, pointer, hasReverse := v.Config().ReverseZoneOf(r.Addr)
 	l, _ := v.Lease(r.Addr)
@@ -71,14 +72,16 @@ func needOf(v storage.View, r zone.Record, wanted, forward bool) (need, bool) {
 	// A refused record waits until something has changed.
 	waits := r.Refused != 0 && !due && !news
 	if waits && r.Refused == zone.Denied {
-		return need{}, false
+		return pendingChange{}, false
 	}
 	waits = waits && forward
-	n := need{record: r, change: dnsupdate.Change{Name: r.Name, Addr: r.Addr, Pointer: pointer, Refresh: !news}}
+	n := pendingChange{record: r, change: dnsupdate.Change{
+		Name: r.Name, Addr: r.Addr, Pointer: pointer, Refresh: !news,
+	}}
 	if !waits {
 		n.record.Refused = 0
 	}
-	in := func(z *config.Zone, action dnsupdate.Action) (need, bool) {
+	in := func(z *config.Zone, action dnsupdate.Action) (pendingChange, bool) {
 		n.change.Zone, n.change.Action, n.change.TTL = z, action, ttl(z, &l)
 		if action == dnsupdate.AddForward {
 			n.claim(v)
@@ -110,7 +113,7 @@ func needOf(v storage.View, r zone.Record, wanted, forward bool) (need, bool) {
 // claim collects the records that the cluster has already written for the name. They share one DHCID. After a
 // restore from a backup that knowledge is incomplete, so a record with the client's address counts as the
 // cluster's own.
-func (n *need) claim(v storage.View) {
+func (n *pendingChange) claim(v storage.View) {
 	if v.Recovery() != 0 {
 		n.change.Ours = append(n.change.Ours, n.change.Addr)
 	}

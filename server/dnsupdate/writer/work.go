@@ -11,7 +11,7 @@ import (
 
 // work is one name that is being added to or removed from a zone.
 type work struct {
-	need
+	pendingChange
 	course dnsupdate.Course
 	denied bool // the server accepts other names, but not this one
 	// refused is the reason why the name is not in the zone, or 0 if it is there or the result is unknown.
@@ -31,12 +31,12 @@ func (w *work) status(r *zone.Record) *zone.Status {
 	return &r.Reverse
 }
 
-// forgotten updates the note of a record whose zone is not configured any more.
-func (w *work) forgotten(r *zone.Record) { *r = w.record }
+// markUnmanaged updates the note of a record whose zone is not configured any more.
+func (w *work) markUnmanaged(r *zone.Record) { *r = w.record }
 
-// begun updates the note of a record before the first update is sent. From then on it is uncertain whether
-// the record is in the zone.
-func (w *work) begun(r *zone.Record) {
+// markStarted updates the note of a record before the first update is sent. From then on it is uncertain
+// whether the record is in the zone.
+func (w *work) markStarted(r *zone.Record) {
 	if w.course.Done() {
 		return
 	}
