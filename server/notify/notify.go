@@ -117,22 +117,22 @@ func (n *Notifier) Run(ctx context.Context) error {
 	}
 }
 
-// wish is the configuration and key of a receiver. A change in either restarts its stream.
-type wish struct {
+// receiverSpec is the configuration and key of a receiver. A change in either restarts its stream.
+type receiverSpec struct {
 	config config.Receiver
 	key    *receiver.Key
 }
 
 // wanted returns the configured receivers by name.
-func (n *Notifier) wanted() map[string]wish {
-	var out map[string]wish
+func (n *Notifier) wanted() map[string]receiverSpec {
+	var out map[string]receiverSpec
 	n.opt.Reader.Read(func(v storage.View) {
 		if v.Config() == nil || len(v.Config().Config.Receivers) == 0 {
 			return
 		}
-		out = make(map[string]wish)
+		out = make(map[string]receiverSpec)
 		for _, r := range v.Config().Config.Receivers {
-			w := wish{config: r}
+			w := receiverSpec{config: r}
 			if k, ok := v.ReceiverKey(r.Name); ok {
 				w.key = &k
 			}
@@ -191,7 +191,7 @@ func (n *Notifier) lead(ctx context.Context) {
 }
 
 // follow starts, restarts and stops streams so that each configured receiver has exactly one.
-func (n *Notifier) follow(ctx context.Context, streams map[string]*stream, wanted map[string]wish) {
+func (n *Notifier) follow(ctx context.Context, streams map[string]*stream, wanted map[string]receiverSpec) {
 	noted := n.noted()
 	for name, s := range streams {
 		w, still := wanted[name]
@@ -199,7 +199,7 @@ func (n *Notifier) follow(ctx context.Context, streams map[string]*stream, wante
 		case !still:
 			s.end()
 			delete(streams, name)
-		case !reflect.DeepEqual(w, s.wish), at.Stopped && !noted[name].Stopped && !s.urgent():
+		case !reflect.DeepEqual(w, s.spec), at.Stopped && !noted[name].Stopped && !s.urgent():
 			s.end()
 			at, _ = s.standing()
 			at.Stopped = false

@@ -41,7 +41,7 @@ type item struct {
 // queue holds the undelivered events of a receiver, in order.
 type queue struct {
 	opt    *Options
-	wish   *config.Receiver
+	spec   *config.Receiver
 	items  []item
 	at     receiver.Place // log position after the last item
 	next   func() ([]history.Record, error)
@@ -52,8 +52,8 @@ type queue struct {
 	idle               bool      // the journal has been read to its end
 }
 
-func newQueue(opt *Options, wish *config.Receiver, from *receiver.Receiver) *queue {
-	q := &queue{opt: opt, wish: wish, at: from.Place, known: make(map[string]string), alarms: from.Place.Alarms}
+func newQueue(opt *Options, spec *config.Receiver, from *receiver.Receiver) *queue {
+	q := &queue{opt: opt, spec: spec, at: from.Place, known: make(map[string]string), alarms: from.Place.Alarms}
 	for _, a := range from.Alarms {
 		q.known[a.Subject] = a.Text
 	}
@@ -96,8 +96,8 @@ func (q *queue) take(records []history.Record) {
 		next := item{after: func(at *receiver.Receiver) { at.Index, at.Ordinal = place.Index, place.Ordinal }}
 		switch {
 		case r.Gap != nil:
-			next.event, next.lost = gapOf(r), true
-		case Wants(q.wish, &r.Entry):
+			next.event, next.lost = gapEvent(r), true
+		case Wants(q.spec, &r.Entry):
 			next.event = q.opt.Teller.Describe(&r.Entry)
 		case i < len(records)-1:
 			continue
@@ -124,8 +124,8 @@ func Wants(r *config.Receiver, e *history.Entry) bool {
 	return r.Wants(kind) && (!e.Addr.IsValid() || r.Covers(e.Addr))
 }
 
-// gapOf returns the event that reports a gap in the history.
-func gapOf(r *history.Record) *adminv1.Event {
+// gapEvent returns the event that reports a gap in the history.
+func gapEvent(r *history.Record) *adminv1.Event {
 	gap := &adminv1.HistoryGap{
 		EndTime: moment(r.Gap.End), BeginTime: moment(r.Gap.Begin), LostEntries: r.Gap.LostWritings,
 		Reason: adminv1.HistoryGapReason(r.Gap.Reason),
@@ -149,7 +149,7 @@ func moment(seconds int64) *timestamppb.Timestamp {
 // log, because the events would otherwise come too early.
 func (q *queue) ended(ctx context.Context) (events []*adminv1.Event, until lease.Instant, index uint64) {
 	began := time.Now()
-	if !q.idle || began.Before(q.lapsesAt) || !q.wish.Wants(config.EventLease) {
+	if !q.idle || began.Before(q.lapsesAt) || !q.spec.Wants(config.EventLease) {
 		return nil, 0, 0
 	}
 	events, until, index = q.opt.Teller.Expired(ctx, q.at.Lapsed)
@@ -161,7 +161,7 @@ func (q *queue) ended(ctx context.Context) (events []*adminv1.Event, until lease
 func (q *queue) lapsed(events []*adminv1.Event, until lease.Instant) {
 	told := false
 	for _, e := range events {
-		if q.wish.Covers(addressOf(e.GetLease())) {
+		if q.spec.Covers(addressOf(e.GetLease())) {
 			told = true
 			q.items = append(q.items, item{event: e, after: func(*receiver.Receiver) {}})
 		}
@@ -182,12 +182,12 @@ func addressOf(l *adminv1.LeaseEvent) netip.Addr {
 // alarm appends the alarms that have begun or ended since the last check. A changed text does not count as a
 // new alarm.
 func (q *queue) alarm() {
-	if time.Now().Before(q.alarmsAt) || len(q.items) >= queueMost || !q.wish.Wants(config.EventAlarm) {
+	if time.Now().Before(q.alarmsAt) || len(q.items) >= queueMost || !q.spec.Wants(config.EventAlarm) {
 		return
 	}
 	q.alarmsAt = time.Now().Add(alarmEvery)
 	standing := q.opt.Teller.Alarms()
-	own := "receiver " + q.wish.Name // A receiver does not get the alarm about its own failure.
+	own := "receiver " + q.spec.Name // A receiver does not get the alarm about its own failure.
 	for _, subject := range slices.Sorted(maps.Keys(q.known)) {
 		if _, stands := standing[subject]; !stands {
 			text := q.known[subject]

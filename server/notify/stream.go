@@ -32,7 +32,7 @@ const (
 // stream delivers events to one receiver, in its own goroutine.
 type stream struct {
 	opt    *Options
-	wish   wish
+	spec   receiverSpec
 	cancel context.CancelFunc
 	ended  chan struct{}
 
@@ -48,10 +48,10 @@ type stream struct {
 }
 
 // begin starts a stream that delivers the events after the position in at.
-func (n *Notifier) begin(ctx context.Context, w wish, at receiver.Receiver) *stream {
+func (n *Notifier) begin(ctx context.Context, w receiverSpec, at receiver.Receiver) *stream {
 	ctx, cancel := context.WithCancel(ctx)
-	s := &stream{opt: &n.opt, wish: w, cancel: cancel, ended: make(chan struct{}), at: at, size: batchMost}
-	s.queue = newQueue(s.opt, &s.wish.config, &at)
+	s := &stream{opt: &n.opt, spec: w, cancel: cancel, ended: make(chan struct{}), at: at, size: batchMost}
+	s.queue = newQueue(s.opt, &s.spec.config, &at)
 	go func() {
 		defer close(s.ended)
 		s.run(ctx)
@@ -63,7 +63,7 @@ func (n *Notifier) begin(ctx context.Context, w wish, at receiver.Receiver) *str
 func (s *stream) end() {
 	s.cancel()
 	<-s.ended
-	s.opt.Observer.EventsBehind(s.wish.config.Name, 0, true)
+	s.opt.Observer.EventsBehind(s.spec.config.Name, 0, true)
 }
 
 // standing returns the receiver's progress, and whether it has to be noted.
@@ -115,7 +115,7 @@ func (s *stream) run(ctx context.Context) {
 			failures = 0
 			s.recovered()
 		}
-		s.opt.Observer.EventsBehind(s.wish.config.Name, s.queue.waiting(time.Now()), false)
+		s.opt.Observer.EventsBehind(s.spec.config.Name, s.queue.waiting(time.Now()), false)
 		select {
 		case <-ctx.Done():
 			return
@@ -130,7 +130,7 @@ func (s *stream) run(ctx context.Context) {
 // because the same message would otherwise fail forever.
 func (s *stream) deliver(ctx context.Context) error {
 	if s.client == nil {
-		client, err := s.opt.Connect(&s.wish.config, s.wish.key)
+		client, err := s.opt.Connect(&s.spec.config, s.spec.key)
 		if err != nil {
 			return err
 		}
@@ -184,7 +184,7 @@ func (s *stream) batch(items []item) (events []*adminv1.Event, n int) {
 
 // told records the delivery of n items, and skips the refused items before them, which contain bad events.
 func (s *stream) told(refused, n, bad, events int) {
-	name := s.wish.config.Name
+	name := s.spec.config.Name
 	s.mu.Lock()
 	lost := 0
 	for i := range s.queue.items[:refused+n] {
@@ -223,7 +223,7 @@ func (s *stream) recovered() {
 	}
 	s.mu.Unlock()
 	if over {
-		s.opt.Log.Info("a receiver accepts events again", "receiver", s.wish.config.Name)
+		s.opt.Log.Info("a receiver accepts events again", "receiver", s.spec.config.Name)
 	}
 }
 
@@ -233,7 +233,7 @@ func (s *stream) failed(err error) time.Duration {
 	if !errors.As(err, &t) {
 		t = &Trouble{Text: err.Error()}
 	}
-	s.opt.Observer.EventsTold(s.wish.config.Name, Failed, 1)
+	s.opt.Observer.EventsTold(s.spec.config.Name, Failed, 1)
 	var now lease.Instant
 	s.opt.Reader.Read(func(v storage.View) { now = v.Clock() })
 	s.mu.Lock()
@@ -244,7 +244,7 @@ func (s *stream) failed(err error) time.Duration {
 	s.at.Why, s.at.Stopped = t.Text, t.Gone
 	s.changed, s.hurry = s.changed || differs, s.hurry || begins || t.Gone
 	s.mu.Unlock()
-	switch name := s.wish.config.Name; {
+	switch name := s.spec.config.Name; {
 	case t.Gone:
 		s.opt.Log.Warn("a receiver wants no more events, so delivery has stopped", "receiver", name,
 			"error", t.Text, "remedy", "when the receiver accepts events again, run dhcpctl receiver resume "+name)

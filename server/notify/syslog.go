@@ -24,16 +24,16 @@ import (
 
 const (
 	// facility is the code for system daemons. The next three constants are severities (RFC 5424 §6.2.1).
-	facility = 3
-	warning  = 4
-	notice   = 5
-	informal = 6
+	facility      = 3
+	warning       = 4
+	notice        = 5
+	informational = 6
 	// established is the state of a TCP connection that neither side has closed.
 	established = 1
 	// tcpCheck is the interval for checking whether the receiver has acknowledged all data.
 	tcpCheck = 2 * time.Millisecond
-	// judgeMax is the time that a server gets to reject this node's certificate.
-	judgeMax = time.Second
+	// certificateWait is the time that a server gets to reject this node's certificate.
+	certificateWait = time.Second
 	// udpMax is the lifetime of a UDP socket. A new socket resolves the name again, in case the server has
 	// moved.
 	udpMax = time.Minute
@@ -169,7 +169,7 @@ func (s *syslog) connect(ctx context.Context) error {
 	select {
 	case err := <-s.ended:
 		return err
-	case <-time.After(judgeMax):
+	case <-time.After(certificateWait):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -226,7 +226,7 @@ func infoOf(c *net.TCPConn) (info *unix.TCPInfo, err error) {
 // Message formats an event as a syslog message (RFC 5424 §6). The text is the event's readable text, and the
 // structured data contains the API fields of the event's subject.
 func Message(e *adminv1.Event, from Origin) []byte {
-	severity := informal
+	severity := informational
 	switch e.GetKind() {
 	case adminv1.EventKind_EVENT_KIND_GAP:
 		severity = warning

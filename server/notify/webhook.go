@@ -25,12 +25,12 @@ import (
 )
 
 const (
-	// answerMax is the maximum number of bytes read from an answer, and toldMax the maximum shown in an
+	// answerMax is the maximum number of bytes read from an answer, and quotedMax the maximum shown in an
 	// error.
 	answerMax = 4096
-	toldMax   = 200
-	// restMax is the maximum delay that a receiver can request.
-	restMax = time.Hour
+	quotedMax = 200
+	// retryAfterMax is the maximum delay that a receiver can request.
+	retryAfterMax = time.Hour
 	// skewMax is the clock difference to a receiver above which errors mention the clocks. Libraries for
 	// Standard Webhooks refuse signatures that are more than 5 minutes off.
 	skewMax = 4 * time.Minute
@@ -49,20 +49,20 @@ func newWebhook(r *config.Receiver, key *receiver.Key, trust *tls.Config, from O
 		Transport: &http.Transport{
 			Proxy: http.ProxyFromEnvironment, DialContext: dialer().DialContext, TLSClientConfig: trust,
 			TLSHandshakeTimeout: dialMax, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
-			ForceAttemptHTTP2: true, OnProxyConnectResponse: passed,
+			ForceAttemptHTTP2: true, OnProxyConnectResponse: checkProxyResponse,
 		},
 		// Do not send a message that was signed for one server to another.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
-// passed returns a Trouble if a proxy refuses to connect to a receiver.
-func passed(_ context.Context, proxy *url.URL, wish *http.Request, resp *http.Response) error {
+// checkProxyResponse returns a Trouble if a proxy refuses to connect to a receiver.
+func checkProxyResponse(_ context.Context, proxy *url.URL, req *http.Request, resp *http.Response) error {
 	if resp.StatusCode == http.StatusOK {
 		return nil
 	}
 	return &Trouble{Text: fmt.Sprintf("the proxy %s does not connect to %s (%s): allow the connection on "+
-		"the proxy, or add the receiver to NO_PROXY of the service", proxy.Host, wish.Host, resp.Status)}
+		"the proxy, or add the receiver to NO_PROXY of the service", proxy.Host, req.Host, resp.Status)}
 }
 
 func (w *webhook) Close() { w.http.CloseIdleConnections() }
@@ -149,9 +149,9 @@ func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 	if resp.StatusCode/100 == 2 {
 		return nil
 	}
-	t := &Trouble{Text: fmt.Sprintf("%s answers %s", host, resp.Status), After: restWanted(resp, now)}
+	t := &Trouble{Text: fmt.Sprintf("%s answers %s", host, resp.Status), After: retryAfter(resp, now)}
 	if words := strings.Join(strings.Fields(strings.ToValidUTF8(string(said), "")), " "); words != "" {
-		t.Text += ": " + strings.ToValidUTF8(words[:min(len(words), toldMax)], "")
+		t.Text += ": " + strings.ToValidUTF8(words[:min(len(words), quotedMax)], "")
 	}
 	switch code := resp.StatusCode; {
 	case code/100 == 3:
@@ -176,8 +176,8 @@ func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 	return t
 }
 
-// restWanted parses Retry-After (RFC 9110 §10.2.3), which is a number of seconds or a date.
-func restWanted(resp *http.Response, now time.Time) time.Duration {
+// retryAfter parses Retry-After (RFC 9110 §10.2.3), which is a number of seconds or a date.
+func retryAfter(resp *http.Response, now time.Time) time.Duration {
 	text := resp.Header.Get("Retry-After")
 	var rest time.Duration
 	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
@@ -185,5 +185,5 @@ func restWanted(resp *http.Response, now time.Time) time.Duration {
 	} else if at, err := http.ParseTime(text); err == nil {
 		rest = at.Sub(now)
 	}
-	return min(max(rest, 0), restMax)
+	return min(max(rest, 0), retryAfterMax)
 }

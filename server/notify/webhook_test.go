@@ -138,7 +138,7 @@ func TestWebhook_Answers(t *testing.T) {
 		{status: 410, says: "410 Gone", gone: true},
 		{status: 413, says: "413", refused: true},
 		{status: 429, header: "Retry-After", value: "120", says: "429", after: 2 * time.Minute},
-		{status: 503, header: "Retry-After", value: "999999", says: "503", after: restMax},
+		{status: 503, header: "Retry-After", value: "999999", says: "503", after: retryAfterMax},
 		{status: 503, header: "Retry-After", value: "soon", says: "503"},
 		{status: 401, header: "Date", value: "Mon, 21 Dec 2020 09:00:00 GMT", says: "its clock shows 2020-12-21 09:00:00 and the clock of this node"},
 	} {
