@@ -34,16 +34,16 @@ func (q *query) service() string {
 	return dhcp4
 }
 
-// complaint is an error in Kea's exact wording, which some programs match.
-type complaint string
+// keaError is an error in Kea's exact wording, which some programs match.
+type keaError string
 
 // Error implements error.
-func (c complaint) Error() string { return string(c) }
+func (c keaError) Error() string { return string(c) }
 
-func complain(format string, a ...any) error { return complaint(fmt.Sprintf(format, a...)) }
+func keaErrorf(format string, a ...any) error { return keaError(fmt.Sprintf(format, a...)) }
 
 // noArguments is Kea's error for a command without arguments.
-const noArguments complaint = "Parameters missing or are not a map."
+const noArguments keaError = "Parameters missing or are not a map."
 
 // has reports whether an argument was given.
 func (a arguments) has(name string) bool { _, ok := a[name]; return ok }
@@ -59,14 +59,14 @@ func (a arguments) text(name string) (string, error) {
 		}
 		return v, nil
 	}
-	return "", complain("'%s' is not a string.", name)
+	return "", keaErrorf("'%s' is not a string.", name)
 }
 
 // number returns a required unsigned 32-bit integer argument.
 func (a arguments) number(name string) (uint32, error) {
 	v, there := a[name]
 	if !there {
-		return 0, complain("Mandatory '%s' parameter missing.", name)
+		return 0, keaErrorf("Mandatory '%s' parameter missing.", name)
 	}
 	n, ok := numberOf(v)
 	if !ok {
@@ -90,9 +90,9 @@ func (q *query) address() (netip.Addr, error) {
 	a, err := netip.ParseAddr(text)
 	switch {
 	case err != nil:
-		return a, complain("Failed to convert string to address '%s': Invalid argument", text)
+		return a, keaErrorf("Failed to convert string to address '%s': Invalid argument", text)
 	case a.Is6() != q.v6:
-		return a, complain("Invalid %s address specified: %s", q.family(), text)
+		return a, keaErrorf("Invalid %s address specified: %s", q.family(), text)
 	}
 	return a, nil
 }

@@ -130,7 +130,7 @@ func (s *server) answer(ctx context.Context, name string, service, said any) (an
 	all := commands()
 	i := slices.IndexFunc(all, func(c command) bool { return c.name == name })
 	if i < 0 {
-		return answer{Result: unsupported, Text: "'" + name + "' command not supported: " + instead(name)}, nil
+		return answer{Result: unsupported, Text: "'" + name + "' command not supported: " + adviceFor(name)}, nil
 	}
 	c := all[i]
 	if service == agent && c.service == "" {
@@ -147,8 +147,8 @@ func (s *server) answer(ctx context.Context, name string, service, said any) (an
 	return c.run(s, ctx, q)
 }
 
-// instead returns advice on what to use instead of an unsupported command.
-func instead(name string) string {
+// adviceFor returns advice on what to use instead of an unsupported command.
+func adviceFor(name string) string {
 	for _, c := range [...]struct{ begins, use string }{
 		{"lease4-add", "import the leases of another server with dhcpctl import kea --leases"},
 		{"lease6-add", "import the leases of another server with dhcpctl import kea --leases"},

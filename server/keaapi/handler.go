@@ -40,8 +40,8 @@ type server struct {
 	reservations adminv1.ReservationServiceClient
 	cluster      adminv1.ClusterServiceClient
 	configs      adminv1.ConfigServiceClient
-	configured   configured
-	numbered     numbering
+	bootCache    bootCache
+	idCache      subnetIDCache
 	started      time.Time
 }
 

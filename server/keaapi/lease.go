@@ -364,7 +364,7 @@ func (s *server) findByClient(ctx context.Context, q *query) (*adminv1.Lease, er
 	case kind == "client-id" && !q.v6:
 		client = "id:" + digits
 	default:
-		return nil, complain("Query by %s is not allowed in %s.", kind, q.family()[2:])
+		return nil, keaErrorf("Query by %s is not allowed in %s.", kind, q.family()[2:])
 	}
 	iaid := uint32(0)
 	if q.has("iaid") {

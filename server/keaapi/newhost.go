@@ -109,7 +109,7 @@ func (s *server) ownSetting(ctx context.Context, q *query, subnet string) (strin
 // updateReservation answers reservation-update of later Kea releases: it replaces the host that has the given
 // identifier. To change a host's own settings, the caller has to delete it and add it again.
 func (s *server) updateReservation(ctx context.Context, q *query) (answer, error) {
-	said, r, in, err := s.saidReservation(ctx, q)
+	said, r, in, err := s.parseReservation(ctx, q)
 	if err != nil {
 		return answer{}, err
 	}

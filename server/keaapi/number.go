@@ -23,8 +23,8 @@ type subnetKey struct {
 // of returns the ID of the subnet with a prefix, or 0 if there is no such subnet.
 func (n *numbers) of(prefix string) uint32 { return n.ids[prefix] }
 
-// numbering caches the subnet IDs, which most commands need and which rarely change.
-type numbering struct {
+// subnetIDCache caches the subnet IDs, which most commands need and which rarely change.
+type subnetIDCache struct {
 	mu   sync.Mutex
 	last *numbers // nil at first
 }
@@ -35,9 +35,9 @@ func (s *server) numbers(ctx context.Context) (*numbers, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.numbered.mu.Lock()
-	last := s.numbered.last
-	s.numbered.mu.Unlock()
+	s.idCache.mu.Lock()
+	last := s.idCache.last
+	s.idCache.mu.Unlock()
 	if last != nil && last.revision == now.GetRevision() {
 		return last, nil
 	}
@@ -54,8 +54,8 @@ func (s *server) numbers(ctx context.Context) (*numbers, error) {
 			}
 		}
 	}
-	s.numbered.mu.Lock()
-	s.numbered.last = n
-	s.numbered.mu.Unlock()
+	s.idCache.mu.Lock()
+	s.idCache.last = n
+	s.idCache.mu.Unlock()
 	return n, nil
 }

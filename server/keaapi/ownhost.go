@@ -101,9 +101,9 @@ func withReservation(text, subnet string, made *config.Reservation) (string, err
 	return configfile.Edit{Subnet: i, Index: len(*list) - 1, Kind: configfile.Add}.Rewrite(text, old, updated)
 }
 
-// configured caches the boot settings of the reservations in the configuration, which the admin API does not
+// bootCache caches the boot settings of the reservations in the configuration, which the admin API does not
 // return. They are read once per revision.
-type configured struct {
+type bootCache struct {
 	mu       sync.Mutex
 	revision uint64
 	boot     map[string]*config.Settings // by address
@@ -115,7 +115,7 @@ func (s *server) bootOf(ctx context.Context) (map[string]*config.Settings, error
 	if err != nil {
 		return nil, err
 	}
-	c := &s.configured
+	c := &s.bootCache
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.revision == now.GetRevision().GetRevision() {

@@ -327,9 +327,9 @@ func (s *server) deleteReservation(ctx context.Context, q *query) (answer, error
 // hostAdded is Kea's text for a new reservation.
 const hostAdded = "Host added."
 
-// saidReservation parses the argument reservation. It returns its fields as a query, the reservation, and its
-// subnet.
-func (s *server) saidReservation(ctx context.Context, q *query,
+// parseReservation parses the argument reservation. It returns its fields as a query, the reservation, and
+// its subnet.
+func (s *server) parseReservation(ctx context.Context, q *query,
 ) (said *query, r *adminv1.Reservation, in string, err error) {
 	fields, ok := q.arguments["reservation"].(object)
 	if !ok {
@@ -347,7 +347,7 @@ func (s *server) addReservation(ctx context.Context, q *query) (answer, error) {
 	if q.arguments == nil {
 		return answer{}, errors.New("no parameters specified for the command")
 	}
-	said, r, in, err := s.saidReservation(ctx, q)
+	said, r, in, err := s.parseReservation(ctx, q)
 	if err != nil {
 		return answer{}, err
 	}
