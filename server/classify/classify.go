@@ -55,7 +55,7 @@ type Options interface {
 
 // Set holds the compiled classes of one configuration. It is immutable.
 type Set struct {
-	named       []named
+	used        []usedClass
 	classes     []class
 	byName      map[string]int
 	definitions *option.Definitions
@@ -70,8 +70,8 @@ type class struct {
 	program  cel.Program // nil if compilation failed, or if the class is a value of a template
 }
 
-// named is a class that the configuration uses.
-type named struct {
+// usedClass is a class that the configuration uses.
+type usedClass struct {
 	name      string
 	readyMade bool
 	index     int    // into Set.classes: the class, or the template of which it is a value
@@ -93,7 +93,7 @@ func New(c *config.Compiled) (*Set, []config.Problem) {
 		problems = s.compile(c.Config)
 	}
 	for _, name := range c.Named {
-		n := named{name: name, index: -1}
+		n := usedClass{name: name, index: -1}
 		if i, ok := s.byName[name]; ok {
 			n.index = i
 		}
@@ -103,7 +103,7 @@ func New(c *config.Compiled) (*Set, []config.Problem) {
 		n.values = n.index >= 0 && n.value == "" && c.Quotas.CountsValues(name)
 		n.at, n.before, n.dated = config.DatedClass(name)
 		n.readyMade = n.index < 0
-		s.named = append(s.named, n)
+		s.used = append(s.used, n)
 	}
 	s.reserved = c.ReservesClass
 	for _, name := range c.ReservingTemplates {
@@ -161,12 +161,12 @@ func (s *Set) compile(c *config.Config) []config.Problem {
 //
 // The evaluation is bounded: expressions have no loops, and each has a cost limit (costMax).
 func (s *Set) Of(p *Packet, known bool) (names []string, errors []error) {
-	if len(s.named)+len(s.templates) == 0 {
+	if len(s.used)+len(s.templates) == 0 {
 		return nil, nil
 	}
 	e := evaluation{set: s, packet: p, known: known}
-	for i := range s.named {
-		n := &s.named[i]
+	for i := range s.used {
+		n := &s.used[i]
 		in := false
 		switch {
 		case n.dated:
@@ -199,7 +199,7 @@ func (s *Set) Of(p *Packet, known bool) (names []string, errors []error) {
 // case Of appends it separately.
 func (s *Set) withValue(names []string, template, value string) []string {
 	name, ok := config.ClassOfValue(template, value)
-	if !ok || slices.ContainsFunc(s.named, func(n named) bool { return n.name == name }) {
+	if !ok || slices.ContainsFunc(s.used, func(n usedClass) bool { return n.name == name }) {
 		return names
 	}
 	return append(names, name)
@@ -214,7 +214,9 @@ func (e *evaluation) made(i int) (string, bool) {
 }
 
 // undecided reports whether membership in the class is unknown, because the class was not compiled.
-func (c *class) undecided(n *named) bool { return c.program == nil && (n.value == "" || c.template) }
+func (c *class) undecided(n *usedClass) bool {
+	return c.program == nil && (n.value == "" || c.template)
+}
 
 // evaluation evaluates the classes of one message on demand, and caches the results.
 type evaluation struct {

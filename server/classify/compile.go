@@ -71,13 +71,13 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 	checked, issues := c.env.Compile(text)
 	if issues.Err() != nil {
 		for _, e := range issues.Errors() {
-			report(e.Location.Line(), e.Location.Column(), "%s", inOurWords(e.Message))
+			report(e.Location.Line(), e.Location.Column(), "%s", rewordError(e.Message))
 		}
 		return nil, problems
 	}
 	tree := checked.NativeRep()
 	ast.PostOrderVisit(tree.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
-		if why := c.objection(i, tree, e); why != "" {
+		if why := c.checkCall(i, tree, e); why != "" {
 			at := tree.SourceInfo().GetStartLocation(e.ID())
 			report(at.Line(), at.Column(), "%s", why)
 		}
@@ -97,8 +97,8 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 	return p, nil
 }
 
-// inOurWords rewrites a message of the library for administrators.
-func inOurWords(message string) string {
+// rewordError rewrites a message of the library for administrators.
+func rewordError(message string) string {
 	if message == "invalid matches argument" {
 		return "the pattern of matches is not a valid regular expression (RE2), or is too large"
 	}
@@ -112,9 +112,9 @@ func inOurWords(message string) string {
 	return message
 }
 
-// objection returns the problem with a call in the expression of class i, or "": an unknown option, a class
+// checkCall returns the problem with a call in the expression of class i, or "": an unknown option, a class
 // that is not defined above, or a pattern that is not a literal. The library cannot check these.
-func (c *compiler) objection(i int, tree *ast.AST, e ast.Expr) string {
+func (c *compiler) checkCall(i int, tree *ast.AST, e ast.Expr) string {
 	if e.Kind() != ast.CallKind {
 		return ""
 	}
@@ -170,8 +170,8 @@ func (c *compiler) noMember(i int, name string) string {
 			}
 		}
 	}
-	named := func(class config.Class) bool { return class.Name == name }
-	if slices.ContainsFunc(c.config.Classes[i:], named) {
+	hasName := func(class config.Class) bool { return class.Name == name }
+	if slices.ContainsFunc(c.config.Classes[i:], hasName) {
 		return fmt.Sprintf("class %s is not defined above this class: member can refer only to "+
 			"earlier classes", name)
 	}
