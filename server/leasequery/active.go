@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// quietUsual is the idle time in seconds after which a requester gets a keep-alive message
+	// keepAliveSeconds is the idle time in seconds after which a requester gets a keep-alive message
 	// (RFC 7724 §5.3).
-	quietUsual = 60
+	keepAliveSeconds = 60
 	// slack is the number of seconds by which a catch-up starts earlier than requested. It covers changes
 	// that the requester's previous node had not applied yet (design/leasequery.md#queries), and small clock
 	// differences.
@@ -22,8 +22,8 @@ const (
 	LapsePage = 1024
 )
 
-// usualActive lists the options for a requester that sends no parameter request list.
-var usualActive = []byte{
+// defaultActiveOptions lists the options for a requester that sends no parameter request list.
+var defaultActiveOptions = []byte{
 	optLeaseTime, optT1, optT2, optLastTransaction, optStateStart, optState, optDataSource, optRelayInfo,
 }
 
@@ -44,7 +44,7 @@ type Active struct {
 // q.
 func NewActive(q *dhcp4.Query, requester, local netip.Addr) *Active {
 	a := &Active{Bulk: Bulk{
-		xid: q.XID, requester: requester, sid: local, list: usualActive,
+		xid: q.XID, requester: requester, sid: local, list: defaultActiveOptions,
 	}}
 	if list, _ := q.Options.Get(optParameterList); len(list) > 0 {
 		a.list = list
@@ -97,7 +97,7 @@ func (a *Active) Next(view storage.View, at Moment, changed []netip.Addr,
 	switch c := view.Config(); {
 	case a.live:
 		for i, addr := range changed {
-			if f := factOf(view, addr, at, c); !f.onOffer() && !contains(changed[i+1:], addr) {
+			if f := reportOf(view, addr, at, c); !f.onOffer() && !contains(changed[i+1:], addr) {
 				messages = append(messages, a.tell(&f))
 			}
 		}
@@ -111,7 +111,7 @@ func (a *Active) Next(view storage.View, at Moment, changed []netip.Addr,
 		a.live = true
 		messages = append(messages, a.state(ConnectionActive, at, ""))
 	}
-	if a.live && len(messages) == 0 && at.Unix-a.told >= quietUsual {
+	if a.live && len(messages) == 0 && at.Unix-a.told >= keepAliveSeconds {
 		messages = append(messages, a.state(ConnectionActive, at, ""))
 	}
 	if len(messages) > 0 || at.Unix < a.told {
@@ -142,7 +142,7 @@ func (a *Active) judge(view storage.View, at Moment) outcome.Outcome {
 func (a *Active) catchUp(view storage.View, at Moment, c *config.Compiled) (messages []dhcp4.Message) {
 	page, _ := a.selector.leases(view, a.from, pageLeases)
 	for i := range page {
-		f := fact{Lease: page[i], at: at, known: true, config: c}
+		f := leaseReport{Lease: page[i], at: at, known: true, config: c}
 		if !f.onOffer() && a.within(f.changed(), at) {
 			messages = append(messages, a.tell(&f))
 		}
@@ -153,7 +153,7 @@ func (a *Active) catchUp(view storage.View, at Moment, c *config.Compiled) (mess
 		}
 	}
 	for i, addr := range a.forgotten {
-		f := factOf(view, addr, at, c)
+		f := reportOf(view, addr, at, c)
 		if !f.known && addr.Is4() && !contains(a.forgotten[:i], addr) {
 			messages = append(messages, a.tell(&f))
 		}
@@ -180,9 +180,9 @@ func contains(list []netip.Addr, a netip.Addr) bool {
 	return false
 }
 
-// factOf returns the current state of one address.
-func factOf(view storage.View, addr netip.Addr, at Moment, c *config.Compiled) fact {
-	f := fact{at: at, config: c}
+// reportOf returns the current state of one address.
+func reportOf(view storage.View, addr netip.Addr, at Moment, c *config.Compiled) leaseReport {
+	f := leaseReport{at: at, config: c}
 	if f.Lease, f.known = view.Lease(addr); !f.known {
 		f.Lease = lease.Lease{Addr: addr}
 	}
@@ -191,7 +191,7 @@ func factOf(view storage.View, addr netip.Addr, at Moment, c *config.Compiled) f
 
 // onOffer reports whether the address is only held for an offer, or is not IPv4. Requesters are not notified
 // of either.
-func (f *fact) onOffer() bool { return f.known && f.Status == lease.Offered || !f.Addr.Is4() }
+func (f *leaseReport) onOffer() bool { return f.known && f.Status == lease.Offered || !f.Addr.Is4() }
 
 // Lapsed returns the addresses, starting at from, whose reported state changed in the interval (after, upTo]
 // only because time passed. next is the address at which to continue, or the zero Addr at the end.

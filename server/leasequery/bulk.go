@@ -35,8 +35,8 @@ const (
 	bulkSize = 4096
 )
 
-// usualBulk lists the options for a requester that sends no parameter request list.
-var usualBulk = []byte{
+// defaultBulkOptions lists the options for a requester that sends no parameter request list.
+var defaultBulkOptions = []byte{
 	optLeaseTime, optT1, optT2, optLastTransaction, optStateStart, optState, optRelayInfo,
 }
 
@@ -60,7 +60,9 @@ type Bulk struct {
 
 // NewBulk starts the query q, which requester sent to this node's address local. Next reports any error in q.
 func NewBulk(q *dhcp4.Query, requester, local netip.Addr) *Bulk {
-	b := &Bulk{xid: q.XID, requester: requester, sid: local, list: usualBulk, last: dhcp4.LeaseQueryDone}
+	b := &Bulk{
+		xid: q.XID, requester: requester, sid: local, list: defaultBulkOptions, last: dhcp4.LeaseQueryDone,
+	}
 	if list, _ := q.Options.Get(optParameterList); len(list) > 0 {
 		b.list = list
 	}
@@ -163,7 +165,7 @@ func (b *Bulk) Next(view storage.View, at Moment) (messages []dhcp4.Message, mor
 		return []dhcp4.Message{b.done()}, false, outcome.LeaseQueryNotReady
 	}
 	for i := range page {
-		f := fact{Lease: page[i], at: at, known: true, config: c}
+		f := leaseReport{Lease: page[i], at: at, known: true, config: c}
 		if b.within(f.changed(), at) {
 			messages = append(messages, b.tell(&f))
 		}
@@ -188,13 +190,13 @@ func (b *Bulk) within(changed lease.Instant, at Moment) bool {
 }
 
 // tell builds the message for one address.
-func (b *Bulk) tell(f *fact) dhcp4.Message {
+func (b *Bulk) tell(f *leaseReport) dhcp4.Message {
 	m := b.message(dhcp4.LeaseUnassigned)
 	if f.active() {
 		m.Type = dhcp4.LeaseActive
 	}
 	m.CIAddr = f.Addr
-	o := builder{fact: f, list: m.Options}
+	o := builder{report: f, list: m.Options}
 	o.list[0].Data = []byte{byte(m.Type)}
 	o.put(optBaseTime, dhcp4.RankKeep, o.value(optBaseTime))
 	o.client(&m)

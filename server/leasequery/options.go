@@ -19,8 +19,8 @@ const (
 	stateAbandoned = 5
 )
 
-// fact holds the data that is reported for one address.
-type fact struct {
+// leaseReport holds the data that is reported for one address.
+type leaseReport struct {
 	lease.Lease
 	at    Moment
 	known bool // a current or past lease exists
@@ -32,10 +32,10 @@ type fact struct {
 // active reports whether a client may hold the address now. That is true until the booking ends, unless the
 // client has released the address, because renewals within the booking need not go through the log
 // (docs/safety.md §3).
-func (f *fact) active() bool { return f.known && f.StatusAt(f.at.Cluster) == lease.Bound }
+func (f *leaseReport) active() bool { return f.known && f.StatusAt(f.at.Cluster) == lease.Bound }
 
 // state returns the state of the address and the time at which it began.
-func (f *fact) state() (code uint8, since lease.Instant) {
+func (f *leaseReport) state() (code uint8, since lease.Instant) {
 	now := f.at.Cluster
 	status := f.StatusAt(now)
 	switch {
@@ -54,16 +54,16 @@ func (f *fact) state() (code uint8, since lease.Instant) {
 }
 
 // changed returns the time of the address's last change, whether caused by the log or by the passage of time.
-func (f *fact) changed() lease.Instant {
+func (f *leaseReport) changed() lease.Instant {
 	_, since := f.state()
 	return max(since, f.Last)
 }
 
 // builder collects the options of one message in order.
 type builder struct {
-	fact *fact
-	list []dhcp4.ReplyOption
-	have [256]bool
+	report *leaseReport
+	list   []dhcp4.ReplyOption
+	have   [256]bool
 }
 
 func (b *builder) put(code uint8, rank uint16, data []byte) {
@@ -87,7 +87,7 @@ func (b *builder) wanted(list []byte) {
 
 // value returns the value of an option for the address, or nil to omit the option.
 func (b *builder) value(code uint8) []byte {
-	f := b.fact
+	f := b.report
 	switch code {
 	case optBaseTime:
 		return number(uint64(f.at.Unix))
@@ -125,7 +125,7 @@ func (b *builder) value(code uint8) []byte {
 // remaining returns the time left until the end of the lease, T1 or T2, or nil if that time has passed
 // (RFC 4388 §6.4.2). T1 and T2 count from the client's last message in the log.
 func (b *builder) remaining(code uint8) []byte {
-	f := b.fact
+	f := b.report
 	if !f.active() {
 		return nil
 	}
@@ -151,7 +151,7 @@ func (b *builder) remaining(code uint8) []byte {
 // effective returns the settings for the client at the address, or nil if no subnet contains the address any
 // more. Classes that depend on the client's message are unknown here, so only its reservation is considered.
 func (b *builder) effective() *config.Effective {
-	f := b.fact
+	f := b.report
 	s, ok := f.config.SubnetOf(f.Addr)
 	if !ok {
 		return nil
@@ -168,7 +168,7 @@ func (b *builder) effective() *config.Effective {
 
 // configured returns, from the configuration, the value of an option that the client has been sent.
 func (b *builder) configured(code uint8) []byte {
-	f := b.fact
+	f := b.report
 	switch code {
 	case 0, optRequestedAddr, optOverload, optMessageType, optServerID, optParameterList, optMaxSize,
 		optRapidCommit, optSubnetSelection, optStatus, optQueryStart, optQueryEnd, 255:
@@ -215,7 +215,7 @@ func addresses(list []netip.Addr) []byte {
 
 // client adds the hardware address and client identifier of the lease to m.
 func (b *builder) client(m *dhcp4.Message) {
-	m.HType, m.HLen = b.fact.HType, uint8(len(b.fact.CHAddr))
-	copy(m.CHAddr[:], b.fact.CHAddr)
+	m.HType, m.HLen = b.report.HType, uint8(len(b.report.CHAddr))
+	copy(m.CHAddr[:], b.report.CHAddr)
 	b.put(optClientID, 1, b.value(optClientID))
 }

@@ -23,9 +23,9 @@ const (
 	sizeMax = 1500
 )
 
-// usual lists the options, in addition to the client identifier, for a requester that sends no parameter
-// request list (RFC 4388 §6.4.2). The client's other addresses are sent only on request.
-var usual = []byte{optLeaseTime, optT1, optT2, optLastTransaction, optRelayInfo}
+// defaultOptions lists the options, in addition to the client identifier, for a requester that sends no
+// parameter request list (RFC 4388 §6.4.2). The client's other addresses are sent only on request.
+var defaultOptions = []byte{optLeaseTime, optT1, optT2, optLastTransaction, optRelayInfo}
 
 // Answer returns the reply to the DHCPLEASEQUERY q and its destination. The destination is always port 67 at
 // giaddr (RFC 4388 §6.4.3), so an attacker who forges a requester's query gets no answer.
@@ -63,10 +63,10 @@ func Answer(view storage.View, q *dhcp4.Query, in *answering.Ingress, at Moment,
 	f := latest(found, at)
 	f.config = c
 	m = header(q, sid)
-	b := builder{fact: &f}
+	b := builder{report: &f}
 	list, listed := q.Options.Get(optParameterList)
 	if !listed || len(list) == 0 {
-		list = usual
+		list = defaultOptions
 	}
 	switch _, ours := c.SubnetOf(s.addr); {
 	case f.active():
@@ -107,11 +107,11 @@ func header(q *dhcp4.Query, sid netip.Addr) dhcp4.Message {
 // latest returns the active lease whose client was seen most recently, with the other active leases as
 // related (RFC 4388 §6.4.1). If no lease is active, it returns the most recently used lease, or an empty
 // fact.
-func latest(found []lease.Lease, at Moment) fact {
+func latest(found []lease.Lease, at Moment) leaseReport {
 	slices.SortStableFunc(found, func(a, b lease.Lease) int { return cmp.Compare(b.Last, a.Last) })
-	var best fact
+	var best leaseReport
 	for i := range found {
-		f := fact{Lease: found[i], at: at, known: true}
+		f := leaseReport{Lease: found[i], at: at, known: true}
 		switch {
 		case !best.known || f.active() && !best.active():
 			best = f
