@@ -21,11 +21,11 @@ type Prospect struct {
 	client   storage.Client
 	held     []lease.Lease // the client's existing leases
 	rivals   []lease.Lease // leases of all clients that use the same name
-	refused  []place       // names and addresses that DNS servers have refused
+	refused  []nameAddress // names and addresses that DNS servers have refused
 }
 
-// place is a name paired with an address.
-type place struct {
+// nameAddress is a name paired with an address.
+type nameAddress struct {
 	name string
 	addr netip.Addr
 }
@@ -55,7 +55,7 @@ func Expect(v storage.View, c storage.Client, keys ...lease.Key) *Prospect {
 	for _, domain := range v.Config().NameDomains() {
 		for _, r := range v.ZoneRecordsNamed(label + "." + domain) {
 			if r.Refused != 0 {
-				p.refused = append(p.refused, place{r.Name, r.Addr})
+				p.refused = append(p.refused, nameAddress{r.Name, r.Addr})
 			}
 		}
 	}
@@ -86,7 +86,7 @@ func (p *Prospect) At(c *config.Compiled, a netip.Addr) string {
 			all = append(all, claimOf(name, l))
 		}
 	}
-	if len(all) > 1 && !slices.Contains(winners(all), a) || slices.Contains(p.refused, place{name, a}) {
+	if len(all) > 1 && !slices.Contains(winners(all), a) || slices.Contains(p.refused, nameAddress{name, a}) {
 		return ""
 	}
 	return name
