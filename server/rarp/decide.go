@@ -65,7 +65,7 @@ func Decide(v storage.View, f *Frame, in *answering.Ingress, self Self) Decision
 	switch {
 	case !self.InTouch:
 		d.Why = outcome.OutOfTouch
-	case !given(v, r, f.THA):
+	case !wouldAssign(v, r, f.THA):
 		d.Why = outcome.ReservedButHeld
 	default:
 		d.Why, d.Ahead = 0, ahead(v, r.Subnet.Link, d.Key, self.Node)
@@ -88,9 +88,10 @@ func ownOn(in *answering.Ingress, r *config.CompiledReservation) netip.Addr {
 	return beside
 }
 
-// given reports whether the device would get the address of r if it requested a lease. The result is exact
-// for the configuration of v, because no other client can get the address once that configuration is active.
-func given(v storage.View, r *config.CompiledReservation, tha MAC) bool {
+// wouldAssign reports whether the device would get the address of r if it requested a lease. The result is
+// exact for the configuration of v, because no other client can get the address once that configuration is
+// active.
+func wouldAssign(v storage.View, r *config.CompiledReservation, tha MAC) bool {
 	client := storage.Client{
 		Key: lease.HardwareKey(hrdEthernet, tha[:]), HType: hrdEthernet, CHAddr: string(tha[:]),
 	}

@@ -31,8 +31,8 @@ const (
 // MAC is an Ethernet address.
 type MAC [6]byte
 
-// toOne reports whether m is a unicast address other than zero.
-func (m MAC) toOne() bool { return m[0]&1 == 0 && m != MAC{} }
+// isUnicast reports whether m is a unicast address other than zero.
+func (m MAC) isUnicast() bool { return m[0]&1 == 0 && m != MAC{} }
 
 // Frame is an Ethernet frame with a RARP packet. The field names follow RFC 903 and RFC 826: S is the sender,
 // T the target, HA a hardware address and PA an IPv4 address.
@@ -61,7 +61,7 @@ func Parse(b []byte) (Frame, bool) {
 		SHA: MAC(body[8:]), SPA: netip.AddrFrom4([4]byte(body[14:])),
 		THA: MAC(body[18:]), TPA: netip.AddrFrom4([4]byte(body[24:])),
 	}
-	return f, f.Src.toOne()
+	return f, f.Src.isUnicast()
 }
 
 // Encode returns the octets of f, padded to the minimum Ethernet frame length, without the checksum. SPA and
