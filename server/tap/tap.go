@@ -34,11 +34,11 @@ type Message struct {
 	Payload   []byte
 	Hardware  []byte // the client's Ethernet address, if the message itself may lack it
 
-	ending *ending
+	result *result
 }
 
-// ending is the outcome of an exchange, or the result of sending.
-type ending struct {
+// result is the outcome of an exchange, or the result of sending.
+type result struct {
 	once          sync.Once
 	known         chan struct{}
 	word, meaning string
@@ -50,20 +50,20 @@ func (m *Message) End(word, meaning string) {
 	if m == nil {
 		return
 	}
-	m.ending.once.Do(func() {
-		m.ending.word, m.ending.meaning = word, meaning
-		close(m.ending.known)
+	m.result.once.Do(func() {
+		m.result.word, m.result.meaning = word, meaning
+		close(m.result.known)
 	})
 }
 
 // Ended returns a channel that is closed when End has been called.
-func (m *Message) Ended() <-chan struct{} { return m.ending.known }
+func (m *Message) Ended() <-chan struct{} { return m.result.known }
 
 // Ending returns the arguments of End, or empty strings before End is called.
 func (m *Message) Ending() (word, meaning string) {
 	select {
-	case <-m.ending.known:
-		return m.ending.word, m.ending.meaning
+	case <-m.result.known:
+		return m.result.word, m.result.meaning
 	default:
 		return "", ""
 	}
@@ -93,7 +93,7 @@ func (t *Tap) Show(m Message) *Message {
 		}
 		if shown == nil {
 			m.Payload = bytes.Clone(m.Payload)
-			m.ending = &ending{known: make(chan struct{})}
+			m.result = &result{known: make(chan struct{})}
 			shown = &m
 		}
 		c.take(shown)
