@@ -174,7 +174,7 @@ func TestServices(t *testing.T) {
 		{"no object", "/", `[1]`, "expected map"},
 		{"no command", "/", `{}`, "'command' element"},
 		{"a refusal", "/", `{"command":"lease4-wipe","service":["dhcp4"]}`, "lease4-del"},
-		{"what is missing", "/", `{"command":"config-set","service":["dhcp4"]}`, `"result":2,"text":"'config-set' command not supported: the`},
+		{"what is missing", "/", `{"command":"config-set","service":["dhcp4"]}`, `"result":2,"text":"'config-set' command not supported: change the configuration`},
 	} {
 		if _, text := n.post(t, c.path, c.body, ""); !strings.Contains(text, c.want) {
 			t.Errorf("%s: got %s, want %s", c.name, text, c.want)
