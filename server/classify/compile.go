@@ -14,8 +14,8 @@ import (
 	"port67/storage/option"
 )
 
-// What one expression may be and cost at most. It is evaluated while a client waits, perhaps thousands of
-// times a second. The library counts about one for each step and a tenth for each octet that a step touches.
+// Limits of one expression, which is evaluated while a client waits, possibly thousands of times per second.
+// The library's cost is about 1 per step plus 0.1 per octet that the step touches.
 const (
 	nestingMax      = 64
 	regexProgramMax = 2048
@@ -36,7 +36,7 @@ func newCompiler(c *config.Config, s *Set) (*compiler, error) {
 	}
 	options := append([]cel.EnvOption{
 		cel.CustomTypeProvider(fields{registry}), cel.CustomTypeAdapter(registry),
-		cel.ClearMacros(), // They are loops; without them every expression ends soon.
+		cel.ClearMacros(), // Macros are loops; without them every expression terminates quickly.
 		cel.ParserRecursionLimit(nestingMax),
 		cel.RegexProgramSizeLimit(regexProgramMax),
 		cel.ASTValidators(cel.ValidateRegexLiterals()),
@@ -48,14 +48,15 @@ func newCompiler(c *config.Config, s *Set) (*compiler, error) {
 	return &compiler{env: env, config: c, definitions: s.definitions}, nil
 }
 
-// compile returns the program of an expression of class i that yields want, or what is wrong with it. It
-// survives the library's panics: nothing in a file may end a node.
+// compile returns the program for an expression of class i with the result type want, or its problems. It
+// recovers from panics in the library, because no configuration may crash a node.
 func (c *compiler) compile(i int, path, text string, want *cel.Type,
 ) (p cel.Program, problems []config.Problem) {
 	report := func(line, column int, format string, args ...any) {
 		problem := config.Problem{Path: path, Text: fmt.Sprintf(format, args...)}
 		if strings.Contains(text, "\n") {
-			problem.Text = fmt.Sprintf("line %d, column %d of it: %s", line, column+1, problem.Text)
+			problem.Text = fmt.Sprintf("line %d, column %d of the expression: %s", line, column+1,
+				problem.Text)
 		} else {
 			problem.Offset = column
 		}
@@ -63,26 +64,27 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			report(1, 0, "no expression: %v", r)
+			report(1, 0, "not a valid expression: %v", r)
 			p = nil
 		}
 	}()
 	checked, issues := c.env.Compile(text)
 	if issues.Err() != nil {
 		for _, e := range issues.Errors() {
-			report(e.Location.Line(), e.Location.Column(), "%s", inOurWords(e.Message))
+			report(e.Location.Line(), e.Location.Column(), "%s", rewordError(e.Message))
 		}
 		return nil, problems
 	}
 	tree := checked.NativeRep()
 	ast.PostOrderVisit(tree.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
-		if why := c.objection(i, tree, e); why != "" {
+		if why := c.checkCall(i, tree, e); why != "" {
 			at := tree.SourceInfo().GetStartLocation(e.ID())
 			report(at.Line(), at.Column(), "%s", why)
 		}
 	}))
 	if out := checked.OutputType(); !out.IsExactType(want) && !out.IsExactType(types.DynType) {
-		report(1, 0, "the expression is of type %s: %s is wanted", cel.FormatCELType(out), cel.FormatCELType(want))
+		report(1, 0, "the expression is of type %s, but must be of type %s", cel.FormatCELType(out),
+			cel.FormatCELType(want))
 	}
 	if len(problems) > 0 {
 		return nil, problems
@@ -95,23 +97,24 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 	return p, nil
 }
 
-// inOurWords returns a message of the library as administrators can use it.
-func inOurWords(message string) string {
+// rewordError rewrites a message of the library for administrators.
+func rewordError(message string) string {
 	if message == "invalid matches argument" {
-		return "the pattern of matches is no regular expression (RE2), or a very large one"
+		return "the pattern of matches is not a valid regular expression (RE2), or is too large"
 	}
-	message, _, _ = strings.Cut(message, " expecting {") // Every character that could stand there.
+	message, _, _ = strings.Cut(message, " expecting {") // Drop the long list of expected tokens.
 	message = strings.ReplaceAll(message, " (in container '')", "")
 	message = strings.ReplaceAll(message, "\n", " ")
 	if strings.HasPrefix(message, "undeclared reference") {
-		message += `: an option is pkt.option("vendor-class-identifier"); docs/operations/classes.md has all words`
+		message += `: read an option with pkt.option("vendor-class-identifier"); ` +
+			"see docs/operations/classes.md"
 	}
 	return message
 }
 
-// objection says what is wrong with a call in the expression of class i: an option that nobody knows, a class
-// that is not above it, a pattern that is not written out. The library does not know of these.
-func (c *compiler) objection(i int, tree *ast.AST, e ast.Expr) string {
+// checkCall returns the problem with a call in the expression of class i, or "": an unknown option, a class
+// that is not defined above, or a pattern that is not a literal. The library cannot check these.
+func (c *compiler) checkCall(i int, tree *ast.AST, e ast.Expr) string {
 	if e.Kind() != ast.CallKind {
 		return ""
 	}
@@ -123,7 +126,8 @@ func (c *compiler) objection(i int, tree *ast.AST, e ast.Expr) string {
 		return c.noMember(i, string(member))
 	case "matches":
 		if _, ok := literal(args[len(args)-1]).(types.String); !ok {
-			return "the pattern of matches must be written out: one from a message could be of any size"
+			return "the pattern of matches must be a literal, because a pattern from a message could be " +
+				"of any size"
 		}
 	case "option", "raw", "has", "sub":
 		if v := literal(args[0]); v != nil && call.IsMemberFunction() {
@@ -133,7 +137,8 @@ func (c *compiler) objection(i int, tree *ast.AST, e ast.Expr) string {
 	return ""
 }
 
-// noOption says why there is no option v in a message or in what a relay agent says; empty if there is.
+// noOption returns the reason why v does not name an option of the given type of message or relay agent, or
+// "".
 func (c *compiler) noOption(of string, v ref.Val) string {
 	var err error
 	switch of {
@@ -148,7 +153,7 @@ func (c *compiler) noOption(of string, v ref.Val) string {
 	return ""
 }
 
-// noMember says why class i cannot ask for the members of name; empty if it can.
+// noMember returns the reason why class i cannot refer to the class name, or "".
 func (c *compiler) noMember(i int, name string) string {
 	above := config.ReadyMade()
 	for _, class := range c.config.Classes[:i] {
@@ -165,10 +170,11 @@ func (c *compiler) noMember(i int, name string) string {
 			}
 		}
 	}
-	named := func(class config.Class) bool { return class.Name == name }
-	if slices.ContainsFunc(c.config.Classes[i:], named) {
-		return fmt.Sprintf("class %s stands here or below: only those above can be asked for", name)
+	hasName := func(class config.Class) bool { return class.Name == name }
+	if slices.ContainsFunc(c.config.Classes[i:], hasName) {
+		return fmt.Sprintf("class %s is not defined above this class: member can refer only to "+
+			"earlier classes", name)
 	}
-	return fmt.Sprintf("class %s unknown%s: define it above, or name a ready-made one", name,
+	return fmt.Sprintf("class %s unknown%s: define it above, or use a ready-made class", name,
 		config.Suggest(name, above))
 }

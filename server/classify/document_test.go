@@ -9,7 +9,7 @@ import (
 	"port67/storage/configfile"
 )
 
-// Every example for administrators is a configuration that compiles, and every word is on the page.
+// Every example in the administrators' page compiles, and the page mentions every word of the vocabulary.
 func TestDocument_ExamplesCompile(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations/classes.md")
 	if err != nil {
@@ -48,13 +48,13 @@ func TestDocument_ExamplesCompile(t *testing.T) {
 	}
 }
 
-// A problem in an expression is shown where it stands in the file.
+// A problem in an expression is reported at its position in the file.
 func TestCheck_PlaceInTheFile(t *testing.T) {
 	for src, want := range map[string]string{
 		"classes:\n  - name: a\n    test: pkt.option(\"vendor-clas\") == \"x\"\n":           "dhcp.yaml:3:21: classes[0].test: option vendor-clas unknown",
 		"classes:\n  - name: a\n    test: 'pkt.option(\"vendor-clas\") == \"x\"'\n":         "dhcp.yaml:3:22: classes[0].test: option vendor-clas",
 		"classes:\n  - {name: a, template: hex(pkt.colour)}\n":                              "dhcp.yaml:2:32: classes[0].template: undefined field 'colour'",
-		"classes:\n  - name: a\n    test: |\n      pkt.relayed &&\n      pkt.colour == 7\n": "dhcp.yaml:3:11: classes[0].test: line 2, column 4 of it: undefined",
+		"classes:\n  - name: a\n    test: |\n      pkt.relayed &&\n      pkt.colour == 7\n": "dhcp.yaml:3:11: classes[0].test: line 2, column 4 of the expression: undefined",
 		"classes:\n  - name: a\n    test: |\n      pkt.colour == 7\n":                       "dhcp.yaml:4:10: classes[0].test: undefined field",
 		"classes:\n  - name: a\n    test: \"pkt.option(\\\"vendor-clas\\\") == 1\"\n":       "dhcp.yaml:3:11: classes[0].test: option vendor-clas",
 	} {
@@ -63,7 +63,7 @@ func TestCheck_PlaceInTheFile(t *testing.T) {
 			t.Errorf("%s%v\nwant %s", src, problems, want)
 		}
 	}
-	// What is wrong beside the expressions comes with them, all at once.
+	// Other problems are reported together with those of the expressions.
 	_, problems := configfile.Decode("dhcp.yaml", []byte("classes:\n  - {name: a, test: x}\n  - {name: a, test: y}\nt1: 0%\n"), Check)
 	if len(problems) != 4 {
 		t.Errorf("%v\nwant four problems", problems)

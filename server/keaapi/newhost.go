@@ -12,15 +12,15 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// reserved returns the reservation that the arguments of a new host describe, without its subnet. What it
-// could not keep is refused.
+// reserved returns the reservation that the arguments of a new host describe, without its subnet. It refuses
+// arguments that it cannot store.
 func (q *query) reserved() (*adminv1.Reservation, error) {
 	r := &adminv1.Reservation{}
 	for name := range q.arguments {
 		var err error
 		switch name {
 		case "subnet-id", "option-data", "next-server", "server-hostname", "boot-file-name":
-			// The first is for the caller, the others are for ownSetting.
+			// The caller reads subnet-id, and ownSetting reads the others.
 		case "user-context", "comment": // Nothing depends on them.
 		case "ip-address":
 			r.Address, err = q.text(name)
@@ -34,8 +34,8 @@ func (q *query) reserved() (*adminv1.Reservation, error) {
 			err = q.identify(r, name)
 		default:
 			if list, isList := q.arguments[name].([]any); !isList || len(list) > 0 {
-				err = fmt.Errorf("%s: a reservation has none here: leave it out, or write the reservation into the "+
-					"configuration (dhcpctl config apply)", name)
+				err = fmt.Errorf("%s is not supported by this command: omit it, or write the reservation "+
+					"into the configuration (dhcpctl config apply)", name)
 			}
 		}
 		if err != nil {
@@ -45,14 +45,14 @@ func (q *query) reserved() (*adminv1.Reservation, error) {
 	return r, nil
 }
 
-// only returns the element of a list that has one at most.
+// only returns the single element of a list, or "" if the list is empty.
 func (q *query) only(name string) (string, error) {
 	list, ok := q.arguments[name].([]any)
 	switch {
 	case !ok:
 		return "", fmt.Errorf("'%s' parameter must be a list", name)
 	case len(list) > 1:
-		return "", fmt.Errorf("%s: a reservation has one at most here", name)
+		return "", fmt.Errorf("%s: a reservation can have at most one", name)
 	case len(list) == 0:
 		return "", nil
 	}
@@ -76,7 +76,8 @@ func (q *query) identify(r *adminv1.Reservation, name string) error {
 	return err
 }
 
-// ownSetting returns a setting of a new host that its subnet does not have as well; empty if there is none.
+// ownSetting returns the name of a setting in which a new host differs from its subnet, or "" if there is
+// none.
 func (s *server) ownSetting(ctx context.Context, q *query, subnet string) (string, error) {
 	set := &adminv1.EffectiveSettings{}
 	if subnet != globalSubnet {
@@ -105,17 +106,17 @@ func (s *server) ownSetting(ctx context.Context, q *query, subnet string) (strin
 	return "", nil
 }
 
-// updateReservation answers reservation-update of later releases of Kea: the host with the identifier is from
-// then on as the arguments say. Settings of its own are changed by deleting it and adding it again.
+// updateReservation answers reservation-update of later Kea releases: it replaces the host that has the given
+// identifier. To change a host's own settings, the caller has to delete it and add it again.
 func (s *server) updateReservation(ctx context.Context, q *query) (answer, error) {
-	said, r, in, err := s.saidReservation(ctx, q)
+	said, r, in, err := s.parseReservation(ctx, q)
 	if err != nil {
 		return answer{}, err
 	}
 	r.Subnet = in
 	wanted := hostsOf(r, q.v6)
 	if len(wanted) != 1 {
-		return answer{}, errors.New("reservation: name it by one identifier, as in hw-address")
+		return answer{}, errors.New("reservation: specify exactly one identifier, such as hw-address")
 	}
 	hosts, err := s.hosts(ctx, q.v6, in)
 	if err != nil {
@@ -132,11 +133,11 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 	case err != nil:
 		return answer{}, err
 	case !hosts[i].alone:
-		return answer{}, fmt.Errorf("the reservation of %s is for several identifiers: use dhcpctl reservation "+
-			"update", hosts[i].key)
+		return answer{}, fmt.Errorf("the reservation of %s has several identifiers: use dhcpctl "+
+			"reservation update", hosts[i].key)
 	case own != "" || hosts[i].boot != nil || len(hosts[i].GetOptions()) > 0:
-		return answer{}, errors.New("reservation: it has settings of its own: use reservation-del and " +
-			"reservation-add, or dhcpctl config apply")
+		return answer{}, errors.New("reservation: a reservation with its own settings cannot be updated: " +
+			"use reservation-del and reservation-add, or dhcpctl config apply")
 	}
 	_, err = s.reservations.UpdateReservation(ctx, &adminv1.UpdateReservationRequest{
 		Key: hosts[i].key, Subnet: in, Reservation: r, Comment: q.name,
@@ -145,5 +146,5 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 	return answer{Text: "Host updated."}, err
 }
 
-// plain returns the value of an option without blanks, which mean nothing beside commas.
+// plain returns the value of an option without spaces, which are insignificant next to commas.
 func plain(v any) string { return strings.ReplaceAll(fmt.Sprint(v), " ", "") }

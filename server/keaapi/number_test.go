@@ -7,7 +7,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// number gives the subnets of the sample cluster the numbers that they had in Kea.
+// number gives the subnets of the sample cluster the IDs that they had in Kea.
 func (n *node) number(t *testing.T, ids map[string]string) {
 	t.Helper()
 	configs := adminv1.NewConfigServiceClient(n.root)
@@ -28,7 +28,8 @@ func (n *node) number(t *testing.T, ids map[string]string) {
 	}
 }
 
-// Every command takes and gives the number that the configuration has for a subnet. One of IPv6 may have the same.
+// Every command accepts and returns the configured subnet ID. An IPv6 subnet may have the same ID as an IPv4
+// subnet.
 func TestNumbers_FromTheConfiguration(t *testing.T) {
 	n := serve(t)
 	const before = `"subnet-id":172195840`
@@ -59,7 +60,7 @@ func TestNumbers_FromTheConfiguration(t *testing.T) {
 		}
 	}
 	got := n.ask(t, "dhcp4", "reservation-get-all", `{`+before+`}`)
-	if got.Result != 1 || !strings.Contains(got.Text, "subnet4-list has the numbers") {
+	if got.Result != 1 || !strings.Contains(got.Text, "subnet4-list shows the IDs") {
 		t.Errorf("the former number: got %v, want that it is not configured", got)
 	}
 	got = n.ask(t, "dhcp4", "reservation-add",

@@ -19,11 +19,12 @@ import (
 	"port67/storage/configfile"
 )
 
-// editsMax is how often a reservation is written into the configuration while others change it, too.
+// editsMax is the maximum number of attempts to write a reservation into the configuration when others change
+// it concurrently.
 const editsMax = 5
 
-// configure writes a reservation with settings of its own into the configuration, which alone has room for
-// them. They are understood as when a configuration of Kea is imported.
+// configure writes a reservation with its own settings into the configuration, which is the only place that
+// can store them. The settings are converted as in an import of a Kea configuration.
 func (s *server) configure(ctx context.Context, q *query, subnet string) error {
 	made, err := q.imported(subnet)
 	if err != nil {
@@ -67,7 +68,7 @@ func (q *query) imported(subnet string) (*config.Reservation, error) {
 	if err != nil {
 		return nil, err
 	}
-	noFiles := func(string) ([]byte, error) { return nil, errors.New("no files here") }
+	noFiles := func(string) ([]byte, error) { return nil, errors.New("files cannot be included") }
 	in, err := kea.Import(q.name, file, noFiles)
 	if err != nil {
 		return nil, err
@@ -78,42 +79,43 @@ func (q *query) imported(subnet string) (*config.Reservation, error) {
 		}
 	}
 	if len(in.Config.Subnets) != 1 || len(in.Config.Subnets[0].Reservations) != 1 {
-		return nil, errors.New("reservation: it is none that this cluster can have: dhcpctl import kea says why")
+		return nil, errors.New("reservation: the cluster cannot store this reservation: dhcpctl import kea " +
+			"reports the reason")
 	}
 	return &in.Config.Subnets[0].Reservations[0], nil
 }
 
-// withReservation returns the text of a configuration with one more reservation in a subnet.
+// withReservation returns the text of a configuration with a reservation added to a subnet.
 func withReservation(text, subnet string, made *config.Reservation) (string, error) {
-	old, problems := configfile.Decode("the configuration in force", []byte(text))
+	old, problems := configfile.Decode("the active configuration", []byte(text))
 	updated, _ := configfile.Decode("", []byte(text)) // A copy.
 	if old == nil {
 		return "", fmt.Errorf("%v", problems[0])
 	}
 	i := slices.IndexFunc(updated.Subnets, func(s config.Subnet) bool { return s.Prefix.String() == subnet })
 	if i < 0 {
-		return "", fmt.Errorf("subnet %s: not configured any more", subnet)
+		return "", fmt.Errorf("subnet %s is not configured any more", subnet)
 	}
 	list := &updated.Subnets[i].Reservations
 	*list = append(*list, *made)
 	return configfile.Edit{Subnet: i, Index: len(*list) - 1, Kind: configfile.Add}.Rewrite(text, old, updated)
 }
 
-// configured is what reservations in the configuration say of booting, which the admin API does not tell. It
-// is read once for each revision.
-type configured struct {
+// bootCache caches the boot settings of the reservations in the configuration, which the admin API does not
+// return. They are read once per revision.
+type bootCache struct {
 	mu       sync.Mutex
 	revision uint64
 	boot     map[string]*config.Settings // by address
 }
 
-// bootOf returns what machines with a reserved address boot, as far as reservations say so.
+// bootOf returns the boot settings of reservations by reserved address.
 func (s *server) bootOf(ctx context.Context) (map[string]*config.Settings, error) {
 	now, err := s.configs.GetConfig(ctx, &adminv1.GetConfigRequest{Stale: true})
 	if err != nil {
 		return nil, err
 	}
-	c := &s.configured
+	c := &s.bootCache
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.revision == now.GetRevision().GetRevision() {

@@ -18,8 +18,8 @@ func (a answer) words(t *testing.T) string {
 	return string(b)
 }
 
-// The library of Kea with these commands is not in Debian: what is wanted here is from its source and its
-// manual.
+// Debian does not ship Kea's hook library for these commands, so the expected answers come from its source
+// and manual.
 func TestReservations(t *testing.T) {
 	n := serve(t)
 	const subnet = `"subnet-id":172195840`
@@ -42,7 +42,7 @@ func TestReservations(t *testing.T) {
 			0, "Host added.", "",
 		},
 		{"dhcp4", "reservation-add", `{"reservation":{` + subnet + `,"hw-address":"02:67:00:00:00:03","ip-address":"10.67.0.102"}}`, 1, "10.67.0.102", ""},
-		{"dhcp4", "reservation-add", `{"reservation":{` + subnet + `,"flex-id":"'x'"}}`, 1, "flex-id: a reservation has none here", ""},
+		{"dhcp4", "reservation-add", `{"reservation":{` + subnet + `,"flex-id":"'x'"}}`, 1, "flex-id is not supported by this command", ""},
 		{"dhcp4", "reservation-add", `{"reservation":{"hw-address":"02:67:00:00:00:03"}}`, 1, "Mandatory 'subnet-id' parameter missing.", ""},
 		{"dhcp4", "reservation-get-page", `{"limit":1}`, 0, "1 IPv4 host(s) found.", `"next":{"from":1,"source-index":0}`},
 		{"dhcp4", "reservation-get-page", `{"limit":5,"from":1}`, 0, "1 IPv4 host(s) found.", `"hostname":"door"`},
@@ -52,7 +52,7 @@ func TestReservations(t *testing.T) {
 		{"dhcp4", "reservation-update", `{"reservation":{` + subnet + `,"hw-address":"02:67:00:00:00:02","ip-address":"10.67.0.104","hostname":"gate"}}`, 0, "Host updated.", ""},
 		{"dhcp4", "reservation-get-by-address", `{"ip-address":"10.67.0.104"}`, 0, "1 IPv4 host(s) found.", "gate"},
 		{"dhcp4", "reservation-update", `{"reservation":{` + subnet + `,"hw-address":"02:67:00:00:00:02","ip-address":"10.67.0.102","hostname":"door"}}`, 0, "Host updated.", ""},
-		{"dhcp4", "reservation-update", `{"reservation":{` + subnet + `,"hw-address":"02:67:00:00:00:02","next-server":"10.67.0.9"}}`, 1, "settings of its own", ""},
+		{"dhcp4", "reservation-update", `{"reservation":{` + subnet + `,"hw-address":"02:67:00:00:00:02","next-server":"10.67.0.9"}}`, 1, "with its own settings", ""},
 		{"dhcp4", "reservation-update", `{"reservation":{` + subnet + `,"hw-address":"02:67:00:00:00:77","hostname":"x"}}`, 3, "Host not updated (not found).", ""},
 		{"dhcp4", "reservation-get-by-address", `{"ip-address":"10.67.0.102"}`, 0, "1 IPv4 host(s) found.", "door"},
 		{"dhcp4", "reservation-get-by-id", `{"identifier-type":"hw-address","identifier":"02:67:00:00:00:02"}`, 0, "1 IPv4 host(s) found.", "door"},
@@ -83,7 +83,7 @@ func TestReservations(t *testing.T) {
 	}
 }
 
-// A reservation of several devices is one host for each of them, and goes with its address only.
+// A reservation for several devices appears as one host per device, and can be deleted only by its address.
 func TestReservations_OfSeveralDevices(t *testing.T) {
 	n := serve(t)
 	_, err := adminv1.NewReservationServiceClient(n.root).CreateReservation(t.Context(),
@@ -107,7 +107,7 @@ func TestReservations_OfSeveralDevices(t *testing.T) {
 	}
 }
 
-// What a reservation has for itself alone goes into the configuration, and is told as it was said.
+// A reservation's own settings are stored in the configuration, and are returned as they were given.
 func TestReservations_SettingsOfTheirOwn(t *testing.T) {
 	n := serve(t)
 	const subnet = `"subnet-id":172195840`

@@ -14,12 +14,12 @@ import (
 	"port67/storage/lease"
 )
 
-// active is an active query of the agent at 10.67.0.1.
+// active returns an active query from the agent at 10.67.0.1.
 func active(change ...func(*dhcp4.Query)) *Active {
 	return NewActive(ask(dhcp4.ActiveLeaseQuery, change...), ip("10.67.0.1"), ip("10.67.0.2"))
 }
 
-// next is what one call of Next tells, a line a message. It demands that the query goes on.
+// next returns the messages of one call of Next, one per line. It fails the test if the query ends.
 func (w *world) next(a *Active, changed ...string) (told []string) {
 	w.t.Helper()
 	told, more, why := w.step(a, changed...)
@@ -55,11 +55,11 @@ func (w *world) want(what string, got []string, want ...string) {
 
 func (w *world) base() string { return fmt.Sprintf(" 152=%08x", wall+int64(w.now-lease.Genesis)) }
 
-// RFC 7724: without query-start-time only what changes from now on is told, in full.
+// RFC 7724: without query-start-time, only new changes are reported, each in full.
 func TestActive_TellsChanges(t *testing.T) {
 	w := newWorld(t)
 	relay := sub(1, "port 7") + sub(2, "modem")
-	w.bind(client(9, "", ""), "10.67.0.109") // Before: not told.
+	w.bind(client(9, "", ""), "10.67.0.109") // Before the query, so not reported.
 	a := active()
 	w.want("to begin with", w.next(a), `STATUS`+sid+` 151="\x06"`+w.base())
 	w.want("nothing", w.next(a))
@@ -94,29 +94,30 @@ func TestActive_ListIsHonoured(t *testing.T) {
 	w.want("bound", w.next(a, "10.67.0.100"), "ACTIVE 10.67.0.100 hw=1:1"+w.base()+" 156=02 3=0a430001")
 }
 
-// A connection on which nothing changes is shown to live every minute, and no more often.
+// An idle connection gets a keep-alive message every minute, and no more often.
 func TestActive_ConnectionActive(t *testing.T) {
 	w := newWorld(t)
 	a := active()
 	w.next(a)
-	w.pass(quietUsual - 1)
+	w.pass(keepAliveSeconds - 1)
 	w.want("a second too early", w.next(a))
 	w.pass(1)
 	w.want("in time", w.next(a), `STATUS 151="\x06"`+w.base())
 	w.want("at once again", w.next(a))
-	w.pass(quietUsual - 1)
+	w.pass(keepAliveSeconds - 1)
 	w.bind(client(1, "", ""), "10.67.0.100")
 	w.next(a, "10.67.0.100")
 	w.pass(1)
 	w.want("after an update", w.next(a))
 }
 
-// What changed since query-start-time comes first, as it is now, with what nothing is known of any more.
+// The changes since query-start-time come first, in their current state, including addresses whose leases
+// have been deleted.
 func TestActive_LQ_012_CatchesUp(t *testing.T) {
 	w := newWorld(t)
 	w.bind(client(1, "", ""), "10.67.0.100")
 	w.bind(client(2, "", ""), "10.67.0.101")
-	w.bind(client(3, "", ""), "10.67.0.102") // All these before the moment asked for.
+	w.bind(client(3, "", ""), "10.67.0.102") // All of these precede the requested time.
 	w.pass(1000)
 	since := with(154, second(wall+1000+slack))
 	w.must(storage.Release{Addr: ip("10.67.0.101"), Key: client(2, "", "").Key})
@@ -145,7 +146,7 @@ func TestActive_LQ_012_CatchesUp(t *testing.T) {
 	a = active(listing(156), since)
 	a.Recall(forgotten[:1], false)
 	w.want("too old", w.next(a), `STATUS`+sid+` 151="\x05not all changes since query-start-time are known: `+
-		`a bulk leasequery tells all leases"`+w.base())
+		`use a bulk leasequery to get all leases"`+w.base())
 	w.want("RFC 7724 §7.4.1: from then on changes only", w.next(a, "10.67.0.100"), one)
 }
 
@@ -178,21 +179,21 @@ func TestActive_Ends(t *testing.T) {
 	}{
 		{"LQ-002 not allowed", nil, func(w *world, _ *Active) {
 			w.must(storage.SetConfig{Expected: 1, Config: nobody(*w.view().Config().Config)})
-		}, `STATUS 151="\x04leasequery.requesters does not name this requester"`, outcome.LeaseQueryNotAllowed},
+		}, `STATUS 151="\x04this requester is not listed in leasequery.requesters"`, outcome.LeaseQueryNotAllowed},
 		{"LQ-011 out of touch", nil, func(w *world, _ *Active) { w.fresh = false },
-			`STATUS 151="\x02this node cannot go on: ask another"`, outcome.OutOfTouch},
+			`STATUS 151="\x02this node cannot continue: query another node"`, outcome.OutOfTouch},
 		{"the node stops", nil, func(_ *world, a *Active) { a.Abort() },
-			`STATUS 151="\x02this node cannot go on: ask another"`, outcome.OutOfTouch},
+			`STATUS 151="\x02this node cannot continue: query another node"`, outcome.OutOfTouch},
 		{"too slow", nil, func(_ *world, a *Active) { a.Behind() },
-			`STATUS 151="\x02updates were missed: ask again, with query-start-time"`, outcome.OutOfTouch},
+			`STATUS 151="\x02updates were missed: repeat the query with query-start-time"`, outcome.OutOfTouch},
 		{"a key", byMAC(1), nil,
-			`STATUS` + sid + ` 151="\x03an active query is about all leases: leave the key out"`, outcome.LeaseQueryUnclear},
+			`STATUS` + sid + ` 151="\x03an active query covers all leases: omit the key"`, outcome.LeaseQueryUnclear},
 		{"an address", byAddr("10.67.0.100"), nil,
 			`STATUS` + sid + ` 151="\x03ciaddr, yiaddr and siaddr must be zero"`, outcome.LeaseQueryUnclear},
 		{"an end", with(155, second(wall)), nil,
-			`STATUS` + sid + ` 151="\x03an active query has no end: leave query-end-time out"`, outcome.LeaseQueryUnclear},
+			`STATUS` + sid + ` 151="\x03an active query has no end: omit query-end-time"`, outcome.LeaseQueryUnclear},
 		{"a moment of two octets", with(154, "ab"), nil,
-			`STATUS` + sid + ` 151="\x03query-start-time and query-end-time have four octets"`, outcome.LeaseQueryUnclear},
+			`STATUS` + sid + ` 151="\x03query-start-time and query-end-time must have four octets"`, outcome.LeaseQueryUnclear},
 	} {
 		w := newWorld(t)
 		var change []func(*dhcp4.Query)
@@ -213,20 +214,20 @@ func TestActive_Ends(t *testing.T) {
 	w, second := newWorld(t), active()
 	second.Second()
 	got, more, _ := w.step(second)
-	if want := `STATUS` + sid + ` 151="\x04one active query a connection: this one has its own already"` + w.base(); more || got[0] != want {
+	if want := `STATUS` + sid + ` 151="\x04this connection already has an active query, and only one is allowed"` + w.base(); more || got[0] != want {
 		t.Errorf("a second query: %v, want %s", got, want)
 	}
 }
 
-// A DHCPTLS is refused, and the connection goes on as it is (RFC 7724).
+// A DHCPTLS is refused, and the connection continues without TLS (RFC 7724).
 func TestBulk_TLSIsRefused(t *testing.T) {
 	got, why := newWorld(t).bulk(ask(dhcp4.TLS))
-	if want := `TLS` + sid + ` 151="\bTLS is off, or came too late, or twice"`; len(got) != 1 || got[0] != want || why != outcome.LeaseQueryUnclear {
+	if want := `TLS` + sid + ` 151="\bTLS is off, or DHCPTLS was not the first message of the connection"`; len(got) != 1 || got[0] != want || why != outcome.LeaseQueryUnclear {
 		t.Errorf("%v, why %d, want %s", got, why, want)
 	}
 }
 
-// What the configuration says of TLS decides about DHCPTLS, and about queries without.
+// leasequery.tls determines the answer to DHCPTLS and to queries without TLS.
 func TestTLS(t *testing.T) {
 	for mode, want := range map[config.LeaseQueryTLS]struct{ begins, plain bool }{
 		"": {false, true}, "off": {false, true}, "allow": {true, true}, "require": {true, false},
@@ -256,7 +257,7 @@ func TestTLS(t *testing.T) {
 	b, a := NewBulk(ask(dhcp4.BulkLeaseQuery), ip("10.67.0.1"), ip("10.67.0.2")), active()
 	b.Plain()
 	a.Plain()
-	want := sid + ` 151="\x04leasequery.tls is require: send DHCPTLS first"`
+	want := sid + ` 151="\x04leasequery.tls is set to require: send DHCPTLS first"`
 	page, more, why := b.Next(w.view(), w.moment())
 	if len(page) != 1 || describe(&page[0]) != "DONE"+want || more || why != outcome.LeaseQueryNotAllowed {
 		t.Errorf("bulk: %v, %t, %d, want %s", page, more, why, want)
@@ -266,7 +267,7 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// The clock ends bookings and graces without an entry of the log.
+// Bookings and grace periods end with time, without a log entry.
 func TestLapsed(t *testing.T) {
 	w := newWorld(t)
 	w.bind(client(1, "", ""), "10.67.0.100")

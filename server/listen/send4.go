@@ -15,44 +15,45 @@ import (
 	"port67/server/answering"
 )
 
-// limitedBroadcast is every host on the link (RFC 919 §7).
+// limitedBroadcast returns the address of all hosts on the link (RFC 919 §7).
 func limitedBroadcast() netip.Addr { return netip.AddrFrom4([4]byte{255, 255, 255, 255}) }
 
-// roomWait is how long a reply waits for room in the socket's buffer, behind those that wait already. An
-// interface that does not send for so long is stuck, and the client will have asked again.
+// roomWait is the maximum time that a reply waits for space in the send buffer, including the wait behind
+// other replies. An interface that sends nothing for that long is stuck, and the client will retransmit.
 const roomWait = 100 * time.Millisecond
 
 var (
-	// errNoLink means that the interface by which a reply must leave is gone.
+	// errNoLink means that the outgoing interface of a reply has disappeared.
 	errNoLink = errors.New("interface is gone")
-	// errNoRoom means that replies are not sent as fast as they come, or not at all.
-	errNoRoom = fmt.Errorf("no room in the send buffer for %v: an interface does not send", roomWait)
+	// errNoRoom means that replies are produced faster than the interface sends them, or that it sends
+	// nothing.
+	errNoRoom = fmt.Errorf("the send buffer has been full for %v: an interface is not sending", roomWait)
 )
 
-// outlet is a socket that many goroutines send by. None of them waits longer than roomWait, and who finds
-// room does not wait behind who found none. That is why the first attempt is made by Control: Write would
-// queue it behind a waiting one, for which a deadline does not help.
-type outlet struct {
+// sendSocket is a socket on which many goroutines send. No sender waits longer than roomWait, and a sender
+// that finds buffer space does not wait behind one that found none. Therefore the first attempt uses Control:
+// Write would queue it behind a waiting sender, regardless of any deadline.
+type sendSocket struct {
 	conn     syscall.RawConn
-	deadline func(time.Time) error // sets that of Write
-	turn     chan struct{}         // holds one: who waits for room at the socket
+	deadline func(time.Time) error // sets the write deadline
+	turn     chan struct{}         // capacity 1; held by the sender that waits on the socket
 }
 
-// newOutlet makes an outlet of a socket that does not block.
-func newOutlet(s interface {
+// newSendSocket wraps a non-blocking socket in an sendSocket.
+func newSendSocket(s interface {
 	syscall.Conn
 	SetWriteDeadline(time.Time) error
-}) (*outlet, error) {
+}) (*sendSocket, error) {
 	conn, err := s.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
-	return &outlet{conn: conn, deadline: s.SetWriteDeadline, turn: make(chan struct{}, 1)}, nil
+	return &sendSocket{conn: conn, deadline: s.SetWriteDeadline, turn: make(chan struct{}, 1)}, nil
 }
 
-// send calls try, which sends by fd, until it returns something else than EAGAIN. It returns errNoRoom after
-// roomWait, ctx.Err() if ctx ends before try could be called again, or what try returned.
-func (o *outlet) send(ctx context.Context, try func(fd int) error) error {
+// send calls try, which sends on fd, until it returns something other than EAGAIN, and returns that result.
+// It returns errNoRoom after roomWait, or ctx.Err() if ctx ends before the next attempt.
+func (o *sendSocket) send(ctx context.Context, try func(fd int) error) error {
 	var sent error
 	if err := o.conn.Control(func(fd uintptr) { sent = try(int(fd)) }); err != nil {
 		return err
@@ -87,12 +88,12 @@ func (o *outlet) send(ctx context.Context, try func(fd int) error) error {
 	return sent
 }
 
-// Send4 sends payload to its destination. It waits at most for room in the socket's buffer, and not for long.
+// Send4 sends payload to its destination. It blocks only briefly, if the send buffer is full.
 //
-// A reply to a client that has no address yet leaves as a frame by the interface on which the client was
-// heard, never by the routing table (V4-030). Where no frame can be sent (no CAP_NET_RAW, not Ethernet) or
-// the reply is larger than the interface takes in one piece, it is broadcast through the UDP socket instead,
-// which RFC 2131 §4.1 allows, and the kernel fragments it.
+// A reply to a client that has no address yet is sent as a frame on the interface on which the request
+// arrived, never through the routing table (V4-030). If no frame can be sent (no CAP_NET_RAW, or not
+// Ethernet) or the reply exceeds the MTU, it is broadcast through the UDP socket instead, as RFC 2131 §4.1
+// allows, and the kernel fragments it.
 func (l *Listener) Send4(ctx context.Context, payload []byte, to answering.Dest) error {
 	shown := l.showSent(payload, &to)
 	err := l.send4(ctx, payload, to)
@@ -108,12 +109,12 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 	if to.Kind == answering.DestRouted {
 		return l.sendUDP(ctx, t, payload, to)
 	}
-	// Every host on the link, and never the broadcast address of a subnet: a client that has no address yet
-	// would not take that for its own (V4-023).
+	// Use the limited broadcast address, because a client without an address would not accept a subnet's
+	// broadcast address (V4-023).
 	everyone := limitedBroadcast()
 	out, ok := t.byIndex[to.IfIndex]
 	if !ok {
-		return trouble(fmt.Sprintf("reply by interface %d", to.IfIndex), errNoLink)
+		return wrapError(fmt.Sprintf("reply on interface %d", to.IfIndex), errNoLink)
 	}
 	if to.Kind == answering.DestBroadcast {
 		to.Addr, to.HW = everyone, [6]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
@@ -125,14 +126,14 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 	return l.sendUDP(ctx, t, payload, to)
 }
 
-// sendUDP sends by the routing table. The checksum is ours: the kernel leaves it to the interface, and
-// between machines on one host nobody makes it then (design/sockets.md#udp-checksums). Where the kernel
-// chooses the source, which the checksum covers, there is none. Without the right to raw sockets the reply
-// leaves by the socket on which requests come in, without a checksum, too.
+// sendUDP sends through the routing table. It computes the checksum itself, because the kernel leaves that to
+// the interface, and between virtual machines on one host no interface does it
+// (design/sockets.md#udp-checksums). The checksum covers the source address, so it is omitted if the kernel
+// chooses the source. Without CAP_NET_RAW the reply is sent on the request socket, also without a checksum.
 func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to answering.Dest) error {
 	at := netip.AddrPortFrom(to.Addr, to.Port)
 	if !to.Addr.Is4() {
-		return trouble("reply to "+at.String(), unix.EAFNOSUPPORT)
+		return wrapError("reply to "+at.String(), unix.EAFNOSUPPORT)
 	}
 	info, dst := unix.Inet4Pktinfo{Ifindex: int32(to.IfIndex)}, unix.SockaddrInet4{Addr: to.Addr.As4()}
 	if !t.local[to.Source] {
@@ -140,7 +141,7 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to ans
 	}
 	info.Spec_dst = to.Source.As4()
 	control, out := unix.PktInfo4(&info), l.connOut
-	if l.summed == nil {
+	if l.rawIP == nil {
 		dst.Port = int(to.Port)
 	} else {
 		buf := l.frames.Get().(*[]byte)
@@ -148,53 +149,53 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to ans
 		*buf = appendIPv4((*buf)[:0], to.Source, to.Addr, 0, udpLen+len(payload))
 		*buf = appendUDP(*buf, netip.AddrPortFrom(to.Source, l.opt.Port), at, payload)
 		if to.Source.IsUnspecified() {
-			(*buf)[ipLen+6], (*buf)[ipLen+7] = 0, 0 // none (RFC 768)
+			(*buf)[ipLen+6], (*buf)[ipLen+7] = 0, 0 // no checksum (RFC 768)
 		}
-		out, payload = l.summedOut, *buf
+		out, payload = l.rawIPOut, *buf
 	}
 	err := out.send(ctx, func(fd int) error { return unix.Sendmsg(fd, payload, control, &dst, 0) })
-	if l.summed != nil && errors.Is(err, unix.EMSGSIZE) {
+	if l.rawIP != nil && errors.Is(err, unix.EMSGSIZE) {
 		err = sendFragments(payload[ipLen:], control, &dst)
 	}
 	if err != nil {
-		return trouble("reply to "+at.String(), err)
+		return wrapError("reply to "+at.String(), err)
 	}
 	return nil
 }
 
-// openSummed opens the socket for datagrams whose headers we make. The kernel finds the way, and fills in the
-// source and the identification. It is fast because exchanges can send by it at the same time: where the
-// kernel makes the IP header, one waits for the other, and a reply costs twice as much under load.
-func openSummed() (*os.File, *outlet, error) {
+// openRawIP opens the raw socket for datagrams whose headers we build. The kernel routes them and fills in
+// the source and the identification. Exchanges can send on this socket concurrently. If the kernel built the
+// IP header, senders would be serialized, and a reply would cost twice as much under load.
+func openRawIP() (*os.File, *sendSocket, error) {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.IPPROTO_RAW)
 	if err != nil {
-		return nil, nil, trouble("raw socket", err)
+		return nil, nil, wrapError("raw socket", err)
 	}
 	f := os.NewFile(uintptr(fd), "raw")
 	err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BROADCAST, 1)
-	o, refused := newOutlet(f)
+	o, refused := newSendSocket(f)
 	if err = errors.Join(err, refused); err != nil {
 		_ = f.Close()
-		return nil, nil, trouble("raw socket", err)
+		return nil, nil, wrapError("raw socket", err)
 	}
 	return f, o, nil
 }
 
-// sendFragments sends a UDP datagram that is larger than the interface takes in one piece, as seldom happens:
-// by a socket that has the kernel make the IP header, and fragments.
+// sendFragments sends a UDP datagram that exceeds the MTU, which is rare. It uses a temporary socket on which
+// the kernel builds the IP header and fragments the datagram.
 func sendFragments(datagram, control []byte, to *unix.SockaddrInet4) error {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_UDP)
 	if err != nil {
-		return trouble("raw socket", err)
+		return wrapError("raw socket", err)
 	}
 	defer unix.Close(fd)
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BROADCAST, 1); err != nil {
-		return trouble("raw socket", err)
+		return wrapError("raw socket", err)
 	}
 	return unix.Sendmsg(fd, datagram, control, to, 0)
 }
 
-// sendFrame sends payload as a frame by out.
+// sendFrame sends payload as a frame on the interface out.
 func (l *Listener) sendFrame(ctx context.Context, t *table, out *link, payload []byte, to answering.Dest,
 ) error {
 	f := frame{
@@ -210,13 +211,13 @@ func (l *Listener) sendFrame(ctx context.Context, t *table, out *link, payload [
 	copy(at.Addr[:], to.HW[:])
 
 	if err := l.rawOut.send(ctx, func(fd int) error { return unix.Sendto(fd, *buf, 0, &at) }); err != nil {
-		return trouble(fmt.Sprintf("reply to %v by %s", to.Addr, out.name), err)
+		return wrapError(fmt.Sprintf("reply to %v on %s", to.Addr, out.name), err)
 	}
 	return nil
 }
 
-// source returns the IP source of a frame: what the reply names as its server identifier, or else an address
-// of the interface, or of the machine, or none.
+// source returns the IP source address of a frame. In order of preference, that is the reply's server
+// identifier, an address of the interface, another address of the machine, or 0.0.0.0.
 func source(t *table, out *link, wished netip.Addr) netip.Addr {
 	if wished.Is4() && !wished.IsUnspecified() {
 		return wished
@@ -230,7 +231,7 @@ func source(t *table, out *link, wished netip.Addr) netip.Addr {
 	return netip.IPv4Unspecified()
 }
 
-// networkOrder returns v with its octets in the order of the network on any machine.
+// networkOrder converts v from host to network byte order.
 func networkOrder(v uint16) uint16 {
 	return binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, v))
 }

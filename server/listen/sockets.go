@@ -12,72 +12,71 @@ import (
 	"time"
 )
 
-// socket is a socket on which requests come in.
+// socket is a socket that receives requests.
 type socket struct {
-	place
+	binding
 	name      string // of the interface
 	conn      *net.UDPConn
-	overflows uint32       // as the kernel last told; only its reader uses it
-	joined    map[int]bool // interfaces on which it hears the groups of IPv6
+	overflows uint32       // the kernel's last drop count; only the socket's reader uses it
+	joined    map[int]bool // interfaces on which the socket has joined the IPv6 multicast groups
 }
 
-// place is what a socket for requests is bound to.
-type place struct {
-	index int // of the only interface that it hears; 0: all
-	// addr is the only address at which it hears. Invalid: all of IPv4, and broadcasts; ::, all of IPv6, and
-	// groups.
+// binding is the interface and address to which a request socket is bound.
+type binding struct {
+	index int // interface index; 0 means all interfaces
+	// addr is the bound address. The invalid address means all IPv4 addresses and broadcasts, and :: means
+	// all IPv6 addresses and multicast groups.
 	addr netip.Addr
 }
 
-// sockets are those on which requests come in. A node that names interfaces has one for each, bound to it:
-// then another DHCP server can have the port on other interfaces of this machine, as those of virtual
-// networks do (design/sockets.md#sharing-port-67). Otherwise there is one for all.
+// sockets is the set of request sockets. If the node file names interfaces, each interface gets its own bound
+// socket, so that another DHCP server, for example that of a virtual network, can use the port on other
+// interfaces (design/sockets.md#sharing-port-67). Otherwise one socket serves all interfaces.
 type sockets struct {
 	mu       sync.Mutex
-	apart    bool     // one for each interface
-	on6      bool     // IPv6 is to be heard
-	served6  []string // interfaces on which it is, by name
-	mute6    bool     // it is to be heard, and no interface has an address of it
-	open     map[place]*socket
-	unserved map[string]string // interfaces that are to be served, and why they are not
-	read     func(*socket)     // begins to read; nil while the listener does not run
+	apart    bool     // one socket per interface
+	on6      bool     // DHCPv6 is wanted
+	served6  []string // names of the interfaces on which DHCPv6 is served
+	mute6    bool     // DHCPv6 is wanted, but no interface has an IPv6 address
+	open     map[binding]*socket
+	unserved map[string]string // wanted interfaces that are not served, with the reason
+	read     func(*socket)     // starts a reader; nil while the listener is not running
 }
 
-// Unserved returns the interfaces that were named and on which nobody is heard, with the reason.
+// Unserved returns the configured interfaces that are not served, each with the reason.
 func (l *Listener) Unserved() map[string]string {
 	l.sockets.mu.Lock()
 	defer l.sockets.mu.Unlock()
-	return l.sockets.unserved // Never changed, but replaced.
+	return l.sockets.unserved // The map is replaced, never modified.
 }
 
-// openSockets opens the sockets for requests. Replies that the routing table sends must leave by a socket
-// that is bound to no interface: without the right to have such a one beside those for requests, these
-// cannot be apart.
+// openSockets opens the request sockets. Routed replies need a socket that is not bound to an interface.
+// Without CAP_NET_RAW that has to be the request socket, so per-interface sockets are not possible.
 func (l *Listener) openSockets() error {
-	l.sockets.open = make(map[place]*socket)
+	l.sockets.open = make(map[binding]*socket)
 	l.sockets.on6 = l.opt.Serve6 != nil && l.opt.Wanted6 == nil
-	l.sockets.apart = len(l.opt.Interfaces) > 0 && l.summed != nil
+	l.sockets.apart = len(l.opt.Interfaces) > 0 && l.rawIP != nil
 	if !l.sockets.apart && len(l.opt.Interfaces) > 0 {
-		l.opt.Log.Info("port 67 is taken on all interfaces: another DHCP server can have it on others if port67d " +
-			"has CAP_NET_RAW")
+		l.opt.Log.Info("port67d uses port 67 on all interfaces: give it CAP_NET_RAW so that another DHCP " +
+			"server can use the port on other interfaces")
 	}
 	if err := l.updateSockets(); err != nil || l.sockets.apart {
 		return err
 	}
 	var err error
-	if l.connOut, err = newOutlet(l.sockets.open[place{}].conn); err != nil {
-		return trouble("UDP socket", err)
+	if l.connOut, err = newSendSocket(l.sockets.open[binding{}].conn); err != nil {
+		return wrapError("UDP socket", err)
 	}
 	if len(l.links.now().servedNames()) == 0 && len(l.opt.Interfaces) == 0 {
-		l.opt.Log.Warn("no interface is up with an IPv4 address, and no client is served",
+		l.opt.Log.Warn("no interface is up with an IPv4 address, so no client is served",
 			"remedy", "configure an address; port67d then serves the interface")
 	}
 	return nil
 }
 
-// updateSockets opens and closes sockets as interfaces come and go: those that were named are heard as soon
-// as they are there. It returns an error if nothing can be heard although there is an interface; one that is
-// missing is waited for.
+// updateSockets opens and closes sockets as interfaces come and go, so that a configured interface is served
+// as soon as it exists. It returns an error if an interface exists but no socket could be opened. A missing
+// interface is not an error.
 func (l *Listener) updateSockets() error {
 	e := &l.sockets
 	e.mu.Lock()
@@ -86,57 +85,58 @@ func (l *Listener) updateSockets() error {
 	unserved := make(map[string]string)
 	var errs []error
 	for at, old := range e.open {
-		if !t.hearsAt(at) || at.addr.Is6() && !e.on6 {
-			_ = old.conn.Close() // Its reader ends.
+		if !t.needsSocket(at) || at.addr.Is6() && !e.on6 {
+			_ = old.conn.Close() // This stops its reader.
 			delete(e.open, at)
 		}
 	}
-	if !e.apart && e.open[place{}] == nil {
+	if !e.apart && e.open[binding{}] == nil {
 		errs = append(errs, l.listenOn(&socket{}))
 	}
 	for _, name := range l.opt.Interfaces {
 		on := t.named(name)
 		switch {
 		case on == nil:
-			unserved[name] = "it is not there; it is served when it comes"
+			unserved[name] = "the interface does not exist; it will be served when it appears"
 			continue
-		case e.apart && e.open[place{index: on.index}] == nil:
-			if err := l.listenOn(&socket{place: place{index: on.index}, name: name}); err != nil {
+		case e.apart && e.open[binding{index: on.index}] == nil:
+			if err := l.listenOn(&socket{binding: binding{index: on.index}, name: name}); err != nil {
 				unserved[name] = err.Error()
 				errs = append(errs, err)
 				continue
 			}
 		}
 		l.listenAt(on)
-		if why := t.whyUnheard(on); why != "" {
+		if why := t.whyUnserved(on); why != "" {
 			unserved[name] = why
 		}
 	}
 	heard := len(e.open) > 0
 	l.updateSockets6(t, unserved)
-	l.tellUnserved(unserved)
+	l.logUnserved(unserved)
 	if heard {
 		return nil
 	}
 	return errors.Join(errs...)
 }
 
-// listenAt has a socket of its own for each address at which on is asked. The kernel gives what is sent to
-// an address to a socket that shares its port in groups (SO_REUSEPORT) and is bound to nothing, rather than
-// to one that is bound to the interface: renewals would go to the dnsmasq of another network.
+// listenAt opens a separate socket for each address that receives requests on the interface. For unicasts,
+// the kernel prefers an unbound socket with SO_REUSEPORT to a socket that is bound only to the interface, so
+// renewals would otherwise go to the dnsmasq of another network.
 func (l *Listener) listenAt(on *link) {
 	if !l.sockets.apart {
 		return
 	}
-	for _, a := range on.hears() {
-		if at := (place{on.index, a}); l.sockets.open[at] == nil {
-			_ = l.listenOn(&socket{place: at, name: on.name}) // The socket of the interface hears it, too.
+	for _, a := range on.listenAddresses() {
+		if at := (binding{on.index, a}); l.sockets.open[at] == nil {
+			_ = l.listenOn(&socket{binding: at, name: on.name}) // The interface socket is the fallback.
 		}
 	}
 }
 
-// hears returns the addresses of this machine at which l may be asked: its own, and those on no link.
-func (l *link) hears() []netip.Addr {
+// listenAddresses returns the local addresses that receive requests on l: its own and the additional loopback
+// addresses.
+func (l *link) listenAddresses() []netip.Addr {
 	out := slices.Clone(l.loopbacks)
 	for _, p := range l.prefixes {
 		if !p.Addr().IsLoopback() {
@@ -146,8 +146,8 @@ func (l *link) hears() []netip.Addr {
 	return out
 }
 
-// hearsAt says whether a socket at that place is still of use.
-func (t *table) hearsAt(at place) bool {
+// needsSocket reports whether a socket with the given binding is still needed.
+func (t *table) needsSocket(at binding) bool {
 	on := t.byIndex[at.index]
 	switch {
 	case at.index == 0:
@@ -157,10 +157,10 @@ func (t *table) hearsAt(at place) bool {
 	case at.addr.Is6():
 		return on.served6 && (at.addr.IsUnspecified() || on.has(at.addr))
 	}
-	return on.served && (!at.addr.IsValid() || slices.Contains(on.hears(), at.addr))
+	return on.served && (!at.addr.IsValid() || slices.Contains(on.listenAddresses(), at.addr))
 }
 
-// listenOn opens the socket of new, and has it read if the listener runs.
+// listenOn opens the socket that new describes, and starts its reader if the listener is running.
 func (l *Listener) listenOn(new *socket) (err error) {
 	port, addr := l.portFor(new.addr), new.addr
 	if !addr.IsValid() {
@@ -170,23 +170,23 @@ func (l *Listener) listenOn(new *socket) (err error) {
 		return err
 	}
 	l.checkBuffer(new.conn)
-	l.sockets.open[new.place] = new
+	l.sockets.open[new.binding] = new
 	if l.sockets.read != nil {
 		l.sockets.read(new)
 	}
 	return nil
 }
 
-// tellUnserved logs what is different about the interfaces on which nobody is heard.
-func (l *Listener) tellUnserved(unserved map[string]string) {
+// logUnserved stores the set of unserved interfaces and logs the changes.
+func (l *Listener) logUnserved(unserved map[string]string) {
 	before := l.sockets.unserved
 	l.sockets.unserved = unserved
 	for _, name := range slices.Sorted(maps.Keys(unserved)) {
 		if before[name] != unserved[name] {
 			l.opt.Log.Warn("clients of an interface are not served by this node", "interface", name,
 				"reason", unserved[name],
-				"remedy", "remove the reason, and port67d serves it; or remove the interface from interfaces in the "+
-					"node file")
+				"remedy", "fix the cause, and port67d will serve the interface; or remove it from "+
+					"interfaces in the node file")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
@@ -205,21 +205,20 @@ func (t *table) named(name string) *link {
 	return t.sorted[i]
 }
 
-// whyUnheard returns why nothing is heard by an interface that is there.
-func (t *table) whyUnheard(on *link) string {
+// whyUnserved returns the reason why an existing interface receives no requests, or "".
+func (t *table) whyUnserved(on *link) string {
 	if !on.up {
-		return "it is down: ip link set " + on.name + " up"
+		return "the interface is down: ip link set " + on.name + " up"
 	}
 	above := t.byIndex[on.above]
 	if above == nil || above.kind != "bridge" && above.kind != "bond" && above.kind != "team" {
 		return ""
 	}
-	return fmt.Sprintf("it is a port of the %s %s, which has all that comes in: name %s instead", above.kind,
-		above.name, above.name)
+	return fmt.Sprintf("the interface is a port of the %s %s, which receives all its traffic: name "+
+		"%s instead", above.kind, above.name, above.name)
 }
 
-// hear reads requests until ctx ends, or until that is not possible any more. It returns when all readers
-// have.
+// hear reads requests until ctx ends or reading fails permanently. It returns after all readers have stopped.
 func (l *Listener) hear(ctx context.Context) error {
 	e := &l.sockets
 	var readers sync.WaitGroup
@@ -229,7 +228,7 @@ func (l *Listener) hear(ctx context.Context) error {
 			err := l.read(ctx, one)
 			switch {
 			case err == nil:
-			case one.place == (place{}):
+			case one.binding == (binding{}):
 				failed <- err
 			default:
 				l.lose(one, err)
@@ -257,22 +256,22 @@ func (l *Listener) hear(ctx context.Context) error {
 	return err
 }
 
-// lose gives up a socket that yields nothing but errors. Another is opened when the interfaces are looked
-// at next.
+// lose closes a socket on which every read fails. The next refresh of the interfaces opens a new socket.
 func (l *Listener) lose(one *socket, why error) {
 	l.sockets.mu.Lock()
 	defer l.sockets.mu.Unlock()
 	_ = one.conn.Close()
-	if l.sockets.open[one.place] != one {
+	if l.sockets.open[one.binding] != one {
 		return // It was closed because its interface is gone.
 	}
-	delete(l.sockets.open, one.place)
+	delete(l.sockets.open, one.binding)
 	name := one.name
 	if name == "" {
 		name = "all"
 	}
 	l.perMinute.Warn("socket for requests lost; clients get no answer until port67d has opened a new one",
-		"port", l.portFor(one.addr), "interface", name, "error", why, "remedy", "restart port67d if this lasts")
+		"port", l.portFor(one.addr), "interface", name, "error", why,
+		"remedy", "restart port67d if the problem persists")
 }
 
 func (e *sockets) close() {

@@ -25,17 +25,18 @@ import (
 )
 
 const (
-	// answerMax is how much of an answer is read, and toldMax how much of it is shown.
+	// answerMax is the maximum number of bytes read from an answer, and quotedMax the maximum shown in an
+	// error.
 	answerMax = 4096
-	toldMax   = 200
-	// restMax is how long a receiver may want to be left alone.
-	restMax = time.Hour
-	// skewMax is how much the clocks of a receiver and of this node may differ: libraries for Standard Webhooks
-	// refuse what was signed more than 5 min before or after.
+	quotedMax = 200
+	// retryAfterMax is the maximum delay that a receiver can request.
+	retryAfterMax = time.Hour
+	// skewMax is the clock difference to a receiver above which errors mention the clocks. Libraries for
+	// Standard Webhooks refuse signatures that are more than 5 minutes off.
 	skewMax = 4 * time.Minute
 )
 
-// webhook sends events by the specification Standard Webhooks.
+// webhook sends events according to the Standard Webhooks specification.
 type webhook struct {
 	url  string
 	key  *receiver.Key
@@ -48,25 +49,25 @@ func newWebhook(r *config.Receiver, key *receiver.Key, trust *tls.Config, from O
 		Transport: &http.Transport{
 			Proxy: http.ProxyFromEnvironment, DialContext: dialer().DialContext, TLSClientConfig: trust,
 			TLSHandshakeTimeout: dialMax, MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute,
-			ForceAttemptHTTP2: true, OnProxyConnectResponse: passed,
+			ForceAttemptHTTP2: true, OnProxyConnectResponse: checkProxyResponse,
 		},
-		// What is signed for one server is not sent to another.
+		// Do not send a message that was signed for one server to another.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
-// passed says why a proxy makes no connection to a receiver.
-func passed(_ context.Context, proxy *url.URL, wish *http.Request, resp *http.Response) error {
+// checkProxyResponse returns a Trouble if a proxy refuses to connect to a receiver.
+func checkProxyResponse(_ context.Context, proxy *url.URL, req *http.Request, resp *http.Response) error {
 	if resp.StatusCode == http.StatusOK {
 		return nil
 	}
-	return &Trouble{Text: fmt.Sprintf("the proxy %s makes no connection to %s (%s): allow it there, or name "+
-		"the receiver in NO_PROXY of the service", proxy.Host, wish.Host, resp.Status)}
+	return &Trouble{Text: fmt.Sprintf("the proxy %s does not connect to %s (%s): allow the connection on "+
+		"the proxy, or add the receiver to NO_PROXY of the service", proxy.Host, req.Host, resp.Status)}
 }
 
 func (w *webhook) Close() { w.http.CloseIdleConnections() }
 
-// body returns what is sent, and its ID: that of another body is another one.
+// body returns the request body and its ID, which is derived from the IDs of the events.
 func (w *webhook) body(events []*adminv1.Event, now time.Time) (body []byte, id string) {
 	sum := sha256.New()
 	body = fmt.Appendf(nil, `{"type":"port67.events","timestamp":%q,"text":`, now.UTC().Format(time.RFC3339))
@@ -85,7 +86,7 @@ func (w *webhook) body(events []*adminv1.Event, now time.Time) (body []byte, id 
 	return append(body, `]}}`...), "msg_" + hex.EncodeToString(sum.Sum(nil)[:16])
 }
 
-// signatures signs a message with all secrets, so that the receiver may know the new or the old one.
+// signatures signs a message with all secrets, so that the receiver can use either the new or the old secret.
 func signatures(secrets [][]byte, id, moment string, body []byte) string {
 	var out []string
 	for _, secret := range secrets {
@@ -116,50 +117,51 @@ func (w *webhook) Send(ctx context.Context, events []*adminv1.Event) error {
 	if w.key.Authorization != "" {
 		req.Header.Set("Authorization", w.key.Authorization)
 	}
-	// Without a value it is not sent, but has net/http send again what met the end of an idle connection.
+	// A nil header is not sent, but makes net/http retry a request that hit a closed idle connection.
 	req.Header["Idempotency-Key"] = nil
 	resp, err := w.http.Do(req)
 	if err != nil {
-		w.Close() // By HTTP/2 a connection that a firewall has forgotten would be used again and again.
+		w.Close() // HTTP/2 would keep reusing a connection that a firewall has dropped.
 		return w.explain(err, req.URL.Host)
 	}
 	defer resp.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(resp.Body, answerMax)) // The status has the say.
+	said, _ := io.ReadAll(io.LimitReader(resp.Body, answerMax)) // Only the status decides.
 	return judge(resp, said, req.URL.Host, now)
 }
 
-// explain says why there is no answer from a host, or from the proxy before it.
+// explain returns the Trouble for a request that got no answer from the host or its proxy.
 func (w *webhook) explain(err error, host string) *Trouble {
-	var u *url.Error // It has the whole URL in its text.
+	var u *url.Error // Its text contains the whole URL.
 	if errors.As(err, &u) {
 		err = u.Err
 	}
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "proxyconnect" {
-		t := explain(op.Err, "the proxy before "+host)
+		t := explain(op.Err, "the proxy for "+host)
 		t.Text += " (HTTPS_PROXY of the service)"
 		return t
 	}
 	return explain(err, host)
 }
 
-// judge says what an answer means; nil: the receiver has the events.
+// judge returns the Trouble for a response, or nil if the receiver has accepted the events.
 func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 	if resp.StatusCode/100 == 2 {
 		return nil
 	}
-	t := &Trouble{Text: fmt.Sprintf("%s answers %s", host, resp.Status), After: restWanted(resp, now)}
+	t := &Trouble{Text: fmt.Sprintf("%s answers %s", host, resp.Status), After: retryAfter(resp, now)}
 	if words := strings.Join(strings.Fields(strings.ToValidUTF8(string(said), "")), " "); words != "" {
-		t.Text += ": " + strings.ToValidUTF8(words[:min(len(words), toldMax)], "")
+		t.Text += ": " + strings.ToValidUTF8(words[:min(len(words), quotedMax)], "")
 	}
 	switch code := resp.StatusCode; {
 	case code/100 == 3:
-		t.Text = fmt.Sprintf("%s sends webhooks on to %s: write that address into url, if it is the receiver's",
-			host, resp.Header.Get("Location"))
+		t.Text = fmt.Sprintf("%s redirects webhooks to %s: if that is the receiver's address, write "+
+			"it into url", host, resp.Header.Get("Location"))
 	case code == http.StatusGone:
 		t.Gone = true
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
-		t.Text += ": check its secret, and what it wants as --authorization of dhcpctl receiver key set"
+		t.Text += ": check the receiver's secret, and the value that it expects for --authorization of " +
+			"dhcpctl receiver key set"
 	case code == http.StatusNotFound, code == http.StatusMethodNotAllowed:
 		t.Text += ": check the path in url"
 	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge,
@@ -167,14 +169,15 @@ func judge(resp *http.Response, said []byte, host string, now time.Time) error {
 		t.Refused = true
 	}
 	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil && now.Sub(at).Abs() > skewMax {
-		t.Text += fmt.Sprintf("; its clock shows %s, that of this node %s: set them, for signatures hold for 5 min",
+		t.Text += fmt.Sprintf("; its clock shows %s and the clock of this node %s: synchronise them, "+
+			"because signatures are valid for only 5 minutes",
 			at.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 	}
 	return t
 }
 
-// restWanted reads Retry-After (RFC 9110 §10.2.3): seconds, or a date.
-func restWanted(resp *http.Response, now time.Time) time.Duration {
+// retryAfter parses Retry-After (RFC 9110 §10.2.3), which is a number of seconds or a date.
+func retryAfter(resp *http.Response, now time.Time) time.Duration {
 	text := resp.Header.Get("Retry-After")
 	var rest time.Duration
 	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
@@ -182,5 +185,5 @@ func restWanted(resp *http.Response, now time.Time) time.Duration {
 	} else if at, err := http.ParseTime(text); err == nil {
 		rest = at.Sub(now)
 	}
-	return min(max(rest, 0), restMax)
+	return min(max(rest, 0), retryAfterMax)
 }

@@ -26,12 +26,12 @@ const secret = "a secret of thirty-two octets..."
 // server is a DNS server on this machine.
 type server struct {
 	zone  zonetest.Zone
-	codes map[string]int // the answer to updates of a zone, if it is not the zone's
+	codes map[string]int // forced response codes for updates, by zone
 	mute  bool
 	plain atomic.Bool // answers are not signed
 }
 
-// start returns the Target of a server for example.org, with a key that it knows.
+// start starts a server for example.org, and returns its Target with a key that the server knows.
 func (s *server) start(t *testing.T) Target {
 	t.Helper()
 	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -60,7 +60,7 @@ func (s *server) start(t *testing.T) Target {
 
 func accept(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept }
 
-// ServeDNS answers a message, as far as the server does.
+// ServeDNS implements dns.Handler.
 func (s *server) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	if s.mute {
 		return
@@ -93,7 +93,7 @@ func (s *server) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	_ = w.WriteMsg(out)
 }
 
-// read returns records as they were before they were sent.
+// read converts received records back to dnsupdate.RR.
 func read(all []dns.RR) (out []dnsupdate.RR) {
 	for _, r := range all {
 		var raw dns.RFC3597
@@ -112,7 +112,7 @@ func read(all []dns.RR) (out []dnsupdate.RR) {
 	return out
 }
 
-// add returns the message by which a name comes into the zone.
+// add returns the message that adds a name to the zone.
 func add(name string) dnsupdate.Message {
 	c := dnsupdate.Begin(dnsupdate.Change{
 		Zone: &config.Zone{Name: "example.org", DHCID: true}, Action: dnsupdate.AddForward, Name: name,
@@ -130,7 +130,7 @@ func TestClient_WritesAndAsks(t *testing.T) {
 	if code, err := c.Update(t.Context(), to, add("laptop.example.org")); code != dnsupdate.YXRRSet || err != nil {
 		t.Errorf("the same again: %v, %v, want the server's word that the name is there", code, err)
 	}
-	var many dnsupdate.Message // By TCP: it is too long for a datagram.
+	var many dnsupdate.Message // Too long for a datagram, so it is sent over TCP.
 	for _, name := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
 		many.Join(add(name + ".example.org"))
 	}
@@ -161,7 +161,8 @@ func TestClient_SaysWhatIsWrong(t *testing.T) {
 	unknown, wrong := *to.Key, *to.Key
 	unknown.Name, wrong.Secret = "nobody", []byte("another")
 	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &unknown}, "badkey", "does not know the key nobody")
-	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &wrong}, "badsig", "another secret")
+	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &wrong}, "badsig", "a different secret")
+	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &wrong}, "badsig", "dhcpctl zone key add "+wrong.Name+" < FILE")
 	gss := zone.Key{Name: "ad", Algorithm: AlgorithmGSS}
 	check(t, c, Target{Server: to.Server, Zone: to.Zone, Key: &gss}, "key", "gss-tsig")
 	s.plain.Store(true)
@@ -182,7 +183,7 @@ func TestClient_ASilentServer(t *testing.T) {
 	check(t, New(Options{Wait: time.Millisecond}), s.start(t), "silent", "does not answer")
 }
 
-// A leader that was stopped for a while writes nothing: another one may have written since.
+// A leader that was paused sends nothing, because another leader may have written in the meantime.
 func TestClient_SendsNothingLate(t *testing.T) {
 	var s server
 	to := s.start(t)
@@ -212,5 +213,36 @@ func TestClient_CheckLeavesTheZoneAlone(t *testing.T) {
 	z.Name = "refused"
 	if got := c.Check(context.Background(), &z, to.Key); got[0].Err == nil {
 		t.Error("a zone that cannot be written is fine")
+	}
+}
+
+// The advice for a missing key is a complete command. Servers with host names may need Kerberos.
+func TestNoKey_PrintsTheCompleteCommand(t *testing.T) {
+	server := func(name, addr string) config.ZoneServer {
+		return config.ZoneServer{Name: name, Addr: netip.MustParseAddrPort(addr)}
+	}
+	const tsig = "dhcpctl zone key add ad < FILE"
+	for _, c := range []struct {
+		servers []config.ZoneServer
+		want    string // the end of the message
+	}{
+		{[]config.ZoneServer{server("", "10.67.0.53:53")}, tsig},
+		{
+			[]config.ZoneServer{server("dc1.ad.example.org", "10.67.0.10:53"), server("dc2.ad.example.org", "[2001:db8::11]:53")},
+			"dhcpctl zone key add ad --principal PRINCIPAL --keytab FILE --kdc 10.67.0.10,2001:db8::11",
+		},
+	} {
+		got := NoKey(&config.Zone{Name: "ad.example.org", Key: "ad", Servers: c.servers}).Text
+		if !strings.HasSuffix(got, c.want) || !strings.Contains(got, tsig) {
+			t.Errorf("%v: got %q, want it to contain %q and to end with %q", c.servers, got, tsig, c.want)
+		}
+	}
+}
+
+// A Kerberos key has no secret that the operator could add again.
+func TestRefusal_BadSignatureWithKerberos(t *testing.T) {
+	got := refusal(Target{Key: &zone.Key{Name: "ad", Algorithm: AlgorithmGSS}}, dns.RcodeNotAuth, dns.RcodeBadSig)
+	if got.Result != "badsig" || strings.Contains(got.Text, "dhcpctl") || !strings.Contains(got.Text, "see the log") {
+		t.Errorf("got %s: %q, want badsig and a pointer to the server's log", got.Result, got.Text)
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Trouble is why a server takes no updates of a zone, or none with this key.
+// Trouble is the reason why a server does not accept updates for a zone, at all or with the given key.
 type Trouble struct {
-	Result string // a word for metrics
-	Text   string // for people: the cause, and what to do
+	Result string // a metric label
+	Text   string // for operators: the cause and the remedy
 }
 
-// Refused is the Result if a server does not let the key write a name, or none of the zone.
+// Refused is the Result if a server does not allow the key to write a name, or any name in the zone.
 const Refused = "refused"
 
 // Error returns the Text.
@@ -22,8 +22,8 @@ func trouble(result, format string, args ...any) *Trouble {
 	return &Trouble{Result: result, Text: fmt.Sprintf(format, args...)}
 }
 
-// refusal returns the Trouble that a response code means, and the error in the signature's record (RFC 8945
-// §5.2), which is 0 if there is none.
+// refusal returns the Trouble for a response code and the error field of the TSIG record (RFC 8945 §5.2).
+// signature is 0 if there is no TSIG error.
 func refusal(to Target, code int, signature uint16) *Trouble {
 	server, key := to.Server.Addr.Addr(), "no key"
 	if to.Key != nil {
@@ -31,35 +31,41 @@ func refusal(to Target, code int, signature uint16) *Trouble {
 	}
 	switch signature {
 	case dns.RcodeBadKey:
-		return trouble("badkey", "%s does not know %s: add it there, with the same name and algorithm", server, key)
+		return trouble("badkey", "%s does not know %s: add it on that server, with the same name "+
+			"and algorithm", server, key)
 	case dns.RcodeBadSig:
-		return trouble("badsig", "%s has another secret for %s: add the key again on one side, "+
-			"as dhcpctl zone key add does here", server, key)
+		if to.Key == nil || to.Key.Algorithm == AlgorithmGSS { // There is no shared secret to correct.
+			return trouble("badsig", "%s rejects the signature of an update with %s: the node tries again; "+
+				"if the problem persists, see the log of that server", server, key)
+		}
+		return trouble("badsig", "%s has a different secret for %s: add the key again, on that server or "+
+			"here with dhcpctl zone key add %s < FILE", server, key, to.Key.Name)
 	case dns.RcodeBadTime:
 		return trouble("badtime", "the clocks of %s and of this node differ by more than 5 minutes: "+
 			"synchronise both (chronyc tracking)", server)
 	}
 	switch code {
 	case dns.RcodeRefused:
-		return trouble(Refused, "%s does not let %s change %s: allow it there (BIND: update-policy or "+
-			"allow-update; Knot: an acl with action: update; PowerDNS: allow-dnsupdate-from and TSIG-ALLOW-DNSUPDATE)",
-			server, key, to.Zone)
+		return trouble(Refused, "%s does not let %s change %s: allow updates on that server (BIND: "+
+			"update-policy or allow-update; Knot: an acl with action: update; PowerDNS: "+
+			"allow-dnsupdate-from and TSIG-ALLOW-DNSUPDATE)", server, key, to.Zone)
 	case dns.RcodeNotAuth:
-		return trouble("notauth", "%s has no zone %s: name the zone as that server has it, and the primary "+
-			"server first", server, to.Zone)
+		return trouble("notauth", "%s has no zone %s: use the zone name that is configured on that server, "+
+			"and list the primary server first", server, to.Zone)
 	case dns.RcodeNotZone:
-		return trouble("notzone", "%s says that the names are not in its zone %s: name the zone as that server "+
-			"has it", server, to.Zone)
+		return trouble("notzone", "%s reports that the names are not in its zone %s: use the zone name "+
+			"that is configured on that server", server, to.Zone)
 	case dns.RcodeNotImplemented:
-		return trouble("notimp", "%s takes no dynamic updates of %s: switch them on there, or name another "+
-			"server; if it only does not know DHCID records, as Active Directory, set dhcid: off", server, to.Zone)
+		return trouble("notimp", "%s does not accept dynamic updates for %s: enable them on that server, "+
+			"or use another server; if it only lacks support for DHCID records, as Active Directory does, "+
+			"set dhcid: off", server, to.Zone)
 	case dns.RcodeServerFailure:
-		return trouble("servfail", "%s cannot write %s: its own log says why; often the folder of the zone file "+
-			"is not writable for it", server, to.Zone)
+		return trouble("servfail", "%s cannot write %s: see the log of that server; often it has no write "+
+			"permission for the folder of the zone file", server, to.Zone)
 	case dns.RcodeFormatError:
-		return trouble("formerr", "%s does not understand updates of %s: upgrade it, or set dhcid: off",
-			server, to.Zone)
+		return trouble("formerr", "%s does not understand updates for %s: upgrade that server, or set "+
+			"dhcid: off", server, to.Zone)
 	}
-	return trouble("other", "%s answers updates of %s with %s: its own log says why", server, to.Zone,
+	return trouble("other", "%s answers updates for %s with %s: see the log of that server", server, to.Zone,
 		dns.RcodeToString[code])
 }

@@ -29,7 +29,7 @@ func keytabOf(t *testing.T, entries ...entry) []byte {
 	t.Helper()
 	k := keytab.New()
 	for _, e := range entries {
-		// ktpass writes no times.
+		// ktpass writes no timestamps.
 		err := k.AddEntry(e.principal, "AD.EXAMPLE.ORG", e.password, time.Unix(0, 0), e.version, e.cipher)
 		if err != nil {
 			t.Fatal(err)
@@ -54,15 +54,15 @@ func TestCheck(t *testing.T) {
 	for _, c := range []struct {
 		what   string
 		change func(*zone.Key)
-		want   string // in the error; empty: there is none
+		want   string // part of the error; empty for no error
 	}{
 		{"good", func(*zone.Key) {}, ""},
 		{"another case", func(k *zone.Key) { k.Principal = "Port67@ad.example.org" }, ""},
-		{"no realm", func(k *zone.Key) { k.Principal = "port67" }, "write it as port67@AD.EXAMPLE.ORG"},
-		{"no keytab", func(k *zone.Key) { k.Secret = nil }, "this is no keytab"},
-		{"a text", func(k *zone.Key) { k.Secret = []byte("password") }, "this is no keytab"},
-		{"half a keytab", func(k *zone.Key) { k.Secret = k.Secret[:20] }, "this is no keytab"},
-		{"another account", func(k *zone.Key) { k.Principal = "dhcp@AD.EXAMPLE.ORG" }, "but of port67@AD.EXAMPLE.ORG"},
+		{"no realm", func(k *zone.Key) { k.Principal = "port67" }, "use the form port67@AD.EXAMPLE.ORG"},
+		{"no keytab", func(k *zone.Key) { k.Secret = nil }, "the file is not a keytab"},
+		{"a text", func(k *zone.Key) { k.Secret = []byte("password") }, "the file is not a keytab"},
+		{"half a keytab", func(k *zone.Key) { k.Secret = k.Secret[:20] }, "the file is not a keytab"},
+		{"another account", func(k *zone.Key) { k.Principal = "dhcp@AD.EXAMPLE.ORG" }, "it has keys for port67@AD.EXAMPLE.ORG"},
 		{"only DES", func(k *zone.Key) {
 			k.Secret = keytabOf(t, entry{"port67", "secret", 2, etypeID.DES3_CBC_SHA1_KD})
 		}, "ktpass -crypto AES256-SHA1"},
@@ -77,7 +77,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// A keytab keeps old keys, in any order. The newest of each cipher counts, and the strongest comes first.
+// A keytab contains old keys in any order. The newest key of each cipher is used, strongest cipher first.
 func TestNewAccount_NewestKeys(t *testing.T) {
 	key := adKey(t)
 	aes, rc4 := int32(etypeID.AES256_CTS_HMAC_SHA1_96), int32(etypeID.RC4_HMAC)
@@ -108,7 +108,7 @@ func TestKDCs(t *testing.T) {
 	}
 }
 
-// A dead KDC leaves time for the next, and is not asked again.
+// A dead KDC leaves time for the next KDC, and is not tried again.
 func TestAsk_PassesDeadKDC(t *testing.T) {
 	dead, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A secondary server hears of each change once, and of a zone that it does not have no more for a while.
+// A secondary server is notified once of each change. If it does not have the zone, it gets no notices for a
+// while.
 func TestNotifier(t *testing.T) {
 	conn, err := net.ListenPacket("udp", "127.0.67.3:0")
 	if err != nil {
@@ -47,7 +48,7 @@ func TestNotifier(t *testing.T) {
 		{"a change", 0, []Notice{notice("mine", 2), notice("other", 2)}, 1},
 		{"another one, too soon", 0, []Notice{notice("mine", 3), notice("other", 2)}, 0},
 		{"a second later", time.Second, []Notice{notice("mine", 3), notice("other", 2)}, 1},
-		{"later", notifyRest, []Notice{notice("mine", 3), notice("other", 2)}, 1},
+		{"later", notifyBackoff, []Notice{notice("mine", 3), notice("other", 2)}, 1},
 		{"another node leads", 0, nil, 0},
 		{"this one leads again", 0, []Notice{notice("mine", 3)}, 1},
 	} {
