@@ -7,29 +7,29 @@ import (
 	"strings"
 )
 
-// Def is what is known of an option: its name, the form of its value and where it is defined.
+// Def describes an option: its name, the type of its value, and where it is defined.
 type Def struct {
 	Code uint8
 	Name string
-	// Title is the name in IANA's registry, or what a maker calls it.
+	// Title is the name in IANA's registry, or the vendor's name for the option.
 	Title string
 	Type  Type
-	RFC   string // as in RFC 2132 §3.5; empty for an option of the administrator's own
-	// Example is a value as it stands in a configuration file.
+	RFC   string // such as RFC 2132 §3.5; empty for a user-defined option
+	// Example is a value in the syntax of the configuration file.
 	Example string
 }
 
-// Definitions is the registry together with an administrator's own definitions.
+// Definitions is the registry together with user-defined options.
 type Definitions struct {
 	byCode [256]Def // Code 0 where unknown
 	byName map[string]uint8
 	names  []string // of the registry and the definitions, for suggestions
-	spaces []Space  // the administrator's own first
+	spaces []Space  // user-defined spaces first
 }
 
-// NewDefinitions returns the registry with own definitions and spaces in it. An own option may take the place
-// of one that is not reserved (see Reserved), and an own space that of a standard one. Of two with the same
-// name or code the first is kept.
+// NewDefinitions returns the registry extended by user-defined options and spaces. A user-defined option may
+// replace an option that is not reserved (see Reserved), and a user-defined space may replace a standard
+// space. If two have the same name or code, the first is kept.
 func NewDefinitions(own []Def, spaces []Space) *Definitions {
 	d := &Definitions{byName: make(map[string]uint8)}
 	for _, def := range own {
@@ -71,8 +71,9 @@ func (d *Definitions) addName(def Def) {
 	}
 }
 
-// Reserved says whether a code has one meaning that nobody may change. The others are for private use (RFC
-// 3942 §4), or makers of phones and boot ROMs took them without asking, each for something else.
+// Reserved reports whether a code has a fixed meaning that cannot be redefined. The other codes are for
+// private use (RFC 3942 §4), or vendors of phones and boot ROMs use them without an assignment, each in its
+// own way.
 func Reserved(code uint8) bool {
 	switch {
 	case code >= 224, code >= 128 && code <= 135, code == 150, code == 160, code >= 175 && code <= 177:
@@ -81,13 +82,13 @@ func Reserved(code uint8) bool {
 	return slices.ContainsFunc(standardOptions[:], func(o Def) bool { return o.Code == code })
 }
 
-// Standard returns the registry by ascending code. The caller does not change it.
+// Standard returns the registry sorted by code. The caller must not change it.
 func Standard() []Def { return standardOptions[:] }
 
-// StandardSpaces returns the spaces of sub-options that the registry knows. The caller does not change them.
+// StandardSpaces returns the spaces of sub-options that the registry knows. The caller must not change them.
 func StandardSpaces() []Space { return standardSpaces[:] }
 
-// Known returns the code of the standard option that name names, or is another word for.
+// Known returns the code of the standard option with that name or alias.
 func Known(name string) (code uint8, ok bool) {
 	for _, o := range standardOptions {
 		if o.Name == name {
@@ -102,7 +103,7 @@ func Known(name string) (code uint8, ok bool) {
 	return 0, false
 }
 
-// ByCode returns the definition of an option. One that nobody has defined has no name and is octets.
+// ByCode returns the definition of an option. An undefined option has no name and holds raw octets.
 func (d *Definitions) ByCode(code uint8) Def {
 	if def := d.byCode[code]; def.Code != 0 {
 		return def
@@ -118,11 +119,11 @@ func (d *Definitions) Name(code uint8) string {
 	return strconv.Itoa(int(code))
 }
 
-// Find returns the definition that s names: an option's name, another name it is known by, or its code.
+// Find returns the definition for s, which is an option's name, alias or code.
 func (d *Definitions) Find(s string) (Def, error) {
 	if n, err := strconv.ParseUint(s, 10, 64); err == nil {
 		if n == 0 || n > 254 {
-			return Def{}, fmt.Errorf("option %s: codes go from 1 to 254", s)
+			return Def{}, fmt.Errorf("option %s: the code must be from 1 to 254", s)
 		}
 		return d.ByCode(uint8(n)), nil
 	}
@@ -131,15 +132,15 @@ func (d *Definitions) Find(s string) (Def, error) {
 	}
 	for _, r := range returned {
 		if r.name == s {
-			return Def{}, fmt.Errorf("option %s never came into use and its code was given back (RFC 3679 §2): "+
-				"to send it all the same, write %d and octets as hex:…", s, r.code)
+			return Def{}, fmt.Errorf("option %s was never used and its code was returned to IANA (RFC 3679 §2): to "+
+				"send it anyway, use the code %d and a value as hex:…", s, r.code)
 		}
 	}
-	return Def{}, fmt.Errorf("option %s unknown%s: name it as IANA does, or give its code", s,
+	return Def{}, fmt.Errorf("unknown option %s%s: use its IANA name or its code", s,
 		Suggest(s, d.names))
 }
 
-// Words returns a value that Value gave in one line, lists with commas.
+// Words formats a result of Value on one line, with commas between list elements.
 func Words(v any) string {
 	switch v := v.(type) {
 	case Mapping:
@@ -158,7 +159,7 @@ func Words(v any) string {
 	return fmt.Sprint(v)
 }
 
-// innerWords is Words with brackets around what has several parts.
+// innerWords is like Words, but puts brackets around lists and mappings.
 func innerWords(v any) string {
 	switch v := v.(type) {
 	case Mapping:

@@ -1,9 +1,8 @@
-// Package option knows the options of DHCPv4: their codes and names, the form of their values, and the spaces
-// of sub-options inside them (RFC 2132 and what came after it). It turns what an administrator wrote into
-// octets and back.
+// Package option defines the DHCPv4 options: their codes and names, the types of their values, and the spaces
+// of their sub-options (RFC 2132 and later RFCs). It converts configured values to octets and back.
 //
-// registry.go is the one table that code, files and documents are made from. Then read type.go for the forms,
-// value.go for values and space.go for sub-options.
+// registry.go is the single table from which code, files and documents are derived. Then read type.go for the
+// types, value.go for values and space.go for sub-options.
 //
 // This package is pure.
 package option

@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// appendDomain encodes a domain name as labels up to the root (RFC 1035 §3.1). A trailing dot is allowed and
-// means nothing: every name is absolute on the wire.
+// appendDomain encodes a domain name as labels up to the root (RFC 1035 §3.1). A trailing dot is ignored,
+// because every name is absolute on the wire.
 func appendDomain(b []byte, s string) ([]byte, error) {
 	name := strings.TrimSuffix(s, ".")
 	if len(name) == 0 || len(name) > 253 {
-		return nil, fmt.Errorf("%q is no domain name: 1 to 253 octets", s)
+		return nil, fmt.Errorf("%q is not a domain name: it must have 1 to 253 octets", s)
 	}
 	for label := range strings.SplitSeq(name, ".") {
 		if len(label) == 0 || len(label) > 63 {
-			return nil, fmt.Errorf("%q is no domain name: a label has 1 to 63 octets", s)
+			return nil, fmt.Errorf("%q is not a domain name: a label must have 1 to 63 octets", s)
 		}
 		for i := range len(label) {
 			if label[i] <= ' ' || label[i] >= 0x7f {
-				return nil, fmt.Errorf("%q is no domain name: write other alphabets in their xn-- form", s)
+				return nil, fmt.Errorf("%q is not a domain name: write other alphabets in their xn-- form", s)
 			}
 		}
 		b = append(append(b, byte(len(label))), label...)
@@ -38,24 +38,24 @@ func cutDomain(b []byte) (string, []byte, error) {
 		switch {
 		case n == 0:
 			if len(labels) == 0 {
-				return "", nil, errors.New("the root is no domain name here")
+				return "", nil, errors.New("the root is not allowed as a domain name here")
 			}
 			return strings.Join(labels, "."), b[1:], nil
 		case n > 63 || len(b) < 1+n:
-			return "", nil, errors.New("a domain name that is compressed or cut off")
+			return "", nil, errors.New("compressed or truncated domain name")
 		}
 		labels = append(labels, string(b[1:1+n]))
 		b = b[1+n:]
 	}
 }
 
-// The octets that say what follows (RFC 3361 §3, RFC 3495 §5.2).
+// The values of the type octet that precedes a name or an address (RFC 3361 §3, RFC 3495 §5.2).
 const (
 	hostNames     = 0
 	hostAddresses = 1
 )
 
-// appendHost encodes a domain name or an address behind the octet that says which.
+// appendHost encodes a domain name or an address after its type octet.
 func appendHost(b []byte, s string) ([]byte, error) {
 	if a, err := parseAddr4(s); err == nil {
 		return append(append(b, hostAddresses), a.AsSlice()...), nil
@@ -76,7 +76,7 @@ func cutHost(b []byte) (string, []byte, error) {
 	case b[0] == hostAddresses:
 		return cutAddress(b[1:], 4)
 	}
-	return "", nil, fmt.Errorf("%d where 0 stands for names and 1 for addresses", b[0])
+	return "", nil, fmt.Errorf("type octet %d: expected 0 for names or 1 for addresses", b[0])
 }
 
 // encodeSIPServers encodes a list of names or a list of addresses; they cannot be mixed (RFC 3361 §3.1 and
@@ -92,7 +92,7 @@ func encodeSIPServers(items []string) ([]byte, error) {
 	for _, item := range items {
 		var err error
 		if _, addr := parseAddr4(item); (addr == nil) != (kind == Address) {
-			return nil, errors.New("names and addresses mixed: write one or the other")
+			return nil, errors.New("names and addresses cannot be mixed: use only one kind")
 		}
 		if out, err = appendField(out, kind, item); err != nil {
 			return nil, err
@@ -111,18 +111,18 @@ func decodeSIPServers(data []byte) (any, error) {
 	return cutAll(Domain, data[1:])
 }
 
-// pointerMax is the last offset that a pointer can name (RFC 1035 §4.1.4).
+// pointerMax is the highest offset that a compression pointer can hold (RFC 1035 §4.1.4).
 const pointerMax = 0x3fff
 
-// encodeSearchList encodes names that may share their ends with those before them. Of all options that carry
-// names, this one alone may be compressed (RFC 3397 §2). A pointer leads to an end that is written out, never
-// to another pointer: not every client follows two.
+// encodeSearchList encodes names with suffix compression, which only this option allows (RFC 3397 §2). A
+// pointer always refers to an uncompressed suffix, never to another pointer, because some clients do not
+// follow two pointers.
 func encodeSearchList(names []string) ([]byte, error) {
 	if len(names) == 0 {
 		return nil, errors.New("no names: write a list of domain names")
 	}
 	var out []byte
-	at := make(map[string]int) // where the end of a name, in lower case, begins
+	at := make(map[string]int) // the offset of each suffix, in lower case
 	for _, name := range names {
 		whole, err := appendDomain(nil, name)
 		if err != nil {
@@ -152,12 +152,12 @@ func encodeSearchList(names []string) ([]byte, error) {
 	return out, nil
 }
 
-// decodeSearchList reads names whose ends may stand further in front (RFC 1035 §4.1.4).
+// decodeSearchList reads names that may contain compression pointers (RFC 1035 §4.1.4).
 func decodeSearchList(data []byte) (any, error) {
 	var names []any
 	for at := 0; at < len(data); {
 		var labels []string
-		next, limit, size := 0, at, 0 // next is where the following name begins; a pointer leads before limit
+		next, limit, size := 0, at, 0 // next is the start of the next name; pointers must be below limit
 		for i := at; ; {
 			if i >= len(data) {
 				return nil, errShort
@@ -173,16 +173,16 @@ func decodeSearchList(data []byte) (any, error) {
 					next = i + 2
 				}
 				if i = (n&0x3f)<<8 | int(data[i+1]); i >= limit {
-					return nil, errors.New("a domain name that points forward")
+					return nil, errors.New("domain name with a forward pointer")
 				}
 				limit = i
 				continue
 			case n > 63 || i+1+n > len(data):
-				return nil, errors.New("a domain name that is cut off")
+				return nil, errors.New("truncated domain name")
 			default:
 				labels = append(labels, string(data[i+1:i+1+n]))
 				if size += n + 1; size > 254 {
-					return nil, errors.New("a domain name of more than 253 octets")
+					return nil, errors.New("domain name of more than 253 octets")
 				}
 				i += 1 + n
 				continue
@@ -190,7 +190,7 @@ func decodeSearchList(data []byte) (any, error) {
 			break
 		}
 		if len(labels) == 0 {
-			return nil, errors.New("the root is no domain name here")
+			return nil, errors.New("the root is not allowed as a domain name here")
 		}
 		names = append(names, strings.Join(labels, "."))
 		at = next

@@ -29,12 +29,13 @@ func appendItem(b []byte, k Kind, v any) ([]byte, error) {
 	}
 	s, ok := scalar(v)
 	if !ok {
-		return nil, fmt.Errorf("%s where one %s is wanted", formOf(v), k)
+		return nil, fmt.Errorf("expected one %s, found %s", k, formOf(v))
 	}
 	return appendField(b, k, s)
 }
 
-// cutItem reads one field from the front of b and returns it as appendItem takes it, and the rest of b.
+// cutItem reads one field from the start of b. It returns the field in the form that appendItem accepts, and
+// the rest of b.
 func cutItem(k Kind, b []byte) (any, []byte, error) {
 	switch k {
 	case AddressGroup:
@@ -47,10 +48,10 @@ func cutItem(k Kind, b []byte) (any, []byte, error) {
 	return asAny(cutField(k, b))
 }
 
-// asAny makes cutItem's result of cutField's.
+// asAny converts the results of cutField to the results of cutItem.
 func asAny(s string, rest []byte, err error) (any, []byte, error) { return s, rest, err }
 
-// cutAll reads b as fields of kind k to its end.
+// cutAll reads all of b as fields of kind k.
 func cutAll(k Kind, b []byte) (any, error) {
 	var items []any
 	for len(b) > 0 {
@@ -66,7 +67,7 @@ func cutAll(k Kind, b []byte) (any, error) {
 // appendField appends a field written as s to b.
 func appendField(b []byte, k Kind, s string) ([]byte, error) {
 	if k != Text && k != CountedText && k != URI && k != LongText {
-		s = strings.TrimSpace(s) // as it is pasted
+		s = strings.TrimSpace(s) // pasted values often have spaces
 	}
 	switch k {
 	case Hex:
@@ -80,7 +81,7 @@ func appendField(b []byte, k Kind, s string) ([]byte, error) {
 	case Address6:
 		a, err := netip.ParseAddr(s)
 		if err != nil || !a.Is6() || a.Zone() != "" {
-			return nil, fmt.Errorf("%q is no IPv6 address", s)
+			return nil, fmt.Errorf("%q is not an IPv6 address", s)
 		}
 		return append(b, a.AsSlice()...), nil
 	case Bool:
@@ -109,7 +110,8 @@ func appendField(b []byte, k Kind, s string) ([]byte, error) {
 	return nil, fmt.Errorf("type %s: has no fields", k)
 }
 
-// cutField reads one field from the front of b and returns it as appendField takes it, and the rest of b.
+// cutField reads one field from the start of b. It returns the field in the form that appendField accepts,
+// and the rest of b.
 func cutField(k Kind, b []byte) (string, []byte, error) {
 	switch k {
 	case Hex:
@@ -165,19 +167,19 @@ func cutAddress(b []byte, size int) (string, []byte, error) {
 	return a.String(), b[size:], nil
 }
 
-// appendCounted encodes text, or octets written as hex:…, behind their length in one octet.
+// appendCounted encodes text, or octets written as hex:…, after a one-octet length.
 func appendCounted(b []byte, s string) ([]byte, error) {
 	data, err := textOctets(s)
 	if err != nil {
 		return nil, err
 	}
 	if len(data) == 0 || len(data) > 255 {
-		return nil, fmt.Errorf("%d octets: 1 to 255", len(data))
+		return nil, fmt.Errorf("%d octets: must be 1 to 255", len(data))
 	}
 	return append(append(b, byte(len(data))), data...), nil
 }
 
-// textOctets returns text, or octets written as hex:….
+// textOctets returns the octets of a text or of a value written as hex:….
 func textOctets(s string) ([]byte, error) {
 	if raw, ok := strings.CutPrefix(s, rawPrefix); ok {
 		return ParseHex(raw)
@@ -185,16 +187,16 @@ func textOctets(s string) ([]byte, error) {
 	return []byte(s), CheckText(s)
 }
 
-// appendLong encodes text, or octets written as hex:…, behind their length in two octets.
+// appendLong encodes text, or octets written as hex:…, after a two-octet length.
 func appendLong(b []byte, s string) ([]byte, error) {
 	data, err := textOctets(s)
 	if err == nil && (len(data) == 0 || len(data) > 0xffff) {
-		err = fmt.Errorf("%d octets: 1 to 65535", len(data))
+		err = fmt.Errorf("%d octets: must be 1 to 65535", len(data))
 	}
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(data))), data...), err
 }
 
-// cutLong reads what is behind its length in two octets.
+// cutLong reads a value with a two-octet length.
 func cutLong(b []byte) (data, rest []byte, err error) {
 	if len(b) < 2 || len(b)-2 < int(binary.BigEndian.Uint16(b)) {
 		return nil, nil, errShort
@@ -203,11 +205,11 @@ func cutLong(b []byte) (data, rest []byte, err error) {
 	return b[2:end], b[end:], nonEmpty(b[2:end])
 }
 
-// appendGroup encodes addresses behind their length in octets. One address may stand without a list.
+// appendGroup encodes addresses after their length in octets. A single address needs no list.
 func appendGroup(b []byte, v any) ([]byte, error) {
 	items, _ := listOf(v)
 	if len(items) == 0 || len(items) > 63 {
-		return nil, fmt.Errorf("%d addresses: 1 to 63", len(items))
+		return nil, fmt.Errorf("%d addresses: must be 1 to 63", len(items))
 	}
 	return appendAddresses(append(b, byte(4*len(items))), items)
 }
@@ -240,8 +242,8 @@ func octetOf(on bool) byte {
 	return 0
 }
 
-// CheckText refuses what would harm those who show or store it: control characters and broken UTF-8. The
-// shortest text is one octet (RFC 2132 §3.14).
+// CheckText refuses text that is unsafe to display or store: control characters and invalid UTF-8. A text
+// must have at least one octet (RFC 2132 §3.14).
 func CheckText(s string) error {
 	if s == "" {
 		return errors.New("empty text")
@@ -267,7 +269,7 @@ func nonEmpty(b []byte) error {
 func parseAddr4(s string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(s)
 	if err != nil || !a.Is4() {
-		return netip.Addr{}, fmt.Errorf("%q is no IPv4 address", s)
+		return netip.Addr{}, fmt.Errorf("%q is not an IPv4 address", s)
 	}
 	return a, nil
 }

@@ -18,10 +18,10 @@ func widthOf(k Kind) int {
 	return 32
 }
 
-// signed says whether numbers of kind k may be negative.
+// signed reports whether numbers of kind k may be negative.
 func (k Kind) signed() bool { return k == Int8 || k == Int16 || k == Int32 }
 
-// rangeOf says which numbers are of kind k.
+// rangeOf describes the range of numbers of kind k.
 func rangeOf(k Kind) string {
 	bits := widthOf(k)
 	if k.signed() {
@@ -34,7 +34,7 @@ func appendNumber(b []byte, k Kind, s string) ([]byte, error) {
 	bits := widthOf(k)
 	digits := s
 	for len(digits) > 1 && digits[0] == '0' && '0' <= digits[1] && digits[1] <= '9' {
-		digits = digits[1:] // Spreadsheets fill up with zeros; nobody means 01500 in octal.
+		digits = digits[1:] // Spreadsheets pad with zeros, and 01500 is never meant as octal.
 	}
 	var v uint64
 	var err error
@@ -46,7 +46,7 @@ func appendNumber(b []byte, k Kind, s string) ([]byte, error) {
 		v, err = strconv.ParseUint(digits, 0, bits)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%q is no %s: %s", s, k, rangeOf(k))
+		return nil, fmt.Errorf("%q is not a valid %s: use %s", s, k, rangeOf(k))
 	}
 	for shift := bits - 8; shift >= 0; shift -= 8 {
 		b = append(b, byte(v>>shift))

@@ -8,8 +8,8 @@ import (
 	"github.com/insomniacslk/dhcp/rfc1035label"
 )
 
-// Another implementation reads our compressed names (RFC 3397) and classless routes (RFC 3442) as they were
-// meant.
+// An independent implementation reads our compressed names (RFC 3397) and classless routes (RFC 3442)
+// correctly.
 func TestEncode_LibraryReadsTheSame(t *testing.T) {
 	d := NewDefinitions(nil, nil)
 	names := []any{"eng.example.org", "lab.example.org", "example.org", "org", "a.lab.example.org", "eng.example.org"}

@@ -1,8 +1,8 @@
 package option
 
-// standardOptions is the registry of DHCPv4 options by ascending code: all that IANA has assigned, and those
-// that makers took. The names are those that the other servers use, the titles IANA's. A code that is missing
-// here is octets without a name, unless the administrator defines it.
+// standardOptions is the registry of DHCPv4 options, sorted by code: all codes that IANA has assigned, and
+// codes that vendors use without an assignment. The names follow other DHCP servers, and the titles follow
+// IANA. A missing code has no name and holds raw octets, unless the administrator defines it.
 var standardOptions = [...]Def{
 	{1, "subnet-mask", "Subnet Mask", one(Address), "RFC 2132 §3.3", "255.255.0.0"},
 	{2, "time-offset", "Time Offset", one(Int32), "RFC 2132 §3.4", "-3600"},
@@ -359,7 +359,8 @@ var standardOptions = [...]Def{
 	},
 }
 
-// one is the type of a single value, list of several of a kind, subs of the sub-options of a space.
+// one returns the type of a single value, list the type of a list, and subs the type of a space's
+// sub-options.
 func one(k Kind) Type { return Type{Fields: []Field{{Kind: k}}} }
 
 func list(k Kind) Type { return Type{Fields: []Field{{Kind: k}}, List: !k.endless()} }
@@ -368,36 +369,36 @@ func listOrNone(k Kind) Type { return Type{Fields: []Field{{Kind: k}}, List: tru
 
 func subs(space string) Type { return Type{Space: space} }
 
-// repetition says what of a record may stand several times.
+// repetition selects which part of a record may repeat.
 type repetition uint8
 
 const (
 	single      repetition = iota // nothing
 	lastRepeats                   // its last field
-	repeats                       // all of it
+	repeats                       // the whole record
 )
 
-// record is the type of several fields with names.
+// record returns the type of a record with named fields.
 func record(r repetition, fields ...Field) Type {
 	return Type{Fields: fields, List: r == lastRepeats, Repeat: r == repeats}
 }
 
 func is(name string, k Kind) Field { return Field{name, k} }
 
-// nameAndCode is a name beside that of the registry.
+// nameAndCode is an option name that is not the registry's own.
 type nameAndCode struct {
 	name string
 	code uint8
 }
 
-// returned are options that never came into use; IANA has their codes back (RFC 3679 §2). Those that got
-// another meaning since are not here.
+// returned lists options that were never used and whose codes were returned to IANA (RFC 3679 §2). Codes that
+// have since been reassigned are omitted.
 var returned = [...]nameAndCode{
 	{"agent-subnet-mask", 84}, {"ipv6-transition", 96}, {"ipv6-transitions", 96}, {"ipx-compatibility", 110},
 	{"dhcp-failover", 115}, {"failover", 115}, {"extension-126", 126}, {"extension-127", 127},
 }
 
-// aliases are other names by which options are known: singular and plural, and the words of other servers.
+// aliases lists alternative option names: singular and plural forms, and the names that other servers use.
 var aliases = [...]nameAndCode{
 	{"router", 3}, {"time-server", 4}, {"name-server", 5}, {"ien116-name-servers", 5},
 	{"domain-name-server", 6}, {"dns-servers", 6}, {"log-server", 7}, {"cookie-server", 8},
@@ -469,5 +470,5 @@ var standardSpaces = [...]Space{
 	}, "RFC 3046 §2 and later"},
 }
 
-// in is a sub-option in a space.
+// in returns the definition of a sub-option.
 func in(code uint8, name string, t Type) Def { return Def{Code: code, Name: name, Type: t} }

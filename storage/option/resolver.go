@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// The keys of service parameters that have a form of their own (RFC 9460 §14.3.2, RFC 9461 §5). Others are
-// written as keyNUMBER with octets.
+// The keys of service parameters that have their own syntax (RFC 9460 §14.3.2, RFC 9461 §5). Other parameters
+// are written as keyNUMBER with raw octets.
 const (
 	svcALPN          = 1
 	svcNoDefaultALPN = 2
@@ -19,23 +19,23 @@ const (
 	svcDoHPath       = 7
 )
 
-// svcNames are the words for them.
+// svcNames maps the names of these parameters to their keys.
 var svcNames = [...]struct {
 	name string
 	key  uint16
 }{{"alpn", svcALPN}, {"no-default-alpn", svcNoDefaultALPN}, {"port", svcPort}, {"dohpath", svcDoHPath}}
 
-// resolverFields are the keys of an encrypted resolver. Without addresses it has no params either, and the
-// client finds out by the name (RFC 9463 §3.1.6).
+// resolverFields lists the keys of an encrypted resolver. A resolver without addresses has no params either,
+// and the client discovers both from the name (RFC 9463 §3.1.6).
 const resolverFields = "{priority, name, addresses, params}"
 
-// resolver is the keys of an encrypted resolver as they were written.
+// resolver holds the configured values of an encrypted resolver.
 type resolver struct{ priority, name, addresses, params any }
 
 func resolverOf(v any) (r resolver, err error) {
 	m, ok := v.(Mapping)
 	if !ok {
-		return r, fmt.Errorf("%s where a mapping %s is wanted", formOf(v), resolverFields)
+		return r, fmt.Errorf("expected a mapping %s, found %s", resolverFields, formOf(v))
 	}
 	for _, p := range m {
 		switch p.Name {
@@ -48,11 +48,11 @@ func resolverOf(v any) (r resolver, err error) {
 		case "params":
 			r.params = p.Value
 		default:
-			return r, fmt.Errorf("field %s unknown: one of %s", p.Name, resolverFields)
+			return r, fmt.Errorf("unknown field %s: use one of %s", p.Name, resolverFields)
 		}
 	}
 	if r.priority == nil || r.name == nil || r.params != nil && r.addresses == nil {
-		return r, fmt.Errorf("priority and name are wanted, and addresses if there are params: %s", resolverFields)
+		return r, fmt.Errorf("priority and name are required, and params requires addresses: %s", resolverFields)
 	}
 	return r, nil
 }
@@ -109,7 +109,7 @@ func appendResolver6(b []byte, v any) ([]byte, error) {
 	}
 	items, _ := listOf(r.addresses)
 	if len(items) == 0 || len(items) > 4095 {
-		return nil, fmt.Errorf("addresses: %d, want 1 to 4095", len(items))
+		return nil, fmt.Errorf("addresses: %d, must be 1 to 4095", len(items))
 	}
 	b = binary.BigEndian.AppendUint16(b, uint16(16*len(items)))
 	for _, item := range items {
@@ -134,7 +134,7 @@ func cutResolver6(b []byte) (any, []byte, error) {
 	}
 	name, behind, err := cutDomain(adn)
 	if err != nil || len(behind) > 0 {
-		return nil, nil, errors.New("no name of its stated length")
+		return nil, nil, errors.New("the name does not match its length field")
 	}
 	m := Mapping{{"priority", priority}, {"name", name}}
 	if len(b) == 0 {
@@ -168,7 +168,7 @@ func cutResolver(b []byte) (any, []byte, error) {
 	}
 	name, behind, err := cutDomain(body[1 : 1+int(body[0])])
 	if err != nil || len(behind) > 0 {
-		return nil, nil, errors.New("no name of its stated length")
+		return nil, nil, errors.New("the name does not match its length field")
 	}
 	m := Mapping{{"priority", priority}, {"name", name}}
 	if body = body[1+int(body[0]):]; len(body) == 0 {
@@ -193,7 +193,7 @@ func appendParams(b []byte, v any) ([]byte, error) {
 	}
 	m, ok := v.(Mapping)
 	if !ok || len(m) == 0 {
-		return nil, fmt.Errorf("%s where a mapping as {alpn: [dot], port: 853} is wanted", formOf(v))
+		return nil, fmt.Errorf("expected a mapping such as {alpn: [dot], port: 853}, found %s", formOf(v))
 	}
 	type param struct {
 		key  uint16
@@ -210,7 +210,7 @@ func appendParams(b []byte, v any) ([]byte, error) {
 			return nil, fmt.Errorf("%s: %w", p.Name, err)
 		}
 		if slices.ContainsFunc(list, func(o param) bool { return o.key == key }) {
-			return nil, fmt.Errorf("%s stands twice", p.Name)
+			return nil, fmt.Errorf("%s is listed twice", p.Name)
 		}
 		list = append(list, param{key, data})
 	}
@@ -279,7 +279,7 @@ func svcKey(name string) (uint16, error) {
 	digits, ok := strings.CutPrefix(name, "key")
 	n, err := strconv.ParseUint(digits, 10, 16)
 	if !ok || err != nil {
-		return 0, fmt.Errorf("%s unknown: alpn, no-default-alpn, port, dohpath or keyNUMBER", name)
+		return 0, fmt.Errorf("unknown parameter %s: use alpn, no-default-alpn, port, dohpath or keyNUMBER", name)
 	}
 	return uint16(n), nil
 }

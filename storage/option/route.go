@@ -12,19 +12,19 @@ func appendPair(b []byte, s string) ([]byte, error) {
 	a, errA := parseAddr4(first)
 	c, errC := parseAddr4(second)
 	if !ok || errA != nil || errC != nil {
-		return nil, fmt.Errorf("%q is no pair of IPv4 addresses: write as in 10.9.0.1 10.67.0.1", s)
+		return nil, fmt.Errorf("%q is not a pair of IPv4 addresses: use a value such as 10.9.0.1 10.67.0.1", s)
 	}
 	return append(append(b, a.AsSlice()...), c.AsSlice()...), nil
 }
 
-// appendRoute encodes a prefix and its router: the length of the prefix, as many octets of it as are
-// significant, and the router (RFC 3442).
+// appendRoute encodes a prefix and its router: the prefix length, the significant octets of the prefix, and
+// the router (RFC 3442).
 func appendRoute(b []byte, s string) ([]byte, error) {
 	first, second, ok := splitPair(s)
 	p, errP := netip.ParsePrefix(first)
 	router, errR := parseAddr4(second)
 	if !ok || errP != nil || errR != nil || !p.Addr().Is4() {
-		return nil, fmt.Errorf("%q is no route: write as in 10.9.0.0/16 via 10.67.0.1", s)
+		return nil, fmt.Errorf("%q is not a route: use a value such as 10.9.0.0/16 via 10.67.0.1", s)
 	}
 	if p != p.Masked() {
 		return nil, fmt.Errorf("%s has bits set outside its mask: write %s", p, p.Masked())

@@ -10,24 +10,24 @@ import (
 	"strings"
 )
 
-// Space is sub-options with codes of their own: those of a vendor in option 43 (RFC 2132 §8.4), of an
-// enterprise in option 125 (RFC 3925 §4), or those inside an option that has some.
+// Space is a set of sub-options with their own codes: for a vendor in option 43 (RFC 2132 §8.4), for an
+// enterprise in option 125 (RFC 3925 §4), or inside another option.
 type Space struct {
 	Name string
-	// Enterprise is the number of the enterprise whose sub-options in option 125 these are; 0 if of none.
+	// Enterprise is the enterprise number of the space in option 125; 0 if it has none.
 	Enterprise uint32
-	// End says that an End sub-option closes the space in option 43. Some boot ROMs look for it.
+	// End is true if an End sub-option closes the space in option 43. Some boot ROMs need it.
 	End bool
-	// Options are the sub-options by ascending code.
+	// Options are the sub-options sorted by code.
 	Options []Def
-	RFC     string // as in RFC 3495 §5; empty for a space of the administrator's own
+	RFC     string // such as RFC 3495 §5; empty for a user-defined space
 }
 
-// Enterprises is the space of option 125 as a whole: its codes are the numbers of enterprises. No space of
-// sub-options has this name.
+// Enterprises is the space of option 125 as a whole, whose codes are enterprise numbers. No space of
+// sub-options may have this name.
 const Enterprises = "enterprises"
 
-// subOptionMax is the most that a sub-option holds: its length has one octet.
+// subOptionMax is the maximum length of a sub-option, whose length field is one octet.
 const subOptionMax = 255
 
 // The codes without a length in option 43 (RFC 2132 §8.4).
@@ -36,7 +36,7 @@ const (
 	subEnd = 255
 )
 
-// byCode returns the definition of a sub-option. One that nobody has defined has no name and is octets.
+// byCode returns the definition of a sub-option. An undefined sub-option has no name and holds raw octets.
 func (s *Space) byCode(code uint8) Def {
 	i := slices.IndexFunc(s.Options, func(o Def) bool { return o.Code == code })
 	if i < 0 {
@@ -45,21 +45,21 @@ func (s *Space) byCode(code uint8) Def {
 	return s.Options[i]
 }
 
-// hasZero says whether 0 is a sub-option of the space. RFC 2132 §8.4 has it as Pad; Juniper's switches look
-// there for the name of their image.
+// hasZero reports whether the space defines sub-option 0. RFC 2132 §8.4 defines 0 as Pad, but Juniper
+// switches expect the name of their image there.
 func (s *Space) hasZero() bool {
 	return slices.ContainsFunc(s.Options, func(o Def) bool { return o.Code == subPad })
 }
 
-// find returns the definition of the sub-option that name names: its name or its code.
+// find returns the definition of a sub-option by its name or code.
 func (s *Space) find(name string) (Def, error) {
 	if n, err := strconv.ParseUint(name, 10, 64); err == nil {
 		if n == subPad && !s.hasZero() {
-			return Def{}, fmt.Errorf("sub-option 0 of %s is a filler (RFC 2132 §8.4): define it in option-spaces, or "+
+			return Def{}, fmt.Errorf("sub-option 0 of %s is Pad (RFC 2132 §8.4): define it in option-spaces, or "+
 				"write the octets of the whole option as hex:…", s.Name)
 		}
 		if n >= subEnd {
-			return Def{}, fmt.Errorf("sub-option %s of %s: codes go from 1 to 254", name, s.Name)
+			return Def{}, fmt.Errorf("sub-option %s of %s: the code must be from 1 to 254", name, s.Name)
 		}
 		return s.byCode(uint8(n)), nil
 	}
@@ -70,7 +70,7 @@ func (s *Space) find(name string) (Def, error) {
 		}
 		names = append(names, o.Name)
 	}
-	return Def{}, fmt.Errorf("sub-option %s of %s unknown%s: define it, or give its code", name, s.Name,
+	return Def{}, fmt.Errorf("unknown sub-option %s of %s%s: define it, or use its code", name, s.Name,
 		Suggest(name, names))
 }
 
@@ -80,9 +80,9 @@ type sub struct {
 	data []byte
 }
 
-// cutSubOptions reads sub-options, and says whether an End closes them. What stands behind an End is no
-// sub-option: such octets stay as they are, since nobody could put them back. 0 is a filler, or a sub-option
-// if zero says so.
+// cutSubOptions reads sub-options and reports whether an End closes them. Data after an End is an error, so
+// that such a value stays raw octets; it could not be encoded again otherwise. Code 0 is Pad, unless zero is
+// true.
 func cutSubOptions(b []byte, zero bool) (list []sub, end bool, err error) {
 	for len(b) > 0 {
 		switch {
@@ -92,9 +92,9 @@ func cutSubOptions(b []byte, zero bool) (list []sub, end bool, err error) {
 		case b[0] == subEnd && len(b) == 1:
 			return list, true, nil
 		case b[0] == subEnd:
-			return nil, false, errors.New("octets behind the End")
+			return nil, false, errors.New("octets after the End sub-option")
 		case len(b) < 2 || len(b)-2 < int(b[1]):
-			return nil, false, errors.New("a sub-option that is cut off")
+			return nil, false, errors.New("truncated sub-option")
 		}
 		n := 2 + int(b[1])
 		list = append(list, sub{b[0], b[2:n]})
@@ -115,7 +115,7 @@ func joinSubOptions(list []sub, end bool) []byte {
 	return out
 }
 
-// encodeSubOptions encodes a mapping of sub-options, by ascending code.
+// encodeSubOptions encodes a mapping of sub-options, sorted by code.
 func (d *Definitions) encodeSubOptions(space string, v any) ([]byte, error) {
 	s, err := d.Space(space)
 	if err != nil {
@@ -127,7 +127,7 @@ func (d *Definitions) encodeSubOptions(space string, v any) ([]byte, error) {
 func (d *Definitions) encodeSpace(s *Space, v any, end bool) ([]byte, error) {
 	m, ok := v.(Mapping)
 	if !ok || len(m) == 0 {
-		return nil, fmt.Errorf("%s where a mapping of sub-options of %s is wanted; write octets as hex:…",
+		return nil, fmt.Errorf("found %s, expected a mapping of sub-options of %s; write raw octets as hex:…",
 			formOf(v), s.Name)
 	}
 	var list []sub
@@ -143,7 +143,7 @@ func (d *Definitions) encodeSpace(s *Space, v any, end bool) ([]byte, error) {
 		case len(data) > subOptionMax:
 			return nil, fmt.Errorf("%s: %d octets, a sub-option has at most %d", p.Name, len(data), subOptionMax)
 		case slices.ContainsFunc(list, func(o sub) bool { return o.code == def.Code }):
-			return nil, fmt.Errorf("%s: sub-option %d stands twice", p.Name, def.Code)
+			return nil, fmt.Errorf("%s: sub-option %d is listed twice", p.Name, def.Code)
 		}
 		list = append(list, sub{def.Code, data})
 	}
@@ -175,7 +175,7 @@ func (d *Definitions) decodeSpace(s *Space, data []byte) (Mapping, error) {
 	return m, nil
 }
 
-// subValue returns the value of a sub-option as encode takes it.
+// subValue returns the value of a sub-option in the form that encode accepts.
 func (d *Definitions) subValue(t Type, data []byte) any {
 	v, err := d.decode(t, data)
 	if err != nil {
@@ -193,17 +193,17 @@ func (d *Definitions) encodeVendor(v any) ([]byte, string, error) {
 	if !ok {
 		s, ok := scalar(v)
 		if !ok {
-			return nil, "", fmt.Errorf("%s where sub-options as {SPACE: {NAME: VALUE}} or octets as hex:… or "+
-				"text:… are wanted", formOf(v))
+			return nil, "", fmt.Errorf("expected sub-options as {SPACE: {NAME: VALUE}} or octets as hex:… or "+
+				"text:…, found %s", formOf(v))
 		}
 		data, err := parseOctets(s)
 		return data, "", err
 	}
 	if len(m) != 1 {
-		return nil, "", fmt.Errorf("%d spaces: the option holds the sub-options of one", len(m))
+		return nil, "", fmt.Errorf("%d spaces: the option can hold the sub-options of only one", len(m))
 	}
 	if _, err := strconv.ParseUint(m[0].Name, 10, 8); err == nil {
-		return nil, "", fmt.Errorf("sub-option %s without its space: write {SPACE: {%s: VALUE}}, with a space of "+
+		return nil, "", fmt.Errorf("sub-option %s needs its space: write {SPACE: {%s: VALUE}} with a space from "+
 			"option-spaces, or the octets of the whole option as hex:…", m[0].Name, m[0].Name)
 	}
 	s, err := d.Space(m[0].Name)
@@ -223,19 +223,19 @@ func (d *Definitions) decodeVendor(space string, data []byte) (any, error) {
 	return Mapping{{space, m}}, err
 }
 
-// block is what one enterprise has in option 125.
+// block is the data of one enterprise in option 125.
 type block struct {
 	enterprise uint32
 	data       []byte
 }
 
-// blockHeaderLen is the size of an enterprise's number and the length of its data.
+// blockHeaderLen is the size of the enterprise number and the length field.
 const blockHeaderLen = 5
 
 func cutBlocks(b []byte) (list []block, err error) {
 	for len(b) > 0 {
 		if len(b) < blockHeaderLen || len(b)-blockHeaderLen < int(b[4]) {
-			return nil, errors.New("an enterprise's data that is cut off")
+			return nil, errors.New("truncated enterprise data")
 		}
 		n := blockHeaderLen + int(b[4])
 		list = append(list, block{binary.BigEndian.Uint32(b), b[blockHeaderLen:n]})
@@ -254,12 +254,13 @@ func joinBlocks(list []block) []byte {
 	return out
 }
 
-// encodeEnterprises encodes option 125: sub-options, or octets, by the number or the space of an enterprise.
-// The number of an enterprise stands once (RFC 3925 §4).
+// encodeEnterprises encodes option 125: sub-options or raw octets for each enterprise, given by number or
+// space. Each enterprise number may occur only once (RFC 3925 §4).
 func (d *Definitions) encodeEnterprises(v any) ([]byte, error) {
 	m, ok := v.(Mapping)
 	if !ok || len(m) == 0 {
-		return nil, fmt.Errorf("%s where {ENTERPRISE: {NAME: VALUE}} is wanted; write octets as hex:…", formOf(v))
+		return nil, fmt.Errorf("expected {ENTERPRISE: {NAME: VALUE}}, found %s; write raw octets as hex:…",
+			formOf(v))
 	}
 	var list []block
 	for _, p := range m {
@@ -279,7 +280,7 @@ func (d *Definitions) encodeEnterprises(v any) ([]byte, error) {
 		case len(data) > subOptionMax:
 			return nil, fmt.Errorf("%s: %d octets, an enterprise has at most %d", p.Name, len(data), subOptionMax)
 		case slices.ContainsFunc(list, func(e block) bool { return e.enterprise == s.Enterprise }):
-			return nil, fmt.Errorf("%s: enterprise %d stands twice", p.Name, s.Enterprise)
+			return nil, fmt.Errorf("%s: enterprise %d is listed twice", p.Name, s.Enterprise)
 		}
 		list = append(list, block{s.Enterprise, data})
 	}
@@ -305,7 +306,7 @@ func (d *Definitions) decodeEnterprises(data []byte) (any, error) {
 	return m, nil
 }
 
-// enterprise returns the space that name names: a space with the number of an enterprise, or such a number.
+// enterprise returns the space for name, which is an enterprise number or a space that has one.
 func (d *Definitions) enterprise(name string) (*Space, error) {
 	if n, err := strconv.ParseUint(name, 10, 32); err == nil {
 		s, _ := d.byEnterprise(uint32(n))
@@ -321,8 +322,8 @@ func (d *Definitions) enterprise(name string) (*Space, error) {
 	return s, nil
 }
 
-// byEnterprise returns the space of an enterprise and what to call it. One that nobody has defined knows no
-// sub-options by name.
+// byEnterprise returns the space of an enterprise and its display name. An undefined enterprise has no named
+// sub-options.
 func (d *Definitions) byEnterprise(n uint32) (*Space, string) {
 	for i := range d.spaces {
 		if s := &d.spaces[i]; s.Enterprise == n && n != 0 {
@@ -333,7 +334,7 @@ func (d *Definitions) byEnterprise(n uint32) (*Space, string) {
 	return &Space{Name: "enterprise " + digits, Enterprise: n}, digits
 }
 
-// Space returns the space of that name.
+// Space returns the space with that name.
 func (d *Definitions) Space(name string) (*Space, error) {
 	names := make([]string, 0, len(d.spaces))
 	for i := range d.spaces {
@@ -342,13 +343,13 @@ func (d *Definitions) Space(name string) (*Space, error) {
 		}
 		names = append(names, d.spaces[i].Name)
 	}
-	return nil, fmt.Errorf("space %s unknown%s: one of %s, or define it in option-spaces", name,
+	return nil, fmt.Errorf("unknown space %s%s: use one of %s, or define it in option-spaces", name,
 		Suggest(name, names), strings.Join(names, ", "))
 }
 
-// Merge returns the sub-options of outer with those of inner in their place or beside them. Both were made by
-// Encode for the same space. A sub-option is taken whole: what it holds inside is not merged. If the result
-// does not fit, because one enterprise would have too much, inner stands alone and fits is false.
+// Merge returns the sub-options of outer with the sub-options of inner added or substituted. Both must come
+// from Encode for the same space. Nested sub-options are not merged. If one enterprise would exceed its size
+// limit, Merge returns only inner, and fits is false.
 func Merge(space string, outer, inner []byte) (merged []byte, fits bool) {
 	if space != Enterprises {
 		return mergeSubOptions(outer, inner), true
@@ -369,9 +370,8 @@ func Merge(space string, outer, inner []byte) (merged []byte, fits bool) {
 	return joinBlocks(below), true
 }
 
-// mergeSubOptions is Merge for one space. Octets that are no sub-options are not merged: inner stands, as it
-// does where outer has nothing to add, in the order in which it was written. Encode makes no fillers: 0 is a
-// sub-option.
+// mergeSubOptions is Merge for one space. It returns inner unchanged, in its original order, if either value
+// is not a list of sub-options or if outer adds nothing. Encode emits no Pad, so code 0 is a sub-option.
 func mergeSubOptions(outer, inner []byte) []byte {
 	above, _, errAbove := cutSubOptions(outer, true)
 	below, end, errBelow := cutSubOptions(inner, true)

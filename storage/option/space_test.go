@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// acme is a space with a number, one that closes option 43, and one that lies in another.
+// acme defines a space with an enterprise number, a space that closes option 43, and a nested space.
 func acme() *Definitions {
 	return NewDefinitions([]Def{
 		{Code: 224, Name: "acme-block", Type: subs("acme")},
@@ -90,7 +90,7 @@ func TestSpace_EncodeAndValue(t *testing.T) {
 	}
 }
 
-// Juniper's switches have the name of their image in sub-option 0, where others have fillers.
+// Juniper switches expect the name of their image in sub-option 0, which is Pad in other spaces.
 func TestSpace_SubOptionZero(t *testing.T) {
 	image := Def{Code: 0, Name: "image", Type: one(Text)}
 	d := NewDefinitions(nil, []Space{{Name: "switches", Options: []Def{image, {Code: 1, Name: "file", Type: one(Text)}}}})
@@ -129,36 +129,36 @@ func TestSpace_Errors(t *testing.T) {
 		value  any
 		want   string
 	}{
-		{"43", Mapping{{"acne", Mapping{{"vlan", 1}}}}, "space acne unknown (did you mean acme?)"},
+		{"43", Mapping{{"acne", Mapping{{"vlan", 1}}}}, "unknown space acne (did you mean acme?)"},
 		{"43", Mapping{{"acme", Mapping{{"vlan", 1}}}, {"closed", Mapping{{"on", true}}}}, "2 spaces"},
-		{"43", Mapping{{"acme", "hex:01"}}, "where a mapping of sub-options of acme is wanted"},
-		{"43", []any{"a"}, "a list of 1 where sub-options"},
-		{"43", Mapping{{"0", "text:a"}}, "sub-option 0 without its space: write {SPACE: {0: VALUE}}"},
-		{"43", Mapping{{"acme", Mapping{{"0", "text:a"}}}}, "sub-option 0 of acme is a filler (RFC 2132 §8.4): define it"},
-		{"43", Mapping{{"acme", Mapping{}}}, "where a mapping"},
-		{"43", Mapping{{"acme", Mapping{{"vlam", 1}}}}, "sub-option vlam of acme unknown (did you mean vlan?)"},
-		{"43", Mapping{{"acme", Mapping{{"255", "hex:00"}}}}, "codes go from 1 to 254"},
-		{"43", Mapping{{"acme", Mapping{{"vlan", 1}, {"1", "hex:01"}}}}, "sub-option 1 stands twice"},
-		{"43", Mapping{{"acme", Mapping{{"vlan", 70000}}}}, `vlan: "70000" is no uint16: 0 to 65535`},
+		{"43", Mapping{{"acme", "hex:01"}}, "expected a mapping of sub-options of acme"},
+		{"43", []any{"a"}, "expected sub-options as {SPACE: {NAME: VALUE}} or octets as hex:… or text:…, found a list of 1"},
+		{"43", Mapping{{"0", "text:a"}}, "sub-option 0 needs its space: write {SPACE: {0: VALUE}}"},
+		{"43", Mapping{{"acme", Mapping{{"0", "text:a"}}}}, "sub-option 0 of acme is Pad (RFC 2132 §8.4): define it"},
+		{"43", Mapping{{"acme", Mapping{}}}, "expected a mapping"},
+		{"43", Mapping{{"acme", Mapping{{"vlam", 1}}}}, "unknown sub-option vlam of acme (did you mean vlan?)"},
+		{"43", Mapping{{"acme", Mapping{{"255", "hex:00"}}}}, "the code must be from 1 to 254"},
+		{"43", Mapping{{"acme", Mapping{{"vlan", 1}, {"1", "hex:01"}}}}, "sub-option 1 is listed twice"},
+		{"43", Mapping{{"acme", Mapping{{"vlan", 70000}}}}, `vlan: "70000" is not a valid uint16: use 0 to 65535`},
 		{"43", Mapping{{"acme", Mapping{{"200", long}}}}, "200: 256 octets, a sub-option has at most 255"},
-		{"224", "vlan", "where a mapping of sub-options of acme is wanted"},
-		{"125", "text", "{ENTERPRISE: {NAME: VALUE}} is wanted"},
+		{"224", "vlan", "expected a mapping of sub-options of acme"},
+		{"125", "text", "expected {ENTERPRISE: {NAME: VALUE}}"},
 		{"125", Mapping{{"closed", Mapping{{"on", true}}}}, "space closed has no enterprise number"},
-		{"125", Mapping{{"acme", Mapping{{"vlan", 1}}}, {"32473", "hex:00"}}, "enterprise 32473 stands twice"},
+		{"125", Mapping{{"acme", Mapping{{"vlan", 1}}}, {"32473", "hex:00"}}, "enterprise 32473 is listed twice"},
 		{"125", Mapping{{"9", long}}, "9: 256 octets, an enterprise has at most 255"},
-		{"225", []any{}, "an empty list where {zone uint8, server ipv4-address} list is wanted"},
+		{"225", []any{}, "expected {zone uint8, server ipv4-address} list, found an empty list"},
 		{"225", []any{Mapping{{"zone", 1}}}, "field server missing"},
-		{"225", []any{Mapping{{"zone", 1}, {"zone", 2}}}, "field zone stands twice"},
-		{"225", []any{Mapping{{"zon", 1}}}, "field zon unknown (did you mean zone?): one of zone, server"},
-		{"225", []any{[]any{"x", "10.0.0.1"}}, `zone: "x" is no uint8: 0 to 255`},
-		{"162", "dns.example.org", "where a mapping {priority, name, addresses, params} is wanted"},
-		{"162", Mapping{{"priority", 1}, {"nam", "a"}}, "field nam unknown"},
-		{"162", Mapping{{"priority", 1}, {"name", "a"}, {"params", Mapping{{"port", 1}}}}, "addresses if there are params"},
+		{"225", []any{Mapping{{"zone", 1}, {"zone", 2}}}, "field zone is listed twice"},
+		{"225", []any{Mapping{{"zon", 1}}}, "unknown field zon (did you mean zone?): use one of zone, server"},
+		{"225", []any{[]any{"x", "10.0.0.1"}}, `zone: "x" is not a valid uint8: use 0 to 255`},
+		{"162", "dns.example.org", "expected a mapping {priority, name, addresses, params}"},
+		{"162", Mapping{{"priority", 1}, {"nam", "a"}}, "unknown field nam"},
+		{"162", Mapping{{"priority", 1}, {"name", "a"}, {"params", Mapping{{"port", 1}}}}, "params requires addresses"},
 		{"162", Mapping{{"priority", 1}, {"name", "a"}, {"addresses", "10.0.0.1"}, {"params", Mapping{{"prt", 1}}}},
-			"prt unknown: alpn, no-default-alpn, port, dohpath or keyNUMBER"},
-		{"158", []any{[]any{}}, "0 addresses: 1 to 63"},
-		{"158", []any{[]any{"x"}}, `"x" is no IPv4 address`},
-		{"124", []any{Mapping{{"enterprise", 1}, {"class", strings.Repeat("x", 256)}}}, "256 octets: 1 to 255"},
+			"unknown parameter prt: use alpn, no-default-alpn, port, dohpath or keyNUMBER"},
+		{"158", []any{[]any{}}, "0 addresses: must be 1 to 63"},
+		{"158", []any{[]any{"x"}}, `"x" is not an IPv4 address`},
+		{"124", []any{Mapping{{"enterprise", 1}, {"class", strings.Repeat("x", 256)}}}, "256 octets: must be 1 to 255"},
 	} {
 		def, err := d.Find(tt.option)
 		if err != nil {
@@ -247,7 +247,7 @@ func TestValue_StructuredOptions(t *testing.T) {
 	}
 }
 
-// Lengths of 255 are lengths, too.
+// A length of 255 is a length, not an End.
 func TestValue_LongestCountedValues(t *testing.T) {
 	d := NewDefinitions(nil, nil)
 	for _, tt := range []struct {
@@ -270,7 +270,7 @@ func TestValue_LongestCountedValues(t *testing.T) {
 	}
 }
 
-// What cannot be a name in option 119 is octets: pointers forward and in a circle, labels cut off.
+// Invalid names in option 119 are shown as raw octets: forward pointers, pointer loops and truncated labels.
 func TestValue_RFC1035_4_1_4_BadPointers(t *testing.T) {
 	d := NewDefinitions(nil, nil)
 	for _, wire := range []string{"c000", "0161c004", "0161c00001", "c0", "0161", "00", "40" + strings.Repeat("61", 64) + "00"} {

@@ -11,14 +11,13 @@ import (
 	"unicode"
 )
 
-// The words before octets that are not to be interpreted: hex:0a0b0c, text:5A1D;B2.
+// The prefixes of raw values: hex:0a0b0c, text:5A1D;B2.
 const (
 	rawPrefix  = "hex:"
 	textPrefix = "text:"
 )
 
-// Mapping is a record by the names of its fields, or sub-options by theirs, in the order in which they were
-// written.
+// Mapping holds the fields of a record, or sub-options, by name and in the order in which they were written.
 type Mapping []Pair
 
 // Pair is one key of a Mapping with its value.
@@ -27,12 +26,12 @@ type Pair struct {
 	Value any
 }
 
-// Encode returns the octets of an option's value. v is what an administrator wrote: text, true or false, an
-// integer, a list ([]any or []string) or a Mapping of these; numbers may also come as text. hex: before pairs
-// of digits stands for any octets, whatever the type.
+// Encode returns the octets of an option's value. v is the configured value: text, true or false, an integer,
+// a list ([]any or []string) or a Mapping of these. Numbers may also be given as text. Every type accepts raw
+// octets, written as hex: and pairs of digits.
 //
-// space names the space whose sub-options the octets are, if v was a Mapping of sub-options; Merge puts such
-// values together. It is empty for everything else.
+// If v is a Mapping of sub-options, space is the name of their space, and Merge can combine such values.
+// Otherwise space is empty.
 func (d *Definitions) Encode(def Def, v any) (data []byte, space string, err error) {
 	_, composed := v.(Mapping)
 	switch {
@@ -47,8 +46,8 @@ func (d *Definitions) Encode(def Def, v any) (data []byte, space string, err err
 	return data, space, err
 }
 
-// Value returns the value of an option as Encode takes it. Octets that are not of the type, or of which
-// Encode would make others, come as hex:….
+// Value returns the value of an option in the form that Encode accepts. Octets that do not match the type, or
+// that Encode would not reproduce exactly, are returned as hex:….
 func (d *Definitions) Value(def Def, data []byte, space string) any {
 	if v, ok := d.exact(def, data, space); ok {
 		return v
@@ -56,12 +55,11 @@ func (d *Definitions) Value(def Def, data []byte, space string) any {
 	return Raw(data)
 }
 
-// Decode returns the value of an option as somebody else sent it, in whichever of its forms: text, a list or
-// a Mapping.
+// Decode returns the value of a received option, in any valid encoding, as text, a list or a Mapping.
 func (d *Definitions) Decode(def Def, data []byte) (any, error) { return d.decode(def.Type, data) }
 
-// Composed says whether data is what Encode makes of sub-options of space for this option. Only then may an
-// option say so.
+// Composed reports whether data is exactly what Encode produces from sub-options of space for this option.
+// Only then may an option be marked with that space.
 func (d *Definitions) Composed(def Def, data []byte, space string) bool {
 	_, ok := d.exact(def, data, space)
 	return ok
@@ -76,7 +74,7 @@ func (d *Definitions) exact(def Def, data []byte, space string) (any, bool) {
 	case def.Type.first() == VendorOptions:
 		v = octetsWords(data)
 	case space == "" && (own != "" || def.Type.first() == EnterpriseOptions):
-		err = errors.New("written as octets, and stays so")
+		err = errors.New("the value was written as raw octets")
 	default:
 		v, err = d.decode(def.Type, data)
 	}
@@ -123,12 +121,12 @@ func (d *Definitions) encode(t Type, v any) ([]byte, error) {
 		}
 	}
 	if len(records) == 0 {
-		return nil, fmt.Errorf("an empty list where %s is wanted", t)
+		return nil, fmt.Errorf("expected %s, found an empty list", t)
 	}
 	return out, nil
 }
 
-// encodeTexts encodes the kinds that take a list of texts as a whole.
+// encodeTexts encodes the kinds whose value is a whole list of texts.
 func encodeTexts(t Type, v any) ([]byte, error) {
 	if s, ok := scalar(v); ok && t.first() == UserClasses {
 		return []byte(s), CheckText(s)
@@ -138,7 +136,7 @@ func encodeTexts(t Type, v any) ([]byte, error) {
 	for _, item := range items {
 		s, ok := scalar(item)
 		if !ok {
-			return nil, fmt.Errorf("%s inside a list: only text may stand there", formOf(item))
+			return nil, fmt.Errorf("found %s inside a list: only text is allowed there", formOf(item))
 		}
 		texts = append(texts, s)
 	}
@@ -179,33 +177,33 @@ func encodeRecord(out []byte, t Type, v any) ([]byte, error) {
 	return out, nil
 }
 
-// itemsOf returns the fields of a record in their order, the last as often as it repeats.
+// itemsOf returns the fields of a record in order, with the last field as often as it repeats.
 func itemsOf(t Type, v any) ([]any, error) {
 	if m, ok := v.(Mapping); ok && t.first() != Resolver && t.first() != Resolver6 {
 		if !t.named() {
-			return nil, fmt.Errorf("a mapping where %s is wanted", t)
+			return nil, fmt.Errorf("expected %s, found a mapping", t)
 		}
 		return t.arrange(m)
 	}
 	items, isList := listOf(v)
 	if items == nil {
-		return nil, fmt.Errorf("no value: %s is wanted", t)
+		return nil, fmt.Errorf("no value: expected %s", t)
 	}
 	if len(t.Fields) == 1 && !t.List && isList && t.first() == AddressGroup {
 		return []any{v}, nil
 	}
 	switch few, many := len(items) < len(t.Fields), len(items) > len(t.Fields); {
 	case !isList && len(t.Fields) > 1:
-		return nil, fmt.Errorf("%s is one value: write a list or a mapping of %s", formOf(items[0]), t)
+		return nil, fmt.Errorf("%s is a single value: write a list or a mapping of %s", formOf(items[0]), t)
 	case isList && len(t.Fields) == 1 && !t.List && len(items) != 1:
-		return nil, fmt.Errorf("a list of %d where one %s is wanted", len(items), t)
+		return nil, fmt.Errorf("found a list of %d, expected one %s", len(items), t)
 	case few, many && !t.List:
-		return nil, fmt.Errorf("%d values where %s is wanted", len(items), t)
+		return nil, fmt.Errorf("found %d values, expected %s", len(items), t)
 	}
 	return items, nil
 }
 
-// arrange puts the fields of a record, which may be written in any order, into theirs.
+// arrange sorts the fields of a record, which may be written in any order, into their defined order.
 func (t Type) arrange(m Mapping) ([]any, error) {
 	names := make([]string, 0, len(t.Fields))
 	for _, f := range t.Fields {
@@ -216,16 +214,16 @@ func (t Type) arrange(m Mapping) ([]any, error) {
 		i := slices.Index(names, p.Name)
 		switch {
 		case i < 0:
-			return nil, fmt.Errorf("field %s unknown%s: one of %s", p.Name, Suggest(p.Name, names),
+			return nil, fmt.Errorf("unknown field %s%s: use one of %s", p.Name, Suggest(p.Name, names),
 				strings.Join(names, ", "))
 		case at[i] != nil:
-			return nil, fmt.Errorf("field %s stands twice", p.Name)
+			return nil, fmt.Errorf("field %s is listed twice", p.Name)
 		}
 		at[i] = p.Value
 	}
 	for i, v := range at {
 		if v == nil {
-			return nil, fmt.Errorf("field %s missing: %s is wanted", names[i], t)
+			return nil, fmt.Errorf("field %s missing: expected %s", names[i], t)
 		}
 	}
 	if last := len(at) - 1; t.List {
@@ -249,7 +247,7 @@ func (d *Definitions) decode(t Type, data []byte) (any, error) {
 	switch t.first() {
 	case Empty:
 		if len(data) != 0 {
-			return nil, fmt.Errorf("%d octets where none are wanted", len(data))
+			return nil, fmt.Errorf("found %d octets, expected none", len(data))
 		}
 		return "true", nil
 	case SIPServers:
@@ -267,7 +265,7 @@ func (d *Definitions) decode(t Type, data []byte) (any, error) {
 	if !t.Repeat {
 		v, rest, err := cutRecord(t, data)
 		if err == nil && len(rest) > 0 {
-			err = fmt.Errorf("%d octets behind the value", len(rest))
+			err = fmt.Errorf("%d extra octets after the value", len(rest))
 		}
 		return v, err
 	}
@@ -354,7 +352,7 @@ func joinPair(v any) (string, bool) {
 	return first + " " + second, ok && alsoOK
 }
 
-// formOf says in words what v is.
+// formOf describes v for error messages.
 func formOf(v any) string {
 	switch v := v.(type) {
 	case nil:
@@ -377,8 +375,8 @@ func parseOctets(s string) ([]byte, error) {
 	return ParseHex(strings.TrimPrefix(s, rawPrefix))
 }
 
-// ParseHex reads octets as pairs of hex digits. Between pairs may be colons, hyphens or blanks. A digit that
-// stands alone between two of these is an octet: dhcpd writes 0:1e for 001e.
+// ParseHex reads pairs of hex digits, optionally separated by colons, hyphens or spaces. A single digit
+// between separators is one octet, because dhcpd writes 0:1e for 001e.
 func ParseHex(s string) ([]byte, error) {
 	groups := strings.FieldsFunc(strings.TrimPrefix(strings.TrimSpace(s), "0x"), func(r rune) bool {
 		return r == ':' || r == '-' || unicode.IsSpace(r)
@@ -390,17 +388,17 @@ func ParseHex(s string) ([]byte, error) {
 		}
 		b, err := hex.DecodeString(digits)
 		if err != nil {
-			return nil, fmt.Errorf("%q is no hex: write pairs of hex digits, as in hex:0a0b0c, or text:…", s)
+			return nil, fmt.Errorf("%q is not hexadecimal: use pairs of hex digits, such as hex:0a0b0c, or text:…", s)
 		}
 		out = append(out, b...)
 	}
 	return out, nil
 }
 
-// Raw returns octets in the form that Encode takes for every option.
+// Raw formats octets in the form that Encode accepts for every option.
 func Raw(data []byte) string { return rawPrefix + hex.EncodeToString(data) }
 
-// octetsWords returns octets as text:… if somebody seems to have written them, else as hex:….
+// octetsWords formats octets as text:… if they look like text, otherwise as hex:….
 func octetsWords(b []byte) string {
 	const shortest = 4 // Shorter values are numbers more often than words.
 	if len(b) < shortest || bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' || r > '~' }) {
@@ -409,7 +407,7 @@ func octetsWords(b []byte) string {
 	return textPrefix + string(b)
 }
 
-// textOrRaw returns octets as text if they are, else as hex:….
+// textOrRaw returns octets as text if they are valid text, otherwise as hex:….
 func textOrRaw(b []byte) string {
 	if s := string(b); CheckText(s) == nil && !strings.HasPrefix(s, rawPrefix) {
 		return s

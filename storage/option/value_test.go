@@ -25,7 +25,7 @@ func TestStandardOptions_AreConsistent(t *testing.T) {
 		}
 		checkType(t, def)
 		if seen[def.Name] != 0 || def.Title == "" || !strings.HasPrefix(def.RFC, "RFC ") || def.Example == "" {
-			t.Errorf("option %d: name %q stands twice, or title, RFC or example is missing", def.Code, def.Name)
+			t.Errorf("option %d: name %q is listed twice, or title, RFC or example is missing", def.Code, def.Name)
 		}
 		seen[def.Name] = def.Code
 	}
@@ -48,7 +48,8 @@ func TestStandardOptions_AreConsistent(t *testing.T) {
 	}
 }
 
-// checkType fails if a definition could not stand in a file, apart from the kinds that only the registry has.
+// checkType fails if a definition could not be written in a file, except for kinds that only the registry
+// uses.
 func checkType(t *testing.T, def Def) {
 	t.Helper()
 	if def.Type.Space != "" {
@@ -67,7 +68,7 @@ func checkType(t *testing.T, def Def) {
 		}
 	}
 	again, err := ParseType(def.Type.Words(), names, def.Type.Repeat)
-	again.None = def.Type.None // There is no word for it in definitions.
+	again.None = def.Type.None // Definitions have no syntax for it.
 	if err != nil || !reflect.DeepEqual(again, def.Type) {
 		t.Errorf("%s: %v is read as %v, %v", def.Name, def.Type, again, err)
 	}
@@ -77,13 +78,13 @@ func TestStandardSpaces_AreConsistent(t *testing.T) {
 	names := make(map[string]bool)
 	for _, s := range standardSpaces {
 		if names[s.Name] || s.RFC == "" || s.Name == Enterprises {
-			t.Errorf("space %s stands twice or has no RFC", s.Name)
+			t.Errorf("space %s is listed twice or has no RFC", s.Name)
 		}
 		names[s.Name] = true
 		inside := make(map[string]bool)
 		for i, o := range s.Options {
 			if inside[o.Name] || o.Code == 0 || o.Code == 255 || i > 0 && s.Options[i-1].Code >= o.Code {
-				t.Errorf("%s: sub-option %d, %s stands twice or out of order", s.Name, o.Code, o.Name)
+				t.Errorf("%s: sub-option %d, %s is listed twice or out of order", s.Name, o.Code, o.Name)
 			}
 			inside[o.Name] = true
 			checkType(t, o)
@@ -102,8 +103,8 @@ func TestDefinitions_Find(t *testing.T) {
 		err  string
 	}{
 		{"routers", 3, ""}, {"router", 3, ""}, {"3", 3, ""}, {"acme", 224, ""}, {"254", 254, ""},
-		{"0", 0, "codes go from 1 to 254"}, {"255", 0, "codes go from 1 to 254"}, {"300", 0, "codes go from 1 to 254"},
-		{"domain-name-severs", 0, "(did you mean domain-name-servers?)"}, {"xyzzy", 0, "option xyzzy unknown: name it"},
+		{"0", 0, "the code must be from 1 to 254"}, {"255", 0, "the code must be from 1 to 254"}, {"300", 0, "the code must be from 1 to 254"},
+		{"domain-name-severs", 0, "(did you mean domain-name-servers?)"}, {"xyzzy", 0, "unknown option xyzzy: use its IANA name"},
 	} {
 		def, err := d.Find(tt.s)
 		if tt.err == "" && (err != nil || def.Code != tt.code) {
@@ -138,13 +139,13 @@ func TestValue_EncodeAndDecode(t *testing.T) {
 		{"domain-name", "Gänse", "47c3a46e7365", nil},
 		{"vendor-encapsulated-options", "hex:01020a", "01020a", nil},
 		{"43", "01:02:0a", "01020a", "hex:01020a"},
-		{"43", "1:2:a", "01020a", "hex:01020a"}, // each an octet, not 12 and half of another
+		{"43", "1:2:a", "01020a", "hex:01020a"}, // each group is one octet, not 12 and half an octet
 		{"domain-search", []any{"example.org", "a.example.org"}, "076578616d706c65036f726700" + "0161c000", nil},
 		{"domain-search", "example.org.", "076578616d706c65036f726700", []any{"example.org"}},
 		{"v4-lost", "example.org", "076578616d706c65036f726700", nil},
 		{"static-routes", []any{"10.9.0.1 10.67.0.1"}, "0a0900010a430001", nil},
 		{"policy-filter", []any{[]any{"10.9.0.0", "255.255.0.0"}}, "0a090000ffff0000", []any{"10.9.0.0 255.255.0.0"}},
-		// RFC 3442 shows the forms of the destination: 0 to 4 octets as the mask wants.
+		// RFC 3442 shows the forms of the destination: 0 to 4 octets, depending on the mask.
 		{"classless-static-route", []any{"0.0.0.0/0 via 10.67.0.1"}, "000a430001", nil},
 		{"classless-static-route", []any{"10.0.0.0/8 via 10.67.0.1"}, "080a0a430001", nil},
 		{"classless-static-route", []any{"10.27.129.0/24 via 10.67.0.1"}, "180a1b810a430001", nil},
@@ -191,33 +192,33 @@ func TestEncodeValue_Errors(t *testing.T) {
 		value  any
 		want   string
 	}{
-		{"routers", "10.67.0", `"10.67.0" is no IPv4 address`},
-		{"routers", "2001:db8::1", "is no IPv4 address"},
-		{"routers", []any{}, "0 values where ipv4-address list is wanted"},
+		{"routers", "10.67.0", `"10.67.0" is not an IPv4 address`},
+		{"routers", "2001:db8::1", "is not an IPv4 address"},
+		{"routers", []any{}, "found 0 values, expected ipv4-address list"},
 		{"routers", nil, "no value"},
-		{"routers", Mapping{}, "a mapping where ipv4-address list is wanted"},
-		{"routers", []any{Mapping{}}, "a mapping where one ipv4-address is wanted"},
-		{"subnet-mask", []string{"255.0.0.0", "255.0.0.0"}, "a list of 2 where one ipv4-address is wanted"},
-		{"default-ip-ttl", "256", `"256" is no uint8`},
-		{"default-ip-ttl", "-1", `"-1" is no uint8`},
+		{"routers", Mapping{}, "expected ipv4-address list, found a mapping"},
+		{"routers", []any{Mapping{}}, "expected one ipv4-address, found a mapping"},
+		{"subnet-mask", []string{"255.0.0.0", "255.0.0.0"}, "found a list of 2, expected one ipv4-address"},
+		{"default-ip-ttl", "256", `"256" is not a valid uint8`},
+		{"default-ip-ttl", "-1", `"-1" is not a valid uint8`},
 		{"ip-forwarding", "maybe", `"maybe" is neither on nor off`},
 		{"domain-name", "", "empty text"},
 		{"domain-name", "a\nb", "control character U+000A"},
 		{"domain-name", "a\xff", "not UTF-8"},
-		{"domain-search", "a..b", "a label has 1 to 63 octets"},
-		{"domain-search", strings.Repeat("a", 64), "a label has 1 to 63 octets"},
+		{"domain-search", "a..b", "a label must have 1 to 63 octets"},
+		{"domain-search", strings.Repeat("a", 64), "a label must have 1 to 63 octets"},
 		{"domain-search", strings.Repeat("a.", 127) + "a", "1 to 253 octets"},
 		{"domain-search", "gänse.example.org", "xn--"},
 		{"classless-static-route", "10.0.0.1/8 via 10.67.0.1", "write 10.0.0.0/8"},
-		{"classless-static-route", "10.0.0.0/8", "write as in"},
-		{"static-routes", "10.0.0.1", "write as in"},
+		{"classless-static-route", "10.0.0.0/8", "use a value such as"},
+		{"static-routes", "10.0.0.1", "use a value such as"},
 		{"slp-directory-agent", "true", "write a list or a mapping of {mandatory bool, agents ipv4-address list}"},
-		{"v4-portparams", []string{"1", "2"}, "2 values where {offset uint8, psid-length uint8, psid uint16}"},
-		{"v4-portparams", []string{"1", "2", "3", "4"}, "4 values where"},
+		{"v4-portparams", []string{"1", "2"}, "2 values, expected {offset uint8, psid-length uint8, psid uint16}"},
+		{"v4-portparams", []string{"1", "2", "3", "4"}, "4 values, expected"},
 		{"sip-servers", []string{"10.67.0.1", "example.org"}, "mixed"},
-		{"43", "xyz", "is no hex"},
-		{"43", "102:0a0", "is no hex"},
-		{"43", "10.67.0.1", "is no hex"},
+		{"43", "xyz", "is not hexadecimal"},
+		{"43", "102:0a0", "is not hexadecimal"},
+		{"43", "10.67.0.1", "is not hexadecimal"},
 		{"rapid-commit", "false", "write true"},
 	} {
 		def, err := d.Find(tt.option)
@@ -230,8 +231,8 @@ func TestEncodeValue_Errors(t *testing.T) {
 	}
 }
 
-// What decode accepts and encode makes again is the same, for all types and any octets; and no octets bring
-// the readers down.
+// For all types and any octets, decoding and encoding again yields the same octets, and no input crashes the
+// decoders.
 func FuzzValue(f *testing.F) {
 	f.Add(uint8(3), "", []byte{10, 67, 0, 1})
 	f.Add(uint8(119), "", []byte("\x07example\x03org\x00\x01a\xc0\x00"))

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// ParseBool reads the words people use for yes and no, in whichever letters.
+// ParseBool reads the common words for yes and no, in upper or lower case.
 func ParseBool(s string) (bool, error) {
 	switch strings.ToLower(strings.TrimSpace(s)) {
 	case "true", "on", "yes", "1":
@@ -16,8 +16,8 @@ func ParseBool(s string) (bool, error) {
 	return false, fmt.Errorf("%q is neither on nor off", s)
 }
 
-// Suggest returns " (did you mean NAME?)" with the name nearest to word, or nothing if none is near: about
-// one letter in three may differ, or the rest of several words may be missing.
+// Suggest returns " (did you mean NAME?)" with the name closest to word, or "" if no name is close. A name is
+// close if about one letter in three differs, or if word is the first part of a hyphenated name.
 func Suggest(word string, names []string) string {
 	best, distance := "", (len(word)+4)/3
 	for _, n := range names {
@@ -36,8 +36,8 @@ func Suggest(word string, names []string) string {
 	return " (did you mean " + best + "?)"
 }
 
-// EditDistance counts the octets to insert, delete or replace to make b of a. Words of more than 64 octets
-// are far from everything.
+// EditDistance returns the number of octets to insert, delete or replace to turn a into b. Words of more than
+// 64 octets are treated as far from every word.
 func EditDistance(a, b string) int {
 	if len(a) > 64 || len(b) > 64 {
 		return 64

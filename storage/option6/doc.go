@@ -1,8 +1,8 @@
-// Package option6 knows the options of DHCPv6: their codes and names, the form of their values, and the
-// sub-options in them (RFC 9915 §21 and IANA's registry). Values are written as those of DHCPv4 are: package
-// option has the forms of their fields.
+// Package option6 defines the DHCPv6 options: their codes and names, the types of their values, and their
+// sub-options (RFC 9915 §21 and IANA's registry). Values have the same syntax as in DHCPv4, and package
+// option provides the field types.
 //
-// registry.go is the one table that code, files and documents are made from. Then read option6.go.
+// registry.go is the single table from which code, files and documents are derived. Then read option6.go.
 //
 // This package is pure.
 package option6

@@ -13,21 +13,20 @@ import (
 	"port67/storage/option"
 )
 
-// Def is what is known of an option, or of a sub-option: its name, the form of its value and where it is
-// defined.
+// Def describes an option or sub-option: its name, the type of its value, and where it is defined.
 type Def struct {
 	Code uint16
 	Name string
 	Type option.Type
-	// Space is the sub-options that are the value; then there is no Type.
+	// Space names the sub-options that make up the value. If it is set, there is no Type.
 	Space string
 	RFC   string
-	// Example is a value as it stands in a configuration file; empty for options that nobody configures.
+	// Example is a value in the syntax of the configuration file; empty for options that cannot be configured.
 	Example string
 	form    form
 }
 
-// form says how many options stand for one value.
+// form selects how many option instances encode one value.
 type form uint8
 
 const (
@@ -36,20 +35,21 @@ const (
 	enterprises             // one for each enterprise (RFC 9915 §21.17)
 )
 
-// space is sub-options with codes of their own.
+// space is a set of sub-options with their own codes.
 type space struct {
 	name       string
-	enterprise uint32 // whose they are in option 17; 0: nobody's
+	enterprise uint32 // the enterprise number in option 17; 0 if it has none
 	options    []Def
 }
 
-// values encodes fields: they have the same forms in DHCPv4.
+// values encodes fields, which have the same types as in DHCPv4.
 var values = option.NewDefinitions(nil, nil)
 
-// Standard returns the registry by ascending code. The caller does not change it.
+// Standard returns the registry sorted by code. The caller must not change it.
 func Standard() []Def { return standard[:] }
 
-// ByCode returns the definition of an option. One that the registry lacks has no name and is octets.
+// ByCode returns the definition of an option. An option outside the registry has no name and holds raw
+// octets.
 func ByCode(code uint16) Def { return in(standard[:], code) }
 
 func in(defs []Def, code uint16) Def {
@@ -62,7 +62,7 @@ func in(defs []Def, code uint16) Def {
 	return defs[i]
 }
 
-// SubOptions returns what is known of the sub-options of an enterprise in option 17, by ascending code.
+// SubOptions returns the known sub-options of an enterprise in option 17, sorted by code.
 func SubOptions(enterprise uint32) []Def { return numbered(enterprise).options }
 
 // Name returns the name of an option, or its code in digits if it has none.
@@ -73,7 +73,7 @@ func Name(code uint16) string {
 
 func (d *Def) name() string { return cmp.Or(d.Name, strconv.Itoa(int(d.Code))) }
 
-// Find returns the definition that s names: an option's name, another name it is known by, or its code.
+// Find returns the definition for s, which is an option's name, alias or code.
 func Find(s string) (Def, error) {
 	if code, ok := aliases[s]; ok {
 		return ByCode(code), nil
@@ -84,11 +84,11 @@ func Find(s string) (Def, error) {
 	return find("option", standard[:], s)
 }
 
-// find returns the definition of defs that s names. what says what these are.
+// find returns the definition in defs for s. what is the noun to use in errors.
 func find(what string, defs []Def, s string) (Def, error) {
 	if n, err := strconv.ParseUint(s, 10, 64); err == nil {
 		if n == 0 || n > 65535 {
-			return Def{}, fmt.Errorf("%s %s: codes go from 1 to 65535", what, s)
+			return Def{}, fmt.Errorf("%s %s: the code must be from 1 to 65535", what, s)
 		}
 		return in(defs, uint16(n)), nil
 	}
@@ -99,12 +99,12 @@ func find(what string, defs []Def, s string) (Def, error) {
 		}
 		names = append(names, d.Name)
 	}
-	return Def{}, fmt.Errorf("%s %s unknown%s: name it as IANA does, or give its code", what, s,
+	return Def{}, fmt.Errorf("unknown %s %s%s: use its IANA name or its code", what, s,
 		option.Suggest(s, names))
 }
 
-// Encode returns the values of the options that stand for v, which is what an administrator wrote: see
-// option.Definitions.Encode. It is one value for most options.
+// Encode returns the values of the option instances that encode the configured value v: see
+// option.Definitions.Encode. Most options have one instance.
 func (d *Def) Encode(v any) ([][]byte, error) {
 	if s, ok := v.(string); ok && strings.HasPrefix(s, "hex:") {
 		data, err := option.ParseHex(strings.TrimPrefix(s, "hex:"))
@@ -122,7 +122,7 @@ func (d *Def) Encode(v any) ([][]byte, error) {
 	return [][]byte{data}, err
 }
 
-// composed says whether v has parts of its own.
+// composed reports whether v is a list or a mapping.
 func composed(v any) bool {
 	switch v.(type) {
 	case option.Mapping, []any:
@@ -152,9 +152,10 @@ func (d *Def) encode(v any) ([]byte, error) {
 	return data, err
 }
 
-// Value returns the value of options with one code, as Encode takes it. Octets that are not of the type, or
-// of which Encode would make others, come as hex:…. If there are several options, and one of them is such
-// octets, nobody could write them all: then whole is false, and v is a list of octets for people.
+// Value returns the value of all options with one code, in the form that Encode accepts. Octets that do not
+// match the type, or that Encode would not reproduce exactly, are returned as hex:…. If that happens to one
+// of several instances, the value cannot be configured: whole is then false, and v is a list of raw values
+// for display.
 func (d *Def) Value(data [][]byte) (v any, whole bool) {
 	v, err := d.decode(data)
 	if err == nil {
@@ -179,7 +180,7 @@ func (d *Def) decode(data [][]byte) (any, error) {
 	case len(data) == 1 && d.form != repeated:
 		return d.decodeOne(data[0])
 	case d.form != repeated:
-		return nil, errors.New("the option stands once only")
+		return nil, errors.New("the option may occur only once")
 	}
 	list := make([]any, 0, len(data))
 	for _, b := range data {
@@ -203,11 +204,11 @@ func spaceOf(name string) space {
 	return spaces[slices.IndexFunc(spaces[:], func(s space) bool { return s.name == name })]
 }
 
-// encodeSpace returns sub-options by ascending code. Each has two octets of code and two of length.
+// encodeSpace returns sub-options sorted by code. Each has two octets of code and two of length.
 func encodeSpace(s space, v any) ([]byte, error) {
 	m, ok := v.(option.Mapping)
 	if !ok || len(m) == 0 {
-		return nil, fmt.Errorf("%v where a mapping of sub-options of %s is wanted; write octets as hex:…", v,
+		return nil, fmt.Errorf("found %v, expected a mapping of sub-options of %s; write raw octets as hex:…", v,
 			s.name)
 	}
 	type sub struct {
@@ -227,7 +228,7 @@ func encodeSpace(s space, v any) ([]byte, error) {
 		case len(data) > 65535:
 			return nil, fmt.Errorf("%s: %d octets, at most 65535", p.Name, len(data))
 		case slices.ContainsFunc(list, func(o sub) bool { return o.code == def.Code }):
-			return nil, fmt.Errorf("%s: sub-option %d stands twice", p.Name, def.Code)
+			return nil, fmt.Errorf("%s: sub-option %d is listed twice", p.Name, def.Code)
 		}
 		list = append(list, sub{def.Code, data})
 	}
@@ -244,12 +245,12 @@ func decodeSpace(s space, b []byte) (option.Mapping, error) {
 	var m option.Mapping
 	for len(b) > 0 {
 		if len(b) < 4 || len(b)-4 < int(binary.BigEndian.Uint16(b[2:])) {
-			return nil, errors.New("a sub-option that is cut off")
+			return nil, errors.New("truncated sub-option")
 		}
 		def, end := in(s.options, binary.BigEndian.Uint16(b)), 4+int(binary.BigEndian.Uint16(b[2:]))
 		v, whole := def.Value([][]byte{b[4:end]})
 		if !whole {
-			return nil, errors.New("a sub-option that cannot be written")
+			return nil, errors.New("a sub-option cannot be written in the configuration")
 		}
 		m = append(m, option.Pair{Name: def.name(), Value: v})
 		b = b[end:]
@@ -265,7 +266,7 @@ func decodeSpace(s space, b []byte) (option.Mapping, error) {
 func encodeEnterprises(v any) ([][]byte, error) {
 	m, ok := v.(option.Mapping)
 	if !ok || len(m) == 0 {
-		return nil, fmt.Errorf("%v where {ENTERPRISE: {NAME: VALUE}} is wanted; write octets as hex:…", v)
+		return nil, fmt.Errorf("expected {ENTERPRISE: {NAME: VALUE}}, found %v; write raw octets as hex:…", v)
 	}
 	out := make([][]byte, 0, len(m))
 	for _, p := range m {
@@ -287,7 +288,7 @@ func encodeEnterprises(v any) ([][]byte, error) {
 	slices.SortFunc(out, func(a, b []byte) int { return bytes.Compare(a[:4], b[:4]) })
 	for i := range out[1:] {
 		if bytes.Equal(out[i][:4], out[i+1][:4]) {
-			return nil, fmt.Errorf("enterprise %d stands twice", binary.BigEndian.Uint32(out[i]))
+			return nil, fmt.Errorf("enterprise %d is listed twice", binary.BigEndian.Uint32(out[i]))
 		}
 	}
 	return out, nil
@@ -297,7 +298,7 @@ func decodeEnterprises(data [][]byte) (any, error) {
 	m := make(option.Mapping, 0, len(data))
 	for _, b := range data {
 		if len(b) < 4 {
-			return nil, errors.New("an enterprise's number that is cut off")
+			return nil, errors.New("truncated enterprise number")
 		}
 		s := numbered(binary.BigEndian.Uint32(b))
 		var v any = option.Raw(b[4:])
@@ -309,7 +310,7 @@ func decodeEnterprises(data [][]byte) (any, error) {
 	return m, nil
 }
 
-// enterprise returns the sub-options of the enterprise that name names.
+// enterprise returns the sub-options of an enterprise, given by name or number.
 func enterprise(name string) (space, error) {
 	if n, err := strconv.ParseUint(name, 10, 32); err == nil {
 		return numbered(uint32(n)), nil
@@ -323,11 +324,11 @@ func enterprise(name string) (space, error) {
 			known = append(known, s.name)
 		}
 	}
-	return space{}, fmt.Errorf("enterprise %s unknown%s: write its number (IANA's Private Enterprise Numbers), "+
+	return space{}, fmt.Errorf("unknown enterprise %s%s: use its number (IANA's Private Enterprise Numbers), "+
 		"or one of %s", name, option.Suggest(name, known), strings.Join(known, ", "))
 }
 
-// numbered returns the sub-options of an enterprise. Of one that the registry lacks nothing is known.
+// numbered returns the sub-options of an enterprise. An enterprise outside the registry has none.
 func numbered(n uint32) space {
 	for _, s := range spaces {
 		if n != 0 && s.enterprise == n {
@@ -337,11 +338,11 @@ func numbered(n uint32) space {
 	return space{name: strconv.FormatUint(uint64(n), 10), enterprise: n}
 }
 
-// Refused says why an option cannot be configured, and what to do instead; empty if it can be.
+// Refused returns why an option cannot be configured and what to do instead, or "" if it can be configured.
 func Refused(code uint16) string {
 	switch code {
 	case 0:
-		return "is no option"
+		return "is not an option"
 	case 1, 2, 3, 5, 9, 13, 25, 26, 67:
 		return "is part of the protocol and set by the server"
 	case 4, 12:
@@ -351,11 +352,11 @@ func Refused(code uint16) string {
 	case 7:
 		return "tells clients which server to choose: set preference"
 	case 11, 19, 20:
-		return "goes to clients that can be told to renew, and is set by the server"
+		return "is set by the server for clients that support Reconfigure"
 	case 14:
-		return "goes to clients that are bound at once: set rapid-commit"
+		return "is sent to clients that are bound at once: set rapid-commit"
 	case 39:
-		return "goes to clients that sent it, and is set by the server"
+		return "is set by the server for clients that sent it"
 	case 18, 37, 38, 43, 53, 66, 68, 79, 80, 81, 105, 106, 107, 108, 109, 110, 135:
 		return "belongs to the relay agent"
 	case 44, 45, 46, 47, 48, 100, 101, 102:
@@ -363,15 +364,15 @@ func Refused(code uint16) string {
 	case 87:
 		return "carries DHCPv4 over DHCPv6 (RFC 7341), which is not supported"
 	case 85:
-		return "stands in option 84: write the octets of both as addrsel"
+		return "belongs inside option 84: write the octets of both as addrsel"
 	case 89, 90, 91, 92, 93:
-		return "stands in the options s46-cont-mape, s46-cont-mapt and s46-cont-lw"
+		return "belongs inside the options s46-cont-mape, s46-cont-mapt and s46-cont-lw"
 	case 98, 99:
-		return "stands in option 97: write the octets of all as 4rd"
+		return "belongs inside option 97: write all their octets as 4rd"
 	case 138, 139, 140:
 		return "is for link-layer addresses (RFC 8947), which this server does not assign"
 	case 148:
-		return "goes to clients that may register their addresses, and is set by the server"
+		return "is set by the server for clients that may register their addresses"
 	}
 	if code >= 114 && code <= 134 {
 		return "belongs to failover between servers (RFC 8156)"

@@ -18,13 +18,13 @@ const (
 	other  = "20010db8000100000000000000000053"
 )
 
-// What is written becomes the octets that the RFCs draw, and is read back as it was written.
+// Configured values are encoded as the RFCs specify, and decode to the same values.
 func TestDef_EncodeAndValue(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		v    any
 		want []string
-		back any // if it is another than v
+		back any // if it differs from v
 	}{
 		{"dns-servers", []any{"2001:db8::53", "2001:db8:1::53"}, []string{server + other}, nil},
 		{"name-servers", "2001:db8::53", []string{server}, []any{"2001:db8::53"}},
@@ -91,14 +91,14 @@ func TestDef_EncodeRefuses(t *testing.T) {
 		v    any
 		want string
 	}{
-		{"dns-servers", "10.67.0.53", "no IPv6 address"},
+		{"dns-servers", "10.67.0.53", "not an IPv6 address"},
 		{"dns-servers", nil, "no value"},
 		{"ntp-server", "2001:db8::53", "mapping of sub-options of ntp"},
 		{"ntp-server", mapping{{Name: "adress", Value: "2001:db8::53"}}, "address"},
-		{"ntp-server", mapping{{Name: "name", Value: "b"}, {Name: "3", Value: "hex:00"}}, "stands twice"},
-		{"vendor-opts", mapping{{Name: "nobody", Value: "hex:00"}}, "write its number"},
-		{"vendor-opts", mapping{{Name: "cablelabs", Value: "hex:00"}, {Name: "4491", Value: "hex:00"}}, "4491 stands twice"},
-		{"v6-dnr", []any{mapping{{Name: "name", Value: "b"}}}, "priority and name are wanted"},
+		{"ntp-server", mapping{{Name: "name", Value: "b"}, {Name: "3", Value: "hex:00"}}, "is listed twice"},
+		{"vendor-opts", mapping{{Name: "nobody", Value: "hex:00"}}, "use its number"},
+		{"vendor-opts", mapping{{Name: "cablelabs", Value: "hex:00"}, {Name: "4491", Value: "hex:00"}}, "4491 is listed twice"},
+		{"v6-dnr", []any{mapping{{Name: "name", Value: "b"}}}, "priority and name are required"},
 		{"bootfile-param", []any{""}, "text"},
 	} {
 		def, err := Find(c.name)
@@ -111,7 +111,7 @@ func TestDef_EncodeRefuses(t *testing.T) {
 	}
 }
 
-// Octets that cannot be written in the form of the option stay octets.
+// Octets that do not match the type of the option stay raw octets.
 func TestDef_ValueOfStrangeOctets(t *testing.T) {
 	for name, data := range map[string]string{
 		"dns-servers": "2001", "ntp-server": "0001", "vendor-opts": "0000", "v6-dnr": "000100", "domain-search": "05",
@@ -129,7 +129,7 @@ func TestDef_ValueOfStrangeOctets(t *testing.T) {
 	}
 }
 
-// Each option of the registry can be configured and has an example, or says why not.
+// Each option in the registry either can be configured and has an example, or has a reason why it is refused.
 func TestStandard(t *testing.T) {
 	last := uint16(0)
 	names := map[string]bool{}

@@ -2,7 +2,7 @@ package option6
 
 import "port67/storage/option"
 
-// Forms of values that several options have.
+// Value types that several options share.
 var (
 	octets    = one(option.Hex)
 	present   = one(option.Empty)
@@ -15,13 +15,12 @@ var (
 	name      = one(option.Domain)
 	names     = list(option.Domain)
 	texts     = list(option.LongText)
-	// distributor is a server of the DNS that takes zones over.
+	// distributor is the type of a distribution manager, a DNS server that takes over zones.
 	distributor = record(false, field("transport", option.Uint16), field("name", option.Domain))
 )
 
-// standard is the registry by ascending code. Names are those of Kea where it has some, for configurations
-// are copied from there; aliases has others. What only clients, relay agents or servers say of themselves is
-// octets.
+// standard is the registry, sorted by code. The names follow Kea where it has a name, because configurations
+// are copied from Kea; aliases lists other names. Options that cannot be configured are mostly raw octets.
 var standard = [...]Def{
 	{Code: 1, Name: "clientid", Type: octets, RFC: "RFC 9915 §21.2"},
 	{Code: 2, Name: "serverid", Type: octets, RFC: "RFC 9915 §21.3"},
@@ -216,7 +215,7 @@ var standard = [...]Def{
 	{Code: 148, Name: "addr-reg-enable", Type: present, RFC: "RFC 9686"},
 }
 
-// aliases are other names by which options are known: IANA's, and those of ISC dhcpd.
+// aliases lists alternative option names from IANA and ISC dhcpd.
 var aliases = map[string]uint16{
 	"name-servers": 23, "domain-list": 24, "sip-servers-names": 21, "sip-servers-addresses": 22,
 	"info-refresh-time": 32, "sol-max-rt": 82, "max-rt": 82, "captive-portal": 103, "dnr": 144,
@@ -224,20 +223,20 @@ var aliases = map[string]uint16{
 	"vendor-options": 17,
 }
 
-// missing says what to do instead of the options that people know from DHCPv4 and look for here.
+// missing maps the names of familiar DHCPv4 options to advice on what to use in DHCPv6.
 var missing = map[string]string{
-	"domain-name-servers": "here it is dns-servers",
-	"domain-name":         "here it is domain-search",
-	"ntp-servers":         "here it is ntp-server, or sntp-servers",
-	"boot-file-name":      "here it is bootfile-url",
-	"tftp-server-name":    "here it is a part of bootfile-url",
-	"routers":             "clients learn it from the advertisements of their router",
-	"subnet-mask":         "clients learn it from the advertisements of their router",
-	"interface-mtu":       "clients learn it from the advertisements of their router",
+	"domain-name-servers": "use dns-servers",
+	"domain-name":         "use domain-search",
+	"ntp-servers":         "use ntp-server or sntp-servers",
+	"boot-file-name":      "use bootfile-url",
+	"tftp-server-name":    "put the server into bootfile-url",
+	"routers":             "clients learn it from router advertisements",
+	"subnet-mask":         "clients learn it from router advertisements",
+	"interface-mtu":       "clients learn it from router advertisements",
 }
 
-// spaces are the sub-options that the registry knows, by the name of their space or the number of the
-// enterprise in option 17.
+// spaces holds the sub-options in the registry, by the name of their space or by their enterprise number in
+// option 17.
 var spaces = [...]space{
 	{name: "cablelabs", enterprise: 4491, options: []Def{
 		{Code: 32, Name: "tftp-servers", Type: addresses}, {Code: 33, Name: "configuration-file", Type: text},
@@ -268,7 +267,7 @@ func list(k option.Kind) option.Type {
 	return option.Type{Fields: []option.Field{{Kind: k}}, List: true}
 }
 
-// record is the type of several fields with names; repeats says that the last of them does.
+// record returns the type of a record with named fields. If repeats is true, the last field repeats.
 func record(repeats bool, fields ...option.Field) option.Type {
 	return option.Type{Fields: fields, List: repeats}
 }
