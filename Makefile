@@ -181,6 +181,7 @@ proto:
 
 docs:
 	$(GO) test ./server ./server/outcome ./server/metrics ./storage/config ./internal/tidy -update
+	$(GO) test ./storage/configfile -run TestReference_Comments -update
 	$(GO) test ./cmd/... ./server/admin -run 'TestHelp|TestDocument' -update
 
 clauses:

@@ -10,7 +10,7 @@ import (
 	"port67/storage/lease"
 )
 
-// AddrRange is all addresses from First to Last, both included.
+// AddrRange is the addresses from First to Last, inclusive.
 type AddrRange struct {
 	First netip.Addr `json:"first"`
 	Last  netip.Addr `json:"last"`
@@ -23,7 +23,7 @@ func ParseAddrRange(s string) (AddrRange, error) { return parseRange(s, "IPv4", 
 // ParseAddrRange6 is ParseAddrRange for IPv6.
 func ParseAddrRange6(s string) (AddrRange, error) { return parseRange(s, "IPv6", is6) }
 
-// parseAnyRange is ParseAddrRange for both versions of IP.
+// parseAnyRange is ParseAddrRange for IPv4 and IPv6.
 func parseAnyRange(s string) (AddrRange, error) {
 	if strings.Count(s, ":") > 1 {
 		return ParseAddrRange6(s)
@@ -39,23 +39,24 @@ func parseRange(s, version string, fits func(netip.Addr) bool) (AddrRange, error
 		}
 		return AddrRange{p.Addr(), LastAddr(p)}, nil
 	}
-	first, last, found := strings.Cut(strings.Replace(s, "–", "-", 1), "-") // Word processors make it long.
+	first, last, found := strings.Cut(strings.Replace(s, "–", "-", 1), "-") // Word processors insert an en dash.
 	if !found {
 		last = first
 	}
 	a, errA := netip.ParseAddr(strings.TrimSpace(first))
 	b, errB := netip.ParseAddr(strings.TrimSpace(last))
 	if errA != nil || errB != nil || !fits(a) || !fits(b) {
-		return AddrRange{}, fmt.Errorf("%q is no range of %s addresses: write FIRST-LAST, an address or a "+
-			"prefix", s, version)
+		return AddrRange{}, fmt.Errorf("%q is not a range of %s addresses: use FIRST-LAST, an address or a prefix",
+			s, version)
 	}
 	return AddrRange{a, b}, nil
 }
 
-// is6 says whether a is an IPv6 address: not an IPv4 address in the form of one, and without a zone.
+// is6 reports whether a is an IPv6 address that is not IPv4-mapped and has no zone.
 func is6(a netip.Addr) bool { return a.Is6() && !a.Is4In6() && a.Zone() == "" }
 
-// String returns r as it is written in the file. A range of IPv6 that is a prefix is written so.
+// String returns r in the syntax of the configuration file. An IPv6 range that equals a prefix is written as
+// that prefix.
 func (r AddrRange) String() string {
 	if r.First == r.Last {
 		return r.First.String()
@@ -66,10 +67,10 @@ func (r AddrRange) String() string {
 	return r.First.String() + "-" + r.Last.String()
 }
 
-// Contains says whether a lies in r.
+// Contains reports whether a lies in r.
 func (r AddrRange) Contains(a netip.Addr) bool { return lease.Range(r).Contains(a) }
 
-// prefix returns the prefix of IPv6 whose addresses r is; false if r is none.
+// prefix returns the IPv6 prefix that covers exactly r, or false if there is no such prefix.
 func (r AddrRange) prefix() (netip.Prefix, bool) {
 	if !is6(r.First) || !is6(r.Last) {
 		return netip.Prefix{}, false
@@ -82,7 +83,7 @@ func (r AddrRange) prefix() (netip.Prefix, bool) {
 	return p, p == p.Masked() && r.Last == LastAddr(p)
 }
 
-// valid says whether r is an ascending range of IPv4 addresses.
+// valid reports whether r is an ascending range of IPv4 addresses.
 func (r AddrRange) valid() bool {
 	return r.First.Is4() && r.Last.Is4() && r.First.Compare(r.Last) <= 0
 }
@@ -91,12 +92,12 @@ func (r AddrRange) overlaps(o AddrRange) bool {
 	return r.First.Compare(o.Last) <= 0 && o.First.Compare(r.Last) <= 0
 }
 
-// size returns the number of addresses in r, which is a valid range of IPv4.
+// size returns the number of addresses in r, which must be a valid IPv4 range.
 func (r AddrRange) size() uint64 {
 	return uint64(number(r.Last)) - uint64(number(r.First)) + 1
 }
 
-// cut returns the addresses of r that are in none of holes, ascending. It sorts holes.
+// cut returns the parts of r that lie outside all holes, in ascending order. It sorts holes.
 func (r AddrRange) cut(holes []AddrRange) []lease.Range {
 	slices.SortFunc(holes, func(a, b AddrRange) int { return a.First.Compare(b.First) })
 	var out []lease.Range
@@ -116,7 +117,7 @@ func (r AddrRange) cut(holes []AddrRange) []lease.Range {
 	return out
 }
 
-// number returns an IPv4 address as a number, address the number as an address.
+// number converts an IPv4 address to a number; address is the inverse.
 func number(a netip.Addr) uint32 {
 	b := a.As4()
 	return binary.BigEndian.Uint32(b[:])
@@ -128,7 +129,8 @@ func address(n uint64) netip.Addr {
 	return netip.AddrFrom4(b)
 }
 
-// LastAddr returns the last address of a prefix: of IPv4 the broadcast address, where the prefix has one.
+// LastAddr returns the last address of a prefix. For IPv4 this is the broadcast address, if the prefix has
+// one.
 func LastAddr(p netip.Prefix) netip.Addr {
 	if p.Addr().Is6() {
 		return lease.LastOf(p.Masked().Addr(), uint8(p.Bits()))
@@ -136,9 +138,9 @@ func LastAddr(p netip.Prefix) netip.Addr {
 	return address(uint64(number(p.Masked().Addr())) + 1<<(32-p.Bits()) - 1)
 }
 
-// unusable says whether a is the network or the broadcast address of p and therefore nobody's (RFC 1122
-// §3.2.1.3). A prefix of 31 or 32 bits has neither (RFC 3021 §2.1). Of IPv6, the first address is that of all
-// routers (RFC 4291 §2.6.1), but for links between two of them (RFC 6164).
+// unusable reports whether a is the network or broadcast address of p, which no host may use (RFC 1122
+// §3.2.1.3). A /31 or /32 has neither (RFC 3021 §2.1). In IPv6 the first address is the Subnet-Router anycast
+// address (RFC 4291 §2.6.1), except on point-to-point links between routers (RFC 6164).
 func unusable(p netip.Prefix, a netip.Addr) bool {
 	if p.Addr().Is6() {
 		return p.Bits() < 127 && a == p.Addr()
@@ -146,7 +148,7 @@ func unusable(p netip.Prefix, a netip.Addr) bool {
 	return p.Bits() <= 30 && (a == p.Addr() || a == LastAddr(p))
 }
 
-// ParseRequester reads the address of an agent, or a prefix that holds several.
+// ParseRequester reads the IPv4 address of an agent, or a prefix that covers several agents.
 func ParseRequester(s string) (netip.Prefix, error) {
 	s = strings.TrimSpace(s)
 	if a, err := netip.ParseAddr(s); err == nil && a.Is4() {
@@ -154,13 +156,14 @@ func ParseRequester(s string) (netip.Prefix, error) {
 	}
 	p, err := netip.ParsePrefix(s)
 	if err != nil || !p.Addr().Is4() {
-		return netip.Prefix{}, fmt.Errorf("%q is neither an IPv4 address nor a prefix: write as in 10.67.0.1 or "+
+		return netip.Prefix{}, fmt.Errorf("%q is neither an IPv4 address nor a prefix: use a value such as "+
+			"10.67.0.1 or "+
 			"10.67.0.0/24", s)
 	}
 	return p, nil
 }
 
-// parseNetwork reads an address of IPv4 or IPv6, or a prefix.
+// parseNetwork reads an IPv4 or IPv6 address or prefix.
 func parseNetwork(s string) (netip.Prefix, error) {
 	s = strings.TrimSpace(s)
 	if a, err := netip.ParseAddr(s); err == nil && a.Zone() == "" {
@@ -168,13 +171,14 @@ func parseNetwork(s string) (netip.Prefix, error) {
 	}
 	p, err := netip.ParsePrefix(s)
 	if err != nil {
-		return netip.Prefix{}, fmt.Errorf("%q is neither an IP address nor a prefix: write as in 10.67.0.53 or "+
+		return netip.Prefix{}, fmt.Errorf("%q is neither an IP address nor a prefix: use a value such as "+
+			"10.67.0.53 or "+
 			"2001:db8::/64", s)
 	}
 	return p, nil
 }
 
-// FormatRequester writes what ParseRequester reads.
+// FormatRequester formats p in the syntax of ParseRequester.
 func FormatRequester(p netip.Prefix) string {
 	if p.IsSingleIP() {
 		return p.Addr().String()

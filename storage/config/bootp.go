@@ -8,17 +8,16 @@ import (
 	"port67/storage/lease"
 )
 
-// BOOTPSettings are what can be said about clients that speak BOOTP (RFC 951), at every level. A nil or empty
-// field inherits.
+// BOOTPSettings are the settings for BOOTP clients (RFC 951) at any level. A nil or empty field is inherited.
 type BOOTPSettings struct {
-	// Dynamic gives addresses of pools to clients without a reserved one (RFC 1534 §2).
+	// Dynamic assigns pool addresses to clients without a reserved address (RFC 1534 §2).
 	Dynamic *bool `json:"dynamic,omitempty"`
-	// Lease is for how long the log promises an address to a client that is told of no end.
+	// Lease is the length of a BOOTP client's booking. The client itself gets no lease time.
 	Lease *lease.Seconds `json:"lease,omitempty"`
-	// Files are the boot files that clients name in general terms, by ascending name (RFC 951 §7.3). They are
-	// inherited as a whole.
+	// Files are the boot files that clients request by a generic name, sorted by name (RFC 951 §7.3). The list
+	// is inherited as a whole.
 	Files []BootFile `json:"files,omitempty"`
-	// StrictFiles keeps silent towards a client that names a boot file which is not known (BP-012).
+	// StrictFiles leaves a client unanswered if it requests an unknown boot file (BP-012).
 	StrictFiles *bool `json:"strict_files,omitempty"`
 	// AlwaysOptions sends options to clients that sent no magic cookie (BP-007).
 	AlwaysOptions *bool `json:"always_options,omitempty"`
@@ -26,7 +25,7 @@ type BOOTPSettings struct {
 	ShortRequests *bool `json:"short_requests,omitempty"`
 }
 
-// BootFile is a boot file as clients name it, and where it is.
+// BootFile maps the generic name of a boot file to its path.
 type BootFile struct {
 	Name string `json:"name"`
 	Path string `json:"path"`
@@ -39,7 +38,7 @@ type EffectiveBOOTP struct {
 	Files                                              []BootFile
 }
 
-// Path returns where the boot file is that clients know by name.
+// Path returns the path of the boot file with the given generic name.
 func (e *EffectiveBOOTP) Path(name string) (string, bool) {
 	i, ok := slices.BinarySearchFunc(e.Files, name, func(f BootFile, n string) int {
 		return cmp.Compare(f.Name, n)
@@ -50,11 +49,11 @@ func (e *EffectiveBOOTP) Path(name string) (string, bool) {
 	return e.Files[i].Path, true
 }
 
-// bootFilesMax is how many boot files may be named at one level.
+// bootFilesMax is the maximum number of boot files at one level.
 const bootFilesMax = 256
 
-// BOOTPLease returns for how long clients that speak BOOTP have the addresses that they get of p: the longest
-// time that their classes allow. It is 0 if they get none.
+// BOOTPLease returns the longest lease that a BOOTP client of any class can get from p, or 0 if p does not
+// serve BOOTP clients.
 func (c *Compiled) BOOTPLease(p *CompiledPool) lease.Seconds {
 	longest, dynamic := p.Effective.BOOTP.Lease, p.Effective.BOOTP.Dynamic
 	look := func(s *Settings) {
@@ -77,11 +76,11 @@ func (c *Compiled) BOOTPLease(p *CompiledPool) lease.Seconds {
 	return longest
 }
 
-// bootpLeaseMin is the shortest lease of a BOOTP client. One day is short already for a device that does not
-// know that it has to ask again.
+// bootpLeaseMin is the shortest lease of a BOOTP client. Even one day is short for a device that does not
+// know that it must renew.
 const bootpLeaseMin lease.Seconds = 86400
 
-// bootp checks what is said about BOOTP at one level.
+// bootp checks the BOOTP settings of one level.
 func (v *validator) bootp(path string, b *BOOTPSettings) {
 	if n := len(b.Files); n > bootFilesMax {
 		v.problem(path+".files", "%d files: at most %d", n, bootFilesMax)
@@ -90,16 +89,16 @@ func (v *validator) bootp(path string, b *BOOTPSettings) {
 		at := path + ".files[" + strconv.Itoa(i) + "]"
 		switch {
 		case f.Name == "" || f.Path == "":
-			v.problem(at, "%q: %q: a name and a path are needed", f.Name, f.Path)
+			v.problem(at, "%q: %q: both a name and a path are required", f.Name, f.Path)
 		case i > 0 && b.Files[i-1].Name >= f.Name:
-			v.problem(at, "%s stands twice or out of order: each once, by ascending name", f.Name)
+			v.problem(at, "%s is listed twice or out of order: list each name once, in ascending order", f.Name)
 		}
 		v.field(at, f.Name, bootFileOctetsMax)
 		v.field(at, f.Path, bootFileOctetsMax)
 	}
 }
 
-// bootFileOctetsMax is what the field file holds beside its NUL (RFC 951 §3).
+// bootFileOctetsMax is the capacity of the file field without its terminating NUL (RFC 951 §3).
 const bootFileOctetsMax = 127
 
 func (f BootFile) words() string { return f.Name + " = " + f.Path }

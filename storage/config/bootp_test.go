@@ -8,7 +8,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The settings of BOOTP are inherited one by one, and the list of its files as a whole.
+// BOOTP settings are inherited one by one, and the list of boot files as a whole.
 func TestEffective_BOOTP(t *testing.T) {
 	week := lease.Seconds(7 * 86400)
 	outer := defaultSettings().under(&Settings{BOOTP: BOOTPSettings{

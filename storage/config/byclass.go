@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// ClassSettings are settings of one level for the clients of some classes: a boot file for one kind of
-// firmware in one subnet. They count before what their level says to everybody, and behind all that levels
-// further in say. Of several that fit a client, the one that stands first counts where they disagree.
+// ClassSettings are the settings of one level for certain classes, such as the boot file for one kind of
+// firmware in one subnet. They override the general settings of their level, and inner levels override them.
+// If several entries match a client and conflict, the first entry wins.
 type ClassSettings struct {
 	Classes []string `json:"classes"` // as in Pool
 	Settings
@@ -16,21 +16,21 @@ type ClassSettings struct {
 
 var byClassKeys = []Entry[ClassSettings]{
 	{
-		Key: Key{Name: "classes", Text: "Who gets the settings: clients in any of these classes, and in none " +
-			"that has `not-` before it. Required."},
+		Key: Key{Name: "classes", Text: "Classes whose clients get the settings. Write `not-` before a class " +
+			"to exclude its clients. Required."},
 		field: list(classNames, func(c *ClassSettings) *[]string { return &c.Classes }),
 	},
 	inheriting(func(c *ClassSettings) *Settings { return &c.Settings }),
 }
 
-// varying is how an Effective was made, if settings for some classes took part: its level is laid over outer
-// anew for a client whose classes have a say.
+// varying records the inputs of an Effective that depends on by-class settings, so that level can be applied
+// to outer again for a client that matches those settings.
 type varying struct {
 	outer *Effective
 	level *Settings
 }
 
-// varyUnder notes how e was made of outer and s, if that matters.
+// varyUnder records that e was built from outer and s, if either has by-class settings.
 func (e *Effective) varyUnder(outer *Effective, s *Settings) {
 	e.varying = nil
 	if outer.varying != nil || len(s.ByClass) > 0 {
@@ -38,8 +38,8 @@ func (e *Effective) varyUnder(outer *Effective, s *Settings) {
 	}
 }
 
-// resolved returns e as it is for a client of these classes: with what its levels say for some of them. It
-// is e itself where they say nothing for this client.
+// resolved returns e with the by-class settings for these classes applied at every level. It returns e itself
+// if none match.
 func (e *Effective) resolved(classes []string) *Effective {
 	if e.varying == nil {
 		return e
@@ -59,25 +59,26 @@ func (e *Effective) resolved(classes []string) *Effective {
 		out = out.under(s)
 	}
 	if out != outer {
-		out.varying = nil // It is for this client only, and made for it here.
+		out.varying = nil // out is a new value for this client only.
 	}
 	return out
 }
 
-// byClass checks the settings of a level for some classes; e is what the level says to everybody.
+// byClass checks the by-class settings of a level. e holds the level's settings for all clients.
 func (v *validator) byClass(path string, s *Settings, e *Effective) {
 	for i := range s.ByClass {
 		c := &s.ByClass[i]
 		at := path + ".by-class[" + strconv.Itoa(i) + "]"
 		if len(c.Classes) == 0 {
-			v.problem(at, "no classes: list those that get the settings, or write them without by-class")
+			v.problem(at, "no classes: list the classes that get the settings, or move the settings out of by-class")
 		}
 		v.guard(at+".classes", c.Classes)
 		if c.Settings.empty() {
-			v.problem(at, "no settings: say what the clients of %s get", strings.Join(c.Classes, ", "))
+			v.problem(at, "no settings: add the settings for the clients of %s", strings.Join(c.Classes, ", "))
 		}
 		if len(c.ByClass) > 0 {
-			v.problem(at+".by-class", "within another one: write a class whose test has both")
+			v.problem(at+".by-class", "cannot be nested in another by-class: define a class whose test combines "+
+				"both conditions")
 			continue
 		}
 		v.settings(at, &c.Settings, e)
@@ -85,7 +86,7 @@ func (v *validator) byClass(path string, s *Settings, e *Effective) {
 	}
 }
 
-// all returns the settings of a level and those that it has for some classes.
+// all yields the settings of a level, then its by-class settings.
 func (s *Settings) all(yield func(*Settings) bool) {
 	if !yield(s) {
 		return
@@ -97,8 +98,8 @@ func (s *Settings) all(yield func(*Settings) bool) {
 	}
 }
 
-// everySettings goes through the settings of all levels, and those for some classes. It copies none: there
-// may be a hundred thousand.
+// everySettings yields the settings of all levels, including by-class settings. It copies nothing, because
+// there may be a hundred thousand of them.
 func (c *Config) everySettings(yield func(*Settings) bool) {
 	level := func(s *Settings) bool {
 		for one := range s.all {

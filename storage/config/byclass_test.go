@@ -7,8 +7,8 @@ import (
 	"port67/storage/lease"
 )
 
-// What a level says for some classes counts there: before what the level says to everybody, behind levels
-// further in, classes and reservations.
+// By-class settings override the general settings of their level. Inner levels, classes and reservations
+// override them.
 func TestEffectiveFor_ByClass(t *testing.T) {
 	conf := layered(t)
 	boot := func(file string, classes ...string) ClassSettings {
@@ -80,8 +80,8 @@ func TestValidate_ByClass(t *testing.T) {
 		got.WriteString(p.String() + "\n")
 	}
 	for _, want := range []string{
-		"by-class[0].classes[0]: class nowhere unknown", "by-class[1]: no classes", "by-class[2]: no settings",
-		"by-class[3].lease: min 25h", "by-class[4].by-class: within another one", "by-class[5].identity: who is one client",
+		"by-class[0].classes[0]: unknown class nowhere", "by-class[1]: no classes", "by-class[2]: no settings",
+		"by-class[3].lease: min 25h", "by-class[4].by-class: cannot be nested in another by-class", "by-class[5].identity: client identity cannot differ",
 	} {
 		if !strings.Contains(got.String(), want) {
 			t.Errorf("no problem %q in\n%s", want, got.String())
@@ -110,7 +110,7 @@ func TestEffectiveFor_ValueOverItsTemplate(t *testing.T) {
 	}
 }
 
-// A member of an older release refuses such a configuration, so that it is proposed to none.
+// Members with an older release refuse such a configuration, so it must not be proposed to them.
 func TestLevel_NamesWhatNeedsIt(t *testing.T) {
 	if level, why := office(t).Level(); level != 1 || why != "" {
 		t.Errorf("an ordinary configuration needs level %d for %q", level, why)
@@ -124,7 +124,7 @@ func TestLevel_NamesWhatNeedsIt(t *testing.T) {
 			c.OptionSpaces = []OptionSpace{{Name: "junos", Options: []OptionDefinition{{Name: "image", Type: []string{"text"}}}}}
 		},
 		"mobile-ip-home-agent without an address": func(c *Config) { c.Subnets[0].Options = []Option{{Code: 68}} },
-		"t1 or t2 as a span of time":              func(c *Config) { c.Subnets[1].T2After = ptr(lease.Seconds(900)) },
+		"t1 or t2 as a duration":                  func(c *Config) { c.Subnets[1].T2After = ptr(lease.Seconds(900)) },
 		"more than 1024 classes":                  func(c *Config) { c.Classes = make([]Class, 1025) },
 		"interfaces of a subnet":                  func(c *Config) { c.Subnets[0].Interfaces = []string{"eth0"} },
 		"a reservation with several host names, or with _ in one": func(c *Config) {

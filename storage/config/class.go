@@ -7,35 +7,37 @@ import (
 	"strings"
 )
 
-// Class is the clients that pass a test, or of which a template makes a name. The expressions are compiled
-// and evaluated in server/classify; whoever decides about a client is told the names of its classes.
+// Class is a group of clients that is defined by a test or a template. server/classify compiles and evaluates
+// the expressions; the code that decides about a client receives only the names of its classes.
 type Class struct {
-	// Name is what guards call the class. NAME:VALUE is the clients of which the template of NAME makes
-	// VALUE; it has neither test nor template of its own, and needs to be listed only for its settings.
+	// Name identifies the class in guards. NAME:VALUE is the class of clients for which the template NAME
+	// yields VALUE. Such a class has no test or template, and needs to be listed only to give it settings.
 	Name     string `json:"name"`
 	Test     string `json:"test,omitempty"`
 	Template string `json:"template,omitempty"`
-	// Ignore has the clients of the class not answered (V4-088).
+	// Ignore leaves the clients of the class unanswered (V4-088).
 	Ignore bool `json:"ignore,omitempty"`
-	// Limit is how many addresses clients of the class may hold together; of a template, those of each value. 0
-	// is no limit, and for a value that of its template.
+	// Limit is the maximum number of addresses that the clients of the class may hold together. For a template
+	// it applies to each value. 0 means no limit or, for a value, the limit of its template.
 	Limit uint32 `json:"limit,omitempty"`
 	Settings
 }
 
 var classKeys = []Entry[Class]{
 	{
-		Key: Key{Name: "name", Text: "The name of the class. `NAME:VALUE` is one value of the template `NAME`. " +
-			"Required."},
+		Key: Key{Name: "name", Text: "The name of the class. To give one value of the template `NAME` its own " +
+			"settings, list `NAME:VALUE` without an expression. Required."},
 		field: plain(words, func(c *Class) *string { return &c.Name }), names: true,
 	},
 	{
-		Key:   Key{Name: "test", Text: "An expression that is true for the clients of the class."},
+		Key: Key{Name: "test", Text: "A CEL expression that is true for the clients of the class. It can " +
+			"refer to classes above it with `member(\"NAME\")`. See docs/operations/classes.md."},
 		field: plain(words.called("expression"), func(c *Class) *string { return &c.Test }),
 	},
 	{
-		Key: Key{Name: "template", Text: "An expression that makes a text of the client, by which the class is " +
-			"divided into values."},
+		Key: Key{Name: "template", Text: "A CEL expression that yields a text for each client. The client is " +
+			"then in this class and in the class `NAME:VALUE`. A value has at most 64 printable ASCII characters; " +
+			"an empty value yields no class."},
 		field: plain(words.called("expression"), func(c *Class) *string { return &c.Template }),
 	},
 	{
@@ -43,31 +45,32 @@ var classKeys = []Entry[Class]{
 		field: toggle(func(c *Class) *bool { return &c.Ignore }),
 	},
 	{
-		Key: Key{Name: "limit", Default: "off", Text: "How many addresses the clients of the class may hold " +
-			"together; of a template, those of each value."},
+		Key: Key{Name: "limit", Default: "off", Text: "The maximum number of addresses that the clients of " +
+			"the class may hold together, counted like `limits.bindings-per-circuit`. For a template the limit " +
+			"applies to each value, and a value can have its own limit."},
 		field: plain(quotas, func(c *Class) *uint32 { return &c.Limit }),
 	},
 	inheriting(func(c *Class) *Settings { return &c.Settings }),
 }
 
-// The classes that need no definition. Known is the clients that have a reservation on the link they are on,
-// Unknown is all others: whoever decides about a client puts one of them into its classes, and the log judges
-// that again. The others follow from what the client says.
+// The built-in classes. Known contains the clients that have a reservation on their current link, and Unknown
+// all others. The answering node adds one of the two to a client's classes, and Apply checks that choice
+// again. The other classes are derived from the client's message.
 const (
 	Known        = "known"
 	Unknown      = "unknown"
 	BOOTP        = "bootp"          // no option 53 (RFC 1534)
 	PXE          = "pxe"            // vendor class PXEClient
-	PXEBIOS      = "pxe-bios"       // of these, by option 93 (RFC 4578 §2.1): PC BIOS
-	PXEUEFIIA32  = "pxe-uefi-ia32"  // UEFI of 32 bits
-	PXEUEFIX64   = "pxe-uefi-x64"   // UEFI of 64 bits
-	PXEUEFIARM64 = "pxe-uefi-arm64" // UEFI of 64-bit ARM
-	HTTPClient   = "http-client"    // UEFI that boots by HTTP
+	PXEBIOS      = "pxe-bios"       // PXE clients by option 93 (RFC 4578 §2.1): PC BIOS
+	PXEUEFIIA32  = "pxe-uefi-ia32"  // 32-bit UEFI
+	PXEUEFIX64   = "pxe-uefi-x64"   // 64-bit UEFI
+	PXEUEFIARM64 = "pxe-uefi-arm64" // UEFI on 64-bit ARM
+	HTTPClient   = "http-client"    // UEFI HTTP boot
 	IPXE         = "ipxe"           // iPXE, by its user class or its option 175
-	RandomMAC    = "random-mac"     // a hardware address that its client made up (W-010)
+	RandomMAC    = "random-mac"     // a randomized hardware address (W-010)
 )
 
-// ReadyMade returns the names of the classes that need no definition, Known and Unknown first.
+// ReadyMade returns the names of the built-in classes, Known and Unknown first.
 func ReadyMade() []string {
 	return []string{
 		Known, Unknown, BOOTP, PXE, PXEBIOS, PXEUEFIIA32, PXEUEFIX64, PXEUEFIARM64, HTTPClient, IPXE, RandomMAC,
@@ -77,31 +80,29 @@ func ReadyMade() []string {
 const (
 	// notPrefix before the name of a class in a guard excludes its clients.
 	notPrefix = "not-"
-	// undecidedPrefix before the name of a class in the classes of a client says that a node could not
-	// compile the test of that class. It opens no guard that names the class, and shuts those that exclude
-	// it.
+	// undecidedPrefix marks a class, in a client's list of classes, whose test the node could not compile. The
+	// client then passes neither the guards that require the class nor the guards that exclude it.
 	undecidedPrefix = "?"
-	// valueMark stands between the name of a template and a value.
+	// valueMark separates the name of a template from a value.
 	valueMark = ":"
 )
 
-// What classes may be at most. Every test may be evaluated for every message, and the names of a client's
-// classes travel through the log.
+// Limits for classes. They are needed because every test may be evaluated for every message, and the names of
+// a client's classes are written to the log.
 const (
 	classesMax      = 16384
 	testOctetsMax   = 4096
-	ValueOctetsMax  = 64     // of a value that a template makes
+	ValueOctetsMax  = 64     // of a value that a template yields
 	guardClassesMax = 64     // in one guard
 	namedMax        = 262144 // in all guards together
 )
 
-// Undecided returns the name that stands among the classes of a client for a class whose test could not be
-// compiled.
+// Undecided returns the entry in a client's classes that marks a class whose test could not be compiled.
 func Undecided(name string) string { return undecidedPrefix + name }
 
-// ClassOfValue returns the name of the class of the clients of which template name makes value. It is false
-// for a value that no class is named by: an empty one, one of more than ValueOctetsMax octets, one with
-// anything but printable ASCII in it or with a space at its ends.
+// ClassOfValue returns the name of the class for one value of the template name. It returns false if the
+// value is empty, is longer than ValueOctetsMax octets, contains anything but printable ASCII, or begins or
+// ends with a space.
 func ClassOfValue(name, value string) (string, bool) {
 	if value == "" || len(value) > ValueOctetsMax || strings.TrimSpace(value) != value {
 		return "", false
@@ -120,7 +121,7 @@ func TemplateOf(name string) (template string, ok bool) {
 	return template, ok
 }
 
-// guard says which clients something is for. The zero guard is open to all.
+// guard restricts something to the clients of certain classes. The zero guard admits all clients.
 type guard struct{ only, without []string }
 
 // compiledOption is an option with its guard.
@@ -129,8 +130,8 @@ type compiledOption struct {
 	guard guard
 }
 
-// compileGuard reads what an administrator wrote: classes of which any admits, and classes with not- before
-// them, of which any excludes.
+// compileGuard builds a guard from a configured list of classes. Any plain class admits a client, and any
+// class with the prefix not- excludes it.
 func compileGuard(classes []string) guard {
 	var g guard
 	for _, name := range classes {
@@ -143,7 +144,7 @@ func compileGuard(classes []string) guard {
 	return g
 }
 
-// open says whether the guard lets a client of these classes pass.
+// open reports whether the guard lets a client of these classes pass.
 func (g *guard) open(classes []string) bool {
 	for _, c := range g.without {
 		if slices.Contains(classes, c) {
@@ -158,7 +159,8 @@ func (g *guard) open(classes []string) bool {
 	return len(g.only) == 0
 }
 
-// shuts says whether the guard is shut to clients of class, Known or Unknown, whatever else they are.
+// shuts reports whether the guard rejects all clients of class, which is Known or Unknown, regardless of
+// their other classes.
 func (g *guard) shuts(class string) bool {
 	if slices.Contains(g.without, class) {
 		return true
@@ -167,18 +169,17 @@ func (g *guard) shuts(class string) bool {
 	return len(g.only) > 0 && !slices.ContainsFunc(g.only, mayOpen)
 }
 
-// Open says whether a client of these classes may use the pool: if it is in any of the classes that the pool
-// names, or the pool names none, and in none of those that the pool excludes. Whether it may use the subnet
-// is another question.
+// Open reports whether a client of these classes may use the pool. The client must be in one of the pool's
+// classes, if the pool lists any, and in none of its excluded classes. Open does not check the subnet.
 func (p *CompiledPool) Open(classes []string) bool { return p.guard.open(classes) }
 
-// Open says whether a client of these classes may be given an address of s, a reserved one included: both s
-// and its shared network must be open to it as a pool is.
+// Open reports whether a client of these classes may get an address of s, including a reserved address. Both
+// s and its shared network must admit the client, by the same rule as for pools.
 func (s *CompiledSubnet) Open(classes []string) bool {
 	return s.guard.open(classes) && s.Link.guard.open(classes)
 }
 
-// Denies says whether clients of these classes are not to be answered.
+// Denies reports whether clients of these classes must not be answered.
 func (c *Compiled) Denies(classes []string) bool {
 	for _, name := range c.denied {
 		if slices.Contains(classes, name) {
@@ -188,7 +189,7 @@ func (c *Compiled) Denies(classes []string) bool {
 	return false
 }
 
-// compileClasses finds out which classes decide about anything.
+// compileClasses determines which classes have any effect.
 func (c *Compiled) compileClasses() {
 	used := make(map[string]bool)
 	c.denied = slices.Clone(c.Config.Deny)
@@ -213,7 +214,7 @@ func (c *Compiled) compileClasses() {
 		used[strings.TrimPrefix(name, notPrefix)] = true
 	}
 	c.reservedClasses()
-	for name := range c.reserved { //tidy:sorted it goes from one set into another
+	for name := range c.reserved { //tidy:sorted it copies one set into another
 		if _, value := TemplateOf(name); !value {
 			used[name] = true
 		}
@@ -232,11 +233,11 @@ func (c *Compiled) compileClasses() {
 		take(c.Config.Classes[i].Name)
 	}
 	for _, name := range slices.Concat(c.Config.Deny, c.Config.guards()) {
-		take(strings.TrimPrefix(name, notPrefix)) // Values that only a guard names.
+		take(strings.TrimPrefix(name, notPrefix)) // Template values that appear only in guards.
 	}
 }
 
-// reservedClasses notes the classes that reservations are for, and which of them are made by templates.
+// reservedClasses records the classes that have reservations, and the templates of those classes.
 func (c *Compiled) reservedClasses() {
 	c.reserved = make(map[string]bool)
 	made := make(map[string]bool)
@@ -261,7 +262,7 @@ func (c *Compiled) reservedClasses() {
 	}
 }
 
-// guards returns what all guards of c name, in the order of the file.
+// guards returns the class names in all guards of c, in file order.
 func (c *Config) guards() []string {
 	var out []string
 	settings := func(level *Settings) {
@@ -306,8 +307,7 @@ func (c *Config) guards() []string {
 	return out
 }
 
-// classes checks the classes, and what is denied. What is wrong with an expression itself is for
-// server/classify to find.
+// classes checks the classes and the deny list. server/classify checks the expressions themselves.
 func (v *validator) classes() {
 	first := make(map[string]int)
 	templates := make(map[string]bool)
@@ -315,7 +315,7 @@ func (v *validator) classes() {
 		c := &v.config.Classes[i]
 		path := "classes[" + strconv.Itoa(i) + "]"
 		if at, taken := first[c.Name]; taken {
-			v.problem(path+".name", "%s is the name of classes[%d], too: names are used once", c.Name, at)
+			v.problem(path+".name", "%s is also the name of classes[%d]: use a unique name", c.Name, at)
 		} else if why := checkClassName(c.Name, templates); why != "" {
 			v.problem(path+".name", "%s", why)
 		} else {
@@ -327,35 +327,36 @@ func (v *validator) classes() {
 		v.settings(path, &c.Settings, v.global)
 		v.noIdentity(path, &c.Identity, "by class")
 		if len(c.ByClass) > 0 {
-			v.problem(path+".by-class", "within a class: write a class whose test has both")
+			v.problem(path+".by-class", "is not allowed in a class: define a class whose test combines both "+
+				"conditions")
 		}
 	}
 	if n := len(v.config.Classes); n > classesMax {
-		v.problem("classes", "%d: at most %d", n, classesMax)
+		v.problem("classes", "%d entries: at most %d", n, classesMax)
 	}
 	for i, name := range v.config.Deny {
 		at := "deny[" + strconv.Itoa(i) + "]"
 		if slices.Contains(v.config.Deny[:i], name) {
-			v.problem(at, "%s stands twice: keep one", name)
+			v.problem(at, "%s is listed twice: remove one", name)
 		} else {
 			v.className(at, name, "")
 		}
 	}
 	if n := len(v.config.guards()); n > namedMax {
-		v.problem("classes", "named %d times in guards: at most %d", n, namedMax)
+		v.problem("classes", "classes are referred to %d times: at most %d", n, namedMax)
 	}
 }
 
-// expressions checks which expressions a class has.
+// expressions checks that a class has the right number of expressions, and their lengths.
 func (v *validator) expressions(path string, c *Class) {
 	_, value := TemplateOf(c.Name)
 	switch {
 	case value && (c.Test != "" || c.Template != ""):
-		v.problem(path, "%s is a value of a template: it takes settings, but neither test nor template", c.Name)
+		v.problem(path, "%s is a value of a template: it can have settings, but no test or template", c.Name)
 	case !value && c.Test == "" && c.Template == "":
-		v.problem(path, "no expression: give test or template")
+		v.problem(path, "no expression: add test or template")
 	case c.Test != "" && c.Template != "":
-		v.problem(path+".template", "beside a test: write two classes")
+		v.problem(path+".template", "cannot be combined with test: define two classes")
 	}
 	for _, e := range []struct{ key, text string }{{"test", c.Test}, {"template", c.Template}} {
 		if len(e.text) > testOctetsMax {
@@ -364,26 +365,28 @@ func (v *validator) expressions(path string, c *Class) {
 	}
 }
 
-// checkClassName says what is wrong with the name of a class. templates has the classes that stand before it,
-// and whether they are templates.
+// checkClassName returns why the name of a class is invalid, or "". templates maps each preceding class to
+// whether it is a template.
 func checkClassName(name string, templates map[string]bool) string {
 	if template, ok := TemplateOf(name); ok {
 		_, good := ClassOfValue(template, name[len(template)+len(valueMark):])
 		switch {
 		case !templates[template]:
-			return fmt.Sprintf("%s: a value of %s, which is no class with a template that stands before it", name,
+			return fmt.Sprintf("%s is a value of %s, but no class above has that name and a template", name,
 				template)
 		case !good:
-			return fmt.Sprintf("%q: a value is 1 to %d printable ASCII characters, no space at its ends", name,
+			return fmt.Sprintf("%q: a value must have 1 to %d printable ASCII characters, and no leading or "+
+				"trailing space", name,
 				ValueOctetsMax)
 		}
 		return ""
 	}
 	switch {
 	case slices.Contains(ReadyMade(), name):
-		return name + " is a ready-made class: give yours another name"
+		return name + " is a built-in class: choose another name"
 	case strings.HasPrefix(name, notPrefix):
-		return fmt.Sprintf("%s: %s before a name excludes a class in a guard: give another name", name, notPrefix)
+		return fmt.Sprintf("%s: the prefix %s is reserved for excluding a class: choose another name", name,
+			notPrefix)
 	}
 	return checkName(name)
 }
@@ -393,18 +396,18 @@ func (v *validator) guard(path string, classes []string) {
 	for i, c := range classes {
 		at := path + "[" + strconv.Itoa(i) + "]"
 		if slices.Contains(classes[:i], c) {
-			v.problem(at, "%s stands twice: keep one", c)
+			v.problem(at, "%s is listed twice: remove one", c)
 			continue
 		}
-		v.className(at, strings.TrimPrefix(c, notPrefix), ", or "+notPrefix+" before it")
+		v.className(at, strings.TrimPrefix(c, notPrefix), ", with or without "+notPrefix)
 	}
 	if len(classes) > guardClassesMax {
-		v.problem(path, "%d classes: at most %d; define one class of which they are members", len(classes),
+		v.problem(path, "%d classes: at most %d; define one class that combines them", len(classes),
 			guardClassesMax)
 	}
 }
 
-// className checks that name is a class, or a value of one that has a template.
+// className checks that name is a defined class or a value of a template.
 func (v *validator) className(path, name, more string) {
 	if v.isClass[name] != nil {
 		return
@@ -415,6 +418,6 @@ func (v *validator) className(path, name, more string) {
 			return
 		}
 	}
-	v.problem(path, "class %s unknown%s: define it under classes, or name one of %s%s", name,
+	v.problem(path, "unknown class %s%s: define it under classes, or use one of %s%s", name,
 		Suggest(name, v.classNames), strings.Join(ReadyMade(), ", "), more)
 }

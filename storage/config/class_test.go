@@ -18,7 +18,8 @@ func TestGuard_AnyOfAndNot(t *testing.T) {
 		{[]string{"not-a"}, []string{"b"}, true},
 		{[]string{"not-a"}, []string{"a"}, false},
 		{[]string{"a", "not-b"}, []string{"a", "b"}, false},
-		// A class whose test could not be compiled keeps shut what names it, in whatever way.
+		// If the test of a class could not be compiled, every guard that requires or excludes the class is
+		// closed.
 		{[]string{"a"}, []string{Undecided("a")}, false},
 		{[]string{"not-a"}, []string{Undecided("a")}, false},
 		{[]string{"not-a"}, []string{Undecided("b")}, true},
@@ -30,7 +31,7 @@ func TestGuard_AnyOfAndNot(t *testing.T) {
 	}
 }
 
-// classy is a configuration in which classes decide about something everywhere.
+// classy returns a configuration that uses classes at every level.
 func classy(t *testing.T) *Config {
 	c := office(t)
 	c.Classes = []Class{
@@ -50,7 +51,7 @@ func classy(t *testing.T) *Config {
 	return c
 }
 
-// What the classes of a client decide about is found once; what decides about nothing is not evaluated.
+// Compile determines which classes have an effect, so that the other classes are not evaluated.
 func TestCompile_Named(t *testing.T) {
 	c := compile(classy(t))
 	want := []string{PXEBIOS, IPXE, "phones", "stray", "port:1", "port:2"}
@@ -87,7 +88,7 @@ func TestOpen_V4_113_NetworkAndSubnet(t *testing.T) {
 	}
 }
 
-// The first value whose classes fit counts; an inner level that speaks to everybody is heard by all.
+// The first value whose classes match applies. An unguarded value of an inner level applies to all clients.
 func TestEffectiveFor_OptionsByClass(t *testing.T) {
 	conf := classy(t)
 	conf.Subnets[0].Options = nil
@@ -119,7 +120,7 @@ func TestEffectiveFor_OptionsByClass(t *testing.T) {
 	}
 }
 
-// What is always sent is a matter of the innermost level that speaks of it, classes included.
+// The innermost level that mentions an option, including classes, decides whether it is always sent.
 func TestEffectiveFor_V4_064_AlwaysSendOfAClass(t *testing.T) {
 	conf := classy(t)
 	conf.NeverSend = []uint8{15}
@@ -134,8 +135,8 @@ func TestEffectiveFor_V4_064_AlwaysSendOfAClass(t *testing.T) {
 	}
 }
 
-// A guard that names more than known and unknown strands nobody: which classes a lease's client is in is not
-// remembered.
+// A guard with classes other than known and unknown strands no lease, because leases do not store their
+// client's classes.
 func TestDiff_GuardsThatNobodyCanJudge(t *testing.T) {
 	for _, c := range []struct {
 		guard []string

@@ -10,59 +10,59 @@ import (
 	"port67/storage/reservation"
 )
 
-// Compiled is a valid Config with everything inherited and indexed. It is immutable and shared by all
-// readers. Compile makes it; its look-ups cost O(log n) or less.
+// Compiled is a valid Config with inheritance resolved and indexes built. It is immutable and shared by all
+// readers. Compile creates it; its look-ups cost O(log n) or less.
 type Compiled struct {
 	Config *Config
 	Links  []*Link // by name
 
-	// Global is what holds outside all subnets.
+	// Global holds the settings that apply outside all subnets.
 	Global *Effective
-	// Booking, Renewals, Decline, Limits and RelayTrust are those of Config with nothing unset.
+	// Booking, Renewals, Decline, Limits and RelayTrust are the values of Config with defaults filled in.
 	Booking    Booking
 	Renewals   RenewalMode
 	Decline    Decline
 	Limits     Limits
 	RelayTrust RelayTrust
-	// Quotas are how many addresses may be held in one hand; nil if there are none.
+	// Quotas limits the number of addresses per circuit, remote-id or class; nil if there are no such limits.
 	Quotas *Quotas
-	// Pressure says that lease times anywhere depend on the use of pools.
+	// Pressure is true if any lease time depends on pool usage.
 	Pressure bool
-	// Named are the classes that decide about anything, beside Known and Unknown: those that have settings or
-	// a limit or are ignored, and those that a guard or, values aside, a reservation names. Of a template
-	// with a limit all values decide. Ready-made ones come first, then in the order of the file.
+	// Named lists the classes that have an effect, other than Known and Unknown: classes that have settings or
+	// a limit, are ignored, or appear in a guard or (except template values) in a reservation. If a template
+	// has a limit, all its values have an effect. Built-in classes come first, then the others in file order.
 	Named []string
-	// Patient says that MinSecs is set at some level.
+	// Patient is true if MinSecs is set at any level.
 	Patient bool
-	// ReservingTemplates are the classes with a template, in the order of the file, of whose values some have
-	// a reservation: a client is in the class of such a value if ReservesClass says so.
+	// ReservingTemplates lists, in file order, the templates that have a value with a reservation. A client is
+	// in the class of such a value if ReservesClass returns true for it.
 	ReservingTemplates []string
 
-	probes       bool            // somebody's addresses are probed
-	probed       []*CompiledPool // in the order of the file
+	probes       bool            // probing is enabled at some level
+	probed       []*CompiledPool // in file order
 	denied       []string        // the classes whose clients are not answered
-	withSettings []*Class        // in the order in which they count
+	withSettings []*Class        // in order of precedence
 	layers       []layer         // their settings
-	rank         map[string]int  // the place there of the class of that name
+	rank         map[string]int  // index into layers, by class name
 
 	bySubnet      []*CompiledSubnet                // by prefix
-	listed        []*CompiledSubnet                // the same without those that delegate; nil if there are none
-	withPrefix    []*CompiledReservation           // those that have one
-	byInterface   map[string][]*CompiledSubnet     // those that name it, in the order of the file
-	byRelay       map[netip.Addr][]*CompiledSubnet // likewise
+	listed        []*CompiledSubnet                // bySubnet without delegating subnets; nil if none delegates
+	withPrefix    []*CompiledReservation           // reservations with a prefix
+	byInterface   map[string][]*CompiledSubnet     // subnets that list the interface, in file order
+	byRelay       map[netip.Addr][]*CompiledSubnet // subnets that list the relay agent, in file order
 	byLink        map[string]*Link
 	byServiceAddr map[netip.Addr]*CompiledSubnet
-	byRARP        map[lease.Key][]*CompiledReservation // nil without any
+	byRARP        map[lease.Key][]*CompiledReservation // nil if no reservation uses RARP
 
-	names    names           // in the DNS
-	zones    zones           // of DNS servers
-	steps    []step          // in which clients are looked up among the reservations
-	used     []step          // the same, in no order
+	names    names           // DNS names
+	zones    zones           // zones on external DNS servers
+	steps    []step          // reservation look-ups, in order of precedence
+	used     []step          // the same look-ups, unordered
 	byPlace  bool            // a reservation names a place
 	reserved map[string]bool // the classes that reservations are for
 
-	records     *reservation.Book // nil: the reservations here are all that there are
-	recordSteps []step            // by which clients may be looked up there, in order
+	records     *reservation.Book // nil if the configuration holds all reservations
+	recordSteps []step            // look-ups in records, in order of precedence
 }
 
 // Link is one broadcast domain: a shared network, or a subnet by itself. Its name is that of the shared
@@ -70,37 +70,37 @@ type Compiled struct {
 type Link struct {
 	Name    string
 	Subnets []*CompiledSubnet
-	// Identity is who is one client there.
+	// Identity defines which messages on the link come from the same client.
 	Identity EffectiveIdentity
-	// Twin is the same link for the other version of IP, nil if it has only one.
+	// Twin is the same link for the other IP version, or nil if the link has only one version.
 	Twin *Link
 
 	of           *Compiled
 	guard        guard // of the shared network
 	countsGlobal bool
-	global       *reservationIndex // nil if global reservations do not count
+	global       *reservationIndex // nil if global reservations do not apply
 }
 
 // CompiledSubnet is a subnet with its effective settings.
 type CompiledSubnet struct {
 	*Subnet
-	// Allocation is that of Subnet with nothing unset.
+	// Allocation is Subnet.Allocation with the default filled in.
 	Allocation Allocation
 	Link       *Link
 	Effective  *Effective
-	// Delegates says that it has prefixes for routers, and no addresses for hosts.
+	// Delegates is true if the subnet holds prefixes for routers instead of addresses for hosts.
 	Delegates bool
-	// Number is the place of the subnet among all, by prefix.
+	// Number is the index of the subnet among all subnets, sorted by prefix.
 	Number   int
-	Pools    []*CompiledPool // in the order of the file, exclusions and reserved addresses cut out
+	Pools    []*CompiledPool // in file order, exclusions and reserved addresses cut out
 	Reserved []*CompiledReservation
 
-	of      *CompiledSubnet // the subnet whose pool it is, if it delegates
-	around  *CompiledSubnet // the one that delegates and has it inside
+	of      *CompiledSubnet // for a delegating subnet, the subnet that owns the pool
+	around  *CompiledSubnet // the delegating subnet that contains this subnet
 	guard   guard
-	counts  bool             // its reservations do
+	counts  bool             // its reservations apply
 	byRange []poolRange      // by ascending address
-	index   reservationIndex // of those that count
+	index   reservationIndex // of the reservations that apply
 	byAddr  map[netip.Addr]*CompiledReservation
 }
 
@@ -116,8 +116,8 @@ type CompiledPool struct {
 	Effective *Effective
 	// Ranges is the pool without exclusions and reserved addresses, ascending.
 	Ranges []lease.Range
-	// Limit is how many leases the pool may have at a time, if it has more addresses or prefixes than that; 0:
-	// any number.
+	// Limit is the maximum number of concurrent leases in the pool; 0 means no limit. It matters only if the
+	// pool has more addresses or prefixes than that.
 	Limit uint64
 
 	size  uint64
@@ -127,20 +127,21 @@ type CompiledPool struct {
 // CompiledReservation is a reservation with the Keys of its device, hardware addresses first.
 type CompiledReservation struct {
 	*Reservation
-	// Record is the number of the record in which it stands, 0 if it stands in the configuration.
+	// Record is the number of the reservation's record, or 0 if the reservation is in the configuration.
 	Record uint64
-	// Subnet is where it stands. That of a global one is the subnet of its address, nil if it has none.
+	// Subnet is the subnet that lists the reservation. For a global reservation it is the subnet of the
+	// address, or nil without an address.
 	Subnet *CompiledSubnet
 	Keys   []lease.Key
-	// Effective is what holds for the client, if no class and no pool has a say.
+	// Effective holds the client's settings if no class or pool overrides them.
 	Effective *Effective
 
 	layer  layer // its own settings
 	places []place
 }
 
-// Compile returns c with everything inherited and indexed, or what is wrong with it. It keeps c, which the
-// caller changes no more.
+// Compile resolves inheritance in c and builds the indexes, or returns the problems of c. It retains c, so
+// the caller must not change c afterwards.
 func Compile(c *Config) (*Compiled, []Problem) {
 	if problems := c.Validate(); len(problems) > 0 {
 		return nil, problems
@@ -207,7 +208,7 @@ func compile(c *Config) *Compiled {
 	return out
 }
 
-// link returns the link of that name and makes it if need be.
+// link returns the link with that name, and creates it if necessary.
 func (c *Compiled) link(name string) *Link {
 	l := c.byLink[name]
 	if l == nil {
@@ -218,8 +219,8 @@ func (c *Compiled) link(name string) *Link {
 	return l
 }
 
-// add compiles sub, whose settings stand under outer, into c. counts says whether its reservations do;
-// promised are the addresses of the global ones, ascending.
+// add compiles sub, which inherits from outer, into c. counts is true if the reservations of sub apply.
+// promised holds the addresses of the global reservations in ascending order.
 func (c *Compiled) add(sub *Subnet, link *Link, outer *Effective, counts bool, promised []netip.Addr) {
 	s := &CompiledSubnet{
 		Subnet:     sub,
@@ -303,15 +304,14 @@ func comparePrefixes(a, b netip.Prefix) int {
 	return cmp.Or(a.Addr().Compare(b.Addr()), cmp.Compare(a.Bits(), b.Bits()))
 }
 
-// LimitAddresses6 is how many leases a pool of IPv6 addresses has at a time if nothing else is said: it has
-// more addresses than there is memory for leases.
+// LimitAddresses6 is the default limit on concurrent leases in an IPv6 address pool. Such a pool has more
+// addresses than there is memory for leases.
 const LimitAddresses6 = 262_144
 
-// AddIPv6 takes subnets of IPv6 into c, which nobody else has yet, on the link of that name, where there is
-// no IPv4. Of each subnet the caller gives Subnet, Delegates, the Pools with Pool, Length and Limit, and
-// Reserved with Reservation and Prefix; a reserved prefix may lie in another one of them.
-//
-// Compile refuses what the file says of IPv6 until DHCPv6 is served; this is for tests until then.
+// AddIPv6 adds IPv6 subnets to the named link of c. c must not be shared yet, and the link must have no IPv4
+// subnets. For each subnet the caller sets Subnet, Delegates, Pools (with Pool, Length and Limit) and
+// Reserved (with Reservation and Prefix). A reserved prefix may lie in another of the subnets. AddIPv6 is for
+// tests.
 func (c *Compiled) AddIPv6(link string, subnets ...*CompiledSubnet) {
 	l := c.link(link)
 	var holes []lease.Range

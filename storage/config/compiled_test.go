@@ -23,7 +23,7 @@ func span(t *testing.T, s string) AddrRange {
 	return r
 }
 
-// office returns a small valid configuration: two subnets on one link, one by itself.
+// office returns a small valid configuration: two subnets on one link, and one on its own link.
 func office(t *testing.T) *Config {
 	return &Config{
 		Settings: Settings{Options: []Option{{Code: 6, Data: []byte{10, 67, 0, 53}}, {Code: 15, Data: []byte("example.org")}}},
@@ -162,7 +162,7 @@ func TestCompile_PoolWithoutExclusionsAndReservations(t *testing.T) {
 	}
 }
 
-// Whoever looks for settings that cost time asks first whether there are any: one place is enough.
+// Callers check these flags before they look for costly settings. A setting at any one level sets its flag.
 func TestCompile_NoticesSettingsAtEveryLevel(t *testing.T) {
 	for name, at := range map[string]func(*Config) *Settings{
 		"global":         func(c *Config) *Settings { return &c.Settings },

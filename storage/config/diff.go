@@ -6,23 +6,23 @@ import (
 	"port67/storage/lease"
 )
 
-// Changes is what it would mean to put a new Config in the place of an old one.
+// Changes describes the effect of replacing an old Config with a new one.
 type Changes struct {
-	// Changes is what was added and changed, in the order of the new Config, then what was removed, in the
-	// order of the old one.
+	// Changes lists additions and changes in the order of the new Config, then removals in the order of the old
+	// one.
 	Changes []Change
-	// Stranded are the leases that their clients may not keep, in the order in which they were given.
+	// Stranded lists the leases that their clients may not keep, in the order in which Diff received them.
 	Stranded []Stranded
 }
 
-// Change is one difference in words.
+// Change describes one difference.
 type Change struct {
 	Kind ChangeKind
 	Path string // subnet 10.67.0.0/16, pool 10.67.1.0-10.67.1.99, lease.max
-	Text string // changed from 24h to 2h; reads on after "PATH: "
+	Text string // changed from 24h to 2h; printed after "PATH: "
 }
 
-// ChangeKind says what became of a thing.
+// ChangeKind is the kind of a Change.
 type ChangeKind string
 
 // The kinds of change.
@@ -35,16 +35,16 @@ const (
 // String returns path and text as one line.
 func (c Change) String() string { return c.Path + ": " + c.Text }
 
-// Stranded is a lease whose address its client may not keep under the new Config. Nothing is taken away: the
-// booking stands until its end, but it is not raised any more.
+// Stranded is a lease whose address its client may not keep under the new Config. The lease is not revoked:
+// its booking runs to the end, but is not extended.
 type Stranded struct {
 	Lease  lease.Lease
-	Reason string // its subnet is gone; reads on after "ADDRESS: "
+	Reason string // its subnet is gone; printed after "ADDRESS: "
 }
 
-// Diff says what it would mean to put updated in the place of old. Both are valid; old may be nil. leases are
-// those to judge: the caller leaves out the ones whose booking has passed. A lease is told only if it could
-// be kept under old.
+// Diff describes the effect of replacing old with updated. Both must be valid; old may be nil. leases are the
+// leases to check; the caller omits leases whose booking has ended. A lease is reported only if its client
+// could keep it under old.
 func Diff(old, updated *Config, leases iter.Seq[lease.Lease]) Changes {
 	if old == nil {
 		old = new(Config)
@@ -69,7 +69,7 @@ func Diff(old, updated *Config, leases iter.Seq[lease.Lease]) Changes {
 	return out
 }
 
-// stranded says why the holder of l may not keep it under c; empty if it may.
+// stranded returns why the holder of l may not keep the lease under c, or "" if it may.
 func (c *Compiled) stranded(l *lease.Lease) string {
 	s, ok := c.SubnetOf(l.Addr)
 	if !ok {
@@ -81,7 +81,7 @@ func (c *Compiled) stranded(l *lease.Lease) string {
 		if reserved && own == at {
 			return ""
 		}
-		return "it is reserved to another client"
+		return "it is reserved for another client"
 	}
 	switch {
 	case reserved && s.Delegates && own.Prefix.IsValid():
@@ -111,14 +111,14 @@ func (c *Compiled) stranded(l *lease.Lease) string {
 	return ""
 }
 
-// item is one thing in a Config that can be added, changed or removed.
+// item is one element of a Config that can be added, changed or removed.
 type item struct {
-	parent string // the path of the thing it is part of; empty for the Config itself
+	parent string // the path of the enclosing element; empty at the top level
 	path   string
 	value  string
 }
 
-// diffItems compares two lists. Of a thing that is added or removed as a whole, the parts are not listed.
+// diffItems compares two lists. If an element is added or removed as a whole, its parts are not listed.
 func diffItems(old, updated []item) []Change {
 	was, is := byPath(old), byPath(updated)
 	var out []Change

@@ -76,7 +76,7 @@ func TestDiff_StrandedLeases(t *testing.T) {
 		{Addr: addr("10.67.1.100"), Client: printer},
 		{Addr: addr("10.67.2.7"), Client: someone},
 		{Addr: addr("10.67.2.3"), Client: someone},
-		{Addr: addr("10.66.0.1"), Client: someone}, // was never of this configuration
+		{Addr: addr("10.66.0.1"), Client: someone}, // was never in this configuration
 	}
 	for _, tt := range []struct {
 		name   string
@@ -99,7 +99,7 @@ func TestDiff_StrandedLeases(t *testing.T) {
 		{"reserved to another", func(c *Config) {
 			c.Subnets[0].Reservations = append(c.Subnets[0].Reservations,
 				Reservation{ClientID: [][]byte{[]byte("other")}, Address: addr("10.67.2.7")})
-		}, []string{"10.67.2.7: it is reserved to another client"}},
+		}, []string{"10.67.2.7: it is reserved for another client"}},
 		{"pool kept for known clients", func(c *Config) { c.Subnets[0].Pools[1].Classes = []string{"known"} }, []string{
 			"10.67.2.7: its pool 10.67.2.0-10.67.2.9 is not open to unknown clients",
 			"10.67.2.3: its pool 10.67.2.0-10.67.2.9 is not open to unknown clients",

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,9 +12,9 @@ import (
 	"port67/storage/option6"
 )
 
-var update = flag.Bool("update", false, "write docs/options.md and docs/configuration.md anew")
+var update = flag.Bool("update", false, "regenerate docs/options.md and docs/configuration.md")
 
-// TestDocument_IsTheTruth holds docs/options.md to the registry, and docs/configuration.md to the table of settings.
+// docs/options.md matches the registry, and docs/configuration.md matches the key tables.
 func TestDocument_IsTheTruth(t *testing.T) {
 	for path, want := range map[string]string{
 		"../../docs/options.md": document(), "../../docs/configuration.md": settingsDocument(),
@@ -32,31 +33,31 @@ func TestDocument_IsTheTruth(t *testing.T) {
 // settingsDocument lists all keys of the file.
 func settingsDocument() string {
 	var b strings.Builder
-	b.WriteString("# Keys of the configuration\n\n" +
+	b.WriteString("# Configuration keys\n\n" +
 		"Every key of `dhcp.yaml`. This page is generated from the tables in `storage/config`.\n\n" +
-		"- A dot stands for a mapping: `lease.max` is written `lease: {max: 24h}`.\n" +
-		"- [reference.yaml](../storage/configfile/reference.yaml) is an example with all of them.\n" +
+		"- A dot means a nested mapping: `lease.max` is written `lease: {max: 24h}`.\n" +
+		"- [reference.yaml](../storage/configfile/reference.yaml) is an example with all keys.\n" +
 		"- The settings of a node are in [port67d.md](port67d.md#node-file).\n" +
-		"- Keys with *IPv6* in their text are for IPv6 only: see [IPv6](operations/ipv6.md).\n\n" +
+		"- Keys marked *IPv6* apply only to IPv6: see [IPv6](operations/ipv6.md).\n\n" +
 		"## Inherited settings\n\n" +
-		"They can stand at the top of the file, in a shared network, a subnet, a pool, a class and a reservation, if\n" +
-		"the table names no levels. The innermost level that sets a key decides: reservation, class, pool, subnet,\n" +
-		"shared network, top.\n\n" +
+		"You can set these keys at the top of the file, or in a shared network, subnet, pool, class or reservation,\n" +
+		"unless the table lists specific levels. The innermost level that sets a key wins, in this order:\n" +
+		"reservation, class, pool, subnet, shared network, top.\n\n" +
 		"| key | value | default | what it does | levels | source |\n| --- | --- | --- | --- | --- | --- |\n")
-	for _, k := range Keys().Settings {
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", columns(&k), levelWords(k.Levels), k.Source)
+	for _, k := range withGroups(Keys().Settings) {
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", columns(&k), k.Levels, k.Source)
 	}
 	k := Keys()
-	section(&b, "Top of the file", "They hold for the whole cluster.", k.File)
+	section(&b, "Top of the file", "These keys apply to the whole cluster.", k.File)
 	section(&b, "Shared networks", "", k.SharedNetwork)
 	section(&b, "Subnets", "", k.Subnet)
-	section(&b, "Pools", "A pool that has only a range can be written as this range.", k.Pool)
+	section(&b, "Pools", "A pool that has only a range can be written as just that range.", k.Pool)
 	section(&b, "Reservations", "A reservation is for a device, for a place, or for the clients of a class.", k.Reservation)
 	section(&b, "Classes", "The expressions are explained in [classes.md](operations/classes.md).", k.Class)
 	section(&b, "Settings by class", "", k.ByClass)
-	section(&b, "Options by class", "In `options`, a value can be a mapping with these keys, or a list of such.", k.Guarded)
-	section(&b, "Zones of DNS servers", "They are explained in [zones.md](operations/zones.md).", k.Zone)
-	section(&b, "Event receivers", "They are explained in [events.md](operations/events.md).", k.Receiver)
+	section(&b, "Options by class", "In `options`, a value can be a mapping with these keys, or a list of such mappings.", k.Guarded)
+	section(&b, "Zones of DNS servers", "See [zones.md](operations/zones.md).", k.Zone)
+	section(&b, "Event receivers", "See [events.md](operations/events.md).", k.Receiver)
 	section(&b, "Relay agents", "", k.Relay)
 	section(&b, "Option definitions", "", k.OptionDefinition)
 	section(&b, "Option spaces", "", k.OptionSpace)
@@ -70,6 +71,7 @@ func section[H any](b *strings.Builder, title, text string, keys []Entry[H]) {
 		b.WriteString(text + "\n\n")
 	}
 	b.WriteString("| key | value | default | what it does | source |\n| --- | --- | --- | --- | --- |\n")
+	keys = withGroups(keys)
 	for i := range keys {
 		if k := &keys[i]; k.Inherited == nil {
 			fmt.Fprintf(b, "| %s | %s |\n", columns(k), k.Source)
@@ -79,7 +81,7 @@ func section[H any](b *strings.Builder, title, text string, keys []Entry[H]) {
 	}
 }
 
-// columns are what every table says of a key.
+// columns returns the columns that all tables have for a key.
 func columns[H any](k *Entry[H]) string {
 	kind, preset := k.Kind, k.Default
 	if k.Bounds != "" {
@@ -95,40 +97,46 @@ func columns[H any](k *Entry[H]) string {
 	if preset != "" {
 		preset = "`" + preset + "`"
 	}
-	text := k.Text
+	text := regexp.MustCompile(`docs/([\w/-]+\.md)`).ReplaceAllString(k.Text, "[$1]($1)")
+	text = strings.NewReplacer("\n", "<br>", "<", "&lt;").Replace(text)
 	if k.Family == IPv6Only {
 		text = "*IPv6.* " + text
 	}
 	return fmt.Sprintf("`%s` | %s | %s | %s", k.Name, kind, preset, text)
 }
 
-func levelWords(set Levels) string {
-	var words []string
-	for i, word := range []string{"top", "shared network", "subnet", "pool", "class", "reservation"} {
-		if set&(1<<i) != 0 {
-			words = append(words, word)
+// withGroups returns keys with an entry for each group, such as lease, before the group's first key.
+func withGroups[H any](keys []Entry[H]) (out []Entry[H]) {
+	for i, k := range keys {
+		for _, g := range Keys().Groups {
+			if strings.HasPrefix(k.Name, g.Name+".") && (i == 0 || !strings.HasPrefix(keys[i-1].Name, g.Name+".")) {
+				out = append(out, Entry[H]{Key: g, field: field[H]{Kind: "mapping"}})
+			}
 		}
+		out = append(out, k)
 	}
-	return strings.Join(words, ", ")
+	return out
 }
 
+// document lists all options.
 func document() string {
 	var b strings.Builder
 	b.WriteString("# Options\n\n" +
-		"Every DHCPv4 option that has a name here, how its value is written in a configuration file, and an\n" +
-		"example. This page is generated from `storage/option/registry.go`.\n\n" +
-		"- A name of a record's field stands before the kind of the field. A record is written as a mapping of its\n" +
-		"  fields or as a list in their order.\n" +
-		"- Every option takes octets as well: `hex:` and pairs of hex digits. Where the value is hex anyway,\n" +
-		"  `text:` before a text stands for its octets.\n" +
-		"- `search-list` is domain names, `resolver` a mapping of `priority`, `name`, `addresses` and `params`\n" +
-		"  (`alpn`, `no-default-alpn`, `port`, `dohpath` or `keyNUMBER`), `ipv4-address-group` a list of\n" +
-		"  addresses, `counted-text` and `user-classes` texts behind their lengths, or octets.\n" +
-		"- `sub-options of SPACE` is a mapping of their names or codes. `vendor-options` is such a mapping under the\n" +
-		"  name of its space, or octets; `enterprise-options` is one under the number or the space of each enterprise.\n" +
-		"- Options that are set otherwise cannot be configured; the table says what to do instead.\n" +
-		"- The codes 128 to 135, 150, 160, 175 to 177 and those from 224 on are used by makers in different ways:\n" +
-		"  `option-definitions` may give them another form.\n\n" +
+		"Every DHCPv4 option that has a name in Port67, with the type of its value and an example. This page is\n" +
+		"generated from `storage/option/registry.go`.\n\n" +
+		"- The type of a record shows the name of each field, then its type. Write a record as a mapping of its\n" +
+		"  fields, or as a list in field order.\n" +
+		"- Every option also accepts raw octets: `hex:` followed by pairs of hex digits. If the type is hex, you can\n" +
+		"  also write `text:` followed by a text.\n" +
+		"- `search-list` is a list of domain names, and `ipv4-address-group` a list of addresses. `resolver` is a\n" +
+		"  mapping of `priority`, `name`, `addresses` and `params` (`alpn`, `no-default-alpn`, `port`, `dohpath` or\n" +
+		"  `keyNUMBER`). `counted-text` and `user-classes` are length-prefixed texts, or raw octets.\n" +
+		"- `sub-options of SPACE` is a mapping of sub-option names or codes. `vendor-options` is such a mapping under\n" +
+		"  the name of its space, or raw octets. `enterprise-options` has such a mapping under the number or space of\n" +
+		"  each enterprise.\n" +
+		"- Some options cannot be configured directly. For these, the example column says why, and what to set instead.\n" +
+		"- Vendors use the codes 128 to 135, 150, 160, 175 to 177, and 224 and above in different ways, so\n" +
+		"  `option-definitions` may give these codes another type.\n\n" +
 		"| code | name | IANA's name | value | example | source |\n| --- | --- | --- | --- | --- | --- |\n")
 	for _, o := range option.Standard() {
 		example := "`" + o.Example + "`"
@@ -138,11 +146,12 @@ func document() string {
 		fmt.Fprintf(&b, "| %d | `%s` | %s | %s | %s | %s |\n", o.Code, o.Name, o.Title, o.Type, example, o.RFC)
 	}
 	b.WriteString("\n## Codes without a name\n\n" +
-		"They are configured by number, as octets, or given a name with `option-definitions`. Names of options\n" +
-		"that never came into use (RFC 3679 §2) are refused, so that nobody takes them for what they were meant\n" +
-		"to be.\n\n" + nameless() + "\n## Spaces of sub-options\n\n" +
-		"Those that are known; `option-spaces` defines others. Where a space has the number of an enterprise, its\n" +
-		"sub-options go into option 125 by that number. Where it ends with End, option 43 is closed so.\n")
+		"Configure these options by code with raw octets, or name them in `option-definitions`. The names of options\n" +
+		"that were never used (RFC 3679 §2) are refused, so that nobody expects these options to have their\n" +
+		"intended effect.\n\n" + nameless() + "\n## Spaces of sub-options\n\n" +
+		"These spaces are built in; `option-spaces` defines others. If a space has an enterprise number, its\n" +
+		"sub-options go into option 125 under that number. \"Ends with End\" means that an End sub-option closes\n" +
+		"option 43.\n")
 	for _, s := range option.StandardSpaces() {
 		fmt.Fprintf(&b, "\n### %s\n\n%s", s.Name, s.RFC)
 		if s.Enterprise != 0 {
@@ -156,8 +165,8 @@ func document() string {
 			fmt.Fprintf(&b, "| %d | `%s` | %s |\n", o.Code, o.Name, o.Type)
 		}
 	}
-	b.WriteString("\n## Options of DHCPv6\n\n" +
-		"For `options6`. Other codes are configured by number, as octets.\n\n" +
+	b.WriteString("\n## DHCPv6 options\n\n" +
+		"Use these names in `options6`. Configure other options by code, with raw octets.\n\n" +
 		"| code | name | value | example | source |\n| --- | --- | --- | --- | --- |\n")
 	for _, o := range option6.Standard() {
 		kind, example := "sub-options of "+o.Space, "`"+o.Example+"`"
@@ -175,7 +184,7 @@ func document() string {
 	return b.String()
 }
 
-// nameless lists the codes that no name leads to.
+// nameless lists the codes that have no name.
 func nameless() string {
 	known := new(Config).Definitions()
 	var ranges []string

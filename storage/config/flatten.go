@@ -7,8 +7,8 @@ import (
 	"port67/storage/option"
 )
 
-// flatten returns everything that is said in c as a list of paths and values, by the keys of the file and in
-// its order.
+// flatten returns all values that are set in c as a list of paths and values, with the keys and in file
+// order.
 func flatten(c *Config) []item {
 	f := &flattener{definitions: c.Definitions()}
 	keysOf(f, "", topKeys, c)
@@ -20,7 +20,7 @@ type flattener struct {
 	items       []item
 }
 
-// leaf adds a thing that is part of parent, and returns its path.
+// leaf adds an element below parent and returns its path.
 func (f *flattener) leaf(parent, name, value string) string {
 	path := name
 	if parent != "" {
@@ -30,7 +30,7 @@ func (f *flattener) leaf(parent, name, value string) string {
 	return path
 }
 
-// keysOf adds what h says, which is parent, by the keys of the file and in its order.
+// keysOf adds the values that are set in h, whose path is parent, in file order.
 func keysOf[H any](f *flattener, parent string, keys []Entry[H], h *H) {
 	for i := range keys {
 		switch k := &keys[i]; {
@@ -106,7 +106,7 @@ func (f *flattener) excluded(parent string, list []AddrRange) {
 	}
 }
 
-// reservations adds those that have an identifier, by the first one.
+// reservations adds the reservations that have an identifier, each named by its first identifier.
 func (f *flattener) reservations(parent, word string, list []Reservation) {
 	for i := range list {
 		names := list[i].Names()
@@ -121,7 +121,7 @@ func (f *flattener) reservations(parent, word string, list []Reservation) {
 	}
 }
 
-// settings adds what a level says of what is inherited.
+// settings adds the inherited settings that a level sets.
 func (f *flattener) settings(parent string, s *Settings) {
 	for i := range settings {
 		if settings[i].Write != nil && settings[i].Said(s) {

@@ -13,17 +13,17 @@ import (
 	"port67/storage/lease"
 )
 
-// Quotes says whether a value of the file stands in quotes.
+// Quotes selects whether a value is quoted in the file.
 type Quotes uint8
 
 // The kinds of quotes.
 const (
 	NoQuotes     Quotes = iota
-	QuotesAsText        // if need be: the value is any text, and blanks around it are part of it
-	QuotesAlways        // YAML may take the value for something else
+	QuotesAsText        // if necessary: the value is free text, including surrounding spaces
+	QuotesAlways        // because YAML could misread the value
 )
 
-// form is how the values of one type are written in the file.
+// form is the syntax of the values of one type in the file.
 type form[T any] struct {
 	kind   string // on or off
 	parse  func(string) (T, error)
@@ -33,16 +33,16 @@ type form[T any] struct {
 	wrong  func(T) string // nil without bounds
 }
 
-// The forms of values, and those of them that only single settings have.
+// The forms of values, including forms that only one setting uses.
 var (
 	switches = form[bool]{kind: "on or off", parse: ParseBool, format: strconv.FormatBool}
-	spans    = form[lease.Seconds]{kind: "span of time", parse: ParseSeconds, format: FormatSeconds}
+	spans    = form[lease.Seconds]{kind: "duration", parse: ParseSeconds, format: FormatSeconds}
 	shares   = form[Permille]{kind: "percentage", parse: ParsePermille, format: Permille.String}
 	servers  = form[netip.Addr]{kind: "IPv4 address", parse: ParseIPv4, format: netip.Addr.String}
 	words    = form[string]{
 		kind: "text", quotes: QuotesAsText, parse: asIs, format: func(s string) string { return s },
 	}
-	millis     = form[uint32]{kind: "span of time", parse: parseMillis, format: formatMillis}
+	millis     = form[uint32]{kind: "duration", parse: parseMillis, format: formatMillis}
 	sizes      = form[uint16]{kind: "number of octets", parse: parseSize, format: formatSize}
 	classNames = words.called("class")
 	idents     = words.called("name").within("letters, digits, hyphens, underscores and dots", "%q: %s",
@@ -52,7 +52,7 @@ var (
 		format: func(m Match) string { return string(m) },
 	}
 
-	// Those of keys that are not inherited.
+	// Forms of keys that are not inherited.
 	flags = form[bool]{kind: "on or off", parse: ParseBool, format: func(on bool) string {
 		if on {
 			return "on"
@@ -61,11 +61,11 @@ var (
 	}}
 	counts = form[uint32]{kind: "off, or a number", parse: parseCount, format: formatCount}
 	rates  = form[Rate]{
-		kind: "off, or a rate as in 1/s burst 5", parse: ParseRate, format: Rate.String,
+		kind: "off, or a rate such as 1/s burst 5", parse: ParseRate, format: Rate.String,
 		bounds: "at most " + formatCount(rateMax) + "/s", wrong: Rate.wrong,
 	}
 	moments = form[Moment]{
-		kind: "moment as in 2026-12-01T08:00:00Z", parse: ParseMoment, format: Moment.String, wrong: Moment.wrong,
+		kind: "time such as 2026-12-01T08:00:00Z", parse: ParseMoment, format: Moment.String, wrong: Moment.wrong,
 	}
 	hosts    = form[netip.Addr]{kind: "IP address", parse: parseHost, format: netip.Addr.String}
 	prefixes = form[netip.Prefix]{kind: "prefix", parse: parsePrefix, format: netip.Prefix.String}
@@ -74,7 +74,7 @@ var (
 	}
 	lengths  = wholeNumber[uint8](1, 127)
 	limits   = wholeNumber[uint32](1, 1<<32-1)
-	keaIDs   = wholeNumber[uint32](1, 1<<32-2) // Kea keeps the greatest number for subnets that have none.
+	keaIDs   = wholeNumber[uint32](1, 1<<32-2) // Kea reserves the highest number for "no subnet".
 	uplinks  = form[Uplink]{kind: "NUMBER/LENGTH", parse: parseUplink, format: Uplink.String}
 	networks = form[netip.Prefix]{
 		kind: "IP address or prefix", parse: parseNetwork, format: FormatRequester,
@@ -87,7 +87,8 @@ var (
 	pauses = positive(spans).within("at most 24h", "%s: %s", func(d lease.Seconds) bool {
 		return d <= 86400
 	})
-	quarantines = positive(spans).within("at most 366d", "%s: %s; to give an address to nobody, exclude it",
+	quarantines = positive(spans).within("at most 366d", "%s: %s; to withhold an address permanently, "+
+		"exclude it",
 		func(d lease.Seconds) bool { return d <= 366*86400 })
 	quotas = counts.within("at most "+formatCount(quotaMax), "%s: %s", func(n uint32) bool {
 		return n <= quotaMax
@@ -100,12 +101,12 @@ var (
 	codes         = form[uint8]{kind: "number", parse: parseCode, format: formatCode}
 	enterprises   = form[uint32]{kind: "number", parse: parseEnterprise, format: formatCount}
 
-	leaseTimes = spans.within("at least 1s", "%s is no lease time: %s",
+	leaseTimes = spans.within("at least 1s", "%s is not a lease time: %s",
 		func(d lease.Seconds) bool { return d > 0 })
 	triedFor = spans.within("at most "+FormatSeconds(minSecsMax), "%s: %s",
 		func(d lease.Seconds) bool { return d <= minSecsMax })
-	bootpLeases = spans.within("at least 1d", "%s: %s; a BOOTP client is not told that its address has an end "+
-		"and goes on using it", func(d lease.Seconds) bool { return d >= bootpLeaseMin })
+	bootpLeases = spans.within("at least 1d", "%s: %s, because a BOOTP client does not know that its lease "+
+		"ends and keeps using the address", func(d lease.Seconds) bool { return d >= bootpLeaseMin })
 	poolShares = shares.within("above 0%, at most 100%", "%s of the pool: %s",
 		func(p Permille) bool { return p > 0 && p <= 1000 })
 	preferredShares = shares.within("above 0%, at most 100%", "%s of the lease time: %s",
@@ -118,21 +119,21 @@ var (
 	timerSpreads = shares.within("at most "+timerSpreadMax.String(), "%s: %s",
 		func(p Permille) bool { return p <= timerSpreadMax })
 	probeTimes = millis.within("between "+formatMillis(probeMillisMin)+" and "+formatMillis(probeMillisMax),
-		"%s: %s, for the client is kept waiting",
+		"%s: %s, because the client has to wait",
 		func(t uint32) bool { return t >= probeMillisMin && t <= probeMillisMax })
 	replySizes = sizes.within("between "+formatSize(replySizeMin)+" and "+formatSize(replySizeMax),
 		"%s: %s octets", func(n uint16) bool { return n >= replySizeMin && n <= replySizeMax })
 )
 
-// within returns f for the values that are allowed, which bounds tells in words. says is how a problem reads:
-// its first %s is the value, the second one the bounds.
+// within restricts f to the allowed values, which bounds describes. says is the format of the error message:
+// its first %s is the value, and its second %s is "must be" followed by the bounds.
 func (f form[T]) within(bounds, says string, allowed func(T) bool) form[T] {
 	f.bounds = bounds
 	f.wrong = func(v T) string {
 		if allowed(v) {
 			return ""
 		}
-		return fmt.Sprintf(says, f.format(v), bounds)
+		return fmt.Sprintf(says, f.format(v), "must be "+bounds)
 	}
 	return f
 }
@@ -142,27 +143,28 @@ func octets(kind string, parse func(string) ([]byte, error), format func([]byte)
 	return form[[]byte]{kind: kind, parse: parse, format: format, quotes: QuotesAlways}
 }
 
-// positive returns f without its zero, by which the model says that nothing is configured.
+// positive returns f without its zero value, because the model uses zero for "unset".
 func positive[T comparable](f form[T]) form[T] {
 	parse := f.parse
 	f.parse = func(s string) (T, error) {
 		var zero T
 		v, err := parse(s)
 		if err == nil && v == zero {
-			err = errors.New("zero: at least the smallest step above it, or leave the key out for the default")
+			err = errors.New("must not be zero: use a larger value, or omit the key to get the default")
 		}
 		return v, err
 	}
 	return f
 }
 
-// oneOf is the form of values that are one of a few words.
+// oneOf returns the form of a value that is one of two or more words.
 func oneOf[T ~string](words ...T) form[T] {
 	names := make([]string, 0, len(words))
 	for _, w := range words {
 		names = append(names, string(w))
 	}
-	either := strings.Join(names, " or ")
+	last := len(names) - 1
+	either := strings.Join(names[:last], ", ") + " or " + names[last]
 	return form[T]{
 		kind: strings.Join(names, ", "),
 		parse: func(s string) (T, error) {
@@ -171,19 +173,19 @@ func oneOf[T ~string](words ...T) form[T] {
 					return w, nil
 				}
 			}
-			return "", fmt.Errorf("%q: either %s%s", s, either, Suggest(s, names))
+			return "", fmt.Errorf("%q: use %s%s", s, either, Suggest(s, names))
 		},
 		format: func(w T) string { return string(w) },
 		wrong: func(w T) string {
 			if slices.Contains(words, w) {
 				return ""
 			}
-			return fmt.Sprintf("%q: either %s", string(w), either)
+			return fmt.Sprintf("%q: use %s", string(w), either)
 		},
 	}
 }
 
-// called returns f for values that have a name of their own.
+// called returns f with another name for its kind of value.
 func (f form[T]) called(kind string) form[T] {
 	f.kind = kind
 	return f
@@ -195,12 +197,12 @@ func asIs(s string) (string, error) { return s, nil }
 func ParseIPv4(s string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(s)
 	if err != nil || !a.Is4() {
-		return netip.Addr{}, fmt.Errorf("%q is no IPv4 address", s)
+		return netip.Addr{}, fmt.Errorf("%q is not an IPv4 address", s)
 	}
 	return a, nil
 }
 
-// parseMillis reads a span of whole milliseconds: 200ms, 1s.
+// parseMillis reads a duration in whole milliseconds: 200ms, 1s.
 func parseMillis(s string) (uint32, error) {
 	digits, ok := strings.CutSuffix(s, "ms")
 	if !ok {
@@ -209,13 +211,13 @@ func parseMillis(s string) (uint32, error) {
 		}
 		v, err := ParseSeconds(s)
 		if err != nil || v == 0 || v > 60 {
-			return 0, fmt.Errorf("%q is no short span of time: write as in 200ms or 1s", s)
+			return 0, fmt.Errorf("%q is not a short duration: use a value such as 200ms or 1s", s)
 		}
 		return uint32(v) * 1000, nil
 	}
 	v, err := strconv.ParseUint(digits, 10, 16)
 	if err != nil || v == 0 {
-		return 0, fmt.Errorf("%q is no short span of time: write as in 200ms or 1s", s)
+		return 0, fmt.Errorf("%q is not a short duration: use a value such as 200ms or 1s", s)
 	}
 	return uint32(v), nil
 }
@@ -226,34 +228,34 @@ func formatMillis(n uint32) string { return strconv.FormatUint(uint64(n), 10) + 
 func parseSize(s string) (uint16, error) {
 	v, err := strconv.ParseUint(s, 10, 16)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no size: 328 to 1500 octets", s)
+		return 0, fmt.Errorf("%q is not a size: use 328 to 1500 octets", s)
 	}
 	return uint16(v), nil
 }
 
 func formatSize(n uint16) string { return strconv.FormatUint(uint64(n), 10) }
 
-// parseCount reads how many of something there may be, or off for no limit.
+// parseCount reads a limit: a positive number, or off for no limit.
 func parseCount(s string) (uint32, error) {
 	if on, err := ParseBool(s); err == nil && !on {
 		return 0, nil
 	}
 	n, err := strconv.ParseUint(s, 10, 32)
 	if err != nil || n == 0 {
-		return 0, fmt.Errorf("%q is no limit: a number from 1 on, or off for none", s)
+		return 0, fmt.Errorf("%q is not a limit: use a number of 1 or more, or off for no limit", s)
 	}
 	return uint32(n), nil
 }
 
 func formatCount(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 
-// parseHost reads an address of either version of IP.
+// parseHost reads an IPv4 or IPv6 address.
 func parseHost(s string) (netip.Addr, error) {
 	if a, err := netip.ParseAddr(s); err == nil && is6(a) {
 		return a, nil
 	}
 	if strings.Contains(s, ":") {
-		return netip.Addr{}, fmt.Errorf("%q is no IPv6 address: write as in 2001:db8:67::100", s)
+		return netip.Addr{}, fmt.Errorf("%q is not an IPv6 address: use a value such as 2001:db8:67::100", s)
 	}
 	return ParseIPv4(s)
 }
@@ -266,7 +268,7 @@ func wholeNumber[T uint8 | uint32](least, most uint64) form[T] {
 		parse: func(s string) (T, error) {
 			n, err := strconv.ParseUint(s, 10, 64)
 			if err != nil || n < least || n > most {
-				return 0, fmt.Errorf("%q: a number %s", s, bounds)
+				return 0, fmt.Errorf("%q: must be a number %s", s, bounds)
 			}
 			return T(n), nil
 		},
@@ -279,39 +281,39 @@ func parsePrefix(s string) (netip.Prefix, error) {
 	case err == nil && (p.Addr().Is4() || is6(p.Addr())):
 		return p, nil
 	case strings.Contains(s, ":"):
-		return netip.Prefix{}, fmt.Errorf("%q is no IPv6 prefix: write as in 2001:db8:67::/64", s)
+		return netip.Prefix{}, fmt.Errorf("%q is not an IPv6 prefix: use a value such as 2001:db8:67::/64", s)
 	}
-	return netip.Prefix{}, fmt.Errorf("%q is no IPv4 prefix: write as in 10.67.0.0/16", s)
+	return netip.Prefix{}, fmt.Errorf("%q is not an IPv4 prefix: use a value such as 10.67.0.0/16", s)
 }
 
 func parseCode(s string) (uint8, error) {
 	v, err := strconv.ParseUint(s, 10, 8)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no option code: 1 to 254", s)
+		return 0, fmt.Errorf("%q is not an option code: use 1 to 254", s)
 	}
 	return uint8(v), nil
 }
 
 func formatCode(n uint8) string { return strconv.FormatUint(uint64(n), 10) }
 
-// parseEnterprise reads the number that IANA gave to an enterprise.
+// parseEnterprise reads an IANA enterprise number.
 func parseEnterprise(s string) (uint32, error) {
 	v, err := strconv.ParseUint(s, 10, 32)
 	if err != nil || v == 0 {
-		return 0, fmt.Errorf("%q is no enterprise number: 1 to 4294967295", s)
+		return 0, fmt.Errorf("%q is not an enterprise number: use 1 to 4294967295", s)
 	}
 	return uint32(v), nil
 }
 
-// spanUnits are the units of a span as people write it, longest first.
+// spanUnits are the units of a duration, longest first.
 var spanUnits = [...]struct {
 	letter  byte
 	seconds uint64
 }{{'w', 7 * 86400}, {'d', 86400}, {'h', 3600}, {'m', 60}, {'s', 1}}
 
-// ParseSeconds reads a span as people write it: 90s, 15m, 1h30m, 7d, 2w or infinite, in whichever letters.
-// Units come longest first and each at most once. A number without a unit is refused, because 15 may mean
-// seconds or minutes. A finite span that DHCP cannot carry is refused (RFC 2131 §3.3).
+// ParseSeconds reads a duration such as 90s, 15m, 1h30m, 7d, 2w or infinite, in upper or lower case. Units
+// come longest first, each at most once. A number without a unit is refused, because 15 could mean seconds or
+// minutes. A finite duration that DHCP cannot carry is refused (RFC 2131 §3.3).
 func ParseSeconds(s string) (lease.Seconds, error) {
 	s = strings.ToLower(strings.TrimSpace(s))
 	if s == "infinite" {
@@ -341,17 +343,18 @@ func ParseSeconds(s string) (lease.Seconds, error) {
 		return 0, spanError(s)
 	}
 	if total >= uint64(lease.Infinite) {
-		return 0, fmt.Errorf("%s is longer than DHCP can carry (4294967294s): write less, or infinite", s)
+		return 0, fmt.Errorf("%s is longer than DHCP can carry (4294967294s): use a shorter duration, or "+
+			"infinite", s)
 	}
 	return lease.Seconds(total), nil
 }
 
 func spanError(s string) error {
-	return fmt.Errorf("%q is no span of time: write as in 90s, 15m, 1h30m, 7d or infinite", s)
+	return fmt.Errorf("%q is not a duration: use a value such as 90s, 15m, 1h30m, 7d or infinite", s)
 }
 
-// FormatSeconds writes d so that ParseSeconds reads it back: in the longest of the units h, m and s that
-// leaves no rest.
+// FormatSeconds formats d in the syntax of ParseSeconds, using the longest of the units h, m and s that
+// divides d evenly.
 func FormatSeconds(d lease.Seconds) string {
 	switch {
 	case d == lease.Infinite:
@@ -370,16 +373,17 @@ func FormatSeconds(d lease.Seconds) string {
 func ParsePermille(s string) (Permille, error) {
 	number, ok := strings.CutSuffix(strings.TrimSpace(s), "%")
 	if !ok {
-		return 0, fmt.Errorf("%q is no percentage: write as in 50%% or 87.5%%", s)
+		return 0, fmt.Errorf("%q is not a percentage: use a value such as 50%% or 87.5%%", s)
 	}
 	v, ok := decimal(strings.TrimSpace(number), 1)
 	if !ok {
-		return 0, fmt.Errorf("%q is no percentage: write as in 50%% or 87.5%%, with at most one decimal", s)
+		return 0, fmt.Errorf("%q is not a percentage: use a value such as 50%% or 87.5%%, with at most one "+
+			"decimal", s)
 	}
 	return Permille(v), nil
 }
 
-// String returns p as ParsePermille reads it.
+// String formats p in the syntax of ParsePermille.
 func (p Permille) String() string {
 	return formatDecimal(uint32(p), 10) + "%"
 }
@@ -388,12 +392,12 @@ func (p Permille) String() string {
 func ParseFactor(s string) (percent uint32, err error) {
 	v, ok := decimal(s, 2)
 	if !ok {
-		return 0, fmt.Errorf("%q is no factor: write as in 2 or 1.5, with at most two decimals", s)
+		return 0, fmt.Errorf("%q is not a factor: use a value such as 2 or 1.5, with at most two decimals", s)
 	}
 	return v, nil
 }
 
-// FormatFactor writes what ParseFactor reads.
+// FormatFactor formats a factor in the syntax of ParseFactor.
 func FormatFactor(percent uint32) string {
 	if percent%100 != 0 && percent%10 == 0 {
 		return formatDecimal(percent/10, 10)
@@ -423,5 +427,5 @@ func formatDecimal(v, unit uint32) string {
 	return s
 }
 
-// FormatHardware returns a hardware address as pairs of hex digits with colons between them.
+// FormatHardware formats a hardware address as colon-separated pairs of hex digits.
 func FormatHardware(addr []byte) string { return lease.HardwareWords(addr) }

@@ -12,10 +12,10 @@ import (
 	"port67/storage/option"
 )
 
-// Identifier is a kind of identifier that reservations know clients by.
+// Identifier is a kind of identifier by which reservations are matched to clients.
 type Identifier string
 
-// The kinds, in the order in which they count where nothing is configured (V4-087).
+// The kinds of identifiers, in their default order of precedence (V4-087).
 const (
 	ByClass     Identifier = "class"
 	ByCircuitID Identifier = "circuit-id"
@@ -25,22 +25,22 @@ const (
 	ByHardware  Identifier = "hardware"
 )
 
-// String returns the key that the file has for the kind.
+// String returns the configuration key for the kind.
 func (i Identifier) String() string { return string(i) }
 
-// Identifiers returns all kinds of identifiers in the order in which they count by default.
+// Identifiers returns all kinds of identifiers in their default order of precedence.
 func Identifiers() []Identifier {
 	return []Identifier{ByClass, ByCircuitID, ByRemoteID, ByRelayID, ByClientID, ByHardware}
 }
 
-// step is one way in which a client is looked up: by a kind of identifier, or by the values that name a place
-// together.
+// step is one reservation look-up: by one kind of identifier, or by a combination of option 82 values that
+// identifies a place.
 type step struct {
 	by    Identifier
 	place placeKinds
 }
 
-// Shown is what reservations may know a client by, as far as the configuration uses it.
+// Shown holds the identifiers of a client that the configured reservations can match.
 type Shown struct {
 	steps         []step
 	key, hardware lease.Key
@@ -48,8 +48,9 @@ type Shown struct {
 	classes       []string
 }
 
-// Shown returns what reservations may know a client by: its Key, the Key of its hardware address (empty if
-// it has none), option 82 as its relay agent put it, and the names of its classes. It keeps classes.
+// Shown collects the identifiers of a client for matching reservations: its Key, the Key of its hardware
+// address (empty if it has none), option 82 from its relay agent, and the names of its classes. It retains
+// classes.
 func (c *Compiled) Shown(key, hardware lease.Key, relayInfo string, classes []string) Shown {
 	id := Shown{steps: c.steps, key: key, hardware: hardware, classes: classes}
 	if c.ReservesPlaces() && relayInfo != "" {
@@ -60,7 +61,7 @@ func (c *Compiled) Shown(key, hardware lease.Key, relayInfo string, classes []st
 	return id
 }
 
-// Holder returns what reservations may know the holder of l by: as Shown, from what the lease remembers.
+// Holder is like Shown for the holder of l, using the identifiers stored in the lease.
 func (c *Compiled) Holder(l *lease.Lease) Shown {
 	var classes []string
 	if l.Class != "" {
@@ -69,15 +70,15 @@ func (c *Compiled) Holder(l *lease.Lease) Shown {
 	return c.Shown(l.Client, l.Hardware(), l.RelayInfo, classes)
 }
 
-// ReservesPlaces says whether any reservation names a place, so that option 82 matters to Shown.
+// ReservesPlaces reports whether any reservation is for a place, in which case Shown needs option 82.
 func (c *Compiled) ReservesPlaces() bool {
 	return c.byPlace || c.records != nil && c.records.NamesPlaces(0)
 }
 
-// ReservesClasses says whether any reservation is for a class.
+// ReservesClasses reports whether any reservation is for a class.
 func (c *Compiled) ReservesClasses() bool { return len(c.reserved) > 0 }
 
-// ReservesClass says whether any reservation is for the class of that name.
+// ReservesClass reports whether any reservation is for the class with that name.
 func (c *Compiled) ReservesClass(name string) bool { return c.reserved[name] }
 
 // reservationIndex finds reservations by identifiers.
@@ -88,7 +89,7 @@ type reservationIndex struct {
 	byClass map[string]*CompiledReservation
 }
 
-// add takes r in. A valid configuration has no other with one of its identifiers.
+// add indexes r. In a valid configuration no other reservation shares an identifier with r.
 func (x *reservationIndex) add(r *CompiledReservation) {
 	if x.byKey == nil {
 		x.byKey = make(map[lease.Key]*CompiledReservation)
@@ -110,7 +111,7 @@ func (x *reservationIndex) add(r *CompiledReservation) {
 	}
 }
 
-// find returns the reservation that step s leads to, nil if there is none.
+// find returns the reservation that step s finds for id, or nil.
 func (x *reservationIndex) find(s step, id *Shown) *CompiledReservation {
 	switch s.by {
 	case ByClass:
@@ -142,9 +143,9 @@ func (x *reservationIndex) find(s step, id *Shown) *CompiledReservation {
 	return nil
 }
 
-// ReservationFor returns the reservation of a client on l: the one that its foremost identifier leads to, in
-// a subnet of l or else, where these count, among the global ones (V4-087). The address of a global one may
-// be on another link: then the client has only its settings.
+// ReservationFor returns the reservation of a client on l that matches its most important identifier. It
+// searches the subnets of l first, then the global reservations if they apply (V4-087). If the address of a
+// global reservation is on another link, the client gets only the reservation's settings.
 func (l *Link) ReservationFor(id *Shown) (*CompiledReservation, bool) {
 	steps, records := id.steps, l.of.hasRecords()
 	if records {
@@ -173,8 +174,8 @@ func (l *Link) ReservationFor(id *Shown) (*CompiledReservation, bool) {
 	return nil, false
 }
 
-// DeviceFor returns the reservation in s, or else the global one, that knows a client as a device: by its Key
-// or its hardware address, wherever it is. Clients that have the same one are one client.
+// DeviceFor returns the reservation in s, or else the global reservation, that matches a client by its Key or
+// hardware address, regardless of its place. Clients with the same device reservation are one client.
 func (s *CompiledSubnet) DeviceFor(id *Shown) (*CompiledReservation, bool) {
 	for _, x := range []*reservationIndex{&s.index, s.Link.global} {
 		if x == nil {
@@ -199,7 +200,7 @@ func (s *CompiledSubnet) DeviceFor(id *Shown) (*CompiledReservation, bool) {
 	return nil, false
 }
 
-// Shows says whether id shows the place or one of the classes that r is for; false if r is for a device.
+// Shows reports whether id matches the place or one of the classes of r. It is false if r is for a device.
 func (r *CompiledReservation) Shows(id *Shown) bool {
 	return r.ClassOf(id) != "" || slices.ContainsFunc(r.places, func(p place) bool {
 		shown, ok := id.place.only(p.kinds())
@@ -207,7 +208,7 @@ func (r *CompiledReservation) Shows(id *Shown) bool {
 	})
 }
 
-// ClassOf returns the first class of id that r is for; empty if there is none.
+// ClassOf returns the first class of id that r is for, or "".
 func (r *CompiledReservation) ClassOf(id *Shown) string {
 	if len(r.Class) == 0 {
 		return ""
@@ -220,7 +221,7 @@ func (r *CompiledReservation) ClassOf(id *Shown) string {
 	return ""
 }
 
-// steps returns how r is looked up.
+// steps returns the look-ups that can find r.
 func (r *Reservation) steps() []step {
 	var out []step
 	if len(r.Class) > 0 {
@@ -252,7 +253,7 @@ func (r *Reservation) placeKinds() placeKinds {
 	return k
 }
 
-// place returns the kind as one of those that name a place; 0 if it is none.
+// place returns the bit for i among the identifiers of a place, or 0 if i does not identify a place.
 func (i Identifier) place() placeKinds {
 	switch i {
 	case ByCircuitID:
@@ -265,7 +266,7 @@ func (i Identifier) place() placeKinds {
 	return 0
 }
 
-// inOrder puts steps into the order that is configured.
+// inOrder sorts steps into the configured order.
 func (c *Compiled) inOrder(steps []step) []step {
 	order := c.Config.ReservationIdentifiers
 	if len(order) == 0 {
@@ -274,8 +275,8 @@ func (c *Compiled) inOrder(steps []step) []step {
 	return stepsOf(order, steps)
 }
 
-// stepsOf puts the steps that are used into order. What names a place by several kinds stands where the
-// foremost of them does, before what names it by fewer.
+// stepsOf sorts the used steps by order. A step that combines several identifiers ranks as its most important
+// identifier, and before steps that combine fewer.
 func stepsOf(order []Identifier, used []step) []step {
 	rank := func(s step) int {
 		for i, by := range order {
@@ -296,7 +297,7 @@ func stepsOf(order []Identifier, used []step) []step {
 	return out
 }
 
-// KnownBy returns in words what of id the reservation knows its client by; empty if nothing.
+// KnownBy describes the identifier of id that matches r, or returns "" if none matches.
 func (r *CompiledReservation) KnownBy(id *Shown) string {
 	if c := r.ClassOf(id); c != "" {
 		return "class " + c
@@ -317,7 +318,7 @@ func (r *CompiledReservation) KnownBy(id *Shown) string {
 	return ""
 }
 
-// keyWords returns k as an administrator wrote it.
+// keyWords formats k as it is written in the configuration.
 func keyWords(k lease.Key) string {
 	if _, addr, ok := k.Hardware(); ok {
 		return "hardware " + FormatHardware(addr)
@@ -325,10 +326,11 @@ func keyWords(k lease.Key) string {
 	return "client-id " + hex.EncodeToString(k.Identifier())
 }
 
-// place is what a relay agent says of where a client is. An empty value is not said, or not asked for.
+// place holds the option 82 values that identify where a client is connected. An empty value is absent or not
+// used for matching.
 type place struct{ circuit, remote, relay string }
 
-// placeKinds is a set of kinds that name a place.
+// placeKinds is a set of the kinds of identifiers that make up a place.
 type placeKinds uint8
 
 const (
@@ -337,7 +339,7 @@ const (
 	withRelay
 )
 
-// only returns the values of p that kinds names. It is false if one of them is missing.
+// only returns p reduced to the values in kinds, and false if any of these values is missing.
 func (p place) only(kinds placeKinds) (place, bool) {
 	if kinds&withCircuit == 0 {
 		p.circuit = ""
@@ -365,7 +367,7 @@ func (p place) kinds() placeKinds {
 	return k
 }
 
-// words returns what p names, in words.
+// words describes p for messages.
 func (p place) words() string {
 	var words []string
 	for _, f := range []struct {
@@ -383,15 +385,15 @@ func (r *Reservation) hasDUID(duid string) bool {
 	return duid != "" && slices.ContainsFunc(r.DUID, func(d []byte) bool { return string(d) == duid })
 }
 
-// ParseHardware reads a hardware address: pairs of hex digits with colons or hyphens between them or nothing,
-// or Cisco's three groups; with the word or the number of Ethernet before it, as in files of dhcpd and in
-// client identifiers.
+// ParseHardware reads a hardware address: pairs of hex digits, optionally separated by colons or hyphens, or
+// Cisco's three groups. The word "ethernet" (as in dhcpd files) or the type octet 01 (as in client
+// identifiers) may precede it.
 func ParseHardware(s string) ([]byte, error) {
 	const ethernet, octets = 1, 6
 	word := strings.TrimPrefix(strings.ToLower(strings.TrimSpace(s)), "ethernet ")
 	b, err := option.ParseHex(strings.ReplaceAll(word, ".", ""))
 	if err != nil || len(b) == 0 {
-		return nil, fmt.Errorf("%q is no hardware address: write as in 02:67:00:00:00:01", s)
+		return nil, fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", s)
 	}
 	if len(b) == 1+octets && b[0] == ethernet {
 		b = b[1:]
@@ -399,22 +401,23 @@ func ParseHardware(s string) ([]byte, error) {
 	return b, nil
 }
 
-// ParseDUID reads a DUID: pairs of hex digits, hex: before them or not. A hardware address that stands where
-// a DUID belongs would match no client; who means it says hex:.
+// ParseDUID reads a DUID: pairs of hex digits with an optional prefix hex:. A value that looks like a
+// hardware address would match no client, so it is refused unless it has the prefix.
 func ParseDUID(s string) ([]byte, error) {
 	digits, sure := strings.CutPrefix(s, "hex:")
 	b, err := option.ParseHex(digits)
 	switch {
 	case err != nil || len(b) == 0:
-		return nil, fmt.Errorf("%q is no DUID: write pairs of hex digits, as in 00:03:00:01:02:67:00:00:00:01", s)
+		return nil, fmt.Errorf("%q is not a DUID: use pairs of hex digits, such as "+
+			"00:03:00:01:02:67:00:00:00:01", s)
 	case !sure && likeHardware(b):
-		return nil, fmt.Errorf("%q is no DUID but a hardware address: write it as hardware, or hex: before it if "+
-			"the client has such a DUID", s)
+		return nil, fmt.Errorf("%q is a hardware address, not a DUID: use the key hardware, or put hex: before "+
+			"the value if the client really has this DUID", s)
 	}
 	return b, nil
 }
 
-// formatDUID writes a DUID so that ParseDUID reads it.
+// formatDUID formats a DUID in the syntax of ParseDUID.
 func formatDUID(b []byte) string {
 	if likeHardware(b) {
 		return "hex:" + hex.EncodeToString(b)
@@ -422,13 +425,13 @@ func formatDUID(b []byte) string {
 	return hex.EncodeToString(b)
 }
 
-// likeHardware says whether a DUID has the length of an Ethernet address, and none of the four types that
-// there are (RFC 9915 §11).
+// likeHardware reports whether a DUID has the length of an Ethernet address and none of the four defined DUID
+// types (RFC 9915 §11).
 func likeHardware(duid []byte) bool {
 	return len(duid) == 6 && (duid[0] != 0 || duid[1] == 0 || duid[1] > 4)
 }
 
-// ParseRelayValue reads a sub-option of option 82: pairs of hex digits, hex: before them or not, or
+// ParseRelayValue reads a sub-option of option 82: pairs of hex digits with an optional prefix hex:, or
 // text:NAME.
 func ParseRelayValue(s string) ([]byte, error) {
 	if name, ok := strings.CutPrefix(s, "text:"); ok && name != "" {
@@ -436,22 +439,22 @@ func ParseRelayValue(s string) ([]byte, error) {
 	}
 	b, err := option.ParseHex(strings.TrimPrefix(s, "hex:"))
 	if err != nil || len(b) == 0 {
-		return nil, fmt.Errorf("%q is no value of a relay agent: write pairs of hex digits, as in 00:04:00:0a, or "+
+		return nil, fmt.Errorf("%q is not an option 82 value: use pairs of hex digits, such as 00:04:00:0a, or "+
 			"text:NAME", s)
 	}
 	return b, nil
 }
 
-// ParseClientID reads option 61: pairs of hex digits, type octet included, hex: before them or not, or
-// text:NAME for a name behind a type octet of zero (RFC 2132 §9.14).
+// ParseClientID reads option 61: pairs of hex digits, including the type octet, with an optional prefix hex:;
+// or text:NAME for a name after a type octet of zero (RFC 2132 §9.14).
 func ParseClientID(s string) ([]byte, error) {
 	if name, ok := strings.CutPrefix(s, "text:"); ok {
 		return append([]byte{0}, name...), nil
 	}
 	b, err := option.ParseHex(strings.TrimPrefix(s, "hex:"))
 	if err != nil || len(b) == 0 {
-		return nil, fmt.Errorf("%q is no client identifier: write pairs of hex digits, type octet first, "+
-			"as in 01:02:67:00:00:00:01, or text:NAME", s)
+		return nil, fmt.Errorf("%q is not a client identifier: use pairs of hex digits with the type octet "+
+			"first, such as 01:02:67:00:00:00:01, or text:NAME", s)
 	}
 	return b, nil
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestEffective_V4_085_Identity: what is said of identity is inherited one by one and holds for a whole link; nobody
-// below a link has a say.
+// Identity settings are inherited one by one and apply to a whole link, so levels below a link cannot set
+// them.
 func TestEffective_V4_085_Identity(t *testing.T) {
 	p, q := netip.MustParsePrefix("10.67.0.0/24"), netip.MustParsePrefix("10.68.0.0/24")
 	c := &Config{
@@ -35,7 +35,7 @@ func TestEffective_V4_085_Identity(t *testing.T) {
 	}
 }
 
-// A change of identity is told in the words of the file.
+// A change of identity is described with the keys and values of the file.
 func TestDiff_V4_085_Identity(t *testing.T) {
 	was, is := &Config{}, &Config{Settings: Settings{Identity: Identity{Match: MatchHardware, OneLease: ptr(true)}}}
 	var text []string

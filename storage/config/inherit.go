@@ -9,17 +9,17 @@ import (
 	"port67/storage/option"
 )
 
-// defaultSettings is what holds where nothing is configured.
+// defaultSettings returns the settings that apply if nothing is configured.
 //
 //	lease      1 h, between 5 min and 24 h: short enough that an address comes back within the day, long
 //	           enough that renewals are rare; option 51 is clamped to the bounds (RFC 2131 §4.3.1)
-//	pressure   from 80 % of the pool on, where a lease time is set for that
+//	pressure   at 80 % pool usage or more, if lease.pressure.max is set
 //	T1, T2     one half and seven eighths of the lease time (RFC 2131 §4.4.5)
 //	authoritative     a roaming client is told at once that its old address is wrong (RFC 2131 §4.3.2)
 //	echo of option 61 RFC 6842 §3
-//	identity          RFC 2131 §4.2, but firmware hands its address to what it boots (design/clients.md)
-//	layout            what RFC 1542 §2.1 and RFC 2131 §4.1 say; a default route beside those of option 121,
-//	                  since clients that follow it ignore option 3 (RFC 3442)
+//	identity          RFC 2131 §4.2, but firmware passes its address to the system (design/clients.md)
+//	layout            as in RFC 1542 §2.1 and RFC 2131 §4.1; a default route is added to option 121,
+//	                  because clients that use option 121 ignore option 3 (RFC 3442)
 func defaultSettings() *Effective {
 	e := new(Effective)
 	for i := range settings {
@@ -31,7 +31,7 @@ func defaultSettings() *Effective {
 	return e
 }
 
-// Option returns the value of an option as it stands on the wire. The caller does not change it.
+// Option returns the value of an option in wire format. The caller must not change it.
 func (e *Effective) Option(code uint8) ([]byte, bool) {
 	i, ok := slices.BinarySearchFunc(e.Options, code, byCode)
 	if !ok {
@@ -40,15 +40,15 @@ func (e *Effective) Option(code uint8) ([]byte, bool) {
 	return e.Options[i].Data, true
 }
 
-// EffectiveFor returns what holds for a client of these classes that is served from pool or by reservation
-// res in sub (V4-064): the reservation overrules the classes, these the pool, the subnet, the shared network
-// and the global settings. Where two classes disagree, the one that stands first in the file wins. Any
-// argument may be nil; without sub the global settings hold.
+// EffectiveFor returns the settings for a client of these classes that is served from pool, or by reservation
+// res, in sub (V4-064). The order of precedence is reservation, classes, pool, subnet, shared network, global
+// settings. If two classes conflict, the first in the file wins. Any argument may be nil; without sub the
+// global settings apply.
 //
-// The result is shared: the caller does not change it. Without classes that have settings it costs no
-// allocation, unless both pool and reservation have settings of their own, the reservation stands in another
-// subnet of the link, or an option has a guard. Of a reservation in another subnet the client has its own
-// settings, and those of the subnet it is served from.
+// The result is shared, so the caller must not change it. If no class has settings, the call does not
+// allocate, unless both pool and reservation have their own settings, the reservation is in another subnet of
+// the link, or an option has a guard. If the reservation is in another subnet, the client gets the
+// reservation's own settings on top of the settings of the subnet that serves it.
 func (c *Compiled) EffectiveFor(sub *CompiledSubnet, pool *CompiledPool, res *CompiledReservation,
 	classes []string,
 ) *Effective {
@@ -77,7 +77,7 @@ func (c *Compiled) EffectiveFor(sub *CompiledSubnet, pool *CompiledPool, res *Co
 	return outer.forClasses(classes)
 }
 
-// forClasses returns e with those of its guarded options that clients of these classes get.
+// forClasses returns e with the guarded options for these classes applied.
 func (e *Effective) forClasses(classes []string) *Effective {
 	if len(e.guarded) == 0 && (e.Options6 == nil || len(e.Options6.guarded) == 0) {
 		return e
@@ -92,7 +92,8 @@ func (e *Effective) forClasses(classes []string) *Effective {
 	return &out
 }
 
-// settingsOf returns the settings of those classes that have any, in the order in which they count.
+// settingsOf returns the settings of the given classes in order of precedence, skipping classes without
+// settings.
 func (c *Compiled) settingsOf(classes []string) []layer {
 	var ranks []int
 	for _, name := range classes {
@@ -111,8 +112,8 @@ func (c *Compiled) settingsOf(classes []string) []layer {
 	return out
 }
 
-// layer is the settings of one level. said has a bit for each entry of the table that they say something
-// about, so that a layer which is laid over others for each message is searched only once.
+// layer holds the settings of one level. said has a bit for each table entry that the level sets, so that a
+// layer that is applied for every message is scanned only once.
 type layer struct {
 	*Settings
 	said uint64
@@ -130,10 +131,10 @@ func layerOf(s *Settings) layer {
 	return l
 }
 
-// empty says whether nothing is set in s.
+// empty reports whether nothing is set in s.
 func (s *Settings) empty() bool { return layerOf(s).said == 0 }
 
-// under returns what holds one level below e, where s is set. It returns e itself if s is empty.
+// under returns the result of applying s on top of e. It returns e itself if s is empty.
 func (e *Effective) under(s *Settings) *Effective { return e.with(layerOf(s)) }
 
 // with is under for a layer.
@@ -149,16 +150,16 @@ func (e *Effective) with(l layer) *Effective {
 	return &inner
 }
 
-// send makes a level say that options are always sent, or never. The innermost word on an option counts: what
-// is always sent here is no longer never sent.
+// send marks options as always sent or never sent. The innermost level wins, so setting one mark clears the
+// other.
 func (e *Effective) send(codes []uint8, always bool) {
 	for _, code := range codes {
 		e.AlwaysSend[code], e.NeverSend[code] = always, !always
 	}
 }
 
-// guardedUnder returns the guarded options that hold where s is set under outer: those of s, then those of
-// outer that s does not overrule for everybody.
+// guardedUnder returns the guarded options that result from applying s on top of outer: the guarded options
+// of s, then the options of outer that s does not override for all clients.
 func guardedUnder(outer []compiledOption, s *Settings) []compiledOption {
 	if len(outer) == 0 && len(s.Guarded) == 0 {
 		return nil
@@ -184,8 +185,8 @@ func override[T any](to *T, from *T) {
 	}
 }
 
-// overlay returns outer with the options of inner in it or in their place, by ascending code. Of sub-options
-// of the same space those that inner does not have stay.
+// overlay returns outer with the options of inner added or substituted, sorted by code. Sub-options of the
+// same space are merged.
 func overlay(outer, inner []Option) []Option {
 	if len(inner) == 0 {
 		return outer
@@ -205,9 +206,9 @@ func overlay(outer, inner []Option) []Option {
 	return out
 }
 
-// LeaseTime returns the lease time for a client that asks for asked (option 51; 0 if it does not): what it
-// asks for within LeaseMin and LeaseMax, else LeaseDefault. A lease without end is given only where LeaseMax
-// has none; infinity is otherwise the longest wish there is (V4-070 … V4-074, RFC 2131 §4.3.1).
+// LeaseTime returns the lease time for a client that requests asked (option 51; 0 if absent): the request
+// clamped to LeaseMin and LeaseMax, or LeaseDefault without a request. An infinite lease is granted only if
+// LeaseMax is infinite; otherwise a request for infinity yields LeaseMax (V4-070 … V4-074, RFC 2131 §4.3.1).
 func (e *Effective) LeaseTime(asked lease.Seconds) lease.Seconds {
 	if asked == 0 {
 		return e.LeaseDefault
@@ -218,7 +219,7 @@ func (e *Effective) LeaseTime(asked lease.Seconds) lease.Seconds {
 	return max(asked, e.LeaseMin)
 }
 
-// LeaseTimeAt is LeaseTime while use of the client's pool is in use.
+// LeaseTimeAt is LeaseTime for a client whose pool has the given usage.
 func (e *Effective) LeaseTimeAt(asked lease.Seconds, use Permille) lease.Seconds {
 	t := e.LeaseTime(asked)
 	if e.PressureMax == 0 || use < e.PressureAbove {
@@ -227,14 +228,14 @@ func (e *Effective) LeaseTimeAt(asked lease.Seconds, use Permille) lease.Seconds
 	return min(t, max(e.PressureMax, e.LeaseMin))
 }
 
-// LongestLease returns the longest lease time that any client can be told. Clients that speak BOOTP are told
-// none: see BOOTPLease.
+// LongestLease returns the longest lease time that any client can get. BOOTP clients get no lease time: see
+// BOOTPLease.
 func (c *Compiled) LongestLease() lease.Seconds { return c.longest(lease.Infinite) }
 
-// UsualLease returns the longest lease time that clients are told which ask for none.
+// UsualLease returns the longest lease time for clients that do not request one.
 func (c *Compiled) UsualLease() lease.Seconds { return c.longest(0) }
 
-// longest returns the longest lease time of those who ask for asked or for none.
+// longest returns the longest lease time for clients that request asked or nothing.
 func (c *Compiled) longest(asked lease.Seconds) lease.Seconds {
 	var longest lease.Seconds
 	for s := range c.Config.everySettings {

@@ -6,7 +6,7 @@ import (
 	"port67/storage/lease"
 )
 
-// layered returns a configuration in which every level says something.
+// layered returns a configuration with settings at every level.
 func layered(t *testing.T) *Config {
 	c := office(t)
 	c.Options = []Option{{Code: 6, Data: []byte{1, 1, 1, 1}}, {Code: 15, Data: []byte("global")}, {Code: 42, Data: []byte{9, 9, 9, 9}}}

@@ -13,8 +13,8 @@ import (
 	"port67/storage/lease"
 )
 
-// Uplink is the part of a delegated prefix that the router does not hand on, because it is for the link
-// between the router and us (RFC 6603): of the prefixes of that Length, the one with that Number from 0 on.
+// Uplink is the part of a delegated prefix that the router does not use downstream, because it numbers the
+// router's upstream link (RFC 6603). It is sub-prefix Number, counted from 0, of the given Length.
 type Uplink struct {
 	Number uint32 `json:"number,omitempty"`
 	Length uint8  `json:"length"`
@@ -28,34 +28,33 @@ func parseUplink(s string) (Uplink, error) {
 	number, errN := strconv.ParseUint(n, 10, 32)
 	length, errL := strconv.ParseUint(l, 10, 8)
 	if errN != nil || errL != nil || length == 0 || length > 128 {
-		return Uplink{}, fmt.Errorf("%q is no part of a prefix: write NUMBER/LENGTH, as in 0/64", s)
+		return Uplink{}, fmt.Errorf("%q is not a part of a prefix: use NUMBER/LENGTH, such as 0/64", s)
 	}
 	return Uplink{uint32(number), uint8(length)}, nil
 }
 
-// forHosts says whether a is an IPv6 address that one host has and others reach through routers.
+// forHosts reports whether a is a routable IPv6 unicast address.
 func forHosts(a netip.Addr) bool {
 	return is6(a) && !a.IsMulticast() && !a.IsLoopback() && !a.IsLinkLocalUnicast() && !a.IsUnspecified()
 }
 
-// prefix6 is prefix for a prefix of IPv6.
+// prefix6 is prefix for IPv6.
 func (v *validator) prefix6(path string, p netip.Prefix) bool {
 	switch {
 	case p != p.Masked():
 		v.problem(path, "%s has bits set outside its mask: write %s", p, p.Masked())
 	case p.Bits() < 3 || !forHosts(p.Addr()):
-		v.problem(path, "%s is not for hosts", p)
+		v.problem(path, "%s cannot be used for hosts", p)
 	default:
 		return true
 	}
 	return false
 }
 
-// linkBits is the length of the prefix of a link on which hosts make addresses of their own (RFC 4291
-// §2.5.1).
+// linkBits is the prefix length of a link on which hosts form their own addresses (RFC 4291 §2.5.1).
 const linkBits = 64
 
-// pool6 checks a pool of a subnet of IPv6, whose range is one.
+// pool6 checks a pool of an IPv6 subnet. Its range is known to be valid.
 func (v *validator) pool6(path string, s *Subnet, p *Pool, prefixOK bool) {
 	r := p.Range
 	if p.Length > 0 {
@@ -63,36 +62,36 @@ func (v *validator) pool6(path string, s *Subnet, p *Pool, prefixOK bool) {
 		return
 	}
 	if p.Uplink != (Uplink{}) {
-		v.problem(path+".uplink", "%s, without length: only a delegated prefix has such a part", p.Uplink)
+		v.problem(path+".uplink", "%s requires length: only a delegated prefix has an uplink", p.Uplink)
 	}
 	switch {
 	case prefixOK && (!s.Prefix.Contains(r.First) || !s.Prefix.Contains(r.Last)):
-		v.problem(path+".range", "%s lies outside %s; to delegate prefixes of it, say their length", r, s.Prefix)
+		v.problem(path+".range", "%s lies outside %s; to delegate prefixes from it, set length", r, s.Prefix)
 	case !netip.PrefixFrom(r.First, linkBits).Contains(r.Last):
-		v.problem(path+".range", "%s is wider than a /64: hosts on one link use addresses of one /64 each", r)
+		v.problem(path+".range", "%s is wider than a /64: an address pool must lie within one /64", r)
 	}
 }
 
-// delegation is a prefix that a pool delegates parts of.
+// delegation is a prefix from which a pool delegates longer prefixes.
 type delegation struct {
 	prefix netip.Prefix
 	path   string  // of the range of the pool
-	subnet *Subnet // that has the pool
+	subnet *Subnet // that owns the pool
 }
 
-// delegating checks a pool of s that delegates prefixes, by itself.
+// delegating checks one prefix delegation pool of s, without comparing it with other pools.
 func (v *validator) delegating(path string, s *Subnet, p *Pool) {
 	whole, ok := p.Range.prefix()
 	switch {
 	case !ok:
-		v.problem(path+".range", "%s is no prefix: write one pool for each prefix that parts are delegated of",
+		v.problem(path+".range", "%s is not a prefix: use one pool for each prefix to delegate from",
 			p.Range)
 		return
 	case !forHosts(whole.Addr()):
-		v.problem(path+".range", "%s is not for hosts", whole)
+		v.problem(path+".range", "%s cannot be used for hosts", whole)
 		return
 	case int(p.Length) < whole.Bits():
-		v.problem(path+".length", "%d: no prefix of that length lies in %s", p.Length, whole)
+		v.problem(path+".length", "%d: no prefix of that length fits into %s", p.Length, whole)
 	}
 	u := p.Uplink
 	if u != (Uplink{}) && (u.Length <= p.Length || u.Length > 128 || uint64(u.Number)>>(u.Length-p.Length) > 0) {
@@ -101,15 +100,15 @@ func (v *validator) delegating(path string, s *Subnet, p *Pool) {
 	v.delegated = append(v.delegated, delegation{whole, path + ".range", s})
 }
 
-// delegates says whether r lies in a range of which s delegates prefixes.
+// delegates reports whether r lies in a prefix delegation pool of s.
 func (s *Subnet) delegates(r AddrRange) bool {
 	return slices.ContainsFunc(s.Pools, func(p Pool) bool {
 		return p.Length > 0 && p.Range.Contains(r.First) && p.Range.Contains(r.Last)
 	})
 }
 
-// delegations checks that nothing is delegated twice, and nothing that a link has. The pools of one subnet
-// have been compared before.
+// delegations checks that no prefix is delegated twice or overlaps the subnet of a link. Pools of the same
+// subnet have already been compared.
 func (v *validator) delegations() {
 	for _, d := range v.delegated {
 		for _, p := range v.overlapping(d.prefix) {
@@ -117,8 +116,8 @@ func (v *validator) delegations() {
 				return r.Contains(p.Addr()) && r.Contains(LastAddr(p))
 			})
 			if !covered {
-				v.problem(d.path, "%s overlaps the subnet %s, whose addresses are on a link: add that to exclude, or "+
-					"delegate of another prefix", d.prefix, p)
+				v.problem(d.path, "%s overlaps the subnet %s, whose addresses are on a link: add the subnet to "+
+					"exclude, or delegate from another prefix", d.prefix, p)
 				break
 			}
 		}
@@ -130,13 +129,15 @@ func (v *validator) delegations() {
 		case !a.prefix.Overlaps(b.prefix):
 			outer = i
 		case a.subnet != b.subnet:
-			v.problem(b.path, "%s overlaps %s, of which %s delegates: a prefix has one router", b.prefix, a.prefix,
+			v.problem(b.path, "%s overlaps %s, from which %s delegates: a prefix can be delegated to only one router",
+				b.prefix, a.prefix,
 				strings.TrimSuffix(a.path, ".range"))
 		}
 	}
 }
 
-// overlapping returns the prefixes of the subnets that overlap p: one around it, or those inside.
+// overlapping returns the prefixes of the subnets that overlap p: the subnet that contains p, or the subnets
+// inside p.
 func (v *validator) overlapping(p netip.Prefix) (out []netip.Prefix) {
 	if s := v.subnetOf(p.Addr()); s != nil && s.Prefix.Bits() <= p.Bits() {
 		return []netip.Prefix{s.Prefix}
@@ -153,19 +154,19 @@ func (v *validator) overlapping(p netip.Prefix) (out []netip.Prefix) {
 	return out
 }
 
-// reservedPrefix is a prefix that is promised to a client.
+// reservedPrefix is a prefix that is reserved for a client.
 type reservedPrefix struct {
 	prefix netip.Prefix
 	path   string
-	subnet netip.Prefix // where the reservation stands; zero for a global one
+	subnet netip.Prefix // that lists the reservation; zero for a global reservation
 }
 
-// reservedPrefix checks p by itself, and notes it for reservedPrefixes.
+// reservedPrefix checks p on its own, and records it for reservedPrefixes.
 func (v *validator) reservedPrefix(path string, p, subnet netip.Prefix) {
 	switch {
-	case !p.IsValid() || subnet.IsValid() && subnet.Addr().Is4(): // None, or refused there as a key for IPv6.
+	case !p.IsValid() || subnet.IsValid() && subnet.Addr().Is4(): // Unset, or already refused as IPv6-only.
 	case !is6(p.Addr()) || p.Bits() == 0 || p.Bits() > 127:
-		v.problem(path, "%s is no prefix of IPv6 that can be delegated", p)
+		v.problem(path, "%s is not an IPv6 prefix that can be delegated", p)
 	case p != p.Masked():
 		v.problem(path, "%s has bits set outside its mask: write %s", p, p.Masked())
 	default:
@@ -173,16 +174,16 @@ func (v *validator) reservedPrefix(path string, p, subnet netip.Prefix) {
 	}
 }
 
-// reservedPrefixes checks that each reserved prefix is delegated on the link of its client, and promised
-// once.
+// reservedPrefixes checks that each reserved prefix lies in a delegation pool on its client's link, and is
+// reserved only once.
 func (v *validator) reservedPrefixes() {
 	for _, r := range v.reserved {
 		i, _ := slices.BinarySearchFunc(v.delegated, r.prefix, func(d delegation, p netip.Prefix) int {
-			return cmp.Or(comparePrefixes(d.prefix, p), -1) // behind one that is the same
+			return cmp.Or(comparePrefixes(d.prefix, p), -1) // after an equal prefix
 		})
 		here := i > 0 && v.delegated[i-1].prefix.Overlaps(r.prefix)
 		if !here || r.subnet.IsValid() && !v.onOneLink(r.subnet, v.delegated[i-1].subnet.Prefix) {
-			v.problem(r.path, "%s lies in no pool with length on the link of the client: add one around it",
+			v.problem(r.path, "%s is not in a pool with length on the client's link: add such a pool that contains it",
 				r.prefix)
 		}
 	}
@@ -195,15 +196,16 @@ func (v *validator) reservedPrefixes() {
 			outer = i
 			continue
 		}
-		v.problem(b.path, "%s overlaps %s of %s: a prefix is promised once", b.prefix, a.prefix,
+		v.problem(b.path, "%s overlaps %s of %s: a prefix can be reserved only once", b.prefix, a.prefix,
 			strings.TrimSuffix(a.path, ".prefix"))
 	}
 }
 
-// suffixOfIPv6 stands behind the name of a shared network in that of its link for IPv6. No name has a slash.
+// suffixOfIPv6 is appended to the name of a shared network to name its IPv6 link. Configured names cannot
+// contain a slash.
 const suffixOfIPv6 = "/6"
 
-// addPools6 compiles the pools of s, a subnet of IPv6. holes are addresses of it that no pool gives.
+// addPools6 compiles the pools of the IPv6 subnet s. holes are addresses that no pool may assign.
 func (c *Compiled) addPools6(s *CompiledSubnet, holes []AddrRange) {
 	var taken []lease.Range
 	for _, r := range holes {
@@ -243,7 +245,7 @@ func (s *CompiledSubnet) addPool6(p *Pool) *CompiledPool {
 	return out
 }
 
-// fill finds out what p, a pool of IPv6, may give: its range without holes.
+// fill computes the assignable ranges of the IPv6 pool p: its range without holes.
 func (p *CompiledPool) fill(holes []lease.Range) {
 	if p.Length == 0 {
 		p.Limit = cmp.Or(p.Limit, LimitAddresses6)
@@ -258,8 +260,8 @@ func (p *CompiledPool) fill(holes []lease.Range) {
 	}
 }
 
-// noHosts returns the addresses around r, a range of a subnet, that no host may have: that of all routers
-// (RFC 4291 §2.6.1), and those with reserved interface identifiers (RFC 5453).
+// noHosts returns the addresses in the /64 of r that no host may use: the Subnet-Router anycast address (RFC
+// 4291 §2.6.1) and addresses with reserved interface identifiers (RFC 5453).
 func noHosts(subnet netip.Prefix, r AddrRange) []lease.Range {
 	if subnet.Bits() > linkBits {
 		if a := subnet.Addr(); unusable(subnet, a) {
@@ -279,8 +281,8 @@ func noHosts(subnet netip.Prefix, r AddrRange) []lease.Range {
 	}
 }
 
-// joinIPv6 lets the two links of a shared network know each other, and finds the subnets that lie inside a
-// prefix of which parts are delegated. All subnets are compiled before.
+// joinIPv6 connects the IPv4 and IPv6 links of each shared network, and finds the subnets that lie inside a
+// delegation pool. All subnets must already be compiled.
 func (c *Compiled) joinIPv6() {
 	for _, l := range c.Links {
 		if name, ok := strings.CutSuffix(l.Name, suffixOfIPv6); ok && c.byLink[name] != nil {
@@ -306,8 +308,8 @@ func (c *Compiled) joinIPv6() {
 	}
 }
 
-// delegate compiles the pools that delegate prefixes. Reservations are compiled before: what is promised to a
-// client is in no pool.
+// delegate compiles the prefix delegation pools. Reservations must already be compiled, because reserved
+// prefixes are cut out of the pools.
 func (c *Compiled) delegate() {
 	holes := make(map[*CompiledSubnet][]lease.Range)
 	for _, r := range c.withPrefix {

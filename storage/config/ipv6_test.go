@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// rangeOf reads a range of either version of IP.
+// rangeOf reads an IPv4 or IPv6 range.
 func rangeOf(t *testing.T, s string) AddrRange {
 	t.Helper()
 	r, err := parseAnyRange(s)
@@ -17,7 +17,7 @@ func rangeOf(t *testing.T, s string) AddrRange {
 	return r
 }
 
-// floor is a subnet of each version of IP on one link, with a pool of addresses and one of prefixes.
+// floor has an IPv4 and an IPv6 subnet on one link, with an address pool and a prefix pool.
 func floor(t *testing.T) *Config {
 	return &Config{
 		SharedNetworks: []SharedNetwork{{Name: "floor-3", Subnets: []netip.Prefix{prefix("10.67.0.0/16"), prefix("2001:db8:67::/64")}}},
@@ -50,7 +50,7 @@ func TestParseAnyRange(t *testing.T) {
 	}
 }
 
-// TestLevel_IPv6: nodes of earlier releases cannot read what is said of IPv6.
+// Nodes with earlier releases cannot read IPv6 settings.
 func TestLevel_IPv6(t *testing.T) {
 	if level, why := floor(t).Level(); level != 3 || why == "" {
 		t.Errorf("level %d for %s, want 3", level, why)
@@ -74,16 +74,16 @@ func TestValidate_IPv6(t *testing.T) {
 			four.Pools[0].Range, six.Pools[0].Range = six.Pools[0].Range, four.Pools[0].Range
 			six.Exclude = four.Exclude
 		}, []string{
-			"subnets[0].pools[0].range: 2001:db8:67::/64 is no range of IPv4", "subnets[1].pools[0].range: 10.67.1.0-10.67.1.99 is no range of IPv6",
+			"subnets[0].pools[0].range: 2001:db8:67::/64 is not a range of IPv4", "subnets[1].pools[0].range: 10.67.1.0-10.67.1.99 is not a range of IPv6",
 		}},
-		"a prefix that is not for hosts": {func(_, six *Subnet) { six.Prefix = prefix("fe80::/64") }, []string{
-			"shared-networks[0].subnets[1]: 2001:db8:67::/64 is not among", "subnets[1].prefix: fe80::/64 is not for hosts",
+		"a prefix that cannot be used for hosts": {func(_, six *Subnet) { six.Prefix = prefix("fe80::/64") }, []string{
+			"shared-networks[0].subnets[1]: 2001:db8:67::/64 is not listed under", "subnets[1].prefix: fe80::/64 cannot be used for hosts",
 		}},
 		"pools of addresses": {func(_, six *Subnet) {
 			six.Pools[0].Uplink = Uplink{0, 64}
 			six.Pools = append(six.Pools, pool("2001:db8:68::/63", 0), pool("2001:db8:67::5", 0))
 		}, []string{
-			"subnets[1].pools[0].uplink: 0/64, without length", "subnets[1].pools[2].range: 2001:db8:68::/63 lies outside",
+			"subnets[1].pools[0].uplink: 0/64 requires length", "subnets[1].pools[2].range: 2001:db8:68::/63 lies outside",
 			"subnets[1].pools[3].range: 2001:db8:67::5 overlaps 2001:db8:67::/64 of pools[0]",
 		}},
 		"wider than a link": {func(_, six *Subnet) {
@@ -93,8 +93,8 @@ func TestValidate_IPv6(t *testing.T) {
 			six.Pools[1].Uplink = Uplink{256, 64}
 			six.Pools = append(six.Pools, pool("2001:db8:3000::1-2001:db8:3000::5", 64), pool("2001:db8:4000::/60", 56), pool("ff00::/16", 56))
 		}, []string{
-			"subnets[1].pools[1].uplink: 256/64: no part of a /56", "subnets[1].pools[2].range: 2001:db8:3000::1-2001:db8:3000::5 is no prefix",
-			"subnets[1].pools[3].length: 56: no prefix of that length lies in 2001:db8:4000::/60", "subnets[1].pools[4].range: ff00::/16 is not for hosts",
+			"subnets[1].pools[1].uplink: 256/64: no part of a /56", "subnets[1].pools[2].range: 2001:db8:3000::1-2001:db8:3000::5 is not a prefix",
+			"subnets[1].pools[3].length: 56: no prefix of that length fits into 2001:db8:4000::/60", "subnets[1].pools[4].range: ff00::/16 cannot be used for hosts",
 		}},
 		"prefixes of a link": {func(_, six *Subnet) {
 			six.Pools = []Pool{pool("2001:db8::/32", 56), pool("2001:db8:1::/48", 56)}
@@ -116,14 +116,14 @@ func TestValidate_IPv6(t *testing.T) {
 			}
 		}, []string{
 			"subnets[1].reservations[1].client-id: for IPv4 only", "subnets[1].reservations[1].address: 2001:db8:67:: is the network",
-			"subnets[1].reservations[4].prefix: 2001:db8:1fff::1/56 has bits", "subnets[1].reservations[2].prefix: 2001:db8:2000::/56 lies in no pool",
+			"subnets[1].reservations[4].prefix: 2001:db8:1fff::1/56 has bits", "subnets[1].reservations[2].prefix: 2001:db8:2000::/56 is not in a pool",
 			"subnets[1].reservations[0].prefix: 2001:db8:1000::/56 overlaps 2001:db8:1000::/48 of subnets[1].reservations[3]",
 		}},
 		"relay agents and exclusions": {func(_, six *Subnet) {
 			six.Relays = append(six.Relays, addr("fe80::1"), addr("10.67.0.1"))
 			six.Exclude = []AddrRange{rangeOf(t, "2001:db8:1000::/48"), rangeOf(t, "2001:db8:9::/48")}
 		}, []string{
-			"subnets[1].relays[1]: fe80::1 is no relay agent's", "subnets[1].relays[2]: 10.67.0.1 is no relay agent's",
+			"subnets[1].relays[1]: fe80::1 is not a valid IPv6 address for a relay agent", "subnets[1].relays[2]: 10.67.0.1 is not a valid IPv6 address for a relay agent",
 			"subnets[1].exclude[1]: 2001:db8:9::/48 lies outside",
 		}},
 	} {
@@ -139,7 +139,7 @@ func TestValidate_IPv6(t *testing.T) {
 	}
 }
 
-// TestValidate_PrefixesHaveOneRouter: two subnets do not delegate the same.
+// Two subnets cannot delegate from the same prefix.
 func TestValidate_PrefixesHaveOneRouter(t *testing.T) {
 	c := floor(t)
 	c.Subnets = append(c.Subnets, Subnet{Prefix: prefix("2001:db8:68::/64"), Pools: []Pool{{Range: rangeOf(t, "2001:db8:1f00::/40"), Length: 60}}})
@@ -149,14 +149,14 @@ func TestValidate_PrefixesHaveOneRouter(t *testing.T) {
 	}
 }
 
-// TestCompile_IPv6: a shared network is a link for each version of IP, and prefixes are delegated by subnets of their
-// own, which nobody is shown.
+// A shared network has one link per IP version. Each prefix pool becomes a separate subnet, which is not
+// listed.
 func TestCompile_IPv6(t *testing.T) {
 	c := floor(t)
 	six := &c.Subnets[1]
 	six.Exclude = []AddrRange{rangeOf(t, "2001:db8:1000::/40")}
 	six.Reservations = []Reservation{{DUID: [][]byte{{0, 4, 1}}, Address: addr("2001:db8:67::5"), Prefix: prefix("2001:db8:1fff:ff00::/60")}}
-	c.Subnets = append(c.Subnets, Subnet{Prefix: prefix("2001:db8:1000:67::/64")}) // inside the prefix that is delegated of
+	c.Subnets = append(c.Subnets, Subnet{Prefix: prefix("2001:db8:1000:67::/64")}) // inside the prefix pool
 	if problems := c.Validate(); len(problems) > 0 {
 		t.Fatal(problems)
 	}
@@ -179,7 +179,8 @@ func TestCompile_IPv6(t *testing.T) {
 			t.Errorf("%s in the pool: %t", a, in)
 		}
 	}
-	// A /36 has 2^20 prefixes of that length; the exclusion takes 2^16, the reservation of a /60 a whole one.
+	// A /36 has 2^20 prefixes of that length. The exclusion removes 2^16 of them, and the reserved /60 removes
+	// one.
 	if n := routers.Pools[0].Size(); n != 1<<20-1<<16-1 {
 		t.Errorf("%d prefixes", n)
 	}
@@ -203,7 +204,7 @@ func TestCompile_IPv6(t *testing.T) {
 	}
 }
 
-// TestOptions6: the innermost level wins, classes have a say, and what is said is checked.
+// For DHCPv6 options the innermost level wins, classes apply, and the values are validated.
 func TestOptions6(t *testing.T) {
 	c := floor(t)
 	c.Options6 = []Option6{{Code: 24, Data: [][]byte{{1, 'a', 0}}}, {Code: 82, Data: [][]byte{{0, 0, 1, 0}}}}
@@ -234,9 +235,9 @@ func TestOptions6(t *testing.T) {
 		got = append(got, p.String())
 	}
 	for i, want := range []string{
-		"options6.dns-servers: no value", "options6.clientid: option 1 stands twice or out of order", "options6.clientid: option 1 is part",
-		"options6.domain-search: 2 values", "never-send6[0]: option domain-search is in always-send6", "server-duids[0]: 1 octets",
-		"subnets[1].options: for IPv4 only: here it is options6",
+		"options6.dns-servers: no value", "options6.clientid: option 1 is listed twice or out of order", "options6.clientid: option 1 is part",
+		"options6.domain-search: 2 values", "never-send6[0]: option domain-search is also in always-send6", "server-duids[0]: 1 octets",
+		"subnets[1].options: for IPv4 only: use options6",
 	} {
 		if i >= len(got) || !strings.HasPrefix(got[i], want) {
 			t.Errorf("%q\nwant %q", got, want)

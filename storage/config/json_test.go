@@ -51,8 +51,8 @@ func TestUnmarshal_Refuses(t *testing.T) {
 		{"[]", "cannot unmarshal"},
 		{`{"leese":{}}`, `unknown field "leese"`},
 		{`{"subnets":[{"prefix":"10.0.0.0/8","color":"red"}]}`, `unknown field "color"`},
-		{`{} {}`, "text after its end"},
-		{`{}x`, "text after its end"},
+		{`{} {}`, "text after the end"},
+		{`{}x`, "text after the end"},
 		{`{"t1":1001.5}`, "cannot unmarshal"},
 	} {
 		if c, err := Unmarshal([]byte(tt.src)); err == nil || !strings.Contains(err.Error(), tt.want) {

@@ -7,13 +7,13 @@ import (
 	"strconv"
 )
 
-// KeaNumber returns the number by which programs made for Kea know the subnet. Others of the same version of
-// IP have other numbers; only those that follow from IPv6 prefixes in different /32s may be the same.
+// KeaNumber returns the ID by which programs written for Kea know the subnet. IDs are unique within an IP
+// version, except that IDs derived from IPv6 prefixes in different /32s can collide.
 func (s *Subnet) KeaNumber() uint32 { return cmp.Or(s.KeaID, derivedKeaNumber(s.Prefix)) }
 
-// derivedKeaNumber returns the number of a subnet to which the configuration gives none: the address in its
-// middle, which is in no other subnet, so the number stays the same whatever else is configured. Of an IPv6
-// address its four parts are put over each other: those of all networks in a /32 differ.
+// derivedKeaNumber returns the ID of a subnet without a configured kea-id: the address in the middle of the
+// subnet. That address is in no other subnet, so the ID does not depend on the rest of the configuration. The
+// four 32-bit words of an IPv6 address are XORed, which gives distinct IDs to all networks in a /32.
 func derivedKeaNumber(p netip.Prefix) uint32 {
 	a := p.Addr().AsSlice()
 	if p.Bits() < len(a)*8 {
@@ -26,8 +26,8 @@ func derivedKeaNumber(p netip.Prefix) uint32 {
 	return id
 }
 
-// keaIDs checks that a number that is given belongs to one subnet of its version of IP, also where another
-// one has it by its prefix. Kea numbers those of IPv4 and of IPv6 by themselves, too.
+// keaIDs checks that each configured ID is unique within its IP version, also against derived IDs. Kea
+// numbers IPv4 and IPv6 subnets separately, too.
 func (v *validator) keaIDs() {
 	type number struct {
 		family Family
@@ -46,13 +46,13 @@ func (v *validator) keaIDs() {
 		}
 		path, n := "subnets["+strconv.Itoa(i)+"].kea-id", number{familyOf(s.Prefix), s.KeaID}
 		if other, taken := given[n]; taken {
-			v.problem(path, "%d is that of subnets[%d], too: give each subnet a number of its own", s.KeaID,
+			v.problem(path, "%d is also the kea-id of subnets[%d]: give each subnet its own ID", s.KeaID,
 				other)
 			continue
 		}
 		given[n] = i
 		if other, taken := derived[n]; taken {
-			v.problem(path, "%d is the number that subnets[%d] has by its prefix, %s: write another one here, or "+
+			v.problem(path, "%d is the ID that subnets[%d] derives from its prefix, %s: use another ID here, or "+
 				"give that subnet a kea-id", s.KeaID, other, v.config.Subnets[other].Prefix)
 		}
 	}

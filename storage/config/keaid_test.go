@@ -30,7 +30,7 @@ func TestKeaNumber(t *testing.T) {
 	}
 }
 
-// All subnets of a /32 of IPv6 have numbers of their own.
+// All subnets in an IPv6 /32 get distinct IDs.
 func TestKeaNumber_Differs(t *testing.T) {
 	seen := map[uint32]netip.Prefix{}
 	for i := range 1 << 16 {
@@ -52,11 +52,11 @@ func TestValidate_KeaIDs(t *testing.T) {
 	}{
 		{"none", [4]uint32{}, ""},
 		{"IPv4 and IPv6 by themselves", [4]uint32{1, 2, 1, 2}, ""},
-		{"twice", [4]uint32{5, 5, 0, 0}, "subnets[1].kea-id: 5 is that of subnets[0], too: give"},
-		{"twice in IPv6", [4]uint32{5, 0, 6, 6}, "subnets[3].kea-id: 6 is that of subnets[2], too: give"},
-		{"one by the prefix", [4]uint32{0, derived, 0, 0}, "subnets[1].kea-id: 172163200 is the number that subnets[0] has by its prefix"},
+		{"twice", [4]uint32{5, 5, 0, 0}, "subnets[1].kea-id: 5 is also the kea-id of subnets[0]: give"},
+		{"twice in IPv6", [4]uint32{5, 0, 6, 6}, "subnets[3].kea-id: 6 is also the kea-id of subnets[2]: give"},
+		{"one by the prefix", [4]uint32{0, derived, 0, 0}, "subnets[1].kea-id: 172163200 is the ID that subnets[0] derives from its prefix"},
 		{"one that is not in use", [4]uint32{8, derived, derived, 0}, ""},
-		{"Kea's for none", [4]uint32{1<<32 - 1, 0, 0, 0}, "subnets[0].kea-id: 4294967295: from 1 to 4294967294"},
+		{"Kea's for none", [4]uint32{1<<32 - 1, 0, 0, 0}, "subnets[0].kea-id: 4294967295: must be from 1 to 4294967294"},
 	} {
 		c := subnetsOf("10.67.0.0/24", "10.67.1.0/24", "2001:db8:1::/64", "2001:db8:2::/64")
 		for i, id := range tt.ids {
@@ -69,7 +69,7 @@ func TestValidate_KeaIDs(t *testing.T) {
 	}
 }
 
-// Members before feature level 3 do not know the key, and only a configuration that has it needs them to.
+// Members below feature level 3 do not know the key, so only a configuration that uses it needs that level.
 func TestLevel_KeaID(t *testing.T) {
 	c := subnetsOf("10.67.0.0/24")
 	if level, _ := c.Level(); level != 1 {
@@ -81,7 +81,7 @@ func TestLevel_KeaID(t *testing.T) {
 	}
 }
 
-// What is stored of a configuration without the key is what it was before there was one.
+// A configuration without the key is stored exactly as earlier releases stored it.
 func TestMarshal_KeaID(t *testing.T) {
 	c := subnetsOf("10.67.0.0/24")
 	for _, id := range []uint32{0, 7} {

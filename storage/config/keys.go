@@ -7,73 +7,85 @@ import (
 	"port67/storage/lease"
 )
 
-// topKeys stand at the top of the file. The factor of the booking lets two renewals in a row be answered from
-// one booking. Its grace is twice the greatest clock error allowed (1 % in all), and two minutes for clients
-// that count from the ACK instead of from their request.
+// topKeys are the keys at the top of the file. The default booking factor lets one booking cover two renewals
+// in a row. The default grace period is twice the largest allowed clock error (1 % in total), plus two
+// minutes for clients that time their lease from the ACK instead of from their request.
 var topKeys = slices.Concat(
 	[]Entry[Config]{
 		inheriting(func(c *Config) *Settings { return &c.Settings }),
 		{
-			Key: Key{Name: "booking.factor", Default: "2", Text: "How far ahead the log promises an address, in " +
-				"lease times. A renewal within the promise need not wait for the log."},
+			Key: Key{Name: "booking.factor", Default: "2", Text: "The length of a booking, as a multiple of the " +
+				"lease time."},
 			field: plain(factors, func(c *Config) *uint32 { return &c.Booking.FactorPercent }),
 		},
 		{
-			Key: Key{Name: "booking.grace", Default: "120s + 1%", Text: "How long an address rests after its " +
-				"promise has ended: a span of time, a part of the promise, or both. It covers the error of all clocks."},
+			Key: Key{Name: "booking.grace", Default: "120s + 1%", Text: "Grace period: how long other clients " +
+				"cannot get an address after its booking has ended. A duration, a percentage of the booking, or both. " +
+				"It allows for clock errors."},
 			field: grace(),
 		},
 		{
-			Key: Key{Name: "booking.pause", Default: "60s", Text: "How long a node may stand still without noticing " +
-				"it. This is added to `booking.grace`."},
+			Key: Key{Name: "booking.pause", Default: "60s", Text: "How long a node may be paused without " +
+				"noticing it. This time is added to `booking.grace`."},
 			field: plain(pauses, func(c *Config) *lease.Seconds { return &c.Booking.Pause }),
 		},
 		{
 			Key: Key{Name: "renewals", Default: "local", Text: "`local`: a node answers a renewal within the " +
-				"promise by itself. `committed`: every renewal waits for the log."},
+				"booking on its own. `committed`: every renewal waits for the log."},
 			field: plain(oneOf(RenewalsLocal, RenewalsCommitted), func(c *Config) *RenewalMode { return &c.Renewals }),
 		},
 		{
 			Key: Key{Name: "nak-unknown-links", Default: "off", Source: "RFC 2131 §4.3.2", Family: IPv4Only,
-				Text: "Deny the address that a rebooting client names on a link without a subnet. Only for " +
-					"networks that no other server serves."},
+				Text: "Send a DHCPNAK to a rebooting client (INIT-REBOOT) on a link that has no subnet here. Use this " +
+					"only in networks without another DHCP server."},
 			field: toggle(func(c *Config) *bool { return &c.NAKUnknownLinks }),
 		},
 		{
-			Key: Key{Name: "decline.quarantine", Default: "24h", Source: "RFC 2131 §4.3.3", Text: "How long an " +
-				"address stays out of service after a client has found it in use."},
+			Key: Key{Name: "decline.quarantine", Default: "24h", Source: "RFC 2131 §4.3.3",
+				Text: "How long an address stays out of service after a client reports that it is in use " +
+					"(DHCPDECLINE). Reserved addresses, and addresses from clients that decline very many, return after " +
+					"ten minutes."},
 			field: plain(quarantines, func(c *Config) *lease.Seconds { return &c.Decline.Quarantine }),
 		},
 		{
-			Key: Key{Name: "known-servers", Family: IPv4Only, Text: "Other DHCP servers that are meant to be on " +
-				"your links. They raise no alarm."},
+			Key: Key{Name: "known-servers", Family: IPv4Only, Text: "Other DHCP servers that are expected on " +
+				"your links, for example during a migration, by the address in their option 54 (at most 256). They " +
+				"raise no alarm. All other servers are counted, logged once an hour, and listed by `dhcpctl node " +
+				"foreign-servers`. See docs/operations/conflicts.md."},
 			field: list(servers, func(c *Config) *[]netip.Addr { return &c.KnownServers }),
 		},
 		{
-			Key: Key{Name: "server-duids", Source: "RFC 9915 §11", Family: IPv6Only, Since: 3, Text: "DUIDs of the " +
-				"servers that this one replaces. New clients are told the first. Without any, the cluster has its own."},
+			Key: Key{Name: "server-duids", Source: "RFC 9915 §11", Family: IPv6Only, Since: 3,
+				Text: "DUIDs of the servers that this cluster replaces, so that their clients can still reach it. New " +
+					"clients get the first DUID. Default: the cluster's own DUID."},
 			field: list(duids, func(c *Config) *[][]byte { return &c.ServerDUIDs }),
 		},
 		{
-			Key: Key{Name: "leasequery.requesters", Source: "RFC 4388, RFC 6926", Text: "Agents that may ask for " +
-				"leases. Without any, nobody may."},
+			Key: Key{Name: "leasequery.requesters", Source: "RFC 4388, RFC 6926", Text: "Relay agents and access " +
+				"concentrators that may send leasequeries: IPv4 addresses, or prefixes of at least 8 bits. Leases " +
+				"reveal who is where, so list only agents that need them. Default: none."},
 			field: list(agents, func(c *Config) *[]netip.Prefix { return &c.LeaseQuery.Requesters }),
 		},
 		{
-			Key: Key{Name: "leasequery.tls", Default: "off", Source: "RFC 7724", Text: "Whether a connection for " +
-				"leasequeries may, or must, change to TLS."},
+			Key: Key{Name: "leasequery.tls", Default: "off", Source: "RFC 7724", Text: "Whether a connection " +
+				"switches to TLS when the requester sends DHCPTLS. `off` refuses TLS, `allow` accepts it, and " +
+				"`require` answers no query without TLS. The node presents its certificate, which is signed by the " +
+				"cluster's certificate authority."},
 			field: plain(oneOf(LeaseQueryTLSOff, LeaseQueryTLSAllow, LeaseQueryTLSRequire),
 				func(c *Config) *LeaseQueryTLS { return &c.LeaseQuery.TLS }),
 		},
 		{
-			Key: Key{Name: "ddns-zones", Source: "RFC 2136", Since: 3, Text: "Zones of DNS servers into which names " +
-				"of clients are written. Other domains are answered by the nodes."},
+			Key: Key{Name: "ddns-zones", Source: "RFC 2136", Since: 3, Text: "Zones on your DNS servers into " +
+				"which the cluster writes client names with dynamic updates. `ddns.domain` determines a client's " +
+				"name, and the longest matching zone is used. The nodes themselves answer for domains outside these " +
+				"zones."},
 			field: mappings(func(c *Config) *[]DNSZone { return &c.Zones }),
 			parts: func(f *flattener, _ string, c *Config) { f.zones(c.Zones) },
 		},
 		{
-			Key: Key{Name: "event-receivers", Since: 3, Text: "Who is told what happens, by webhooks or syslog: an " +
-				"IPAM, a SIEM or a chat."},
+			Key: Key{Name: "event-receivers", Since: 3, Text: "Receivers of events about leases, reservations, " +
+				"nodes, the configuration and alarms, such as an IPAM, a SIEM or a chat. The leader sends each event " +
+				"at least once and in order, by webhook or syslog. See docs/operations/events.md."},
 			field: mappings(func(c *Config) *[]Receiver { return &c.Receivers }),
 			parts: func(f *flattener, _ string, c *Config) { f.receivers(c.Receivers) },
 		},
@@ -82,28 +94,30 @@ var topKeys = slices.Concat(
 	[]Entry[Config]{
 		{
 			Key: Key{Name: "relay-trust.agents", Source: "RFC 3046 §5", Text: "Relay agents whose option 82 is " +
-				"believed, by `giaddr`. Without any, all are."},
+				"trusted, by `giaddr`. Default: all."},
 			field: list(agents, func(c *Config) *[]netip.Prefix { return &c.RelayTrust.Agents }),
 		},
 		{
-			Key: Key{Name: "relay-trust.others", Default: "ignore", Source: "RFC 3046 §5", Text: "What happens to " +
-				"messages of other relay agents: `take` believes option 82, `ignore` serves them without it, `drop` " +
-				"does not answer."},
+			Key: Key{Name: "relay-trust.others", Default: "ignore", Source: "RFC 3046 §5", Text: "How to treat " +
+				"messages from other relay agents: `take` trusts option 82, `ignore` serves the message as if it had " +
+				"no option 82, and `drop` does not answer."},
 			field: plain(relayPolicies, func(c *Config) *RelayPolicy { return &c.RelayTrust.Others }),
 		},
 		{
-			Key: Key{Name: "relay-trust.direct", Default: "take", Source: "RFC 3046 §5", Text: "The same for " +
-				"messages with option 82 that came through no relay agent."},
+			Key: Key{Name: "relay-trust.direct", Default: "take", Source: "RFC 3046 §5", Text: "How to treat " +
+				"messages with option 82 that did not pass a relay agent: `take`, `ignore` or `drop`. Switches with " +
+				"DHCP snooping send such messages, and need `take` to get the option back."},
 			field: plain(relayPolicies, func(c *Config) *RelayPolicy { return &c.RelayTrust.Direct }),
 		},
 		{
-			Key: Key{Name: "relays", Text: "Relay agents that need another treatment. The first entry that fits " +
-				"counts."},
+			Key: Key{Name: "relays", Text: "Relay agents that need different treatment than RFC 2131 §4.1 and " +
+				"RFC 3046 prescribe. The first matching entry applies."},
 			field: mappings(func(c *Config) *[]Relay { return &c.Relays }),
 			parts: func(f *flattener, _ string, c *Config) { f.relays(c.Relays) },
 		},
 		{
-			Key:   Key{Name: "option-definitions", Family: IPv4Only, Text: "Options that options.md does not have."},
+			Key: Key{Name: "option-definitions", Family: IPv4Only, Text: "Definitions of options that are not in " +
+				"docs/options.md."},
 			field: mappings(func(c *Config) *[]OptionDefinition { return &c.OptionDefinitions }),
 			parts: func(f *flattener, _ string, c *Config) {
 				f.definitionsOf("", "option definition ", c.OptionDefinitions)
@@ -111,44 +125,59 @@ var topKeys = slices.Concat(
 		},
 		{
 			Key: Key{Name: "option-spaces", Source: "RFC 2132 §8.4, RFC 3925 §4", Family: IPv4Only,
-				Text: "Sub-options that options.md does not have."},
+				Text: "Spaces of sub-options that are not in docs/options.md: for a vendor in option 43, for an " +
+					"enterprise in option 125, or for an option or sub-option that is defined with `space`. Sub-options " +
+					"can contain one further level of sub-options."},
 			field: mappings(func(c *Config) *[]OptionSpace { return &c.OptionSpaces }),
 			parts: func(f *flattener, _ string, c *Config) { f.spaces(c.OptionSpaces) },
 		},
 		{
-			Key:   Key{Name: "classes", Text: "Classes of clients, for guards and with settings of their own."},
+			Key: Key{Name: "classes", Text: "Classes of clients. They control which clients may use shared " +
+				"networks, subnets, pools and options, and can have their own settings.\n" +
+				"These classes are built in: `known` (clients with a reservation on the link), `unknown`, `bootp`, " +
+				"`pxe`, `pxe-bios`, `pxe-uefi-ia32`, `pxe-uefi-x64`, `pxe-uefi-arm64`, `http-client`, `ipxe`, " +
+				"`random-mac`."},
 			field: mappings(func(c *Config) *[]Class { return &c.Classes }),
 			parts: func(f *flattener, _ string, c *Config) { f.classes(c.Classes) },
 		},
 		{
-			Key:   Key{Name: "deny", Text: "Classes whose clients are not answered."},
+			Key: Key{Name: "deny", Text: "Classes whose clients are not answered, as if the class had `ignore: " +
+				"on`."},
 			field: list(classNames, func(c *Config) *[]string { return &c.Deny }),
 		},
 		{
-			Key: Key{Name: "nak-denied", Default: "off", Family: IPv4Only, Text: "Deny the address of these clients " +
-				"when they reboot or rebind, instead of staying silent. It holds for classes with `ignore`, too."},
+			Key: Key{Name: "nak-denied", Default: "off", Family: IPv4Only, Text: "Send a DHCPNAK, instead of no " +
+				"answer, when a client of a class in `deny` or with `ignore` reboots or rebinds. The client still " +
+				"gets no answer while its last address is booked for it."},
 			field: toggle(func(c *Config) *bool { return &c.NakDenied }),
 		},
 		{
-			Key:   Key{Name: "shared-networks", Text: "Links that have several subnets."},
+			Key: Key{Name: "shared-networks", Text: "Links that have several subnets. A client on such a link " +
+				"can get an address from any of its subnets. A subnet that is in no shared network is a link of its " +
+				"own."},
 			field: mappings(func(c *Config) *[]SharedNetwork { return &c.SharedNetworks }),
 			parts: func(f *flattener, _ string, c *Config) { f.networks(c.SharedNetworks) },
 		},
 		{
-			Key:   Key{Name: "subnets", Text: "The subnets that are served. Without any, no client is answered."},
+			Key: Key{Name: "subnets", Text: "The subnets to serve. Their prefixes must not overlap. Without " +
+				"subnets, no client is answered."},
 			field: mappings(func(c *Config) *[]Subnet { return &c.Subnets }),
 			parts: func(f *flattener, _ string, c *Config) { f.subnets(c.Subnets) },
 		},
 		{
-			Key: Key{Name: "reservation-identifiers", Default: identifierOrder, Text: "What reservations know " +
-				"clients by, the most important first. Kinds that are left out are not looked at."},
+			Key: Key{Name: "reservation-identifiers", Default: identifierOrder, Text: "The identifiers by which " +
+				"reservations are matched, most important first. If two reservations match a client, the one with the " +
+				"earlier identifier applies. A place with several identifiers ranks as the first of them, and before " +
+				"a place with fewer. Identifiers that are not listed are ignored, and no reservation may use them."},
 			field: list(oneOf(Identifiers()...), func(c *Config) *[]Identifier { return &c.ReservationIdentifiers }),
 		},
 	},
 	within(func(c *Config) *ReservationScope { return &c.ReservationScope }, scopeKeys),
 	[]Entry[Config]{{
-		Key: Key{Name: "reservations", Text: "Reservations of clients on any link. Those of a subnet count " +
-			"before them."},
+		Key: Key{Name: "reservations", Text: "Global reservations, for clients on any link. They have the " +
+			"same keys as reservations in subnets, and an address from any subnet or no address. A client on a " +
+			"different link than its address gets only the reservation's settings. A reservation in a subnet of " +
+			"the client's link takes precedence."},
 		field: mappings(func(c *Config) *[]Reservation { return &c.Reservations }),
 		parts: func(f *flattener, _ string, c *Config) {
 			f.reservations("", "global reservation of ", c.Reservations)
@@ -156,14 +185,71 @@ var topKeys = slices.Concat(
 	}},
 )
 
+// groupKeys hold the text that applies to all keys of a group.
+var groupKeys = []Key{
+	{
+		Name: "lease", Source: "RFC 2131 §4.3.1",
+		Text: "The lease time that clients get (option 51). A client that requests a lease time gets it, within " +
+			"`min` and `max`. `min` <= `default` <= `max` must hold at every level. If one of the three is not set " +
+			"at any level, it adapts to the others: with `{default: 8d}`, `max` is 8d, too.",
+	},
+	{
+		Name: "probe", Source: "RFC 2131 §2.2, §3.1",
+		Text: "Probe an address before offering it to a client that did not have it. If another device answers, " +
+			"the address goes out of service, as after a DHCPDECLINE. Most addresses are probed before they are " +
+			"needed; for the others the client waits for `timeout`. See docs/operations/conflicts.md.",
+	},
+	{
+		Name: "bootp", Source: "RFC 951",
+		Text: "Settings for BOOTP clients. BOOTP has no lease time and no renewal, so a client uses its address " +
+			"indefinitely.",
+	},
+	{
+		Name: "ddns",
+		Text: "The DNS names of clients.",
+	},
+	{
+		Name: "identity",
+		Text: "Which messages come from the same client. These settings apply to a whole link, so a subnet can " +
+			"set them only if it is not in a shared network.",
+	},
+	{
+		Name: "booking",
+		Text: "The log books an address for longer than its lease time, so that a renewal within the booking " +
+			"need not wait for the log.",
+	},
+	{
+		Name: "leasequery", Source: "RFC 4388, RFC 6148, RFC 6926, RFC 7724",
+		Text: "Who may query leases. A DHCPLEASEQUERY is answered to the agent at `giaddr`. Bulk and active " +
+			"leasequery use TCP port 67, which is open only if there are requesters.",
+	},
+	{
+		Name: "limits",
+		Text: "Limits that keep one client from denying service to the others. Messages above a rate are " +
+			"dropped. A rate is a number per second, and a burst that is allowed after an idle period. The burst " +
+			"defaults to the number per second; both are at most 1000000. `off` means no limit.\n" +
+			"Each node measures rates on its own. Dropped messages are counted as `rate_limited`, and per limit in " +
+			"`port67_rate_limited_total`. At most once a minute, the log names the client or agent with the most " +
+			"dropped messages.",
+	},
+	{
+		Name: "relay-trust", Source: "RFC 3046",
+		Text: "Whose relay agent information (option 82) is trusted. A client can forge `giaddr`, so these " +
+			"settings protect you only if the network keeps clients from sending directly to the servers.",
+	},
+}
+
 const identifierOrder = "[class, circuit-id, remote-id, relay-id, client-id, hardware]"
 
-// Tables are the keys of all mappings in a configuration, each in the order of the file. What is not
-// inherited is declared beside the struct that it is stored in: poolKeys beside Pool. To add a key, add its
-// field to the struct, and its entry to the table, with Since the next feature level. Reading, writing,
-// differences and docs/configuration.md need no more.
+// Tables holds the keys of all mappings in a configuration, each table in file order. Keys that are not
+// inherited are declared next to the struct that stores them: poolKeys next to Pool. To add a key, add its
+// field to the struct and its entry to the table, with Since set to the next feature level. Reading, writing,
+// differences, docs/configuration.md and the comments in reference.yaml all follow from the table.
 type Tables struct {
-	Settings         []Entry[Settings] // those that are inherited
+	// Groups describes the keys that only enclose other keys, such as lease around lease.max.
+	Groups []Key
+
+	Settings         []Entry[Settings] // the inherited keys
 	File             []Entry[Config]
 	Class            []Entry[Class]
 	SharedNetwork    []Entry[SharedNetwork]
@@ -180,13 +266,13 @@ type Tables struct {
 	OptionSpace      []Entry[OptionSpace]
 }
 
-// Keys returns the keys of all mappings. The caller does not change them.
+// Keys returns the keys of all mappings. The caller must not change them.
 func Keys() Tables {
 	return Tables{
 		Settings: inheritedKeys, File: topKeys, Class: classKeys, SharedNetwork: networkKeys, Subnet: subnetKeys,
 		Pool: poolKeys, Reservation: reservationKeys, ByClass: byClassKeys, Guarded: guardedKeys,
 		Guarded6: guardedKeys6, Relay: relayKeys, Zone: zoneKeys, Receiver: receiverKeys,
-		OptionDefinition: definitionKeys, OptionSpace: spaceKeys,
+		OptionDefinition: definitionKeys, OptionSpace: spaceKeys, Groups: groupKeys,
 	}
 }
 

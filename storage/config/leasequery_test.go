@@ -41,9 +41,9 @@ func TestLeaseQuery_Validate(t *testing.T) {
 		{"10.67.0.1/32", ""},
 		{"10.0.0.0/8", ""},
 		{"10.67.0.1/24", "write 10.67.0.0/24"},
-		{"0.0.0.0/0", "at most a /8"},
-		{"2001:db8::1/128", "no IPv4 address"},
-		{"10.9.0.0/16", "stands twice"},
+		{"0.0.0.0/0", "use a /8 or a longer prefix"},
+		{"2001:db8::1/128", "not an IPv4 address"},
+		{"10.9.0.0/16", "is listed twice"},
 	} {
 		c := &Config{LeaseQuery: LeaseQuery{Requesters: []netip.Prefix{prefix("10.9.0.0/16"), prefix(tt.requester)}}}
 		problems := c.Validate()

@@ -9,9 +9,9 @@ import (
 	"port67/storage/lease"
 )
 
-// FitLeaseTimes lets those of default, min and max that nobody has said follow those that somebody has:
-// leases of eight days need no word about the longest one. Whoever reads what people write calls it before
-// Validate. It changes nothing that is in order already.
+// FitLeaseTimes adjusts the unset values among default, min and max to fit the configured values, so that a
+// default of eight days needs no explicit max. Code that reads user input calls it before Validate. It does
+// not change values that are already consistent.
 func (c *Config) FitLeaseTimes() {
 	d := defaultSettings()
 	global := leaseTime{leaseBounds: leaseBounds{d.LeaseMin, d.LeaseDefault, d.LeaseMax}}.fit(&c.Settings)
@@ -43,13 +43,14 @@ func (c *Config) FitLeaseTimes() {
 	}
 }
 
-// leaseTime is the lease times that hold at one level, and which of them somebody has said there or above.
+// leaseTime holds the effective lease times of one level, and which of them are configured at that level or
+// above.
 type leaseTime struct {
 	leaseBounds
 	saidLeast, saidUsual, saidMost bool
 }
 
-// fit completes the lease times of s, which stands under t, and returns what holds there.
+// fit completes the lease times of s, which inherits from t, and returns the effective lease times of s.
 func (t leaseTime) fit(s *Settings) leaseTime {
 	l := &s.Lease
 	t.leaseBounds = t.under(l)
@@ -74,15 +75,14 @@ func (t leaseTime) fit(s *Settings) leaseTime {
 	return t
 }
 
-// follow sets a lease time that nobody has said, if it has to be another one than is.
+// follow sets an unconfigured lease time to the value to, unless it already has that value.
 func follow(said **lease.Seconds, is *lease.Seconds, to lease.Seconds) {
 	if to != *is {
 		*said, *is = &to, to
 	}
 }
 
-// ParseTimer reads when a client renews or rebinds: a share of its lease time, or a span that is the same
-// whatever the lease time is. The other of the two is nil.
+// ParseTimer reads T1 or T2: a percentage of the lease time, or a fixed duration. The other result is nil.
 func ParseTimer(s string) (share *Permille, after *lease.Seconds, err error) {
 	if strings.HasSuffix(strings.TrimSpace(s), "%") {
 		p, err := ParsePermille(s)
@@ -91,14 +91,14 @@ func ParseTimer(s string) (share *Permille, after *lease.Seconds, err error) {
 	d, err := ParseSeconds(s)
 	switch {
 	case err != nil:
-		return nil, nil, fmt.Errorf("%w, or a share of the lease time, as in 50%%", err)
+		return nil, nil, fmt.Errorf("%w, or a percentage of the lease time such as 50%%", err)
 	case d == 0 || d == lease.Infinite:
-		return nil, nil, errors.New("a time within the lease is wanted, as in 15m or 50%")
+		return nil, nil, errors.New("must be a time within the lease, such as 15m or 50%")
 	}
 	return nil, &d, nil
 }
 
-// TimerWords writes a timer so that ParseTimer reads it back; both of its forms are nil if it is unset.
+// TimerWords formats a timer in the syntax of ParseTimer. It returns "" if both arguments are nil.
 func TimerWords(share *Permille, after *lease.Seconds) string {
 	switch {
 	case after != nil:
@@ -115,10 +115,11 @@ type timerFields struct {
 	after   **lease.Seconds
 	inShare *Permille
 	inAfter *lease.Seconds
-	in6     *Permille // the share for IPv6, where that has another default; else nil
+	in6     *Permille // the percentage for IPv6, if IPv6 has another default; otherwise nil
 }
 
-// timer is the setting T1 or T2. It is a share or a span: the innermost level that says either decides.
+// timer returns the setting T1 or T2, which is a percentage or a duration. The innermost level that sets
+// either wins.
 func timer(at func(*Settings, *Effective) timerFields) value {
 	nothing, nowhere := new(Settings), new(Effective)
 	read := func(f timerFields, text string) error {
@@ -137,7 +138,7 @@ func timer(at func(*Settings, *Effective) timerFields) value {
 	}
 	return value{
 		field: field[Settings]{
-			Kind: "percentage of the lease time, or span of time",
+			Kind: "percentage of the lease time, or duration",
 			Said: func(s *Settings) bool { f := at(s, nowhere); return *f.share != nil || *f.after != nil },
 			Read: func(s *Settings, text string) error { return read(at(s, nowhere), text) },
 			Write: func(s *Settings) string {
@@ -162,7 +163,7 @@ func timer(at func(*Settings, *Effective) timerFields) value {
 	}
 }
 
-// timers checks T1 and T2, as they come out at this level.
+// timers checks T1 and T2 together with the values that this level inherits.
 func (v *validator) timers(path string, s *Settings, e *Effective) {
 	key := ".t1"
 	if s.T1 == nil && s.T1After == nil {
@@ -177,7 +178,7 @@ func (v *validator) timers(path string, s *Settings, e *Effective) {
 		after *lease.Seconds
 	}{{".t1", s.T1, s.T1After}, {".t2", s.T2, s.T2After}} {
 		if t.after != nil && (*t.after == 0 || t.share != nil) {
-			v.problem(path+t.key, "a span above 0s or a share of the lease time, not both")
+			v.problem(path+t.key, "use either a duration above 0s or a percentage of the lease time, not both")
 		}
 	}
 	if (s.T1After != nil || s.T2After != nil) && e.T1After != 0 && e.T2After != 0 && e.T1After >= e.T2After {

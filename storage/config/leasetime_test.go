@@ -29,7 +29,7 @@ func TestLeaseTime_RFC2131_4_3_1(t *testing.T) {
 	}
 }
 
-// TestLeaseTimeAt: shorter from the use of the pool on that is named, but not below the least.
+// Lease times are shortened once pool usage reaches the threshold, but not below the minimum.
 func TestLeaseTimeAt_Pressure(t *testing.T) {
 	e := Effective{LeaseDefault: 3600, LeaseMin: 300, LeaseMax: 86400, PressureAbove: 800, PressureMax: 600}
 	low, endless := e, e
@@ -71,7 +71,7 @@ func TestPressure_InheritedAndChecked(t *testing.T) {
 	wantProblems(t, c, "lease.pressure.max", "subnets[0].lease.pressure.above")
 }
 
-// What nobody has said of lease times follows what somebody has; what does not fit to what was said is told.
+// Unset lease times adapt to the configured ones. Conflicts between configured values are reported.
 func TestFitLeaseTimes(t *testing.T) {
 	span := func(s string) *lease.Seconds {
 		if s == "" {

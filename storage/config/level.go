@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// What a Config may hold below feature level 3: members of that time refuse more.
+// The limits of a Config below feature level 3. Members at those levels refuse more.
 const (
 	classesMaxLevel2 = 1024
 	namedMaxLevel2   = 4096
 )
 
-// Level returns the feature level that a member needs to read c (design/configuration.md#stored-form), and
-// what it is of c that needs it, in words; 1 and nothing for what every release reads.
+// Level returns the feature level that a member needs to read c (design/configuration.md#stored-form), and a
+// description of the feature that needs it. It returns 1 and "" if every release can read c.
 func (c *Config) Level() (level uint32, why string) {
 	n := need{level: 1}
 	for i := range settings {
@@ -38,13 +38,13 @@ func (c *Config) Level() (level uint32, why string) {
 	return n.level, n.why
 }
 
-// need is a feature level, and what needs it.
+// need is a required feature level and the feature that requires it.
 type need struct {
 	level uint32
 	why   string
 }
 
-// needOf raises n to what the keys of list need.
+// needOf raises n to the level that the keys set in list require.
 func needOf[H any](n *need, keys []Entry[H], what string, list []H) {
 	for i := range keys {
 		k := &keys[i]
@@ -60,16 +60,16 @@ func needOf[H any](n *need, keys []Entry[H], what string, list []H) {
 	}
 }
 
-// valuesOfLevel3 says which values there are that members below feature level 3 refuse, though they know the
-// keys; empty if there is none.
+// valuesOfLevel3 describes a value in c that members below feature level 3 refuse although they know its key.
+// It returns "" if there is no such value.
 func (c *Config) valuesOfLevel3() string {
 	switch {
 	case slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return s.Prefix.Addr().Is6() }):
-		return "a subnet of IPv6"
+		return "an IPv6 subnet"
 	case len(c.Classes) > classesMaxLevel2 || len(c.guards()) > namedMaxLevel2:
 		return "more than 1024 classes"
 	case c.anywhere(func(s *Settings) bool { return s.T1After != nil || s.T2After != nil }):
-		return "t1 or t2 as a span of time"
+		return "t1 or t2 as a duration"
 	case slices.ContainsFunc(c.OptionSpaces, func(s OptionSpace) bool {
 		return slices.ContainsFunc(s.Options, func(o OptionDefinition) bool { return o.Code == 0 })
 	}):
@@ -88,8 +88,8 @@ func (c *Config) valuesOfLevel3() string {
 	return ""
 }
 
-// AsOf makes c, which nobody else has yet, decide as all members of a cluster at that feature level do: below
-// 3 what a template says counts before what is said of one of its values.
+// AsOf makes c behave like all members of a cluster at that feature level: below level 3, the settings of a
+// template take precedence over the settings of its values. c must not be shared yet.
 func (c *Compiled) AsOf(level uint32) *Compiled {
 	if level < 3 {
 		var inFile []*Class
@@ -103,7 +103,7 @@ func (c *Compiled) AsOf(level uint32) *Compiled {
 	return c
 }
 
-// order puts the classes that have settings into the order in which they count.
+// order sets the order of precedence of the classes that have settings.
 func (c *Compiled) order(classes []*Class) {
 	c.withSettings, c.rank = classes, make(map[string]int, len(classes))
 	c.layers = make([]layer, 0, len(classes))
@@ -113,8 +113,8 @@ func (c *Compiled) order(classes []*Class) {
 	}
 }
 
-// valuesFirst puts the settings of values of a template before those of the template, which are for all of
-// its values, and leaves everything else in the order of the file.
+// valuesFirst moves the values of each template before the template itself, whose settings apply to all its
+// values. All other classes stay in file order.
 func valuesFirst(classes []*Class) []*Class {
 	values := make(map[string][]*Class) // of the templates that have settings
 	for _, c := range classes {
@@ -140,5 +140,5 @@ func valuesFirst(classes []*Class) []*Class {
 	return out
 }
 
-// none says whether o tells clients that there is no home agent (RFC 2132 §8.13).
+// none reports whether o tells clients that there is no home agent (RFC 2132 §8.13).
 func (o Option) none() bool { return o.Code == optionHomeAgent && len(o.Data) == 0 }

@@ -9,8 +9,7 @@ import (
 	"port67/storage/lease"
 )
 
-// TestLevels_AgreeWithEffectiveFor_V4_064: where a value is said to come from is where it does come from,
-// whichever levels set it, with and without a guard.
+// The reported origin of a value is its real origin, whichever levels set it, with and without a guard.
 func TestLevels_AgreeWithEffectiveFor_V4_064(t *testing.T) {
 	for seed := range int64(400) {
 		r := rand.New(rand.NewSource(seed))
@@ -72,8 +71,8 @@ func TestLevels_AgreeWithEffectiveFor_V4_064(t *testing.T) {
 	}
 }
 
-// TestOptionOrigins_SubOptions: a value that is put together of sub-options comes from all levels that have
-// part in it, down to the first that is no list of the same ones.
+// A value that is merged from sub-options comes from all contributing levels, up to the first level that does
+// not have sub-options of the same space.
 func TestOptionOrigins_SubOptions(t *testing.T) {
 	named := func(name, space string) Level {
 		return Level{name, &Settings{Options: []Option{{Code: 43, Data: []byte{1, 1, 1}, Space: space}}}}

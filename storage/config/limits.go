@@ -6,40 +6,41 @@ import (
 	"strings"
 )
 
-// Limits says how often clients are served at most, so that some of them cannot take the service from the
-// others (W-053). A nil Rate is unset: Compiled.Limits has the default in its place.
+// Limits holds the rate limits and quotas that keep some clients from denying service to others (W-053). A
+// nil Rate is unset, and Compiled.Limits has the default instead.
 type Limits struct {
-	// DiscoverPerCircuit, DiscoverPerRelay and DiscoverPerInterface are for messages of clients that want
-	// something new: DISCOVER and INFORM, and what has no message type. A circuit is what option 82 says behind
-	// one relay agent; the interface is for clients without a relay agent.
+	// DiscoverPerCircuit, DiscoverPerRelay and DiscoverPerInterface limit DISCOVER, INFORM and messages without
+	// a message type. A circuit is identified by option 82 and its relay agent. The interface limit applies to
+	// clients without a relay agent.
 	DiscoverPerCircuit   *Rate `json:"discover_per_circuit,omitempty"`
 	DiscoverPerRelay     *Rate `json:"discover_per_relay,omitempty"`
 	DiscoverPerInterface *Rate `json:"discover_per_interface,omitempty"`
-	// PerClient is for all messages of one client (W-035).
+	// PerClient limits all messages of one client (W-035).
 	PerClient *Rate `json:"per_client,omitempty"`
-	// Strangers is for REQUESTs that name an address which this node did not offer and the client does not
-	// hold: each costs an entry of the log. It counts by relay agent, or by interface without one.
+	// Strangers limits REQUESTs for an address that this node did not offer and the client does not hold,
+	// because each costs a log entry. It is counted per relay agent, or per interface for direct clients.
 	Strangers *Rate `json:"strangers,omitempty"`
-	// BindingsPerCircuit and BindingsPerRemoteID are how many addresses may be held behind one circuit, and by
-	// one remote-id of option 82 (RFC 3046 §3.2); 0 is no limit. A circuit is a circuit-id and remote-id of a
+	// BindingsPerCircuit and BindingsPerRemoteID are the maximum numbers of addresses per circuit and per
+	// remote-id of option 82 (RFC 3046 §3.2); 0 means no limit. A circuit is a circuit-id and remote-id on one
 	// link.
 	BindingsPerCircuit  uint32 `json:"bindings_per_circuit,omitempty"`
 	BindingsPerRemoteID uint32 `json:"bindings_per_remote_id,omitempty"`
 }
 
-// Rate is so many in a second, and so many at once after a while of silence. The zero Rate is no limit.
+// Rate is a number of messages per second, and a burst that is allowed after an idle period. The zero Rate
+// means no limit.
 type Rate struct {
 	PerSecond uint32 `json:"per_second,omitempty"`
 	Burst     uint32 `json:"burst,omitempty"`
 }
 
-const rateMax = 1_000_000 // beyond what a node can read
+const rateMax = 1_000_000 // more than a node can read
 
-// DefaultLimits returns what holds where nothing is configured.
+// DefaultLimits returns the limits that apply if none are configured.
 func DefaultLimits() Limits { return new(Config).withDefaults().Limits }
 
-// ParseRate reads a rate as people write it: 10/s, 1/s burst 5, or off for no limit. A burst that is not said
-// is what comes in a second.
+// ParseRate reads a rate such as 10/s or 1/s burst 5, or off for no limit. The burst defaults to the number
+// per second.
 func ParseRate(s string) (Rate, error) {
 	if on, err := ParseBool(s); err == nil && !on {
 		return Rate{}, nil
@@ -58,7 +59,7 @@ func ParseRate(s string) (Rate, error) {
 		r.Burst = uint32(n)
 	}
 	if r == (Rate{}) {
-		return Rate{}, fmt.Errorf("%q: at least 1/s, or off for no limit", s)
+		return Rate{}, fmt.Errorf("%q: use at least 1/s, or off for no limit", s)
 	}
 	if why := r.wrong(); why != "" {
 		return Rate{}, fmt.Errorf("%q: %s", s, why)
@@ -67,23 +68,23 @@ func ParseRate(s string) (Rate, error) {
 }
 
 func rateError(s string) error {
-	return fmt.Errorf("%q is no rate: write as in 10/s or 1/s burst 5, or off for no limit", s)
+	return fmt.Errorf("%q is not a rate: use a value such as 10/s or 1/s burst 5, or off for no limit", s)
 }
 
-// wrong says why r can be no rate; empty if it can.
+// wrong returns why r is invalid, or "".
 func (r Rate) wrong() string {
 	switch {
 	case r == Rate{}:
 		return ""
 	case r.PerSecond == 0 || r.PerSecond > rateMax:
-		return fmt.Sprintf("%d in a second: between 1 and %d, or off for no limit", r.PerSecond, rateMax)
+		return fmt.Sprintf("%d per second: must be between 1 and %d, or off for no limit", r.PerSecond, rateMax)
 	case r.Burst == 0 || r.Burst > rateMax:
-		return fmt.Sprintf("burst of %d: between 1 and %d", r.Burst, rateMax)
+		return fmt.Sprintf("burst of %d: must be between 1 and %d", r.Burst, rateMax)
 	}
 	return ""
 }
 
-// String writes r so that ParseRate reads it back.
+// String formats r in the syntax of ParseRate.
 func (r Rate) String() string {
 	switch {
 	case r == Rate{}:
@@ -96,7 +97,7 @@ func (r Rate) String() string {
 
 const quotaMax = 1_000_000
 
-// Quotas are how many addresses may be held in one hand. 0 is no limit.
+// Quotas are the maximum numbers of addresses per circuit, remote-id and class. 0 means no limit.
 type Quotas struct {
 	PerCircuit  uint32
 	PerRemoteID uint32
@@ -104,7 +105,7 @@ type Quotas struct {
 	byTemplate  map[string]uint32 // for each value that has no limit of its own
 }
 
-// compileQuotas returns the quotas of c, nil if it has none.
+// compileQuotas returns the quotas of c, or nil if it has none.
 func compileQuotas(c *Config) *Quotas {
 	q := &Quotas{
 		PerCircuit: c.Limits.BindingsPerCircuit, PerRemoteID: c.Limits.BindingsPerRemoteID,
@@ -125,8 +126,8 @@ func compileQuotas(c *Config) *Quotas {
 	return q
 }
 
-// OfClass returns how many addresses the clients of a class may hold together, 0 if there is no limit. Of a
-// template only the values have one.
+// OfClass returns the maximum number of addresses that the clients of a class may hold together, or 0 for no
+// limit. The limit of a template applies only to its values.
 func (q *Quotas) OfClass(name string) uint32 {
 	if n, ok := q.byClass[name]; ok {
 		return n
@@ -138,47 +139,56 @@ func (q *Quotas) OfClass(name string) uint32 {
 	return q.byTemplate[template]
 }
 
-// CountsValues says whether every value of the template has a limit, named anywhere or not.
+// CountsValues reports whether every value of the template has a limit, including values that are not listed.
 func (q *Quotas) CountsValues(template string) bool { return q != nil && q.byTemplate[template] > 0 }
 
-// limitKeys have defaults that no honest client meets. One that follows RFC 2131 §4.1 stays far below one
-// message a second. No relay agent has 5,000 clients a second for long that do not take what they are
-// offered, and a whole hall may be switched on at once. What a circuit is, a port or a network, only the
-// operator knows.
+// limitKeys have defaults that no well-behaved client reaches. A client that follows RFC 2131 §4.1 stays far
+// below one message per second. No relay agent has a sustained 5,000 clients per second that ignore their
+// offers, and the burst allows a whole site to be powered on at once. The circuit limit is off, because only
+// the operator knows whether a circuit is a port or a network.
 var limitKeys = []Entry[Limits]{
 	{
-		Key: Key{Name: "limits.discover-per-circuit", Default: "off", Text: "The rate of DISCOVER and INFORM " +
-			"from one circuit of a relay agent above which these messages are dropped."},
+		Key: Key{Name: "limits.discover-per-circuit", Default: "off", Text: "The maximum rate of DISCOVER and " +
+			"INFORM messages per circuit-id of a relay agent (RFC 3046 §3.1). If a circuit is a port, `10/s burst " +
+			"20` is enough. A circuit can also be a whole network, so this limit is off by default."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.DiscoverPerCircuit }),
 	},
 	{
-		Key: Key{Name: "limits.discover-per-relay", Default: "5000/s burst 50000", Text: "The same for one relay " +
-			"agent. With the default, clients that take what they are offered do not count."},
+		Key: Key{Name: "limits.discover-per-relay", Default: "5000/s burst 50000", Text: "The maximum rate of " +
+			"DISCOVER and INFORM messages per relay agent. With the default, a DISCOVER counts only until its " +
+			"client accepts the offer."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.DiscoverPerRelay }),
 	},
 	{
-		Key: Key{Name: "limits.discover-per-interface", Default: "5000/s burst 50000", Text: "The same for one " +
-			"interface of a node, for clients without a relay agent. With the default, as for a relay agent."},
+		Key: Key{Name: "limits.discover-per-interface", Default: "5000/s burst 50000",
+			Text: "The maximum rate of DISCOVER and INFORM messages per interface of a node, from clients without " +
+				"a relay agent. With the default, a DISCOVER counts only until its client accepts the offer."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.DiscoverPerInterface }),
 	},
 	{
-		Key: Key{Name: "limits.per-client", Default: "1/s burst 5", Text: "The same for all messages of one " +
-			"client."},
+		Key: Key{Name: "limits.per-client", Default: "1/s burst 5", Text: "The maximum rate of all messages " +
+			"from one client on its circuit. No other rate applies to renewals."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.PerClient }),
 	},
 	{
-		Key: Key{Name: "limits.strangers", Default: "100/s burst 1000", Text: "The same for messages of unknown " +
-			"clients that cost an entry of the log, by relay agent or interface."},
+		Key: Key{Name: "limits.strangers", Default: "100/s burst 1000", Text: "The maximum rate, per relay " +
+			"agent or interface, of messages from unknown clients that cost a log entry: REQUESTs for an address " +
+			"that this node did not offer and the client does not hold, DISCOVERs after this node has used up its " +
+			"share of the addresses, and requests of BOOTP clients that get a pool address."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.Strangers }),
 	},
 	{
-		Key: Key{Name: "limits.bindings-per-circuit", Default: "off", Source: "RFC 3046 §3.1", Text: "How many " +
-			"addresses may be held behind one circuit of a link."},
+		Key: Key{Name: "limits.bindings-per-circuit", Default: "off", Source: "RFC 3046 §3.1",
+			Text: "The maximum number of addresses per circuit, which is a circuit-id and its remote-id, if any, " +
+				"on one link. The log counts addresses for all nodes. An address counts until its booking ends, even " +
+				"after a release, except with `early-reuse`. A client that would exceed the limit is refused. No " +
+				"client loses its address, and reserved addresses are always assigned."},
 		field: plain(quotas, func(l *Limits) *uint32 { return &l.BindingsPerCircuit }),
 	},
 	{
-		Key: Key{Name: "limits.bindings-per-remote-id", Default: "off", Source: "RFC 3046 §3.2", Text: "How many " +
-			"addresses may be held by one remote-id."},
+		Key: Key{Name: "limits.bindings-per-remote-id", Default: "off", Source: "RFC 3046 §3.2",
+			Text: "The maximum number of addresses per remote-id, across all links. They are counted as for " +
+				"`limits.bindings-per-circuit`."},
 		field: plain(quotas, func(l *Limits) *uint32 { return &l.BindingsPerRemoteID }),
 	},
 }

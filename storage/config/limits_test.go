@@ -18,15 +18,15 @@ func TestParseRate(t *testing.T) {
 		{in: "1/s burst 5", out: "1/s burst 5", want: Rate{1, 5}},
 		{in: "5/s burst 5", out: "5/s", want: Rate{5, 5}},
 		{in: "off", out: "off"},
-		{in: "10", wrong: "write as in 10/s"},
-		{in: "10/m", wrong: "write as in 10/s"},
-		{in: "-1/s", wrong: "write as in 10/s"},
-		{in: "1/s burst", wrong: "write as in 10/s"},
-		{in: "1/s burst x", wrong: "write as in 10/s"},
+		{in: "10", wrong: "use a value such as 10/s"},
+		{in: "10/m", wrong: "use a value such as 10/s"},
+		{in: "-1/s", wrong: "use a value such as 10/s"},
+		{in: "1/s burst", wrong: "use a value such as 10/s"},
+		{in: "1/s burst x", wrong: "use a value such as 10/s"},
 		{in: "0/s", wrong: "or off for no limit"},
 		{in: "1/s burst 0", wrong: "burst of 0"},
 		{in: "1000001/s", wrong: "between 1 and 1000000"},
-		{in: "on", wrong: "write as in 10/s"},
+		{in: "on", wrong: "use a value such as 10/s"},
 	} {
 		got, err := ParseRate(tt.in)
 		switch {

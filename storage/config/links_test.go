@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Subnets that nobody new comes into are named, with the lines that help.
+// Subnets that never get new clients are reported, with the lines that fix the problem.
 func TestWarnings_Links(t *testing.T) {
 	pools := func(p string) []Pool {
 		a := prefix(p).Addr().Next()
@@ -38,17 +38,17 @@ func TestWarnings_Links(t *testing.T) {
 		want    []string
 	}{
 		"two on an interface": {[]Subnet{subnet(a, on), subnet(b, on)}, false, own[:1], []string{
-			"subnets[1].interfaces[0]: new clients of interface eth0 are in 10.1.0.0/24, which is open to all",
-			"subnets[1].prefix: new clients on eth0 of this host are in 10.1.0.0/24",
+			"subnets[1].interfaces[0]: new clients of interface eth0 are all served from 10.1.0.0/24, unless a relay agent selects",
+			"subnets[1].prefix: new clients on eth0 of this host are all served from 10.1.0.0/24",
 		}},
 		"by class":        {[]Subnet{subnet(a, phones), subnet(b, on)}, false, own, nil},
 		"as one link":     {[]Subnet{subnet(a, on), subnet(b, on)}, true, own, nil},
 		"two by address":  {[]Subnet{subnet(a, nil), subnet(b, nil)}, false, own, []string{"subnets[1].prefix: new clients on eth0"}},
-		"none by address": {[]Subnet{subnet("10.3.0.0/24", nil)}, false, own, []string{"subnets: none is for interface eth0"}},
+		"none by address": {[]Subnet{subnet("10.3.0.0/24", nil)}, false, own, []string{"subnets: no subnet matches interface eth0"}},
 		"two behind an agent elsewhere": {[]Subnet{subnet(a, relay("192.0.2.1")), subnet(b, relay("192.0.2.1"))}, false, own[:1],
-			[]string{"subnets[1].relays[0]: new clients of relay agent 192.0.2.1 are in 10.1.0.0/24"}},
+			[]string{"subnets[1].relays[0]: new clients of relay agent 192.0.2.1 are all served from 10.1.0.0/24"}},
 		"an agent of another link": {[]Subnet{subnet(a, nil), subnet(b, relay("10.1.0.1"))}, false, own[:1],
-			[]string{"subnets[1].relays: 10.1.0.1 lies in 10.1.0.0/24, where its clients are unless it selects"}},
+			[]string{"subnets[1].relays: 10.1.0.1 lies in 10.1.0.0/24, so its clients are served from there unless it selects"}},
 		"an agent of its own": {[]Subnet{subnet(a, nil), subnet(b, relay("10.1.0.1", "10.2.0.1"))}, false, own[:1], nil},
 	} {
 		c := &Config{Subnets: tt.subnets}

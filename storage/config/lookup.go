@@ -9,10 +9,10 @@ import (
 	"port67/storage/lease"
 )
 
-// Link returns the link of that name.
+// Link returns the link with that name.
 func (c *Compiled) Link(name string) (*Link, bool) { l, ok := c.byLink[name]; return l, ok }
 
-// Subnets returns all subnets of the file by ascending prefix. The caller does not change the slice.
+// Subnets returns all subnets of the file by ascending prefix. The caller must not change the slice.
 func (c *Compiled) Subnets() []*CompiledSubnet {
 	if c.listed != nil {
 		return c.listed
@@ -29,7 +29,7 @@ func (c *Compiled) Subnet(p netip.Prefix) (*CompiledSubnet, bool) {
 	return s, true
 }
 
-// SubnetOf returns the subnet in whose prefix a lies, the innermost one; none if a is invalid.
+// SubnetOf returns the innermost subnet whose prefix contains a. An invalid address is in no subnet.
 func (c *Compiled) SubnetOf(a netip.Addr) (*CompiledSubnet, bool) {
 	i := sort.Search(len(c.bySubnet), func(i int) bool { return c.bySubnet[i].Prefix.Addr().Compare(a) > 0 })
 	if i == 0 {
@@ -44,12 +44,12 @@ func (c *Compiled) SubnetOf(a netip.Addr) (*CompiledSubnet, bool) {
 	return s, true
 }
 
-// OnInterface returns the subnets that name an interface, in the order of the file. The caller does not
-// change the slice.
+// OnInterface returns the subnets that name an interface, in file order. The caller must not change the
+// slice.
 func (c *Compiled) OnInterface(name string) []*CompiledSubnet { return c.byInterface[name] }
 
-// BehindRelay returns the subnets that name a relay agent, in the order of the file. The caller does not
-// change the slice.
+// BehindRelay returns the subnets that name a relay agent, in file order. The caller must not change the
+// slice.
 func (c *Compiled) BehindRelay(giaddr netip.Addr) []*CompiledSubnet { return c.byRelay[giaddr] }
 
 // ServiceAddress returns the subnet that has a as its service address.
@@ -58,15 +58,14 @@ func (c *Compiled) ServiceAddress(a netip.Addr) (*CompiledSubnet, bool) {
 	return s, ok
 }
 
-// RARP returns the reservations that are answered by RARP for the hardware address in k, at most one on each
-// link and a global one, which comes last, in the order of the file. Each has an address. The caller does not
-// change the slice.
+// RARP returns the reservations that answer RARP for the hardware address in k, in file order: at most one
+// per link, then at most one global reservation. Each has an address. The caller must not change the slice.
 func (c *Compiled) RARP(k lease.Key) []*CompiledReservation { return c.byRARP[k] }
 
-// HasRARP says whether any reservation is answered by RARP.
+// HasRARP reports whether any reservation has RARP enabled.
 func (c *Compiled) HasRARP() bool { return len(c.byRARP) > 0 }
 
-// Contains says whether a lies in the prefix of a subnet of l.
+// Contains reports whether a lies in the prefix of a subnet of l.
 func (l *Link) Contains(a netip.Addr) bool {
 	return slices.ContainsFunc(l.Subnets, func(s *CompiledSubnet) bool { return s.Prefix.Contains(a) })
 }
@@ -80,8 +79,8 @@ func (s *CompiledSubnet) ReservationAt(a netip.Addr) (*CompiledReservation, bool
 	return r, r != nil
 }
 
-// Home returns the subnet of the file to which s belongs: s itself, or the one whose pool it is if s
-// delegates prefixes.
+// Home returns the configured subnet to which s belongs: s itself or, if s delegates prefixes, the subnet
+// that owns the pool.
 func (s *CompiledSubnet) Home() *CompiledSubnet {
 	if s.of != nil {
 		return s.of
@@ -89,8 +88,7 @@ func (s *CompiledSubnet) Home() *CompiledSubnet {
 	return s
 }
 
-// Delegating returns the pools of s that delegate prefixes, each as a subnet of its own, in the order of
-// the file.
+// Delegating returns the pools of s that delegate prefixes, each as a subnet of its own, in file order.
 func (s *CompiledSubnet) Delegating() (out []*CompiledSubnet) {
 	if s.Prefix.Addr().Is4() {
 		return nil
@@ -103,7 +101,7 @@ func (s *CompiledSubnet) Delegating() (out []*CompiledSubnet) {
 	return out
 }
 
-// PoolOf returns the pool of s in which a lies, exclusions and reserved addresses cut out.
+// PoolOf returns the pool of s that contains a. Excluded and reserved addresses are in no pool.
 func (s *CompiledSubnet) PoolOf(a netip.Addr) (*CompiledPool, bool) {
 	i := sort.Search(len(s.byRange), func(i int) bool { return s.byRange[i].First.Compare(a) > 0 })
 	if i == 0 || !s.byRange[i-1].Contains(a) || s.hasRecord(a) {
@@ -112,7 +110,7 @@ func (s *CompiledSubnet) PoolOf(a netip.Addr) (*CompiledPool, bool) {
 	return s.byRange[i-1].pool, true
 }
 
-// Size returns the number of addresses or prefixes in p that may be given dynamically at a time.
+// Size returns the number of addresses or prefixes in p that can be leased dynamically at the same time.
 func (p *CompiledPool) Size() uint64 {
 	if p.Limit > 0 {
 		return min(p.size, p.Limit)
@@ -120,17 +118,17 @@ func (p *CompiledPool) Size() uint64 {
 	return p.size
 }
 
-// Level is one place of a configuration where something is set for a client.
+// Level is one level of the configuration that contributes settings for a client.
 type Level struct {
-	// Name is what the place is called: "global", "shared network NAME", "subnet PREFIX", "pool RANGE",
-	// "class NAME" or "reservation of KEY".
+	// Name describes the level: "global", "shared network NAME", "subnet PREFIX", "pool RANGE", "class NAME" or
+	// "reservation of KEY".
 	Name     string
 	Settings *Settings
 }
 
-// Levels returns what EffectiveFor lays over each other for the same arguments, the outermost level first, so
-// that the last one that sets a thing is where it comes from. It is for people, and looks at the
-// configuration as it was written.
+// Levels returns the levels that EffectiveFor combines for the same arguments, outermost first, so a setting
+// comes from the last level that sets it. Levels serves explanations for people, and reads the configuration
+// as it was written.
 func (c *Compiled) Levels(sub *CompiledSubnet, pool *CompiledPool, res *CompiledReservation, classes []string,
 ) []Level {
 	var out []Level
@@ -172,7 +170,7 @@ func (c *Compiled) Levels(sub *CompiledSubnet, pool *CompiledPool, res *Compiled
 	return out
 }
 
-// Origin returns the name of the innermost of levels that sets what set looks at, and "default" if none does.
+// Origin returns the name of the innermost level for which set returns true, or "default".
 func Origin(levels []Level, set func(*Settings) bool) string {
 	for _, l := range slices.Backward(levels) {
 		if set(l.Settings) {
@@ -182,9 +180,9 @@ func Origin(levels []Level, set func(*Settings) bool) string {
 	return "default"
 }
 
-// OptionOrigins returns the names of the levels from which the value of an option for a client of these
-// classes comes, the innermost first; none if it is set nowhere. There are several only where sub-options are
-// put together (design/configuration.md#sub-options).
+// OptionOrigins returns the names of the levels that supply an option's value for a client of these classes,
+// innermost first. The result is empty if the option is not set, and has several names only if sub-options
+// are merged (design/configuration.md#sub-options).
 func OptionOrigins(levels []Level, code uint8, classes []string) []string {
 	guarded, unguarded := optionLayers(levels, code, classes)
 	var out []string
@@ -200,11 +198,11 @@ func OptionOrigins(levels []Level, code uint8, classes []string) []string {
 	return out
 }
 
-// optionLayer is one place where an option is set.
+// optionLayer is one level that sets an option.
 type optionLayer struct{ name, space string }
 
-// optionLayers returns where an option is set with a guard that is open to classes, and where without one,
-// the innermost first. What is set for everybody overrules what is guarded farther out.
+// optionLayers returns the levels that set an option with a guard that admits classes, and the levels that
+// set it without a guard, innermost first. An unguarded value overrides guarded values of outer levels.
 func optionLayers(levels []Level, code uint8, classes []string) (guarded, unguarded []optionLayer) {
 	overruled := false
 	for _, l := range slices.Backward(levels) {
@@ -222,11 +220,11 @@ func optionLayers(levels []Level, code uint8, classes []string) (guarded, unguar
 	return guarded, unguarded
 }
 
-// AnswersLeaseQueries says whether anybody may ask what is known of leases.
+// AnswersLeaseQueries reports whether any leasequery requester is configured.
 func (c *Compiled) AnswersLeaseQueries() bool { return len(c.Config.LeaseQuery.Requesters) > 0 }
 
-// MayQueryLeases says whether the agent at a may ask what is known of leases. Who lives where, and since
-// when, is nobody else's business.
+// MayQueryLeases reports whether the agent at a may send leasequeries. Access is restricted because leases
+// reveal who is where, and since when.
 func (c *Compiled) MayQueryLeases(a netip.Addr) bool {
 	list := c.Config.LeaseQuery.Requesters
 	return slices.ContainsFunc(list, func(p netip.Prefix) bool { return p.Contains(a) })

@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// DDNS is about the names of clients in the DNS.
+// DDNS holds the settings for the DNS names of clients.
 type DDNS struct {
-	// Domain is where clients have their names; empty: they have none.
+	// Domain is the domain of client names; if it is empty, clients get no names.
 	Domain *string `json:"domain,omitempty"`
-	// Transfer is who may transfer the zones for which the nodes answer, beside the nodes themselves. Those that
-	// are single addresses are told when one changed. It counts globally only.
+	// Transfer lists the servers, in addition to the nodes, that may transfer the zones that the nodes serve.
+	// Entries that are single addresses are notified of changes. Only the global value applies.
 	Transfer []netip.Prefix `json:"transfer,omitempty"`
 }
 
-// parseDomain reads the domain in which clients have their names, or off.
+// parseDomain reads the domain of client names, or off.
 func parseDomain(s string) (string, error) {
 	if on, err := ParseBool(s); err == nil && !on {
 		return "", nil
@@ -34,14 +34,14 @@ func wrongDomain(s string) string {
 	return ""
 }
 
-// names finds what has a name in the DNS by the configuration.
+// names indexes the domains and reserved DNS names of the configuration.
 type names struct {
 	domains  []string                          // ascending
-	answered []string                          // those of them that are in no zone of DNS servers
+	answered []string                          // the domains outside all zones on DNS servers
 	reserved map[string][]*CompiledReservation // by the first label and the domain; all have an address
 }
 
-// compileNames looks for the domains of subnets, and for the reserved names in them.
+// compileNames collects the domains of the subnets and the reserved names in them.
 func (c *Compiled) compileNames() {
 	for i, s := range c.bySubnet {
 		s.Number = i
@@ -82,16 +82,15 @@ func (c *Compiled) compileNames() {
 	}
 }
 
-// NameDomains returns the domains in which clients have their names, ascending. The caller does not change
-// them.
+// NameDomains returns the domains of client names in ascending order. The caller must not change the slice.
 func (c *Compiled) NameDomains() []string { return c.names.domains }
 
-// AnsweredDomains returns those of them that the nodes answer for, ascending: DNS servers have the others.
-// The caller does not change them.
+// AnsweredDomains returns the domains that the nodes serve themselves, in ascending order; external DNS
+// servers serve the others. The caller must not change the slice.
 func (c *Compiled) AnsweredDomains() []string { return c.names.answered }
 
-// ReservedName returns the reservations with an address that have a name: a host name in the domain of their
-// subnet. Such a name is nobody else's. The caller does not change the slice.
+// ReservedName returns the reservations that have an address and the given name, which is their host name in
+// the domain of their subnet. No other client can get such a name. The caller must not change the slice.
 func (c *Compiled) ReservedName(name string) []*CompiledReservation {
 	out := c.names.reserved[name]
 	if !c.hasRecords() {
@@ -110,7 +109,7 @@ func (c *Compiled) ReservedName(name string) []*CompiledReservation {
 	return out
 }
 
-// ReservedNames returns all such names, ascending.
+// ReservedNames returns all reserved names in ascending order.
 func (c *Compiled) ReservedNames() []string {
 	names := maps.Clone(c.names.reserved)
 	if c.hasRecords() && len(c.names.domains) > 0 {
@@ -124,13 +123,12 @@ func (c *Compiled) ReservedNames() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// barred are names that clients get from nobody but an administrator, by a reservation: whoever has one is
-// asked by others for their proxy or for a way into IPv6, or is taken for the asking machine itself.
+// barred lists the names that a client can get only through a reservation. Other hosts look up these names to
+// find their proxy, their IPv6 tunnel router, or themselves.
 var barred = []string{"isatap", "localhost", "wpad"}
 
-// NameOf returns the name that the client with address a has in the DNS if it calls itself hostname; empty
-// if it has none: the subnet has no domain, or the name is not for the taking. What is reserved for a is
-// its name whatever it says.
+// NameOf returns the DNS name of the client with address a that sent hostname. It returns "" if the subnet
+// has no domain, or if the name is barred or reserved. A name that is reserved for a overrides hostname.
 func (c *Compiled) NameOf(a netip.Addr, hostname string) string {
 	sub, ok := c.SubnetOf(a)
 	if !ok || sub.Effective.NameDomain == "" {
@@ -147,8 +145,8 @@ func (c *Compiled) NameOf(a netip.Addr, hostname string) string {
 	return name
 }
 
-// FirstLabel returns the part of a host name by which a device is found in the domain of its subnet, in lower
-// case: what follows the first dot, if a client sends that, is no choice of the client's.
+// FirstLabel returns the first label of a host name in lower case. Only this label is used in the subnet's
+// domain, because a client may not choose its domain.
 func FirstLabel(hostname string) string {
 	label, _, _ := strings.Cut(hostname, ".")
 	return strings.ToLower(label)

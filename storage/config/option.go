@@ -10,8 +10,8 @@ import (
 	"port67/storage/option"
 )
 
-// Definitions returns what the options of c may be called. A definition that is wrong in itself is left out;
-// Validate tells of it.
+// Definitions returns the standard options together with the options that c defines. Invalid definitions are
+// omitted; Validate reports them.
 func (c *Config) Definitions() *option.Definitions {
 	own := make([]option.Def, 0, len(c.OptionDefinitions))
 	for i := range c.OptionDefinitions {
@@ -33,14 +33,14 @@ func (c *Config) Definitions() *option.Definitions {
 	return option.NewDefinitions(own, spaces)
 }
 
-// compiled returns o as the registry has its options.
+// compiled converts o to the registry's form.
 func (o *OptionDefinition) compiled() (option.Def, error) {
 	def := option.Def{Code: o.Code, Name: o.Name, Type: option.Type{Space: o.Space}}
 	switch {
 	case o.Name == "" || o.Code == 255:
 		return def, errors.New("name or code missing")
 	case o.Space != "" && (len(o.Type) > 0 || len(o.Fields) > 0 || o.Repeat):
-		return def, errors.New("both type and space: a value is made of fields or of sub-options")
+		return def, errors.New("both type and space are set: a value consists of either fields or sub-options")
 	case o.Space != "":
 		return def, nil
 	}
@@ -49,16 +49,17 @@ func (o *OptionDefinition) compiled() (option.Def, error) {
 	return def, err
 }
 
-// SortOptions puts options into the one order in which they are compared and stored: by ascending code.
+// SortOptions sorts options by code, the canonical order for comparing and storing them.
 func SortOptions(options []Option) {
 	slices.SortStableFunc(options, func(a, b Option) int { return cmp.Compare(a.Code, b.Code) })
 }
 
-// OptionNonceCapable is by what clients and servers say that they know DHCPFORCERENEW with a nonce
-// (RFC 6704 §3.1.1).
+// OptionNonceCapable is the option with which clients and servers announce support for DHCPFORCERENEW with a
+// nonce (RFC 6704 §3.1.1).
 const OptionNonceCapable = 145
 
-// Unsendable says why an option cannot stand in always-send or, if never, in never-send; empty if it can.
+// Unsendable returns why an option cannot be listed in always-send or, if never is true, in never-send. It
+// returns "" if the option can be listed.
 func Unsendable(code uint8, never bool) string {
 	if never && code == OptionNonceCapable {
 		return ""
@@ -66,11 +67,12 @@ func Unsendable(code uint8, never bool) string {
 	return RefusedOption(code)
 }
 
-// RefusedOption says why an option cannot be configured, and what to do instead; empty if it can be.
+// RefusedOption returns why an option cannot be configured and what to do instead, or "" if it can be
+// configured.
 func RefusedOption(code uint8) string {
 	switch code {
 	case 0, 255:
-		return "is a filler and no option"
+		return "is Pad or End, not an option"
 	case 51:
 		return "is the lease time: set lease.default, lease.min and lease.max"
 	case 52:
@@ -84,28 +86,27 @@ func RefusedOption(code uint8) string {
 	case 59:
 		return "is the rebinding time: set t2"
 	case 61:
-		return "goes back as the client sent it: set echo-client-id"
+		return "is returned as the client sent it: set echo-client-id"
 	case 50, 55, 57, 77, 93, 94, 97, 161:
 		return "is sent by clients only"
 	case 80:
-		return "goes to clients that are bound at once: set rapid-commit"
+		return "is sent to clients that are bound at once: set rapid-commit"
 	case 81:
-		return "goes to clients that sent it, and is set by the server"
+		return "is set by the server for clients that sent it"
 	case 82, 118, 221:
-		return "belongs to the relay agent and goes back as it came"
+		return "belongs to the relay agent and is returned unchanged"
 	case 90, OptionNonceCapable:
-		return "goes to clients that can be told to renew, and is set by the server; never-send of " +
-			"forcerenew-nonce-capable keeps both from them"
+		return "is set by the server for clients that support FORCERENEW; add forcerenew-nonce-capable to " +
+			"never-send to suppress options 90 and 145"
 	case 91, 92, 151, 152, 153, 154, 155, 156, 157:
 		return "belongs to leasequery and is set by the server"
 	}
 	return ""
 }
 
-// Contradictions returns options and lease times of c that do not go with its subnets, by their paths. It
-// is asked by whoever reads what somebody has just written, and by nobody else: a configuration in force
-// stays so, see Validate. An option that is set for some classes only is an exception that somebody has
-// meant.
+// Contradictions returns the options and lease times of c that conflict with its subnets, with their paths.
+// Only code that reads new user input calls it, because a configuration in force must stay valid: see
+// Validate. Options for certain classes are treated as deliberate exceptions.
 func (c *Config) Contradictions() []Problem {
 	v := c.placed()
 	v.leaseOfClasses()
@@ -123,14 +124,14 @@ func (c *Config) placed() *validator {
 	return v
 }
 
-// everywhere has look look at each subnet with the settings that hold there, once for each level that has
-// options of its own, and returns the problems that v has then, each path once.
+// everywhere calls look for each subnet with the levels that apply there, and again for each pool and
+// reservation that has its own options. It returns the problems of v, one per path.
 func (v *validator) everywhere(look func(p netip.Prefix, levels []placed)) []Problem {
 	c := v.config
 	v.sortSubnets()
 	for _, p := range v.prefixes {
 		if p.value.Addr().Is6() {
-			break // They come last, and have none of these options.
+			break // IPv6 subnets sort last and have none of these options.
 		}
 		s, path := &c.Subnets[p.index], "subnets["+strconv.Itoa(p.index)+"]"
 		levels := []placed{{path, &s.Settings}}
@@ -152,19 +153,19 @@ func (v *validator) everywhere(look func(p netip.Prefix, levels []placed)) []Pro
 			inner(".reservations", i, &s.Reservations[i].Settings)
 		}
 	}
-	// What an outer level says is wrong for several subnets: once is enough.
+	// A wrong value at an outer level affects several subnets: report it once.
 	slices.SortStableFunc(v.problems, func(a, b Problem) int { return cmp.Compare(a.Path, b.Path) })
 	return slices.CompactFunc(v.problems, func(a, b Problem) bool { return a.Path == b.Path })
 }
 
-// placed is settings with their path.
+// placed pairs settings with their path.
 type placed struct {
 	path string
 	*Settings
 }
 
-// told returns the option that clients are told where levels hold, the innermost first, and where it stands;
-// an empty path if they are told none.
+// told returns the option that clients get from levels, which are ordered innermost first, and the option's
+// path. The path is empty if no level sets the option.
 func (v *validator) told(levels []placed, code uint8) (at string, o Option) {
 	for _, l := range levels {
 		if i, ok := slices.BinarySearchFunc(l.Options, code, byCode); ok {
@@ -174,43 +175,44 @@ func (v *validator) told(levels []placed, code uint8) (at string, o Option) {
 	return "", Option{}
 }
 
-// contradictions checks what clients of the subnet p are told where levels hold, the innermost first.
+// contradictions checks the options that clients of subnet p get from levels, which are ordered innermost
+// first.
 func (v *validator) contradictions(p netip.Prefix, levels []placed) {
 	is := func(o Option, a netip.Addr) bool { return string(o.Data) == string(a.AsSlice()) }
 	mask := address(uint64(^uint32(0)) << (32 - p.Bits()))
 	at, o := v.told(levels, optionSubnetMask)
 	if at != "" && is(o, broadcast) {
-		return // It keeps clients apart: they speak to everybody through a router, wherever that is.
+		return // A /32 mask isolates clients: they send everything through a router, which may be anywhere.
 	}
 	if at != "" && !is(o, mask) {
-		v.problem(at, "%s is not the mask of %s: leave it out, then clients are told %s",
+		v.problem(at, "%s is not the mask of %s: remove the option, and clients get %s",
 			ValueWords(v.definitions, o), p, mask)
 	}
 	at, o = v.told(levels, optionBroadcast)
 	if last := LastAddr(p); at != "" && p.Bits() <= 30 && !is(o, last) && !is(o, p.Addr()) && !is(o, broadcast) {
-		v.problem(at, "%s is not the broadcast address of %s: leave it out, then clients are told %s",
+		v.problem(at, "%s is not the broadcast address of %s: remove the option, and clients get %s",
 			ValueWords(v.definitions, o), p, last)
 	}
 	at, o = v.told(levels, optionRouters)
 	for data := o.Data; len(data) >= 4; data = data[4:] {
 		a := netip.AddrFrom4([4]byte(data))
 		if s := v.subnetOf(a); s != nil && !v.onOneLink(s.Prefix, p) {
-			v.problem(at, "%s lies in %s, where clients of %s do not reach it: name a router on their link, or make "+
-				"both subnets a shared network", a, s.Prefix, p)
+			v.problem(at, "%s lies in %s, which clients of %s cannot reach directly: use a router on their link, "+
+				"or put both subnets into a shared network", a, s.Prefix, p)
 		}
 	}
 }
 
-// onOneLink says whether the subnets p and q share a link.
+// onOneLink reports whether the subnets p and q share a link.
 func (v *validator) onOneLink(p, q netip.Prefix) bool {
 	n, in := v.networkOf[p]
 	m, also := v.networkOf[q]
 	return p == q || in && also && n == m
 }
 
-// The options that mean something to the configuration: mask, routers and broadcast address of a subnet (RFC
-// 2132 §3.3, §3.5, §5.3), home agents (§8.13), what lets clients do without an address (RFC 8925 §3.1), and
-// routes (RFC 3442), also under the number that old Windows has for them.
+// The options that the configuration interprets: subnet mask, routers and broadcast address (RFC 2132 §3.3,
+// §3.5, §5.3), home agents (§8.13), IPv6-only preferred (RFC 8925 §3.1), and classless routes (RFC 3442),
+// also under the code that old versions of Windows use.
 const (
 	optionSubnetMask      = 1
 	optionRouters         = 3
@@ -227,13 +229,17 @@ var definitionKeys = []Entry[OptionDefinition]{
 		field: plain(words, func(o *OptionDefinition) *string { return &o.Name }),
 	},
 	{
-		Key: Key{Name: "code", Text: "The number of the option. Required."},
+		Key: Key{Name: "code", Text: "The option code, 1 to 254. Codes from 224 up are free for private use " +
+			"(RFC 3942 §4). Vendors use 128 to 135, 150, 160 and 175 to 177 in different ways, so you can define " +
+			"these, too. Required."},
 		field: fieldOf(codes, func(o *OptionDefinition) *uint8 { return &o.Code }, // A sub-option may have code 0.
 			func(o *OptionDefinition, code uint8) { o.Code = code }),
 	},
 	{
-		Key: Key{Name: "type", Text: "The type of each field of the value. The last one may be a list: " +
-			"`ipv4-address list`."},
+		Key: Key{Name: "type", Text: "The type of each field of the value. The last field may repeat, as in " +
+			"`ipv4-address list`. The types are hex, empty, ipv4-address, ipv6-address, bool, uint8, uint16, " +
+			"uint32, uint64, int8, int16, int32, text, domain-name, ipv4-address-pair, classless-route, uri, " +
+			"counted-text, ipv4-address-group, name-or-address and sip-servers."},
 		field: list(words, func(o *OptionDefinition) *[]string { return &o.Type }),
 	},
 	{
@@ -241,11 +247,11 @@ var definitionKeys = []Entry[OptionDefinition]{
 		field: list(words, func(o *OptionDefinition) *[]string { return &o.Fields }),
 	},
 	{
-		Key:   Key{Name: "repeat", Default: "off", Text: "The record as a whole repeats."},
+		Key:   Key{Name: "repeat", Default: "off", Text: "Whether the whole record repeats."},
 		field: toggle(func(o *OptionDefinition) *bool { return &o.Repeat }),
 	},
 	{
-		Key:   Key{Name: "space", Text: "The space whose sub-options are the value, in place of `type`."},
+		Key:   Key{Name: "space", Text: "The space whose sub-options make up the value. Use it instead of `type`."},
 		field: plain(words, func(o *OptionDefinition) *string { return &o.Space }),
 	},
 }
@@ -256,8 +262,7 @@ var spaceKeys = []Entry[OptionSpace]{
 		field: plain(words, func(s *OptionSpace) *string { return &s.Name }), names: true,
 	},
 	{
-		Key: Key{Name: "enterprise", Source: "RFC 3925 §4", Text: "The number that IANA has given to the " +
-			"enterprise, for option 125."},
+		Key:   Key{Name: "enterprise", Source: "RFC 3925 §4", Text: "The IANA enterprise number, for option 125."},
 		field: plain(enterprises, func(s *OptionSpace) *uint32 { return &s.Enterprise }),
 	},
 	{
@@ -274,15 +279,15 @@ var spaceKeys = []Entry[OptionSpace]{
 	},
 }
 
-// guardedKeys are those of an option for the clients of some classes.
+// guardedKeys are the keys of an option value for certain classes.
 var guardedKeys = []Entry[GuardedOption]{
 	{
 		Key:   Key{Name: "value", Text: "The value of the option. Required."},
 		field: field[GuardedOption]{Kind: "value of the option", Said: func(*GuardedOption) bool { return true }},
 	},
 	{
-		Key: Key{Name: "classes", Text: "Who gets it: clients in any of these classes, and in none that has " +
-			"`not-` before it. The last value may be without, for all others."},
+		Key: Key{Name: "classes", Text: "Classes whose clients get the value. Write `not-` before a class to " +
+			"exclude its clients. The last value in a list may omit this key, and then applies to all other clients."},
 		field: list(classNames, func(o *GuardedOption) *[]string { return &o.Classes }),
 	},
 }

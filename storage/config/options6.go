@@ -10,8 +10,8 @@ import (
 	"port67/storage/option6"
 )
 
-// Option6 is an option of DHCPv6. Data is its value as it stands on the wire: of some, several options stand
-// for one value.
+// Option6 is a DHCPv6 option. Data holds its value in wire format, one element per option instance, because
+// some values are sent as several options.
 type Option6 struct {
 	Code uint16   `json:"code"`
 	Data [][]byte `json:"data"`
@@ -23,32 +23,32 @@ type GuardedOption6 struct {
 	Classes []string `json:"classes"`
 }
 
-// guardedKeys6 are those of an option for the clients of some classes.
+// guardedKeys6 are the keys of a DHCPv6 option value for certain classes.
 var guardedKeys6 = []Entry[GuardedOption6]{
 	{
 		Key:   Key{Name: "value", Text: "The value of the option. Required."},
 		field: field[GuardedOption6]{Kind: "value of the option", Said: func(*GuardedOption6) bool { return true }},
 	},
 	{
-		Key:   Key{Name: "classes", Text: "Who gets it, as for `options`."},
+		Key:   Key{Name: "classes", Text: "Classes whose clients get the value, as in `options`."},
 		field: list(classNames, func(o *GuardedOption6) *[]string { return &o.Classes }),
 	},
 }
 
-// Unicast says what becomes of messages that clients send to the address of a node.
+// Unicast is the policy for messages that clients send to a node's own address.
 type Unicast string
 
-// What becomes of them. The zero Unicast is UnicastIgnore.
+// The policies. The zero Unicast is UnicastIgnore.
 const (
 	UnicastIgnore Unicast = "ignore"
 	UnicastAnswer Unicast = "answer"
 )
 
-// EffectiveOptions6 is what holds of the options of DHCPv6. It is shared and never changed. A nil one has
-// nothing.
+// EffectiveOptions6 holds the DHCPv6 options after inheritance. It is shared and immutable. A nil value has
+// no options.
 type EffectiveOptions6 struct {
-	Options []Option6 // each once, by ascending code; the innermost level won
-	// AlwaysSend and NeverSend have each option at most once together, by ascending code.
+	Options []Option6 // each once, sorted by code; the innermost level wins
+	// AlwaysSend and NeverSend are disjoint and sorted by code.
 	AlwaysSend, NeverSend []uint16
 
 	guarded []compiledOption6 // as in Effective
@@ -62,7 +62,7 @@ type compiledOption6 struct {
 
 func byCode6(o Option6, code uint16) int { return cmp.Compare(o.Code, code) }
 
-// Option returns the values of the options with that code, as they stand on the wire.
+// Option returns the values of the options with that code, in wire format.
 func (o *EffectiveOptions6) Option(code uint16) ([][]byte, bool) {
 	if o == nil {
 		return nil, false
@@ -74,8 +74,7 @@ func (o *EffectiveOptions6) Option(code uint16) ([][]byte, bool) {
 	return o.Options[i].Data, true
 }
 
-// Words returns the name of an option of DHCPv6, and its value as an administrator would write it, in one
-// line.
+// Words returns the name of a DHCPv6 option, and its value on one line in the syntax of the configuration.
 func (o Option6) Words() (name, value string) {
 	def := option6.ByCode(o.Code)
 	v, _ := def.Value(o.Data)
@@ -91,7 +90,7 @@ func (o *EffectiveOptions6) copied() *EffectiveOptions6 {
 	return &out
 }
 
-// under returns what holds one level below o, where s has options.
+// under returns the result of applying the options of s on top of o.
 func (o *EffectiveOptions6) under(s *Settings) *EffectiveOptions6 {
 	out := o.copied()
 	outer := out.guarded
@@ -108,7 +107,7 @@ func (o *EffectiveOptions6) under(s *Settings) *EffectiveOptions6 {
 	return out
 }
 
-// overlay6 returns outer with the options of inner in it or in their place, by ascending code.
+// overlay6 returns outer with the options of inner added or substituted, sorted by code.
 func overlay6(outer, inner []Option6) []Option6 {
 	out := slices.Clone(outer)
 	for _, o := range inner {
@@ -121,7 +120,7 @@ func overlay6(outer, inner []Option6) []Option6 {
 	return out
 }
 
-// sending returns o for a level that says that options are always sent, or never.
+// sending returns a copy of o in which codes are marked as always sent or never sent.
 func (o *EffectiveOptions6) sending(codes []uint16, always bool) *EffectiveOptions6 {
 	out := o.copied()
 	to, other := &out.AlwaysSend, &out.NeverSend
@@ -135,7 +134,7 @@ func (o *EffectiveOptions6) sending(codes []uint16, always bool) *EffectiveOptio
 	return out
 }
 
-// forClasses returns o with those of its guarded options that clients of these classes get.
+// forClasses returns o with the guarded options for these classes applied.
 func (o *EffectiveOptions6) forClasses(classes []string) *EffectiveOptions6 {
 	if o == nil || len(o.guarded) == 0 {
 		return o
@@ -150,13 +149,14 @@ func (o *EffectiveOptions6) forClasses(classes []string) *EffectiveOptions6 {
 	return out
 }
 
-// options6 checks what a level says of options of DHCPv6.
+// options6 checks the DHCPv6 options of a level.
 func (v *validator) options6(path string, s *Settings) {
 	total, nth := 0, 0
 	for i, o := range s.Options6 {
 		at := path + ".options6." + option6.Name(o.Code)
 		if i > 0 && s.Options6[i-1].Code >= o.Code {
-			v.problem(at, "option %d stands twice or out of order: each once, by ascending code", o.Code)
+			v.problem(at, "option %d is listed twice or out of order: list each option once, by ascending code",
+				o.Code)
 		}
 		total += v.option6(at, o)
 	}
@@ -166,22 +166,22 @@ func (v *validator) options6(path string, s *Settings) {
 		}
 		at := path + ".options6." + option6.Name(o.Code) + "[" + strconv.Itoa(nth) + "]"
 		if i > 0 && s.Guarded6[i-1].Code > o.Code {
-			v.problem(at, "option %d is out of order: by ascending code", o.Code)
+			v.problem(at, "option %d is out of order: list options by ascending code", o.Code)
 		}
 		if len(o.Classes) == 0 {
-			v.problem(at, "no classes: list those that get the value, or write the value alone")
+			v.problem(at, "no classes: list the classes that get the value, or write the value without classes")
 		}
 		v.guard(at+".classes", o.Classes)
 		total += v.option6(at, o.Option6)
 	}
 	if total > levelOctetsMax {
-		v.problem(path+".options6", "%d octets in all: at most %d at one level", total, levelOctetsMax)
+		v.problem(path+".options6", "%d octets in total: at most %d at one level", total, levelOctetsMax)
 	}
 	v.codes6(path+".always-send6", s.AlwaysSend6, nil)
 	v.codes6(path+".never-send6", s.NeverSend6, s.AlwaysSend6)
 }
 
-// option6 checks one option, and returns the octets of its value.
+// option6 checks one option and returns the length of its value in octets.
 func (v *validator) option6(at string, o Option6) (octets int) {
 	for _, data := range o.Data {
 		octets += len(data)
@@ -190,9 +190,9 @@ func (v *validator) option6(at string, o Option6) (octets int) {
 	if why := option6.Refused(o.Code); why != "" {
 		v.problem(at, "option %d %s", o.Code, why)
 	} else if len(o.Data) == 0 {
-		v.problem(at, "no value: leave the option out to not send it")
+		v.problem(at, "no value: omit the option if you do not want to send it")
 	} else if _, whole := def.Value(o.Data); !whole {
-		v.problem(at, "%d values, which are not of the form of this option: write them anew", len(o.Data))
+		v.problem(at, "%d values that do not match the type of this option: enter them again", len(o.Data))
 	}
 	if octets > optionOctetsMax {
 		v.problem(at, "%d octets: at most %d", octets, optionOctetsMax)
@@ -208,19 +208,19 @@ func (v *validator) codes6(path string, codes, other []uint16) {
 			v.problem(at, "option %d %s", code, why)
 		}
 		if slices.Contains(codes[:i], code) {
-			v.problem(at, "option %s stands twice: keep one", option6.Name(code))
+			v.problem(at, "option %s is listed twice: remove one", option6.Name(code))
 		}
 		if slices.Contains(other, code) {
-			v.problem(at, "option %s is in always-send6, too: keep one", option6.Name(code))
+			v.problem(at, "option %s is also in always-send6: remove one", option6.Name(code))
 		}
 	}
 }
 
-// serverDUIDs checks the DUIDs of servers that this one replaces.
+// serverDUIDs checks the DUIDs of the servers that this cluster replaces.
 func (v *validator) serverDUIDs() {
 	list := v.config.ServerDUIDs
 	if len(list) > identifiersMax {
-		v.problem("server-duids", "%d: at most %d", len(list), identifiersMax)
+		v.problem("server-duids", "%d entries: at most %d", len(list), identifiersMax)
 	}
 	for i, d := range list {
 		at := "server-duids[" + strconv.Itoa(i) + "]"
@@ -228,12 +228,12 @@ func (v *validator) serverDUIDs() {
 			v.problem(at, "%d octets: a DUID has 3 to 130", n)
 		}
 		if slices.ContainsFunc(list[:i], func(o []byte) bool { return string(o) == string(d) }) {
-			v.problem(at, "stands twice: keep one")
+			v.problem(at, "is listed twice: remove one")
 		}
 	}
 }
 
-// options6 adds what a level says of options of DHCPv6.
+// options6 adds the DHCPv6 options of a level.
 func (f *flattener) options6(parent string, s *Settings) {
 	value := func(o Option6) string {
 		def := option6.ByCode(o.Code)

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Moment is a moment of wall time in whole seconds since 1970, UTC. The zero Moment is none.
+// Moment is a wall-clock time in whole seconds since 1970, UTC. The zero Moment means unset.
 type Moment int64
 
-// Period is when new clients are given addresses; an empty end is open. Whoever answers judges by its own
-// clock, and the log by what the command says of it (design/pools.md#opening-times): the classes before@FROM
-// and after@UNTIL, which have no definition.
+// Period is the time during which new clients get addresses; an unset end is open. The answering node checks
+// the period with its own clock, and Apply relies on the result in the command
+// (design/pools.md#opening-times): the implicit classes before@FROM and after@UNTIL.
 type Period struct {
 	From  Moment `json:"from,omitempty"`
 	Until Moment `json:"until,omitempty"`
@@ -22,7 +22,7 @@ const (
 	afterPrefix  = "after@"
 )
 
-// guards returns what keeps clients out outside of p, as guards name it.
+// guards returns the guard entries that exclude clients outside p.
 func (p Period) guards() []string {
 	var out []string
 	if p.From != 0 {
@@ -34,14 +34,15 @@ func (p Period) guards() []string {
 	return out
 }
 
-// guardOf returns the guard of what is for these classes in that period.
+// guardOf returns the guard that admits these classes during period p.
 func guardOf(classes []string, p Period) guard {
 	g := compileGuard(classes)
 	g.without = append(g.without, compileGuard(p.guards()).without...)
 	return g
 }
 
-// DatedClass says that name is that of a class which holds for everybody, before at or from it on.
+// DatedClass reports whether name is an implicit class that contains all clients either before the time at,
+// or from that time on.
 func DatedClass(name string) (at Moment, before, ok bool) {
 	digits, before := strings.CutPrefix(name, beforePrefix)
 	if !before {
@@ -53,7 +54,8 @@ func DatedClass(name string) (at Moment, before, ok bool) {
 	return Moment(n), before, err == nil
 }
 
-// The days of the epoch of the civil calendar below, 1 March 0000, and of one of its cycles of 400 years.
+// epochDays is the number of days from 1 March 0000, the epoch of the calendar below, to 1970. cycleDays is
+// the length of a 400-year cycle.
 const (
 	epochDays = 719468
 	cycleDays = 146097
@@ -75,7 +77,7 @@ func daysOf(year, month, day int64) int64 {
 	return cycle*cycleDays + y*365 + y/4 - y/100 + ofYear - epochDays
 }
 
-// dateOf is the reverse of daysOf, for days from the year 0 on.
+// dateOf is the inverse of daysOf, for dates from the year 0 on.
 func dateOf(days int64) (year, month, day int64) {
 	days += epochDays
 	cycle, d := days/cycleDays, days%cycleDays
@@ -92,25 +94,26 @@ func dateOf(days int64) (year, month, day int64) {
 	return year, month, day
 }
 
-// String writes m as ParseMoment reads it, in UTC.
+// String formats m in the syntax of ParseMoment, in UTC.
 func (m Moment) String() string {
 	year, month, day := dateOf(int64(m) / daySecs)
 	secs := int64(m) % daySecs
 	return fmt.Sprintf("%04d-%02d-%02dT%02d:%02d:%02dZ", year, month, day, secs/3600, secs/60%60, secs%60)
 }
 
-// wrong says why m can be no moment of a Period; empty if it can.
+// wrong returns why m is invalid in a Period, or "".
 func (m Moment) wrong() string {
 	if m < 0 || m > MomentMax {
-		return fmt.Sprintf("%d: between the years 1970 and 9999", int64(m))
+		return fmt.Sprintf("%d: must be between the years 1970 and 9999", int64(m))
 	}
 	return ""
 }
 
-// ParseMoment reads a moment after 1970 in the form of RFC 3339, with its zone and in whole seconds:
+// ParseMoment reads a time after 1970 in RFC 3339 format, with a zone and in whole seconds:
 // 2026-12-01T08:00:00Z, 2026-12-01T09:00:00+01:00.
 func ParseMoment(s string) (Moment, error) {
-	wrong := fmt.Errorf("%q is no moment: write as in 2026-12-01T08:00:00Z, or with +01:00 in the place of Z", s)
+	wrong := fmt.Errorf("%q is not a date and time: use the form 2026-12-01T08:00:00Z, or an offset such as "+
+		"+01:00 instead of Z", s)
 	const form = "0000-00-00T00:00:00"
 	if len(s) <= len(form) {
 		return 0, wrong
@@ -133,7 +136,7 @@ func ParseMoment(s string) (Moment, error) {
 	if !ok || month < 1 || month > 12 || day < 1 || hour > 23 || minute > 59 || second > 59 {
 		return 0, wrong
 	}
-	between := fmt.Errorf("%q: between the years 1970 and 9999", s)
+	between := fmt.Errorf("%q: must be between the years 1970 and 9999", s)
 	if year < 1969 { // 1969 with a zone may be 1970.
 		return 0, between
 	}
@@ -148,7 +151,7 @@ func ParseMoment(s string) (Moment, error) {
 	return m, nil
 }
 
-// parseZone reads Z, or the difference to UTC as in +01:00, in seconds.
+// parseZone reads Z or a UTC offset such as +01:00, and returns the offset in seconds.
 func parseZone(s string) (int64, bool) {
 	if s == "Z" {
 		return 0, true
@@ -168,22 +171,23 @@ func parseZone(s string) (int64, bool) {
 	return offset, true
 }
 
-// period checks that p ends after it has begun.
+// period checks that p ends after it begins.
 func (v *validator) period(path string, p Period) {
 	if p.From != 0 && p.Until != 0 && p.Until <= p.From {
-		v.problem(path+".until", "%s is not after %s, where it begins", p.Until, p.From)
+		v.problem(path+".until", "%s is not later than from, which is %s", p.Until, p.From)
 	}
 }
 
-// periodKeys stand in shared networks, subnets and pools.
+// periodKeys are keys of shared networks, subnets and pools.
 var periodKeys = []Entry[Period]{
 	{
-		Key:   Key{Name: "from", Text: "From when on new clients get addresses here."},
+		Key: Key{Name: "from", Text: "The time from which new clients get addresses here, with a time zone. " +
+			"The clock of the answering node decides."},
 		field: plain(moments, func(p *Period) *Moment { return &p.From }),
 	},
 	{
-		Key: Key{Name: "until", Text: "Until when new clients get addresses here. No client is told a lease time " +
-			"beyond it."},
+		Key: Key{Name: "until", Text: "The time until which new clients get addresses here, with a time zone. " +
+			"No client gets a lease that lasts beyond it."},
 		field: plain(moments, func(p *Period) *Moment { return &p.Until }),
 	},
 }

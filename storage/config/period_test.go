@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The calendar agrees with the library's, which a pure package may not use, on the first and last second of
-// every day of four centuries and of some far ones.
+// The calendar agrees with package time, which a pure package may not use, on the first and last second of
+// every day in four centuries and of some distant days.
 func TestMoment_AgreesWithTheLibrary(t *testing.T) {
 	check := func(secs int64) {
 		want := time.Unix(secs, 0).UTC().Format(time.RFC3339)
@@ -33,24 +33,24 @@ func TestParseMoment(t *testing.T) {
 	for in, want := range map[string]string{
 		"2026-12-01T09:00:00+01:00": "2026-12-01T08:00:00Z",
 		"2024-02-29T23:59:59-05:30": "2024-03-01T05:29:59Z",
-		"2026-12-01":                "write as in",
-		"2026-12-01T09:00:00":       "write as in",
-		"2026-12-01 09:00:00Z":      "write as in",
-		"2026-12-01T09:00:00z":      "write as in",
-		"2026-12-01T09:00:00.5Z":    "write as in",
-		"2026-12-01T09:00:00+0100":  "write as in",
-		"2026-12-01T09:00:00+1:00":  "write as in",
-		"2026-12-01T09:00:00+24:00": "write as in",
-		"2026-13-01T09:00:00Z":      "write as in",
-		"2026-00-01T09:00:00Z":      "write as in",
-		"2026-12-00T09:00:00Z":      "write as in",
-		"2026-12-01T24:00:00Z":      "write as in",
-		"2026-12-01T09:60:00Z":      "write as in",
+		"2026-12-01":                "use the form",
+		"2026-12-01T09:00:00":       "use the form",
+		"2026-12-01 09:00:00Z":      "use the form",
+		"2026-12-01T09:00:00z":      "use the form",
+		"2026-12-01T09:00:00.5Z":    "use the form",
+		"2026-12-01T09:00:00+0100":  "use the form",
+		"2026-12-01T09:00:00+1:00":  "use the form",
+		"2026-12-01T09:00:00+24:00": "use the form",
+		"2026-13-01T09:00:00Z":      "use the form",
+		"2026-00-01T09:00:00Z":      "use the form",
+		"2026-12-00T09:00:00Z":      "use the form",
+		"2026-12-01T24:00:00Z":      "use the form",
+		"2026-12-01T09:60:00Z":      "use the form",
 		"2026-02-29T09:00:00Z":      "no such day",
 		"2026-04-31T09:00:00Z":      "no such day",
 		"1970-01-01T00:00:00Z":      "between the years",
 		"0000-01-01T00:00:00Z":      "between the years",
-		"":                          "write as in",
+		"":                          "use the form",
 	} {
 		m, err := ParseMoment(in)
 		switch {
@@ -64,7 +64,7 @@ func TestParseMoment(t *testing.T) {
 	}
 }
 
-// What is open in a period names the two classes that say whether it is; nobody can name them in a guard.
+// A period adds two implicit classes to the guard. A configured guard cannot name these classes.
 func TestPeriod_IsAGuard(t *testing.T) {
 	c, problems := Compile(&Config{Subnets: []Subnet{{
 		Prefix: prefix("10.67.0.0/24"), Period: Period{From: 100},

@@ -6,16 +6,16 @@ import (
 	"strconv"
 )
 
-// Pool is a range of addresses in a subnet that may be given, or of prefixes for the routers on its link.
+// Pool is a range of assignable addresses in a subnet, or of prefixes for the routers on the subnet's link.
 type Pool struct {
 	Range AddrRange `json:"range"`
 	About
-	// Length is that of the prefixes that are delegated; 0 for a pool of addresses.
+	// Length is the length of the delegated prefixes; 0 for an address pool.
 	Length uint8 `json:"length,omitempty"`
-	// Limit is how many leases the pool may have at a time; 0 is unset.
+	// Limit is the maximum number of concurrent leases in the pool; 0 is unset.
 	Limit  uint32 `json:"limit,omitempty"`
 	Uplink Uplink `json:"uplink,omitzero"`
-	// Classes are the classes that may use the pool, any of them; "not-NAME" excludes NAME.
+	// Classes admits clients that are in any of the listed classes; "not-NAME" excludes NAME.
 	Classes []string `json:"classes,omitempty"`
 	Period
 	Settings
@@ -24,25 +24,30 @@ type Pool struct {
 var poolKeys = slices.Concat(
 	[]Entry[Pool]{
 		{
-			Key:   Key{Name: "range", Text: "The addresses of the pool. Required."},
+			Key: Key{Name: "range", Text: "The addresses of the pool: FIRST-LAST, a single address or a prefix. " +
+				"Clients never get the network address, the broadcast address or an address of a node, but you must " +
+				"exclude the addresses of relay agents and routers. Required."},
 			field: plain(ranges, func(p *Pool) *AddrRange { return &p.Range }), names: true,
 		},
 	},
 	within(func(p *Pool) *About { return &p.About }, aboutKeys),
 	[]Entry[Pool]{
 		{
-			Key: Key{Name: "length", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: 3, Text: "Delegate prefixes " +
-				"of this length to routers. The range is a prefix outside all subnets, or `exclude` has these."},
+			Key: Key{Name: "length", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: 3,
+				Text: "Delegate prefixes of this length to routers. The range must be one prefix outside all subnets; " +
+					"if subnets lie inside it, list them in `exclude`. Without this key the pool assigns addresses, all " +
+					"from one /64."},
 			field: plain(lengths, func(p *Pool) *uint8 { return &p.Length }),
 		},
 		{
-			Key: Key{Name: "limit", Default: "262144", Family: IPv6Only, Since: 3, Text: "How many leases the pool " +
-				"has at a time. Without this key, a pool with `length` has no limit."},
+			Key: Key{Name: "limit", Default: "262144", Family: IPv6Only, Since: 3, Text: "The maximum number of " +
+				"concurrent leases in the pool, so that forged clients cannot fill the memory. A pool with `length` " +
+				"has no limit unless you set this key."},
 			field: plain(limits, func(p *Pool) *uint32 { return &p.Limit }),
 		},
 		{
 			Key: Key{Name: "uplink", Source: "RFC 6603", Family: IPv6Only, Since: 3, Text: "The part of each " +
-				"delegated prefix that is for the link between the router and us: `0/64` is the first /64."},
+				"delegated prefix that numbers the router's upstream link, as NUMBER/LENGTH. `0/64` is the first /64."},
 			field: plain(uplinks, func(p *Pool) *Uplink { return &p.Uplink }),
 		},
 		{
@@ -87,20 +92,20 @@ func (v *validator) pools(path string, s *Subnet, prefixOK bool, outer *Effectiv
 				"%s overlaps %s of pools[%d]: ranges must be disjoint", b.value, a.value, a.index)
 		}
 		if i+1 < len(sorted) && sorted[i-1].value.Last.Compare(sorted[i].value.Last) > 0 {
-			sorted[i] = sorted[i-1] // The one that reaches further may overlap the next, too.
+			sorted[i] = sorted[i-1] // The range that extends further may also overlap the next one.
 		}
 	}
 }
 
-// addrRange checks that r is a range and says whether it is.
+// addrRange checks r and reports whether it is a valid range.
 func (v *validator) addrRange(path string, r AddrRange) bool {
 	switch {
 	case !r.First.IsValid() && !r.Last.IsValid():
-		v.problem(path, "range missing: write as in 10.67.1.0-10.67.1.99")
+		v.problem(path, "range missing: use a value such as 10.67.1.0-10.67.1.99")
 	case v.family == IPv6Only && (!is6(r.First) || !is6(r.Last)):
-		v.problem(path, "%s is no range of IPv6 addresses", r)
+		v.problem(path, "%s is not a range of IPv6 addresses", r)
 	case v.family != IPv6Only && (!r.First.Is4() || !r.Last.Is4()):
-		v.problem(path, "%s is no range of IPv4 addresses", r)
+		v.problem(path, "%s is not a range of IPv4 addresses", r)
 	case r.First.Compare(r.Last) > 0:
 		v.problem(path, "%s ends before it begins", r)
 	default:
@@ -120,9 +125,9 @@ func (v *validator) poolInPrefix(path string, r AddrRange, p netip.Prefix) {
 	}
 }
 
-// neighbours checks that no pool gives away the address of a relay agent or of a router of the subnet.
+// neighbours checks that no pool would assign the address of a relay agent or router of the subnet.
 func (v *validator) neighbours(path string, s *Subnet, inner *Effective) {
-	const inPool = "%s lies in pools[%d], which would give it to a client: add it to exclude"
+	const inPool = "%s lies in pools[%d] and would be assigned to a client: add it to exclude"
 	for i, a := range s.Relays {
 		if j, ok := s.givenBy(a); ok {
 			v.problem(path+".relays["+strconv.Itoa(i)+"]", inPool, a, j)
@@ -135,7 +140,7 @@ func (v *validator) neighbours(path string, s *Subnet, inner *Effective) {
 			v.problem(path+".options.routers", inPool, a, j)
 		} else if ok {
 			v.problem(path+".pools["+strconv.Itoa(j)+"].range",
-				"%s, a router of the subnet, would be given to a client: add it to exclude", a)
+				"%s is a router of the subnet and would be assigned to a client: add it to exclude", a)
 		}
 	}
 	for i := range s.Pools {
@@ -147,7 +152,7 @@ func (v *validator) neighbours(path string, s *Subnet, inner *Effective) {
 	}
 }
 
-// givenBy returns the index of the pool of s that would give a to any client.
+// givenBy returns the index of the pool of s that could assign a dynamically.
 func (s *Subnet) givenBy(a netip.Addr) (int, bool) {
 	i := slices.IndexFunc(s.Pools, func(p Pool) bool { return p.Range.Contains(a) })
 	if i < 0 || slices.ContainsFunc(s.Exclude, func(r AddrRange) bool { return r.Contains(a) }) ||
@@ -157,7 +162,7 @@ func (s *Subnet) givenBy(a netip.Addr) (int, bool) {
 	return i, true
 }
 
-// routersOf returns the routers that clients are told of.
+// routersOf returns the routers that are sent to clients of any class.
 func routersOf(e *Effective) []netip.Addr {
 	data, _ := e.Option(optionRouters)
 	for _, o := range e.guarded {

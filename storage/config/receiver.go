@@ -8,24 +8,25 @@ import (
 	"strings"
 )
 
-// Receiver is somebody whom the cluster tells what happens, by webhooks or syslog.
+// Receiver is a destination for the cluster's events, by webhook or syslog.
 type Receiver struct {
 	Name string `json:"name"`
-	// URL is where webhooks go, or Syslog where messages for a log do, as ParseTarget reads it. One is set.
+	// URL is the target of webhooks, and Syslog the target of syslog messages, in the syntax of ParseTarget.
+	// Exactly one is set.
 	URL    string `json:"url,omitempty"`
 	Syslog string `json:"syslog,omitempty"`
-	// Events are the kinds that it is told; none is EventsUsual.
+	// Events lists the kinds of events to send; if it is empty, EventsUsual applies.
 	Events []EventKind `json:"events,omitempty"`
-	// Subnets are those of whose leases and reservations it is told; none is all.
+	// Subnets restricts lease and reservation events to these prefixes; if it is empty, all are sent.
 	Subnets []netip.Prefix `json:"subnets,omitempty"`
 }
 
-// EventKind is a kind of events that a receiver may want.
+// EventKind is a kind of event that a receiver can subscribe to.
 type EventKind string
 
 // The kinds of events.
 const (
-	EventLease       EventKind = "lease" // all that happens to leases but renewals
+	EventLease       EventKind = "lease" // all lease events except renewals
 	EventRenewal     EventKind = "renewal"
 	EventReservation EventKind = "reservation"
 	EventNode        EventKind = "node"
@@ -33,7 +34,7 @@ const (
 	EventAlarm       EventKind = "alarm"
 )
 
-// EventsUsual are the kinds of events for a receiver that names none: all but renewals.
+// EventsUsual returns the default kinds of events: all except renewals.
 func EventsUsual() []EventKind {
 	return []EventKind{EventLease, EventReservation, EventNode, EventConfig, EventAlarm}
 }
@@ -45,7 +46,7 @@ const (
 	syslogTLSPort = 6514 // RFC 5425 §4.1
 )
 
-// Wants says whether r is told events of a kind.
+// Wants reports whether r receives events of a kind.
 func (r *Receiver) Wants(kind EventKind) bool {
 	if len(r.Events) == 0 {
 		return slices.Contains(EventsUsual(), kind)
@@ -53,13 +54,13 @@ func (r *Receiver) Wants(kind EventKind) bool {
 	return slices.Contains(r.Events, kind)
 }
 
-// Covers says whether r is told what happens to an address.
+// Covers reports whether r receives events about address a.
 func (r *Receiver) Covers(a netip.Addr) bool {
 	return len(r.Subnets) == 0 ||
 		slices.ContainsFunc(r.Subnets, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// Target returns where events for r go, as it stands in the file.
+// Target returns the destination of r as it is written in the file.
 func (r *Receiver) Target() string {
 	if r.URL != "" {
 		return r.URL
@@ -67,15 +68,15 @@ func (r *Receiver) Target() string {
 	return r.Syslog
 }
 
-// Target is where events for a receiver go.
+// Target is the parsed destination of a receiver.
 type Target struct {
 	Scheme string // http or https; udp, tcp or tls for syslog
 	Host   string // a name or an address, without brackets
 	Port   uint16 // never 0
 }
 
-// ParseTarget reads the beginning of a URL. A URL with a name or a password in it is refused: secrets do not
-// stand in the configuration.
+// ParseTarget reads the scheme, host and port of a URL. It refuses a URL with a user name or password,
+// because secrets do not belong in the configuration.
 func ParseTarget(s string) (Target, error) {
 	scheme, rest, ok := strings.Cut(s, "://")
 	t := Target{Scheme: strings.ToLower(scheme)}
@@ -93,15 +94,16 @@ func ParseTarget(s string) (Target, error) {
 	case len(s) > targetLenMax:
 		return t, fmt.Errorf("%d octets: at most %d", len(s), targetLenMax)
 	case strings.Contains(host, "@"):
-		return t, fmt.Errorf("a name or password does not belong here: remove it, and run dhcpctl receiver key " +
-			"set NAME --authorization FILE")
+		return t, fmt.Errorf("the URL must not contain a user name or password: remove it, and run dhcpctl " +
+			"receiver key set NAME --authorization FILE")
 	case strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' }) || strings.Contains(s, "#"):
-		return t, fmt.Errorf("%q has a character that no URL can have: write it as %%20 and the like", s)
+		return t, fmt.Errorf("%q contains a character that is not allowed in a URL: percent-encode it, as "+
+			"in %%20", s)
 	}
 	if i := strings.LastIndex(host, ":"); i > strings.LastIndex(host, "]") {
 		port, err := strconv.ParseUint(host[i+1:], 10, 16)
 		if err != nil || port == 0 {
-			return t, fmt.Errorf("%q is no port: from 1 to 65535", host[i+1:])
+			return t, fmt.Errorf("%q is not a port: use 1 to 65535", host[i+1:])
 		}
 		host, t.Port = host[:i], uint16(port)
 	}
@@ -113,53 +115,52 @@ func ParseTarget(s string) (Target, error) {
 			return t, fmt.Errorf("%s", why)
 		}
 	case host != t.Host && strings.HasPrefix(host, "["), checkHostname(t.Host) != nil:
-		return t, fmt.Errorf("%q is no host: write its name as in ipam.example.org, or its address", host)
+		return t, fmt.Errorf("%q is not a host: use an address, or a name such as ipam.example.org", host)
 	}
 	return t, nil
 }
 
-// WhyNoReceiver says why no events are sent to an address, whoever has configured it and however a name led
-// there; empty if they are. Machines in clouds are told their passwords at such addresses.
+// WhyNoReceiver returns why events must not be sent to an address, or "" if they may. The rule also applies
+// to addresses that a name resolves to. Cloud machines fetch their credentials from some of these addresses.
 func WhyNoReceiver(a netip.Addr) string {
 	a = a.Unmap().WithZone("")
 	services := []string{"100.100.100.200", "192.0.0.192", "fd00:ec2::254", "fd20:ce::254"}
 	switch {
 	case a.IsLinkLocalUnicast() || slices.Contains(services, a.String()):
-		return a.String() + " is a link-local address, or one at which clouds serve metadata: no events are sent " +
-			"there; give the receiver another address"
+		return a.String() + " is a link-local or cloud metadata address, to which no events are sent: give the " +
+			"receiver another address"
 	case !a.IsValid() || a.IsUnspecified() || a.IsMulticast() || a == broadcast:
-		return a.String() + " is no server's address"
+		return a.String() + " is not a valid address for a server"
 	}
 	return ""
 }
 
-// receivers checks those who are told what happens.
+// receivers checks the event receivers.
 func (v *validator) receivers() {
 	if n := len(v.config.Receivers); n > receiversMax {
-		v.problem("event-receivers", "%d: at most %d", n, receiversMax)
+		v.problem("event-receivers", "%d entries: at most %d", n, receiversMax)
 	}
 	first := make(map[string]int)
 	for i := range v.config.Receivers {
 		r, path := &v.config.Receivers[i], "event-receivers["+strconv.Itoa(i)+"]"
 		own(v, path, receiverKeys, r)
 		if other, twice := first[r.Name]; twice {
-			v.problem(path+".name", "%s is the name of event-receivers[%d], too: give each its own", r.Name, other)
+			v.problem(path+".name", "%s is also the name of event-receivers[%d]: use a unique name", r.Name, other)
 		}
 		first[r.Name] = i
 		switch {
 		case r.Name == "":
-			v.problem(path+".name", "missing: how dhcpctl receiver calls it")
+			v.problem(path+".name", "missing: add the name that dhcpctl receiver uses for this receiver")
 		case r.URL == "" && r.Syslog == "":
-			v.problem(path, "neither url nor syslog: write where its events go, as in url: "+
+			v.problem(path, "neither url nor syslog is set: add a destination, such as url: "+
 				"https://ipam.example.org/dhcp")
 		case r.URL != "" && r.Syslog != "":
-			v.problem(path+".syslog", "there is a url, too: make two receivers")
+			v.problem(path+".syslog", "cannot be combined with url: define two receivers")
 		}
 	}
 }
 
-// exposedReceivers looks for webhooks that others can read on their way, or that each node would send to
-// itself.
+// exposedReceivers warns of webhooks that are sent unencrypted, or that each node would send to itself.
 func (v *validator) exposedReceivers(c *Config) {
 	for i := range c.Receivers {
 		r, path := &c.Receivers[i], "event-receivers["+strconv.Itoa(i)+"].url"
@@ -168,15 +169,15 @@ func (v *validator) exposedReceivers(c *Config) {
 			continue
 		}
 		if a, err := netip.ParseAddr(t.Host); t.Host == "localhost" || err == nil && a.IsLoopback() {
-			v.problem(path, "%s is another server on each node: write an address that all of them reach, for the "+
-				"node that leads sends the events", t.Host)
+			v.problem(path, "%s is a different server on each node: use an address that all nodes can reach, "+
+				"because the current leader sends the events", t.Host)
 		} else if t.Scheme == "http" {
-			v.problem(path, "without TLS others can read on the way who has which address: write https://")
+			v.problem(path, "without TLS, others on the network can read who has which address: use https://")
 		}
 	}
 }
 
-// targets is the form of URLs with one of these schemes.
+// targets returns the form of URLs with one of these schemes.
 func targets(kind string, schemes ...string) form[string] {
 	return form[string]{
 		kind: kind, parse: asIs, format: func(s string) string { return s }, quotes: QuotesAsText,
@@ -186,7 +187,7 @@ func targets(kind string, schemes ...string) form[string] {
 			case err != nil:
 				return err.Error()
 			case !slices.Contains(schemes, t.Scheme):
-				return fmt.Sprintf("%q: a URL that begins with %s://", s, strings.Join(schemes, ":// or "))
+				return fmt.Sprintf("%q: the URL must begin with %s://", s, strings.Join(schemes, ":// or "))
 			}
 			return ""
 		},
@@ -195,29 +196,30 @@ func targets(kind string, schemes ...string) form[string] {
 
 var receiverKeys = []Entry[Receiver]{
 	{
-		Key:   Key{Name: "name", Text: "How `dhcpctl receiver` and alarms call it. Required."},
+		Key:   Key{Name: "name", Text: "The name of the receiver in `dhcpctl receiver` and in alarms. Required."},
 		field: plain(idents, func(r *Receiver) *string { return &r.Name }),
 		names: true,
 	},
 	{
-		Key: Key{Name: "url", Source: "Standard Webhooks", Text: "Where webhooks are sent. They are signed with " +
-			"the key that `dhcpctl receiver key set` makes."},
+		Key: Key{Name: "url", Source: "Standard Webhooks", Text: "The URL to which webhooks are sent. They " +
+			"are signed with the key that `dhcpctl receiver key set` creates."},
 		field: plain(targets("URL", "https", "http"), func(r *Receiver) *string { return &r.URL }),
 	},
 	{
-		Key: Key{Name: "syslog", Source: "RFC 5424, RFC 5425", Text: "Or where messages for a log are sent: " +
-			"`tls://HOST`, `tcp://HOST` or `udp://HOST`, with `:PORT` unless it is 6514 for TLS and 514 for others."},
+		Key: Key{Name: "syslog", Source: "RFC 5424, RFC 5425", Text: "The syslog server to send to, instead " +
+			"of `url`: `tls://HOST`, `tcp://HOST` or `udp://HOST`. Add `:PORT` unless the port is 6514 for TLS, or " +
+			"514 for TCP and UDP."},
 		field: plain(targets("URL", "tls", "tcp", "udp"), func(r *Receiver) *string { return &r.Syslog }),
 	},
 	{
-		Key: Key{Name: "events", Default: "[lease, reservation, node, config, alarm]", Text: "What it is told. " +
-			"`lease` is all that happens to leases but renewals; those are `renewal`."},
+		Key: Key{Name: "events", Default: "[lease, reservation, node, config, alarm]", Text: "The kinds of " +
+			"events to send. `lease` covers all lease events except renewals; add `renewal` to get those."},
 		field: list(oneOf(EventLease, EventRenewal, EventReservation, EventNode, EventConfig, EventAlarm),
 			func(r *Receiver) *[]EventKind { return &r.Events }),
 	},
 	{
-		Key: Key{Name: "subnets", Text: "Prefixes whose leases and reservations it is told of. Without any, it " +
-			"is all of them."},
+		Key: Key{Name: "subnets", Text: "Send lease and reservation events only for these prefixes. Default: " +
+			"all."},
 		field: list(prefixes, func(r *Receiver) *[]netip.Prefix { return &r.Subnets }),
 	},
 }

@@ -11,11 +11,11 @@ import (
 	"port67/storage/reservation"
 )
 
-// Reservations stand in the configuration, or beside it as records of the replicated state. Whoever looks for
-// one here finds it wherever it stands. Where both promise something, the configuration counts.
+// Reservations are stored in the configuration, or outside it as records of the replicated state. The
+// look-ups in this package search both. If the two conflict, the configuration takes precedence.
 
-// Beside makes c, which nobody else has yet, look for reservations among records, too. They are what the log
-// changes while c is in force.
+// Beside makes c search records for reservations, too. c must not be shared yet. The log keeps changing the
+// records while c is in force.
 func (c *Compiled) Beside(records *reservation.Book) *Compiled {
 	c.records = records
 	all := []step{{by: ByClass}, {by: ByClientID}, {by: ByHardware}}
@@ -26,13 +26,13 @@ func (c *Compiled) Beside(records *reservation.Book) *Compiled {
 	return c
 }
 
-// hasRecord says whether a record promises address a to somebody.
+// hasRecord reports whether a record reserves address a.
 func (s *CompiledSubnet) hasRecord(a netip.Addr) bool {
 	records := s.Link.of.records
 	return records != nil && !s.Delegates && records.Has(a)
 }
 
-// recordAt returns the reservation in the record of address a, nil if there is none. Records have no
+// recordAt returns the reservation in the record of address a, or nil if there is none. Records have no
 // prefixes.
 func (s *CompiledSubnet) recordAt(a netip.Addr) *CompiledReservation {
 	if !s.hasRecord(a) {
@@ -44,7 +44,7 @@ func (s *CompiledSubnet) recordAt(a netip.Addr) *CompiledReservation {
 	return nil
 }
 
-// FromRecord returns the reservation in r as it would stand in the configuration.
+// FromRecord converts r to a reservation of the configuration.
 func FromRecord(r *reservation.Record) *Reservation {
 	one := func(v string) [][]byte {
 		if v == "" {
@@ -59,11 +59,11 @@ func FromRecord(r *reservation.Record) *Reservation {
 	}
 }
 
-// recorded returns what a record of s promises, as if it stood in s.
+// recorded compiles a record as if it were a reservation in s.
 func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 	own := FromRecord(r)
 	if s.byAddr[r.Address] != nil {
-		own.Address = netip.Addr{} // The configuration has promised it to another client since.
+		own.Address = netip.Addr{} // The configuration has since reserved it for another client.
 	}
 	return &CompiledReservation{
 		Reservation: own, Record: r.Number, Subnet: s, Keys: own.Keys(), Effective: s.Effective, layer: noSettings,
@@ -74,7 +74,7 @@ func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 // noSettings is the layer of a reservation that sets nothing. It never changes.
 var noSettings = layerOf(new(Settings))
 
-// recordFor returns the reservation of a client in a record of one of these subnets, to which a step leads.
+// recordFor returns the reservation that a step finds for a client among the records of these subnets.
 func recordFor(by step, id *Shown, subnets ...*CompiledSubnet) *CompiledReservation {
 	if len(subnets) == 0 {
 		return nil
@@ -91,7 +91,7 @@ func recordFor(by step, id *Shown, subnets ...*CompiledSubnet) *CompiledReservat
 	return nil
 }
 
-// identities returns by what records know a client, as far as a step goes.
+// identities returns the keys under which records index a client for step s.
 func (id *Shown) identities(s step) (out []string) {
 	switch s.by {
 	case ByClass:
@@ -120,18 +120,17 @@ func (id *Shown) identities(s step) (out []string) {
 	return out
 }
 
-// hasRecords says whether there are records.
+// hasRecords reports whether there are records.
 func (c *Compiled) hasRecords() bool { return c.records != nil && c.records.Any() }
 
-// stepsWithRecords returns in which steps a client is looked up where records have a say.
+// stepsWithRecords returns the look-up steps to use when there are records.
 func (c *Compiled) stepsWithRecords() []step {
 	return slices.DeleteFunc(slices.Clone(c.recordSteps), func(s step) bool {
 		return s.place != 0 && !slices.Contains(c.used, s) && !c.records.NamesPlaces(uint8(s.place))
 	})
 }
 
-// ReservedBesides returns the reservation of the configuration on l that a client of r has, nil if none has
-// any.
+// ReservedBesides returns the reservation in the configuration that matches a client of r on l, or nil.
 func (l *Link) ReservedBesides(r *reservation.Record) *CompiledReservation {
 	of := FromRecord(r)
 	keys, places := of.Keys(), of.places()
@@ -155,7 +154,7 @@ func (l *Link) ReservedBesides(r *reservation.Record) *CompiledReservation {
 	return nil
 }
 
-// WhyNotReserved says why a, an address of s, can be reserved to nobody; empty if it can.
+// WhyNotReserved returns why a, an address of s, cannot be reserved, or "" if it can.
 func (s *CompiledSubnet) WhyNotReserved(a netip.Addr) string {
 	switch {
 	case unusable(s.Prefix, a):
@@ -166,7 +165,7 @@ func (s *CompiledSubnet) WhyNotReserved(a netip.Addr) string {
 	return ""
 }
 
-// WhyNoHostname says why name can be told to no client; empty if it can.
+// WhyNoHostname returns why name is not a valid host name for a client, or "" if it is valid.
 func WhyNoHostname(name string) string {
 	if err := checkHostname(name); name != "" && err != nil {
 		return "hostname: " + err.Error()
@@ -174,29 +173,30 @@ func WhyNoHostname(name string) string {
 	return ""
 }
 
-// Is says whether r and o, which may be nil, are one reservation.
+// Is reports whether r and o are the same reservation. Either may be nil.
 func (r *CompiledReservation) Is(o *CompiledReservation) bool {
 	return r == o || r != nil && o != nil && r.Record != 0 && r.Record == o.Record
 }
 
-// SameClient says whether r and o are for the same device, or for the same place.
+// SameClient reports whether r and o are for the same device, or for the same place.
 func (r *Reservation) SameClient(o *Reservation) bool {
 	return slices.Equal(r.Keys(), o.Keys()) && slices.EqualFunc(r.DUID, o.DUID, bytes.Equal) &&
 		slices.Equal(r.places(), o.places()) && r.OneDevice == o.OneDevice
 }
 
-// Reassigned returns the addresses, and the first ones of prefixes, whose reservation in c is another than in
-// old, or is in one of them only; in no order. What a record promises counts where no reservation is in c.
+// Reassigned returns, in no particular order, the addresses (for prefixes, the first address) whose
+// reservation differs between c and old or exists in only one of them. A record applies to an address that
+// has no reservation in c.
 func (c *Compiled) Reassigned(old *Compiled) []netip.Addr {
 	changed := old.byAddress()
-	for a, r := range c.byAddress() { //tidy:sorted who asks puts them in order
+	for a, r := range c.byAddress() { //tidy:sorted the caller sorts the result
 		if o := changed[a]; o != nil && r.SameClient(o.Reservation) {
 			delete(changed, a)
 		} else {
 			changed[a] = r
 		}
 	}
-	return slices.Collect(maps.Keys(changed)) //tidy:sorted likewise
+	return slices.Collect(maps.Keys(changed)) //tidy:sorted the caller sorts the result
 }
 
 // byAddress returns the reservations of c, which may be nil, by address or first address.

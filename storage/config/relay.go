@@ -6,36 +6,37 @@ import (
 	"strconv"
 )
 
-// RelayTrust says whose relay agent information (option 82) is believed (RFC 3046 §5).
+// RelayTrust controls whose relay agent information (option 82) is trusted (RFC 3046 §5).
 type RelayTrust struct {
-	// Agents are the relay agents that are believed, by giaddr; none means all.
+	// Agents lists the trusted relay agents by giaddr; if it is empty, all are trusted.
 	Agents []netip.Prefix `json:"agents,omitempty"`
-	// Others is what becomes of messages of other relay agents.
+	// Others is the policy for messages from other relay agents.
 	Others RelayPolicy `json:"others,omitempty"`
-	// Direct is what becomes of messages with option 82 that came through no relay agent: from switches that
-	// look into what passes them, and from whoever likes to pass for one (W-045).
+	// Direct is the policy for messages with option 82 that did not pass a relay agent. They come from switches
+	// with DHCP snooping, or from hosts that pose as such a switch (W-045).
 	Direct RelayPolicy `json:"direct,omitempty"`
 }
 
-// RelayPolicy is what becomes of relay agent information, or of a message that brings it.
+// RelayPolicy is the treatment of relay agent information, or of a message that carries it.
 type RelayPolicy string
 
-// The policies. The zero RelayPolicy is RelayIgnore for other agents, RelayTake for none.
+// The policies. The zero RelayPolicy means RelayIgnore for Others and RelayTake for Direct.
 const (
 	RelayTake   RelayPolicy = "take"
-	RelayIgnore RelayPolicy = "ignore" // as if there were none
+	RelayIgnore RelayPolicy = "ignore" // as if the message had no option 82
 	RelayDrop   RelayPolicy = "drop"   // the message is not answered
 )
 
-// Relay is how relay agents are treated that need other treatment than RFC 2131 §4.1 and RFC 3046 have it.
-// The first one that fits a message counts. An empty or nil field is as usual.
+// Relay holds the settings for relay agents that need different treatment than RFC 2131 §4.1 and RFC 3046
+// prescribe. The first Relay that matches a message applies. An empty or nil field means standard behaviour.
 type Relay struct {
 	// Address holds the giaddr of the agents, or the address that they send from.
 	Address netip.Prefix `json:"address"`
-	// ReplyTo is the address that is answered: RelaySource where giaddr cannot be reached (W-046).
+	// ReplyTo selects the destination address of replies. RelaySource is for agents whose giaddr is unreachable
+	// (W-046).
 	ReplyTo string `json:"reply_to,omitempty"`
-	// ReplyPort is the port that is answered: RelaySource for agents that listen where they sent from, without
-	// saying so (RFC 8357).
+	// ReplyPort selects the destination port of replies. RelaySource is for agents that listen on their source
+	// port without announcing it (RFC 8357).
 	ReplyPort string `json:"reply_port,omitempty"`
 	// ReturnRelayInfo returns option 82 (RFC 3046 §2.2). Off for agents that pass it on to clients.
 	ReturnRelayInfo *bool `json:"return_relay_info,omitempty"`
@@ -43,7 +44,7 @@ type Relay struct {
 	LinkSelection *bool `json:"link_selection,omitempty"`
 }
 
-// Where a relay agent is answered.
+// The values of ReplyTo and ReplyPort.
 const (
 	RelayGIAddr = "giaddr" // the default of ReplyTo
 	RelayServer = "server" // the default of ReplyPort: port 67
@@ -52,8 +53,8 @@ const (
 
 const relaysMax = 256
 
-// RelayInfoFrom returns what becomes of the relay agent information of a message: giaddr is 0.0.0.0 if it
-// came through no relay agent.
+// RelayInfoFrom returns the policy for the relay agent information of a message. giaddr is 0.0.0.0 if the
+// message did not pass a relay agent.
 func (c *Compiled) RelayInfoFrom(giaddr netip.Addr) RelayPolicy {
 	t := &c.RelayTrust
 	if giaddr.IsUnspecified() {
@@ -66,7 +67,8 @@ func (c *Compiled) RelayInfoFrom(giaddr netip.Addr) RelayPolicy {
 	return t.Others
 }
 
-// Relay returns how the relay agent of that giaddr, which sent from source, is treated; nil if as usual.
+// Relay returns the settings for the relay agent with that giaddr and source address, or nil for standard
+// behaviour.
 func (c *Compiled) Relay(giaddr, source netip.Addr) *Relay {
 	for i := range c.Config.Relays {
 		if r := &c.Config.Relays[i]; r.Address.Contains(giaddr) || r.Address.Contains(source) {
@@ -76,15 +78,16 @@ func (c *Compiled) Relay(giaddr, source netip.Addr) *Relay {
 	return nil
 }
 
-// relays checks who is believed, and who is treated otherwise.
+// relays checks the keys relay-trust and relays.
 func (v *validator) relays() {
 	t := v.config.RelayTrust
 	if t.Others != "" && len(t.Agents) == 0 {
-		v.problem("relay-trust.others", "%s, without agents: all are believed unless those are named",
+		v.problem("relay-trust.others", "%s has no effect without agents: all relay agents are trusted unless "+
+			"you list some",
 			string(t.Others))
 	}
 	if n := max(len(t.Agents), len(v.config.Relays)); n > relaysMax {
-		v.problem("relays", "%d relay agents: at most %d; write prefixes", n, relaysMax)
+		v.problem("relays", "%d relay agents: at most %d; use prefixes", n, relaysMax)
 	}
 	for i, p := range t.Agents {
 		v.relayPrefix("relay-trust.agents["+strconv.Itoa(i)+"]", p, slices.Contains(t.Agents[:i], p))
@@ -96,7 +99,7 @@ func (v *validator) relays() {
 		}))
 		own(v, path, relayKeys, r)
 		if r.ReplyTo == "" && r.ReplyPort == "" && r.ReturnRelayInfo == nil && r.LinkSelection == nil {
-			v.problem(path, "nothing is said of it: set reply-to, reply-port, return-relay-info or link-selection")
+			v.problem(path, "no settings: set reply-to, reply-port, return-relay-info or link-selection")
 		}
 	}
 }
@@ -104,37 +107,39 @@ func (v *validator) relays() {
 func (v *validator) relayPrefix(path string, p netip.Prefix, twice bool) {
 	switch {
 	case !p.IsValid() || !p.Addr().Is4():
-		v.problem(path, "no IPv4 address and no prefix")
+		v.problem(path, "is not an IPv4 address or prefix")
 	case p != p.Masked():
-		v.problem(path, "%s has bits behind its length: write %s", p, p.Masked())
+		v.problem(path, "%s has bits set outside its mask: write %s", p, p.Masked())
 	case twice:
-		v.problem(path, "%s stands twice: keep one", FormatRequester(p))
+		v.problem(path, "%s is listed twice: remove one", FormatRequester(p))
 	}
 }
 
 var relayKeys = []Entry[Relay]{
 	{
-		Key: Key{Name: "address", Text: "`giaddr` of the relay agents, or the address that they send from. " +
-			"Required."},
+		Key:   Key{Name: "address", Text: "The `giaddr` or source address of the relay agents. Required."},
 		field: plain(agents, func(r *Relay) *netip.Prefix { return &r.Address }), names: true,
 	},
 	{
-		Key: Key{Name: "reply-to", Default: RelayGIAddr, Source: "RFC 2131 §4.1", Text: "The address that is " +
-			"answered: `giaddr`, or that of the message's `source`."},
+		Key: Key{Name: "reply-to", Default: RelayGIAddr, Source: "RFC 2131 §4.1", Text: "The address to which " +
+			"replies are sent: `giaddr`, or the `source` address of the request. Use `source` for agents whose " +
+			"`giaddr` is unreachable, for example behind NAT."},
 		field: plain(oneOf(RelayGIAddr, RelaySource), func(r *Relay) *string { return &r.ReplyTo }),
 	},
 	{
-		Key: Key{Name: "reply-port", Default: RelayServer, Source: "RFC 8357", Text: "The port that is answered: " +
-			"67 of a `server`, or that of the message's `source`."},
+		Key: Key{Name: "reply-port", Default: RelayServer, Source: "RFC 8357", Text: "The port to which " +
+			"replies are sent: `server` is port 67, and `source` is the source port of the request, even if the " +
+			"agent did not ask for it. Behind NAT, set both this key and `reply-to` to `source`."},
 		field: plain(oneOf(RelayServer, RelaySource), func(r *Relay) *string { return &r.ReplyPort }),
 	},
 	{
-		Key:   Key{Name: "return-relay-info", Default: "on", Source: "RFC 3046 §2.2", Text: "Return option 82."},
+		Key: Key{Name: "return-relay-info", Default: "on", Source: "RFC 3046 §2.2", Text: "Return option 82. " +
+			"Turn it off for agents that would pass the option on to clients."},
 		field: pointer(switches, func(r *Relay) **bool { return &r.ReturnRelayInfo }),
 	},
 	{
-		Key: Key{Name: "link-selection", Default: "on", Source: "RFC 3527", Text: "Follow sub-option 5 of option " +
-			"82."},
+		Key: Key{Name: "link-selection", Default: "on", Source: "RFC 3527", Text: "Follow the link selection " +
+			"sub-option (5) of option 82. Turn it off for agents that send it unnecessarily."},
 		field: pointer(switches, func(r *Relay) **bool { return &r.LinkSelection }),
 	},
 }

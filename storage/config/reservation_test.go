@@ -32,7 +32,8 @@ func rack(t *testing.T) *Config {
 	return c
 }
 
-// What the relay agent says has to fit all kinds that a reservation gives; what fits more of them counts first.
+// Option 82 must match all identifiers of a reservation. A reservation that matches more identifiers takes
+// precedence.
 func TestReservationFor_Places_V4_087(t *testing.T) {
 	c := compiled(t, rack(t))
 	s, _ := c.SubnetOf(addr("10.67.0.1"))
@@ -68,7 +69,8 @@ func TestReservationFor_Places_V4_087(t *testing.T) {
 	}
 }
 
-// Only the kinds that are used are looked up, and a configuration without reservations looks up nothing.
+// Only the kinds of identifiers in use are looked up, so a configuration without reservations needs no
+// look-up.
 func TestReservationFor_OnlyWhatIsUsed(t *testing.T) {
 	if c := compiled(t, new(Config)); len(c.steps) != 0 || c.ReservesPlaces() || c.ReservesClasses() {
 		t.Errorf("nothing reserved: steps %v", c.steps)
@@ -94,7 +96,7 @@ func TestReservationFor_OnlyWhatIsUsed(t *testing.T) {
 	}
 }
 
-// The address of a global reservation is in no pool, and is known in its subnet.
+// The address of a global reservation is cut out of the pools, and can be found in its subnet.
 func TestCompile_GlobalReservation(t *testing.T) {
 	c := compiled(t, rack(t))
 	s, _ := c.SubnetOf(addr("10.67.0.1"))
@@ -110,7 +112,8 @@ func TestCompile_GlobalReservation(t *testing.T) {
 	}
 }
 
-// Who has an address by a place or a class may keep it, as far as the lease knows where its client is.
+// A client may keep an address that is reserved for a place or class, provided that its lease records a
+// match.
 func TestDiff_Reservations(t *testing.T) {
 	updated := rack(t)
 	updated.Subnets[0].Reservations[3].OneDevice = true
@@ -139,7 +142,7 @@ func TestDiff_Reservations(t *testing.T) {
 		"reservation-identifiers: added, class, circuit-id, remote-id, relay-id, client-id, hardware",
 		"subnet 10.67.0.0/16, reservation of circuit-id 37: removed",
 		"global reservation of hardware 02:67:00:00:01:01: removed",
-		"10.67.0.107: it is reserved to another client", // Its place is another one by now.
+		"10.67.0.107: it is reserved for another client", // The reservation has moved to another place.
 		"10.67.1.7: it is in no pool",
 	}
 	if !slices.Equal(got, want) {

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// The trees in which addresses have their names (RFC 1035 §3.5, RFC 3596 §2.5).
+// The domains for reverse look-ups (RFC 1035 §3.5, RFC 3596 §2.5).
 const (
 	tree4 = "in-addr.arpa"
 	tree6 = "ip6.arpa"
 )
 
-// ParseReverseName reads the name of an address, or of the part of the tree in which those of a prefix are.
-// whole says that it is that of an address. It is false if name is none of either.
+// ParseReverseName reads the reverse name of an address or of a prefix. whole is true for an address. ok is
+// false if name is neither.
 func ParseReverseName(name string) (p netip.Prefix, whole, ok bool) {
 	if labels, is4 := strings.CutSuffix(name, "."+tree4); is4 {
 		return prefixOf(strings.Split(labels, "."), 10, 8, make([]byte, 4))
@@ -24,7 +24,7 @@ func ParseReverseName(name string) (p netip.Prefix, whole, ok bool) {
 	return netip.Prefix{}, false, false
 }
 
-// prefixOf reads labels, the last first, each of which has so many bits of the address.
+// prefixOf reads labels from last to first. Each label holds width bits of the address.
 func prefixOf(labels []string, base, width int, addr []byte) (p netip.Prefix, whole, ok bool) {
 	n := len(labels)
 	if n*width > len(addr)*8 {
@@ -43,7 +43,7 @@ func prefixOf(labels []string, base, width int, addr []byte) (p netip.Prefix, wh
 	return netip.PrefixFrom(a, n*width), n*width == len(addr)*8, true
 }
 
-// ReverseName returns the name of the part of the tree that a prefix has. Its length ends with a label.
+// ReverseName returns the reverse name of a prefix, whose length must end on a label boundary.
 func ReverseName(p netip.Prefix) string {
 	base, width, tree := 16, 4, tree6
 	if p.Addr().Is4() {

@@ -6,22 +6,23 @@ import (
 	"strings"
 )
 
-// Key is what people are told of a key of the file.
+// Key describes a configuration key. It is the only source of the key's description in docs/configuration.md
+// and reference.yaml.
 type Key struct {
-	Name string // with the keys around it: lease.max
-	// Default is the value that holds where none is configured, as it is written in the file; empty if there is
-	// none.
+	Name string // including the enclosing keys: lease.max
+	// Default is the value that applies if none is configured, in the syntax of the file; empty if there is no
+	// default.
 	Default string
-	Text    string // what the key does, in whole sentences
-	Source  string // the clause that it follows or departs from: RFC 2131 §4.3.1
+	Text    string // what the key does; a newline starts a new line in the output
+	Source  string // the clause that the key follows or departs from: RFC 2131 §4.3.1
 	Family  Family
 	Levels  Levels
-	// Since is the feature level from which on all members can read the key
+	// Since is the first feature level at which all members can read the key
 	// (design/configuration.md#stored-form); 0 if every release can.
 	Since uint32
 }
 
-// Family says for which versions of IP a key has a meaning. The zero Family is AnyFamily.
+// Family is the IP version to which a key applies. The zero Family is AnyFamily.
 type Family uint8
 
 // The families.
@@ -31,7 +32,7 @@ const (
 	IPv6Only
 )
 
-// String returns the version of IP that a key is for.
+// String returns the name of the IP version.
 func (f Family) String() string {
 	switch f {
 	case IPv4Only:
@@ -39,10 +40,10 @@ func (f Family) String() string {
 	case IPv6Only:
 		return "IPv6"
 	}
-	return "any version of IP"
+	return "any IP version"
 }
 
-// familyOf returns the family of the keys that only a subnet with that prefix can have.
+// familyOf returns the Family of a subnet with that prefix.
 func familyOf(p netip.Prefix) Family {
 	if p.Addr().Is6() {
 		return IPv6Only
@@ -50,7 +51,7 @@ func familyOf(p netip.Prefix) Family {
 	return IPv4Only
 }
 
-// Levels is a set of levels of the configuration. The empty set stands for all of them.
+// Levels is a set of configuration levels. The empty set means all levels.
 type Levels uint8
 
 // The levels, the outermost first.
@@ -63,70 +64,80 @@ const (
 	InReservation
 )
 
-// Setting is a key that is inherited: it can stand at every level that Levels names. The table settings has
-// all of them; inheritance, differences, the file, the API and docs/configuration.md are made from it.
+// String lists the levels in the set, outermost first.
+func (l Levels) String() string {
+	var names []string
+	for i, name := range []string{"top", "shared network", "subnet", "pool", "class", "reservation"} {
+		if l&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// Setting is an inherited key, which can be set at every level in Levels. The table settings lists all of
+// them, and drives inheritance, differences, the file, the API and the documentation.
 type Setting struct {
 	Key
 	value
 }
 
-// Inherited returns every setting that has a meaning for a subnet with that prefix, in the order of the file.
+// Inherited returns the settings that apply to a subnet with that prefix, in file order.
 func Inherited(subnet netip.Prefix) []Setting {
 	return slices.DeleteFunc(slices.Clone(settings[:]), func(s Setting) bool {
 		return s.Family != AnyFamily && s.Family != familyOf(subnet)
 	})
 }
 
-// value is how a setting is stored, written and inherited. It is made by optional or nonZero, or by hand for
-// what is no single value.
+// value defines how a setting is stored, written and inherited. optional and nonZero build it for single
+// values; other values are built by hand.
 type value struct {
 	field[Settings]
-	inherit func(*Effective, *Settings) // lets the inner level overrule the outer one, where it says something
+	inherit func(*Effective, *Settings) // applies the inner level's value, if it is set
 
-	// These are nil if the setting is no single value.
+	// These are nil if the setting is not a single value.
 	preset func(*Effective, string) error            // reads the default
-	holds  func(*Effective) (text string, zero bool) // what holds after inheritance
+	holds  func(*Effective) (text string, zero bool) // returns the value after inheritance
 }
 
-// Entry is a key of one kind of mapping, H: of a pool, of a reservation, or of the file as a whole. Keys
-// returns all of them; reading, writing, differences, bounds and docs/configuration.md are made from them.
+// Entry is a key of the mapping H, such as a pool, a reservation or the whole file. Keys returns all entries;
+// they drive reading, writing, differences, bounds checks and the documentation.
 type Entry[H any] struct {
 	Key
 	field[H]
-	// Inherited returns the inherited settings of H. An entry that has it stands for all keys of Settings, in
-	// their place, and has nothing else.
+	// Inherited returns the inherited settings of H. An entry with this field is a placeholder for all keys of
+	// Settings, and has no other fields.
 	Inherited func(*H) *Settings
 
-	// names says that the value tells which H this is: no difference can be in it.
+	// names is true if the value identifies the H, so that Diff never reports it as changed.
 	names bool
 	// parts adds the mappings in the value to a list for Diff.
 	parts func(f *flattener, parent string, h *H)
 }
 
-// field is how a value is stored in an H, which is a mapping of the file, and how it is written.
+// field defines how a value is stored in the mapping H, and how it is written in the file.
 type field[H any] struct {
-	Kind   string // what is written as the value: on or off
-	Bounds string // which values are allowed, if not all of the kind: at most 255s
-	// Said reports whether there is a value.
+	Kind   string // the syntax of the value: on or off
+	Bounds string // the allowed values, if restricted: at most 255s
+	// Said reports whether the value is set.
 	Said func(*H) bool
-	// Read takes a value as it is written in the file, and Write returns what Read reads back. Of a list, Read
-	// adds one element, and Write returns all in one line. They are nil if the value is a mapping or has
-	// mappings in it.
+	// Read parses a value in the syntax of the file, and Write formats it. For a list, Read appends one element
+	// and Write returns all elements on one line. Both are nil if the value is or contains a mapping.
 	Read  func(*H, string) error
 	Write func(*H) string
-	// Elements returns the elements of a list as Read takes them; nil if the value is no list.
+	// Elements returns the elements of a list in the syntax of Read; nil if the value is not a list.
 	Elements func(*H) []string
-	// Skip adds an empty element for one that cannot be read, so that those behind it keep their places.
+	// Skip appends an empty element in place of an unreadable one, so that later elements keep their indexes.
 	Skip   func(*H)
 	Quotes Quotes // around the value, or each element
-	// Bare says that a list of one element is written without brackets.
+	// Bare is true if a list of one element is written without brackets.
 	Bare bool
 
-	wrong func(*H) []string // what is wrong with a value outside Bounds; nil without Bounds
+	wrong func(*H) []string // returns why the value is outside Bounds; nil without Bounds
 }
 
-// InForce returns the value that holds after inheritance, as it is written in the file. It is empty if there
-// is none, or if the setting is no single value.
+// InForce returns the value after inheritance, in the syntax of the file. It returns "" if there is no value,
+// or if the setting is not a single value.
 func (s Setting) InForce(e *Effective) string {
 	if s.holds == nil {
 		return ""
@@ -138,7 +149,7 @@ func (s Setting) InForce(e *Effective) string {
 	return text
 }
 
-// optional is a setting whose field is nil where nothing is said. at returns its fields in both structs.
+// optional returns a setting whose field is nil when unset. at returns its fields in both structs.
 func optional[T comparable](f form[T], at func(*Settings, *Effective) (**T, *T)) value {
 	nowhere := new(Effective)
 	out := single(f, at)
@@ -152,7 +163,7 @@ func optional[T comparable](f form[T], at func(*Settings, *Effective) (**T, *T))
 	return out
 }
 
-// nonZero is a setting whose field is zero where nothing is said. at returns its fields in both structs.
+// nonZero returns a setting whose field is zero when unset. at returns its fields in both structs.
 func nonZero[T comparable](f form[T], at func(*Settings, *Effective) (*T, *T)) value {
 	var zero T
 	nowhere := new(Effective)
@@ -170,12 +181,13 @@ func nonZero[T comparable](f form[T], at func(*Settings, *Effective) (*T, *T)) v
 // onOff is optional for a switch.
 func onOff(at func(*Settings, *Effective) (**bool, *bool)) value { return optional(switches, at) }
 
-// structured is a setting whose value is a list or a mapping. The reader and the writer of the file know it.
+// structured returns a setting whose value is a list or a mapping. Package configfile has special code to
+// read and write it.
 func structured(kind string, said func(*Settings) bool, inherit func(*Effective, *Settings)) value {
 	return value{field: field[Settings]{Kind: kind, Said: said}, inherit: inherit}
 }
 
-// single is what optional and nonZero have in common: the value that holds, and its default.
+// single builds the parts that optional and nonZero share: the effective value and its default.
 func single[T comparable, P any](f form[T], at func(*Settings, *Effective) (P, *T)) value {
 	var zero T
 	nothing := new(Settings)
@@ -192,7 +204,7 @@ func single[T comparable, P any](f form[T], at func(*Settings, *Effective) (P, *
 	}
 }
 
-// plain is a field that is zero where nothing is said.
+// plain returns a field that is zero when unset.
 func plain[H any, T comparable](f form[T], at func(*H) *T) field[H] {
 	var zero T
 	return fieldOf(f, func(h *H) *T {
@@ -203,15 +215,15 @@ func plain[H any, T comparable](f form[T], at func(*H) *T) field[H] {
 	}, func(h *H, v T) { *at(h) = v })
 }
 
-// pointer is a field that is nil where nothing is said.
+// pointer returns a field that is nil when unset.
 func pointer[H, T any](f form[T], at func(*H) **T) field[H] {
 	return fieldOf(f, func(h *H) *T { return *at(h) }, func(h *H, v T) { *at(h) = &v })
 }
 
-// toggle is a switch that is off where nothing is said.
+// toggle returns a switch that is off when unset.
 func toggle[H any](at func(*H) *bool) field[H] { return plain(flags, at) }
 
-// fieldOf is a field with one value: get returns nil where there is none.
+// fieldOf returns a field with one value. get returns nil if the value is unset.
 func fieldOf[H, T any](f form[T], get func(*H) *T, put func(*H, T)) field[H] {
 	out := field[H]{
 		Kind: f.kind, Bounds: f.bounds, Quotes: f.quotes,
@@ -236,7 +248,7 @@ func fieldOf[H, T any](f form[T], get func(*H) *T, put func(*H, T)) field[H] {
 	return out
 }
 
-// list is a field with any number of values.
+// list returns a field with any number of values.
 func list[H, T any](f form[T], at func(*H) *[]T) field[H] {
 	elements := func(h *H) []string {
 		out := make([]string, 0, len(*at(h)))
@@ -261,18 +273,19 @@ func list[H, T any](f form[T], at func(*H) *[]T) field[H] {
 	}
 }
 
-// bare is a list whose only element, if it has one, is written without brackets.
+// bare marks a list so that a single element is written without brackets.
 func bare[H any](f field[H]) field[H] {
 	f.Bare = true
 	return f
 }
 
-// mappings is a field whose value is a list of mappings. The reader and the writer of the file know it.
+// mappings returns a field whose value is a list of mappings. Package configfile has special code to read and
+// write it.
 func mappings[H, T any](at func(*H) *[]T) field[H] {
 	return field[H]{Kind: "list of mappings", Said: func(h *H) bool { return len(*at(h)) > 0 }}
 }
 
-// within returns the keys of P as those of H, which has a P in it.
+// within converts the keys of P to keys of H, which contains a P.
 func within[H, P any](part func(*H) *P, keys []Entry[P]) []Entry[H] {
 	out := make([]Entry[H], 0, len(keys))
 	for _, k := range keys {
@@ -290,5 +303,5 @@ func within[H, P any](part func(*H) *P, keys []Entry[P]) []Entry[H] {
 	return out
 }
 
-// inheriting stands in a table for the settings that H inherits.
+// inheriting returns the placeholder entry for the inherited settings of H.
 func inheriting[H any](of func(*H) *Settings) Entry[H] { return Entry[H]{Inherited: of} }

@@ -12,7 +12,7 @@ func TestSettings_DefaultsCanBeRead(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, s := range settings {
 		if seen[s.Name] || s.Text == "" || s.Kind == "" {
-			t.Errorf("%s: stands twice, or has no text or no kind", s.Name)
+			t.Errorf("%s: is listed twice, or has no text or no kind", s.Name)
 		}
 		seen[s.Name] = true
 		if s.Default == "" {
@@ -35,7 +35,7 @@ func TestSettings_DefaultsCanBeRead(t *testing.T) {
 	}
 }
 
-// Whoever adds a field to Settings and forgets the table has a setting that nobody inherits.
+// A field that is added to Settings but not to the table would never be inherited.
 func TestSettings_HaveEveryField(t *testing.T) {
 	s := new(Settings)
 	eachField(t, reflect.ValueOf(s).Elem(), "", func(path string) {
@@ -45,8 +45,8 @@ func TestSettings_HaveEveryField(t *testing.T) {
 	})
 }
 
-// TestKeys: every key of every mapping has a text, a default that can be read, and stands once; and every field
-// has a key, because what nobody can write nobody can use.
+// Every key of every mapping has a text and a readable default, and is listed once. Every field has a key,
+// because it could not be configured otherwise.
 func TestKeys(t *testing.T) {
 	k := Keys()
 	checkKeys(t, "the file", k.File)
@@ -68,7 +68,7 @@ func checkKeys[H any](t *testing.T, what string, keys []Entry[H]) {
 			continue
 		}
 		if seen[k.Name] || k.Text == "" || k.Kind == "" {
-			t.Errorf("%s of %s: stands twice, or has no text or no kind", k.Name, what)
+			t.Errorf("%s of %s: is listed twice, or has no text or no kind", k.Name, what)
 		}
 		seen[k.Name] = true
 		if k.Default == "" || k.Elements != nil {
@@ -93,7 +93,7 @@ func checkKeys[H any](t *testing.T, what string, keys []Entry[H]) {
 	})
 }
 
-// eachField sets each field of v, and of the structs in it, to something, one after the other.
+// eachField sets each field of v and of its nested structs to a non-zero value, one at a time.
 func eachField(t *testing.T, v reflect.Value, path string, set func(path string)) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -127,8 +127,7 @@ func eachField(t *testing.T, v reflect.Value, path string, set func(path string)
 	v.SetZero()
 }
 
-// TestKeys_Family: what has a meaning for IPv4 only is refused in a subnet of IPv6 and in all that is in it, and
-// nowhere else.
+// IPv4-only keys are refused in an IPv6 subnet and everything inside it, and nowhere else.
 func TestKeys_Family(t *testing.T) {
 	on, six := true, netip.MustParsePrefix("2001:db8::/64")
 	c := &Config{Settings: Settings{Authoritative: &on}, Subnets: []Subnet{{Prefix: six}}}

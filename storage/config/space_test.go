@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Levels inherit sub-options one by one, as long as they are of one space; classes stand in the middle.
+// Levels inherit sub-options of the same space one by one. Classes rank between pools and reservations.
 func TestEffectiveFor_V4_068_SubOptionsBySpace(t *testing.T) {
 	c := office(t)
 	c.OptionSpaces = []OptionSpace{{Name: "acme"}, {Name: "other"}}
@@ -94,10 +94,10 @@ func TestValidate_OptionSpaces(t *testing.T) {
 				{Name: "wpad", Code: 230, Type: []string{"text"}},
 			}
 		}, []string{
-			"option-definitions[0].space: space nowhere unknown", "option-definitions[1].space: beside type",
-			"option-definitions[2].type: 1 names for 2 fields", "option-definitions[3].fields[1]: x stands twice",
+			"option-definitions[0].space: unknown space nowhere", "option-definitions[1].space: cannot be combined with type",
+			"option-definitions[2].type: 1 names for 2 fields", "option-definitions[3].fields[1]: x is listed twice",
 			`option-definitions[4].type: type "text": text runs to the end`,
-			`option-definitions[5].type: type "search-list" unknown`,
+			`option-definitions[5].type: unknown type "search-list"`,
 			"option-definitions[6].name: wpad is a standard option",
 		}},
 		{"spaces", func(c *Config) {
@@ -109,16 +109,16 @@ func TestValidate_OptionSpaces(t *testing.T) {
 				{Name: "deep", Options: []OptionDefinition{{Name: "x", Code: 1, Space: "deep"}}},
 			}
 		}, []string{
-			"option-spaces[0].options[1].name: x is defined by option-spaces[0].options[0]",
-			"option-spaces[0].options[1].code: 1 is defined by", `option-spaces[0].options[1].type: type "uin8" unknown`,
-			"option-spaces[1].name: a is defined by option-spaces[0]", "option-spaces[1].enterprise: 9 has",
-			"option-spaces[2].name: name missing", "option-spaces[3].name: enterprises is what",
-			"option-spaces[4].options[0].space: deep has sub-options of deep inside: they lie at most 2 deep",
+			"option-spaces[0].options[1].name: x is already defined by option-spaces[0].options[0]",
+			"option-spaces[0].options[1].code: 1 is already defined by", `option-spaces[0].options[1].type: unknown type "uin8"`,
+			"option-spaces[1].name: a is already defined by option-spaces[0]", "option-spaces[1].enterprise: 9 already has",
+			"option-spaces[2].name: name missing", "option-spaces[3].name: enterprises is reserved",
+			"option-spaces[4].options[0].space: deep contains sub-options of deep: sub-options can be nested at most 2 deep",
 		}},
 		{"values", func(c *Config) {
 			c.Options = []Option{
 				{Code: 3, Data: []byte{10, 0, 0, 1}, Space: "pxe"},
-				{Code: 43, Data: []byte{6, 1, 8}, Space: "pxe"}, // without the End that the space wants
+				{Code: 43, Data: []byte{6, 1, 8}, Space: "pxe"}, // without the End that the space requires
 				{Code: 122, Data: []byte{1}, Space: "ccc"},
 				{Code: 125, Data: append([]byte{0, 0, 0, 9, 202, 1, 200}, make([]byte, 200)...), Space: "enterprises"},
 			}
@@ -126,8 +126,8 @@ func TestValidate_OptionSpaces(t *testing.T) {
 				{Code: 125, Data: append([]byte{0, 0, 0, 9, 102, 2, 100}, make([]byte, 100)...), Space: "enterprises"},
 			}
 		}, []string{
-			"options.routers: no sub-options of pxe", "options.vendor-encapsulated-options: no sub-options of pxe",
-			"options.cablelabs-client-configuration: no sub-options of ccc",
+			"options.routers: the value is not a list of the defined sub-options of pxe", "options.vendor-encapsulated-options: the value is not a list of the defined sub-options of pxe",
+			"options.cablelabs-client-configuration: the value is not a list of the defined sub-options of ccc",
 			"subnets[0].options.vivso-suboptions: with the sub-options of the level above, one enterprise has more",
 		}},
 		{"W-036 W-037 sizes", func(c *Config) {
@@ -135,8 +135,8 @@ func TestValidate_OptionSpaces(t *testing.T) {
 			c.Subnets[0].MinReplySize, c.Subnets[0].MaxReplySize = ptr(uint16(600)), ptr(uint16(599))
 			c.Subnets[1].MaxReplySize = ptr(uint16(328))
 		}, []string{
-			"min-reply-size: 327: between 328 and 1500", "max-reply-size: 1501: between",
-			"subnets[0].min-reply-size: no datagram has at least 600 and at most 599",
+			"min-reply-size: 327: must be between 328 and 1500", "max-reply-size: 1501: must be between",
+			"subnets[0].min-reply-size: the minimum of 600 octets exceeds the maximum of 599",
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

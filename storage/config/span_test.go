@@ -19,9 +19,9 @@ func TestParseSeconds(t *testing.T) {
 		{"infinite", lease.Infinite, "", ""}, {"4294967294s", 4294967294, "", ""},
 		{"4294967295s", 0, "longer than DHCP can carry", ""}, {"8000w", 0, "longer than", ""},
 		{"15", 0, "15 has no unit: write 15s, 15m, 15h or infinite", ""},
-		{"", 0, "no span", ""}, {"h", 0, "no span", ""}, {"1m1h", 0, "no span", ""}, {"1h1h", 0, "no span", ""},
-		{"1.5h", 0, "no span", ""}, {"-1h", 0, "no span", ""}, {"1 h", 0, "no span", ""}, {"1y", 0, "no span", ""},
-		{"99999999999h", 0, "no span", ""}, {"1h5", 0, "no span", ""},
+		{"", 0, "not a duration", ""}, {"h", 0, "not a duration", ""}, {"1m1h", 0, "not a duration", ""}, {"1h1h", 0, "not a duration", ""},
+		{"1.5h", 0, "not a duration", ""}, {"-1h", 0, "not a duration", ""}, {"1 h", 0, "not a duration", ""}, {"1y", 0, "not a duration", ""},
+		{"99999999999h", 0, "not a duration", ""}, {"1h5", 0, "not a duration", ""},
 	} {
 		got, err := ParseSeconds(tt.s)
 		if tt.err != "" {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// SharedNetwork is several subnets on one link.
+// SharedNetwork groups several subnets on one link.
 type SharedNetwork struct {
 	Name string `json:"name"`
 	// Classes are the classes whose clients may be given an address of the network, as in Pool.
@@ -22,7 +22,7 @@ type SharedNetwork struct {
 var networkKeys = slices.Concat(
 	[]Entry[SharedNetwork]{
 		{
-			Key:   Key{Name: "name", Text: "The name of the link for people, logs and metrics. Required."},
+			Key:   Key{Name: "name", Text: "The name of the link in output, logs and metrics. Required."},
 			field: plain(words, func(n *SharedNetwork) *string { return &n.Name }), names: true,
 		},
 		{
@@ -39,23 +39,25 @@ var networkKeys = slices.Concat(
 	[]Entry[SharedNetwork]{inheriting(func(n *SharedNetwork) *Settings { return &n.Settings })},
 )
 
-const guardText = "Who is given an address here: clients in any of these classes, and in none that has " +
-	"`not-` before it. Without this key, everybody is."
+const guardText = "Classes whose clients can get an address here. Write `not-` before a class to exclude " +
+	"its clients, regardless of their other classes. In subnets and shared networks this also applies to " +
+	"reserved addresses. Default: all clients."
 
 // Subnet is a prefix on a link.
 type Subnet struct {
 	Prefix netip.Prefix `json:"prefix"`
 	About
-	// Classes are the classes whose clients may be given an address of the subnet, a reserved one included, as
-	// in Pool.
+	// Classes restricts all addresses of the subnet, including reserved addresses, to these classes, as in
+	// Pool.
 	Classes []string `json:"classes,omitempty"`
 	Period
 	Settings
 	ReservationScope
-	// Relays are the only relay agents (giaddr) whose packets are taken for this subnet; none means all. One
-	// whose address lies in no subnet has its clients here.
+	// Relays lists the only relay agents (giaddr) whose packets are accepted for this subnet; empty means all.
+	// If an agent's address lies in no subnet, its clients belong to this subnet.
 	Relays []netip.Addr `json:"relays,omitempty"`
-	// Interfaces are names of interfaces of nodes whose clients are here, whatever addresses the nodes have.
+	// Interfaces names the node interfaces whose clients belong to this subnet, regardless of the nodes'
+	// addresses.
 	Interfaces     []string      `json:"interfaces,omitempty"`
 	ServiceAddress netip.Addr    `json:"service_address,omitzero"`
 	Pools          []Pool        `json:"pools,omitempty"`
@@ -63,7 +65,7 @@ type Subnet struct {
 	Reservations   []Reservation `json:"reservations,omitempty"`
 	EarlyReuse     bool          `json:"early_reuse,omitempty"`
 	Allocation     Allocation    `json:"allocation,omitempty"`
-	// KeaID is the number that the subnet had in Kea; 0 is unset. KeaNumber returns the one that it has.
+	// KeaID is the ID that the subnet had in Kea; 0 is unset. KeaNumber returns the effective ID.
 	KeaID uint32 `json:"kea_id,omitempty"`
 }
 
@@ -77,8 +79,9 @@ var subnetKeys = slices.Concat(
 	within(func(s *Subnet) *About { return &s.About }, aboutKeys),
 	[]Entry[Subnet]{
 		{
-			Key: Key{Name: "kea-id", Since: 3, Text: "The number by which programs made for Kea know the subnet, " +
-				"its `subnet-id`. Without this key it follows from the prefix."},
+			Key: Key{Name: "kea-id", Since: 3, Text: "The `subnet-id` by which programs written for Kea know the " +
+				"subnet. `dhcpctl import kea` writes the IDs that Kea used. By default the ID is derived from the " +
+				"prefix, and never changes."},
 			field: plain(keaIDs, func(s *Subnet) *uint32 { return &s.KeaID }),
 		},
 		{
@@ -89,26 +92,38 @@ var subnetKeys = slices.Concat(
 	within(func(s *Subnet) *Period { return &s.Period }, periodKeys),
 	[]Entry[Subnet]{
 		{
-			Key:   Key{Name: "relays", Text: "The only relay agents whose messages belong here. Without any, all do."},
+			Key: Key{Name: "relays", Text: "The only relay agents (`giaddr`) whose messages belong to this " +
+				"subnet. If an agent's address is in no subnet, its clients belong to the first subnet that lists the " +
+				"agent and admits their classes. Default: all."},
 			field: list(hosts, func(s *Subnet) *[]netip.Addr { return &s.Relays }),
 		},
 		{
-			Key: Key{Name: "interfaces", Since: 3, Text: "Interfaces of nodes whose clients are here. Without any, " +
-				"the addresses of a node decide."},
+			Key: Key{Name: "interfaces", Since: 3, Text: "Node interfaces whose clients belong to this subnet, " +
+				"even if the node has no address of the subnet there. If several subnets list an interface, a client " +
+				"belongs to the first one that admits its classes. But a client that has a reserved address, or " +
+				"requests its previous address, belongs to the subnet of that address. By default, clients belong to " +
+				"the subnet of the node's address."},
 			field: list(words.called("interface"), func(s *Subnet) *[]string { return &s.Interfaces }),
 		},
 		{
-			Key: Key{Name: "service-address", Source: "RFC 2132 §9.7", Family: IPv4Only, Text: "One server " +
-				"identifier for all nodes. Without it, every node uses its own address."},
+			Key: Key{Name: "service-address", Source: "RFC 2132 §9.7", Family: IPv4Only,
+				Text: "The server identifier (option 54) that all nodes use for this subnet, and to which clients " +
+					"send renewals. It must be an address of the prefix outside all pools. The cluster assigns it to one " +
+					"of the nodes that have another address in the subnet, and moves it if that node stops responding. " +
+					"If the subnet is behind relay agents and no node has an address in it, you must add the address to " +
+					"every node (anycast). By default, every node uses its own address."},
 			field: plain(servers, func(s *Subnet) *netip.Addr { return &s.ServiceAddress }),
 		},
 		{
-			Key:   Key{Name: "early-reuse", Default: "off", Text: "Give a released address to other clients at once."},
+			Key: Key{Name: "early-reuse", Default: "off", Text: "Make a released address available to other " +
+				"clients at once. Use this only on links where every DHCPRELEASE is genuine and arrives in time, " +
+				"because a release can be forged, late or repeated. With `off` the address stays with its client " +
+				"until the booking ends."},
 			field: toggle(func(s *Subnet) *bool { return &s.EarlyReuse }),
 		},
 		{
-			Key: Key{Name: "allocation", Default: "spread", Text: "The order in which free addresses are given: " +
-				"`spread` over the pools by client, or the `lowest` first."},
+			Key: Key{Name: "allocation", Default: "spread", Text: "The order in which free addresses are assigned. " +
+				"`spread` distributes clients over the pools, and `lowest` assigns the lowest address first."},
 			field: plain(oneOf(AllocationSpread, AllocationLowest), func(s *Subnet) *Allocation {
 				return &s.Allocation
 			}),
@@ -118,17 +133,25 @@ var subnetKeys = slices.Concat(
 	[]Entry[Subnet]{
 		inheriting(func(s *Subnet) *Settings { return &s.Settings }),
 		{
-			Key:   Key{Name: "pools", Text: "Ranges of addresses for clients."},
+			Key: Key{Name: "pools", Text: "Address ranges for clients. A pool that has only a range can be " +
+				"written as just that range."},
 			field: mappings(func(s *Subnet) *[]Pool { return &s.Pools }),
 			parts: func(f *flattener, parent string, s *Subnet) { f.pools(parent, s.Pools) },
 		},
 		{
-			Key:   Key{Name: "exclude", Text: "Addresses of the pools that are given to nobody."},
+			Key:   Key{Name: "exclude", Text: "Addresses in the pools that are never assigned."},
 			field: list(ranges, func(s *Subnet) *[]AddrRange { return &s.Exclude }),
 			parts: func(f *flattener, parent string, s *Subnet) { f.excluded(parent, s.Exclude) },
 		},
 		{
-			Key:   Key{Name: "reservations", Text: "Addresses and settings that are promised to single clients."},
+			Key: Key{Name: "reservations", Text: "Addresses and settings for individual clients. A reservation " +
+				"is for a device, a place or a class.\n" +
+				"A device is matched by any of `hardware`, `client-id` and `duid`. All its identifiers are one client " +
+				"with one lease.\n" +
+				"A place is matched by `circuit-id`, `remote-id` and `relay-id` in option 82. All keys that you set " +
+				"must match; if a key has a list, one of its values must match.\n" +
+				"Each device at a place or in a class is a separate client. A new device gets the address once the " +
+				"previous device can no longer use it."},
 			field: mappings(func(s *Subnet) *[]Reservation { return &s.Reservations }),
 			parts: func(f *flattener, parent string, s *Subnet) {
 				f.reservations(parent, "reservation of ", s.Reservations)
@@ -137,7 +160,7 @@ var subnetKeys = slices.Concat(
 	},
 )
 
-// Allocation is the order in which free addresses are taken.
+// Allocation is the order in which free addresses are assigned.
 type Allocation string
 
 // The orders. The zero Allocation is AllocationSpread.
@@ -168,21 +191,22 @@ func (v *validator) sharedNetworks() {
 		if why := checkName(n.Name); why != "" {
 			v.problem(path+".name", "%s", why)
 		} else if first, taken := byName[n.Name]; taken {
-			v.problem(path+".name", "%s is the name of shared-networks[%d], too: names are used once", n.Name, first)
+			v.problem(path+".name", "%s is also the name of shared-networks[%d]: use a unique name", n.Name, first)
 		} else {
 			byName[n.Name] = i
 		}
 		if len(n.Subnets) == 0 {
-			v.problem(path+".subnets", "none named: list the prefixes that share the link, or remove the network")
+			v.problem(path+".subnets", "no subnets: list the prefixes that share the link, or remove the shared "+
+				"network")
 		}
 		for j, p := range n.Subnets {
 			at := path + ".subnets[" + strconv.Itoa(j) + "]"
 			if first, taken := v.networkOf[p]; taken && first == i {
-				v.problem(at, "%s stands twice: keep one", p)
+				v.problem(at, "%s is listed twice: remove one", p)
 			} else if taken {
-				v.problem(at, "%s is in shared-networks[%d], too: a subnet is on one link", p, first)
+				v.problem(at, "%s is also in shared-networks[%d]: a subnet can be on only one link", p, first)
 			} else if !known[p] {
-				v.problem(at, "%s is not among the subnets: add it there or remove it here", p)
+				v.problem(at, "%s is not listed under subnets: add it there or remove it here", p)
 			}
 			if _, taken := v.networkOf[p]; !taken {
 				v.networkOf[p] = i
@@ -229,12 +253,12 @@ func (v *validator) subnets() {
 	v.keaIDs()
 }
 
-// overlappingSubnets returns, for every subnet that overlaps one that stands before it in the file, the
-// index of one such.
+// overlappingSubnets maps each subnet that overlaps an earlier subnet in the file to the index of one such
+// earlier subnet.
 func (v *validator) overlappingSubnets() map[int]int {
 	v.sortSubnets()
 	out := make(map[int]int)
-	var open []indexed[netip.Prefix] // the prefixes that contain the present one, widest first
+	var open []indexed[netip.Prefix] // the prefixes that contain the current one, widest first
 	for _, p := range v.prefixes {
 		for len(open) > 0 && !open[len(open)-1].value.Overlaps(p.value) {
 			open = open[:len(open)-1]
@@ -252,7 +276,7 @@ func (v *validator) overlappingSubnets() map[int]int {
 	return out
 }
 
-// sortSubnets notes the prefixes of the subnets in ascending order.
+// sortSubnets records the prefixes of the subnets in ascending order.
 func (v *validator) sortSubnets() {
 	for i := range v.config.Subnets {
 		if p := v.config.Subnets[i].Prefix; p.IsValid() && (p.Addr().Is4() || is6(p.Addr())) {
@@ -264,7 +288,7 @@ func (v *validator) sortSubnets() {
 	})
 }
 
-// subnetOf returns the subnet in whose prefix a lies, nil if there is none.
+// subnetOf returns the subnet in whose prefix a lies, or nil if there is none.
 func (v *validator) subnetOf(a netip.Addr) *Subnet {
 	i := sort.Search(len(v.prefixes), func(i int) bool { return v.prefixes[i].value.Addr().Compare(a) > 0 })
 	if i == 0 || !v.prefixes[i-1].value.Contains(a) {
@@ -273,19 +297,19 @@ func (v *validator) subnetOf(a netip.Addr) *Subnet {
 	return &v.config.Subnets[v.prefixes[i-1].index]
 }
 
-// prefix checks the prefix of a subnet and says whether the rest of the subnet can be checked against it.
+// prefix checks the prefix of a subnet and reports whether the rest of the subnet can be checked against it.
 func (v *validator) prefix(path string, p netip.Prefix) bool {
 	switch a := p.Addr(); {
 	case !p.IsValid():
-		v.problem(path, "prefix missing: write as in 10.67.0.0/16")
+		v.problem(path, "prefix missing: use a value such as 10.67.0.0/16")
 	case is6(a):
 		return v.prefix6(path, p)
 	case !a.Is4():
-		v.problem(path, "%s is no IPv4 prefix", p)
+		v.problem(path, "%s is not an IPv4 prefix", p)
 	case p != p.Masked():
 		v.problem(path, "%s has bits set outside its mask: write %s", p, p.Masked())
 	case p.Bits() == 0 || a.IsMulticast() || a.IsLoopback() || a.As4()[0] == 0 || a.As4()[0] >= 240:
-		v.problem(path, "%s is not for hosts", p)
+		v.problem(path, "%s cannot be used for hosts", p)
 	default:
 		return true
 	}
@@ -312,11 +336,11 @@ func (v *validator) subnet(path string, s *Subnet, prefixOK bool, onLink map[lin
 	for i, a := range s.Relays {
 		at := path + ".relays[" + strconv.Itoa(i) + "]"
 		if v.family == IPv6Only && !forHosts(a) {
-			v.problem(at, "%s is no relay agent's IPv6 address on a link", a)
+			v.problem(at, "%s is not a valid IPv6 address for a relay agent on a link", a)
 		} else if v.family != IPv6Only && (!a.Is4() || a.IsMulticast() || a.IsUnspecified() || a == broadcast) {
-			v.problem(at, "%s is no relay agent's IPv4 address", a)
+			v.problem(at, "%s is not a valid IPv4 address for a relay agent", a)
 		} else if slices.Contains(s.Relays[:i], a) {
-			v.problem(at, "%s stands twice: keep one", a)
+			v.problem(at, "%s is listed twice: remove one", a)
 		}
 	}
 	for i, name := range s.Interfaces {
@@ -324,7 +348,7 @@ func (v *validator) subnet(path string, s *Subnet, prefixOK bool, onLink map[lin
 		if name == "" || len(name) > interfaceNameMax || strings.ContainsAny(name, "/ \t\n") {
 			v.problem(at, "%q is not the name of an interface; see ip link on the nodes", name)
 		} else if slices.Contains(s.Interfaces[:i], name) {
-			v.problem(at, "%s stands twice: keep one", name)
+			v.problem(at, "%s is listed twice: remove one", name)
 		}
 	}
 	if prefixOK && v.family != IPv6Only {
@@ -363,34 +387,38 @@ func (v *validator) serviceAddress(path string, s *Subnet) {
 	}
 }
 
-// ReservationScope says which reservations count for the clients of a link. A nil field inherits; both count
-// where nothing is said.
+// ReservationScope selects which reservations apply to the clients of a link. A nil field is inherited; by
+// default both kinds apply.
 type ReservationScope struct {
-	// ReservationsGlobal are those of the Config itself.
+	// ReservationsGlobal enables the reservations at the top level of the Config.
 	ReservationsGlobal *bool `json:"reservations_global,omitempty"`
-	// ReservationsInSubnet are those of a subnet. The addresses of those that do not count are given to nobody.
+	// ReservationsInSubnet enables the reservations in subnets. The addresses of disabled reservations are not
+	// assigned to any client.
 	ReservationsInSubnet *bool `json:"reservations_in_subnet,omitempty"`
 }
 
-// scopeKeys stand at the top, in shared networks and in subnets.
+// scopeKeys are keys of the top level, of shared networks and of subnets.
 var scopeKeys = []Entry[ReservationScope]{
 	{
-		Key: Key{Name: "reservations-global", Default: "on", Text: "Whether reservations at the top of the file " +
-			"count."},
+		Key: Key{Name: "reservations-global", Default: "on", Text: "Whether the reservations at the top of " +
+			"the file apply. They apply on a link if they apply in one of its subnets. This key can be set at the " +
+			"top, in shared networks and in subnets; the innermost level decides."},
 		field: pointer(switches, func(s *ReservationScope) **bool { return &s.ReservationsGlobal }),
 	},
 	{
-		Key:   Key{Name: "reservations-in-subnet", Default: "on", Text: "Whether reservations in subnets count."},
+		Key: Key{Name: "reservations-in-subnet", Default: "on", Text: "Whether the reservations in subnets " +
+			"apply. It can be set at the same levels as `reservations-global`. If a reservation does not apply, " +
+			"its address is still not assigned to any other client."},
 		field: pointer(switches, func(s *ReservationScope) **bool { return &s.ReservationsInSubnet }),
 	},
 }
 
-// counting says which reservations count.
+// counting holds which kinds of reservations apply.
 type counting struct{ global, inSubnet bool }
 
 var bothCount = counting{true, true}
 
-// under returns which reservations count one level below c, where s is set.
+// under returns the result of applying s on top of c.
 func (c counting) under(s *ReservationScope) counting {
 	override(&c.global, s.ReservationsGlobal)
 	override(&c.inSubnet, s.ReservationsInSubnet)

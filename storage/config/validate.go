@@ -12,18 +12,18 @@ import (
 	"port67/storage/option"
 )
 
-// Problem is one thing that is wrong with a Config, with its path as in subnets[0].pools[1].range.
+// Problem is one error in a Config, with a path such as subnets[0].pools[1].range.
 type Problem struct {
 	Path string
-	Text string // what was found, what is allowed; reads on after "PATH: "
-	// Offset is where in the value at Path the problem begins, in octets; 0 means the value as a whole.
+	Text string // what is wrong and what is allowed; printed after "PATH: "
+	// Offset is the position of the problem within the value at Path, in octets; 0 means the whole value.
 	Offset int
 }
 
 // String returns path and text as one line.
 func (p Problem) String() string { return p.Path + ": " + p.Text }
 
-// What a Config may hold at most. It travels through the log and lies in memory on every node.
+// The size limits of a Config, which is replicated through the log and kept in memory on every node.
 const (
 	subnetsMax      = 16384
 	poolsMax        = 65536
@@ -33,17 +33,18 @@ const (
 	nameOctetsMax   = 64
 	requestersMax   = 1024
 
-	timerSpreadMax Permille = 100 // beyond a tenth T1 and T2 are no longer what they are called
+	timerSpreadMax Permille = 100 // with more than 10 %, T1 and T2 would lose their meaning
 
-	minSecsMax lease.Seconds = 255 // beyond four minutes clients give up
+	minSecsMax lease.Seconds = 255 // clients give up after about four minutes
 )
 
-// Validate returns everything that is wrong with c, in the order of the file, or nothing. It looks at c
-// alone: what a change would do to living leases is Diff's question.
+// Validate returns all problems of c in file order. It examines only c; Diff reports the effect of a change
+// on existing leases.
 //
-// Apply refuses by these rules, and a snapshot with a configuration that breaks one cannot be restored. So
-// nodes of different releases must agree on them: what release 0.1.0 takes is taken, and what it refuses is
-// refused, as long as a cluster may have its feature level. New rules go into Contradictions.
+// Apply refuses configurations by these rules, and a snapshot whose configuration breaks a rule cannot be
+// restored. So nodes of different releases must agree on the rules: Validate must accept and refuse the same
+// configurations as release 0.1.0, as long as a cluster can be at that release's feature level. Add new rules
+// to Contradictions.
 func (c *Config) Validate() []Problem {
 	v := &validator{config: c, definitions: c.Definitions(), global: defaultSettings()}
 	v.classNames = ReadyMade()
@@ -83,19 +84,19 @@ type validator struct {
 	definitions *option.Definitions
 	global      *Effective
 	problems    []Problem
-	family      Family // of the subnet that is checked; AnyFamily outside subnets
+	family      Family // of the subnet being checked; AnyFamily outside subnets
 
 	networkOf  map[netip.Prefix]int // index of the shared network that names the prefix
 	outerOf    []*Effective         // of the shared networks
-	classNames []string             // that guards may name, values of templates aside
+	classNames []string             // that guards may use, except template values
 	isClass    map[string]*Class    // the same by name
 	prefixes   []indexed[netip.Prefix]
 	promised   map[netip.Addr]string // the path of the reservation that has the address
 	delegated  []delegation          // by all pools
-	reserved   []reservedPrefix      // by all reservations, in the order of the file
+	reserved   []reservedPrefix      // by all reservations, in file order
 }
 
-// indexed is a value and its place in the list it came from.
+// indexed is a value with its index in the original list.
 type indexed[T any] struct {
 	value T
 	index int
@@ -106,7 +107,7 @@ func (v *validator) problem(path, format string, args ...any) {
 	v.problems = append(v.problems, p)
 }
 
-// settings checks s, which stands at path under outer, and returns what holds there.
+// settings checks s, which is at path and inherits from outer, and returns the effective settings.
 func (v *validator) settings(path string, s *Settings, outer *Effective) *Effective {
 	if s.empty() {
 		return outer
@@ -115,7 +116,8 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 	own(v, path, inheritedKeys, s)
 	v.lifetimes(path, s, inner)
 	if a := s.NextServer; a.IsValid() && (!a.Is4() || a.IsMulticast() || a == broadcast) {
-		v.problem(path+".next-server", "%s is no server's IPv4 address: write one, or 0.0.0.0 for none", a)
+		v.problem(path+".next-server", "%s is not a valid IPv4 address for a server: use a unicast address, or "+
+			"0.0.0.0 for none", a)
 	}
 	v.field(path+".server-name", s.ServerName, 63)
 	v.field(path+".boot-file-name", s.BootFile, 255)
@@ -124,18 +126,18 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 	v.identity(path+".identity", &s.Identity)
 	v.options(path, s, outer)
 	if _, ok := inner.Option(optionV6OnlyPreferred); s.IPv6Only != nil && *s.IPv6Only && !ok {
-		v.problem(path+".ipv6-only", "on, without the option v6-only-preferred here or above: set it, for it is "+
-			"what clients are told (RFC 8925 §3.1)")
+		v.problem(path+".ipv6-only", "requires the option v6-only-preferred at this level or above: set the "+
+			"option, because it tells clients to do without IPv4 (RFC 8925 §3.1)")
 	}
 	v.codes(path+".always-send", s.AlwaysSend, false)
 	if i := slices.Index(s.AlwaysSend, optionV6OnlyPreferred); i >= 0 {
-		v.problem(path+".always-send["+strconv.Itoa(i)+"]", "v6-only-preferred goes only to clients that ask "+
-			"for it (RFC 8925 §3.3): remove it")
+		v.problem(path+".always-send["+strconv.Itoa(i)+"]", "v6-only-preferred may be sent only to clients that "+
+			"request it (RFC 8925 §3.3): remove it")
 	}
 	v.codes(path+".never-send", s.NeverSend, true)
 	for _, code := range s.NeverSend {
 		if slices.Contains(s.AlwaysSend, code) {
-			v.problem(path+".never-send", "option %s is in always-send, too: keep one", v.definitions.Name(code))
+			v.problem(path+".never-send", "option %s is also in always-send: remove one", v.definitions.Name(code))
 		}
 	}
 	v.options6(path, s)
@@ -143,8 +145,8 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 	return inner
 }
 
-// own checks the values of h, which stands at path, by themselves: that they are within their bounds, and
-// have a meaning for the version of IP of the subnet around them.
+// own checks each value of h, which is at path, on its own: the value must be within its bounds and apply to
+// the IP version of the enclosing subnet.
 func own[H any](v *validator, path string, keys []Entry[H], h *H) {
 	for i := range keys {
 		k := &keys[i]
@@ -155,7 +157,7 @@ func own[H any](v *validator, path string, keys []Entry[H], h *H) {
 		if !fits {
 			instead := "remove it from this subnet"
 			if k.Name == "options" || k.Name == "always-send" || k.Name == "never-send" {
-				instead = "here it is " + k.Name + "6"
+				instead = "use " + k.Name + "6"
 			}
 			v.problem(path+"."+k.Name, "for %s only: %s", k.Family, instead)
 			continue
@@ -166,12 +168,13 @@ func own[H any](v *validator, path string, keys []Entry[H], h *H) {
 	}
 }
 
-// lifetimes checks lease times and timers, as they come out at this level (RFC 2131 §4.3.1, §4.4.5).
+// lifetimes checks lease times and timers together with the values that this level inherits (RFC 2131 §4.3.1,
+// §4.4.5).
 func (v *validator) lifetimes(path string, s *Settings, e *Effective) {
 	v.pressure(path+".lease.pressure", s, e)
 	if s.Lease != (LeaseTimes{}) && (e.LeaseMin > e.LeaseDefault || e.LeaseDefault > e.LeaseMax) {
-		v.problem(path+".lease", "min %s, default %s and max %s are not in ascending order: "+
-			"set those that do not fit; what is unset here comes from the level above",
+		v.problem(path+".lease", "min %s, default %s and max %s are not in ascending order: set the values that "+
+			"do not fit; values that are not set here are inherited from the level above",
 			FormatSeconds(e.LeaseMin), FormatSeconds(e.LeaseDefault), FormatSeconds(e.LeaseMax))
 	}
 	v.timers(path, s, e)
@@ -188,8 +191,8 @@ func (b leaseBounds) under(l *LeaseTimes) leaseBounds {
 	return b
 }
 
-// leaseOfClasses checks the lease times of classes against those of subnets and pools, over which they are
-// laid (V4-064). Alone with the global ones they may fit.
+// leaseOfClasses checks the lease times of classes in combination with the subnets and pools that they
+// override (V4-064). They can conflict there even if they fit the global lease times.
 func (v *validator) leaseOfClasses() {
 	global := defaultSettings()
 	outer := leaseBounds{global.LeaseMin, global.LeaseDefault, global.LeaseMax}.under(&v.config.Lease)
@@ -202,8 +205,8 @@ func (v *validator) leaseOfClasses() {
 		for i := range v.config.Classes {
 			l := &v.config.Classes[i].Lease
 			if in := b.under(l); *l != (LeaseTimes{}) && (in.least > in.usual || in.usual > in.most) {
-				v.problem("classes["+strconv.Itoa(i)+"].lease", "in %s min %s, default %s and max %s come together, "+
-					"which are not in ascending order: set those that do not fit here, too", where,
+				v.problem("classes["+strconv.Itoa(i)+"].lease", "in %s the lease times would be min %s, default %s "+
+					"and max %s, which are not in ascending order: also set the values that do not fit in this class", where,
 					FormatSeconds(in.least), FormatSeconds(in.usual), FormatSeconds(in.most))
 			}
 		}
@@ -221,31 +224,32 @@ func (v *validator) leaseOfClasses() {
 	}
 }
 
-// pressure checks what is told while a pool is nearly full.
+// pressure checks the lease time for nearly full pools.
 func (v *validator) pressure(path string, s *Settings, e *Effective) {
 	p := s.Lease.Pressure
 	switch {
 	case p.Max != nil && *p.Max < e.LeaseMin:
-		v.problem(path+".max", "%s is less than the least lease time, %s, which is kept: lower lease.min as well",
+		v.problem(path+".max", "%s is less than the minimum lease time, %s, which always applies: lower "+
+			"lease.min as well",
 			FormatSeconds(*p.Max), FormatSeconds(e.LeaseMin))
 	case p.Max == nil && p.Above != nil && e.PressureMax == 0:
-		v.problem(path+".max", "missing: say how long lease times may be then")
+		v.problem(path+".max", "missing: set the longest lease time for a nearly full pool")
 	}
 }
 
 // timerSpread checks that T2 stays below the end of the lease for every client (V4-078).
 func (v *validator) timerSpread(path string, s *Settings, e *Effective) {
 	switch {
-	case s.TimerSpread != nil && *s.TimerSpread > timerSpreadMax: // bounds has said so.
+	case s.TimerSpread != nil && *s.TimerSpread > timerSpreadMax: // own has already reported it.
 	case s.TimerSpread == nil && s.T2 == nil || e.TimerSpread == 0 || e.T2 >= 1000:
 	case uint64(e.T2)*uint64(1000+e.TimerSpread) >= 1000*1000:
-		v.problem(path+".timer-spread", "T2 %s and a spread of %s come to the end of the lease: lower one of them",
+		v.problem(path+".timer-spread", "T2 %s plus a spread of %s reaches the end of the lease: lower one of them",
 			e.T2, e.TimerSpread)
 	}
 }
 
-// field checks a text that goes into a fixed field of the message, with a NUL behind it (RFC 2131 §2). A boot
-// file may be longer than its field of 128 octets: then it goes into option 67 as well.
+// field checks a text for a fixed, NUL-terminated field of the message (RFC 2131 §2). A boot file name may be
+// longer than its field of 128 octets; it is then also sent in option 67.
 func (v *validator) field(path, s string, octetsMax int) {
 	if s == "" {
 		return
@@ -258,8 +262,8 @@ func (v *validator) field(path, s string, octetsMax int) {
 	}
 }
 
-// checkName says what is wrong with a name that people give: it must fit into a log line and a label, and
-// not look like a number.
+// checkName returns why a configured name is invalid, or "". A name must fit into a log line and a metric
+// label, and must not look like a number.
 func checkName(s string) string {
 	switch {
 	case s == "":
@@ -269,40 +273,41 @@ func checkName(s string) string {
 	case !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool {
 		return r > 0x7e || !isAlphanumeric(byte(r)) && r != '-' && r != '_' && r != '.'
 	}):
-		return fmt.Sprintf("name %q: letters, digits, hyphen, underscore and dot only", s)
+		return fmt.Sprintf("name %q: use only letters, digits, hyphens, underscores and dots", s)
 	case strings.Trim(s, "0123456789") == "":
-		return fmt.Sprintf("name %q: digits alone are a code", s)
+		return fmt.Sprintf("name %q: a name of only digits would be read as a code", s)
 	}
 	return ""
 }
 
-// requesters checks who may ask for all leases, or for all names: that everybody may is never meant.
+// requesters checks a list of hosts that may read all leases or all names. Very wide prefixes are refused,
+// because they are never intended.
 func (v *validator) requesters(key string, list []netip.Prefix, onlyIPv4 bool) {
 	if len(list) > requestersMax {
-		v.problem(key, "%d: at most %d", len(list), requestersMax)
+		v.problem(key, "%d entries: at most %d", len(list), requestersMax)
 	}
 	for i, p := range list {
 		path := key + "[" + strconv.Itoa(i) + "]"
 		switch {
 		case !p.IsValid():
-			v.problem(path, "no address and no prefix")
+			v.problem(path, "is not an address or a prefix")
 		case onlyIPv4 && !p.Addr().Is4():
-			v.problem(path, "no IPv4 address and no prefix")
+			v.problem(path, "is not an IPv4 address or prefix")
 		case p != p.Masked():
-			v.problem(path, "%s has bits behind its length: write %s", p, p.Masked())
+			v.problem(path, "%s has bits set outside its mask: write %s", p, p.Masked())
 		case p.Bits() < 8:
-			v.problem(path, "%s lets nearly everybody ask who has which address: at most a /8", p)
+			v.problem(path, "%s lets nearly everybody ask who has which address: use a /8 or a longer prefix", p)
 		case slices.Contains(list[:i], p):
-			v.problem(path, "%s stands twice: keep one", FormatRequester(p))
+			v.problem(path, "%s is listed twice: remove one", FormatRequester(p))
 		}
 	}
 }
 
-// Suggest returns " (did you mean NAME?)" with the name nearest to word, or nothing if none is near.
+// Suggest returns " (did you mean NAME?)" with the name closest to word, or "" if no name is close.
 func Suggest(word string, names []string) string { return option.Suggest(word, names) }
 
-// EditDistance counts the octets to insert, delete or replace to make b of a.
+// EditDistance returns the number of octets to insert, delete or replace to turn a into b.
 func EditDistance(a, b string) int { return option.EditDistance(a, b) }
 
-// ParseBool reads the words people use for yes and no.
+// ParseBool reads the common words for yes and no.
 func ParseBool(s string) (bool, error) { return option.ParseBool(s) }

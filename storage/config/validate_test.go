@@ -13,7 +13,7 @@ func TestValidate_Problems(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		change func(*Config)
-		want   []string // beginnings of the problems, in their order
+		want   []string // prefixes of the problems, in order
 	}{
 		{"none", func(*Config) {}, nil},
 		{"empty", func(c *Config) { *c = Config{} }, nil},
@@ -29,20 +29,20 @@ func TestValidate_Problems(t *testing.T) {
 		{"V4-078 spread that takes T2 to the end", func(c *Config) {
 			c.T2, c.TimerSpread = ptr(Permille(910)), ptr(Permille(100))
 			c.Subnets[2].TimerSpread = ptr(Permille(90))
-		}, []string{"timer-spread: T2 91% and a spread of 10% come to the end"}},
+		}, []string{"timer-spread: T2 91% plus a spread of 10% reaches the end"}},
 		{"V4-078 spread of more than a tenth", func(c *Config) {
 			c.Subnets[2].TimerSpread = ptr(Permille(101))
-		}, []string{"subnets[2].timer-spread: 10.1%: at most 10%"}},
+		}, []string{"subnets[2].timer-spread: 10.1%: must be at most 10%"}},
 		{"V4-105 IPv6 only without the option", func(c *Config) {
 			c.Subnets[2].IPv6Only = ptr(true)
 			c.Subnets[1].IPv6Only, c.Subnets[1].Options = ptr(true), []Option{{Code: 108, Data: []byte{0, 0, 7, 8}}}
-		}, []string{"subnets[2].ipv6-only: on, without the option v6-only-preferred"}},
+		}, []string{"subnets[2].ipv6-only: requires the option v6-only-preferred"}},
 		{"V4-105 option 108 unasked", func(c *Config) {
 			c.AlwaysSend = []uint8{6, 108}
-		}, []string{"always-send[1]: v6-only-preferred goes only to clients that ask"}},
+		}, []string{"always-send[1]: v6-only-preferred may be sent only to clients that request"}},
 		{"W-021 PXEClient without a boot server", func(c *Config) {
 			c.Subnets[2].Options = []Option{{Code: 60, Data: []byte("PXEClient")}}
-		}, []string{"subnets[2].options.vendor-class-identifier: PXEClient without vendor-encapsulated-options"}},
+		}, []string{"subnets[2].options.vendor-class-identifier: PXEClient is set, but vendor-encapsulated-options is not"}},
 		{"W-021 PXEClient with one", func(c *Config) {
 			c.Subnets[2].Options = []Option{{Code: 60, Data: []byte("PXEClient")}}
 			c.Subnets[0].Pools[0].Options = []Option{{Code: 43, Data: []byte{6, 1, 8, 255}}}
@@ -51,17 +51,17 @@ func TestValidate_Problems(t *testing.T) {
 			c.Options = []Option{{Code: 60, Data: []byte("HTTPClient")}}
 		}, nil},
 		{"booking", func(c *Config) { c.Booking = Booking{FactorPercent: 99, Grace: 9, GracePermille: 9, Pause: 86401} }, []string{
-			"booking.factor: 0.99: between", "booking.grace: 9s: the fixed", "booking.grace: 0.9% of", "booking.pause: 86401s",
+			"booking.factor: 0.99: must be between", "booking.grace: 9s: the fixed", "booking.grace: 0.9% of", "booking.pause: 86401s",
 		}},
 		{"modes", func(c *Config) { c.Renewals = "never"; c.Subnets[2].Allocation = "random" }, []string{
-			`renewals: "never": either`, `subnets[2].allocation: "random"`,
+			`renewals: "never": use local or`, `subnets[2].allocation: "random"`,
 		}},
-		{"quarantine", func(c *Config) { c.Decline.Quarantine = lease.Infinite }, []string{"decline.quarantine: infinite: at most"}},
+		{"quarantine", func(c *Config) { c.Decline.Quarantine = lease.Infinite }, []string{"decline.quarantine: infinite: must be at most"}},
 		{"probing and servers of others", func(c *Config) {
 			c.Probe = Probe{TimeoutMillis: 5}
 			c.KnownServers = []netip.Addr{{}, netip.MustParseAddr("10.67.0.5"), netip.MustParseAddr("10.67.0.5")}
 		}, []string{
-			"probe.timeout: 5ms", "known-servers[0]: ", "known-servers[2]: 10.67.0.5 stands twice",
+			"probe.timeout: 5ms", "known-servers[0]: ", "known-servers[2]: 10.67.0.5 is listed twice",
 		}},
 		{"RP-007 RARP", func(c *Config) {
 			r := c.Subnets[0].Reservations
@@ -69,19 +69,19 @@ func TestValidate_Problems(t *testing.T) {
 			r = append(r, Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, RARP: true})
 			c.Subnets[0].Reservations = r
 		}, []string{
-			"subnets[0].reservations[1].rarp: on: RARP tells", "subnets[0].reservations[2].rarp: on: RARP tells",
+			"subnets[0].reservations[1].rarp: RARP maps an Ethernet address", "subnets[0].reservations[2].rarp: RARP maps an Ethernet address",
 		}},
 		{"options", func(c *Config) {
 			c.Options = []Option{{Code: 6, Data: nil}, {Code: 51, Data: []byte{0, 0, 0, 1}}, {Code: 242, Data: make([]byte, 1025)}, {Code: 242, Data: []byte{1}}}
 		}, []string{
-			"options.domain-name-servers: no octets", "options.dhcp-lease-time: option 51 is the lease time: set lease.default",
-			"options.242: 1025 octets", "options.242: option 242 stands twice",
+			"options.domain-name-servers: empty value", "options.dhcp-lease-time: option 51 is the lease time: set lease.default",
+			"options.242: 1025 octets", "options.242: option 242 is listed twice",
 		}},
 		{"V4-052 V4-055 codes", func(c *Config) {
 			c.AlwaysSend, c.NeverSend = []uint8{6, 6, 82}, []uint8{6}
 		}, []string{
-			"always-send[1]: option domain-name-servers stands twice", "always-send[2]: option 82 belongs",
-			"never-send: option domain-name-servers is in always-send",
+			"always-send[1]: option domain-name-servers is listed twice", "always-send[2]: option 82 belongs",
+			"never-send: option domain-name-servers is also in always-send",
 		}},
 		{"fields", func(c *Config) {
 			c.ServerName, c.BootFile = strings.Repeat("x", 64), "a\x00b"
@@ -95,8 +95,8 @@ func TestValidate_Problems(t *testing.T) {
 				{Name: "12", Code: 0, Type: nil},
 			}
 		}, []string{
-			"option-definitions[1].name: acme is defined by", "option-definitions[1].code: 224 is defined by",
-			`option-definitions[1].type: type "uin8" unknown (did you mean uint8?)`,
+			"option-definitions[1].name: acme is already defined by", "option-definitions[1].code: 224 is already defined by",
+			`option-definitions[1].type: unknown type "uin8" (did you mean uint8?)`,
 			"option-definitions[2].name: routers is a standard", "option-definitions[2].code: 3 is the standard option routers",
 			`option-definitions[2].type: type "text": runs`,
 			`option-definitions[3].name: name "12"`, "option-definitions[3].code: 0:", "option-definitions[3].type: type missing",
@@ -107,10 +107,10 @@ func TestValidate_Problems(t *testing.T) {
 				SharedNetwork{Name: "10.0.0.0/8"},
 			)
 		}, []string{
-			"shared-networks[1].name: floor-3 is the name of shared-networks[0]",
-			"shared-networks[1].subnets[0]: 10.67.0.0/16 is in shared-networks[0]",
-			"shared-networks[1].subnets[1]: 10.99.0.0/16 is not among",
-			`shared-networks[2].name: name "10.0.0.0/8"`, "shared-networks[2].subnets: none named",
+			"shared-networks[1].name: floor-3 is also the name of shared-networks[0]",
+			"shared-networks[1].subnets[0]: 10.67.0.0/16 is also in shared-networks[0]",
+			"shared-networks[1].subnets[1]: 10.99.0.0/16 is not listed under",
+			`shared-networks[2].name: name "10.0.0.0/8"`, "shared-networks[2].subnets: no subnets",
 		}},
 		{"prefixes", func(c *Config) {
 			c.SharedNetworks = nil
@@ -122,7 +122,7 @@ func TestValidate_Problems(t *testing.T) {
 		}, []string{
 			"subnets[1].prefix: 10.1.0.0/16 overlaps 10.0.0.0/8", "subnets[2].prefix: 10.1.2.0/24 overlaps 10.0.0.0/8",
 			"subnets[3].prefix: 10.2.0.0/16 overlaps 10.0.0.0/8", "subnets[4].prefix: 11.0.0.1/8 has bits set outside its mask: write 11.0.0.0/8",
-			"subnets[5].prefix: prefix missing", "subnets[7].prefix: 127.0.0.0/8 is not for hosts",
+			"subnets[5].prefix: prefix missing", "subnets[7].prefix: 127.0.0.0/8 cannot be used for hosts",
 			"subnets[8].prefix: 10.0.0.0/8 overlaps 10.0.0.0/8 of subnets[0]",
 		}},
 		{"relays and service address", func(c *Config) {
@@ -131,11 +131,11 @@ func TestValidate_Problems(t *testing.T) {
 			c.Subnets[1].ServiceAddress = addr("10.68.4.0")
 			c.Subnets[2].ServiceAddress = addr("10.69.0.255")
 		}, []string{
-			"subnets[0].relays[1]: 10.67.0.1 stands twice", "subnets[0].relays[2]: 255.255.255.255 is no relay",
+			"subnets[0].relays[1]: 10.67.0.1 is listed twice", "subnets[0].relays[2]: 255.255.255.255 is not a valid IPv4 address for a relay",
 			"subnets[1].service-address: 10.68.4.0 lies outside", "subnets[2].service-address: 10.69.0.255 is the network or",
 		}},
 		{"interfaces", func(c *Config) { c.Subnets[0].Interfaces = []string{"eth0", "eth0", "", "a name/with-much"} }, []string{
-			"subnets[0].interfaces[1]: eth0 stands twice", `subnets[0].interfaces[2]: "" is not the name`,
+			"subnets[0].interfaces[1]: eth0 is listed twice", `subnets[0].interfaces[2]: "" is not the name`,
 			`subnets[0].interfaces[3]: "a name/with-much" is not the name`,
 		}},
 		{"service address in a pool", func(c *Config) { c.Subnets[0].ServiceAddress = addr("10.67.1.10") }, []string{
@@ -150,14 +150,14 @@ func TestValidate_Problems(t *testing.T) {
 			}
 			c.Subnets[2].Pools[0].Options = []Option{{Code: 3, Data: []byte{10, 69, 0, 110}}}
 		}, []string{
-			"subnets[0].relays[0]: 10.67.1.10 lies in pools[0], which would give it to a client: add it to exclude",
+			"subnets[0].relays[0]: 10.67.1.10 lies in pools[0] and would be assigned to a client: add it to exclude",
 			"subnets[2].options.routers: 10.69.0.20 lies in pools[0]",
 			"subnets[2].pools[0].options.routers: 10.69.0.110 lies in pools[1]",
 		}},
 		{"a router of all subnets in a pool", func(c *Config) {
 			c.Options = []Option{{Code: 3, Data: []byte{10, 69, 0, 20}}}
 			c.Subnets[2].Pools = []Pool{{Range: AddrRange{addr("10.69.0.10"), addr("10.69.0.99")}}}
-		}, []string{"subnets[2].pools[0].range: 10.69.0.20, a router of the subnet"}},
+		}, []string{"subnets[2].pools[0].range: 10.69.0.20 is a router of the subnet"}},
 		{"relays and routers that no client gets", func(c *Config) {
 			c.Subnets[2].Relays = []netip.Addr{addr("10.69.0.20")}
 			c.Subnets[2].Options = []Option{{Code: 3, Data: []byte{10, 69, 0, 21}}}
@@ -176,7 +176,7 @@ func TestValidate_Problems(t *testing.T) {
 				{Range: AddrRange{addr("10.69.1.0"), addr("10.69.1.1")}}, {},
 			}
 		}, []string{
-			"subnets[2].pools[2].classes[0]: class knowm unknown (did you mean known?)", "subnets[2].pools[2].classes[2]: known stands twice",
+			"subnets[2].pools[2].classes[0]: unknown class knowm (did you mean known?)", "subnets[2].pools[2].classes[2]: known is listed twice",
 			"subnets[2].pools[3].range: 10.69.0.150-10.69.0.140 ends before",
 			"subnets[2].pools[4].range: 10.69.0.200-10.69.0.255 ends with the broadcast address of 10.69.0.0/24: end with 10.69.0.254",
 			"subnets[2].pools[5].range: 10.69.0.0-10.69.0.1 begins with the network address",
@@ -198,13 +198,13 @@ func TestValidate_Problems(t *testing.T) {
 			}
 		}, []string{
 			"subnets[1].reservations[0]: no identifier", "subnets[1].reservations[1].client-id: 1 octets",
-			`subnets[1].reservations[1].hostname: "a b" is no host name`,
-			"subnets[1].reservations[1].address: 10.68.0.9 is the address of subnets[1].reservations[0]",
+			`subnets[1].reservations[1].hostname: "a b" is not a host name`,
+			"subnets[1].reservations[1].address: 10.68.0.9 is already the address of subnets[1].reservations[0]",
 			"subnets[1].reservations[2].hardware: 5 octets",
 			"subnets[1].reservations[2].address: 10.69.0.9 lies outside 10.68.0.0/22: move the reservation to subnets[2]",
-			"subnets[1].reservations[3]: hardware 02:67:00:00:00:09 has a reservation on this link: subnets[1].reservations[1]",
+			"subnets[1].reservations[3]: hardware 02:67:00:00:00:09 already has a reservation on this link: subnets[1].reservations[1]",
 			"subnets[1].reservations[3].address: 10.68.3.255 is the network or",
-			"subnets[1].reservations[4]: client-id 007363616e6e6572 has a reservation on this link: subnets[0].reservations[1]",
+			"subnets[1].reservations[4]: client-id 007363616e6e6572 already has a reservation on this link: subnets[0].reservations[1]",
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -225,7 +225,7 @@ func TestValidate_Problems(t *testing.T) {
 	}
 }
 
-// A client may have reservations on several links, and one identifier may be that of a client on each.
+// A client may have reservations on several links, and the same identifier may be used on each link.
 func TestValidate_SameClientOnTwoLinks(t *testing.T) {
 	c := office(t)
 	c.Subnets[2].Reservations = []Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.69.0.9")}}
@@ -234,7 +234,7 @@ func TestValidate_SameClientOnTwoLinks(t *testing.T) {
 	}
 }
 
-// A prefix of 31 bits has neither network nor broadcast address (RFC 3021 §2.1).
+// A /31 has no network or broadcast address (RFC 3021 §2.1).
 func TestValidate_RFC3021_2_1_PointToPoint(t *testing.T) {
 	c := &Config{Subnets: []Subnet{{
 		Prefix: prefix("10.0.0.0/31"), Pools: []Pool{{Range: AddrRange{addr("10.0.0.0"), addr("10.0.0.1")}}},
@@ -244,14 +244,14 @@ func TestValidate_RFC3021_2_1_PointToPoint(t *testing.T) {
 	}
 }
 
-// What was taken by release 0.1.0 goes on to be in force, and snapshots with it are restored: who writes it anew is
-// told all the same.
+// A configuration that release 0.1.0 accepted stays in force, and snapshots with it can be restored. Its
+// contradictions are reported only when somebody submits it again.
 func TestContradictions(t *testing.T) {
 	option := func(code uint8, data ...byte) []Option { return []Option{{Code: code, Data: data}} }
 	for _, tt := range []struct {
 		name   string
 		change func(*Config)
-		want   []string // beginnings
+		want   []string // prefixes of the problems
 	}{
 		{"none", func(*Config) {}, nil},
 		{"what follows anyway", func(c *Config) {
@@ -259,8 +259,8 @@ func TestContradictions(t *testing.T) {
 			c.Subnets[2].Options = append(option(1, 255, 255, 255, 0), option(28, 255, 255, 255, 255)...)
 		}, nil},
 		{"mask of another prefix", func(c *Config) { c.Subnets[1].Options = option(1, 255, 255, 255, 0) }, []string{
-			"subnets[1].options.subnet-mask: 255.255.255.0 is not the mask of 10.68.0.0/22: leave it out, then clients are " +
-				"told 255.255.252.0",
+			"subnets[1].options.subnet-mask: 255.255.255.0 is not the mask of 10.68.0.0/22: remove the option, and clients " +
+				"get 255.255.252.0",
 		}},
 		{"no mask at all", func(c *Config) { c.Subnets[2].Options = option(1, 255, 0, 255, 0) }, []string{
 			"subnets[2].options.subnet-mask: 255.0.255.0",
@@ -287,9 +287,9 @@ func TestContradictions(t *testing.T) {
 			[]string{"subnets[1].options.broadcast-address: 10.68.0.255 is not the broadcast address of 10.68.0.0/22"}},
 		{"router of another link", func(c *Config) {
 			c.Subnets[0].Options = option(3, 10, 68, 0, 1)               // on one link
-			c.Subnets[1].Options = option(3, 10, 68, 0, 1, 10, 69, 0, 1) // the second is not
-			c.Subnets[2].Options = option(3, 192, 0, 2, 1)               // known to nobody here
-		}, []string{"subnets[1].options.routers: 10.69.0.1 lies in 10.69.0.0/24, where clients of 10.68.0.0/22 do not"}},
+			c.Subnets[1].Options = option(3, 10, 68, 0, 1, 10, 69, 0, 1) // the second router is on another link
+			c.Subnets[2].Options = option(3, 192, 0, 2, 1)               // in no configured subnet
+		}, []string{"subnets[1].options.routers: 10.69.0.1 lies in 10.69.0.0/24, which clients of 10.68.0.0/22 cannot"}},
 		{"V4-064 lease of a class", func(c *Config) {
 			c.Classes = []Class{
 				{Name: "guests", Test: "true", Settings: Settings{Lease: LeaseTimes{Max: ptr(lease.Seconds(3600))}}},
@@ -301,7 +301,7 @@ func TestContradictions(t *testing.T) {
 			c.Subnets[1].Lease.Default = ptr(lease.Seconds(7200))
 			c.Subnets[2].Lease.Default = ptr(lease.Seconds(43200))
 		}, []string{
-			"classes[0].lease: in subnet 10.68.0.0/22 min 5m, default 2h and max 1h come together, which are not in",
+			"classes[0].lease: in subnet 10.68.0.0/22 the lease times would be min 5m, default 2h and max 1h, which are not in",
 		}},
 		{"no subnet yet", func(c *Config) { *c = Config{Settings: Settings{Options: option(1, 255, 0, 0, 0)}} }, nil},
 	} {

@@ -11,13 +11,14 @@ import (
 	"port67/storage/option"
 )
 
-// options checks the options of one level that stands under outer.
+// options checks the options of one level, which inherits from outer.
 func (v *validator) options(path string, s *Settings, outer *Effective) {
 	total := 0
 	for i, o := range s.Options {
 		at := path + ".options." + v.definitions.Name(o.Code)
 		if i > 0 && s.Options[i-1].Code >= o.Code {
-			v.problem(at, "option %d stands twice or out of order: each once, by ascending code", o.Code)
+			v.problem(at, "option %d is listed twice or out of order: list each option once, by ascending code",
+				o.Code)
 		}
 		total += v.option(at, o, outer)
 	}
@@ -30,35 +31,36 @@ func (v *validator) options(path string, s *Settings, outer *Effective) {
 		}
 		at := path + ".options." + v.definitions.Name(o.Code) + "[" + strconv.Itoa(nth) + "]"
 		if i > 0 && s.Guarded[i-1].Code > o.Code {
-			v.problem(at, "option %d is out of order: by ascending code", o.Code)
+			v.problem(at, "option %d is out of order: list options by ascending code", o.Code)
 		}
 		if len(o.Classes) == 0 {
-			v.problem(at, "no classes: list those that get the value, or write the value alone")
+			v.problem(at, "no classes: list the classes that get the value, or write the value without classes")
 		}
 		v.guard(at+".classes", o.Classes)
 		total += v.option(at, o.Option, outer)
 	}
 	if total > levelOctetsMax {
-		v.problem(path+".options", "%d octets in all: at most %d at one level", total, levelOctetsMax)
+		v.problem(path+".options", "%d octets in total: at most %d at one level", total, levelOctetsMax)
 	}
 }
 
-// option checks one option of a level under outer and returns the octets of its value.
+// option checks one option of a level that inherits from outer, and returns the length of its value in
+// octets.
 func (v *validator) option(at string, o Option, outer *Effective) int {
 	if why := RefusedOption(o.Code); why != "" {
 		v.problem(at, "option %d %s", o.Code, why)
 	}
 	def := v.definitions.ByCode(o.Code)
 	if len(o.Data) == 0 && !def.Type.Empty() && !def.Type.None {
-		v.problem(at, "no octets: the shortest value has one; leave the option out to not send it")
+		v.problem(at, "empty value: at least one octet is required; omit the option if you do not want to send it")
 	}
 	if len(o.Data) > optionOctetsMax {
 		v.problem(at, "%d octets: at most %d", len(o.Data), optionOctetsMax)
 	}
 	pxe := o.Code == optionVendorClass && bytes.HasPrefix(o.Data, []byte("PXEClient"))
 	if pxe && !v.config.sets(optionVendor) { // W-021
-		v.problem(at, "PXEClient without vendor-encapsulated-options anywhere: firmware would take it for the "+
-			"word of a boot server and look for that at port 4011; set that option, or leave this one out")
+		v.problem(at, "PXEClient is set, but vendor-encapsulated-options is not set anywhere, so firmware would "+
+			"look for a boot server on port 4011: set that option, or remove this one")
 	}
 	if o.Space != "" {
 		v.composed(at, o, def, outer)
@@ -66,10 +68,12 @@ func (v *validator) option(at string, o Option, outer *Effective) int {
 	return len(o.Data)
 }
 
-// composed checks an option that says it is made of sub-options, alone and with those that it inherits.
+// composed checks an option that consists of sub-options, on its own and merged with the inherited
+// sub-options.
 func (v *validator) composed(at string, o Option, def option.Def, outer *Effective) {
 	if !v.definitions.Composed(def, o.Data, o.Space) {
-		v.problem(at, "no sub-options of %s as they are defined here, by ascending code: write them anew", o.Space)
+		v.problem(at, "the value is not a list of the defined sub-options of %s in ascending order: enter them "+
+			"again", o.Space)
 		return
 	}
 	above, _ := outer.composed(o.Code)
@@ -102,12 +106,12 @@ func (v *validator) codes(path string, codes []uint8, never bool) {
 			v.problem(at, "option %d %s", code, why)
 		}
 		if slices.Contains(codes[:i], code) {
-			v.problem(at, "option %s stands twice: keep one", v.definitions.Name(code))
+			v.problem(at, "option %s is listed twice: remove one", v.definitions.Name(code))
 		}
 	}
 }
 
-// defined is the names and codes that were used already, with the place of the first.
+// defined holds the names and codes that are already in use, each with the path of its first use.
 type defined struct {
 	names map[string]string
 	codes map[uint8]string
@@ -117,14 +121,14 @@ func newDefined() *defined {
 	return &defined{names: make(map[string]string), codes: make(map[uint8]string)}
 }
 
-// optionDefinitions checks the options that the registry does not know.
+// optionDefinitions checks the definitions of options that are not in the registry.
 func (v *validator) optionDefinitions() {
 	seen := newDefined()
 	for i := range v.config.OptionDefinitions {
 		o := &v.config.OptionDefinitions[i]
 		path := "option-definitions[" + strconv.Itoa(i) + "]"
 		if code, ok := option.Known(o.Name); ok && (code != o.Code || option.Reserved(code)) {
-			v.problem(path+".name", "%s is a standard option: give yours another name", o.Name)
+			v.problem(path+".name", "%s is a standard option: choose another name", o.Name)
 		}
 		if option.Reserved(o.Code) {
 			v.problem(path+".code", "%d is the standard option %s: codes from 224 to 254 are free for private use "+
@@ -135,20 +139,20 @@ func (v *validator) optionDefinitions() {
 	}
 }
 
-// definition checks one option or sub-option by itself and against those before it. Codes go from first to
-// 254.
+// definition checks one option or sub-option on its own and against the earlier definitions. Valid codes are
+// first to 254.
 func (v *validator) definition(path string, o *OptionDefinition, first uint8, seen *defined) {
 	if why := checkName(o.Name); why != "" {
 		v.problem(path+".name", "%s", why)
 	} else if first, taken := seen.names[o.Name]; taken {
-		v.problem(path+".name", "%s is defined by %s: names are used once", o.Name, first)
+		v.problem(path+".name", "%s is already defined by %s: use a unique name", o.Name, first)
 	} else {
 		seen.names[o.Name] = path
 	}
 	if o.Code < first || o.Code == 255 {
-		v.problem(path+".code", "%d: codes go from %d to 254", o.Code, first)
+		v.problem(path+".code", "%d: the code must be from %d to 254", o.Code, first)
 	} else if at, taken := seen.codes[o.Code]; taken {
-		v.problem(path+".code", "%d is defined by %s: codes are used once", o.Code, at)
+		v.problem(path+".code", "%d is already defined by %s: use a unique code", o.Code, at)
 	} else {
 		seen.codes[o.Code] = path
 	}
@@ -157,12 +161,13 @@ func (v *validator) definition(path string, o *OptionDefinition, first uint8, se
 		if why := checkName(name); why != "" {
 			v.problem(at, "%s", why)
 		} else if slices.Contains(o.Fields[:i], name) {
-			v.problem(at, "%s stands twice: names are used once", name)
+			v.problem(at, "%s is listed twice: use a unique name", name)
 		}
 	}
 	if o.Space != "" {
 		if len(o.Type) > 0 || len(o.Fields) > 0 || o.Repeat {
-			v.problem(path+".space", "beside type, fields or repeat: a value is made of fields or of sub-options")
+			v.problem(path+".space", "cannot be combined with type, fields or repeat: a value consists of either "+
+				"fields or sub-options")
 		}
 		return
 	}
@@ -171,11 +176,11 @@ func (v *validator) definition(path string, o *OptionDefinition, first uint8, se
 	}
 }
 
-// spaceDepthMax is how deep sub-options may lie: in an option, and in a sub-option of it.
+// spaceDepthMax is the maximum nesting depth of sub-options: in an option, and in one of its sub-options.
 const spaceDepthMax = 2
 
-// encapsulates checks that space is known, and that the sub-options of an option that has it at this depth do
-// not lie too deep. A space that contains itself does.
+// encapsulates checks that space is defined, and that using it at this depth does not nest sub-options too
+// deeply. A space that contains itself fails this check.
 func (v *validator) encapsulates(path, space string, depth int) {
 	if space == "" {
 		return
@@ -187,14 +192,16 @@ func (v *validator) encapsulates(path, space string, depth int) {
 	}
 	for _, o := range s.Options {
 		if inner := o.Type.Space; inner != "" && depth == spaceDepthMax {
-			v.problem(path+".space", "%s has sub-options of %s inside: they lie at most %d deep", space, inner,
+			v.problem(path+".space", "%s contains sub-options of %s: sub-options can be nested at most %d deep",
+				space, inner,
 				spaceDepthMax)
 			return
 		}
 	}
 }
 
-// optionSpaces checks the administrator's own spaces. Sub-options lie one deep in the option that has them.
+// optionSpaces checks the configured spaces. Their sub-options are at depth 1 of the option that contains
+// them.
 func (v *validator) optionSpaces() {
 	for i := range v.config.OptionSpaces {
 		s := &v.config.OptionSpaces[i]
@@ -202,14 +209,15 @@ func (v *validator) optionSpaces() {
 		if why := checkName(s.Name); why != "" {
 			v.problem(path+".name", "%s", why)
 		} else if s.Name == option.Enterprises {
-			v.problem(path+".name", "%s is what option 125 has: give the space another name", s.Name)
+			v.problem(path+".name", "%s is reserved for option 125: give the space another name", s.Name)
 		}
 		for j, first := range v.config.OptionSpaces[:i] {
 			if first.Name == s.Name && s.Name != "" {
-				v.problem(path+".name", "%s is defined by option-spaces[%d]: names are used once", s.Name, j)
+				v.problem(path+".name", "%s is already defined by option-spaces[%d]: use a unique name", s.Name, j)
 			}
 			if first.Enterprise == s.Enterprise && s.Enterprise != 0 {
-				v.problem(path+".enterprise", "%d has its sub-options in option-spaces[%d]: one space for each",
+				v.problem(path+".enterprise", "%d already has its sub-options in option-spaces[%d]: use one space per "+
+					"enterprise",
 					s.Enterprise, j)
 			}
 		}
@@ -223,7 +231,7 @@ func (v *validator) optionSpaces() {
 	}
 }
 
-// words returns the form of the value of o in words.
+// words describes the code and type of o.
 func (o *OptionDefinition) words() string {
 	def, err := o.compiled()
 	if err != nil {
@@ -232,19 +240,20 @@ func (o *OptionDefinition) words() string {
 	return fmt.Sprintf("%d, %s", o.Code, def.Type)
 }
 
-// ValueWords returns the value of an option as an administrator would write it, in one line.
+// ValueWords returns the value of an option on one line, in the syntax of the configuration.
 func ValueWords(d *option.Definitions, o Option) string {
 	return option.Words(d.Value(d.ByCode(o.Code), o.Data, o.Space))
 }
 
-// The options by which firmware knows a boot server: that it is one, and where it is (RFC 2132 §9.13, §8.4).
+// The options that tell firmware that there is a boot server, and where it is (RFC 2132 §9.13, §8.4).
 const (
 	optionVendorClass = 60
 	optionVendor      = 43
 )
 
-// sets says whether any level of c has a value for the option code, be it for some classes only. Global
-// reservations do not count: release 0.1.0 passes them over, and Apply decides as its nodes do; see Validate.
+// sets reports whether any level of c sets the option code, even if only for certain classes. Global
+// reservations are skipped, because release 0.1.0 skips them and Apply must decide as its nodes do: see
+// Validate.
 func (c *Config) sets(code uint8) bool {
 	others := *c
 	others.Reservations = nil
@@ -254,7 +263,7 @@ func (c *Config) sets(code uint8) bool {
 	})
 }
 
-// anywhere says whether the settings of any level of c have something.
+// anywhere reports whether inOne is true for the settings of any level of c.
 func (c *Config) anywhere(inOne func(*Settings) bool) bool {
 	for s := range c.everySettings {
 		if inOne(s) {
@@ -264,20 +273,20 @@ func (c *Config) anywhere(inOne func(*Settings) bool) bool {
 	return false
 }
 
-// checkHostname refuses what is no host name (RFC 1123 §2.1): labels of letters, digits and hyphens.
-// Underscores are taken: devices have them, and so have lists of hosts.
+// checkHostname checks that s is a host name: labels of letters, digits and hyphens (RFC 1123 §2.1). It also
+// accepts underscores, because devices and host lists use them.
 func checkHostname(s string) error {
 	if len(s) > 253 {
 		return fmt.Errorf("%d octets: at most 253", len(s))
 	}
 	for label := range strings.SplitSeq(s, ".") {
 		if label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' {
-			return fmt.Errorf("%q is no host name: a label has 1 to 63 letters, digits or hyphens, no hyphen "+
-				"at its ends", s)
+			return fmt.Errorf("%q is not a host name: a label must have 1 to 63 letters, digits or hyphens, and "+
+				"must not begin or end with a hyphen", s)
 		}
 		for _, r := range label {
 			if r >= utf8.RuneSelf || !isAlphanumeric(byte(r)) && r != '-' && r != '_' {
-				return fmt.Errorf("%q is no host name: %q is no letter, digit or hyphen", s, r)
+				return fmt.Errorf("%q is not a host name: %q is not a letter, digit or hyphen", s, r)
 			}
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Warnings returns what of c works, but hardly as whoever wrote it expects: by its path, with what comes of
-// it. A configuration is taken all the same. It is asked by whoever checks a file.
+// Warnings returns the settings of c that are valid but probably unintended, each with its path and
+// consequence. Warnings do not prevent a configuration from being applied. Code that checks a file calls it.
 func (c *Config) Warnings() []Problem {
 	v := c.placed()
 	v.sortSubnets()
@@ -17,13 +17,13 @@ func (c *Config) Warnings() []Problem {
 	v.agents()
 	v.uselessZones(c)
 	v.exposedReceivers(c)
-	v.prefixes = nil // everywhere sorts them anew.
+	v.prefixes = nil // everywhere sorts them again.
 	return v.everywhere(v.routes)
 }
 
-// routes looks at the classless routes that clients of a subnet are told where levels hold, the innermost
-// first. Clients that follow option 121 ignore option 3 (RFC 3442), and without a default route reach nothing
-// but what it names.
+// routes checks the classless routes that clients of a subnet get from levels, which are ordered innermost
+// first. Clients that use option 121 ignore option 3 (RFC 3442), so without a default route they reach only
+// the listed networks.
 func (v *validator) routes(_ netip.Prefix, levels []placed) {
 	_, routers := v.told(levels, optionRouters)
 	if len(routers.Data) < 4 {
@@ -39,17 +39,17 @@ func (v *validator) routes(_ netip.Prefix, levels []placed) {
 		switch {
 		case at == "" || HasDefaultRoute(o.Data):
 		case adds:
-			v.problem(at, "no default route: clients are also told 0.0.0.0/0 via %s, the first of routers, which "+
-				"they ignore beside this option; add-default-to-121: off keeps it from them", first)
+			v.problem(at, "no default route: 0.0.0.0/0 via %s, the first of routers, is added, because clients "+
+				"that use this option ignore routers; to prevent this, set add-default-to-121: off", first)
 		default:
-			v.problem(at, "no default route: clients reach nothing but what stands here, for they ignore routers "+
-				"beside this option; add 0.0.0.0/0 via %s, or set add-default-to-121: on", first)
+			v.problem(at, "no default route: clients that use this option ignore routers, so they reach only the "+
+				"networks listed here; add 0.0.0.0/0 via %s, or set add-default-to-121: on", first)
 		}
 	}
 }
 
-// HasDefaultRoute says whether classless routes have one to everywhere (RFC 3442). Octets that are no routes
-// are left alone: it is true of them, too.
+// HasDefaultRoute reports whether classless routes include a default route (RFC 3442). It also returns true
+// for malformed routes, so that they are left unchanged.
 func HasDefaultRoute(routes []byte) bool {
 	for len(routes) > 0 {
 		n := 1 + (int(routes[0])+7)/8 + 4
@@ -61,15 +61,15 @@ func HasDefaultRoute(routes []byte) bool {
 	return false
 }
 
-// links looks for subnets at one place that new clients never come into, as one before them is open to all:
-// on an interface, or behind a relay agent whose address lies in no subnet. In no shared network, of
-// several the first that is open counts.
+// links warns of subnets that never get new clients, because an earlier subnet admits all clients of the same
+// interface, or of the same relay agent whose address lies in no subnet. Outside a shared network, only the
+// first subnet that admits a client is used.
 func (v *validator) links() {
 	type claimed struct {
 		by   int    // the subnet that is open to all
-		link string // on which it is
+		link string // the link of that subnet
 	}
-	c, first := v.config, make(map[[2]string]claimed) // by place and version of IP
+	c, first := v.config, make(map[[2]string]claimed) // by interface or relay agent, and IP version
 	linkOf := func(i int) string {
 		if n, ok := v.networkOf[c.Subnets[i].Prefix]; ok {
 			return "shared-networks[" + strconv.Itoa(n) + "]"
@@ -90,11 +90,11 @@ func (v *validator) links() {
 		if before.link == linkOf(i) || len(s.Pools) == 0 || told[place] {
 			return
 		}
-		told[place] = true // One is enough for an agent that selects hundreds of links (RFC 3527).
+		told[place] = true // Warn once, because an agent may select hundreds of links (RFC 3527).
 		p := c.Subnets[before.by].Prefix
-		v.problem(path, "new clients of %s are in %s, which is open to all of them, unless a relay agent "+
-			"selects the link; to give them addresses of both, add shared-networks: [{name: %s, subnets: [%s, "+
-			"%s]}], or say by classes of %s who is in it", place, p, nameFor(place), p, s.Prefix, p)
+		v.problem(path, "new clients of %s are all served from %s, unless a relay agent selects the link; to "+
+			"use both subnets, add shared-networks: [{name: %s, subnets: [%s, %s]}], or restrict %s with classes",
+			place, p, nameFor(place), p, s.Prefix, p)
 	}
 	for i := range c.Subnets {
 		for j, name := range c.Subnets[i].Interfaces {
@@ -108,19 +108,19 @@ func (v *validator) links() {
 	}
 }
 
-// nameFor makes the name of a shared network of that of a place.
+// nameFor derives the name of a shared network from the description of an interface or relay agent.
 func nameFor(place string) string {
 	_, name, _ := strings.Cut(strings.TrimPrefix(place, "relay "), " ")
 	return strings.ReplaceAll(name, ".", "-")
 }
 
-// agents looks for subnets that name only relay agents of other links: clients come into them by link
-// selection alone (RFC 3527).
+// agents warns of subnets that list only relay agents of other links. Clients reach such a subnet only
+// through link selection (RFC 3527).
 func (v *validator) agents() {
 	for i := range v.config.Subnets {
 		s := &v.config.Subnets[i]
 		if len(s.Relays) == 0 || len(s.Pools) == 0 || len(s.Interfaces) > 0 || s.Prefix.Addr().Is6() {
-			continue // In DHCPv6 a relay agent that names no link is found by relays first.
+			continue // In DHCPv6, a relay agent that names no link is matched by relays first.
 		}
 		var around *Subnet
 		elsewhere := !slices.ContainsFunc(s.Relays, func(a netip.Addr) bool {
@@ -129,15 +129,16 @@ func (v *validator) agents() {
 				v.sameLink(around, s)
 		})
 		if elsewhere {
-			v.problem(fmt.Sprintf("subnets[%d].relays", i), "%s lies in %s, where its clients are unless it selects "+
-				"the link (RFC 3527): if it does not, make a shared network of both, or keep it out by relays of %s",
+			v.problem(fmt.Sprintf("subnets[%d].relays", i), "%s lies in %s, so its clients are served from there "+
+				"unless it selects the link (RFC 3527): if it does not, put both subnets into a shared network, or "+
+				"set relays in %s without this agent",
 				s.Relays[len(s.Relays)-1], around.Prefix, around.Prefix)
-			return // One is enough: who selects links does so for hundreds.
+			return // Warn once, because an agent may select hundreds of links.
 		}
 	}
 }
 
-// WarningsOn returns what clients of an interface of a node miss that has these addresses there.
+// WarningsOn returns warnings for the clients on a node's interface, which has the addresses own.
 func (c *Config) WarningsOn(iface string, own []netip.Prefix) []Problem {
 	v := c.placed()
 	v.sortSubnets()
@@ -153,8 +154,9 @@ func (c *Config) WarningsOn(iface string, own []netip.Prefix) []Problem {
 		}
 	}
 	if len(there) == 0 {
-		v.problem("subnets", "none is for interface %s of this host, which has %s: clients there get nothing; add "+
-			"the subnet of that link, or interfaces: [%s] to it", iface, joined(own, netip.Prefix.String), iface)
+		v.problem("subnets", "no subnet matches interface %s of this host, which has %s, so its clients get no "+
+			"answer: add the subnet of that link, or add interfaces: [%s] to a subnet", iface, joined(own,
+			netip.Prefix.String), iface)
 		return v.problems
 	}
 	i := slices.IndexFunc(there, func(s *Subnet) bool { return len(s.Classes) == 0 && s.Period == (Period{}) })
@@ -166,8 +168,8 @@ func (c *Config) WarningsOn(iface string, own []netip.Prefix) []Problem {
 		if first := there[i]; s != first && !other && len(s.Pools) > 0 && !v.sameLink(first, s) {
 			v.problem(fmt.Sprintf("subnets[%d].prefix", slices.IndexFunc(c.Subnets, func(o Subnet) bool {
 				return o.Prefix == s.Prefix
-			})), "new clients on %s of this host are in %s, which is open to all of them; to give them addresses of "+
-				"both, add shared-networks: [{name: %s, subnets: [%s, %s]}], or say by classes of %s who is in it", iface,
+			})), "new clients on %s of this host are all served from %s; to use both subnets, add shared-networks: "+
+				"[{name: %s, subnets: [%s, %s]}], or restrict %s with classes", iface,
 				first.Prefix, iface, first.Prefix, s.Prefix, first.Prefix)
 			break
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A zone with no use, and a subnet whose PTR records have no zone, are told; one that is complete is not.
+// An unused zone and a subnet without a reverse zone cause warnings. A complete configuration causes none.
 func TestWarnings_Zones(t *testing.T) {
 	domain, remote := "example.org", ZoneServer{Addr: netip.MustParseAddrPort("10.67.0.53:53")}
 	local := ZoneServer{Addr: netip.MustParseAddrPort("127.0.0.1:53")}
@@ -20,10 +20,10 @@ func TestWarnings_Zones(t *testing.T) {
 		{"complete", &domain, []DNSZone{{Zone: "example.org", Servers: []ZoneServer{remote}},
 			{Zone: "10.0.0.0/8", Servers: []ZoneServer{remote}}}, nil},
 		{"no domain, and a server that every node has", nil, []DNSZone{{Zone: "example.org", Servers: []ZoneServer{local}}}, []string{
-			"ddns-zones[0].servers[0]: 127.0.0.1 is another server on each node",
+			"ddns-zones[0].servers[0]: 127.0.0.1 is a different server on each node",
 			"ddns-zones[0].zone: nothing is written into example.org"}},
 		{"no reverse zone", &domain, []DNSZone{{Zone: "example.org", Servers: []ZoneServer{remote}}}, []string{
-			"subnets[0].prefix: its addresses have no PTR records"}},
+			"subnets[0].prefix: its addresses get no PTR records"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := office(t)
@@ -48,11 +48,11 @@ func TestWarnings_RoutesWithoutADefault(t *testing.T) {
 		want   []string
 	}{
 		{"added", func(c *Config) { c.Options = []Option{router, one} }, []string{
-			"options.classless-static-route: no default route: clients are also told 0.0.0.0/0 via 10.67.0.1"}},
+			"options.classless-static-route: no default route: 0.0.0.0/0 via 10.67.0.1, the first of routers, is added"}},
 		{"missing", func(c *Config) {
 			c.Options, c.Subnets[0].AddDefaultTo121 = []Option{router}, &off
 			c.Subnets[0].Options = []Option{one}
-		}, []string{"subnets[0].options.classless-static-route: no default route: clients reach nothing but"}},
+		}, []string{"subnets[0].options.classless-static-route: no default route: clients that use this option ignore routers, so they reach only"}},
 		{"has one", func(c *Config) {
 			c.Options = []Option{router, {Code: 121, Data: append([]byte{0, 10, 67, 0, 9}, one.Data...)}}
 		}, nil},

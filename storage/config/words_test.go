@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// FuzzWords gives any text to every reader of spans, shares, rates, moments and ranges: what one of them takes it also
-// writes, and reads that as the same.
+// FuzzWords passes arbitrary text to the parsers of durations, percentages, rates, times and ranges. Every
+// accepted value must survive formatting and parsing again.
 func FuzzWords(f *testing.F) {
 	for _, s := range []string{
 		"1h30m", "infinite", "12.5%", "2", "10/s burst 20", "off", "2026-12-24 18:00", "2026-12-24T18:00:00Z",

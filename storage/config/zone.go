@@ -10,12 +10,12 @@ import (
 	"port67/storage/lease"
 )
 
-// DNSZone is where the names of clients are written by dynamic updates (RFC 2136), as the file has it: one
-// zone of DNS servers, or those of a prefix.
+// DNSZone is one entry of ddns-zones: a zone on DNS servers, or the reverse zones of a prefix, into which
+// client names are written with dynamic updates (RFC 2136).
 type DNSZone struct {
-	// Zone is a name in the DNS, in lower case and without a dot at the end, or a prefix: 10.67.0.0/16.
+	// Zone is a DNS name, in lower case and without a trailing dot, or a prefix: 10.67.0.0/16.
 	Zone string `json:"zone"`
-	// For are the addresses whose names are in Zone, if its name does not say so (RFC 2317 §4).
+	// For is the prefix whose reverse names are in Zone, if the zone's name does not imply it (RFC 2317 §4).
 	For      netip.Prefix   `json:"for,omitzero"`
 	Servers  []ZoneServer   `json:"servers,omitempty"`
 	Key      string         `json:"key,omitempty"`
@@ -24,30 +24,30 @@ type DNSZone struct {
 	TTL      *lease.Seconds `json:"ttl,omitempty"`
 }
 
-// ZoneServer is a DNS server that takes updates. It needs its Name for GSS-TSIG only (RFC 3645).
+// ZoneServer is a DNS server that accepts updates. Name is needed only for GSS-TSIG (RFC 3645).
 type ZoneServer struct {
 	Name string         `json:"name,omitempty"`
 	Addr netip.AddrPort `json:"addr"`
 }
 
-// Conflict says which names in a zone a client may get that the cluster has not written (RFC 4703 §5.3).
+// Conflict selects which existing names, not written by the cluster, a client may take over (RFC 4703 §5.3).
 type Conflict string
 
-// The ways to settle conflicts. The zero Conflict of a DNSZone is ConflictNewest.
+// The conflict policies. The zero Conflict of a DNSZone is ConflictNewest.
 const (
-	ConflictNewest    Conflict = "newest"    // those of clients of any DHCP server: they have a DHCID
-	ConflictFirst     Conflict = "first"     // those with the client's own DHCID
-	ConflictOverwrite Conflict = "overwrite" // all
+	ConflictNewest    Conflict = "newest"    // names with a DHCID, written by any DHCP server
+	ConflictFirst     Conflict = "first"     // names with the client's own DHCID
+	ConflictOverwrite Conflict = "overwrite" // all names
 )
 
-// Zone is one zone of DNS servers, into which the cluster writes names.
+// Zone is one zone on DNS servers into which the cluster writes names.
 type Zone struct {
-	Name     string       // example.org, 67.10.in-addr.arpa; in lower case, without a dot at the end
-	Servers  []ZoneServer // tried in this order; the caller does not change them
+	Name     string       // example.org, 67.10.in-addr.arpa; in lower case, without a trailing dot
+	Servers  []ZoneServer // tried in this order; the caller must not change them
 	Key      string       // the name of the key that signs updates; empty: they are not signed
 	Conflict Conflict
-	DHCID    bool          // a DHCID record stands beside each name (RFC 4701)
-	TTL      lease.Seconds // of the records; 0: it follows from the lease time (RFC 4702 §5)
+	DHCID    bool          // each name also gets a DHCID record (RFC 4701)
+	TTL      lease.Seconds // of the records; 0: derived from the lease time (RFC 4702 §5)
 }
 
 const (
@@ -56,25 +56,25 @@ const (
 	dnsPort        = 53
 
 	zoneTTLMax lease.Seconds = 30 * 86400
-	// prefixBitsMin4 and prefixBitsMin6 are where the first labels of the reverse trees end.
+	// prefixBitsMin4 and prefixBitsMin6 are the prefix lengths that the first label of a reverse name covers.
 	prefixBitsMin4 = 8
 	prefixBitsMin6 = 4
 )
 
-// zones finds the zone of a name, or of an address.
+// zones indexes the zones by name and by address.
 type zones struct {
 	all    []Zone
-	byName map[string]int // the place in all
-	// classless are those of RFC 2317, the longest prefix first.
+	byName map[string]int // index into all
+	// classless holds the RFC 2317 zones, longest prefix first.
 	classless []classlessZone
 }
 
 type classlessZone struct {
 	addrs netip.Prefix
-	at    int // the place in all
+	at    int // index into all
 }
 
-// compileZones makes the zones of what the file says.
+// compileZones builds the zones from the entries of ddns-zones.
 func (c *Compiled) compileZones() {
 	c.zones.byName = make(map[string]int)
 	for i := range c.Config.Zones {
@@ -97,11 +97,10 @@ func (c *Compiled) compileZones() {
 	})
 }
 
-// Zones returns all zones into which names are written, in the order of the file. The caller does not change
-// them.
+// Zones returns all zones into which names are written, in file order. The caller must not change them.
 func (c *Compiled) Zones() []Zone { return c.zones.all }
 
-// ZoneOf returns the zone into which a name is written: the longest that fits.
+// ZoneOf returns the zone into which a name is written: the longest matching zone.
 func (c *Compiled) ZoneOf(name string) (*Zone, bool) {
 	for len(c.zones.all) > 0 {
 		if i, ok := c.zones.byName[name]; ok {
@@ -132,7 +131,7 @@ func (c *Compiled) ReverseZoneOf(a netip.Addr) (*Zone, string, bool) {
 	return z, name, ok
 }
 
-// names returns the zones that z stands for: several if it is a prefix that ends within a label.
+// names returns the names of the zones of z. A prefix that does not end on a label boundary has several.
 func (z *DNSZone) names() []string {
 	p, err := netip.ParsePrefix(z.Zone)
 	if err != nil {
@@ -147,7 +146,7 @@ func (z *DNSZone) names() []string {
 	return out
 }
 
-// labelBits is how many bits of an address a label of its name has.
+// labelBits returns the number of address bits per label of a reverse name.
 func labelBits(p netip.Prefix) int {
 	if p.Addr().Is4() {
 		return 8
@@ -155,10 +154,10 @@ func labelBits(p netip.Prefix) int {
 	return 4
 }
 
-// zones checks the zones of DNS servers.
+// zones checks the entries of ddns-zones.
 func (v *validator) zones() {
 	if n := len(v.config.Zones); n > zonesMax {
-		v.problem("ddns-zones", "%d: at most %d", n, zonesMax)
+		v.problem("ddns-zones", "%d entries: at most %d", n, zonesMax)
 	}
 	first := make(map[string]int)
 	for i := range v.config.Zones {
@@ -166,16 +165,16 @@ func (v *validator) zones() {
 		own(v, path, zoneKeys, z)
 		v.zoneServers(path+".servers", z)
 		if z.Zone == "" {
-			v.problem(path+".zone", "missing: a domain as example.org, or a prefix as 10.67.0.0/16")
+			v.problem(path+".zone", "missing: add a domain such as example.org, or a prefix such as 10.67.0.0/16")
 			continue
 		}
 		if wrongZone(z.Zone) != "" {
-			continue // own has said so.
+			continue // own has already reported it.
 		}
 		v.zoneFor(path, z)
 		for _, name := range z.names() {
 			if other, twice := first[name]; twice {
-				v.problem(path+".zone", "%s is in ddns-zones[%d], too: keep one", name, other)
+				v.problem(path+".zone", "%s is also in ddns-zones[%d]: remove one", name, other)
 				break
 			}
 			first[name] = i
@@ -186,28 +185,28 @@ func (v *validator) zones() {
 func (v *validator) zoneServers(path string, z *DNSZone) {
 	switch n := len(z.Servers); {
 	case n == 0:
-		v.problem(path, "missing: the addresses of the DNS servers that take updates of the zone, the primary "+
-			"first")
+		v.problem(path, "missing: list the addresses of the DNS servers that accept updates for the zone, the "+
+			"primary first")
 	case n > zoneServersMax:
-		v.problem(path, "%d: at most %d", n, zoneServersMax)
+		v.problem(path, "%d entries: at most %d", n, zoneServersMax)
 	}
 	for i, s := range z.Servers {
 		at := path + "[" + strconv.Itoa(i) + "]"
 		switch a := s.Addr.Addr(); {
 		case !a.IsValid() || a.IsUnspecified() || a.IsMulticast() || a == broadcast || a.Zone() != "":
-			v.problem(at, "%s is no server's address", a)
+			v.problem(at, "%s is not a valid address for a server", a)
 		case s.Addr.Port() == 0:
-			v.problem(at, "port 0: leave it out for 53")
+			v.problem(at, "port 0 is not valid: omit the port to use 53")
 		case slices.ContainsFunc(z.Servers[:i], func(o ZoneServer) bool { return o.Addr == s.Addr }):
-			v.problem(at, "%s stands twice: keep one", formatZoneServer(s))
+			v.problem(at, "%s is listed twice: remove one", formatZoneServer(s))
 		case s.Name != "" && checkHostname(s.Name) != nil:
 			v.problem(at, "%v", checkHostname(s.Name))
 		}
 	}
 }
 
-// uselessZones looks for zones into which nothing is written, and for addresses that have names in one, but
-// no zone for their PTR records.
+// uselessZones warns of zones into which nothing is written, and of subnets that have a forward zone but no
+// zone for their PTR records.
 func (v *validator) uselessZones(c *Config) {
 	if len(c.Zones) == 0 {
 		return
@@ -217,8 +216,8 @@ func (v *validator) uselessZones(c *Config) {
 		z, path := &c.Zones[i], "ddns-zones["+strconv.Itoa(i)+"]"
 		for j, s := range z.Servers {
 			if s.Addr.Addr().IsLoopback() {
-				v.problem(path+".servers["+strconv.Itoa(j)+"]", "%s is another server on each node: write an address "+
-					"that all of them reach, for the node that leads sends the updates", s.Addr.Addr())
+				v.problem(path+".servers["+strconv.Itoa(j)+"]", "%s is a different server on each node: use an "+
+					"address that all nodes can reach, because the current leader sends the updates", s.Addr.Addr())
 			}
 		}
 		_, err := netip.ParsePrefix(z.Zone)
@@ -228,7 +227,7 @@ func (v *validator) uselessZones(c *Config) {
 			return ok && in.Name == z.Zone
 		})
 		if err != nil && !reverse && !z.For.IsValid() && !used {
-			v.problem(path+".zone", "nothing is written into %s, for no subnet has its names there: add ddns: "+
+			v.problem(path+".zone", "nothing is written into %s, because no subnet has its names there: add ddns: "+
 				"{domain: %s} to the file or to subnets", z.Zone, z.Zone)
 		}
 	}
@@ -239,31 +238,32 @@ func (v *validator) uselessZones(c *Config) {
 		}
 		_, forward := compiled.ZoneOf(s.Effective.NameDomain)
 		if _, _, reverse := compiled.ReverseZoneOf(s.Prefix.Addr()); forward && !reverse {
-			v.problem("subnets["+strconv.Itoa(i)+"].prefix", "its addresses have no PTR records, for they are in "+
-				"none of ddns-zones: add {zone: %s, servers: […]} there, or the larger zone of your servers", s.Prefix)
-			return // One is enough: the others are likely to be in the same zone.
+			v.problem("subnets["+strconv.Itoa(i)+"].prefix", "its addresses get no PTR records, because no entry "+
+				"of ddns-zones covers them: add {zone: %s, servers: […]} there, or the larger zone that your servers "+
+				"have", s.Prefix)
+			return // Warn once, because the other subnets are probably in the same zone.
 		}
 	}
 }
 
-// zoneFor checks that it is known of which addresses a zone has the names.
+// zoneFor checks that the addresses of a reverse zone are known, from its name or from the key for.
 func (v *validator) zoneFor(path string, z *DNSZone) {
 	_, err := netip.ParsePrefix(z.Zone)
 	_, _, known := ParseReverseName(z.Zone)
 	reverse := strings.HasSuffix("."+z.Zone, "."+tree4) || strings.HasSuffix("."+z.Zone, "."+tree6)
 	switch f := z.For; {
 	case !f.IsValid() && reverse && !known && err != nil:
-		v.problem(path+".for", "missing: %s does not say for which addresses it is; write their prefix, as in "+
-			"{zone: 0/26.1.67.10.in-addr.arpa, for: 10.67.1.0/26}", z.Zone)
+		v.problem(path+".for", "missing: the name %s does not imply a range of addresses; add their prefix, as "+
+			"in {zone: 0/26.1.67.10.in-addr.arpa, for: 10.67.1.0/26}", z.Zone)
 	case !f.IsValid():
 	case err == nil || known:
-		v.problem(path+".for", "%s says by itself for which addresses it is: remove this", z.Zone)
+		v.problem(path+".for", "%s already implies its addresses: remove this key", z.Zone)
 	case !f.Addr().Is4() || f.Bits() < 24:
-		v.problem(path+".for", "%s: an IPv4 prefix from /24 to /32 (RFC 2317)", f)
+		v.problem(path+".for", "%s: must be an IPv4 prefix from /24 to /32 (RFC 2317)", f)
 	case f != f.Masked():
-		v.problem(path+".for", "%s has bits behind its length: write %s", f, f.Masked())
+		v.problem(path+".for", "%s has bits set outside its mask: write %s", f, f.Masked())
 	case slices.ContainsFunc(v.config.Zones, func(o DNSZone) bool { return o.For == f && o.Zone != z.Zone }):
-		v.problem(path+".for", "%s has two zones: keep one", f)
+		v.problem(path+".for", "%s has two zones: remove one", f)
 	}
 }
 
@@ -273,12 +273,12 @@ func parseDNSZone(s string) (string, error) {
 		return p.String(), nil
 	}
 	if a, err := netip.ParseAddr(s); err == nil {
-		return "", fmt.Errorf("%s is one address: write a prefix, as in 10.67.0.0/16, or the name of a zone", a)
+		return "", fmt.Errorf("%s is a single address: use a prefix such as 10.67.0.0/16, or the name of a zone", a)
 	}
 	return strings.ToLower(strings.TrimSuffix(s, ".")), nil
 }
 
-// wrongZone says what is wrong with the name of a zone, or with a prefix that stands for some.
+// wrongZone returns why a zone name or prefix is invalid, or "".
 func wrongZone(s string) string {
 	if p, err := netip.ParsePrefix(s); err == nil {
 		least, most := prefixBitsMin6, 128-labelBits(p)
@@ -287,23 +287,25 @@ func wrongZone(s string) string {
 		}
 		switch {
 		case p != p.Masked():
-			return fmt.Sprintf("%s has bits behind its length: write %s", p, p.Masked())
+			return fmt.Sprintf("%s has bits set outside its mask: write %s", p, p.Masked())
 		case p.Bits() > most && p.Addr().Is4():
-			return fmt.Sprintf("%s is part of a zone: write that of the DNS servers, as %s or, by RFC 2317, "+
-				"{zone: 0/26.1.67.10.in-addr.arpa, for: %s}", p, netip.PrefixFrom(p.Addr(), most).Masked(), p)
+			return fmt.Sprintf("%s is only part of a zone: use the zone that the DNS servers have, such as %s or, "+
+				"with RFC 2317, {zone: 0/26.1.67.10.in-addr.arpa, for: %s}", p, netip.PrefixFrom(p.Addr(),
+				most).Masked(), p)
 		case p.Bits() < least || p.Bits() > most:
-			return fmt.Sprintf("%s: a prefix from /%d to /%d", p, least, most)
+			return fmt.Sprintf("%s: must be a prefix from /%d to /%d", p, least, most)
 		}
 		return ""
 	}
-	// A label of RFC 2317 has a slash, which no host has.
+	// An RFC 2317 label contains a slash, which is not allowed in host names.
 	if err := checkHostname(strings.ReplaceAll(s, "/", "-")); err != nil {
-		return fmt.Sprintf("%q is no zone: a domain as example.org, or a prefix as 10.67.0.0/16", s)
+		return fmt.Sprintf("%q is not a zone: use a domain such as example.org, or a prefix such as "+
+			"10.67.0.0/16", s)
 	}
 	return ""
 }
 
-// parseZoneServer reads ADDRESS, ADDRESS:PORT or [IPV6]:PORT, with NAME= before it or not.
+// parseZoneServer reads ADDRESS, ADDRESS:PORT or [IPV6]:PORT, optionally preceded by NAME=.
 func parseZoneServer(s string) (ZoneServer, error) {
 	name, at, named := strings.Cut(s, "=")
 	if !named {
@@ -315,8 +317,8 @@ func parseZoneServer(s string) (ZoneServer, error) {
 		a, err = netip.AddrPortFrom(alone, dnsPort), nil
 	}
 	if err != nil || named && name == "" {
-		return ZoneServer{}, fmt.Errorf("%q is no server: write its address as in 10.67.0.53, 10.67.0.53:5353, "+
-			"[2001:db8::53]:53 or ns1.example.org=10.67.0.53", s)
+		return ZoneServer{}, fmt.Errorf("%q is not a server: use an address such as 10.67.0.53, "+
+			"10.67.0.53:5353, [2001:db8::53]:53 or ns1.example.org=10.67.0.53", s)
 	}
 	return ZoneServer{Name: name, Addr: a}, nil
 }
@@ -332,7 +334,7 @@ func formatZoneServer(s ZoneServer) string {
 	return out
 }
 
-// String returns s as it stands in the file.
+// String formats s in the syntax of the file.
 func (s ZoneServer) String() string { return formatZoneServer(s) }
 
 var zoneTTLs = positive(spans).within("at most "+FormatSeconds(zoneTTLMax), "%s: %s",
@@ -340,45 +342,47 @@ var zoneTTLs = positive(spans).within("at most "+FormatSeconds(zoneTTLMax), "%s:
 
 var zoneKeys = []Entry[DNSZone]{
 	{
-		Key: Key{Name: "zone", Text: "The name of the zone, or a prefix whose addresses have their names in " +
-			"it. Required."},
+		Key: Key{Name: "zone", Text: "The name of the zone, or a prefix for a reverse zone: 10.67.0.0/16 means " +
+			"67.10.in-addr.arpa. A prefix that does not end on a label boundary means several zones. Required."},
 		field: plain(form[string]{
 			kind: "domain or prefix", parse: parseDNSZone, wrong: wrongZone,
 			format: func(s string) string { return s },
 		}, func(z *DNSZone) *string { return &z.Zone }), names: true,
 	},
 	{
-		Key: Key{Name: "for", Source: "RFC 2317 §4", Family: IPv4Only, Text: "The addresses whose names are in " +
-			"the zone, if its name does not say so."},
+		Key: Key{Name: "for", Source: "RFC 2317 §4", Family: IPv4Only, Text: "The addresses whose reverse " +
+			"names are in the zone, if the zone's name does not imply them."},
 		field: plain(prefixes, func(z *DNSZone) *netip.Prefix { return &z.For }),
 	},
 	{
-		Key: Key{Name: "servers", Source: "RFC 2136 §4", Text: "DNS servers that take updates of the zone: " +
-			"ADDRESS, ADDRESS:PORT or NAME=ADDRESS. The first one that answers gets them. Required."},
+		Key: Key{Name: "servers", Source: "RFC 2136 §4", Text: "DNS servers that accept updates for the zone: " +
+			"ADDRESS, ADDRESS:PORT or [IPv6]:PORT. For Active Directory add the server's name, as in " +
+			"`dc1.ad.example.org=10.67.0.10`. The first server that answers gets the updates. Required."},
 		field: list(form[ZoneServer]{
 			kind: "server", parse: parseZoneServer, format: formatZoneServer,
 		}, func(z *DNSZone) *[]ZoneServer { return &z.Servers }),
 	},
 	{
-		Key: Key{Name: "key", Source: "RFC 8945", Text: "The key that signs updates, by the name that it has in " +
-			"`dhcpctl zone key list`. Without one, they are not signed."},
+		Key: Key{Name: "key", Source: "RFC 8945", Text: "The name of the key that signs updates, as shown by " +
+			"`dhcpctl zone key list`. Add keys with `dhcpctl zone key add`. Without a key, updates are not signed."},
 		field: plain(idents, func(z *DNSZone) *string { return &z.Key }),
 	},
 	{
-		Key: Key{Name: "conflict", Default: string(ConflictNewest), Source: "RFC 4703 §5.3", Text: "Which names " +
-			"of others a client may get: `newest` those that a DHCP server has written, `first` only its own, " +
-			"`overwrite` all."},
+		Key: Key{Name: "conflict", Default: string(ConflictNewest), Source: "RFC 4703 §5.3",
+			Text: "Which existing names a client may take over. `newest`: names that any DHCP server has written. " +
+				"`first`: only its own names. `overwrite`: all names, including names that people have entered."},
 		field: plain(oneOf(ConflictNewest, ConflictFirst, ConflictOverwrite),
 			func(z *DNSZone) *Conflict { return &z.Conflict }),
 	},
 	{
-		Key: Key{Name: "dhcid", Default: "on", Source: "RFC 4701", Text: "Write a DHCID record beside each name. " +
-			"`off` is for DNS servers that do not know this type, as that of Samba."},
+		Key: Key{Name: "dhcid", Default: "on", Source: "RFC 4701", Text: "Write a DHCID record with each " +
+			"name, so that DHCP servers know which client owns the name. Turn it off for DNS servers that do not " +
+			"support this record type, such as Samba's."},
 		field: pointer(flags, func(z *DNSZone) **bool { return &z.DHCID }),
 	},
 	{
-		Key: Key{Name: "ttl", Source: "RFC 4702 §5", Text: "How long resolvers may keep a name. Without it, a " +
-			"third of the lease time, and at least 10m."},
+		Key: Key{Name: "ttl", Source: "RFC 4702 §5", Text: "How long resolvers may cache a name. Default: a " +
+			"third of the lease time, but at least 10m."},
 		field: pointer(zoneTTLs, func(z *DNSZone) **lease.Seconds { return &z.TTL }),
 	},
 }

@@ -59,7 +59,7 @@ func TestReverseZoneOf(t *testing.T) {
 	}
 }
 
-// A prefix that ends within a label is as many zones as it takes.
+// A prefix that does not end on a label boundary expands to several zones.
 func TestZones_OfAPrefix(t *testing.T) {
 	for prefix, want := range map[string]int{
 		"10.0.0.0/8": 1, "10.67.0.0/16": 1, "10.64.0.0/10": 64, "10.67.0.0/17": 128, "255.255.254.0/23": 2,

@@ -10,7 +10,7 @@ import (
 	"port67/storage/config"
 )
 
-// bootFiles reads names of boot files and where they are. Their order in the file means nothing.
+// bootFiles reads the names and paths of boot files. Their order in the file is irrelevant.
 func (d *decoder) bootFiles(path string, n ast.Node, s *config.Settings) {
 	b := &s.BOOTP
 	pairs, ok := d.pairs(path, n)

@@ -9,11 +9,11 @@ import (
 	"port67/storage/config"
 )
 
-// Check finds what is wrong with a Config beyond what Validate sees: what takes more than this package has.
+// Check is an additional validation of a Config, for rules that need code outside this package and Validate.
 type Check func(*config.Config) []config.Problem
 
-// insideOf returns where the text of a scalar begins, and false if it does not stand in the file as it is, on
-// one line: then no column within it means anything.
+// insideOf returns the position at which the text of a scalar begins. It returns false if the text does not
+// appear verbatim on one line of the file, because columns within it are then meaningless.
 func insideOf(n ast.Node, text string) (position, bool) {
 	if strings.Contains(text, "\n") {
 		return position{}, false

@@ -1,5 +1,5 @@
-// Package configfile reads and writes the configuration as people keep it: YAML. Every problem it finds has
-// its line and column, and all problems come at once.
+// Package configfile reads and writes the configuration as YAML. It reports all problems at once, each with
+// its line and column.
 //
 // This package is a codec.
 package configfile
@@ -21,13 +21,13 @@ import (
 	"port67/storage/option"
 )
 
-// Problem is one thing that is wrong with a file. Line and Column count from 1; 0 means the file as a whole.
+// Problem is one error in a file. Line and Column count from 1; 0 means the whole file.
 type Problem struct {
 	File   string
 	Line   int
 	Column int
-	Path   string // as in subnets[0].pools[1].range; empty where no key is concerned
-	Text   string // what was found, what is allowed
+	Path   string // such as subnets[0].pools[1].range; empty if no key is involved
+	Text   string // what is wrong and what is allowed
 }
 
 // String returns the problem as one line: dhcp.yaml:14:11: subnets[0].pools[1].range: 10.67.9.0-….
@@ -51,8 +51,8 @@ var reference string
 // Reference returns an example with every key, its default, unit and source.
 func Reference() string { return reference }
 
-// Decode reads a configuration. name is the file's name for the problems. It returns nil and what is wrong,
-// or a Config that neither Validate nor any of checks has anything to say about.
+// Decode reads a configuration. name is the file name to use in problems. It returns either nil and the
+// problems, or a Config that passes Validate and all checks.
 func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem) {
 	d := &decoder{
 		name: name, at: make(map[string]position), inside: make(map[string]position), config: new(config.Config),
@@ -85,19 +85,19 @@ type decoder struct {
 	config      *config.Config
 	definitions *option.Definitions
 	problems    []Problem
-	at          map[string]position // where every path stands in the file
+	at          map[string]position // the position of every path in the file
 	inside      map[string]position // where the text of an expression begins
-	ours        bool                // the file has a key that a configuration of ours has
+	ours        bool                // the file has at least one Port67 key
 }
 
 type position struct{ line, column int }
 
-// parse returns the one mapping that the file is, nil if the file is empty. A panic of the YAML library is a
-// problem of the file, because nothing in a file may end a node.
+// parse returns the root mapping of the file, or nil if the file is empty. A panic in the YAML library is
+// reported as a problem of the file, because no file may crash a node.
 func (d *decoder) parse(src string) (root ast.Node, ok bool) {
 	defer func() {
 		if r := recover(); r != nil {
-			d.report(position{}, "", "no YAML: %v", r)
+			d.report(position{}, "", "not valid YAML: %v", r)
 			root, ok = nil, false
 		}
 	}()
@@ -114,7 +114,7 @@ func (d *decoder) parse(src string) (root ast.Node, ok bool) {
 		if errors.As(err, &positioned) {
 			at, text = positionOf(positioned.GetToken()), positioned.GetMessage()
 		}
-		d.report(at, "", "no YAML: %s: look at the indentation, colons and quotes here", text)
+		d.report(at, "", "not valid YAML: %s: check the indentation, colons and quotes here", text)
 		return nil, false
 	}
 	var bodies []ast.Node
@@ -129,11 +129,12 @@ func (d *decoder) parse(src string) (root ast.Node, ok bool) {
 	case 1:
 		return bodies[0], true
 	}
-	d.report(positionOf(bodies[1].GetToken()), "", "a second document: a configuration is one")
+	d.report(positionOf(bodies[1].GetToken()), "", "a second YAML document begins here: a configuration must "+
+		"be a single document")
 	return nil, false
 }
 
-// emptyDocument says whether nothing but comments and directives, as %YAML 1.2, is in a document.
+// emptyDocument reports whether a document contains only comments and directives such as %YAML 1.2.
 func emptyDocument(d *ast.DocumentNode) bool {
 	return d.Body == nil || d.Body.Type() == ast.CommentType || d.Body.Type() == ast.DirectiveType
 }
@@ -151,8 +152,8 @@ func (d *decoder) report(at position, path, format string, args ...any) {
 	})
 }
 
-// validate adds what Validate and the checks find, with its place in the file. What follows from a problem
-// that is known already is left out: a range that cannot be read is not missing, too.
+// validate adds the problems that Validate and the checks find, with their positions in the file.
+// Consequences of known problems are omitted: an unreadable range is not also reported as missing.
 func (d *decoder) validate(checks []Check) {
 	found := d.config.Validate()
 	for _, check := range checks {
@@ -161,7 +162,7 @@ func (d *decoder) validate(checks []Check) {
 	if len(found) == 0 {
 		return
 	}
-	read, around := make(map[string]bool), make(map[string]bool) // paths with a problem, and what holds those
+	read, around := make(map[string]bool), make(map[string]bool) // paths with a problem, and their ancestors
 	for _, p := range d.problems {
 		read[p.Path] = true
 		for path := p.Path; path != "" && !around[path]; path = outer(path) {
@@ -183,10 +184,10 @@ func (d *decoder) validate(checks []Check) {
 	}
 }
 
-// outer returns the path of what holds path: subnets[0] for subnets[0].pools, subnets for that.
+// outer returns the parent of path: subnets[0] for subnets[0].pools, and subnets for subnets[0].
 func outer(path string) string { return path[:max(strings.LastIndexAny(path, ".["), 0)] }
 
-// positionAt returns where path stands in the file, or the innermost part of it that does.
+// positionAt returns the position of path in the file, or of its nearest ancestor that is in the file.
 func (d *decoder) positionAt(path string) position {
 	for path != "" {
 		if at, ok := d.at[path]; ok {

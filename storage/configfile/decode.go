@@ -20,6 +20,5 @@ func (d *decoder) root(n ast.Node) {
 	d.config.FitLeaseTimes()
 }
 
-// ParseHardware reads a hardware address as config.ParseHardware does, with any blanks around it that come
-// with what is pasted.
+// ParseHardware is like config.ParseHardware, but first trims the white space that pasted text often has.
 func ParseHardware(s string) ([]byte, error) { return config.ParseHardware(text.Trim(s)) }

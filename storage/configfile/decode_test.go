@@ -34,7 +34,7 @@ func TestDecode_Empty(t *testing.T) {
 	}
 }
 
-// A problem names the place where the reader must look: line and column count from 1.
+// Each problem has the line and column of its cause, counted from 1.
 func TestDecode_Problems(t *testing.T) {
 	files, err := filepath.Glob("testdata/problems/*.yaml")
 	if err != nil || len(files) == 0 {
@@ -107,7 +107,7 @@ subnets:
 	}
 }
 
-// Octets are the same however their digits are grouped. Who leaves out zeros, as dhcpd does, means octets, too.
+// The grouping of hex digits does not change the octets. Leading zeros may be omitted, as in dhcpd.
 func TestParseOctets(t *testing.T) {
 	for _, tt := range []struct {
 		parse   func(string) ([]byte, error)

@@ -8,32 +8,32 @@ import (
 	"port67/storage/config"
 )
 
-// Edit is a change of one reservation in a text that people have written.
+// Edit is a change to one reservation in a hand-written configuration text.
 type Edit struct {
-	Subnet int // which subnet's reservation, counted from 0; Global for one in no subnet
-	Index  int // which of that list
+	Subnet int // the index of the subnet, from 0; Global for a global reservation
+	Index  int // the index in the list of reservations
 	Kind   EditKind
 }
 
-// Global is Edit.Subnet of reservations in no subnet.
+// Global is the Edit.Subnet of global reservations.
 const Global = -1
 
-// EditKind says what becomes of a reservation.
+// EditKind is the operation of an Edit.
 type EditKind uint8
 
 // The kinds of edits.
 const (
-	Add    EditKind = iota // it is new, and the last of its list
-	Change                 // it is another one from now on
-	Delete                 // it is no more
+	Add    EditKind = iota // append a new reservation to its list
+	Change                 // modify the reservation
+	Delete                 // remove the reservation
 )
 
-// Rewrite returns text, which means old, changed so that it means updated, which is old after this edit.
-// Everything else in the text stays as it is: comments, order, quotes and indentation. A comment directly
-// above a reservation goes with it.
+// Rewrite changes text, which decodes to old, so that it decodes to updated, the result of this edit. The
+// rest of the text is preserved, including comments, order, quotes and indentation. A comment directly above
+// a reservation is removed with the reservation.
 //
-// Whatever is returned means updated. Where the reservation alone cannot be changed, it is written anew, else
-// the list that it is in, and only for want of anything better the whole text.
+// The result always decodes to updated. If the reservation cannot be changed in place, Rewrite rewrites the
+// reservation, then its list, and as a last resort the whole text.
 func (e Edit) Rewrite(text string, old, updated *config.Config) (string, error) {
 	want, err := updated.Marshal()
 	if err != nil {
@@ -62,7 +62,7 @@ func (e Edit) Rewrite(text string, old, updated *config.Config) (string, error) 
 		if tried == "" {
 			before, err := old.Marshal()
 			if err != nil || !means(text, before) {
-				break // The text in force meant something else before, and no edit can mend that.
+				break // The text did not match the old configuration, and no edit can repair that.
 			}
 		}
 		tried = ed.text
@@ -78,7 +78,7 @@ type editor struct {
 	old, updated *config.Config
 	root         piece
 
-	// item finds the mapping in the text whose keys are changed one by one, order has all keys that it can have.
+	// item finds the mapping whose keys are being changed. order lists all keys that the mapping can have.
 	item  func() (piece, bool)
 	order []string
 }
@@ -91,13 +91,13 @@ func (e *editor) reservationsOf(c *config.Config) []config.Reservation {
 	return c.Subnets[e.Subnet].Reservations
 }
 
-// put replaces what stands between from and to.
+// put replaces the text between from and to.
 func (e *editor) put(from, to int, with string) {
 	e.text = e.text[:from] + with + e.text[to:]
 }
 
-// find reads the text and returns the mapping in which the list of reservations stands, or has its place, and
-// the list itself; list.from is -1 if there is none.
+// find parses the text and returns the list of reservations, and the mapping that contains or would contain
+// the list. list.from is -1 if there is no list.
 func (e *editor) find() (owner piece, list part, ok bool) {
 	if e.root, ok = outline(e.text); !ok {
 		return owner, list, false
@@ -117,7 +117,7 @@ func (e *editor) find() (owner piece, list part, ok bool) {
 	return owner, list, owner.kind == aMapping || owner.kind == aNothing && e.Subnet == Global
 }
 
-// inPlace makes the least change.
+// inPlace makes the smallest possible change.
 func (e *editor) inPlace() bool {
 	owner, list, ok := e.find()
 	items := list.value.parts
@@ -149,7 +149,7 @@ func (e *editor) inPlace() bool {
 	return true
 }
 
-// newList writes a list of one reservation behind all else that its owner has.
+// newList appends a list with one reservation to owner.
 func (e *editor) newList(owner *piece, r *config.Reservation) {
 	key, at := 0, len(e.text)
 	if len(owner.parts) > 0 {
@@ -159,7 +159,7 @@ func (e *editor) newList(owner *piece, r *config.Reservation) {
 	e.insertLines(at, strings.Repeat(" ", key)+"reservations:\n"+e.itemLike(r, false, false, key+e.step()))
 }
 
-// step is how far the text indents lists below their key.
+// step returns the indentation that the text uses for lists below their key.
 func (e *editor) step() int {
 	for _, p := range e.root.parts {
 		if p.value.kind == aList && !p.value.flow && len(p.value.parts) > 0 {
@@ -169,7 +169,7 @@ func (e *editor) step() int {
 	return 2
 }
 
-// wholeItem writes the reservation anew.
+// wholeItem rewrites the whole reservation.
 func (e *editor) wholeItem() bool {
 	_, list, ok := e.find()
 	if !ok || e.Kind != Change || e.Index >= len(list.value.parts) {
@@ -187,7 +187,7 @@ func (e *editor) wholeItem() bool {
 	return true
 }
 
-// wholeList writes all reservations of the list anew.
+// wholeList rewrites all reservations of the list.
 func (e *editor) wholeList() bool {
 	_, list, ok := e.find()
 	if !ok || list.from < 0 {
@@ -209,7 +209,7 @@ func (e *editor) wholeList() bool {
 	return true
 }
 
-// newline is how the lines of the text end.
+// newline returns the line ending that the text uses.
 func (e *editor) newline() string {
 	if end := strings.IndexByte(e.text, '\n'); end > 0 && e.text[end-1] == '\r' {
 		return "\r\n"
@@ -217,7 +217,7 @@ func (e *editor) newline() string {
 	return "\n"
 }
 
-// insertLines puts lines where one begins, or behind the last one, which may lack its end.
+// insertLines inserts lines at the start of a line, or after the last line, which may lack a line ending.
 func (e *editor) insertLines(at int, lines string) {
 	if at == len(e.text) && at > 0 && e.text[at-1] != '\n' {
 		lines = "\n" + strings.TrimSuffix(lines, "\n")
@@ -225,8 +225,8 @@ func (e *editor) insertLines(at int, lines string) {
 	e.put(at, at, strings.ReplaceAll(lines, "\n", e.newline()))
 }
 
-// behind returns where the lines end that belong to a value which ends at to: comments that are indented more
-// than the column are part of it.
+// behind returns the end of the lines that belong to a value ending at to. Following comments belong to the
+// value if they are indented beyond column.
 func (e *editor) behind(to, column int) int {
 	end := lineEnd(e.text, to)
 	for end < len(e.text) {
@@ -240,8 +240,8 @@ func (e *editor) behind(to, column int) int {
 	return end
 }
 
-// comment returns where the comment begins that stands directly above the line which begins at line. It does
-// not reach above floor; lines of it that are indented more than deepest belong to what is above.
+// comment returns the start of the comment directly above the line that begins at line. It does not search
+// above floor. Comment lines that are indented beyond deepest belong to the preceding element.
 func (e *editor) comment(line, floor, deepest int) int {
 	for line > floor {
 		above := lineBegin(e.text, line-1)
@@ -254,15 +254,15 @@ func (e *editor) comment(line, floor, deepest int) int {
 	return line
 }
 
-// lines returns a reservation as it is written, a key in each line.
+// lines formats a reservation with one key per line.
 func (e *editor) lines(r *config.Reservation) []string {
 	w := &writer{definitions: e.updated.Definitions()}
 	write(w, r, reservationForm)
 	return strings.Split(strings.TrimSuffix(w.b.String(), "\n"), "\n")
 }
 
-// itemLike returns a reservation as an element of a list: in a list in brackets, or, with its dash in a
-// column, of one in lines; then brief has it in brackets, too.
+// itemLike formats a reservation as a list element. If inList is true, the list is in flow style. Otherwise
+// the element gets a dash at column, and brief selects flow style for the element itself.
 func (e *editor) itemLike(r *config.Reservation, inList, brief bool, column int) string {
 	lines := e.lines(r)
 	indent := strings.Repeat(" ", column)
@@ -275,7 +275,7 @@ func (e *editor) itemLike(r *config.Reservation, inList, brief bool, column int)
 	return indent + "- " + strings.Join(lines, "\n"+indent+"  ") + "\n"
 }
 
-// inBrackets returns the lines of a mapping as one in brackets.
+// inBrackets converts the lines of a block mapping to flow style.
 func inBrackets(lines []string) string {
 	var pairs []string
 	for i := 0; i < len(lines); i++ {
@@ -293,11 +293,11 @@ func inBrackets(lines []string) string {
 	return "{" + strings.Join(pairs, ", ") + "}"
 }
 
-// column returns how far the octet i is from the beginning of its line.
+// column returns the distance of byte i from the start of its line.
 func column(text string, i int) int { return i - lineBegin(text, i) }
 
-// changed returns the keys of a reservation whose values change, with the old and the new one. Its settings
-// are not among them.
+// changed returns the keys of a reservation whose values change, with the old and new values. Inherited
+// settings are not included.
 func (e *editor) changed() []field {
 	pairs := func(c *config.Config) map[string]string {
 		r := e.reservationsOf(c)[e.Index]
@@ -320,10 +320,10 @@ func (e *editor) changed() []field {
 	return out
 }
 
-// field is what becomes of one key.
+// field is the change to one key.
 type field struct{ key, was, is string }
 
-// order has what is new come first: a reservation is never without any key.
+// order sorts added keys first, so that a reservation is never left without a key.
 func (f field) order() int {
 	if f.was == "" {
 		return 0

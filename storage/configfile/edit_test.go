@@ -27,7 +27,7 @@ func clone(t testing.TB, c *config.Config) *config.Config {
 	return out
 }
 
-// edited is text with reservation i of subnet 0 added, changed by f, or deleted if f is nil.
+// edited returns text with reservation i of subnet 0 added, changed by f, or deleted if f is nil.
 func edited(t testing.TB, text string, kind EditKind, i int, f func(*config.Reservation)) string {
 	t.Helper()
 	old := decode(t, text)
@@ -56,7 +56,7 @@ func addPrinter(r *config.Reservation) {
 
 const printer = `hardware: "02:67:00:00:00:09"`
 
-// Whatever style a list is in, one more is written like the others, and nothing else changes.
+// A new element is written in the style of its list, and nothing else changes.
 func TestEdit_Add(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"in lines": {
@@ -107,7 +107,7 @@ func TestEdit_Add(t *testing.T) {
 	}
 }
 
-// Blanks from a web page are no reason to write the text anew.
+// No-break spaces from a web page do not cause the whole text to be rewritten.
 func TestEdit_PastedBlanks(t *testing.T) {
 	text := "subnets:\n\u00a0\u00a0- prefix: 10.67.0.0/16 # a\n    reservations: []\n"
 	if got := edited(t, text, Add, 0, addPrinter); !strings.Contains(got, "# a\n    reservations:\n      - "+printer) {
@@ -132,7 +132,7 @@ const twoHosts = `subnets:
         # its end
 # the last line`
 
-// What changes is one value in its line; comments, quotes and the other lines stay.
+// Only the one value changes; comments, quotes and the other lines are preserved.
 func TestEdit_Change(t *testing.T) {
 	for name, c := range map[string]struct {
 		i        int
@@ -163,7 +163,7 @@ func TestEdit_Change(t *testing.T) {
 	}
 }
 
-// A comment directly above a reservation goes with it, and one within it; no other does.
+// Comments directly above or inside a reservation are removed with it. All other comments are preserved.
 func TestEdit_Delete(t *testing.T) {
 	for i, cut := range [][2]string{{"      # the printer\n", "\n      # the scanner"}, {"      # the scanner", "# the last"}} {
 		from, to := strings.Index(twoHosts, cut[0]), strings.Index(twoHosts, cut[1])
@@ -183,7 +183,7 @@ func TestEdit_Delete(t *testing.T) {
 	}
 }
 
-// A text that means something else than what is in force, for it was read by other rules, is written anew.
+// A text that does not match the configuration in force, because it was read by other rules, is rewritten.
 func TestEdit_NeverMeansSomethingElse(t *testing.T) {
 	old := decode(t, "t1: 40%\nsubnets: [{prefix: 10.67.0.0/16}]\n")
 	updated := clone(t, old)
@@ -195,7 +195,7 @@ func TestEdit_NeverMeansSomethingElse(t *testing.T) {
 	}
 }
 
-// restyle writes a text as somebody else would: lists indented otherwise, brackets, comments, blank lines.
+// restyle rewrites a text in another style: different list indentation, brackets, comments and blank lines.
 func restyle(t *rapid.T, text string) string {
 	root, ok := outline(text)
 	if !ok {
@@ -224,7 +224,7 @@ func (s *styler) chance(p float64) bool { return rapid.Float64Range(0, 1).Draw(s
 
 func (s *styler) raw(p *piece) string { return s.text[p.from:p.to] }
 
-// note writes a comment, perhaps.
+// note randomly writes a comment or nothing.
 func (s *styler) note(indent int) {
 	if s.chance(0.1) {
 		s.notes++
@@ -235,7 +235,7 @@ func (s *styler) note(indent int) {
 	}
 }
 
-// block writes a list or a mapping in lines; here says that its first line has begun.
+// block writes a list or a mapping in block style. here is true if its first line has already begun.
 func (s *styler) block(p *piece, indent int, here bool) {
 	for i := range p.parts {
 		e := &p.parts[i]
@@ -291,7 +291,8 @@ func (s *styler) brackets(p *piece) string {
 	return "[" + strings.Join(parts, ", ") + "]"
 }
 
-// After any edit of any text it means what it should, and only lines of the reservation have changed.
+// After any edit of any text, the text decodes to the updated configuration, and only lines of the
+// reservation have changed.
 func TestEdit_AnyTextAnyEdit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		old := anyConfig(t)
@@ -325,7 +326,7 @@ func TestEdit_AnyTextAnyEdit(t *testing.T) {
 	})
 }
 
-// anyEdit returns c with one reservation more, changed or less.
+// anyEdit returns c with one reservation added, changed or deleted.
 func anyEdit(t *rapid.T, c *config.Config) (*config.Config, Edit) {
 	octets, _ := c.Marshal()
 	updated, err := config.Unmarshal(octets)
@@ -368,8 +369,8 @@ func anyEdit(t *rapid.T, c *config.Config) (*config.Config, Edit) {
 	return updated, e
 }
 
-// wantOthersUnchanged fails if a line has changed that is not of the reservation that was edited, or if a comment
-// is gone that does not go with it.
+// wantOthersUnchanged fails if a line outside the edited reservation has changed, or if an unrelated comment
+// is gone.
 func wantOthersUnchanged(t *rapid.T, e Edit, before, after string, updated *config.Config) {
 	ed := &editor{Edit: e, text: before, old: updated}
 	_, list, ok := ed.find()

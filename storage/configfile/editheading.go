@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// Origin is the revision that a text says it was made from.
+// Origin is the revision that a text's heading names as its base.
 type Origin struct {
 	Revision uint64
-	Wall     int64 // when that was written, in seconds since 1970; 0 if the text does not say
+	Wall     int64 // the time of that revision, in seconds since 1970; 0 if the heading has none
 }
 
 const (
@@ -20,8 +20,8 @@ const (
 	headingTime   = ", written "
 )
 
-// WithHeading returns the text of a revision as people get it: behind one line that says which one it is. The
-// time tells it from the revision of the same number that another cluster has.
+// WithHeading returns the text of a revision with a first line that identifies the revision. The time
+// distinguishes it from the revision with the same number in another cluster.
 func WithHeading(text string, of Origin, author string) string {
 	text, _, _ = CutHeading(text)
 	line := headingBegins + strconv.FormatUint(of.Revision, 10) + headingGoesOn + headingTime +
@@ -37,8 +37,8 @@ func WithHeading(text string, of Origin, author string) string {
 	return line + "\n" + text
 }
 
-// CutHeading takes the line that WithHeading has written off a text, wherever it stands: people write above
-// it, and put one text behind another. The first one counts.
+// CutHeading removes the lines written by WithHeading from anywhere in a text, because people write above the
+// heading and concatenate texts. It returns the Origin of the first heading.
 func CutHeading(text string) (rest string, of Origin, found bool) {
 	for at := 0; at < len(text); {
 		i := strings.Index(text[at:], headingBegins)
@@ -77,8 +77,8 @@ func parseHeading(line string) (Origin, bool) {
 	return of, true
 }
 
-// Legible returns a text that a state holds as UTF-8. Earlier releases took comments in other character sets;
-// their octets are read as Latin-1.
+// Legible converts a stored text to UTF-8. Earlier releases accepted comments in other character sets; their
+// bytes are read as Latin-1.
 func Legible(text string) string {
 	text = strings.TrimPrefix(text, "\ufeff")
 	if utf8.ValidString(text) {
@@ -96,12 +96,12 @@ func Legible(text string) string {
 	return b.String()
 }
 
-// ImportedBegins is how texts begin that were made of another server's configuration: they are made from no
-// revision but one of the same import.
+// ImportedBegins is the start of texts that were converted from another server's configuration. Such a text
+// can only be based on a revision from the same import.
 const ImportedBegins = "# Made by dhcpctl import "
 
-// Nearest returns which of the earlier texts a text was most probably made from: the one that differs in the
-// fewest lines, the last of several. It is -1 if the text has nothing in common with any of them.
+// Nearest returns the index of the earlier text on which text is most likely based: the one that differs in
+// the fewest lines, and the last one in a tie. It returns -1 if text has nothing in common with any of them.
 func Nearest(text string, earlier []string) int {
 	nearest, least := -1, 0
 	for i, e := range earlier {
@@ -115,8 +115,8 @@ func Nearest(text string, earlier []string) int {
 	return nearest
 }
 
-// difference counts the lines that only one of two texts has. They are related if they share one that says
-// something.
+// difference counts the lines that are in only one of two texts. The texts are related if they share a line
+// with a value.
 func difference(a, b string) (lines int, related bool) {
 	for a != "" && b != "" { // Most revisions differ in a few lines in the middle.
 		i, j := lineEnd(a, 0), lineEnd(b, 0)
@@ -144,7 +144,7 @@ func difference(a, b string) (lines int, related bool) {
 	return lines, related
 }
 
-// says says whether a line has a value: comments have none, nor keys of lists.
+// says reports whether a line has a value. Comments and keys that only open a block have none.
 func says(line string) bool {
 	line = strings.TrimSpace(line)
 	return line != "" && line[0] != '#' && !strings.HasSuffix(line, ":")

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The first line says which revision a text is, always once, and is no part of it.
+// The heading names the revision of a text. It occurs exactly once, and is not part of the text.
 func TestHeading(t *testing.T) {
 	of := Origin{Revision: 12, Wall: 1_800_000_000}
 	const line = "# Revision 12 of the configuration, written 2027-01-15T08:00:00Z by ada?\n"
@@ -34,7 +34,7 @@ func TestHeading(t *testing.T) {
 	}
 }
 
-// What earlier releases took in other character sets is read as Latin-1, octet by octet.
+// Texts that earlier releases accepted in other character sets are read as Latin-1, byte by byte.
 func TestLegible(t *testing.T) {
 	for text, want := range map[string]string{
 		"# B\xfcro, B\u00fcro, \ufffd": "# Büro, Büro, \ufffd", "\ufeff# a": "# a", "plain": "plain",

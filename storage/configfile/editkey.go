@@ -14,10 +14,9 @@ type Part struct {
 // Whole is Part.Pool of a subnet itself.
 const Whole = -1
 
-// Set returns text with another value of one key of the part: name, or lease.default of the mapping lease.
-// The value is as Quoted or List return it; the key is taken out if it is empty. All else in the text stays
-// as it is, and what the new text means is for the caller to find out. It is false where only people can
-// change the text.
+// Set returns text with a new value for one key of the part, such as name or lease.default. value must come
+// from Quoted or List; an empty value removes the key. The rest of the text is preserved, and the caller must
+// validate the result. Set returns false if the text can only be changed by hand.
 func (p Part) Set(text, key, value string) (string, bool) {
 	if _, ok := outline(text); !ok {
 		text = PastedBlanks(text)
@@ -67,7 +66,7 @@ func (p Part) Set(text, key, value string) (string, bool) {
 	return e.text, e.changeField(field{key, item.written(e.text, key), value})
 }
 
-// find returns where the part stands in a text.
+// find locates the part in a text.
 func (p Part) find(text string) (item piece, ok bool) {
 	item, ok = outline(text)
 	for _, step := range []struct {
@@ -86,7 +85,7 @@ func (p Part) find(text string) (item piece, ok bool) {
 	return item, ok
 }
 
-// within goes on in a mapping that the item has, in which a new key stands last.
+// within descends into the nested mapping group of the item. A new key is added at the end of that mapping.
 func (e *editor) within(group, key string) {
 	outer := e.item
 	find := func() (piece, bool) {
@@ -108,7 +107,7 @@ func (e *editor) within(group, key string) {
 	}
 }
 
-// written returns the value of a key as changeField compares it with a new one; empty if there is none.
+// written returns the value of a key in the form that changeField compares, or "" if the key is absent.
 func (p *piece) written(text, key string) string {
 	i := p.get(key)
 	if i < 0 {
@@ -125,7 +124,7 @@ func (p *piece) written(text, key string) string {
 	return List(elements)
 }
 
-// Quoted returns a text as a value of YAML.
+// Quoted formats a text as a YAML value.
 func Quoted(text string) string {
 	if text == "" {
 		return ""
@@ -133,7 +132,7 @@ func Quoted(text string) string {
 	return quote(text)
 }
 
-// List returns texts as a list in YAML; empty if there are none.
+// List formats texts as a YAML list, or returns "" if there are none.
 func List(texts []string) string {
 	if len(texts) == 0 {
 		return ""

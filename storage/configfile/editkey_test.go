@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A key of a subnet or a pool is changed where it stands, however it is written, and all else stays.
+// A key of a subnet or pool is changed in place, in any style, and the rest of the text is preserved.
 func TestPart_Set(t *testing.T) {
 	const head = "# ours\nsubnets:\n  - prefix: 10.68.0.0/24\n  - prefix: 10.67.0.0/24 # hall\n"
 	const pool = Whole + 1

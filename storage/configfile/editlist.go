@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// changeFields changes the keys of a reservation whose values change, one after the other.
+// changeFields updates the changed keys of a reservation one by one.
 func (e *editor) changeFields() bool {
 	e.order = reservationForm.order()
 	e.item = func() (item piece, ok bool) {
@@ -40,7 +40,7 @@ func (e *editor) changeField(f field) bool {
 	return true
 }
 
-// addField writes a key behind the one that it follows in the order in which keys are written.
+// addField inserts a key after its predecessor in the canonical order of keys.
 func (e *editor) addField(item *piece, f field) {
 	pair, before := f.key+": "+f.is, -1
 	for _, name := range e.order[:slices.Index(e.order, f.key)] {
@@ -63,7 +63,7 @@ func (e *editor) addField(item *piece, f field) {
 	}
 }
 
-// dropPair takes a key out of a mapping.
+// dropPair removes a key from a mapping.
 func (e *editor) dropPair(m *piece, i int) {
 	p := m.parts[i]
 	switch end := lineEnd(e.text, p.value.to); {
@@ -72,14 +72,14 @@ func (e *editor) dropPair(m *piece, i int) {
 	case i > 0:
 		e.put(lineBegin(e.text, p.from), end, "")
 	case len(m.parts) > 1 && lineBegin(e.text, m.parts[1].from) == end:
-		e.put(p.from, m.parts[1].from, "") // The next one stands behind the dash from now on.
-	default: // Comments stand between the two.
+		e.put(p.from, m.parts[1].from, "") // The next key moves up to the dash.
+	default: // There are comments between the two keys.
 		dash := strings.TrimRight(e.text[:p.from], " ")
 		e.put(len(dash), len(strings.TrimRight(e.text[:end], "\r\n")), "")
 	}
 }
 
-// changeValues changes a value. Of a list those elements stay as they are written that stay at all.
+// changeValues changes a value. List elements that remain keep their formatting.
 func (e *editor) changeValues(v *piece, f field) bool {
 	was, is := elements(f.was), elements(f.is)
 	if v.kind != aList || len(v.parts) != len(was) {
@@ -105,7 +105,7 @@ func (e *editor) changeValues(v *piece, f field) bool {
 	return true
 }
 
-// again reads the text anew and returns the value of a key of the item, nil if it is gone.
+// again parses the text again and returns the value of a key of the item, or nil if the key is gone.
 func (e *editor) again(key string) *piece {
 	if item, ok := e.item(); ok {
 		if i := item.get(key); i >= 0 {
@@ -115,7 +115,7 @@ func (e *editor) again(key string) *piece {
 	return nil
 }
 
-// elementLike returns a value as an element of a list of values.
+// elementLike formats a value as an element of the list v.
 func (e *editor) elementLike(v *piece, text string) string {
 	if v.flow {
 		return text
@@ -123,7 +123,7 @@ func (e *editor) elementLike(v *piece, text string) string {
 	return strings.Repeat(" ", column(e.text, v.from)) + "- " + text + "\n"
 }
 
-// elements returns the elements of a value as it is written: one, or a list in brackets.
+// elements splits a formatted value, which is a scalar or a flow list, into its elements.
 func elements(text string) []string {
 	o := &outliner{s: text}
 	p, ok := o.leaf(0)
@@ -137,7 +137,7 @@ func elements(text string) []string {
 	return out
 }
 
-// sameQuotes puts a new value into the quotes of the old one, if it needs none of its own.
+// sameQuotes gives a new value the quotes of the old value, unless the new value needs its own.
 func sameQuotes(old, updated string) string {
 	if old == "" || old[0] != '"' && old[0] != '\'' || strings.ContainsAny(updated, "\"'[\\") {
 		return updated
@@ -145,7 +145,7 @@ func sameQuotes(old, updated string) string {
 	return old[:1] + updated + old[:1]
 }
 
-// append writes an element behind all others of a list that has some. In lines it comes with its dash.
+// append adds an element to the end of a non-empty list. For a block list, element includes its dash.
 func (e *editor) append(l *piece, element string) {
 	last := l.parts[len(l.parts)-1]
 	if !l.flow {
@@ -155,7 +155,7 @@ func (e *editor) append(l *piece, element string) {
 	e.appendPair(l, element)
 }
 
-// appendPair writes an element or a pair behind all others in brackets: in a line of its own if they are.
+// appendPair adds an element or pair to the end of a flow collection, on its own line if the others are.
 func (e *editor) appendPair(l *piece, element string) {
 	if len(l.parts) == 0 {
 		e.put(l.from+1, l.from+1, element)
@@ -178,8 +178,9 @@ func (e *editor) appendPair(l *piece, element string) {
 	}
 }
 
-// separator looks behind an element in brackets, which ends at to: is there a comma, and where does what
-// belongs to the element end? That is behind its line, comment and all, if nothing else is in it.
+// separator reports whether a comma follows the flow element that ends at to, and returns the end of the text
+// that belongs to the element. If nothing else is on the line, that text includes the comment and line
+// ending.
 func (e *editor) separator(to int) (comma bool, end int) {
 	end = to + len(e.text[to:]) - len(strings.TrimLeft(e.text[to:], " \t"))
 	if end < len(e.text) && e.text[end] == ',' {
@@ -195,12 +196,12 @@ func (e *editor) separator(to int) (comma bool, end int) {
 	return comma, end
 }
 
-// alone says whether nothing stands before the octet i in its line.
+// alone reports whether only spaces precede byte i on its line.
 func (e *editor) alone(i int) bool {
 	return strings.TrimLeft(e.text[lineBegin(e.text, i):i], " ") == ""
 }
 
-// drop takes element i out of a list, with the comment above it. The list stays when it has none left.
+// drop removes element i and the comment above it from a list. A list that becomes empty is kept.
 func (e *editor) drop(list *part, i int) {
 	l := &list.value
 	if l.flow {
@@ -220,7 +221,7 @@ func (e *editor) drop(list *part, i int) {
 	}
 }
 
-// dropFlow takes an element or a pair out of brackets.
+// dropFlow removes an element or pair from a flow collection.
 func (e *editor) dropFlow(l *piece, i int) {
 	item, last := l.parts[i], i == len(l.parts)-1
 	_, end := e.separator(item.value.to)

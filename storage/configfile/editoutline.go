@@ -2,8 +2,8 @@ package configfile
 
 import "strings"
 
-// piece is a value in a text, and where it stands: from its first octet to behind its last one, without the
-// comment and the line end behind it.
+// piece is a YAML value and its extent in the text: from its first byte to just after its last byte, without
+// a trailing comment or line ending.
 type piece struct {
 	kind     pieceKind
 	flow     bool // in brackets
@@ -22,13 +22,13 @@ const (
 
 // part is an element of a list or a pair of a mapping.
 type part struct {
-	from  int    // where its dash or its key begins; in brackets without a key, its value
+	from  int    // the start of its dash or key; in a flow list, of its value
 	key   string // without quotes
-	after int    // behind the dash or the colon
+	after int    // just after the dash or colon
 	value piece
 }
 
-// get returns which part of p has the key, -1 if none has.
+// get returns the index of the part of p with that key, or -1.
 func (p *piece) get(key string) int {
 	for i := range p.parts {
 		if p.parts[i].key == key {
@@ -38,9 +38,9 @@ func (p *piece) get(key string) int {
 	return -1
 }
 
-// outline finds out where everything in a text stands. The YAML library reads what a text means; which octets
-// belong to what it does not say. It is false for texts with what a configuration cannot have (anchors, tags)
-// or hardly has (keys behind a question mark): nothing is guessed of them.
+// outline returns the extent of every value in a text. The YAML library decodes a text, but does not report
+// which bytes belong to which value. outline does not guess: it returns false for syntax that a configuration
+// cannot have (anchors, tags) or rarely has (explicit keys with a question mark).
 func outline(text string) (piece, bool) {
 	o := &outliner{s: text}
 	o.skip()
@@ -56,22 +56,22 @@ func outline(text string) (piece, bool) {
 	return p, ok && o.at == len(o.s)
 }
 
-// outliner goes through a text once.
+// outliner scans a text in one pass.
 type outliner struct {
 	s     string
 	at    int
-	begin int // of the line that at is in
+	begin int // of the current line
 	depth int
 }
 
 func (o *outliner) column() int { return o.at - o.begin }
 
-// blankAt says whether a word ends before the octet i.
+// blankAt reports whether byte i is white space or beyond the end of the text.
 func (o *outliner) blankAt(i int) bool {
 	return i >= len(o.s) || strings.IndexByte(" \t\r\n", o.s[i]) >= 0
 }
 
-// skip goes to the next octet that is neither blank nor in a comment.
+// skip advances to the next byte that is neither white space nor part of a comment.
 func (o *outliner) skip() {
 	for o.at < len(o.s) {
 		switch c := o.s[o.at]; {
@@ -91,17 +91,17 @@ func (o *outliner) skip() {
 	}
 }
 
-// deeper counts how deep the text is nested until the function that it returns is called; it is false for
-// what Decode does not read either.
+// deeper increases the nesting depth until the returned function is called. It returns false at a depth that
+// Decode refuses, too.
 func (o *outliner) deeper() (func(), bool) {
 	o.depth++
 	return func() { o.depth-- }, o.depth <= 2*DepthMax
 }
 
-// dash says whether an element of a list begins here.
+// dash reports whether an element of a list begins here.
 func (o *outliner) dash() bool { return o.at < len(o.s) && o.s[o.at] == '-' && o.blankAt(o.at+1) }
 
-// block reads the value that begins here. parent is the column of what it belongs to.
+// block reads the value that begins here. parent is the column of the enclosing key or dash.
 func (o *outliner) block(parent int) (piece, bool) {
 	up, ok := o.deeper()
 	defer up()
@@ -119,7 +119,7 @@ func (o *outliner) block(parent int) (piece, bool) {
 	return o.leaf(parent)
 }
 
-// list reads a list whose dashes are in a column.
+// list reads a block list whose dashes are at column.
 func (o *outliner) list(column int) (piece, bool) {
 	l := piece{kind: aList, from: o.at}
 	for o.at < len(o.s) && o.column() == column && o.dash() {
@@ -135,7 +135,7 @@ func (o *outliner) list(column int) (piece, bool) {
 	return l, o.at == len(o.s) || o.column() <= column
 }
 
-// mapping reads a mapping whose keys are in a column.
+// mapping reads a block mapping whose keys are at column.
 func (o *outliner) mapping(column int) (piece, bool) {
 	m := piece{kind: aMapping, from: o.at}
 	for o.at < len(o.s) && o.column() == column {
@@ -154,7 +154,7 @@ func (o *outliner) mapping(column int) (piece, bool) {
 	return m, o.at == len(o.s) || o.column() < column
 }
 
-// key reads the key that begins here, without going on. It is false if none does.
+// key reads the key that begins here, without advancing. It returns false if no key begins here.
 func (o *outliner) key() (key string, colon int, ok bool) {
 	i := o.at
 	if c := o.s[i]; c == '"' || c == '\'' {
@@ -182,7 +182,7 @@ func (o *outliner) key() (key string, colon int, ok bool) {
 	return "", 0, false
 }
 
-// value reads what stands behind a dash or a colon, which ends at after: in the same line, or below it.
+// value reads the value that follows a dash or colon ending at after, on the same line or below it.
 func (o *outliner) value(column, after int, pair bool) (piece, bool) {
 	line := o.begin
 	o.skip()
@@ -197,7 +197,7 @@ func (o *outliner) value(column, after int, pair bool) (piece, bool) {
 	return piece{from: after, to: after}, true
 }
 
-// leaf reads a scalar, or what is in brackets.
+// leaf reads a scalar or a flow collection.
 func (o *outliner) leaf(parent int) (piece, bool) {
 	switch c := o.s[o.at]; {
 	case c == '[' || c == '{':
@@ -219,7 +219,7 @@ func (o *outliner) leaf(parent int) (piece, bool) {
 		if o.at == len(o.s) || o.s[o.at] == '#' {
 			return p, true
 		}
-		next := *o // It goes on in the next line that is indented.
+		next := *o // The scalar continues if the next line is indented.
 		for next.at < len(o.s) && o.blankAt(next.at) {
 			if next.at++; o.s[next.at-1] == '\n' {
 				next.begin = next.at
@@ -245,7 +245,7 @@ func (o *outliner) quoted() (piece, bool) {
 	return p, true
 }
 
-// literal reads a scalar whose lines stand below its mark, | or >.
+// literal reads a block scalar, which begins with | or >.
 func (o *outliner) literal(parent int) piece {
 	p := piece{kind: aScalar, from: o.at, to: o.at + 1}
 	o.at = lineEnd(o.s, o.at)
@@ -264,7 +264,7 @@ func (o *outliner) literal(parent int) piece {
 	return p
 }
 
-// brackets reads a list or a mapping in brackets.
+// brackets reads a flow list or flow mapping.
 func (o *outliner) brackets() (piece, bool) {
 	up, ok := o.deeper()
 	defer up()
@@ -305,7 +305,7 @@ func (o *outliner) brackets() (piece, bool) {
 	return p, false
 }
 
-// flowKey reads a key in brackets and its colon.
+// flowKey reads a key and its colon in a flow mapping.
 func (o *outliner) flowKey(e *part) bool {
 	i := o.at
 	if c := o.s[i]; c == '"' || c == '\'' {
@@ -327,7 +327,7 @@ func (o *outliner) flowKey(e *part) bool {
 	return true
 }
 
-// flowValue reads a value in brackets; after is where it would stand if there is none.
+// flowValue reads a value in a flow collection. after is the position to use for a missing value.
 func (o *outliner) flowValue(after int) (piece, bool) {
 	if o.at == len(o.s) {
 		return piece{}, false
@@ -359,7 +359,7 @@ func (o *outliner) flowValue(after int) (piece, bool) {
 	return p, true
 }
 
-// quoteEnd returns where the text in quotes that begins at i has ended, -1 if it does not.
+// quoteEnd returns the end of the quoted text that begins at i, or -1 if the quote is not closed.
 func quoteEnd(s string, i int) int {
 	quote := s[i]
 	for i++; i < len(s); i++ {
@@ -375,10 +375,10 @@ func quoteEnd(s string, i int) int {
 	return -1
 }
 
-// lineBegin returns where the line of the octet i begins.
+// lineBegin returns the start of the line that contains byte i.
 func lineBegin(s string, i int) int { return strings.LastIndexByte(s[:i], '\n') + 1 }
 
-// lineEnd returns where the line behind that of the octet i begins.
+// lineEnd returns the start of the line after the one that contains byte i.
 func lineEnd(s string, i int) int {
 	if n := strings.IndexByte(s[i:], '\n'); n >= 0 {
 		return i + n + 1

@@ -9,8 +9,8 @@ import (
 	"port67/storage/option"
 )
 
-// Encode writes c in the one form in which the same configuration is always written. Decode reads it back as
-// an equal Config. It fails if c is not valid.
+// Encode writes c in canonical form, so the same configuration always yields the same text. Decode reads it
+// back as an equal Config. Encode fails if c is not valid.
 func Encode(c *config.Config) ([]byte, error) {
 	if problems := c.Validate(); len(problems) > 0 {
 		return nil, fmt.Errorf("configuration: %s", problems[0])
@@ -83,8 +83,7 @@ func flow[T any](items []T, format func(T) string) string {
 	return "[" + strings.Join(words, ", ") + "]"
 }
 
-// quote returns s as a YAML scalar: as it is where nobody could take it for something else, else in double
-// quotes.
+// quote returns s as a YAML scalar: plain if that is unambiguous, otherwise in double quotes.
 func quote(s string) string {
 	plain := s != "" && !strings.EqualFold(s, "null") && s[0] != '-' && s[0] != '.' && s[len(s)-1] != '.'
 	for _, r := range s {

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// foreignServers are the servers whose configurations dhcpctl import takes, and how each is told from others
-// by its text.
+// foreignServers lists the servers whose configurations dhcpctl import accepts, each with a pattern that
+// recognizes its files.
 var foreignServers = []struct {
 	product, command string
 	text             *regexp.Regexp
 }{
 	{"Kea", "kea", regexp.MustCompile(`^\s*[\[{](?s:.*)"Dhcp[46]"\s*:`)},
-	{"a DHCP server of Windows", "microsoft", regexp.MustCompile(`(?i)^\s*<(?s:.*)<DHCPServer\b`)},
+	{"a Windows DHCP server", "microsoft", regexp.MustCompile(`(?i)^\s*<(?s:.*)<DHCPServer\b`)},
 	{"ISC dhcpd", "isc", regexp.MustCompile(`(?m)^\s*(?:` +
 		`subnet\s+\S+\s+netmask\s|` +
 		`(?:shared-network|host|group|class|pool)\b[^:;{]*\{|` +
@@ -28,11 +28,11 @@ var foreignServers = []struct {
 		`(?:domain-needed|bogus-priv|expand-hosts|no-resolv|bind-interfaces)\s*$)`)},
 }
 
-// commentsAhead are comments in front of a configuration of Kea.
+// commentsAhead matches comments at the start of a Kea configuration.
 var commentsAhead = regexp.MustCompile(`^(?:\s+|#[^\n]*|//[^\n]*|/\*(?s:.*?)\*/)+`)
 
-// Foreign returns whose configuration a text is that is none of ours, and the command that takes it over;
-// both are empty if it does not know.
+// Foreign returns the product that a foreign configuration belongs to, and the command that imports it. Both
+// are empty if the text is not recognized.
 func Foreign(text string) (product, command string) {
 	ahead := commentsAhead.FindString(text)
 	body := strings.TrimPrefix(text, ahead)
@@ -44,12 +44,12 @@ func Foreign(text string) (product, command string) {
 	return "", ""
 }
 
-// foreign returns the one problem that a configuration of another server has here, or nil.
+// foreign returns a single problem if text is the configuration of another server, or nil.
 func foreign(name, text string) []Problem {
 	product, command := Foreign(text)
 	if product == "" {
 		return nil
 	}
-	text = fmt.Sprintf("a configuration of %s: take it over with %s", product, command)
+	text = fmt.Sprintf("this is a configuration of %s: convert it with %s", product, command)
 	return []Problem{{File: name, Text: text}}
 }

@@ -33,11 +33,12 @@ func TestForeign(t *testing.T) {
 	}
 }
 
-// A file of another server has one problem: that it is one. What is wrong with ours is said as ever.
+// A file of another server yields a single problem that names the server. Problems in Port67 files are
+// reported as usual.
 func TestDecode_Foreign(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"Dhcp4": {}}`: "a configuration of Kea: take it over with dhcpctl import kea FILE",
-		"default-lease-time 600;\nauthoritative;":                       "a configuration of ISC dhcpd: take it over with dhcpctl import isc FILE",
+		`{"Dhcp4": {}}`: "a configuration of Kea: convert it with dhcpctl import kea FILE",
+		"default-lease-time 600;\nauthoritative;":                       "a configuration of ISC dhcpd: convert it with dhcpctl import isc FILE",
 		"lease: {default: 5}\nserver-name: |\n  dhcp-range=10.67.1.1\n": "5 has no unit",
 	} {
 		if _, problems := Decode("dhcp.yaml", []byte(text)); len(problems) == 0 ||

@@ -9,8 +9,8 @@ import (
 	"port67/storage/config"
 )
 
-// The forms of all mappings in the file, and the keys that need more than their entries say. None of it ever
-// changes.
+// The forms of all mappings in the file, including the keys that need special code. None of these variables
+// ever changes.
 var (
 	tables      = config.Keys()
 	settingKeys = keysOfSettings()
@@ -52,12 +52,12 @@ var (
 		"reservations": mappingsOf(func(c *config.Config) *[]config.Reservation { return &c.Reservations },
 			reservationForm),
 	}, settingKeys), []key[config.Config]{
-		{name: "subnets6", refused: "write it under subnets"},
+		{name: "subnets6", refused: "list IPv6 subnets under subnets"},
 	})...)
 )
 
-// keysOfSettings makes the keys of the settings that are inherited. Those for some classes are settings
-// again.
+// keysOfSettings builds the keys of the inherited settings. They are recursive, because by-class contains
+// settings.
 func keysOfSettings() []key[config.Settings] {
 	byClass := new(form[config.ClassSettings])
 	codes := func(at func(*config.Settings) *[]uint8, never bool) key[config.Settings] {
@@ -95,17 +95,17 @@ func readPool(d *decoder, path string, n ast.Node, p *config.Pool) {
 	mapping(d, path, n, p, poolForm)
 }
 
-// definitions is a list of options, or sub-options, that the registry does not know.
+// definitions returns the key for a list of option or sub-option definitions.
 func definitions[H any](at func(*H) *[]config.OptionDefinition) key[H] {
 	return listOf(at, definitionForm, func(d *decoder, path string, n ast.Node, o *config.OptionDefinition) {
 		mapping(d, path, n, o, definitionForm)
 		if _, coded := d.at[path+".code"]; !coded {
-			d.report(positionOf(n.GetToken()), path, "code missing: the number of the option")
+			d.report(positionOf(n.GetToken()), path, "code missing: add the number of the option")
 		}
 	})
 }
 
-// defining is k, behind which the options of the file have other names.
+// defining wraps k so that the decoder reloads its option definitions after reading k.
 func defining(k key[config.Config]) key[config.Config] {
 	take := k.take
 	k.take = func(d *decoder, path string, n ast.Node, c *config.Config) {
@@ -115,7 +115,7 @@ func defining(k key[config.Config]) key[config.Config] {
 	return k
 }
 
-// expression is a key with an expression. Where its parts stand in the file is noted.
+// expression returns a key whose value is an expression. It records where the expression begins in the file.
 func expression(name string, at func(*config.Class) *string) key[config.Class] {
 	k := valueOf(entryOf(tables.Class, name))
 	take := k.take
@@ -129,7 +129,7 @@ func expression(name string, at func(*config.Class) *string) key[config.Class] {
 	return k
 }
 
-// entryOf returns the entry of that name, which is there.
+// entryOf returns the entry with that name, which must exist.
 func entryOf[H any](entries []config.Entry[H], name string) *config.Entry[H] {
 	for i := range entries {
 		if entries[i].Name == name {

@@ -10,30 +10,30 @@ import (
 	"port67/storage/text"
 )
 
-// key is a key of the mapping H: how its value is read into an H, and written from there. Most keys are made
-// of their entries in the tables of package config; those below in forms.go need more than an entry says.
+// key defines how one key of the mapping H is read and written. Most keys are built from the tables in
+// package config; the keys in forms.go need special code.
 type key[H any] struct {
 	name string // within its mapping: max
 	take func(d *decoder, path string, n ast.Node, h *H)
-	// text returns the value in one line; empty if there is none.
+	// text returns the value on one line, or "" if it is unset.
 	text func(w *writer, h *H) string
-	// write, if set, writes the key and its value in place of text, in several lines.
+	// write, if set, is used instead of text to write the key and its value on several lines.
 	write func(w *writer, name string, h *H)
 
-	refused   string // why the key cannot be used; then it has only a name
-	inherited bool   // the key belongs to the settings that can stand at other levels, too
+	refused   string // why the key cannot be used; such a key has only a name
+	inherited bool   // the key is an inherited setting
 }
 
-// form is how a mapping of the file is read and written.
+// form defines how a mapping of the file is read and written.
 type form[H any] struct {
-	keys []key[H] // in the order of the file
-	// names are those of the keys in the order in which their values are taken, whatever the order of the file.
-	// Inherited settings come last: options can only be read when their definitions are known.
+	keys []key[H] // in file order
+	// names lists the keys in the order in which they are read, regardless of their order in the file.
+	// Inherited settings come last, because options can be read only after their definitions.
 	names []string
 	at    map[string]place // by name
 }
 
-// place is where a key stands in the keys and in the names of a form.
+// place holds the indexes of a key in the keys and names of a form.
 type place struct{ key, name int }
 
 func formOf[H any](keys ...key[H]) *form[H] {
@@ -49,7 +49,7 @@ func formOf[H any](keys ...key[H]) *form[H] {
 	return f
 }
 
-// order returns the names of the keys in the order of the file.
+// order returns the names of the keys in file order.
 func (f *form[H]) order() []string {
 	out := make([]string, len(f.keys))
 	for i := range f.keys {
@@ -59,15 +59,14 @@ func (f *form[H]) order() []string {
 }
 
 // usable lists the keys that may be used.
-func (f *form[H]) usable() string {
-	names := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool {
+func (f *form[H]) usable() []string {
+	return slices.DeleteFunc(slices.Clone(f.names), func(name string) bool {
 		return f.keys[f.at[name].key].refused != ""
 	})
-	return strings.Join(names, ", ")
 }
 
-// keysOf makes keys of the entries of a table. special has those that need more than their entries say, by
-// their whole names; inherited are the keys of the settings, for entries that stand for these.
+// keysOf builds keys from the entries of a table. special holds the keys that need special code, by full
+// name. inherited holds the keys that replace the placeholder entry for inherited settings.
 func keysOf[H any](entries []config.Entry[H], special map[string]key[H], inherited []key[config.Settings],
 ) []key[H] {
 	return keysIn("", entries, special, inherited)
@@ -101,7 +100,7 @@ func keysIn[H any](prefix string, entries []config.Entry[H], special map[string]
 	return out
 }
 
-// within returns the keys of the settings as those of H, which has settings in it.
+// within converts the keys of the settings to keys of H, which contains settings.
 func within[H any](settings func(*H) *config.Settings, keys []key[config.Settings]) []key[H] {
 	out := make([]key[H], 0, len(keys))
 	for _, k := range keys {
@@ -120,7 +119,7 @@ func within[H any](settings func(*H) *config.Settings, keys []key[config.Setting
 	return out
 }
 
-// groupOf is a key whose value is a mapping with more keys of H: lease, with its min and max.
+// groupOf returns a key whose value is a mapping of further keys of H, such as lease with min and max.
 func groupOf[H any](name string, inner *form[H]) key[H] {
 	k := key[H]{
 		take: func(d *decoder, path string, n ast.Node, h *H) {
@@ -143,7 +142,7 @@ func groupOf[H any](name string, inner *form[H]) key[H] {
 			return "{" + strings.Join(parts, ", ") + "}"
 		},
 	}
-	if name == "limits" { // They have long names: each has a line of its own.
+	if name == "limits" { // These keys are long, so each gets its own line.
 		k.write = func(w *writer, name string, h *H) {
 			if k.text(w, h) != "" {
 				w.block(name, func() { write(w, h, inner) })
@@ -153,7 +152,7 @@ func groupOf[H any](name string, inner *form[H]) key[H] {
 	return k
 }
 
-// valueOf is a key with one value, or with a list of values.
+// valueOf returns a key with one value or a list of values.
 func valueOf[H any](e *config.Entry[H]) key[H] {
 	quoted := func(s string) string {
 		switch e.Quotes {
@@ -162,7 +161,7 @@ func valueOf[H any](e *config.Entry[H]) key[H] {
 		case config.QuotesAlways:
 			return `"` + s + `"`
 		}
-		if strings.HasSuffix(s, ":") { // as an address of IPv6 may, which would be a key then
+		if strings.HasSuffix(s, ":") { // An IPv6 address can end in a colon, and would then be read as a key.
 			return `"` + s + `"`
 		}
 		return s
@@ -197,7 +196,7 @@ func valueOf[H any](e *config.Entry[H]) key[H] {
 	}
 }
 
-// listOf is a key whose value is a list of mappings of this form. read takes one of them.
+// listOf returns a key whose value is a list of mappings of the given form. read decodes one mapping.
 func listOf[H, E any](at func(*H) *[]E, of *form[E], read func(*decoder, string, ast.Node, *E)) key[H] {
 	return key[H]{
 		take: func(d *decoder, path string, n ast.Node, h *H) {
@@ -214,12 +213,12 @@ func listOf[H, E any](at func(*H) *[]E, of *form[E], read func(*decoder, string,
 	}
 }
 
-// mappingsOf is listOf without anything special about a mapping.
+// mappingsOf is listOf for mappings that need no special code.
 func mappingsOf[H, E any](at func(*H) *[]E, of *form[E]) key[H] {
 	return listOf(at, of, func(d *decoder, path string, n ast.Node, e *E) { mapping(d, path, n, e, of) })
 }
 
-// mapping reads a mapping into h. It reports every key that is unknown or stands twice.
+// mapping reads a mapping into h. It reports every unknown or duplicate key.
 func mapping[H any](d *decoder, path string, n ast.Node, h *H, f *form[H]) {
 	pairs, ok := d.pairs(path, n)
 	if !ok {
@@ -238,10 +237,10 @@ func mapping[H any](d *decoder, path string, n ast.Node, h *H, f *form[H]) {
 		k, known := f.at[name]
 		switch {
 		case found[name] != nil:
-			d.report(at, here, "stands twice: first in line %d", positionOf(found[name].Key.GetToken()).line)
+			d.report(at, here, "duplicate key: first used in line %d", positionOf(found[name].Key.GetToken()).line)
 			continue
 		case !known:
-			d.report(at, path, "key %s unknown%s", name, instead(name, f.names, f.usable))
+			d.report(at, path, "%s", unknownKey(name, path == "", f.usable()))
 		case f.keys[k.key].refused != "":
 			d.report(at, here, "%s", f.keys[k.key].refused)
 		default:
@@ -257,7 +256,7 @@ func mapping[H any](d *decoder, path string, n ast.Node, h *H, f *form[H]) {
 	}
 }
 
-// write writes what h says.
+// write writes the keys that are set in h.
 func write[H any](w *writer, h *H, f *form[H]) {
 	for i := range f.keys {
 		k := &f.keys[i]

@@ -6,54 +6,10 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
-
-	"port67/storage/config"
 )
 
-// instead says what to write instead of an unknown key: what is meant if that is plain, else what there is,
-// which usable lists.
-func instead(name string, names []string, usable func() string) string {
-	for _, ours := range wordsFor(name) {
-		if slices.Contains(names, ours) {
-			return ": here it is " + ours
-		}
-	}
-	if near := config.Suggest(name, names); near != "" {
-		return near
-	}
-	return ": one of " + usable()
-}
-
-// wordsFor returns our words for what Kea, dhcpd and dnsmasq call name.
-func wordsFor(name string) []string {
-	switch name {
-	case "subnet", "network", "cidr":
-		return []string{"prefix"}
-	case "subnet4":
-		return []string{"subnets"}
-	case "range", "pool", "dhcp-range":
-		return []string{"pools", "range"}
-	case "mac", "mac-address", "hw-address", "ethernet", "hardware-ethernet":
-		return []string{"hardware"}
-	case "ip", "ip-address", "fixed-address":
-		return []string{"address"}
-	case "host", "hosts", "dhcp-host":
-		return []string{"reservations"}
-	case "client-classes", "class":
-		return []string{"classes"}
-	case "valid-lifetime", "lease-time", "default-lease-time", "max-lease-time", "min-lease-time":
-		return []string{"lease"}
-	case "filename":
-		return []string{"boot-file-name"}
-	}
-	if strings.HasPrefix(name, "option-") || name == "option" {
-		return []string{"options"}
-	}
-	return nil
-}
-
-// pairs returns the pairs of a mapping in the order of the file. A key under which everything was commented
-// out has none.
+// pairs returns the pairs of a mapping in file order. A key whose contents are all commented out has no
+// pairs.
 func (d *decoder) pairs(path string, n ast.Node) ([]*ast.MappingValueNode, bool) {
 	switch n := n.(type) {
 	case *ast.NullNode:
@@ -71,10 +27,11 @@ func (d *decoder) pairs(path string, n ast.Node) ([]*ast.MappingValueNode, bool)
 	return nil, false
 }
 
-// isMerge says whether a pair is <<: *name.
+// isMerge reports whether a pair is <<: *name.
 func isMerge(p *ast.MappingValueNode) bool { return p.Key.Type() == ast.MergeKeyType }
 
-// sequence calls take for every element of a list. A key under which everything was commented out has none.
+// sequence calls take for every element of a list. A key whose contents are all commented out has no
+// elements.
 func (d *decoder) sequence(path string, n ast.Node, take func(i int, path string, n ast.Node)) {
 	if _, empty := n.(*ast.NullNode); empty {
 		return
@@ -88,7 +45,7 @@ func (d *decoder) sequence(path string, n ast.Node, take func(i int, path string
 		here := path + "[" + strconv.Itoa(i) + "]"
 		d.at[here] = startOf(v)
 		if _, empty := v.(*ast.NullNode); empty {
-			d.wrong(here, v, "an element of the list")
+			d.wrong(here, v, "a list element")
 			continue
 		}
 		take(i, here, v)
@@ -114,7 +71,7 @@ func (d *decoder) text(path string, n ast.Node) (string, bool) {
 	if !ok {
 		d.wrong(path, n, "one value")
 	} else if s == "" {
-		d.report(positionOf(n.GetToken()), path, "no value: give one, or leave the key out")
+		d.report(positionOf(n.GetToken()), path, "no value: add one, or remove the key")
 		ok = false
 	}
 	return s, ok
@@ -123,7 +80,7 @@ func (d *decoder) text(path string, n ast.Node) (string, bool) {
 // ScalarText returns the text of a scalar as it was written, without quotes; false for all other nodes.
 func ScalarText(n ast.Node) (string, bool) { return scalarText(n) }
 
-// scalarText returns the text of a scalar: numbers and words as they stand in the file, not as YAML reads
+// scalarText returns the text of a scalar. Numbers and words are returned as written, not as YAML interprets
 // them.
 func scalarText(n ast.Node) (string, bool) {
 	switch n := n.(type) {
@@ -133,7 +90,7 @@ func scalarText(n ast.Node) (string, bool) {
 		if n.Value == nil {
 			return "", true
 		}
-		return strings.TrimRight(n.Value.Value, "\n"), true // Behind | and > the last line end is layout.
+		return strings.TrimRight(n.Value.Value, "\n"), true // After | and >, the final line ending is only layout.
 	case *ast.NullNode:
 		return "", true
 	case *ast.IntegerNode:
@@ -158,7 +115,7 @@ func keyText(p *ast.MappingValueNode) string {
 	return p.Key.String()
 }
 
-// wrong reports a node of a form that cannot stand where it does.
+// wrong reports a node whose type is not allowed at its position.
 func (d *decoder) wrong(path string, n ast.Node, want string) {
 	found := "something else"
 	switch n := n.(type) {
@@ -169,11 +126,11 @@ func (d *decoder) wrong(path string, n ast.Node, want string) {
 	case *ast.SequenceNode:
 		found = "a list"
 	case *ast.AnchorNode, *ast.AliasNode, *ast.MergeKeyNode:
-		d.report(positionOf(n.GetToken()), path, "anchors and aliases are not taken: write the value out, or "+
-			"once at a level above, from where all below inherit it")
+		d.report(positionOf(n.GetToken()), path, "anchors and aliases are not supported: write the value out, "+
+			"or set it once at an outer level so that the inner levels inherit it")
 		return
 	case *ast.TagNode:
-		d.report(positionOf(n.GetToken()), path, "tags are not taken: write the value without it")
+		d.report(positionOf(n.GetToken()), path, "tags are not supported: remove the tag")
 		return
 	case *ast.NullNode:
 		found = "nothing"
@@ -186,7 +143,7 @@ func (d *decoder) wrong(path string, n ast.Node, want string) {
 	if n != nil {
 		at = startOf(n)
 	}
-	d.report(at, path, "%s where %s is wanted", found, want)
+	d.report(at, path, "expected %s, found %s", want, found)
 }
 
 func join(path, name string) string {

@@ -13,7 +13,7 @@ import (
 	"port67/storage/option"
 )
 
-// options reads options by name or code. Their order in the file means nothing.
+// options reads options by name or code. Their order in the file is irrelevant.
 func (d *decoder) options(path string, n ast.Node, s *config.Settings) {
 	pairs, ok := d.pairs(path, n)
 	if !ok {
@@ -29,7 +29,7 @@ func (d *decoder) options(path string, n ast.Node, s *config.Settings) {
 		}
 		here := path + "." + d.definitions.Name(def.Code)
 		if line, taken := first[def.Code]; taken {
-			d.report(at, here, "option %d stands twice: first in line %d", def.Code, line)
+			d.report(at, here, "option %d is listed twice: first in line %d", def.Code, line)
 			continue
 		}
 		first[def.Code] = at.line
@@ -50,7 +50,7 @@ func (d *decoder) options(path string, n ast.Node, s *config.Settings) {
 	slices.SortStableFunc(s.Guarded, func(a, b config.GuardedOption) int { return cmp.Compare(a.Code, b.Code) })
 }
 
-// guardedForm is an option with the classes that it is for. Its code is known when it is read.
+// guardedForm is the form of an option value with its classes. The option's code must be set before reading.
 var guardedForm = formOf(keysOf(tables.Guarded, map[string]key[config.GuardedOption]{
 	"value": {take: func(d *decoder, path string, n ast.Node, o *config.GuardedOption) {
 		read, ok := d.option(path, d.definitions.ByCode(o.Code), n)
@@ -95,8 +95,8 @@ func byClass(n ast.Node) ([]ast.Node, bool) {
 	return nodes, len(nodes) > 0
 }
 
-// optionByClass reads the values of one option for several classes. The first whose classes fit counts; the
-// last may be without classes, for everybody else.
+// optionByClass reads the values of one option for several classes. The first value whose classes match
+// applies. The last value may omit classes, and then applies to all other clients.
 func (d *decoder) optionByClass(path string, def option.Def, alternatives []ast.Node,
 	s *config.Settings,
 ) {
@@ -113,12 +113,13 @@ func (d *decoder) optionByClass(path string, def option.Def, alternatives []ast.
 		case i == len(alternatives)-1:
 			s.Options = append(s.Options, o.Option)
 		default:
-			d.report(startOf(n), here, "no classes: all clients get this value and none those behind it; put it last")
+			d.report(startOf(n), here, "no classes: this value matches all clients and hides the values after it; "+
+				"put it last")
 		}
 	}
 }
 
-// optionValue returns a value as Encode takes it: text, a list, or a mapping of these.
+// optionValue returns a value in the form that Encode accepts: text, a list, or a mapping of these.
 func (d *decoder) optionValue(path string, n ast.Node) (any, bool) {
 	switch n := n.(type) {
 	case *ast.SequenceNode:
@@ -150,7 +151,7 @@ func (d *decoder) optionValue(path string, n ast.Node) (any, bool) {
 	return d.text(path, n)
 }
 
-// codes reads a list of options by name or code. Their order means nothing.
+// codes reads a list of options by name or code. Their order is irrelevant.
 func (d *decoder) codes(path string, n ast.Node, to *[]uint8, never bool) {
 	d.values(path, n, func(s string) error {
 		def, err := d.definitions.Find(strings.TrimSpace(s))
@@ -173,7 +174,7 @@ func (w *writer) options(name string, s *config.Settings) {
 	w.block(name, func() { w.optionsByCode(s.Options, s.Guarded) })
 }
 
-// optionsByCode writes options for everybody, and those for some classes, each option once.
+// optionsByCode writes the unguarded and guarded options, with one key per option.
 func (w *writer) optionsByCode(plain []config.Option, guarded []config.GuardedOption) {
 	for len(plain) > 0 || len(guarded) > 0 {
 		if len(guarded) == 0 || len(plain) > 0 && plain[0].Code < guarded[0].Code {

@@ -12,7 +12,7 @@ import (
 	"port67/storage/option6"
 )
 
-// options6 reads options of DHCPv6 as options does those of DHCPv4.
+// options6 is options for DHCPv6.
 func (d *decoder) options6(path string, n ast.Node, s *config.Settings) {
 	pairs, ok := d.pairs(path, n)
 	if !ok {
@@ -28,7 +28,7 @@ func (d *decoder) options6(path string, n ast.Node, s *config.Settings) {
 		}
 		here := path + "." + option6.Name(def.Code)
 		if line, taken := first[def.Code]; taken {
-			d.report(at, here, "option %d stands twice: first in line %d", def.Code, line)
+			d.report(at, here, "option %d is listed twice: first in line %d", def.Code, line)
 			continue
 		}
 		first[def.Code] = at.line
@@ -87,12 +87,13 @@ func (d *decoder) optionByClass6(path string, def option6.Def, alternatives []as
 		case i == len(alternatives)-1:
 			s.Options6 = append(s.Options6, o.Option6)
 		default:
-			d.report(startOf(n), here, "no classes: all clients get this value and none those behind it; put it last")
+			d.report(startOf(n), here, "no classes: this value matches all clients and hides the values after it; "+
+				"put it last")
 		}
 	}
 }
 
-// codes6 is a list of options of DHCPv6 by name or code. Their order means nothing.
+// codes6 returns the key for a list of DHCPv6 options by name or code. Their order is irrelevant.
 func codes6(at func(*config.Settings) *[]uint16) key[config.Settings] {
 	return key[config.Settings]{
 		take: func(d *decoder, path string, n ast.Node, s *config.Settings) {
@@ -114,7 +115,7 @@ func codes6(at func(*config.Settings) *[]uint16) key[config.Settings] {
 	}
 }
 
-// options6 writes options for everybody, and those for some classes, each option once.
+// options6 writes the unguarded and guarded DHCPv6 options, with one key per option.
 func (w *writer) options6(name string, s *config.Settings) {
 	if len(s.Options6) == 0 && len(s.Guarded6) == 0 {
 		return

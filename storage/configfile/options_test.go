@@ -13,8 +13,8 @@ import (
 	"port67/storage/option"
 )
 
-// Every option of the registry is read from its example and written so that the same octets come back, each
-// form natural enough that it is not hex. Options that the server sets are tried without a file.
+// The example of every option in the registry survives reading and writing with the same octets, and is not
+// written as hex. Options that the server sets are tested without a file.
 func TestOptions_EveryExampleRoundTrips(t *testing.T) {
 	for _, def := range option.Standard() {
 		if config.RefusedOption(def.Code) != "" {
@@ -39,7 +39,7 @@ func TestOptions_EveryExampleRoundTrips(t *testing.T) {
 	}
 }
 
-// exampleAlone reads the example of an option that no file may have.
+// exampleAlone reads the example of an option that cannot be configured in a file.
 func exampleAlone(t *testing.T, def option.Def) {
 	t.Helper()
 	known := new(config.Config).Definitions()

@@ -8,7 +8,7 @@ import (
 	"port67/storage/config"
 )
 
-// The examples of the pages on network boot and relay agents are configurations.
+// The examples on the pages about network boot and relay agents are valid configurations.
 func TestPages_Examples(t *testing.T) {
 	var blocks []string
 	for _, name := range []string{"netboot", "relays"} {

@@ -1,107 +1,122 @@
-# An example with every key of the replicated configuration.
+# An example with every key of the replicated configuration. `dhcpctl config validate` accepts this file.
 #
-# `dhcpctl config validate` accepts this file, and tests hold it to the program. Each value is the default, if its
-# comment does not say otherwise. Other keys do not exist: a file that has one is refused, with line and column.
-# docs/configuration.md lists all keys in tables, with their bounds.
+# The comment above each key names its default. A key without a default is unset unless you set it, and its value
+# here is only an example. There are no other keys: an unknown key is refused, with its line and column.
+# docs/configuration.md has the same descriptions as tables; `make docs` generates both from storage/config.
 #
-# Spans of time have a unit: w, d, h, m or s. Several units are written in this order: 90s, 1h30m, 7d. Some keys
-# also take `infinite`. Percentages have at most one decimal. on, yes and true mean the same, and so do off, no and
+# Durations need a unit: w, d, h, m or s. Several units are written in this order: 90s, 1h30m, 7d. Some keys also
+# accept `infinite`. Percentages have at most one decimal. on, yes and true mean the same, and so do off, no and
 # false.
 
 # ---- Inherited settings -----------------------------------------------------------------------------------
-# They can stand here, in a shared network, in a subnet, in a pool, in a class and in a reservation. The innermost
-# level that sets a key decides: reservation, class, pool, subnet, shared network, and last the top of the file. If
-# a client is in two classes, the first one in the file decides. Options are inherited one by one.
+# You can set these keys here, or in a shared network, subnet, pool, class or reservation. The innermost level that
+# sets a key wins, in this order: reservation, class, pool, subnet, shared network, top of the file. If a client is
+# in two classes, the first class in the file wins.
 
-# The lease time that clients are told (option 51, RFC 2131 §4.3.1). A client that asks for a lease time gets it,
-# within min and max. A client that does not ask gets default. `infinite` is told only where max is infinite (RFC
-# 2131 §3.3). min <= default <= max must hold at every level. Of these three, those that are set nowhere follow the
-# others: with {default: 8d}, max is 8d, too.
+# The lease time that clients get (option 51). A client that requests a lease time gets it, within `min` and `max`.
+# `min` <= `default` <= `max` must hold at every level. If one of the three is not set at any level, it adapts to
+# the others: with `{default: 8d}`, `max` is 8d, too. (RFC 2131 §4.3.1)
 #
-# pressure shortens lease times while a pool is nearly full. From the use `above` on, no client of the pool is told
-# more than `max`, but never less than lease.min. Reserved addresses are not affected, and running leases are kept.
-# The default is 80% without a max, which shortens nothing.
+# default: The lease time for clients that do not request one. Allowed: at least 1s. Default: 1h. (RFC 2131 §4.3.1)
+# min: The shortest lease time that a client can request. Allowed: at least 1s. Default: 5m. (RFC 2131 §4.3.1)
+# max: The longest lease time that a client can request. Clients get an infinite lease only if this is `infinite`.
+#   Allowed: at least 1s. Default: 24h. (RFC 2131 §4.3.1)
+# preferred: IPv6 only. The preferred lifetime, as a percentage of the lease time. New connections use the address
+#   only during this time. Allowed: above 0%, at most 100%. Default: 62.5%. (RFC 9915 §21.6)
+# pressure.above: The pool usage at which `lease.pressure.max` starts to apply. Allowed: above 0%, at most 100%.
+#   Default: 80%.
+# pressure.max: The longest lease time while the client's pool is nearly full. Clients never get less than
+#   `lease.min`. Reserved addresses and running leases are not affected. Without this key, lease times are not
+#   shortened.
 lease:
   default: 1h
   min: 5m
   max: 24h
   pressure: {above: 80%, max: 10m}      # max: an example
 
-# When a client renews its lease (t1), and when it turns to any server because it got no answer (t2), as parts of
-# its lease time (options 58 and 59, RFC 2131 §4.4.5). 0% < t1 < t2 < 100% must hold. A span of time, as in 15m, is
-# the same for all lease times. If a lease is shorter than this span, the percentage of the level above counts, or
-# the default.
+# When a client renews its lease (option 58): a percentage of the lease time, or a duration such as `15m`. If a
+# lease is shorter than the duration, the percentage of the level above applies, or else the default. 0% < `t1` <
+# `t2` < 100% must hold. Default: 50%. (RFC 2131 §4.4.5)
 t1: 50%
+
+# When a client whose renewals got no answer turns to any server (option 59), written like `t1`. For IPv6 the
+# default is 80% of the preferred lifetime. Default: 87.5%. (RFC 2131 §4.4.5)
 t2: 87.5%
 
-# By how much t1 and t2 differ between clients at most, so that clients that were switched on together do not renew
-# together. Each client always has the same difference. At most 10%.
+# The maximum amount by which `t1` and `t2` vary between clients, so that clients that were powered on together do
+# not renew together. Each client always gets the same offset. Allowed: at most 10%. Default: 0%. (RFC 2131 §4.4.5)
 timer-spread: 0%
 
-# on: a client that has a lease, and asks for no lease time when it starts anew, is told what is left of its lease
-# (RFC 2131 §4.3.1). A rest of less than a minute counts as nothing. off: it gets the default lease time again, as
-# from other servers.
+# If a client that has a lease restarts and requests no lease time, give it the remaining time of its lease, unless
+# less than a minute remains. With `off` it gets the default lease time again, as from other servers. Default: off.
+# (RFC 2131 §4.3.1)
 keep-expiry: off
 
-# on: this service knows all addresses of the link. A client that asks for an address that cannot be its own is
-# denied it at once (DHCPNAK, RFC 2131 §4.3.2). off: it gets no answer.
+# The cluster knows all addresses of the link, so a client that requests an address that cannot be its own gets a
+# DHCPNAK at once. With `off` it gets no answer. Default: on. (RFC 2131 §4.3.2)
 authoritative: true
 
-# on: a client that rebinds an address of an authoritative link, for which the cluster has no lease, gets this
-# address if it is free and open to the client. Use it when you replace another server without its leases. off: the
-# client has to start over (RFC 2131 §4.3.2).
+# If a client on an authoritative link rebinds an address for which the cluster has no lease, give it that address,
+# provided that the address is free and open to the client. Use this when you replace another server without
+# importing its leases. With `off` the client has to start over. Default: off. (RFC 2131 §4.3.2)
 adopt-unknown: off
 
-# on: the denial of a renewal that came through a router is sent to the denied address. It should be broadcast on
-# the client's link, which is not possible from here (RFC 2131 §4.1). off: it is not sent, and the client is denied
-# when it rebinds.
+# If a renewal that came through a router is refused, send the DHCPNAK to the refused address, because the node
+# cannot broadcast on the client's link. With `off` no DHCPNAK is sent until the client rebinds. Default: off.
+# (RFC 2131 §4.1)
 nak-offlink-renew: off
 
-# on: a client that can do without an IPv4 address gets none, even if addresses are free. Such a client asks for
-# the option v6-only-preferred, which must be set here or at a level above (RFC 8925 §3.3).
+# Give no IPv4 address to clients that can do without one, even if addresses are free. Such clients request the
+# option `v6-only-preferred`, which must be set at this level or above. Default: off. (RFC 8925 §3.3)
 ipv6-only: off
 
-# on: a client that asks for it (option rapid-commit, RFC 4039) gets its address with DISCOVER and ACK, without
-# OFFER and REQUEST. Only for links without another DHCP server: each server would bind an address, and the client
-# uses one.
+# If a client asks for rapid commit, answer its DISCOVER with an ACK, without OFFER and REQUEST. Use this only on
+# links without another DHCP server, because each server would bind an address and the client uses only one.
+# Default: off. (RFC 4039 §3)
 rapid-commit: off
 
-# How long a client must have been trying, by the field secs of its DISCOVER, before it gets an answer here. For
-# links on which another server should answer first. At most 255s. A client that always sends 0 never gets an
-# answer.
+# How long a client must have been trying, according to the `secs` field, before its DISCOVER is answered. This is
+# for links on which another server should answer first. A client that always sends 0 never gets an answer. Allowed:
+# at most 255s. Default: 0s. (RFC 2131 §2)
 min-secs: 0s
 
-# Probe an address before it is offered to a client that did not have it (RFC 2131 §2.2, §3.1). icmp sends an echo
-# request, also through routers (RFC 792). arp sends an ARP request (RFC 826), on links where the node has an
-# interface. If another device answers, the address goes out of service, as after a DHCPDECLINE. Most addresses are
-# probed before they are needed. For the others, a client waits for `timeout`: 10ms to 500ms. With more than 200ms,
-# another node may answer as well. See docs/operations/conflicts.md.
+# Probe an address before offering it to a client that did not have it. If another device answers, the address goes
+# out of service, as after a DHCPDECLINE. Most addresses are probed before they are needed; for the others the
+# client waits for `timeout`. See docs/operations/conflicts.md. (RFC 2131 §2.2, §3.1)
+#
+# icmp: Probe with an ICMP echo request (RFC 792), which also works through routers. Default: off. (RFC 2131 §2.2)
+# arp: Probe with an ARP request (RFC 826), on links where the node has an interface. Default: off. (RFC 2131 §2.2)
+# timeout: How long to wait for an answer to a probe. With more than 200ms, another node may answer the client as
+#   well. Allowed: between 10ms and 500ms. Default: 200ms.
 probe:
   icmp: off
   arp: off
   timeout: 200ms
 
-# Return the client identifier to the client (RFC 6842 §3). off is for clients that do not accept it.
+# Return the client identifier to the client. Turn it off for clients that do not accept it. Default: on.
+# (RFC 6842 §3)
 echo-client-id: true
 
-# Broadcast every OFFER and ACK, even if the client did not ask for it. For clients that receive no unicast before
-# they have an address, and do not set the broadcast bit (RFC 2131 §4.1).
+# Broadcast every OFFER and ACK, even if the client did not ask for it. This is for clients that cannot receive
+# unicast before they have an address, but do not set the broadcast bit. Default: off. (RFC 2131 §4.1)
 always-broadcast: false
 
-# Clients that speak BOOTP (RFC 951), which has neither lease nor renewal.
+# Settings for BOOTP clients. BOOTP has no lease time and no renewal, so a client uses its address indefinitely.
+# (RFC 951)
 #
-# A BOOTP client with a reserved address always gets an answer. Others get an address of a pool if dynamic is on
-# there. A BOOTP client is never told that its address has an end, and uses it for ever. Therefore the address
-# stays its own until `dhcpctl lease delete --force`. With a `lease` of 1d or more it becomes free after this time:
-# you then promise that no device runs longer without asking again. If one does, two devices have the same address.
-#
-# files: the paths of boot files that clients name in general terms (RFC 951 §7.3). Names and paths have at most
-# 127 octets. The list is inherited as a whole. Default: none. A client that names another file is told
-# boot-file-name or, without it, the name that it sent; with strict-files: on it gets no answer.
-#
-# always-options: on sends options also to clients that sent no magic cookie (RFC 1497). off returns what they
-# sent.
-# short-requests: off ignores requests of less than 300 octets, as RFC 1542 §2.1 demands.
+# dynamic: Assign pool addresses to BOOTP clients. A BOOTP client with a reserved address is always answered.
+#   Default: off. (RFC 1534 §2)
+# lease: How long the address of a BOOTP client stays booked. With `infinite` it stays booked until you run
+#   `dhcpctl lease delete --force`. Set a duration only if no device runs longer without asking again; otherwise two
+#   devices can have the same address. Allowed: at least 1d. Default: infinite.
+# files: The paths of boot files that clients request by a generic name. Names and paths have at most 127 octets,
+#   and the mapping is inherited as a whole. A client that requests another file gets `boot-file-name` or, if that
+#   is not set, the name that it sent. (RFC 951 §7.3)
+# strict-files: Do not answer a client that requests an unknown boot file. Default: off. (RFC 951 §7.3)
+# always-options: Send options even to BOOTP clients that sent no magic cookie. With `off` they get back what they
+#   sent. Default: off. (RFC 1497)
+# short-requests: Answer requests of less than 300 octets. With `off` they are ignored, as the RFC demands.
+#   Default: on. (RFC 1542 §2.1)
 bootp:
   dynamic: off
   lease: infinite
@@ -110,82 +125,93 @@ bootp:
   always-options: off
   short-requests: on
 
-# Which messages come from the same client. This holds for a whole link: it can stand at the top, in a shared
-# network, and in a subnet that is in no shared network.
+# Which messages come from the same client. These settings apply to a whole link, so a subnet can set them only if
+# it is not in a shared network.
 #
-# match: what two messages must have in common.
-#   strict           the client identifier or, without one, the hardware address (RFC 2131 §4.2)
-#   cid-then-mac     as strict; and a client that sends an identifier only sometimes is one client, by its
-#                    hardware address. If hosts share a hardware address (ipvlan, some bridges), all of them must
-#                    send an identifier. Otherwise two of them can get the same address.
-#   mac              the hardware address alone. For links on which no two hosts share one.
-#   distinct-by-mac  identifier and hardware address together. Cloned machines with one identifier get an address
-#                    each. A machine with a new network card is a new client.
-#
-# firmware-handover: on gives the system that a machine boots the address of its PXE, HTTP boot or iPXE firmware,
-# if the system has no address of its own. Set it to off if machines boot over the network, keep the address of
-# their firmware without asking again, and share their hardware address with other hosts.
-#
-# one-lease-per-client: on releases the addresses that a client has in other subnets when it is bound in a new one.
-# If these are on two links, both must have it on. The old addresses stay booked until their promise ends, except
-# with early-reuse.
+# match: What two messages must have in common to come from the same client. Levels: top, shared network, subnet.
+#   Default: strict. (RFC 2131 §4.2)
+#   `strict`: the client identifier or, without one, the hardware address.
+#   `cid-then-mac`: like `strict`, but a client that sends an identifier only sometimes is recognized by its
+#   hardware address. If hosts share a hardware address (ipvlan, some bridges), all of them must send an identifier;
+#   otherwise two of them can get the same address.
+#   `mac`: only the hardware address. This is for links on which no two hosts share one.
+#   `distinct-by-mac`: both identifier and hardware address. Cloned machines with the same identifier each get an
+#   address, and a machine with a new network card is a new client.
+# firmware-handover: Give the operating system the address of the machine's PXE, HTTP boot or iPXE firmware, if the
+#   system has no address of its own. Turn it off if machines boot over the network, keep their firmware's address
+#   without asking again, and share their hardware address with other hosts. Levels: top, shared network, subnet.
+#   Default: on.
+# one-lease-per-client: When a client is bound in a new subnet, release its addresses in other subnets. If the
+#   subnets are on two links, both links need this setting. The old addresses stay booked until their bookings end,
+#   except with `early-reuse`. Levels: top, shared network, subnet. Default: off.
 identity: {match: strict, firmware-handover: on, one-lease-per-client: off}
 
-# ddns: domain is where the names of clients can be resolved. Each node answers questions about it at port 53, and
-# about the addresses of these clients. off takes back that of a level above. Only globally, in shared networks and in
-# subnets. Default: off.
+# The DNS names of clients.
 #
-# transfer are DNS servers, by address or prefix, that may transfer the zones of the nodes to be secondary servers.
-# Those that are named by address are told of each change. Only globally. Default: none.
+# domain: The domain in which client names can be resolved. Each node answers queries on port 53 for this domain and
+#   for the addresses of its clients. `off` cancels the domain of an outer level. See docs/operations/names.md.
+#   Default: off. Levels: top, shared network, subnet. (RFC 1034 §3.1)
+# transfer: DNS servers that may transfer the zones of the nodes to act as secondary servers, by address or prefix.
+#   Servers that are listed by address are notified of each change. Levels: top. (RFC 5936)
 ddns: {domain: dhcp.example.org, transfer: [10.67.0.53]}
 
-# Where firmware finds its boot file: the fields siaddr, sname and file of the message (RFC 2131 §2). next-server
-# is an IPv4 address, and 0.0.0.0 takes back that of a level above. server-name has at most 63 octets,
-# boot-file-name at most 255. A name of more than 127 octets goes into option 67 as well. Defaults: none.
-#
-# PXE and HTTP firmware also gets them as options 66 and 67, and options 43 and 60, without asking. Option 60 with
-# PXEClient is sent only together with an option 43, because UEFI would otherwise look for a boot server at port
-# 4011. A configuration that sets this option 60, but no option 43 at all, is refused.
+# The server that has the boot file (field `siaddr`). 0.0.0.0 cancels the value of an outer level. (RFC 2131 §2)
 next-server: 10.67.0.9
+
+# The name of the server that has the boot file (field `sname`), at most 63 octets. (RFC 2131 §2)
 server-name: boot.example.org
+
+# The boot file (field `file`), at most 255 octets. A name of more than 127 octets is also sent in option 67.
+# (RFC 2131 §2)
+#
+# PXE and HTTP boot firmware also gets the server name and boot file in options 66 and 67, and options 43 and 60,
+# without requesting them. Option 60 with PXEClient is sent only together with option 43, because UEFI would
+# otherwise look for a boot server on port 4011. A configuration that sets this option 60 but no option 43 at all is
+# refused.
 boot-file-name: menu.ipxe
 
-# The layout of replies, for clients that do not accept the usual one.
-#
-# option-overload: on puts options into the fields sname and file if they do not fit otherwise (RFC 2132 §9.3), but
-# never for firmware that boots.
-# nul-terminate: on ends the texts of options 12, 15, 66 and 67 with a NUL. Some clients need it, against RFC 2132
-# §2.
-# add-default-to-121: on adds the first of `routers` to options 121 and 249 as the default route, if they have
-# none. Clients that use these options ignore `routers` (RFC 3442).
-# min-reply-size, max-reply-size: the smallest and the largest datagram in octets, with headers, 328 to 1500.
-# Shorter replies are padded, but not beyond the size that the client allows in option 57. A client cannot allow
-# more than max-reply-size. 576 leaves 312 octets for options (RFC 2131 §2).
+# Put options into the fields `sname` and `file` if they do not fit otherwise. This is never done for boot firmware.
+# Default: on. (RFC 2132 §9.3)
 option-overload: on
+
+# End the texts of options 12, 15, 66 and 67 with a NUL. Some clients need this, contrary to the RFC. Default: off.
+# (RFC 2132 §2)
 nul-terminate: off
+
+# Add the first of `routers` to options 121 and 249 as the default route, if they have none. Clients that use these
+# options ignore `routers`. Default: on. (RFC 3442)
 add-default-to-121: on
+
+# The smallest reply datagram in octets, including headers. Shorter replies are padded, but not beyond the size that
+# the client allows in option 57. Allowed: between 328 and 1500. Default: 328. (RFC 1542 §2.1)
 min-reply-size: 328
+
+# The largest reply datagram in octets, including headers, even if the client allows more. A size of 576 leaves 312
+# octets for options (RFC 2131 §2). Allowed: between 328 and 1500. Default: 1500. (RFC 2132 §9.10)
 max-reply-size: 1500
 
-# Options by name or number. docs/options.md has all names, with the type and an example of each. Default: none.
+# Options by name or code. docs/options.md lists all names, each with its type and an example. Options are inherited
+# one by one. Options that the server sets itself (lease time, server identifier, message type …) are refused, and
+# the error names the key to use instead. (RFC 2132)
 #
-# A list of one element needs no brackets. A record is a mapping of its fields, or a list in their order. Every
-# option takes
-# octets: hex: and pairs of hex digits. An option without a definition takes only octets, or text: and a text.
-# Options that the server sets itself (lease time, server identifier, message type …) are refused, and the message
-# names the key to use instead.
+# A list of one element needs no brackets. A record is a mapping of its fields, or a list in field order. Every
+# option accepts raw octets: `hex:` followed by pairs of hex digits. An option without a definition accepts only raw
+# octets, or `text:` followed by a text.
 #
-# auto-config (RFC 2563 §2.3) tells a client for which there is no address whether to choose a link-local one.
-# Without this option, such a client gets no answer. v6-only-preferred is sent only to clients that ask for it (RFC
-# 8925 §3.3).
+# Sub-options are a mapping by name or code. In option 43 they go under the name of their space, and in option 125
+# under the enterprise number or its space. Sub-options of the same space are inherited one by one; raw octets are
+# inherited as a whole.
 #
-# Sub-options are a mapping by name or code. Option 43 has them below the name of their space, option 125 below the
-# number of the enterprise or its space. Levels inherit sub-options one by one if their space is the same. Octets
-# are inherited as a whole.
+# `auto-config` tells a client that gets no address whether to choose a link-local address (RFC 2563 §2.3). Without
+# this option such a client gets no answer. `v6-only-preferred` is sent only to clients that request it
+# (RFC 8925 §3.3).
 #
-# A value can be for some classes only: {value: VALUE, classes: [CLASS]}. In a list of such values, the first one
-# that fits the client counts. The last may have no classes: it is for all others. If none fits, the level above
-# decides. classes is explained at pools.
+# To restrict a value to certain classes, write `{value: VALUE, classes: [CLASS]}`. In a list of such values, the
+# first match applies. If none matches, the level above decides.
+#
+# value: The value of the option. Required.
+# classes: Classes whose clients get the value. Write `not-` before a class to exclude its clients. The last value
+#   in a list may omit this key, and then applies to all other clients.
 options:
   domain-name-servers: [10.67.0.53, 10.67.0.54]
   domain-name: example.org
@@ -203,15 +229,19 @@ options:
     - {value: "http://10.67.0.9/menu.ipxe", classes: [ipxe, phones]}
   242: hex:0a0b0c
 
-# always-send: options that are sent even if the client did not ask for them. never-send: options that are never
-# sent, even if the client asks for them, because it does not accept them. By name or number. The innermost level
-# that names an option decides. Defaults: none.
+# Options, by name or code, that are sent even if the client did not request them. The innermost level that lists an
+# option here or in `never-send` decides. (RFC 2131 §4.3.1)
 always-send: [interface-mtu]
+
+# Options, by name or code, that are never sent, even if the client requests them. This is for clients that do not
+# accept an option. (RFC 2131 §4.3.1)
 never-send: [ntp-servers]
 
-# Settings of this level for the clients of some classes: any inherited setting. The first entry that fits a client
-# counts. It counts before what this level sets for everybody, and after what levels further in set. It cannot
-# stand in a class, nor in another by-class. Default: none.
+# Settings of this level for clients of certain classes. An entry can have any inherited setting except `by-class`
+# and `identity`. The first entry that matches a client takes precedence. It overrides the general settings of this
+# level, and inner levels override it. Levels: top, shared network, subnet, pool, reservation.
+#
+# classes: Classes whose clients get the settings. Write `not-` before a class to exclude its clients. Required.
 by-class:
   - classes: [pxe-uefi-x64]
     next-server: 10.67.0.9
@@ -220,131 +250,153 @@ by-class:
     lease: {default: 30m, max: 1h}
 
 # ---- The whole cluster ------------------------------------------------------------------------------------
-# These keys can stand only at the top of the file.
+# These keys can be set only at the top of the file.
 
-# How far ahead the log promises an address, so that a renewal need not wait for the log.
+# The log books an address for longer than its lease time, so that a renewal within the booking need not wait for
+# the log.
 #
-# factor: the promise in lease times, 1 to 10.
-# grace: how long an address rests after its promise has ended, before another client gets it. It covers the error
-# of all clocks. A span of time from 10s to 24h, a part of the promise from 1% on, or both.
-# pause: how long a node may stand still without noticing it. This is added to the grace. At most 24h.
+# factor: The length of a booking, as a multiple of the lease time. Allowed: between 1 and 10. Default: 2.
+# grace: Grace period: how long other clients cannot get an address after its booking has ended. A duration, a
+#   percentage of the booking, or both. It allows for clock errors. Allowed: from 10s to 24h, and from 1% to 100%.
+#   Default: 120s + 1%.
+# pause: How long a node may be paused without noticing it. This time is added to `booking.grace`. Allowed: at most
+#   24h. Default: 60s.
 booking:
   factor: 2
   grace: 120s + 1%
   pause: 60s
 
-# local: a node answers a renewal within the promise by itself. committed: every renewal waits for the log.
+# `local`: a node answers a renewal within the booking on its own. `committed`: every renewal waits for the log.
+# Default: local.
 renewals: local
 
-# on: a client that names an address which it had (INIT-REBOOT, RFC 2131 §4.3.2) is denied it on links that have no
-# subnet here. Only for networks that no other server serves.
+# Send a DHCPNAK to a rebooting client (INIT-REBOOT) on a link that has no subnet here. Use this only in networks
+# without another DHCP server. Default: off. (RFC 2131 §4.3.2)
 nak-unknown-links: off
 
-# How long an address stays out of service after a client has found it in use (DHCPDECLINE, RFC 2131 §4.3.3). At
-# most 366d. Reserved addresses, and those of clients that decline very many, are back after ten minutes.
+# quarantine: How long an address stays out of service after a client reports that it is in use (DHCPDECLINE).
+#   Reserved addresses, and addresses from clients that decline very many, return after ten minutes. Allowed: at
+#   most 366d. Default: 24h. (RFC 2131 §4.3.3)
 decline:
   quarantine: 24h
 
-# Other DHCP servers that are meant to be on your links, as during a migration, by the address in their option 54.
-# At most 256. Default: none. All others are counted, reported in the log once an hour, and listed by `dhcpctl node
-# foreign-servers`. See docs/operations/conflicts.md.
+# Other DHCP servers that are expected on your links, for example during a migration, by the address in their option
+# 54 (at most 256). They raise no alarm. All other servers are counted, logged once an hour, and listed by
+# `dhcpctl node foreign-servers`. See docs/operations/conflicts.md.
 known-servers: [10.67.0.5]
 
-# Who may ask for leases: with DHCPLEASEQUERY (RFC 4388, RFC 6148), which is answered to the agent at giaddr, and
-# with bulk and active leasequery (RFC 6926, RFC 7724) over TCP port 67, which is open only if there are
-# requesters.
+# Who may query leases. A DHCPLEASEQUERY is answered to the agent at `giaddr`. Bulk and active leasequery use TCP
+# port 67, which is open only if there are requesters. (RFC 4388, RFC 6148, RFC 6926, RFC 7724)
 #
-# requesters: IPv4 addresses of relay agents and access concentrators, or prefixes of at least 8 bits. Default:
-# nobody. Leases tell who is where, so name only agents that need them.
-# tls: whether a connection changes to TLS when the requester sends DHCPTLS (RFC 7724). off refuses, allow accepts,
-# require answers no query without TLS. The node shows its certificate, which the authority of the cluster has
-# signed.
+# requesters: Relay agents and access concentrators that may send leasequeries: IPv4 addresses, or prefixes of at
+#   least 8 bits. Leases reveal who is where, so list only agents that need them. Default: none.
+#   (RFC 4388, RFC 6926)
+# tls: Whether a connection switches to TLS when the requester sends DHCPTLS. `off` refuses TLS, `allow` accepts it,
+#   and `require` answers no query without TLS. The node presents its certificate, which is signed by the cluster's
+#   certificate authority. Default: off. (RFC 7724)
 leasequery:
   requesters: [10.67.0.1, 10.68.0.0/30]
   tls: off
 
-# Zones of DNS servers into which names of clients are written by dynamic updates (RFC 2136). Which name a client
-# has follows from ddns.domain. The longest zone that fits a name counts. The nodes answer for domains in none of
-# them. Default: none.
+# Zones on your DNS servers into which the cluster writes client names with dynamic updates. `ddns.domain`
+# determines a client's name, and the longest matching zone is used. The nodes themselves answer for domains outside
+# these zones. (RFC 2136)
 #
-# zone: the name of a zone, or a prefix whose addresses have their names in it: 10.67.0.0/16 is 67.10.in-addr.arpa. A
-# prefix that ends within a label stands for several zones.
-# for: the addresses, if the name of the zone does not say so (RFC 2317).
-# servers: the DNS servers that take updates. The first one that answers gets them. ADDRESS, ADDRESS:PORT or
-# [IPv6]:PORT; for Active Directory with its name, as in dc1.ad.example.org=10.67.0.10.
-# key: the key that signs updates (RFC 8945). `dhcpctl zone key add` brings it into the cluster. Default: none; then
-# they are not signed.
-# conflict: which names of others a client may get. newest (default): those that a DHCP server has written. first: only
-# its own. overwrite: all, also those that people have written.
-# dhcid: on (default) writes a DHCID record beside each name, by which DHCP servers know whose it is (RFC 4701). off is
-# for DNS servers that do not know this type.
-# ttl: how long resolvers may keep a name. Default: a third of the lease time, and at least 10m.
+# zone: The name of the zone, or a prefix for a reverse zone: 10.67.0.0/16 means 67.10.in-addr.arpa. A prefix that
+#   does not end on a label boundary means several zones. Required.
+# for: The addresses whose reverse names are in the zone, if the zone's name does not imply them. (RFC 2317 §4)
+# servers: DNS servers that accept updates for the zone: ADDRESS, ADDRESS:PORT or [IPv6]:PORT. For Active Directory
+#   add the server's name, as in `dc1.ad.example.org=10.67.0.10`. The first server that answers gets the updates.
+#   Required. (RFC 2136 §4)
+# key: The name of the key that signs updates, as shown by `dhcpctl zone key list`. Add keys with
+#   `dhcpctl zone key add`. Without a key, updates are not signed. Allowed: letters, digits, hyphens, underscores
+#   and dots. (RFC 8945)
+# conflict: Which existing names a client may take over. `newest`: names that any DHCP server has written. `first`:
+#   only its own names. `overwrite`: all names, including names that people have entered. Default: newest.
+#   (RFC 4703 §5.3)
+# dhcid: Write a DHCID record with each name, so that DHCP servers know which client owns the name. Turn it off for
+#   DNS servers that do not support this record type, such as Samba's. Default: on. (RFC 4701)
+# ttl: How long resolvers may cache a name. Default: a third of the lease time, but at least 10m. Allowed: at most
+#   720h. (RFC 4702 §5)
 ddns-zones:
   - {zone: example.org, servers: [10.67.0.53, 10.67.0.54], key: port67, conflict: newest, dhcid: on, ttl: 10m}
   - {zone: 10.67.0.0/16, servers: [10.67.0.53], key: port67}
   - {zone: 0/26.1.68.10.in-addr.arpa, for: 10.68.1.0/26, servers: ["[2001:db8::53]:53"]}
 
-# Who is told what happens to leases, reservations, nodes and the configuration, and which alarms there are. The leader
-# sends it, each event at least once and in order: docs/operations/events.md. Default: nobody.
+# Receivers of events about leases, reservations, nodes, the configuration and alarms, such as an IPAM, a SIEM or a
+# chat. The leader sends each event at least once and in order, by webhook or syslog. See docs/operations/events.md.
 #
-# name: how `dhcpctl receiver` calls it.
-# url: where signed webhooks are sent. `dhcpctl receiver key set` makes the key for the signature.
-# syslog: or where messages by RFC 5424 are sent: tls://HOST (port 6514), tcp://HOST or udp://HOST (port 514).
-# events: lease, renewal, reservation, node, config, alarm. Default: [lease, reservation, node, config, alarm], that is
-# all but renewals.
-# subnets: prefixes of whose leases and reservations it is told. Default: all.
+# name: The name of the receiver in `dhcpctl receiver` and in alarms. Required. Allowed: letters, digits, hyphens,
+#   underscores and dots.
+# url: The URL to which webhooks are sent. They are signed with the key that `dhcpctl receiver key set` creates.
+#   (Standard Webhooks)
+# syslog: The syslog server to send to, instead of `url`: `tls://HOST`, `tcp://HOST` or `udp://HOST`. Add `:PORT`
+#   unless the port is 6514 for TLS, or 514 for TCP and UDP. (RFC 5424, RFC 5425)
+# events: The kinds of events to send. `lease` covers all lease events except renewals; add `renewal` to get those.
+#   Default: [lease, reservation, node, config, alarm].
+# subnets: Send lease and reservation events only for these prefixes. Default: all.
 event-receivers:
   - {name: ipam, url: "https://ipam.example.org/hooks/dhcp", events: [lease, reservation], subnets: [10.67.0.0/16]}
   - {name: siem, syslog: "tls://siem.example.org"}
 
-# Whose relay agent information (option 82, RFC 3046) is believed.
+# Whose relay agent information (option 82) is trusted. A client can forge `giaddr`, so these settings protect you
+# only if the network keeps clients from sending directly to the servers. (RFC 3046)
 #
-# agents: relay agents that are believed, by giaddr: addresses or prefixes. Default: all.
-# others: what happens to messages of other relay agents. ignore serves them as if there were no option 82, drop
-# does not answer them, take believes them.
-# direct: the same for messages with option 82 that came through no relay agent. Switches with DHCP snooping send
-# such messages, and need `take` to get the option back.
-#
-# A client can write any giaddr. This setting protects you only if the network keeps clients from sending to the
-# servers directly.
+# agents: Relay agents whose option 82 is trusted, by `giaddr`. Default: all. (RFC 3046 §5)
+# others: How to treat messages from other relay agents: `take` trusts option 82, `ignore` serves the message as if
+#   it had no option 82, and `drop` does not answer. Default: ignore. (RFC 3046 §5)
+# direct: How to treat messages with option 82 that did not pass a relay agent: `take`, `ignore` or `drop`. Switches
+#   with DHCP snooping send such messages, and need `take` to get the option back. Default: take. (RFC 3046 §5)
 relay-trust:
   agents: [10.0.0.0/8]
   others: ignore
   direct: take
 
-# Relay agents that need another treatment than RFC 2131 §4.1 and RFC 3046 prescribe. The first entry that fits
-# counts. Default: none.
+# Relay agents that need different treatment than RFC 2131 §4.1 and RFC 3046 prescribe. The first matching entry
+# applies.
 #
-# address: giaddr of the agents, or the address that they send from.
-# reply-to: giaddr (default) or source, the address that the message came from. For agents whose giaddr cannot be
-# reached, as behind address translation.
-# reply-port: server (default), which is port 67, or source, the port that the message came from, even if the agent
-# did not ask for it (RFC 8357). Address translation needs both.
-# return-relay-info: on (default) returns option 82. off is for agents that would pass it on to clients.
-# link-selection: on (default) follows sub-option 5 (RFC 3527). off is for agents that send it without need.
+# address: The `giaddr` or source address of the relay agents. Required.
+# reply-to: The address to which replies are sent: `giaddr`, or the `source` address of the request. Use `source`
+#   for agents whose `giaddr` is unreachable, for example behind NAT. Default: giaddr. (RFC 2131 §4.1)
+# reply-port: The port to which replies are sent: `server` is port 67, and `source` is the source port of the
+#   request, even if the agent did not ask for it. Behind NAT, set both this key and `reply-to` to `source`.
+#   Default: server. (RFC 8357)
+# return-relay-info: Return option 82. Turn it off for agents that would pass the option on to clients. Default: on.
+#   (RFC 3046 §2.2)
+# link-selection: Follow the link selection sub-option (5) of option 82. Turn it off for agents that send it
+#   unnecessarily. Default: on. (RFC 3527)
 relays:
   - {address: 192.0.2.0/24, reply-to: source, reply-port: source}
   - {address: 10.68.0.1, return-relay-info: off, link-selection: off}
 
-# Rates above which messages are dropped, so that no client takes the service from the others. A rate is a number
-# for each second, and a burst that may come at once after a silence. Without a burst, it is the number for a
-# second. Both are at most 1000000. off is no limit. Each node counts for itself. Dropped messages are counted as
-# rate_limited, and by limit in port67_rate_limited_total. At most once a minute, the log names the client or agent
-# whose messages are dropped most.
+# Limits that keep one client from denying service to the others. Messages above a rate are dropped. A rate is a
+# number per second, and a burst that is allowed after an idle period. The burst defaults to the number per second;
+# both are at most 1000000. `off` means no limit.
 #
-# discover-per-circuit, discover-per-relay, discover-per-interface: DISCOVER and INFORM, but no renewals. A circuit
-# is a circuit-id of a relay agent (RFC 3046 §3.1). If it names a port, 10/s burst 20 is enough. It can also name a
-# whole network, so this limit is off by default. The interface counts clients without a relay agent.
-# per-client: all messages of one client on its circuit.
-# strangers: messages of unknown clients that cost an entry of the log, by relay agent or interface. These are
-# REQUESTs for an address that this node did not offer and the client does not hold, DISCOVERs when this node has
-# used up its part of the addresses, and BOOTP clients that get an address of a pool.
+# Each node measures rates on its own. Dropped messages are counted as `rate_limited`, and per limit in
+# `port67_rate_limited_total`. At most once a minute, the log names the client or agent with the most dropped
+# messages.
 #
-# bindings-per-circuit, bindings-per-remote-id: how many addresses may be held together, 1 to 1000000, or off. The
-# log counts them for all nodes. An address counts until its promise ends, even if it was released, except with
-# early-reuse. A client that would get one more is refused. No client loses an address, and reserved addresses are
-# always given. A circuit is a circuit-id, with its remote-id if there is one, on one link. A remote-id is the same
-# on all links (RFC 3046 §3.2).
+# discover-per-circuit: The maximum rate of DISCOVER and INFORM messages per circuit-id of a relay agent
+#   (RFC 3046 §3.1). If a circuit is a port, `10/s burst 20` is enough. A circuit can also be a whole network, so
+#   this limit is off by default. Allowed: at most 1000000/s. Default: off.
+# discover-per-relay: The maximum rate of DISCOVER and INFORM messages per relay agent. With the default, a DISCOVER
+#   counts only until its client accepts the offer. Allowed: at most 1000000/s. Default: 5000/s burst 50000.
+# discover-per-interface: The maximum rate of DISCOVER and INFORM messages per interface of a node, from clients
+#   without a relay agent. With the default, a DISCOVER counts only until its client accepts the offer. Allowed: at
+#   most 1000000/s. Default: 5000/s burst 50000.
+# per-client: The maximum rate of all messages from one client on its circuit. No other rate applies to renewals.
+#   Allowed: at most 1000000/s. Default: 1/s burst 5.
+# strangers: The maximum rate, per relay agent or interface, of messages from unknown clients that cost a log entry:
+#   REQUESTs for an address that this node did not offer and the client does not hold, DISCOVERs after this node has
+#   used up its share of the addresses, and requests of BOOTP clients that get a pool address. Allowed: at most
+#   1000000/s. Default: 100/s burst 1000.
+# bindings-per-circuit: The maximum number of addresses per circuit, which is a circuit-id and its remote-id, if
+#   any, on one link. The log counts addresses for all nodes. An address counts until its booking ends, even after a
+#   release, except with `early-reuse`. A client that would exceed the limit is refused. No client loses its
+#   address, and reserved addresses are always assigned. Allowed: at most 1000000. Default: off. (RFC 3046 §3.1)
+# bindings-per-remote-id: The maximum number of addresses per remote-id, across all links. They are counted as for
+#   `limits.bindings-per-circuit`. Allowed: at most 1000000. Default: off. (RFC 3046 §3.2)
 limits:
   discover-per-circuit: off
   discover-per-relay: 5000/s burst 50000
@@ -354,16 +406,18 @@ limits:
   bindings-per-circuit: off
   bindings-per-remote-id: off
 
-# Options that docs/options.md does not have. Default: none.
+# Definitions of options that are not in docs/options.md.
 #
-# code: 1 to 254. The codes from 224 on are free for private use (RFC 3942 §4). Makers use 128 to 135, 150, 160 and
-# 175 to 177 in different ways, so these can be defined, too.
-# type: one word for each field of the value. The last one may repeat: `TYPE list`. The types are hex, empty,
-# ipv4-address, ipv6-address, bool, uint8, uint16, uint32, uint64, int8, int16, int32, text, domain-name,
-# ipv4-address-pair, classless-route, uri, counted-text, ipv4-address-group, name-or-address, sip-servers.
-# fields: names for the fields.
-# repeat: on if the record as a whole repeats. Default: off.
-# space: in place of a type, the space whose sub-options are the value.
+# name: The name of the option. Required.
+# code: The option code, 1 to 254. Codes from 224 up are free for private use (RFC 3942 §4). Vendors use 128 to 135,
+#   150, 160 and 175 to 177 in different ways, so you can define these, too. Required.
+# type: The type of each field of the value. The last field may repeat, as in `ipv4-address list`. The types are
+#   hex, empty, ipv4-address, ipv6-address, bool, uint8, uint16, uint32, uint64, int8, int16, int32, text,
+#   domain-name, ipv4-address-pair, classless-route, uri, counted-text, ipv4-address-group, name-or-address and
+#   sip-servers.
+# fields: The names of the fields.
+# repeat: Whether the whole record repeats. Default: off.
+# space: The space whose sub-options make up the value. Use it instead of `type`.
 option-definitions:
   - name: acme-limits
     code: 224
@@ -378,13 +432,14 @@ option-definitions:
     code: 226
     space: acme
 
-# Spaces of sub-options that docs/options.md does not have: of a vendor in option 43 (RFC 2132 §8.4), of an
-# enterprise in option 125 (RFC 3925 §4), or of an option or sub-option that is defined with `space`. Sub-options
-# can contain sub-options, but no deeper. Default: none.
+# Spaces of sub-options that are not in docs/options.md: for a vendor in option 43, for an enterprise in option 125,
+# or for an option or sub-option that is defined with `space`. Sub-options can contain one further level of
+# sub-options. (RFC 2132 §8.4, RFC 3925 §4)
 #
-# enterprise: the number that IANA gave to the enterprise. Default: none.
-# end: on closes option 43 with an End sub-option, which some boot ROMs need. Default: off.
-# options: the sub-options, with the keys of option-definitions.
+# name: The name of the space. Required.
+# enterprise: The IANA enterprise number, for option 125. (RFC 3925 §4)
+# end: Close option 43 with an End sub-option. Some boot ROMs need it. Default: off. (RFC 2132 §8.4)
+# options: The sub-options, with the keys of `option-definitions`.
 option-spaces:
   - name: acme
     enterprise: 32473
@@ -397,22 +452,22 @@ option-spaces:
     options:
       - {name: label, code: 1, type: text}
 
-# Classes of clients. They decide who may use shared networks, subnets, pools and options, and can have settings of
-# their own. Default: none.
+# Classes of clients. They control which clients may use shared networks, subnets, pools and options, and can have
+# their own settings.
 #
-# test: an expression that is true for the clients of the class.
-# template: an expression that makes a text of each client. The client is then in the class, and in the class
-# NAME:VALUE. A value has at most 64 printable ASCII characters, and an empty one makes no class. To give a value
-# settings of its own, list NAME:VALUE without an expression.
-# ignore: on does not answer the clients of the class. Default: off.
-# limit: how many addresses the clients of the class may hold together; of a template, those of each value. A value
-# can have another limit. It is counted like limits.bindings-per-circuit. Default: off.
+# These classes are built in: `known` (clients with a reservation on the link), `unknown`, `bootp`, `pxe`,
+# `pxe-bios`, `pxe-uefi-ia32`, `pxe-uefi-x64`, `pxe-uefi-arm64`, `http-client`, `ipxe`, `random-mac`.
 #
-# Expressions are CEL; docs/operations/classes.md has their words. An expression can refer to classes above it:
-# member("NAME").
-#
-# These classes exist without a definition: known (clients with a reservation on the link), unknown, bootp, pxe,
-# pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac.
+# name: The name of the class. To give one value of the template `NAME` its own settings, list `NAME:VALUE` without
+#   an expression. Required.
+# test: A CEL expression that is true for the clients of the class. It can refer to classes above it with
+#   `member("NAME")`. See docs/operations/classes.md.
+# template: A CEL expression that yields a text for each client. The client is then in this class and in the class
+#   `NAME:VALUE`. A value has at most 64 printable ASCII characters; an empty value yields no class.
+# ignore: Do not answer the clients of the class. Default: off.
+# limit: The maximum number of addresses that the clients of the class may hold together, counted like
+#   `limits.bindings-per-circuit`. For a template the limit applies to each value, and a value can have its own
+#   limit. Allowed: at most 1000000. Default: off.
 classes:
   - name: phones
     test: pkt.option("vendor-class-identifier").startsWith("acme-phone")
@@ -427,69 +482,91 @@ classes:
     test: member("random-mac") && relay.circuit_id == b"lobby"
     ignore: on
 
-# deny: classes whose clients are not answered, as if they had ignore: on. Default: none.
-# nak-denied: on denies such a client its address (DHCPNAK) when it reboots or rebinds. While its last address is
-# booked for it, it gets no answer in any case.
+# Classes whose clients are not answered, as if the class had `ignore: on`.
 deny: [port:lobby 7]
+
+# Send a DHCPNAK, instead of no answer, when a client of a class in `deny` or with `ignore` reboots or rebinds. The
+# client still gets no answer while its last address is booked for it. Default: off.
 nak-denied: off
 
 # ---- Links, subnets and pools -----------------------------------------------------------------------------
 
-# Links with several subnets. A client there can get an address of any of them. The name is for people, logs and
-# metrics. A subnet that is in no shared network is a link by itself. classes, from and until are explained at
-# pools. Default: none.
+# Links that have several subnets. A client on such a link can get an address from any of its subnets. A subnet that
+# is in no shared network is a link of its own.
+#
+# name: The name of the link in output, logs and metrics. Required.
+# subnets: The prefixes of the subnets on this link. Required.
+# classes: Classes whose clients can get an address here. Write `not-` before a class to exclude its clients,
+#   regardless of their other classes. In subnets and shared networks this also applies to reserved addresses.
+#   Default: all clients.
+# from: The time from which new clients get addresses here, with a time zone. The clock of the answering node
+#   decides.
+# until: The time until which new clients get addresses here, with a time zone. No client gets a lease that lasts
+#   beyond it.
+# reservations-global, reservations-in-subnet: See the top-level keys.
 shared-networks:
   - name: floor-3
     subnets: [10.67.0.0/16, 10.68.0.0/22]
     classes: [not-stray]
     lease: {max: 12h}                     # and all other inherited settings
 
-# The subnets that are served. Their prefixes may not overlap. Default: none; then no client gets an answer.
+# The subnets to serve. Their prefixes must not overlap. Without subnets, no client is answered.
+#
+# prefix: The prefix of the subnet. Required.
 subnets:
   - prefix: 10.67.0.0/16
 
-    # What people call the subnet, and what they should know of it. Pools have both keys, too. Default: none.
+    # A descriptive name, such as `Office, second floor`. Allowed: at most 255 octets on one line.
     name: Office
+
+    # A free-text note for other administrators. Allowed: at most 4096 octets.
     note: The lift to the second floor is on this subnet.
 
-    # The number by which programs made for Kea know the subnet, its subnet-id. dhcpctl import kea writes those that
-    # Kea had. Default: one that follows from the prefix, and never changes.
+    # The `subnet-id` by which programs written for Kea know the subnet. `dhcpctl import kea` writes the IDs that
+    # Kea used. By default the ID is derived from the prefix, and never changes. Allowed: from 1 to 4294967294.
     kea-id: 7
 
-    # The only relay agents (giaddr) whose messages belong to this subnet. Default: all. If the address of an agent
-    # is in no subnet, its clients are in the first subnet that names the agent and is open to their classes.
+    # The only relay agents (`giaddr`) whose messages belong to this subnet. If an agent's address is in no subnet,
+    # its clients belong to the first subnet that lists the agent and admits their classes. Default: all.
     relays: [10.67.0.1]
 
-    # Interfaces of nodes whose clients are in this subnet, even if the node has no address of it there. If several
-    # subnets name an interface, a client is in the first one that is open to its classes. But if it has a reserved
-    # address, or names one that it had, it is in the subnet of this address. Default: none; then clients are in
-    # the subnet of the node's address.
+    # Node interfaces whose clients belong to this subnet, even if the node has no address of the subnet there. If
+    # several subnets list an interface, a client belongs to the first one that admits its classes. But a client
+    # that has a reserved address, or requests its previous address, belongs to the subnet of that address. By
+    # default, clients belong to the subnet of the node's address.
     interfaces: [eth0]
 
-    # The server identifier (option 54) of all nodes for this subnet, to which clients send renewals. It is an
-    # address of the prefix that is in no pool. The cluster gives it to one of the nodes that have another address
-    # of the subnet, and moves it when this node is silent. If the subnet is behind relay agents, where no node has
-    # an address, you have to give it to every node (anycast). Default: every node uses its own address.
+    # The server identifier (option 54) that all nodes use for this subnet, and to which clients send renewals. It
+    # must be an address of the prefix outside all pools. The cluster assigns it to one of the nodes that have
+    # another address in the subnet, and moves it if that node stops responding. If the subnet is behind relay
+    # agents and no node has an address in it, you must add the address to every node (anycast). By default, every
+    # node uses its own address. (RFC 2132 §9.7)
     service-address: 10.67.0.67
 
-    # on: a released address is free for other clients at once. Only for links on which every DHCPRELEASE is true
-    # and arrives in time: it can be forged, late or repeated. off: it stays with its client until its promise
-    # ends.
+    # Make a released address available to other clients at once. Use this only on links where every DHCPRELEASE is
+    # genuine and arrives in time, because a release can be forged, late or repeated. With `off` the address stays
+    # with its client until the booking ends. Default: off.
     early-reuse: off
 
-    # The order in which free addresses are given. spread: over the pools, by client. lowest: the lowest address
-    # first.
+    # The order in which free addresses are assigned. `spread` distributes clients over the pools, and `lowest`
+    # assigns the lowest address first. Default: spread.
     allocation: spread
 
-    # Ranges of addresses for clients.
+    # Address ranges for clients. A pool that has only a range can be written as just that range.
     #
-    # range: FIRST-LAST, a single address or a prefix. The network address and the broadcast address are not given
-    # to clients, nor are addresses that nodes of the cluster have. You have to exclude the addresses of relay
-    # agents and routers. A pool that has no other key can be written as its range alone.
-    # classes: who may use the pool: clients in any of these classes. A class with not- before it keeps its clients
-    # out, whatever other classes they are in. Default: everybody.
-    # from, until: when new clients get addresses, with a time zone, by the clock of the node that answers. Nobody
-    # is told a lease time beyond `until`. Default: always.
+    # range: The addresses of the pool: FIRST-LAST, a single address or a prefix. Clients never get the network
+    #   address, the broadcast address or an address of a node, but you must exclude the addresses of relay agents
+    #   and routers. Required.
+    # length: IPv6 only. Delegate prefixes of this length to routers. The range must be one prefix outside all
+    #   subnets; if subnets lie inside it, list them in `exclude`. Without this key the pool assigns addresses, all
+    #   from one /64. Allowed: from 1 to 127. (RFC 9915 §6.3)
+    # limit: IPv6 only. The maximum number of concurrent leases in the pool, so that forged clients cannot fill the
+    #   memory. A pool with `length` has no limit unless you set this key. Allowed: from 1 to 4294967295.
+    #   Default: 262144.
+    # uplink: IPv6 only. The part of each delegated prefix that numbers the router's upstream link, as
+    #   NUMBER/LENGTH. `0/64` is the first /64. (RFC 6603)
+    # name, note: See subnets.
+    # classes, from, until: See shared-networks.
     pools:
       - range: 10.67.1.0-10.67.199.255
         name: Visitors
@@ -500,36 +577,42 @@ subnets:
         options: {log-servers: [10.67.0.8]}   # and all other inherited settings
       - 10.67.200.0-10.67.255.250
 
-    # Addresses of the pools that are given to nobody. Default: none.
+    # Addresses in the pools that are never assigned.
     exclude: [10.67.1.0-10.67.1.9, 10.67.2.67]
 
-    # Addresses and settings for single clients. Default: none. A reservation is for a device, for a place, or for
-    # a class.
+    # Addresses and settings for individual clients. A reservation is for a device, a place or a class.
     #
-    # A device is known by any of these keys. All its identifiers together are one client, which has one lease.
-    #   hardware     its Ethernet address. A host with several network cards has a list.
-    #   client-id    its client identifier (option 61): text:NAME, or pairs of hex digits, the type first
-    #   duid         the DUID in its client identifier (RFC 4361), for all its interfaces
+    # A device is matched by any of `hardware`, `client-id` and `duid`. All its identifiers are one client with one
+    # lease.
     #
-    # A place is known by what the relay agent says in option 82: pairs of hex digits, or text:NAME. All keys that
-    # are given must fit. If a key has a list, one of its values must fit.
-    #   circuit-id   RFC 3046 §3.1
-    #   remote-id    RFC 3046 §3.2
-    #   relay-id     RFC 6925 §4
+    # A place is matched by `circuit-id`, `remote-id` and `relay-id` in option 82. All keys that you set must match;
+    # if a key has a list, one of its values must match.
     #
-    # class: the clients of a class, or of a value of one with a template. If it is a list, of any of them.
+    # Each device at a place or in a class is a separate client. A new device gets the address once the previous
+    # device can no longer use it.
     #
-    # address: an address of the prefix, in a pool or not. Without it, the client has only the settings of the
-    # reservation. If several devices come to a place or into a class, each is a client by itself. A new one gets
-    # the address when the one before it can no longer use it.
-    # one-device: on says that the device before is gone when a new one comes. The new one gets the address at
-    # once. If both are there, both have the same address. Default: off.
-    # hostname: the name that the client is told (option 12). One name, or one for each of hardware and then of
-    # client-id: [laptop, laptop-dock].
-    # rarp: on also tells the address by RARP (RFC 903) to everybody who asks for that of the Ethernet address,
-    # from nodes that have an interface on the link. Needs hardware, address, and CAP_NET_RAW for the nodes. RARP
-    # has no leases: the device has the address until you remove the reservation and switch the device off.
-    # Default: off.
+    # hardware: The Ethernet address of the device, or a list if it has several network cards.
+    # client-id: The client identifier of the device (option 61): `text:NAME`, or pairs of hex digits with the type
+    #   octet first. (RFC 2132 §9.14)
+    # duid: The DUID of the device, which matches all its interfaces. In DHCPv4 the DUID is part of the client
+    #   identifier. (RFC 4361 §6.1)
+    # circuit-id: The circuit-id that the relay agent sends for the place in option 82: pairs of hex digits, or
+    #   `text:NAME`. (RFC 3046 §3.1)
+    # remote-id: The remote-id of the place, written like `circuit-id`. (RFC 3046 §3.2)
+    # relay-id: The relay-id of the place, written like `circuit-id`. (RFC 6925 §4)
+    # class: The class, or template value, whose clients get the reservation. With a list, any of the classes
+    #   matches.
+    # address: The reserved address, inside or outside a pool. Without it, the client gets only the reservation's
+    #   settings.
+    # prefix: IPv6 only. The prefix to delegate to the client, which is a router. It must lie in a pool with
+    #   `length` on the link. (RFC 9915 §6.3)
+    # hostname: The host name that the client gets (option 12). Give one name, or one for each entry of `hardware`
+    #   and then of `client-id`, as in `[laptop, laptop-dock]`. (RFC 2132 §3.14)
+    # rarp: Also answer RARP requests for this Ethernet address. Nodes with an interface on the link send the
+    #   answers, and need CAP_NET_RAW. Requires `hardware` and `address`. RARP has no leases: the device keeps the
+    #   address until you remove the reservation and switch the device off. Default: off. (RFC 903)
+    # one-device: Only one device is ever connected at this place, so a new device gets the address at once. If the
+    #   old device is still connected, both have the same address. Default: off.
     reservations:
       - hardware: 02:67:00:00:00:01
         address: 10.67.0.100
@@ -554,55 +637,54 @@ subnets:
 
   - prefix: 10.68.0.0/22
 
-    # Who gets an address of the subnet, even a reserved one. See pools. Default: everybody.
+    # Classes whose clients can get an address here. Write `not-` before a class to exclude its clients, regardless
+    # of their other classes. In subnets and shared networks this also applies to reserved addresses. Default: all
+    # clients.
     classes: [phones, pxe]
     pools: [10.68.0.10-10.68.3.250]
 
-# Reservations for clients on any link. They have the same keys as in subnets, and the address of any subnet or
-# none. If the client is on another link than its address, it has only the settings of the reservation. A
-# reservation in a subnet of the client's link counts before them. Default: none.
+# Global reservations, for clients on any link. They have the same keys as reservations in subnets, and an address
+# from any subnet or no address. A client on a different link than its address gets only the reservation's settings.
+# A reservation in a subnet of the client's link takes precedence.
 reservations:
   - hardware: 02:67:00:00:01:01
     hostname: badge-reader
   - client-id: text:laptop-7
     address: 10.68.0.5
 
-# The order in which identifiers count. If two reservations fit a client, it has that of the first identifier in
-# this list. A place that is named by several identifiers has the rank of the first of them, and counts before a
-# place that is named by fewer. Identifiers that are missing here are not looked at, and no reservation may use
-# them.
+# The identifiers by which reservations are matched, most important first. If two reservations match a client, the
+# one with the earlier identifier applies. A place with several identifiers ranks as the first of them, and before a
+# place with fewer. Identifiers that are not listed are ignored, and no reservation may use them. Default: [class,
+# circuit-id, remote-id, relay-id, client-id, hardware].
 reservation-identifiers: [class, circuit-id, remote-id, relay-id, client-id, hardware]
 
-# Which reservations count. Both keys can also stand in shared networks and subnets, and the innermost level
-# decides. reservations-global: those at the top of the file. They count on a link if they count in one of its
-# subnets. reservations-in-subnet: those in subnets. If reservations do not count, their addresses are still given
-# to nobody.
+# Whether the reservations at the top of the file apply. They apply on a link if they apply in one of its subnets.
+# This key can be set at the top, in shared networks and in subnets; the innermost level decides. Default: on.
 reservations-global: on
+
+# Whether the reservations in subnets apply. It can be set at the same levels as `reservations-global`. If a
+# reservation does not apply, its address is still not assigned to any other client. Default: on.
 reservations-in-subnet: on
 
 # ---- IPv6 -------------------------------------------------------------------------------------------------
-# Subnets of both versions of IP stand in one list, and can be in one shared network. Most keys mean the same for
-# both. The cluster has to be at feature level 3, as a new one is. To serve hosts, and with the second pool routers:
+# IPv4 and IPv6 subnets are in the same list, and can be in the same shared network. Most keys mean the same for
+# both. The cluster must be at feature level 3, as every new cluster is. This subnet serves hosts from its first
+# pool and routers from its second:
 #
 # - {prefix: 2001:db8:67::/64, pools: [2001:db8:67::/64, {range: 2001:db8:1000::/36, length: 56}]}
 #
-# length: the pool delegates prefixes of this length to routers (RFC 9915 §6.3). Its range is one prefix, which lies
-# outside all subnets. If subnets lie inside, name them in exclude. Default: none; then the pool has addresses, all
-# of one /64.
-# limit: how many leases the pool has at a time, so that made-up clients cannot fill the memory. Default: 262144
-# for addresses, none for prefixes.
-# uplink: the part of each delegated prefix that is for the link between the router and us (RFC 6603), as
-# NUMBER/LENGTH. 0/64 is the first /64. Default: none.
-# prefix: the prefix that a reservation promises to a router. It lies in a pool with length on the link. Default:
-# none.
-#
-# preferred: the part of the lease time in which new connections use an address. Default: 62.5%.
-# preference: how much clients prefer this service to other servers, 0 to 255. With 255 they do not wait for other
-# servers. Use 0 where a second server is to be preferred, as during a migration. Default: 255.
-# unicast: answer also answers clients that send to the address of a node, as older servers allowed. Default: ignore.
-# options6, always-send6, never-send6: as options, always-send and never-send, with the names and numbers of DHCPv6.
-# server-duids: DUIDs of the servers that this one replaces, so that their clients find it. New clients are told the
-# first one. Default: the cluster has its own.
+# The commented-out example at the end uses all keys that only IPv6 has.
+
+# preference: IPv6 only. How strongly clients prefer this cluster to other servers. With 255 they do not wait for
+#   other servers. Use 0 if a second server should be preferred, for example during a migration. Allowed: from 0 to
+#   255. Default: 255. (RFC 9915 §18.3.9)
+# unicast: IPv6 only. Whether to answer clients that send to a node's own address, as older servers allowed:
+#   `answer` or `ignore`. Default: ignore. (RFC 9915 §16)
+# options6: IPv6 only. DHCPv6 options by name or code, written like `options`. See docs/options.md. (RFC 9915 §21)
+# always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. (RFC 9915 §18.3)
+# never-send6: IPv6 only. DHCPv6 options that are never sent, even if the client requests them. (RFC 9915 §18.3)
+# server-duids: IPv6 only. DUIDs of the servers that this cluster replaces, so that their clients can still reach
+#   it. New clients get the first DUID. Default: the cluster's own DUID. (RFC 9915 §11)
 #
 #     lease: {preferred: 62.5%}
 #     preference: 255

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,7 +13,7 @@ import (
 	"port67/storage/config"
 )
 
-// The reference is a configuration, and its values are the defaults where it says so.
+// The reference is a valid configuration, and uses the default values of the main settings.
 func TestReference_ShowsTheDefaults(t *testing.T) {
 	got, problems := config.Compile(decode(t, Reference()))
 	if len(problems) > 0 {
@@ -48,7 +49,7 @@ func TestReference_ShowsTheDefaults(t *testing.T) {
 	}
 }
 
-// Every field of the model has a key in the reference: what is not written down is not known to anybody.
+// Every field of the model has a key in the reference, so that no setting is undocumented.
 func TestReference_HasEveryKey(t *testing.T) {
 	renamed := map[string]string{
 		"factor-percent": "factor", "grace-permille": "grace", "timeout-millis": "timeout", "boot-file": "boot-file-name",
@@ -69,13 +70,13 @@ func TestReference_HasEveryKey(t *testing.T) {
 		if elsewhere[name] != "" {
 			continue
 		}
-		if !strings.Contains(Reference(), name+":") && !strings.Contains(Reference(), "\n# "+name+", ") {
+		if !strings.Contains(Reference(), name+":") {
 			t.Errorf("key %s does not occur", name)
 		}
 	}
 }
 
-// fieldsOf returns the JSON names of the fields of typ and of all that it holds.
+// fieldsOf returns the JSON names of the fields of typ and of its nested types.
 func fieldsOf(typ reflect.Type, seen map[reflect.Type]bool) []string {
 	for typ.Kind() == reflect.Pointer || typ.Kind() == reflect.Slice {
 		typ = typ.Elem()
@@ -95,71 +96,61 @@ func fieldsOf(typ reflect.Type, seen map[reflect.Type]bool) []string {
 	return names
 }
 
-// Every key that Decode takes occurs, too.
+// Every key that Decode accepts occurs in the reference.
 func TestReference_HasEveryKeyThatIsTaken(t *testing.T) {
-	for _, src := range []string{
-		"xyzzy: 1", "booking: {xyzzy: 1}", "lease: {xyzzy: 1}", "bootp: {xyzzy: 1}", "identity: {xyzzy: 1}", "probe: {xyzzy: 1}", "decline: {xyzzy: 1}",
-		"option-definitions: [{xyzzy: 1}]", "option-spaces: [{xyzzy: 1}]", "option-spaces: [{options: [{xyzzy: 1}]}]",
-		"classes: [{xyzzy: 1}]", "shared-networks: [{xyzzy: 1}]", "subnets: [{xyzzy: 1}]",
-		"limits: {xyzzy: 1}", "subnets: [{pools: [{xyzzy: 1}]}]", "options: {routers: {value: 10.0.0.1, xyzzy: 1}}", "subnets: [{reservations: [{xyzzy: 1}]}]",
-	} {
-		_, problems := Decode("dhcp.yaml", []byte(src))
-		found := false
-		for _, p := range problems {
-			_, keys, ok := strings.Cut(p.Text, "key xyzzy unknown: one of ")
-			found = found || ok
-			for name := range strings.SplitSeq(keys, ", ") {
-				if ok && !strings.Contains(Reference(), name+":") {
-					t.Errorf("%s: key %s does not occur", src, name)
-				}
-			}
+	names := slices.Concat(fileForm.usable(), definitionForm.usable(), spaceForm.usable(), classForm.usable(),
+		networkForm.usable(), subnetForm.usable(), poolForm.usable(), reservationForm.usable(), guardedForm.usable())
+	for _, group := range []string{"booking", "lease", "bootp", "identity", "probe", "decline", "limits"} {
+		_, problems := Decode("dhcp.yaml", []byte(group+": {xyzzy: 1}"))
+		if len(problems) != 1 {
+			t.Fatalf("%s: %v, want one problem", group, problems)
 		}
-		if !found {
-			t.Errorf("%s: %v, want the keys that are known", src, problems)
+		keys, ok := strings.CutPrefix(problems[0].Text, `unknown key "xyzzy": use one of `)
+		if !ok {
+			t.Errorf("%s: %v, want the valid keys", group, problems)
+		}
+		names = append(names, strings.Split(keys, ", ")...)
+	}
+	for _, name := range names {
+		if !strings.Contains(Reference(), name+":") {
+			t.Errorf("key %s does not occur", name)
 		}
 	}
 }
 
-// TestReference_HasTheTables: each key of each mapping occurs where it can stand, with its true default: as its
-// value, or in the comment that begins with its name.
+// The reference uses every key of every mapping. TestReference_Comments ensures that its default is shown.
 func TestReference_HasTheTables(t *testing.T) {
-	r := &referenceKeys{paths: make(map[string]bool), comments: make(map[string]string)}
+	paths := make(map[string]bool) // of the keys in the reference, without list indexes
 	d := &decoder{at: make(map[string]position), inside: make(map[string]position), config: new(config.Config)}
 	root, _ := d.parse(Reference())
 	d.root(root)
 	six := exampleOfIPv6(t)
 	maps.Copy(six.at, d.at)
-	for _, k := range tables.Settings {
-		if k.Family == config.IPv6Only && k.Write != nil && k.Said(&six.config.Settings) {
-			_ = k.Read(&d.config.Settings, k.Write(&six.config.Settings))
-		}
-	}
 	for path := range six.at {
-		r.paths[regexp.MustCompile(`\[\d+\]`).ReplaceAllString(path, "")] = true
+		paths[regexp.MustCompile(`\[\d+\]`).ReplaceAllString(path, "")] = true
 	}
-	r.readComments()
-	hasKeys(t, r, "", tables.Settings, &d.config.Settings)
-	hasKeys(t, r, "", tables.File, d.config)
-	hasKeys(t, r, "classes.", tables.Class, nil)
-	hasKeys(t, r, "shared-networks.", tables.SharedNetwork, nil)
-	hasKeys(t, r, "subnets.", tables.Subnet, &d.config.Subnets[0])
-	hasKeys(t, r, "subnets.pools.", tables.Pool, &d.config.Subnets[0].Pools[0])
-	hasKeys(t, r, "subnets.reservations.", tables.Reservation, nil)
-	hasKeys(t, r, "by-class.", tables.ByClass, nil)
-	hasKeys(t, r, "options.boot-file-name.", tables.Guarded, nil)
-	hasKeys(t, r, "relays.", tables.Relay, nil)
-	hasKeys(t, r, "ddns-zones.", tables.Zone, nil)
-	hasKeys(t, r, "event-receivers.", tables.Receiver, nil)
-	hasKeys(t, r, "option-definitions.", tables.OptionDefinition, nil)
-	hasKeys(t, r, "option-spaces.", tables.OptionSpace, nil)
+	hasKeys(t, paths, "", tables.Settings)
+	hasKeys(t, paths, "", tables.File)
+	hasKeys(t, paths, "classes.", tables.Class)
+	hasKeys(t, paths, "shared-networks.", tables.SharedNetwork)
+	hasKeys(t, paths, "subnets.", tables.Subnet)
+	hasKeys(t, paths, "subnets.pools.", tables.Pool)
+	hasKeys(t, paths, "subnets.reservations.", tables.Reservation)
+	hasKeys(t, paths, "by-class.", tables.ByClass)
+	hasKeys(t, paths, "options.boot-file-name.", tables.Guarded)
+	hasKeys(t, paths, "relays.", tables.Relay)
+	hasKeys(t, paths, "ddns-zones.", tables.Zone)
+	hasKeys(t, paths, "event-receivers.", tables.Receiver)
+	hasKeys(t, paths, "option-definitions.", tables.OptionDefinition)
+	hasKeys(t, paths, "option-spaces.", tables.OptionSpace)
 }
 
-// exampleOfIPv6 reads the example of the keys that only IPv6 has: the lines of comments that are indented further.
+// exampleOfIPv6 decodes the commented-out example of the IPv6-only keys.
 func exampleOfIPv6(t *testing.T) *decoder {
 	_, part, _ := strings.Cut(Reference(), "# ---- IPv6 ")
 	var b strings.Builder
 	for line := range strings.Lines(part) {
-		if text, ok := strings.CutPrefix(line, "#     "); ok {
+		if text, ok := strings.CutPrefix(line, ipv6Example); ok {
 			b.WriteString(text)
 		}
 	}
@@ -180,53 +171,16 @@ func exampleOfIPv6(t *testing.T) *decoder {
 	return d
 }
 
-// referenceKeys is what the reference says of keys.
-type referenceKeys struct {
-	paths    map[string]bool   // where keys stand, without the places in lists
-	comments map[string]string // the paragraphs that begin with the names of keys
-}
-
-func (r *referenceKeys) readComments() {
-	begins := regexp.MustCompile(`^((?:[a-z0-9-]+, )*[a-z0-9-]+): `)
-	var names []string
-	for line := range strings.Lines(Reference()) {
-		text, comment := strings.CutPrefix(strings.TrimSpace(line), "# ")
-		if m := begins.FindStringSubmatch(text); m != nil && comment {
-			names = strings.Split(m[1], ", ")
-		} else if !comment {
-			names = nil
-		}
-		for _, name := range names {
-			r.comments[name] += text + " "
-		}
-	}
-}
-
-// hasKeys looks for the keys of one mapping. where, if it is not nil, holds what the reference sets in it.
-func hasKeys[H any](t *testing.T, r *referenceKeys, place string, keys []config.Entry[H], where *H) {
-	// Keys of several mappings are shown once.
+// hasKeys checks that paths has every key of the mapping at prefix.
+func hasKeys[H any](t *testing.T, paths map[string]bool, prefix string, keys []config.Entry[H]) {
+	// Keys that several mappings share are shown once.
 	elsewhere := map[string]string{
 		"from": "subnets.pools.from", "until": "subnets.pools.until",
 		"reservations-global": "reservations-global", "reservations-in-subnet": "reservations-in-subnet",
 	}
 	for _, k := range keys {
-		switch {
-		case k.Inherited != nil:
-			continue
-		case !r.paths[place+k.Name] && (elsewhere[k.Name] == "" || !r.paths[elsewhere[k.Name]]):
-			t.Errorf("key %s%s does not occur", place, k.Name)
-		case k.Default == "" || k.Read == nil:
-			continue
-		}
-		want := new(H)
-		if k.Elements == nil {
-			_ = k.Read(want, k.Default)
-		}
-		shown := where != nil && (!k.Said(where) && !k.Said(want) || k.Said(where) && k.Said(want) && k.Write(where) == k.Write(want) ||
-			k.Elements != nil && "["+strings.Join(k.Elements(where), ", ")+"]" == k.Default)
-		told := strings.Contains(r.comments[k.Name], "Default: "+k.Default) || strings.Contains(r.comments[k.Name], k.Default+" (default)")
-		if !shown && !told && r.paths[place+k.Name] {
-			t.Errorf("key %s%s: the default is %s", place, k.Name, k.Default)
+		if k.Inherited == nil && !paths[prefix+k.Name] && (elsewhere[k.Name] == "" || !paths[elsewhere[k.Name]]) {
+			t.Errorf("key %s%s does not occur", prefix, k.Name)
 		}
 	}
 }

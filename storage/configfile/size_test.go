@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// large returns a configuration in block style: so many subnets with a pool, options and a class, and ten
-// reservations in each of them.
+// large returns a configuration in block style with the given number of subnets, each with a pool, options, a
+// class and ten reservations.
 func large(subnets int) []byte {
 	var b strings.Builder
 	b.WriteString("lease:\n  default: 1h\nclasses:\n")
@@ -30,7 +30,7 @@ func large(subnets int) []byte {
 	return []byte(b.String())
 }
 
-// BenchmarkDecode shows whether ten times more costs ten times more.
+// BenchmarkDecode shows whether the time grows linearly with the size of the input.
 func BenchmarkDecode(b *testing.B) {
 	for _, subnets := range []int{40, 400, 4000} {
 		b.Run(fmt.Sprintf("subnets=%d", subnets), func(b *testing.B) {
@@ -46,8 +46,8 @@ func BenchmarkDecode(b *testing.B) {
 	}
 }
 
-// TestDecode_GrowsInALine: eight times as much takes no more than about eight times the memory, whatever the
-// text is made of. What grows with the square takes up to 64 times as much.
+// Eight times the input needs at most about eight times the memory, for any kind of text. Quadratic growth
+// would need up to 64 times as much.
 func TestDecode_GrowsInALine(t *testing.T) {
 	repeated := func(head, item string) func(int) []byte {
 		return func(n int) []byte { return []byte(head + strings.Repeat(item, n*20)) }
@@ -67,7 +67,7 @@ func TestDecode_GrowsInALine(t *testing.T) {
 			runtime.ReadMemStats(&after)
 			return after.TotalAlloc - before.TotalAlloc
 		}
-		octets(10) // What is made once is made.
+		octets(10) // Warm up one-time allocations.
 		if few, many := octets(30), octets(240); many > 16*few {
 			t.Errorf("%s: %d octets of memory, for eight times as many %d", name, few, many)
 		}

@@ -8,20 +8,20 @@ import (
 	"port67/storage/text"
 )
 
-// SourceLenMax is how long the text of a configuration may be, in octets: the replicated state, which keeps
-// earlier ones, too, takes no more.
+// SourceLenMax is the maximum length of a configuration text in bytes. The replicated state, which also keeps
+// earlier texts, accepts no more.
 const SourceLenMax = 24 << 20
 
-// Text returns the text of a configuration file, as storage/text reads it: this is what goes into the
-// replicated state, where everybody can read it. It returns what is wrong if the file is no text, or a longer
-// one than the state takes. Decode does the same with what it is given, so that nothing passes it by.
+// Text decodes a configuration file with storage/text. The result goes into the replicated state, where every
+// user can read it. Text returns a problem if the file is not text or is longer than the state accepts.
+// Decode calls Text too, so no input bypasses these checks.
 func Text(name string, file []byte) (string, []Problem) {
 	problem := func(format string, args ...any) []Problem {
 		return []Problem{{File: name, Text: fmt.Sprintf(format, args...)}}
 	}
-	const utf16Factor = 2 // what is ASCII takes twice as much there
+	const utf16Factor = 2 // ASCII text is twice as long in UTF-16
 	if len(file) > utf16Factor*SourceLenMax+utf16Factor {
-		return "", problem("%d octets: a configuration has at most %d", len(file), SourceLenMax)
+		return "", problem("%d bytes: a configuration can have at most %d", len(file), SourceLenMax)
 	}
 	s, err := text.Decode(file)
 	var at *text.Error
@@ -31,13 +31,13 @@ func Text(name string, file []byte) (string, []Problem) {
 	case err != nil:
 		return "", problem("%v", err)
 	case len(s) > SourceLenMax:
-		return "", problem("%d octets: a configuration has at most %d", len(s), SourceLenMax)
+		return "", problem("%d bytes: a configuration can have at most %d", len(s), SourceLenMax)
 	}
 	return s, nil
 }
 
-// PastedBlanks makes ordinary blanks of those that web pages and word processors have, where YAML needs
-// blanks: in the indentation, and behind a colon or a dash. Columns stay what they are.
+// PastedBlanks replaces the no-break spaces of web pages and word processors with ordinary spaces where YAML
+// needs them: in the indentation, and after a colon or dash. Columns do not change.
 func PastedBlanks(s string) string {
 	const noBreak, narrow = "\u00a0", "\u202f"
 	if !strings.Contains(s, noBreak) && !strings.Contains(s, narrow) {
@@ -45,7 +45,7 @@ func PastedBlanks(s string) string {
 	}
 	var b strings.Builder
 	b.Grow(len(s))
-	wanted := true // a blank has a meaning here
+	wanted := true // a space is significant here
 	for _, r := range s {
 		switch r {
 		case '\u00a0', '\u202f':

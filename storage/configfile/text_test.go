@@ -6,7 +6,7 @@ import (
 	"unicode/utf16"
 )
 
-// A configuration is read as editors, PowerShell and web pages leave it.
+// Files are accepted in the forms that editors, PowerShell and web pages produce.
 func TestDecode_AsPeopleSaveIt(t *testing.T) {
 	const src = "# Büro\nlease: {default: 2h}\nsubnets:\n  - prefix: 10.67.0.0/16\n    pools: [10.67.1.0/24]\n"
 	var wide strings.Builder
@@ -29,7 +29,7 @@ func TestDecode_AsPeopleSaveIt(t *testing.T) {
 	}
 }
 
-// What public YAML files look like.
+// Common habits in published YAML files.
 func TestDecode_Habits(t *testing.T) {
 	for name, src := range map[string]string{
 		"marks":          "%YAML 1.2\n--- # ours\noptions: {26: 1500}\n...\n# end\n",
@@ -47,10 +47,10 @@ func TestDecode_Habits(t *testing.T) {
 		}
 	}
 	for src, want := range map[string]string{
-		"options:\n  <<: *o\n  26: 1\n":      "2:3: options: anchors and aliases are not taken",
+		"options:\n  <<: *o\n  26: 1\n":      "2:3: options: anchors and aliases are not supported",
 		"server-name: ~\n":                   "1:14: server-name: no value",
-		"t1: 50%\nt1: 40%\n":                 "2:1: t1: stands twice: first in line 1",
-		"subnets:\n\t- prefix: 10.67.0.0/16": "2:1: no YAML: found character '\t'",
+		"t1: 50%\nt1: 40%\n":                 "2:1: t1: duplicate key: first used in line 1",
+		"subnets:\n\t- prefix: 10.67.0.0/16": "2:1: not valid YAML: found character '\t'",
 	} {
 		_, problems := Decode("dhcp.yaml", []byte(src))
 		if len(problems) == 0 || !strings.HasPrefix(problems[0].String(), "dhcp.yaml:"+want) {
@@ -59,7 +59,7 @@ func TestDecode_Habits(t *testing.T) {
 	}
 }
 
-// Words mean the same in whichever letters, and blanks around addresses mean nothing.
+// Keywords are case-insensitive, and spaces around addresses are ignored.
 func TestDecode_AsPeopleWriteIt(t *testing.T) {
 	c := decode(t, `
 lease: {default: "2H "}
@@ -84,7 +84,7 @@ subnets:
 func TestText(t *testing.T) {
 	for file, want := range map[string]string{
 		"a: b\r\nname: B\xfcro\r\n":         "dhcp.yaml:2:8: octet 0xfc is no UTF-8 (ü in Latin-1): save the file as UTF-8",
-		strings.Repeat("#", SourceLenMax+1): "dhcp.yaml: 25165825 octets: a configuration has at most 25165824",
+		strings.Repeat("#", SourceLenMax+1): "dhcp.yaml: 25165825 bytes: a configuration can have at most 25165824",
 	} {
 		if _, problems := Text("dhcp.yaml", []byte(file)); len(problems) != 1 || problems[0].String() != want {
 			t.Errorf("%v, want %s", problems, want)

@@ -8,23 +8,23 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// What a YAML text may have: the parser calls itself for every level, every key of a mapping and every
-// document, and nothing in a file may end a process with its stack.
+// Limits for a YAML text. The parser recurses for every level, mapping key and document, and no file may
+// overflow the stack of a process.
 const (
-	// DepthMax is how many levels deep a text may be nested.
+	// DepthMax is the maximum nesting depth of a text.
 	DepthMax     = 64
-	keysMax      = 1024 // of one mapping; an order of magnitude more than any of ours has
+	keysMax      = 1024 // per mapping; an order of magnitude more than any valid mapping has
 	documentsMax = 64
 )
 
-// Unfit is what keeps a YAML text from being parsed.
+// Unfit is the reason why a YAML text must not be parsed.
 type Unfit struct {
 	At   *token.Token
 	Text string
 }
 
-// Tokenize returns the tokens of a YAML text for the parser, or why it must not see them. It takes pasted
-// blanks for what they look like.
+// Tokenize returns the tokens of a YAML text for the parser, or the reason why they must not be parsed. It
+// treats pasted no-break spaces as spaces.
 func Tokenize(text string) (token.Tokens, *Unfit) {
 	tokens := joined(lexer.Tokenize(PastedBlanks(text)))
 	out := make(token.Tokens, 0, len(tokens))
@@ -47,9 +47,8 @@ func Tokenize(text string) (token.Tokens, *Unfit) {
 	return out, nil
 }
 
-// joined puts the words of a list in flow style together again that have a colon in them, as IPv6 and
-// hardware addresses: within {}, the library takes each colon for the end of a key, also that in
-// [2001:db8::1].
+// joined rejoins flow list elements that contain colons, such as IPv6 and hardware addresses. Within {}, the
+// library treats every colon as the end of a key, even in [2001:db8::1].
 func joined(tokens token.Tokens) token.Tokens {
 	out := make(token.Tokens, 0, len(tokens))
 	var open []token.Type
@@ -75,14 +74,14 @@ func joined(tokens token.Tokens) token.Tokens {
 	return out
 }
 
-// touch says whether nothing stands between a and b.
+// touch reports whether b directly follows a.
 func touch(a, b *token.Token) bool {
 	return a.Position != nil && b.Position != nil && a.Position.Line == b.Position.Line &&
 		a.Position.Column+len(a.Value) == b.Position.Column
 }
 
-// nothing returns the value that a key or a dash has which is followed by none. The parser adds it by itself,
-// and moves all tokens behind it each time.
+// nothing returns the implicit null for a key or dash without a value. The parser would insert it too, but
+// moves all following tokens each time.
 func nothing(behind *token.Token) *token.Token {
 	at := *behind.Position
 	at.Column++
@@ -91,17 +90,17 @@ func nothing(behind *token.Token) *token.Token {
 	return t
 }
 
-// openness is what is open at one place of a YAML text. In block style indentation says where a list or a
-// mapping ends, in flow style a bracket.
+// openness tracks the open lists and mappings at one position of a YAML text. In block style the indentation
+// closes them, and in flow style a bracket.
 type openness struct {
 	blocks []block
-	flows  []int // for every open bracket how many marks were before it
-	// marks counts what opens a level without a bracket or an indentation of its own: tags, anchors, and
+	flows  []int // for each open bracket, the value of marks before it
+	// marks counts the tokens that open a level without their own bracket or indentation: tags, anchors, and
 	// colons in flow style.
 	marks     int
-	last      *token.Token // that is no comment
+	last      *token.Token // the last token that is not a comment
 	lastAt    int
-	start     int // column where what stands before the next colon begins; 0: with the next token
+	start     int // column of the key before the next colon; 0: that of the next token
 	documents int
 }
 
@@ -111,7 +110,7 @@ type block struct {
 	list         bool
 }
 
-// add takes the next token. It returns what there is too much of with it, or nothing.
+// add processes the next token. It returns a description of the limit that the token exceeds, or "".
 func (o *openness) add(t *token.Token) string {
 	if len(o.flows) > 0 {
 		o.inFlow(t)
@@ -123,14 +122,16 @@ func (o *openness) add(t *token.Token) string {
 	case len(o.blocks)+len(o.flows)+o.marks > DepthMax:
 		return fmt.Sprintf("nested more than %d levels deep", DepthMax)
 	case len(o.blocks) > 0 && o.blocks[len(o.blocks)-1].keys > keysMax:
-		return fmt.Sprintf("more than %d keys in one mapping: in a list each element has a dash before it", keysMax)
+		return fmt.Sprintf("more than %d keys in one mapping: if this is a list, put a dash before each element",
+			keysMax)
 	case o.documents > documentsMax:
-		return fmt.Sprintf("more than %d documents: a file is one", documentsMax)
+		return fmt.Sprintf("more than %d documents: a file must be a single document", documentsMax)
 	}
 	return ""
 }
 
-// lacksValue says whether the last token is a key's colon or a dash, and t, the next one, is not its value.
+// lacksValue reports whether the last token is a key's colon or a dash, and t, the next one, is not its
+// value.
 func (o *openness) lacksValue(t *token.Token) bool {
 	if o.last == nil || len(o.blocks) == 0 || o.last.Position.Line == t.Position.Line ||
 		t.Type == token.DocumentHeaderType || t.Type == token.DocumentEndType {
@@ -171,8 +172,8 @@ func (o *openness) inBlock(t *token.Token) {
 	}
 }
 
-// open begins a list or a mapping, or goes on with one: what is indented more has ended, and so has a list
-// that stands under its key without being indented, when the next key comes.
+// open begins or continues a list or mapping. It closes all blocks with a deeper indentation. The next key
+// also closes a list that is not indented below its own key.
 func (o *openness) open(b block) {
 	for n := len(o.blocks); n > 0; n-- {
 		top := o.blocks[n-1]

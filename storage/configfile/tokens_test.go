@@ -8,7 +8,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// What stands beside each other is not nested, in whichever style it is written.
+// Siblings do not count as nesting, in any style.
 func TestTokenize_NotBySize(t *testing.T) {
 	for name, item := range map[string]string{
 		"lists indented": "  - prefix: 10.67.%d.0/24\n    pools:\n      - range: 10.67.1.9\n        options:\n" +
@@ -67,7 +67,7 @@ func TestTokenize_WhereverItIsNested(t *testing.T) {
 	}
 }
 
-// The parser calls itself for each of these, too.
+// The parser also recurses for each of these constructs.
 func TestTokenize_TooMuch(t *testing.T) {
 	for text, want := range map[string]string{
 		strings.Repeat("a:\n", keysMax):            "",
@@ -81,7 +81,7 @@ func TestTokenize_TooMuch(t *testing.T) {
 	}
 }
 
-// TestTokenize_ColonsInLists: an address in a list is one word, whatever is around the list.
+// An address in a list is one token, regardless of what encloses the list.
 func TestTokenize_ColonsInLists(t *testing.T) {
 	for text, want := range map[string]string{
 		"{a: [2001:db8::1, fe80::1], b: 1}":     "2001:db8::1 fe80::1",

@@ -5,6 +5,6 @@ subnets:
     server-name: !!str x
 
 # problems:
-# dhcp.yaml:1:10: options: anchors and aliases are not taken: write the value out, or once at a level above, from where all below inherit it
-# dhcp.yaml:4:14: subnets[0].options: anchors and aliases are not taken: write the value out, or once at a level above, from where all below inherit it
-# dhcp.yaml:5:18: subnets[0].server-name: tags are not taken: write the value without it
+# dhcp.yaml:1:10: options: anchors and aliases are not supported: write the value out, or set it once at an outer level so that the inner levels inherit it
+# dhcp.yaml:4:14: subnets[0].options: anchors and aliases are not supported: write the value out, or set it once at an outer level so that the inner levels inherit it
+# dhcp.yaml:5:18: subnets[0].server-name: tags are not supported: remove the tag

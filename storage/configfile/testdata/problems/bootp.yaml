@@ -13,8 +13,8 @@ subnets:
 
 # problems:
 # dhcp.yaml:2:12: bootp.dynamic: "perhaps" is neither on nor off
-# dhcp.yaml:3:10: bootp.lease: 23h: at least 1d; a BOOTP client is not told that its address has an end and goes on using it
-# dhcp.yaml:5:5: bootp.files[0]: "": "/boot/nothing": a name and a path are needed
-# dhcp.yaml:6:11: bootp.files.unix: a list where one value is wanted
-# dhcp.yaml:9:12: subnets[0].bootp: a single value where a mapping of keys and values is wanted
-# dhcp.yaml:12:28: subnets[0].pools[0].bootp: key strict-file unknown (did you mean strict-files?)
+# dhcp.yaml:3:10: bootp.lease: 23h: must be at least 1d, because a BOOTP client does not know that its lease ends and keeps using the address
+# dhcp.yaml:5:5: bootp.files[0]: "": "/boot/nothing": both a name and a path are required
+# dhcp.yaml:6:11: bootp.files.unix: expected one value, found a list
+# dhcp.yaml:9:12: subnets[0].bootp: expected a mapping of keys and values, found a single value
+# dhcp.yaml:12:28: subnets[0].pools[0].bootp: unknown key "strict-file" (did you mean strict-files?)

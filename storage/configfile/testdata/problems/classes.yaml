@@ -28,22 +28,22 @@ subnets:
   - {prefix: 10.67.0.0/16, classes: [known, known]}
 
 # problems:
-# dhcp.yaml:4:15: classes[0].template: beside a test: write two classes
-# dhcp.yaml:5:11: classes[1].name: pxe-bios is a ready-made class: give yours another name
-# dhcp.yaml:7:12: classes[2].name: not-me: not- before a name excludes a class in a guard: give another name
-# dhcp.yaml:8:11: classes[3].name: Voice_1 is the name of classes[0], too: names are used once
-# dhcp.yaml:12:5: classes[5]: port:a b is a value of a template: it takes settings, but neither test nor template
-# dhcp.yaml:14:11: classes[6].name: prt:1: a value of prt, which is no class with a template that stands before it
-# dhcp.yaml:16:5: classes[7]: no expression: give test or template
-# dhcp.yaml:17:11: classes[8].name: "port:a\tb": a value is 1 to 64 printable ASCII characters, no space at its ends
-# dhcp.yaml:18:14: deny[1]: class prt unknown (did you mean port?): define it under classes, or name one of known, unknown, bootp, pxe, pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac
-# dhcp.yaml:18:27: deny[3]: port:1 stands twice: keep one
+# dhcp.yaml:4:15: classes[0].template: cannot be combined with test: define two classes
+# dhcp.yaml:5:11: classes[1].name: pxe-bios is a built-in class: choose another name
+# dhcp.yaml:7:12: classes[2].name: not-me: the prefix not- is reserved for excluding a class: choose another name
+# dhcp.yaml:8:11: classes[3].name: Voice_1 is also the name of classes[0]: use a unique name
+# dhcp.yaml:12:5: classes[5]: port:a b is a value of a template: it can have settings, but no test or template
+# dhcp.yaml:14:11: classes[6].name: prt:1 is a value of prt, but no class above has that name and a template
+# dhcp.yaml:16:5: classes[7]: no expression: add test or template
+# dhcp.yaml:17:11: classes[8].name: "port:a\tb": a value must have 1 to 64 printable ASCII characters, and no leading or trailing space
+# dhcp.yaml:18:14: deny[1]: unknown class prt (did you mean port?): define it under classes, or use one of known, unknown, bootp, pxe, pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac
+# dhcp.yaml:18:27: deny[3]: port:1 is listed twice: remove one
 # dhcp.yaml:19:13: nak-denied: "maybe" is neither on nor off
-# dhcp.yaml:21:47: options.domain-name[0].classes[0]: class Voice_2 unknown (did you mean Voice_1?): define it under classes, or name one of known, unknown, bootp, pxe, pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac, or not- before it
-# dhcp.yaml:21:56: options.domain-name[0].classes[1]: class Voice_2 unknown (did you mean Voice_1?): define it under classes, or name one of known, unknown, bootp, pxe, pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac, or not- before it
-# dhcp.yaml:22:13: options.routers[0]: no classes: all clients get this value and none those behind it; put it last
-# dhcp.yaml:22:33: options.routers[1]: no classes: list those that get the value, or write the value alone
-# dhcp.yaml:24:25: options.time-servers[0].value: "later" is no IPv4 address
-# dhcp.yaml:24:48: options.time-servers[0]: key when unknown: one of value, classes
-# dhcp.yaml:26:52: shared-networks[0].classes[0]: class knwon unknown (did you mean known?): define it under classes, or name one of known, unknown, bootp, pxe, pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac, or not- before it
-# dhcp.yaml:28:45: subnets[0].classes[1]: known stands twice: keep one
+# dhcp.yaml:21:47: options.domain-name[0].classes[0]: unknown class Voice_2 (did you mean Voice_1?): define it under classes, or use one of known, unknown, bootp, pxe, pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac, with or without not-
+# dhcp.yaml:21:56: options.domain-name[0].classes[1]: unknown class Voice_2 (did you mean Voice_1?): define it under classes, or use one of known, unknown, bootp, pxe, pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac, with or without not-
+# dhcp.yaml:22:13: options.routers[0]: no classes: this value matches all clients and hides the values after it; put it last
+# dhcp.yaml:22:33: options.routers[1]: no classes: list the classes that get the value, or write the value without classes
+# dhcp.yaml:24:25: options.time-servers[0].value: "later" is not an IPv4 address
+# dhcp.yaml:24:48: options.time-servers[0]: unknown key "when": use one of value, classes
+# dhcp.yaml:26:52: shared-networks[0].classes[0]: unknown class knwon (did you mean known?): define it under classes, or use one of known, unknown, bootp, pxe, pxe-bios, pxe-uefi-ia32, pxe-uefi-x64, pxe-uefi-arm64, http-client, ipxe, random-mac, with or without not-
+# dhcp.yaml:28:45: subnets[0].classes[1]: known is listed twice: remove one

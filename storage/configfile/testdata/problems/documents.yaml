@@ -3,4 +3,4 @@ lease: {min: 1s}
 lease: {min: 1s}
 
 # problems:
-# dhcp.yaml:3:6: a second document: a configuration is one
+# dhcp.yaml:3:6: a second YAML document begins here: a configuration must be a single document

@@ -19,14 +19,14 @@ subnets:
         address: 10.67.0.8
 
 # problems:
-# dhcp.yaml:1:1: key leas unknown (did you mean lease?)
-# dhcp.yaml:3:1: t1: stands twice: first in line 2
-# dhcp.yaml:4:32: limits.discover-per-circuit: "10" is no rate: write as in 10/s or 1/s burst 5, or off for no limit
-# dhcp.yaml:5:16: ddns.domain: "lab_!" is no host name: '!' is no letter, digit or hyphen
-# dhcp.yaml:6:1: subnets6: write it under subnets
-# dhcp.yaml:8:11: classes[0].name: ipxe is a ready-made class: give yours another name
-# dhcp.yaml:10:1: key shared_networks unknown (did you mean shared-networks?)
-# dhcp.yaml:13:5: subnets[0]: key pols unknown (did you mean pools?)
-# dhcp.yaml:16:21: subnets[0].reservations[0].circuit-id: "ge-0/0/1" is no value of a relay agent: write pairs of hex digits, as in 00:04:00:0a, or text:NAME
-# dhcp.yaml:17:9: subnets[0].reservations[0]: key adress unknown (did you mean address?)
-# dhcp.yaml:19:9: subnets[0].reservations[0].address: stands twice: first in line 18
+# dhcp.yaml:1:1: unknown key "leas" at the top of the file (did you mean lease?)
+# dhcp.yaml:3:1: t1: duplicate key: first used in line 2
+# dhcp.yaml:4:32: limits.discover-per-circuit: "10" is not a rate: use a value such as 10/s or 1/s burst 5, or off for no limit
+# dhcp.yaml:5:16: ddns.domain: "lab_!" is not a host name: '!' is not a letter, digit or hyphen
+# dhcp.yaml:6:1: subnets6: list IPv6 subnets under subnets
+# dhcp.yaml:8:11: classes[0].name: ipxe is a built-in class: choose another name
+# dhcp.yaml:10:1: unknown key "shared_networks" at the top of the file (did you mean shared-networks?)
+# dhcp.yaml:13:5: subnets[0]: unknown key "pols" (did you mean pools?)
+# dhcp.yaml:16:21: subnets[0].reservations[0].circuit-id: "ge-0/0/1" is not an option 82 value: use pairs of hex digits, such as 00:04:00:0a, or text:NAME
+# dhcp.yaml:17:9: subnets[0].reservations[0]: unknown key "adress" (did you mean address?)
+# dhcp.yaml:19:9: subnets[0].reservations[0].address: duplicate key: first used in line 18

@@ -1,4 +1,4 @@
 - a
 
 # problems:
-# dhcp.yaml:1:1: a list where a mapping of keys and values is wanted
+# dhcp.yaml:1:1: expected a mapping of keys and values, found a list

@@ -3,4 +3,4 @@ subnets:
    pools: []
 
 # problems:
-# dhcp.yaml:3:4: no YAML: value is not allowed in this context: look at the indentation, colons and quotes here
+# dhcp.yaml:3:4: not valid YAML: value is not allowed in this context: check the indentation, colons and quotes here

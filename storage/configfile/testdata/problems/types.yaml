@@ -11,12 +11,12 @@ authoritative:
 renewals: sometimes
 
 # problems:
-# dhcp.yaml:1:8: lease: a list where a mapping of keys and values is wanted
-# dhcp.yaml:2:10: options: a list where a mapping of keys and values is wanted
-# dhcp.yaml:4:3: subnets: a mapping where a list is wanted
-# dhcp.yaml:6:5: shared-networks[0]: a single value where a mapping of keys and values is wanted
-# dhcp.yaml:7:11: shared-networks[1].name: a list where one value is wanted
-# dhcp.yaml:8:14: shared-networks[1].subnets: a mapping where a list is wanted
-# dhcp.yaml:9:14: always-send: a mapping where a list is wanted
-# dhcp.yaml:10:15: authoritative: no value: give one, or leave the key out
-# dhcp.yaml:11:11: renewals: "sometimes": either local or committed
+# dhcp.yaml:1:8: lease: expected a mapping of keys and values, found a list
+# dhcp.yaml:2:10: options: expected a mapping of keys and values, found a list
+# dhcp.yaml:4:3: subnets: expected a list, found a mapping
+# dhcp.yaml:6:5: shared-networks[0]: expected a mapping of keys and values, found a single value
+# dhcp.yaml:7:11: shared-networks[1].name: expected one value, found a list
+# dhcp.yaml:8:14: shared-networks[1].subnets: expected a list, found a mapping
+# dhcp.yaml:9:14: always-send: expected a list, found a mapping
+# dhcp.yaml:10:15: authoritative: no value: add one, or remove the key
+# dhcp.yaml:11:11: renewals: "sometimes": use local or committed

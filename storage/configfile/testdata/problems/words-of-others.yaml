@@ -10,10 +10,10 @@ subnets:
 options: {ntp: 10.67.0.9}
 
 # problems:
-# dhcp.yaml:3:5: subnets[0]: key subnet unknown: here it is prefix
-# dhcp.yaml:4:5: subnets[0]: key range unknown: here it is pools
-# dhcp.yaml:5:5: subnets[0]: key option-routers unknown: here it is options
-# dhcp.yaml:6:5: subnets[0]: key default-lease-time unknown: here it is lease
-# dhcp.yaml:9:10: subnets[1].reservations[0]: key mac unknown: here it is hardware
-# dhcp.yaml:9:36: subnets[1].reservations[0]: key ip unknown: here it is address
-# dhcp.yaml:10:11: options: option ntp unknown (did you mean ntp-servers?): name it as IANA does, or give its code
+# dhcp.yaml:3:5: subnets[0]: unknown key "subnet": use prefix instead
+# dhcp.yaml:4:5: subnets[0]: unknown key "range": use pools instead
+# dhcp.yaml:5:5: subnets[0]: unknown key "option-routers": use options instead
+# dhcp.yaml:6:5: subnets[0]: unknown key "default-lease-time": use lease instead
+# dhcp.yaml:9:10: subnets[1].reservations[0]: unknown key "mac": use hardware instead
+# dhcp.yaml:9:36: subnets[1].reservations[0]: unknown key "ip": use address instead
+# dhcp.yaml:10:11: options: unknown option ntp (did you mean ntp-servers?): use its IANA name or its code
