@@ -14,8 +14,8 @@ type BOOTPSettings struct {
 	Dynamic *bool `json:"dynamic,omitempty"`
 	// Lease is the length of a BOOTP client's booking. The client itself gets no lease time.
 	Lease *lease.Seconds `json:"lease,omitempty"`
-	// Files are the boot files that clients request by a generic name, sorted by name (RFC 951 §7.3). The list
-	// is inherited as a whole.
+	// Files are the boot files that clients request by a generic name, sorted by name (RFC 951 §7.3). The
+	// list is inherited as a whole.
 	Files []BootFile `json:"files,omitempty"`
 	// StrictFiles leaves a client unanswered if it requests an unknown boot file (BP-012).
 	StrictFiles *bool `json:"strict_files,omitempty"`
@@ -62,7 +62,7 @@ func (c *Compiled) BOOTPLease(p *CompiledPool) lease.Seconds {
 		}
 		dynamic = dynamic || s.BOOTP.Dynamic != nil && *s.BOOTP.Dynamic
 	}
-	for v := p.Effective.varying; v != nil; v = v.outer.varying {
+	for v := p.Effective.overrides; v != nil; v = v.outer.overrides {
 		for i := range v.level.ByClass {
 			look(&v.level.ByClass[i].Settings)
 		}

@@ -23,35 +23,35 @@ var byClassKeys = []Entry[ClassSettings]{
 	inheriting(func(c *ClassSettings) *Settings { return &c.Settings }),
 }
 
-// varying records the inputs of an Effective that depends on by-class settings, so that level can be applied
-// to outer again for a client that matches those settings.
-type varying struct {
+// classOverrides records the inputs of an Effective that depends on by-class settings, so that level can be
+// applied to outer again for a client that matches those settings.
+type classOverrides struct {
 	outer *Effective
 	level *Settings
 }
 
 // varyUnder records that e was built from outer and s, if either has by-class settings.
 func (e *Effective) varyUnder(outer *Effective, s *Settings) {
-	e.varying = nil
-	if outer.varying != nil || len(s.ByClass) > 0 {
-		e.varying = &varying{outer, s}
+	e.overrides = nil
+	if outer.overrides != nil || len(s.ByClass) > 0 {
+		e.overrides = &classOverrides{outer, s}
 	}
 }
 
 // resolved returns e with the by-class settings for these classes applied at every level. It returns e itself
 // if none match.
 func (e *Effective) resolved(classes []string) *Effective {
-	if e.varying == nil {
+	if e.overrides == nil {
 		return e
 	}
-	outer, level := e.varying.outer.resolved(classes), e.varying.level
+	outer, level := e.overrides.outer.resolved(classes), e.overrides.level
 	var fitting []*Settings
 	for i := range level.ByClass {
 		if g := compileGuard(level.ByClass[i].Classes); g.open(classes) {
 			fitting = append(fitting, &level.ByClass[i].Settings)
 		}
 	}
-	if outer == e.varying.outer && len(fitting) == 0 {
+	if outer == e.overrides.outer && len(fitting) == 0 {
 		return e
 	}
 	out := outer.under(level)
@@ -59,7 +59,7 @@ func (e *Effective) resolved(classes []string) *Effective {
 		out = out.under(s)
 	}
 	if out != outer {
-		out.varying = nil // out is a new value for this client only.
+		out.overrides = nil // out is a new value for this client only.
 	}
 	return out
 }

@@ -17,8 +17,8 @@ type Class struct {
 	Template string `json:"template,omitempty"`
 	// Ignore leaves the clients of the class unanswered (V4-088).
 	Ignore bool `json:"ignore,omitempty"`
-	// Limit is the maximum number of addresses that the clients of the class may hold together. For a template
-	// it applies to each value. 0 means no limit or, for a value, the limit of its template.
+	// Limit is the maximum number of addresses that the clients of the class may hold together. For a
+	// template it applies to each value. 0 means no limit or, for a value, the limit of its template.
 	Limit uint32 `json:"limit,omitempty"`
 	Settings
 }
@@ -80,8 +80,8 @@ func ReadyMade() []string {
 const (
 	// notPrefix before the name of a class in a guard excludes its clients.
 	notPrefix = "not-"
-	// undecidedPrefix marks a class, in a client's list of classes, whose test the node could not compile. The
-	// client then passes neither the guards that require the class nor the guards that exclude it.
+	// undecidedPrefix marks a class, in a client's list of classes, whose test the node could not compile.
+	// The client then passes neither the guards that require the class nor the guards that exclude it.
 	undecidedPrefix = "?"
 	// valueMark separates the name of a template from a value.
 	valueMark = ":"
@@ -159,9 +159,9 @@ func (g *guard) open(classes []string) bool {
 	return len(g.only) == 0
 }
 
-// shuts reports whether the guard rejects all clients of class, which is Known or Unknown, regardless of
+// rejectsAll reports whether the guard rejects all clients of class, which is Known or Unknown, regardless of
 // their other classes.
-func (g *guard) shuts(class string) bool {
+func (g *guard) rejectsAll(class string) bool {
 	if slices.Contains(g.without, class) {
 		return true
 	}
@@ -323,7 +323,7 @@ func (v *validator) classes() {
 			templates[c.Name] = c.Template != ""
 		}
 		v.expressions(path, c)
-		own(v, path, classKeys, c)
+		checkValues(v, path, classKeys, c)
 		v.settings(path, &c.Settings, v.global)
 		v.noIdentity(path, &c.Identity, "by class")
 		if len(c.ByClass) > 0 {

@@ -150,7 +150,7 @@ func TestDiff_GuardsThatNobodyCanJudge(t *testing.T) {
 		{[]string{"not-phones"}, false},
 	} {
 		g := compileGuard(c.guard)
-		if got := g.shuts(Unknown); got != c.shut {
+		if got := g.rejectsAll(Unknown); got != c.shut {
 			t.Errorf("guard %v: shut to unknown clients %v, want %v", c.guard, got, c.shut)
 		}
 	}

@@ -28,14 +28,15 @@ type Compiled struct {
 	Quotas *Quotas
 	// Pressure is true if any lease time depends on pool usage.
 	Pressure bool
-	// Named lists the classes that have an effect, other than Known and Unknown: classes that have settings or
-	// a limit, are ignored, or appear in a guard or (except template values) in a reservation. If a template
-	// has a limit, all its values have an effect. Built-in classes come first, then the others in file order.
+	// Named lists the classes that have an effect, other than Known and Unknown: classes that have settings
+	// or a limit, are ignored, or appear in a guard or (except template values) in a reservation. If a
+	// template has a limit, all its values have an effect. Built-in classes come first, then the others in
+	// file order.
 	Named []string
 	// Patient is true if MinSecs is set at any level.
 	Patient bool
-	// ReservingTemplates lists, in file order, the templates that have a value with a reservation. A client is
-	// in the class of such a value if ReservesClass returns true for it.
+	// ReservingTemplates lists, in file order, the templates that have a value with a reservation. A client
+	// is in the class of such a value if ReservesClass returns true for it.
 	ReservingTemplates []string
 
 	probes       bool            // probing is enabled at some level
@@ -137,7 +138,7 @@ type CompiledReservation struct {
 	Effective *Effective
 
 	layer  layer // its own settings
-	places []place
+	places []relayIdentity
 }
 
 // Compile resolves inheritance in c and builds the indexes, or returns the problems of c. It retains c, so

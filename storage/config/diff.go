@@ -8,8 +8,8 @@ import (
 
 // Changes describes the effect of replacing an old Config with a new one.
 type Changes struct {
-	// Changes lists additions and changes in the order of the new Config, then removals in the order of the old
-	// one.
+	// Changes lists additions and changes in the order of the new Config, then removals in the order of the
+	// old one.
 	Changes []Change
 	// Stranded lists the leases that their clients may not keep, in the order in which Diff received them.
 	Stranded []Stranded
@@ -101,11 +101,11 @@ func (c *Compiled) stranded(l *lease.Lease) string {
 		class = Known
 	}
 	switch {
-	case s.Link.guard.shuts(class):
+	case s.Link.guard.rejectsAll(class):
 		return "its shared network " + s.Link.Name + " is not open to " + class + " clients"
-	case s.guard.shuts(class):
+	case s.guard.rejectsAll(class):
 		return "its subnet " + s.Prefix.String() + " is not open to " + class + " clients"
-	case p.guard.shuts(class):
+	case p.guard.rejectsAll(class):
 		return "its pool " + p.Range.String() + " is not open to " + class + " clients"
 	}
 	return ""

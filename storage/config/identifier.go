@@ -44,7 +44,7 @@ type step struct {
 type Shown struct {
 	steps         []step
 	key, hardware lease.Key
-	place         place
+	place         relayIdentity
 	classes       []string
 }
 
@@ -85,7 +85,7 @@ func (c *Compiled) ReservesClass(name string) bool { return c.reserved[name] }
 type reservationIndex struct {
 	byKey   map[lease.Key]*CompiledReservation
 	byDUID  map[string]*CompiledReservation
-	byPlace map[place]*CompiledReservation
+	byPlace map[relayIdentity]*CompiledReservation
 	byClass map[string]*CompiledReservation
 }
 
@@ -94,7 +94,7 @@ func (x *reservationIndex) add(r *CompiledReservation) {
 	if x.byKey == nil {
 		x.byKey = make(map[lease.Key]*CompiledReservation)
 		x.byDUID = make(map[string]*CompiledReservation)
-		x.byPlace = make(map[place]*CompiledReservation)
+		x.byPlace = make(map[relayIdentity]*CompiledReservation)
 		x.byClass = make(map[string]*CompiledReservation)
 	}
 	for _, k := range r.Keys {
@@ -202,7 +202,7 @@ func (s *CompiledSubnet) DeviceFor(id *Shown) (*CompiledReservation, bool) {
 
 // Shows reports whether id matches the place or one of the classes of r. It is false if r is for a device.
 func (r *CompiledReservation) Shows(id *Shown) bool {
-	return r.ClassOf(id) != "" || slices.ContainsFunc(r.places, func(p place) bool {
+	return r.ClassOf(id) != "" || slices.ContainsFunc(r.places, func(p relayIdentity) bool {
 		shown, ok := id.place.only(p.kinds())
 		return ok && shown == p
 	})
@@ -326,9 +326,9 @@ func keyWords(k lease.Key) string {
 	return "client-id " + hex.EncodeToString(k.Identifier())
 }
 
-// place holds the option 82 values that identify where a client is connected. An empty value is absent or not
-// used for matching.
-type place struct{ circuit, remote, relay string }
+// relayIdentity holds the option 82 values that identify where a client is connected. An empty value is
+// absent or not used for matching.
+type relayIdentity struct{ circuit, remote, relay string }
 
 // placeKinds is a set of the kinds of identifiers that make up a place.
 type placeKinds uint8
@@ -340,7 +340,7 @@ const (
 )
 
 // only returns p reduced to the values in kinds, and false if any of these values is missing.
-func (p place) only(kinds placeKinds) (place, bool) {
+func (p relayIdentity) only(kinds placeKinds) (relayIdentity, bool) {
 	if kinds&withCircuit == 0 {
 		p.circuit = ""
 	}
@@ -353,7 +353,7 @@ func (p place) only(kinds placeKinds) (place, bool) {
 	return p, p.kinds() == kinds
 }
 
-func (p place) kinds() placeKinds {
+func (p relayIdentity) kinds() placeKinds {
 	var k placeKinds
 	if p.circuit != "" {
 		k |= withCircuit
@@ -368,7 +368,7 @@ func (p place) kinds() placeKinds {
 }
 
 // words describes p for messages.
-func (p place) words() string {
+func (p relayIdentity) words() string {
 	var words []string
 	for _, f := range []struct {
 		kind  Identifier

@@ -284,7 +284,7 @@ func (s *Settings) longestDefault() (longest lease.Seconds) {
 // longestDefault returns the default lease time, or a longer one that the levels of e set for some classes.
 func (e *Effective) longestDefault() lease.Seconds {
 	longest := e.LeaseDefault
-	for v := e.varying; v != nil; v = v.outer.varying {
+	for v := e.overrides; v != nil; v = v.outer.overrides {
 		for i := range v.level.ByClass {
 			longest = max(longest, v.level.ByClass[i].longestDefault())
 		}

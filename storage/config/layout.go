@@ -65,8 +65,8 @@ type Layout struct {
 	OptionOverload *bool `json:"option_overload,omitempty"`
 	// NULTerminate appends a NUL to the texts of options 12, 15, 66 and 67 (W-007).
 	NULTerminate *bool `json:"nul_terminate,omitempty"`
-	// AddDefaultTo121 adds the router of option 3 to options 121 and 249 as the default route, because a client
-	// that uses these options ignores option 3 (RFC 3442, V4-066).
+	// AddDefaultTo121 adds the router of option 3 to options 121 and 249 as the default route, because a
+	// client that uses these options ignores option 3 (RFC 3442, V4-066).
 	AddDefaultTo121 *bool `json:"add_default_to_121,omitempty"`
 	// MinReplySize is the smallest datagram that the client accepts, in octets including headers (W-036).
 	MinReplySize *uint16 `json:"min_reply_size,omitempty"`
@@ -91,7 +91,7 @@ const (
 func (v *validator) layout(path string, l *Layout, e EffectiveLayout) {
 	outside := func(n *uint16) bool { return n != nil && replySizes.wrong(*n) != "" }
 	if outside(l.MinReplySize) || outside(l.MaxReplySize) {
-		return // own has already reported it.
+		return // checkValues has already reported it.
 	}
 	if (l.MinReplySize != nil || l.MaxReplySize != nil) && e.MinReplySize > e.MaxReplySize {
 		key := ".min-reply-size"

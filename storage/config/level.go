@@ -14,45 +14,45 @@ const (
 // Level returns the feature level that a member needs to read c (design/configuration.md#stored-form), and a
 // description of the feature that needs it. It returns 1 and "" if every release can read c.
 func (c *Config) Level() (level uint32, why string) {
-	n := need{level: 1}
+	n := requirement{level: 1}
 	for i := range settings {
 		if since := settings[i].Since; since > n.level && c.anywhere(settings[i].Said) {
-			n = need{since, settings[i].Name}
+			n = requirement{since, settings[i].Name}
 		}
 	}
 	if n.level < 3 {
 		if why := c.valuesOfLevel3(); why != "" {
-			n = need{3, why}
+			n = requirement{3, why}
 		}
 	}
-	needOf(&n, topKeys, "the cluster", []Config{*c})
-	needOf(&n, classKeys, "a class", c.Classes)
-	needOf(&n, networkKeys, "a shared network", c.SharedNetworks)
-	needOf(&n, subnetKeys, "a subnet", c.Subnets)
-	needOf(&n, relayKeys, "a relay agent", c.Relays)
-	needOf(&n, reservationKeys, "a reservation", c.Reservations)
+	raiseFor(&n, topKeys, "the cluster", []Config{*c})
+	raiseFor(&n, classKeys, "a class", c.Classes)
+	raiseFor(&n, networkKeys, "a shared network", c.SharedNetworks)
+	raiseFor(&n, subnetKeys, "a subnet", c.Subnets)
+	raiseFor(&n, relayKeys, "a relay agent", c.Relays)
+	raiseFor(&n, reservationKeys, "a reservation", c.Reservations)
 	for i := range c.Subnets {
-		needOf(&n, poolKeys, "a pool", c.Subnets[i].Pools)
-		needOf(&n, reservationKeys, "a reservation", c.Subnets[i].Reservations)
+		raiseFor(&n, poolKeys, "a pool", c.Subnets[i].Pools)
+		raiseFor(&n, reservationKeys, "a reservation", c.Subnets[i].Reservations)
 	}
 	return n.level, n.why
 }
 
-// need is a required feature level and the feature that requires it.
-type need struct {
+// requirement is a required feature level and the feature that requires it.
+type requirement struct {
 	level uint32
 	why   string
 }
 
-// needOf raises n to the level that the keys set in list require.
-func needOf[H any](n *need, keys []Entry[H], what string, list []H) {
+// raiseFor raises n to the level that the keys set in list require.
+func raiseFor[H any](n *requirement, keys []Entry[H], what string, list []H) {
 	for i := range keys {
 		k := &keys[i]
 		for j := range list {
 			if k.Since <= n.level || !k.Said(&list[j]) {
 				continue
 			}
-			*n = need{k.Since, k.Name + " of " + what}
+			*n = requirement{k.Since, k.Name + " of " + what}
 			if k.names {
 				n.why = what + " by " + k.Name
 			}

@@ -108,13 +108,13 @@ func RefusedOption(code uint8) string {
 // Only code that reads new user input calls it, because a configuration in force must stay valid: see
 // Validate. Options for certain classes are treated as deliberate exceptions.
 func (c *Config) Contradictions() []Problem {
-	v := c.placed()
+	v := c.linkValidator()
 	v.leaseOfClasses()
 	return v.everywhere(v.contradictions)
 }
 
-// placed returns a validator of c that knows which subnets share a link.
-func (c *Config) placed() *validator {
+// linkValidator returns a validator of c that knows which subnets share a link.
+func (c *Config) linkValidator() *validator {
 	v := &validator{config: c, definitions: c.Definitions(), networkOf: make(map[netip.Prefix]int)}
 	for i := range c.SharedNetworks {
 		for _, p := range c.SharedNetworks[i].Subnets {
@@ -126,7 +126,7 @@ func (c *Config) placed() *validator {
 
 // everywhere calls look for each subnet with the levels that apply there, and again for each pool and
 // reservation that has its own options. It returns the problems of v, one per path.
-func (v *validator) everywhere(look func(p netip.Prefix, levels []placed)) []Problem {
+func (v *validator) everywhere(look func(p netip.Prefix, levels []pathSettings)) []Problem {
 	c := v.config
 	v.sortSubnets()
 	for _, p := range v.prefixes {
@@ -134,16 +134,17 @@ func (v *validator) everywhere(look func(p netip.Prefix, levels []placed)) []Pro
 			break // IPv6 subnets sort last and have none of these options.
 		}
 		s, path := &c.Subnets[p.index], "subnets["+strconv.Itoa(p.index)+"]"
-		levels := []placed{{path, &s.Settings}}
+		levels := []pathSettings{{path, &s.Settings}}
 		if n, ok := v.networkOf[s.Prefix]; ok {
-			levels = append(levels, placed{"shared-networks[" + strconv.Itoa(n) + "]", &c.SharedNetworks[n].Settings})
+			network := "shared-networks[" + strconv.Itoa(n) + "]"
+			levels = append(levels, pathSettings{network, &c.SharedNetworks[n].Settings})
 		}
-		levels = append(levels, placed{"", &c.Settings})
+		levels = append(levels, pathSettings{"", &c.Settings})
 		look(s.Prefix, levels)
 		inner := func(key string, i int, settings *Settings) {
 			if len(settings.Options) > 0 {
-				at := placed{path + key + "[" + strconv.Itoa(i) + "]", settings}
-				look(s.Prefix, append([]placed{at}, levels...))
+				at := pathSettings{path + key + "[" + strconv.Itoa(i) + "]", settings}
+				look(s.Prefix, append([]pathSettings{at}, levels...))
 			}
 		}
 		for i := range s.Pools {
@@ -158,15 +159,15 @@ func (v *validator) everywhere(look func(p netip.Prefix, levels []placed)) []Pro
 	return slices.CompactFunc(v.problems, func(a, b Problem) bool { return a.Path == b.Path })
 }
 
-// placed pairs settings with their path.
-type placed struct {
+// pathSettings pairs settings with their path.
+type pathSettings struct {
 	path string
 	*Settings
 }
 
-// told returns the option that clients get from levels, which are ordered innermost first, and the option's
-// path. The path is empty if no level sets the option.
-func (v *validator) told(levels []placed, code uint8) (at string, o Option) {
+// effectiveOption returns the option that clients get from levels, which are ordered innermost first, and the
+// option's path. The path is empty if no level sets the option.
+func (v *validator) effectiveOption(levels []pathSettings, code uint8) (at string, o Option) {
 	for _, l := range levels {
 		if i, ok := slices.BinarySearchFunc(l.Options, code, byCode); ok {
 			return l.path + ".options." + v.definitions.Name(code), l.Options[i]
@@ -177,10 +178,10 @@ func (v *validator) told(levels []placed, code uint8) (at string, o Option) {
 
 // contradictions checks the options that clients of subnet p get from levels, which are ordered innermost
 // first.
-func (v *validator) contradictions(p netip.Prefix, levels []placed) {
+func (v *validator) contradictions(p netip.Prefix, levels []pathSettings) {
 	is := func(o Option, a netip.Addr) bool { return string(o.Data) == string(a.AsSlice()) }
 	mask := address(uint64(^uint32(0)) << (32 - p.Bits()))
-	at, o := v.told(levels, optionSubnetMask)
+	at, o := v.effectiveOption(levels, optionSubnetMask)
 	if at != "" && is(o, broadcast) {
 		return // A /32 mask isolates clients: they send everything through a router, which may be anywhere.
 	}
@@ -188,12 +189,12 @@ func (v *validator) contradictions(p netip.Prefix, levels []placed) {
 		v.problem(at, "%s is not the mask of %s: remove the option, and clients get %s",
 			ValueWords(v.definitions, o), p, mask)
 	}
-	at, o = v.told(levels, optionBroadcast)
+	at, o = v.effectiveOption(levels, optionBroadcast)
 	if last := LastAddr(p); at != "" && p.Bits() <= 30 && !is(o, last) && !is(o, p.Addr()) && !is(o, broadcast) {
 		v.problem(at, "%s is not the broadcast address of %s: remove the option, and clients get %s",
 			ValueWords(v.definitions, o), p, last)
 	}
-	at, o = v.told(levels, optionRouters)
+	at, o = v.effectiveOption(levels, optionRouters)
 	for data := o.Data; len(data) >= 4; data = data[4:] {
 		a := netip.AddrFrom4([4]byte(data))
 		if s := v.subnetOf(a); s != nil && !v.onOneLink(s.Prefix, p) {

@@ -75,7 +75,7 @@ func (v *validator) pools(path string, s *Subnet, prefixOK bool, outer *Effectiv
 		}
 		v.guard(at+".classes", p.Classes)
 		v.period(at, p.Period)
-		own(v, at, poolKeys, p)
+		checkValues(v, at, poolKeys, p)
 		v.settings(at, &p.Settings, outer)
 		v.noIdentity(at, &p.Identity, "by pool")
 	}

@@ -143,7 +143,7 @@ func (v *validator) receivers() {
 	first := make(map[string]int)
 	for i := range v.config.Receivers {
 		r, path := &v.config.Receivers[i], "event-receivers["+strconv.Itoa(i)+"]"
-		own(v, path, receiverKeys, r)
+		checkValues(v, path, receiverKeys, r)
 		if other, twice := first[r.Name]; twice {
 			v.problem(path+".name", "%s is also the name of event-receivers[%d]: use a unique name", r.Name, other)
 		}

@@ -12,8 +12,8 @@ type RelayTrust struct {
 	Agents []netip.Prefix `json:"agents,omitempty"`
 	// Others is the policy for messages from other relay agents.
 	Others RelayPolicy `json:"others,omitempty"`
-	// Direct is the policy for messages with option 82 that did not pass a relay agent. They come from switches
-	// with DHCP snooping, or from hosts that pose as such a switch (W-045).
+	// Direct is the policy for messages with option 82 that did not pass a relay agent. They come from
+	// switches with DHCP snooping, or from hosts that pose as such a switch (W-045).
 	Direct RelayPolicy `json:"direct,omitempty"`
 }
 
@@ -32,11 +32,11 @@ const (
 type Relay struct {
 	// Address holds the giaddr of the agents, or the address that they send from.
 	Address netip.Prefix `json:"address"`
-	// ReplyTo selects the destination address of replies. RelaySource is for agents whose giaddr is unreachable
-	// (W-046).
+	// ReplyTo selects the destination address of replies. RelaySource is for agents whose giaddr is
+	// unreachable (W-046).
 	ReplyTo string `json:"reply_to,omitempty"`
-	// ReplyPort selects the destination port of replies. RelaySource is for agents that listen on their source
-	// port without announcing it (RFC 8357).
+	// ReplyPort selects the destination port of replies. RelaySource is for agents that listen on their
+	// source port without announcing it (RFC 8357).
 	ReplyPort string `json:"reply_port,omitempty"`
 	// ReturnRelayInfo returns option 82 (RFC 3046 §2.2). Off for agents that pass it on to clients.
 	ReturnRelayInfo *bool `json:"return_relay_info,omitempty"`
@@ -97,7 +97,7 @@ func (v *validator) relays() {
 		v.relayPrefix(path+".address", r.Address, slices.ContainsFunc(v.config.Relays[:i], func(o Relay) bool {
 			return o.Address == r.Address
 		}))
-		own(v, path, relayKeys, r)
+		checkValues(v, path, relayKeys, r)
 		if r.ReplyTo == "" && r.ReplyPort == "" && r.ReturnRelayInfo == nil && r.LinkSelection == nil {
 			v.problem(path, "no settings: set reply-to, reply-port, return-relay-info or link-selection")
 		}

@@ -176,23 +176,23 @@ func (r *Reservation) Keys() []lease.Key {
 }
 
 // places returns the places that r is for: every combination of its circuit-ids, remote-ids and relay-ids.
-func (r *Reservation) places() []place {
+func (r *Reservation) places() []relayIdentity {
 	if r.placeKinds() == 0 {
 		return nil
 	}
-	out := []place{{}}
+	out := []relayIdentity{{}}
 	for _, f := range []struct {
 		values [][]byte
-		set    func(*place, string)
+		set    func(*relayIdentity, string)
 	}{
-		{r.CircuitID, func(p *place, v string) { p.circuit = v }},
-		{r.RemoteID, func(p *place, v string) { p.remote = v }},
-		{r.RelayID, func(p *place, v string) { p.relay = v }},
+		{r.CircuitID, func(p *relayIdentity, v string) { p.circuit = v }},
+		{r.RemoteID, func(p *relayIdentity, v string) { p.remote = v }},
+		{r.RelayID, func(p *relayIdentity, v string) { p.relay = v }},
 	} {
 		if len(f.values) == 0 {
 			continue
 		}
-		var next []place
+		var next []relayIdentity
 		for _, p := range out {
 			for _, v := range f.values {
 				f.set(&p, string(v))

@@ -11,8 +11,8 @@ import (
 type Settings struct {
 	Lease LeaseTimes `json:"lease,omitzero"`
 	// T1 and T2 are percentages of the lease time, and T1After and T2After are fixed durations. At most one
-	// form of each timer is set. If a duration does not fit into a client's lease, the percentage of the level
-	// above applies.
+	// form of each timer is set. If a duration does not fit into a client's lease, the percentage of the
+	// level above applies.
 	T1      *Permille      `json:"t1,omitempty"`
 	T2      *Permille      `json:"t2,omitempty"`
 	T1After *lease.Seconds `json:"t1_after,omitempty"`
@@ -28,8 +28,8 @@ type Settings struct {
 	ServerName    string     `json:"server_name,omitempty"`
 	BootFile      string     `json:"boot_file,omitempty"`
 	Options       []Option   `json:"options,omitempty"`
-	// Guarded holds options for certain classes, sorted by code. The first value that matches a client applies,
-	// and takes precedence over Options.
+	// Guarded holds options for certain classes, sorted by code. The first value that matches a client
+	// applies, and takes precedence over Options.
 	Guarded    []GuardedOption `json:"guarded_options,omitempty"`
 	AlwaysSend []uint8         `json:"always_send,omitempty"`
 	NeverSend  []uint8         `json:"never_send,omitempty"`
@@ -53,7 +53,8 @@ type Settings struct {
 	NAKOffLinkRenew *bool `json:"nak_offlink_renew,omitempty"`
 	// IPv6Only gives no address to clients that say they can do without one (RFC 8925 §3.3).
 	IPv6Only *bool `json:"ipv6_only,omitempty"`
-	// RapidCommit binds the address of a client that asks for it in its DISCOVER, without an OFFER (RFC 4039).
+	// RapidCommit binds the address of a client that asks for it in its DISCOVER, without an OFFER (RFC
+	// 4039).
 	RapidCommit *bool `json:"rapid_commit,omitempty"`
 	// MinSecs is the time that a client must have been trying before its DISCOVER is answered (V4-115).
 	MinSecs *lease.Seconds `json:"min_secs,omitempty"`
@@ -70,7 +71,8 @@ type Settings struct {
 // changed after Compile.
 type Effective struct {
 	LeaseDefault, LeaseMin, LeaseMax lease.Seconds
-	// PressureMax is the longest lease time once pool usage reaches PressureAbove; 0 if there is no such limit.
+	// PressureMax is the longest lease time once pool usage reaches PressureAbove; 0 if there is no such
+	// limit.
 	PressureAbove       Permille
 	PressureMax         lease.Seconds
 	T1, T2, TimerSpread Permille
@@ -106,8 +108,8 @@ type Effective struct {
 	Unicast        Unicast
 	Options6       *EffectiveOptions6
 
-	// guarded holds the options for certain classes, innermost level first. For each code, the first value that
-	// matches a client takes precedence over Options.
-	guarded []compiledOption
-	varying *varying // nil unless a level has by-class settings
+	// guarded holds the options for certain classes, innermost level first. For each code, the first value
+	// that matches a client takes precedence over Options.
+	guarded   []compiledOption
+	overrides *classOverrides // nil unless a level has by-class settings
 }

@@ -53,8 +53,8 @@ type Subnet struct {
 	Period
 	Settings
 	ReservationScope
-	// Relays lists the only relay agents (giaddr) whose packets are accepted for this subnet; empty means all.
-	// If an agent's address lies in no subnet, its clients belong to this subnet.
+	// Relays lists the only relay agents (giaddr) whose packets are accepted for this subnet; empty means
+	// all. If an agent's address lies in no subnet, its clients belong to this subnet.
 	Relays []netip.Addr `json:"relays,omitempty"`
 	// Interfaces names the node interfaces whose clients belong to this subnet, regardless of the nodes'
 	// addresses.
@@ -214,7 +214,7 @@ func (v *validator) sharedNetworks() {
 		}
 		v.guard(path+".classes", n.Classes)
 		v.period(path, n.Period)
-		own(v, path, networkKeys, n)
+		checkValues(v, path, networkKeys, n)
 		v.outerOf = append(v.outerOf, v.settings(path, &n.Settings, v.global))
 	}
 }
@@ -331,7 +331,7 @@ func (v *validator) subnet(path string, s *Subnet, prefixOK bool, onLink map[lin
 	v.guard(path+".classes", s.Classes)
 	v.period(path, s.Period)
 	v.family = familyOf(s.Prefix)
-	own(v, path, subnetKeys, s)
+	checkValues(v, path, subnetKeys, s)
 	inner := v.settings(path, &s.Settings, outer)
 	for i, a := range s.Relays {
 		at := path + ".relays[" + strconv.Itoa(i) + "]"
@@ -392,8 +392,8 @@ func (v *validator) serviceAddress(path string, s *Subnet) {
 type ReservationScope struct {
 	// ReservationsGlobal enables the reservations at the top level of the Config.
 	ReservationsGlobal *bool `json:"reservations_global,omitempty"`
-	// ReservationsInSubnet enables the reservations in subnets. The addresses of disabled reservations are not
-	// assigned to any client.
+	// ReservationsInSubnet enables the reservations in subnets. The addresses of disabled reservations are
+	// not assigned to any client.
 	ReservationsInSubnet *bool `json:"reservations_in_subnet,omitempty"`
 }
 
@@ -413,13 +413,13 @@ var scopeKeys = []Entry[ReservationScope]{
 	},
 }
 
-// counting holds which kinds of reservations apply.
-type counting struct{ global, inSubnet bool }
+// reservationKinds holds which kinds of reservations apply.
+type reservationKinds struct{ global, inSubnet bool }
 
-var bothCount = counting{true, true}
+var bothCount = reservationKinds{true, true}
 
 // under returns the result of applying s on top of c.
-func (c counting) under(s *ReservationScope) counting {
+func (c reservationKinds) under(s *ReservationScope) reservationKinds {
 	override(&c.global, s.ReservationsGlobal)
 	override(&c.inSubnet, s.ReservationsInSubnet)
 	return c

@@ -59,7 +59,7 @@ func (c *Config) Validate() []Problem {
 		v.isClass[c.Classes[i].Name] = &c.Classes[i]
 	}
 	v.global = v.settings("", &c.Settings, v.global)
-	own(v, "", topKeys, c)
+	checkValues(v, "", topKeys, c)
 	v.knownServers()
 	v.serverDUIDs()
 	v.requesters("leasequery.requesters", v.config.LeaseQuery.Requesters, true)
@@ -113,7 +113,7 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 		return outer
 	}
 	inner := outer.under(s)
-	own(v, path, inheritedKeys, s)
+	checkValues(v, path, inheritedKeys, s)
 	v.lifetimes(path, s, inner)
 	if a := s.NextServer; a.IsValid() && (!a.Is4() || a.IsMulticast() || a == broadcast) {
 		v.problem(path+".next-server", "%s is not a valid IPv4 address for a server: use a unicast address, or "+
@@ -145,9 +145,9 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 	return inner
 }
 
-// own checks each value of h, which is at path, on its own: the value must be within its bounds and apply to
-// the IP version of the enclosing subnet.
-func own[H any](v *validator, path string, keys []Entry[H], h *H) {
+// checkValues checks each value of h, which is at path, on its own: the value must be within its bounds and
+// apply to the IP version of the enclosing subnet.
+func checkValues[H any](v *validator, path string, keys []Entry[H], h *H) {
 	for i := range keys {
 		k := &keys[i]
 		fits := k.Family == AnyFamily || v.family == AnyFamily || k.Family == v.family
@@ -240,7 +240,7 @@ func (v *validator) pressure(path string, s *Settings, e *Effective) {
 // timerSpread checks that T2 stays below the end of the lease for every client (V4-078).
 func (v *validator) timerSpread(path string, s *Settings, e *Effective) {
 	switch {
-	case s.TimerSpread != nil && *s.TimerSpread > timerSpreadMax: // own has already reported it.
+	case s.TimerSpread != nil && *s.TimerSpread > timerSpreadMax: // checkValues has already reported it.
 	case s.TimerSpread == nil && s.T2 == nil || e.TimerSpread == 0 || e.T2 >= 1000:
 	case uint64(e.T2)*uint64(1000+e.TimerSpread) >= 1000*1000:
 		v.problem(path+".timer-spread", "T2 %s plus a spread of %s reaches the end of the lease: lower one of them",

@@ -111,19 +111,19 @@ func (v *validator) codes(path string, codes []uint8, never bool) {
 	}
 }
 
-// defined holds the names and codes that are already in use, each with the path of its first use.
-type defined struct {
+// definitionSet holds the names and codes that are already in use, each with the path of its first use.
+type definitionSet struct {
 	names map[string]string
 	codes map[uint8]string
 }
 
-func newDefined() *defined {
-	return &defined{names: make(map[string]string), codes: make(map[uint8]string)}
+func newDefinitionSet() *definitionSet {
+	return &definitionSet{names: make(map[string]string), codes: make(map[uint8]string)}
 }
 
 // optionDefinitions checks the definitions of options that are not in the registry.
 func (v *validator) optionDefinitions() {
-	seen := newDefined()
+	seen := newDefinitionSet()
 	for i := range v.config.OptionDefinitions {
 		o := &v.config.OptionDefinitions[i]
 		path := "option-definitions[" + strconv.Itoa(i) + "]"
@@ -141,7 +141,7 @@ func (v *validator) optionDefinitions() {
 
 // definition checks one option or sub-option on its own and against the earlier definitions. Valid codes are
 // first to 254.
-func (v *validator) definition(path string, o *OptionDefinition, first uint8, seen *defined) {
+func (v *validator) definition(path string, o *OptionDefinition, first uint8, seen *definitionSet) {
 	if why := checkName(o.Name); why != "" {
 		v.problem(path+".name", "%s", why)
 	} else if first, taken := seen.names[o.Name]; taken {
@@ -221,7 +221,7 @@ func (v *validator) optionSpaces() {
 					s.Enterprise, j)
 			}
 		}
-		seen := newDefined()
+		seen := newDefinitionSet()
 		for j := range s.Options {
 			o := &s.Options[j]
 			at := path + ".options[" + strconv.Itoa(j) + "]"

@@ -86,7 +86,7 @@ func (v *validator) reservation(at, link string, r *Reservation, outer *Effectiv
 		v.problem(at+".one-device", "applies only to the address of a place or class: set address and one of "+
 			"circuit-id, remote-id, relay-id or class, or remove one-device")
 	}
-	own(v, at, reservationKeys, r)
+	checkValues(v, at, reservationKeys, r)
 	v.settings(at, &r.Settings, outer)
 }
 

@@ -11,7 +11,7 @@ import (
 // Warnings returns the settings of c that are valid but probably unintended, each with its path and
 // consequence. Warnings do not prevent a configuration from being applied. Code that checks a file calls it.
 func (c *Config) Warnings() []Problem {
-	v := c.placed()
+	v := c.linkValidator()
 	v.sortSubnets()
 	v.links()
 	v.agents()
@@ -24,8 +24,8 @@ func (c *Config) Warnings() []Problem {
 // routes checks the classless routes that clients of a subnet get from levels, which are ordered innermost
 // first. Clients that use option 121 ignore option 3 (RFC 3442), so without a default route they reach only
 // the listed networks.
-func (v *validator) routes(_ netip.Prefix, levels []placed) {
-	_, routers := v.told(levels, optionRouters)
+func (v *validator) routes(_ netip.Prefix, levels []pathSettings) {
+	_, routers := v.effectiveOption(levels, optionRouters)
 	if len(routers.Data) < 4 {
 		return
 	}
@@ -35,7 +35,7 @@ func (v *validator) routes(_ netip.Prefix, levels []placed) {
 	}
 	first := netip.AddrFrom4([4]byte(routers.Data))
 	for _, code := range []uint8{optionRoutes, optionMSRoutes} {
-		at, o := v.told(levels, code)
+		at, o := v.effectiveOption(levels, code)
 		switch {
 		case at == "" || HasDefaultRoute(o.Data):
 		case adds:
@@ -140,7 +140,7 @@ func (v *validator) agents() {
 
 // WarningsOn returns warnings for the clients on a node's interface, which has the addresses own.
 func (c *Config) WarningsOn(iface string, own []netip.Prefix) []Problem {
-	v := c.placed()
+	v := c.linkValidator()
 	v.sortSubnets()
 	var there []*Subnet
 	for i := range c.Subnets {

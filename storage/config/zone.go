@@ -162,14 +162,14 @@ func (v *validator) zones() {
 	first := make(map[string]int)
 	for i := range v.config.Zones {
 		z, path := &v.config.Zones[i], "ddns-zones["+strconv.Itoa(i)+"]"
-		own(v, path, zoneKeys, z)
+		checkValues(v, path, zoneKeys, z)
 		v.zoneServers(path+".servers", z)
 		if z.Zone == "" {
 			v.problem(path+".zone", "missing: add a domain such as example.org, or a prefix such as 10.67.0.0/16")
 			continue
 		}
 		if wrongZone(z.Zone) != "" {
-			continue // own has already reported it.
+			continue // checkValues has already reported it.
 		}
 		v.zoneFor(path, z)
 		for _, name := range z.names() {

@@ -123,7 +123,7 @@ func difference(a, b string) (lines int, related bool) {
 		if a[:i] != b[:j] {
 			break
 		}
-		related = related || says(a[:i])
+		related = related || hasValue(a[:i])
 		a, b = a[i:], b[j:]
 	}
 	count := make(map[string]int)
@@ -139,13 +139,13 @@ func difference(a, b string) (lines int, related bool) {
 		}
 		count[line]--
 		lines--
-		related = related || says(line)
+		related = related || hasValue(line)
 	}
 	return lines, related
 }
 
-// says reports whether a line has a value. Comments and keys that only open a block have none.
-func says(line string) bool {
+// hasValue reports whether a line has a value. Comments and keys that only open a block have none.
+func hasValue(line string) bool {
 	line = strings.TrimSpace(line)
 	return line != "" && line[0] != '#' && !strings.HasSuffix(line, ":")
 }

@@ -39,10 +39,10 @@ var (
 		"event-receivers": mappingsOf(func(c *config.Config) *[]config.Receiver { return &c.Receivers },
 			receiverForm),
 		"relays": mappingsOf(func(c *config.Config) *[]config.Relay { return &c.Relays }, relayForm),
-		"option-definitions": defining(definitions(func(c *config.Config) *[]config.OptionDefinition {
+		"option-definitions": reloading(definitions(func(c *config.Config) *[]config.OptionDefinition {
 			return &c.OptionDefinitions
 		})),
-		"option-spaces": defining(mappingsOf(func(c *config.Config) *[]config.OptionSpace {
+		"option-spaces": reloading(mappingsOf(func(c *config.Config) *[]config.OptionSpace {
 			return &c.OptionSpaces
 		}, spaceForm)),
 		"classes": mappingsOf(func(c *config.Config) *[]config.Class { return &c.Classes }, classForm),
@@ -105,8 +105,8 @@ func definitions[H any](at func(*H) *[]config.OptionDefinition) key[H] {
 	})
 }
 
-// defining wraps k so that the decoder reloads its option definitions after reading k.
-func defining(k key[config.Config]) key[config.Config] {
+// reloading wraps k so that the decoder reloads its option definitions after reading k.
+func reloading(k key[config.Config]) key[config.Config] {
 	take := k.take
 	k.take = func(d *decoder, path string, n ast.Node, c *config.Config) {
 		take(d, path, n, c)

@@ -30,18 +30,18 @@ type form[H any] struct {
 	// names lists the keys in the order in which they are read, regardless of their order in the file.
 	// Inherited settings come last, because options can be read only after their definitions.
 	names []string
-	at    map[string]place // by name
+	at    map[string]keyIndex // by name
 }
 
-// place holds the indexes of a key in the keys and names of a form.
-type place struct{ key, name int }
+// keyIndex holds the indexes of a key in the keys and names of a form.
+type keyIndex struct{ key, name int }
 
 func formOf[H any](keys ...key[H]) *form[H] {
-	f := &form[H]{keys: keys, at: make(map[string]place, len(keys))}
+	f := &form[H]{keys: keys, at: make(map[string]keyIndex, len(keys))}
 	for _, inherited := range []bool{false, true} {
 		for i := range keys {
 			if keys[i].inherited == inherited {
-				f.at[keys[i].name] = place{i, len(f.names)}
+				f.at[keys[i].name] = keyIndex{i, len(f.names)}
 				f.names = append(f.names, keys[i].name)
 			}
 		}
@@ -225,7 +225,7 @@ func mapping[H any](d *decoder, path string, n ast.Node, h *H, f *form[H]) {
 		return
 	}
 	type value struct {
-		place
+		keyIndex
 		path string
 		node ast.Node
 	}

@@ -28,7 +28,7 @@ type Unfit struct {
 func Tokenize(text string) (token.Tokens, *Unfit) {
 	tokens := joined(lexer.Tokenize(PastedBlanks(text)))
 	out := make(token.Tokens, 0, len(tokens))
-	var o openness
+	var o nestingState
 	for _, t := range tokens {
 		if t.Position == nil || t.Type == token.CommentType {
 			out = append(out, t)
@@ -36,7 +36,7 @@ func Tokenize(text string) (token.Tokens, *Unfit) {
 		}
 		missing := len(o.flows) == 0 && o.lacksValue(t)
 		if missing {
-			out = slices.Insert(out, o.lastAt+1, nothing(o.last))
+			out = slices.Insert(out, o.lastAt+1, implicitNull(o.last))
 		}
 		if what := o.add(t); what != "" {
 			return nil, &Unfit{At: t, Text: what}
@@ -61,9 +61,9 @@ func joined(tokens token.Tokens) token.Tokens {
 		}
 		n := len(out) - 1 // perhaps the colon before t
 		if len(open) > 0 && open[len(open)-1] == token.SequenceStartType && n >= 0 &&
-			out[n].Type == token.MappingValueType && t.Indicator == token.NotIndicator && touch(out[n], t) {
+			out[n].Type == token.MappingValueType && t.Indicator == token.NotIndicator && adjacent(out[n], t) {
 			first := out[n]
-			if out = out[:n]; n > 0 && out[n-1].Indicator == token.NotIndicator && touch(out[n-1], first) {
+			if out = out[:n]; n > 0 && out[n-1].Indicator == token.NotIndicator && adjacent(out[n-1], first) {
 				t = token.String(first.Value+t.Value, first.Origin+t.Origin, first.Position)
 				first, out = out[n-1], out[:n-1]
 			}
@@ -74,15 +74,15 @@ func joined(tokens token.Tokens) token.Tokens {
 	return out
 }
 
-// touch reports whether b directly follows a.
-func touch(a, b *token.Token) bool {
+// adjacent reports whether b directly follows a.
+func adjacent(a, b *token.Token) bool {
 	return a.Position != nil && b.Position != nil && a.Position.Line == b.Position.Line &&
 		a.Position.Column+len(a.Value) == b.Position.Column
 }
 
-// nothing returns the implicit null for a key or dash without a value. The parser would insert it too, but
-// moves all following tokens each time.
-func nothing(behind *token.Token) *token.Token {
+// implicitNull returns the implicit null for a key or dash without a value. The parser would insert it too,
+// but moves all following tokens each time.
+func implicitNull(behind *token.Token) *token.Token {
 	at := *behind.Position
 	at.Column++
 	t := token.New("null", " null", &at)
@@ -90,9 +90,9 @@ func nothing(behind *token.Token) *token.Token {
 	return t
 }
 
-// openness tracks the open lists and mappings at one position of a YAML text. In block style the indentation
-// closes them, and in flow style a bracket.
-type openness struct {
+// nestingState tracks the open lists and mappings at one position of a YAML text. In block style the
+// indentation closes them, and in flow style a bracket.
+type nestingState struct {
 	blocks []block
 	flows  []int // for each open bracket, the value of marks before it
 	// marks counts the tokens that open a level without their own bracket or indentation: tags, anchors, and
@@ -111,7 +111,7 @@ type block struct {
 }
 
 // add processes the next token. It returns a description of the limit that the token exceeds, or "".
-func (o *openness) add(t *token.Token) string {
+func (o *nestingState) add(t *token.Token) string {
 	if len(o.flows) > 0 {
 		o.inFlow(t)
 	} else {
@@ -132,7 +132,7 @@ func (o *openness) add(t *token.Token) string {
 
 // lacksValue reports whether the last token is a key's colon or a dash, and t, the next one, is not its
 // value.
-func (o *openness) lacksValue(t *token.Token) bool {
+func (o *nestingState) lacksValue(t *token.Token) bool {
 	if o.last == nil || len(o.blocks) == 0 || o.last.Position.Line == t.Position.Line ||
 		t.Type == token.DocumentHeaderType || t.Type == token.DocumentEndType {
 		return false
@@ -148,7 +148,7 @@ func (o *openness) lacksValue(t *token.Token) bool {
 	return false
 }
 
-func (o *openness) inBlock(t *token.Token) {
+func (o *nestingState) inBlock(t *token.Token) {
 	if o.start == 0 || o.last == nil || o.last.Position.Line != t.Position.Line {
 		o.start = t.Position.Column
 	}
@@ -174,7 +174,7 @@ func (o *openness) inBlock(t *token.Token) {
 
 // open begins or continues a list or mapping. It closes all blocks with a deeper indentation. The next key
 // also closes a list that is not indented below its own key.
-func (o *openness) open(b block) {
+func (o *nestingState) open(b block) {
 	for n := len(o.blocks); n > 0; n-- {
 		top := o.blocks[n-1]
 		if top.column < b.column || top.column == b.column && b.list && !top.list {
@@ -192,7 +192,7 @@ func (o *openness) open(b block) {
 	o.start = 0
 }
 
-func (o *openness) inFlow(t *token.Token) {
+func (o *nestingState) inFlow(t *token.Token) {
 	switch t.Type {
 	case token.MappingStartType, token.SequenceStartType:
 		if o.last.Type == token.MappingValueType {
