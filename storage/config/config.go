@@ -21,7 +21,8 @@
 //	bootp.go relay.go               BOOTP clients; relay agents
 //	leasetime.go                    lease times, T1 and T2
 //	layout.go limits.go             client identity, reply layout, probes; rate limits and quotas
-//	validate*.go                    validation, in addition to the checks in the files above
+//	validate.go validateoption.go   validation, in addition to the checks in the files above
+//	validatereservation.go          validation of reservations
 //	warning.go                      settings that are valid but probably unintended
 //	diff.go flatten.go              descriptions of changes
 //	level.go                        the feature level that a configuration needs
