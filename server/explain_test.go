@@ -231,7 +231,7 @@ func TestExplanation_Words(t *testing.T) {
 			"message DISCOVER", "way: directly on eth0",
 			"link: 10.67.0.0/24, by the addresses of the interface: 10.67.0.2/24",
 			"client: hw:1:02:67:00:00:00:01, by its hardware address",
-			"reservation: 10.67.0.50, host name printer in subnet 10.67.0.0/24, known by hardware 02:67:00:00:00:01",
+			"reservation: 10.67.0.50, host name printer in subnet 10.67.0.0/24, matched by hardware 02:67:00:00:00:01",
 			"rung reserved 10.67.0.50 taken", "cluster: not asked: this node holds the offer",
 			"lease time: 1h: the client asks for none; default 1h (global), from 5m (global) to 24h (global)",
 			"option 3 false from subnet 10.67.0.0/24: never-send in reservation of hardware 02:67:00:00:00:01",
@@ -255,7 +255,7 @@ func TestExplanation_Words(t *testing.T) {
 			"file: three.img (reservation of hardware 02:67:00:00:00:03)",
 		}},
 		{"REQUEST client=8 ip=10.67.0.102", []string{
-			"message REQUEST (init-reboot)", "would be asked to bind 10.67.0.102, and refuse: the client has no lease",
+			"message REQUEST (init-reboot)", "would be asked to bind 10.67.0.102, and would refuse: the client has no lease",
 			"outcome denied",
 		}},
 		{"REQUEST client=7 ciaddr=10.67.0.102 src=10.67.0.102 dst=10.67.0.2", []string{
@@ -318,7 +318,7 @@ func TestExplanation_OwnRules(t *testing.T) {
 	s := newScene(t, "small.yaml", []byte("subnets: [{prefix: 10.67.0.0/24, pools: [10.67.0.100-10.67.0.109]}]\n"))
 	payload, in := parseScript(t, strings.Fields("DISCOVER client=1 ask=81,42"))
 	x := s.server.Explain4(t.Context(), Datagram{Payload: payload, Ingress: in})
-	if got := inWords(x); !strings.Contains(got, "option 81 false from : a server sends it by rules of its own") ||
+	if got := inWords(x); !strings.Contains(got, "option 81 false from : the server decides whether to send this option") ||
 		!strings.Contains(got, "option 42 false from : asked for, but not set") {
 		t.Errorf("want 81 left out by a rule, and 42 because it is not set:\n%s", got)
 	}

@@ -114,7 +114,7 @@ func TestServer_MutualTLS(t *testing.T) {
 		"of another cluster":           {good, otherCert, otherKey, ca, exitRefused, "After a restore"},
 		"no TLS at the other end":      {plain, cert, key, ca, exitRefused, "no trusted connection"},
 		"server that is not a node":    {impostor, cert, key, ca, exitRefused, "not a node certificate"},
-		"node is not administrator":    {good, nodeCert, nodeKey, ca, exitRefused, "not an administrator's"},
+		"node is not administrator":    {good, nodeCert, nodeKey, ca, exitRefused, "not issued to an administrator or an account"},
 		"key of another certificate":   {good, cert, nodeKey, ca, exitRefused, "certificate"},
 		"authority without a file":     {good, cert, key, ca + "x", exitRefused, "CA certificate"},
 		"CA file without a CA":         {good, cert, key, key, exitRefused, "contains no certificate"},

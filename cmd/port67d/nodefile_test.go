@@ -100,7 +100,7 @@ func TestSettings_AsPeopleWrite(t *testing.T) {
 		}
 	}
 	_, err := settingsSource{file: writeFile(t, "node.yaml", "# B\xfcro\n"+text), must: true}.load()
-	if err == nil || !strings.Contains(err.Error(), "node.yaml:1:4: octet 0xfc is no UTF-8 (ü in Latin-1)") {
+	if err == nil || !strings.Contains(err.Error(), "node.yaml:1:4: byte 0xfc is not valid UTF-8 (ü in Latin-1)") {
 		t.Errorf("Latin-1: %v", err)
 	}
 }

@@ -50,7 +50,7 @@ func TestRelease(t *testing.T) {
 			t.Errorf("release %q: %v, %s; want it refused for %q", release, err, out, want)
 		}
 	}
-	refused("0.1.0", "changes that are in no commit")
+	refused("0.1.0", "there are uncommitted changes")
 	must("git", "add", ".")
 	must("git", "commit", "-q", "-m", "all")
 	refused("", "three numbers")

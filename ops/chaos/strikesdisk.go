@@ -33,7 +33,7 @@ func hangingDisk(ctx context.Context, s *experiment, dice *rand.Rand) (string, e
 // failingDisk makes a write fail, after which the node must exit (safety.md G4).
 func failingDisk(ctx context.Context, s *experiment, dice *rand.Rand) (string, error) {
 	return spoil(ctx, s, dice, func(m *member) {
-		m.excuse, m.wrong.SyncFails = "says that this write fails", true
+		m.excuse, m.wrong.SyncFails = "write failure injected by the faults file", true
 	})
 }
 

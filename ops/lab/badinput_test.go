@@ -53,7 +53,7 @@ func TestBadInput(t *testing.T) {
 	})
 	t.Run("no data", func(t *testing.T) {
 		_, err := l.Node(2).Exec(ctx, l.opts.Daemon, "run", "--node", l.Node(2).NodeFile())
-		wantText(t, err, "make one with init or join")
+		wantText(t, err, "create a node with init or join")
 	})
 	t.Run("packets", func(t *testing.T) { testBadPackets(t, l) })
 	if after := l.shown(ctx, t); after != before {
@@ -109,8 +109,8 @@ func testBadTokens(t *testing.T, l *Lab) {
 		{"never given out", otherSecret.String(), "10.67.0.2:6701", "token"},
 		{"other authority", otherPin.String(), "10.67.0.2:6701", "token"},
 		{"other cluster", otherCluster.String(), "10.67.0.2:6701", "token"},
-		{"nobody there", fresh().String(), "10.67.0.2:6700", "check the address"},
-		{"admin port", fresh().String(), "10.67.0.2:6702", "check the address"},
+		{"nobody there", fresh().String(), "10.67.0.2:6700", "check that the address"},
+		{"admin port", fresh().String(), "10.67.0.2:6702", "check that the address"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			n := l.Node(2)

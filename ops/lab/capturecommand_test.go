@@ -34,7 +34,7 @@ func TestCaptureCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	awaitOutput(t, capturing, "capturing at n1")
+	awaitOutput(t, capturing, "capturing on n1")
 	client, err := l.StartClient(host, Udhcpc, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func TestCaptureCommand_AllNodes(t *testing.T) {
 		data("admin.crt"), "--key", data("admin.key")), "context lab saved")
 	one := dhcpctl("--context", "lab", "capture", "--node", "n2")
 	defer one.Kill()
-	awaitOutput(t, one, "capturing at n2, press Ctrl-C to stop")
+	awaitOutput(t, one, "capturing on n2, press Ctrl-C to stop")
 
 	if err := l.Node(3).Stop(); err != nil {
 		t.Fatal(err)
@@ -105,7 +105,7 @@ func TestCaptureCommand_AllNodes(t *testing.T) {
 	defer l.Node(3).Cont()
 	file := filepath.Join(l.Dir(), "all.pcapng")
 	all := dhcpctl("--context", "lab", "capture", "--all-nodes", "-w", file)
-	awaitOutput(t, all, "capturing at n1, n2, press Ctrl-C to stop")
+	awaitOutput(t, all, "capturing on n1, n2, press Ctrl-C to stop")
 	if out := all.Output(); !strings.Contains(out, "not captured: node n3: no answer in time") {
 		t.Errorf("of a frozen node dhcpctl says %s", out)
 	}

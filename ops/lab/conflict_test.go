@@ -146,7 +146,7 @@ func TestConflict_ForeignServer(t *testing.T) {
 	if strings.Count(listed, "\n") != 2 {
 		t.Errorf("more than the other server is listed")
 	}
-	if log := l.Node(1).Log(); !strings.Contains(log, "DHCP server that is not ours") {
+	if log := l.Node(1).Log(); !strings.Contains(log, "foreign DHCP server detected") {
 		t.Error("the log does not tell of it")
 	}
 	text, err := l.Node(1).Metrics(ctx)
@@ -163,7 +163,7 @@ func followWarning(t *testing.T, l *Lab) {
 		logs += n.Log()
 	}
 	// The log limits these warnings, so it may name only one of the declined addresses.
-	m := regexp.MustCompile(`address in use: out of service.* then dhcpctl ([^"]* ([\d.]+))"`).FindStringSubmatch(logs)
+	m := regexp.MustCompile(`address in use: out of service.* then run dhcpctl ([^"]* ([\d.]+))"`).FindStringSubmatch(logs)
 	if m == nil {
 		t.Fatalf("no log has a warning with a remedy:\n%s", logs)
 	}

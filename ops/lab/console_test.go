@@ -323,11 +323,11 @@ func TestConsole(t *testing.T) {
 	b.picture("map")
 	b.do("go there", chromedp.KeyEvent("\r"), chromedp.WaitVisible(`//h1/span[text()="10.67.1.17"]`))
 	b.do("find the device", chromedp.SetValue("[name=device]", bound.Address), chromedp.Focus("[name=device]"),
-		chromedp.KeyEvent("\r"), chromedp.WaitVisible(`//h2[text()="Its messages, at all nodes"]`))
+		chromedp.KeyEvent("\r"), chromedp.WaitVisible(`//h2[text()="Messages on all nodes"]`))
 	b.see("OFFER " + bound.Address)
 	b.press("Show messages")
 	for i := range 3 {
-		b.see(l.Node(i+1).Name + " listens")
+		b.see(l.Node(i+1).Name + " is listening")
 	}
 	b.picture("device")
 	b.open("Doctor")

@@ -69,7 +69,7 @@ func TestChaos_G19_AFlippedBitInTheOnlyLog(t *testing.T) {
 	if err := node.Wait(ctx); !errors.As(err, &exit) {
 		t.Errorf("it ended with %v, want an exit status that is not 0", err)
 	}
-	for _, want := range []string{".wal: damaged at octet ", "cannot be read", "backup.md"} {
+	for _, want := range []string{".wal: damaged at byte ", "cannot be read", "backup.md"} {
 		if !strings.Contains(node.Log(), want) {
 			t.Errorf("its log lacks %q", want)
 		}

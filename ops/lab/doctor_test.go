@@ -82,7 +82,7 @@ func TestDoctorCommand(t *testing.T) {
 	p.finds(3, "interfaces", "interface eth0 is down", "ip link set eth0 up")
 	p.finds(1, "cluster", "node n3 has not been heard from for", "dhcpctl cluster remove n3")
 	p.must(n2.Kill())
-	p.finds(1, "cluster", "the quorum is lost", "start nodes until a majority runs")
+	p.finds(1, "cluster", "the quorum is lost", "start nodes until a majority is running")
 	p.must(n1.Kill())
 	p.finds(1, "port", "UDP port 67 is not in use: no DHCP server runs", "systemctl start port67;")
 	defer p.otherServer(n1.Host, "10.67.9.1").Kill()
@@ -106,7 +106,7 @@ func (p *patient) breakMachines(n1, n2 *Host, n3 *Node) {
 		{
 			n1, `nft "add table inet f; add chain inet f in { type filter hook input priority 0; };
 				add rule inet f in udp dport { 67, 68 } drop"`,
-			"firewall", "a rule that says drop in chain inet f in",
+			"firewall", "a rule with the verdict drop in chain inet f in",
 			"nft insert rule inet f in udp dport 67 accept", "",
 		}, {
 			n1, `nft "add table ip6 s; add chain ip6 s in { type filter hook input priority 0; policy drop; };
@@ -124,7 +124,7 @@ func (p *patient) breakMachines(n1, n2 *Host, n3 *Node) {
 		}, {
 			n3.Host, `cd "$0" && set -- $(df --output=size,avail -k . | tail -1) && fallocate -l $(($2 - $1 * 9 / 100))k filler`,
 			"disk", n3.Data() + " of node n3 has",
-			"free some space: below 10 % new clients get no address", `rm "$0"/filler`,
+			"free some space: with less than 10 % free, new clients get no address", `rm "$0"/filler`,
 		},
 	} {
 		p.do(harm.host, harm.do, n3.Data())
@@ -155,7 +155,7 @@ func (p *patient) breakNetwork() {
 	client, err := p.StartClient(host, Udhcpc, 600)
 	p.must(err)
 	defer client.End()
-	p.finds(1, "other servers", "hears the DHCP server 10.67.0.250", "add it to known-servers")
+	p.finds(1, "other servers", "sees replies from the DHCP server 10.67.0.250", "add it to known-servers")
 	file := filepath.Join(p.Dir(), "known.yaml")
 	p.must(os.WriteFile(file, []byte("known-servers: [10.67.0.250]\n"+sickConfig), 0o600))
 	ctl("config", "apply", file, "--yes")

@@ -108,7 +108,7 @@ func TestEmergency_PowerCut(t *testing.T) {
 	r.must(n3.node.Kill())
 	n3.moveDataAside()
 	n1.joins(n2.types(token))
-	n3.joins(n2.types(n2.finds(restored, `(dhcpctl .*token) +# for each further node`)))
+	n3.joins(n2.types(n2.finds(restored, `(dhcpctl .*token) +# for each additional node`)))
 	for _, o := range []operator{n2, n3} {
 		o.sees("dhcpctl events --after 0 --kind lease --count 1", `lease +10\.70\.`)
 	}
@@ -181,7 +181,7 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 
 	t.Log("Two nodes are down, and one of them starts again.")
 	r.must(errors.Join(n2.node.Kill(), n3.node.Kill()))
-	n1.sees("dhcpctl doctor", "start nodes until a majority runs")
+	n1.sees("dhcpctl doctor", "start nodes until a majority is running")
 	start := n3.sees("dhcpctl doctor", `start port67d: (systemctl start port67)`)
 	if page := n3.page("^systemctl start"); page != start+"\n" {
 		t.Errorf("doctor says %q, and the page %q", start, page)
@@ -190,7 +190,7 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 	r.stillHas(3, before)
 
 	t.Log("A node is removed as lost, comes back, and is replaced.")
-	remove, page := n1.sees("dhcpctl doctor", `if it is lost: (dhcpctl cluster remove n2)`), n1.page("cluster token")
+	remove, page := n1.sees("dhcpctl doctor", `if the node is permanently lost: (dhcpctl cluster remove n2)`), n1.page("cluster token")
 	if !strings.HasPrefix(page, remove) {
 		t.Errorf("doctor says %q, and the page %q", remove, page)
 	}
@@ -210,13 +210,13 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 	r.holding(r.load.Add(load.Group{Clients: 5}), 5)
 	r.steady(1)
 	r.must(n4.node.Start())
-	n4.sees("cat log", "empty the folder here, and join as a node of its own")
+	n4.sees("cat log", "empty the folder here, and join as a separate node")
 	_ = n4.node.Wait(t.Context()) // The clone ends with the error that the log has.
 	n4.moveDataAside()
 
 	t.Log("The clone tries to join with a token that is used up, and with one that is not a token.")
-	again := n4.sees(indented(token, 2), "spent or too old; make a new one with `(.*)`")
-	n4.sees("port67d join --token secret "+n1.node.Addr+":6701", "in what `"+again+"` prints")
+	again := n4.sees(indented(token, 2), "already used or expired; create a new one with `(.*)`")
+	n4.sees("port67d join --token secret "+n1.node.Addr+":6701", "use the token that `"+again+"` prints")
 
 	t.Log("All clocks are two years behind, so the new node gets a certificate that has expired.")
 	r.setClocks(-2 * 365 * 24 * time.Hour)

@@ -84,9 +84,9 @@ func TestForms(t *testing.T) {
 		wrongInput{"address", "10.67.0.0", "network or broadcast"}, wrongInput{"prefix", "2001:db8::/129", "prefix"},
 		wrongInput{"hardware", "02:67", "is not a hardware address"}, wrongInput{"hardware", "", "no identifier"},
 		wrongInput{"client_id", "printer", "client"}, wrongInput{"client_id", "duid:1", "DUID"},
-		wrongInput{"hostname", "second printer", "no host name"}, wrongInput{"name", long[:256], "255 at most"},
-		wrongInput{"note", long, "4096 at most"}, wrongInput{"labels", "rack", "write it as in rack=b12"},
-		wrongInput{"labels", "=b12", "write it as in"}, wrongInput{"labels", "rack=1, rack=2", "two labels"})
+		wrongInput{"hostname", "second printer", "not a host name"}, wrongInput{"name", long[:256], "at most 255"},
+		wrongInput{"note", long, "at most 4096"}, wrongInput{"labels", "rack", "use the form rack=b12"},
+		wrongInput{"labels", "=b12", "use the form"}, wrongInput{"labels", "rack=1, rack=2", "is listed twice"})
 	b.picture("reservation-refused")
 	b.fill("labels", "rack=b12, place=hall, left")
 	b.press("Reserve")
@@ -96,7 +96,7 @@ func TestForms(t *testing.T) {
 	b.press("New subnet…")
 	b.fill("prefix", "10.69.0.0/24")
 	b.refuses("Preview",
-		wrongInput{"prefix", "10.69.0.1/24", "10.69.0.0/24"}, wrongInput{"prefix", "10.67.0.0/16", "is there already"},
+		wrongInput{"prefix", "10.69.0.1/24", "10.69.0.0/24"}, wrongInput{"prefix", "10.67.0.0/16", "already exists"},
 		wrongInput{"prefix", "office", "prefix"}, wrongInput{"pools", "10.70.0.1-10.70.0.9", "lies outside"},
 		wrongInput{"pools", "10.69.0.9-10.69.0.1", "ends before it begins"}, wrongInput{"routers", "router", "address"},
 		wrongInput{"dns_servers", "10.67.0", "address"}, wrongInput{"relays", "10.69.0", "address"},

@@ -223,16 +223,16 @@ func TestGSS_RFC3645_SignedUpdates(t *testing.T) {
 // check.
 func (o operator) replacesKeytab(d *domain, old []byte) {
 	const (
-		arguments = " ad --principal port67@AD.EXAMPLE.ORG --kdc 10.67.0.10 --keytab keytab"
+		principal = "port67@AD.EXAMPLE.ORG"
 		check     = "dhcpctl zone check ad.example.org"
 	)
-	file := filepath.Join(o.node.Dir, "keytab")
+	file := filepath.Join(o.node.Dir, "FILE")
 	o.must(os.WriteFile(file, old, 0o600))
 	current := d.keytab()
-	o.types(o.sees(check, `there is no key ad.*(dhcpctl zone key add) ad`) + arguments)
-	add := o.sees(check, `make a new keytab.* (dhcpctl[a-z ]+)`)
+	o.types(strings.Replace(o.sees(check, `there is no key ad.*(dhcpctl zone key add ad --.*)`), "PRINCIPAL", principal, 1))
+	add := o.sees(check, `make a new keytab.* (dhcpctl .*)`)
 	o.must(os.WriteFile(file, current, 0o600))
-	o.types(add + arguments + "\n" + check)
+	o.types(add + "\n" + check)
 }
 
 // updateBy adds a record and returns the name of the security context that signed the update.

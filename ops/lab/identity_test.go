@@ -79,7 +79,7 @@ func TestIdentity_V4_082_V4_085_W_024_W_040(t *testing.T) {
 	}
 	noticed := false
 	for _, n := range l.Nodes() {
-		noticed = noticed || strings.Contains(n.Log(), "several machines show one client identifier") &&
+		noticed = noticed || strings.Contains(n.Log(), "several machines use the same client identifier") &&
 			strings.Contains(n.Log(), "id:"+copied)
 	}
 	if !noticed {

@@ -69,7 +69,7 @@ func TestNewcomer(t *testing.T) {
 	} {
 		b.open("Overview")
 		b.do("find "+c.typed, chromedp.SetValue("[name=device]", c.typed), chromedp.Focus("[name=device]"),
-			chromedp.KeyEvent("\r"), chromedp.WaitVisible(`//h2[text()="Its messages, at all nodes"]`),
+			chromedp.KeyEvent("\r"), chromedp.WaitVisible(`//h2[text()="Messages on all nodes"]`),
 			chromedp.WaitVisible(`//td//a[text()="`+c.address+`"]`))
 	}
 }

@@ -61,8 +61,8 @@ const settle = `(() => {
 // is not first, because it is already open after the login.
 var crowdedPages = []struct{ name, act, text string }{
 	{"leases", `location.hash = "#/leases"`, "100 leases, and more"},
-	{"overview", `location.hash = "#/"`, "this one"},
-	{"lease", `location.hash = "#/leases/10.80.100.1"`, "All about this device"},
+	{"overview", `location.hash = "#/"`, "this node"},
+	{"lease", `location.hash = "#/leases/10.80.100.1"`, "Device details"},
 	{"reservations", `location.hash = "#/reservations"`, "100 reservations, and more"},
 	{"names", `location.hash = "#/names"`, ""},
 	{"subnets", `location.hash = "#/subnets"`, "10.81.200.0/24"},
@@ -75,11 +75,11 @@ var crowdedPages = []struct{ name, act, text string }{
 	{"audit", `location.hash = "#/audit"`, "ReservationService/ChangeReservations"},
 	{"accounts", `location.hash = "#/accounts"`, "administrator"},
 	{"device", `document.querySelector("[name=device]").value = "device-299"; document.querySelector("#find").requestSubmit()`,
-		"Its messages, at all nodes"},
+		"Messages on all nodes"},
 	{"devices", `document.querySelector("[name=device]").value = "vice-2"; document.querySelector("#find").requestSubmit()`,
-		"Which one?"},
+		"Choose one."},
 	{"nobody", `document.querySelector("[name=device]").value = "nobody"; document.querySelector("#find").requestSubmit()`,
-		"No device fits"},
+		"No device matches"},
 }
 
 // TestPages opens every page of the console on a phone, a tablet and a desktop, in light and dark mode, with

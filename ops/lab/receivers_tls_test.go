@@ -191,7 +191,7 @@ func TestReceivers_TLSAndProxies(t *testing.T) {
 		}
 	}
 	s.startLog(ctx, t, "cert", "ca.crt").Kill() // rsyslogd trusts only its own certificate.
-	s.startLog(ctx, t, "ca", "takes events")
+	s.startLog(ctx, t, "ca", "accepts events")
 
 	c := newCrowd4(t, l)
 	var all []int

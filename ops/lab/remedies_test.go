@@ -53,7 +53,7 @@ func (r *rig) setClocks(d time.Duration) {
 func (o operator) repairsItsCertificate(first operator) {
 	const remote = "dhcpctl --ca data/ca.crt --cert data/admin.crt --key data/admin.key --server "
 	list := remote + o.node.Addr + ":6702 reservation list"
-	doctor := first.sees(list, `has expired(?s:.*)run (dhcpctl.*) on the machine of the node`)
+	doctor := first.sees(list, `has expired(?s:.*)run (dhcpctl.*) on the node's machine`)
 	first.sees(remote+first.node.Addr+":6702 doctor",
 		`not examined: node `+o.node.Name+`.*\n.*run `+doctor+` on the machine of that node`)
 	o.sees(doctor, `node `+o.node.Name+` has expired.*\n.*correct the clocks of that node and of the leader`)
@@ -130,11 +130,11 @@ func (o operator) repairsTheReceiver(leases map[string]string) {
 	defer web.Close()
 
 	o.t.Log("A webhook has no key.")
-	o.types(o.sees("dhcpctl receiver list", `make one with (dhcpctl .*)`))
+	o.types(o.sees("dhcpctl receiver list", `create one with (dhcpctl .*)`))
 
 	o.t.Log("A receiver wants no more events.")
-	resume := o.sees("dhcpctl receiver list", `no more events until (dhcpctl .*)`)
-	o.sees("dhcpctl doctor", `if it wants them again: `+regexp.QuoteMeta(resume)+`\n`)
+	resume := o.sees("dhcpctl receiver list", `delivery is stopped until you run (dhcpctl .*)`)
+	o.sees("dhcpctl doctor", `to send events again, run `+regexp.QuoteMeta(resume)+`\n`)
 	ipam.mu.Lock()
 	ipam.open = true
 	ipam.mu.Unlock()
@@ -159,19 +159,19 @@ func (o operator) repairsAccess() {
 	o.t.Log("The certificate of an administrator has expired.")
 	o.types("dhcpctl user add ada --role administrator --no-password")
 	// The cluster refuses the certificate if its only second ends before the commit.
-	o.sees("dhcpctl user certificate ada --valid-for 1s --out old", `certificate of ada in old\.crt`)
+	o.sees("dhcpctl user certificate ada --valid-for 1s --out old", `certificate for ada written to old\.crt`)
 	help := o.sees(as("old")+"lease list", `expired on (?s:.*)see (dhcpctl user certificate --help)`)
 	o.types(o.sees(help, `(dhcpctl user certificate ada .*)`) + "\n" + as("ada") + "lease list")
 
 	o.t.Log("The certificate of an administrator expires soon, and its files have the default names.")
 	o.types("dhcpctl user add bob --role administrator --no-password\ndhcpctl user certificate bob --valid-for 24h")
-	renew := o.sees(as("bob")+"doctor", `create a new one with dhcpctl (.*?)[,;]`)
+	renew := o.sees(as("bob")+"doctor", `create a new certificate with dhcpctl (.*?)[,;]`)
 	o.types(as("bob") + strings.Replace(renew, "NAME", "bob", 1))
 	o.sees(as("NEW")+"doctor", `(?m)^ok +certificates +1 checked`)
 
 	// The same advice has a part for the first administrator, whose certificate belongs to no account.
 	first := strings.NewReplacer("NAME", "carol", "NEW", "carol", "dhcpctl ", as("data/admin"))
-	o.types(first.Replace(o.sees(as("bob")+"doctor", `admin\.crt has none, so first run (dhcpctl .*?)\. `) +
+	o.types(first.Replace(o.sees(as("bob")+"doctor", `admin\.crt has no account, so if you use it, first run (dhcpctl .*?)\. `) +
 		"\ndhcpctl " + renew))
 	o.sees(as("carol")+"doctor", `(?m)^ok +certificates +1 checked`)
 
@@ -183,7 +183,7 @@ func (o operator) repairsAccess() {
 	}
 	used := login(o.types("dhcpctl console"))
 	o.types(used)
-	o.types(login(o.types(o.sees(used, `make a new one with (dhcpctl[a-z ]+)`))))
+	o.types(login(o.types(o.sees(used, `create a new link with (dhcpctl[a-z ]+)`))))
 }
 
 // repairsTheInterface follows the advice for an interface that is down, and for one without an IPv4 or
@@ -191,7 +191,7 @@ func (o operator) repairsAccess() {
 func (o operator) repairsTheInterface() {
 	o.t.Log("The interface is down.")
 	o.types("ip link set eth0 down")
-	up := o.sees("cat log", `it is down: (ip link set \S+ up)`)
+	up := o.sees("cat log", `the interface is down: (ip link set \S+ up)`)
 	o.sees("dhcpctl doctor", `→ `+up+`;`)
 	o.types(up)
 	o.sees("dhcpctl doctor", `(?m)^ok +interfaces`)
@@ -209,7 +209,7 @@ func (o operator) repairsTheInterface() {
 		"dhcpctl config apply FILE")
 	advice := o.sees("dhcpctl doctor", `no node has an IPv6 address.*\n.*→ (.*)`)
 	advice = strings.NewReplacer("ADDRESS", "2001:db8:67::2", "INTERFACE", "eth0").Replace(advice)
-	add, enable, _ := strings.Cut(advice, "; if that is refused, ")
+	add, enable, _ := strings.Cut(advice, "; if that fails, first run ")
 	if _, err := o.try(add); err == nil {
 		o.t.Fatalf("%s succeeds although IPv6 is switched off", add)
 	}

@@ -30,7 +30,7 @@ func TestStop_Drains(t *testing.T) {
 		t.Fatalf("n%d, the leader, ended with %v, want status 0", leader, err)
 	}
 	if log := l.Node(leader).Log(); !strings.Contains(log, "msg=drained") ||
-		strings.Contains(log, "without having handed everything over") {
+		strings.Contains(log, "before the handover is complete") {
 		t.Errorf("the log of n%d says not that it has drained", leader)
 	}
 	successor, err := l.Leader(ctx)

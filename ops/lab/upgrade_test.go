@@ -51,7 +51,7 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 		t.Errorf("n1, set back, cannot read its snapshots:\n%s", log)
 	}
 	r.steady(2)
-	r.refused("held back at level 1, of 99, by n1 (", "cluster", "upgrade", "finalize", "--yes")
+	r.refused("held back at level 1 of 99 by n1 (", "cluster", "upgrade", "finalize", "--yes")
 	r.exchange(1, now)
 
 	r.steady(2)

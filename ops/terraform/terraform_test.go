@@ -248,9 +248,9 @@ func TestReservation_Refused(t *testing.T) {
 	const device = `hardware = ["02:67:00:00:00:02"]`
 	for name, all := range map[string][]refusal{
 		"by the cluster": {
-			{`address = "10.67.0.20"`, `hardware = ["02:67:00:00:00:03"]`, "is reserved already"},
+			{`address = "10.67.0.20"`, `hardware = ["02:67:00:00:00:03"]`, "is already reserved"},
 			{`address = "10.67.0.100"`, `hardware = ["02:67:00:00:00:04"]`, "reserved in the configuration"},
-			{`address = "10.67.0.21"`, "subnet = \"10.68.0.0/24\"\n" + device, "lies outside"},
+			{`address = "10.67.0.21"`, "subnet = \"10.68.0.0/24\"\n" + device, "is outside"},
 			{`hardware = ["02:67:00:00:00:aa"]`, `address = "10.67.0.21"`, "import it by its address"},
 			{`subnet = "10.99.0.0/16"`, device, "add it"},
 			{`hostname = "a b"`, "address = \"10.67.0.21\"\n" + device, "hostname"},

@@ -84,7 +84,7 @@ func TestListFindings_Nodes(t *testing.T) {
 		if want != codes.OK {
 			continue
 		}
-		for _, text := range []string{"hears the DHCP server 10.67.0.9", "node n3: it has no admin.listen"} {
+		for _, text := range []string{"sees replies from the DHCP server 10.67.0.9", "node n3: it has no admin.listen"} {
 			if found(resp, text) == nil {
 				t.Errorf("%s is not among %v", text, resp.GetFindings())
 			}

@@ -167,13 +167,13 @@ subnets:
 	}{
 		{&adminv1.ExplainRequest{Hardware: "02:67:00:00:00:01"}, "printer.example.org in the DNS"},
 		{&adminv1.ExplainRequest{Hardware: hardware, Hostname: "Desk.local"}, "desk.example.org in the DNS"},
-		{&adminv1.ExplainRequest{Hardware: hardware}, "does not say what it is called"},
+		{&adminv1.ExplainRequest{Hardware: hardware}, "sends no host name"},
 		{&adminv1.ExplainRequest{Hardware: hardware, Hostname: "printer"}, "printer.example.org is reserved for 10.67.0.100"},
-		{&adminv1.ExplainRequest{Hardware: hardware, Hostname: "wpad"}, "no client may call itself wpad"},
+		{&adminv1.ExplainRequest{Hardware: hardware, Hostname: "wpad"}, "clients may not choose the name wpad"},
 		{&adminv1.ExplainRequest{Hardware: hardware, Hostname: "n1"}, "n1.example.org is the name of a node"},
 		{&adminv1.ExplainRequest{Hardware: hardware, Hostname: "desk", Link: "10.68.0.1"}, "subnet 10.68.0.0/24 has no domain"},
 		{&adminv1.ExplainRequest{Duid: duid, Iaid: 1, Link: six, Hostname: "desk"}, "desk.example.org in the DNS"},
-		{&adminv1.ExplainRequest{Duid: duid, Iaid: 1, Link: six}, "does not say what it is called"},
+		{&adminv1.ExplainRequest{Duid: duid, Iaid: 1, Link: six}, "sends no host name"},
 	} {
 		resp, err := service.Explain(deadline(t), tt.req)
 		if err != nil {

@@ -113,8 +113,8 @@ func TestImportReservations_Refused(t *testing.T) {
 9 added
 10 refused : the reservation of 10.67.0.100 is in the configuration file, and differs in hardware: change it there, or delete it there and import the table again
 11 refused ip: 10.67.0.0 is the network or broadcast address of 10.67.0.0/16
-12 refused mac: no identifier: give hardware, client-id or duid, or circuit-id, remote-id or relay-id
-13 refused hostname: "Printer 1" is no host name: ' ' is no letter, digit or hyphen
+12 refused mac: no identifier: specify hardware, client-id or duid, or circuit-id, remote-id or relay-id
+13 refused hostname: "Printer 1" is not a host name: ' ' is not a letter, digit or hyphen
 `
 	resp, err := client.ImportReservations(deadline(t), req)
 	if err != nil || rowsOf(resp) != want {

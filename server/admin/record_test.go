@@ -36,7 +36,7 @@ func TestRecords(t *testing.T) {
 		t.Fatalf("got %v, %v, want one problem with the last", resp, err)
 	}
 	req.ValidateOnly = false
-	if _, err = client.ChangeReservations(deadline(t), req); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "12 of 12: 10.67.200.9 stands twice") {
+	if _, err = client.ChangeReservations(deadline(t), req); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "12 of 12: 10.67.200.9 is listed twice") {
 		t.Errorf("got %v", err)
 	}
 	req.Changes[11].Reservation.Address = "10.67.200.11"

@@ -130,7 +130,7 @@ func TestOf_ErrorsAreFalse(t *testing.T) {
 		`pkt.option(60)`:                                        "the result is of type string, but must be true or false",
 		`number(pkt.chaddr) == 7`:                               "cannot convert 6 octets to a number",
 		`number(pkt.raw(50)) / number(b"") == 1`:                "division by zero",
-		`pkt.option(pkt.option(12)) == 1`:                       "option Host-7.example.org unknown",
+		`pkt.option(pkt.option(12)) == 1`:                       "unknown option Host-7.example.org",
 		`pkt.option(93)[7] == 1`:                                "index out of bounds",
 		strings.Repeat(`text(pkt.raw(12)) + `, 40) + `"" == ""`: "", // false without an error
 	} {
@@ -274,7 +274,7 @@ func TestCheck_Problems(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s+%d: %s", p.Path, p.Offset, p.Text))
 	}
 	want := []string{
-		`classes[0].test+10: option user-clas unknown (did you mean user-class?)`,
+		`classes[0].test+10: unknown option user-clas (did you mean user-class?)`,
 		`classes[1].test+3: undefined field 'colour'`,
 		`classes[2].test+9: found no matching overload for '_==_'`,
 		`classes[3].test+11: Syntax error: mismatched input '<EOF>'`,
@@ -286,8 +286,8 @@ func TestCheck_Problems(t *testing.T) {
 		`classes[9].test+16: the pattern of matches must be a literal`,
 		`classes[10].test+0: line 2, column 6 of the expression: undefined field 'colour'`,
 		`classes[11].test+13: undeclared reference to 'exists'`,
-		`classes[12].test+7: option 0: codes go from 1 to 254`,
-		`classes[12].test+28: option pxe unknown`,
+		`classes[12].test+7: option 0: the code must be from 1 to 254`,
+		`classes[12].test+28: unknown option pxe`,
 		`classes[13].test+17: the pattern of matches is not a valid regular expression`,
 		`classes[15].template+1: undeclared reference to 'f'`,
 		`classes[16].test+6: class q is not defined above this class`,

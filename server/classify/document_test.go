@@ -51,12 +51,12 @@ func TestDocument_ExamplesCompile(t *testing.T) {
 // A problem in an expression is reported at its position in the file.
 func TestCheck_PlaceInTheFile(t *testing.T) {
 	for src, want := range map[string]string{
-		"classes:\n  - name: a\n    test: pkt.option(\"vendor-clas\") == \"x\"\n":           "dhcp.yaml:3:21: classes[0].test: option vendor-clas unknown",
-		"classes:\n  - name: a\n    test: 'pkt.option(\"vendor-clas\") == \"x\"'\n":         "dhcp.yaml:3:22: classes[0].test: option vendor-clas",
+		"classes:\n  - name: a\n    test: pkt.option(\"vendor-clas\") == \"x\"\n":           "dhcp.yaml:3:21: classes[0].test: unknown option vendor-clas",
+		"classes:\n  - name: a\n    test: 'pkt.option(\"vendor-clas\") == \"x\"'\n":         "dhcp.yaml:3:22: classes[0].test: unknown option vendor-clas",
 		"classes:\n  - {name: a, template: hex(pkt.colour)}\n":                              "dhcp.yaml:2:32: classes[0].template: undefined field 'colour'",
 		"classes:\n  - name: a\n    test: |\n      pkt.relayed &&\n      pkt.colour == 7\n": "dhcp.yaml:3:11: classes[0].test: line 2, column 4 of the expression: undefined",
 		"classes:\n  - name: a\n    test: |\n      pkt.colour == 7\n":                       "dhcp.yaml:4:10: classes[0].test: undefined field",
-		"classes:\n  - name: a\n    test: \"pkt.option(\\\"vendor-clas\\\") == 1\"\n":       "dhcp.yaml:3:11: classes[0].test: option vendor-clas",
+		"classes:\n  - name: a\n    test: \"pkt.option(\\\"vendor-clas\\\") == 1\"\n":       "dhcp.yaml:3:11: classes[0].test: unknown option vendor-clas",
 	} {
 		_, problems := configfile.Decode("dhcp.yaml", []byte(src), Check)
 		if len(problems) != 1 || !strings.HasPrefix(problems[0].String(), want) {

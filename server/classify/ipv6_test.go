@@ -91,8 +91,8 @@ func TestWords_DHCPv6(t *testing.T) {
 // An unknown option is reported at its position. That includes a DHCPv4 option that DHCPv6 does not have.
 func TestCheck_OptionsOfDHCPv6(t *testing.T) {
 	for test, want := range map[string]string{
-		`pkt6.has("ia-pdd")`: "option ia-pdd unknown (did you mean ia-pd?)",
-		`pkt6.relay(0).raw("vendor-class-identifier") == b""`: "option vendor-class-identifier unknown",
+		`pkt6.has("ia-pdd")`: "unknown option ia-pdd (did you mean ia-pd?)",
+		`pkt6.relay(0).raw("vendor-class-identifier") == b""`: "unknown option vendor-class-identifier",
 		`pkt6.relay("x").link == ""`:                          "found no matching overload for 'relay'",
 		`pkt6.colour == 1`:                                    "undefined field 'colour'",
 		`pkt6.relay(0).colour == 1`:                           "undefined field 'colour'",

@@ -205,7 +205,7 @@ func TestREST_Events(t *testing.T) {
 		t.Errorf("after %s: got %q, want %q second", ids[1], again, data[2])
 	}
 	code, text := n.ask(t, n.client(t, "ada"), "GET", "/v1/events?after=x", "", "Accept", "text/event-stream")
-	if code != http.StatusBadRequest || !strings.Contains(text, "not the position") {
+	if code != http.StatusBadRequest || !strings.Contains(text, "not an event position") {
 		t.Errorf("got %d %s, want 400 with a reason", code, text)
 	}
 }

@@ -79,7 +79,7 @@ func TestSession_Link(t *testing.T) {
 		{"another link", "POST", "/session", `{"link":"p67_x"}`, 401, "dhcpctl console"},
 		{"the link", "POST", "/session", `{"link":"` + secret + `"}`, 200, ""},
 		{"who is it", "GET", "/v1/whoami", "", 200, `ada as console`},
-		{"the link again", "POST", "/session", `{"link":"` + secret + `"}`, 401, "used already"},
+		{"the link again", "POST", "/session", `{"link":"` + secret + `"}`, 401, "already used"},
 	} {
 		code, text := n.ask(t, browser, c.method, c.path, c.body)
 		if code != c.code || !strings.Contains(text, c.text) {

@@ -83,7 +83,7 @@ subnets:
 
 func TestText(t *testing.T) {
 	for file, want := range map[string]string{
-		"a: b\r\nname: B\xfcro\r\n":         "dhcp.yaml:2:8: octet 0xfc is no UTF-8 (ü in Latin-1): save the file as UTF-8",
+		"a: b\r\nname: B\xfcro\r\n":         "dhcp.yaml:2:8: byte 0xfc is not valid UTF-8 (ü in Latin-1): save the file as UTF-8",
 		strings.Repeat("#", SourceLenMax+1): "dhcp.yaml: 25165825 bytes: a configuration can have at most 25165824",
 	} {
 		if _, problems := Text("dhcp.yaml", []byte(file)); len(problems) != 1 || problems[0].String() != want {

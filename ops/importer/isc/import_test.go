@@ -99,8 +99,8 @@ func TestImport_NoConfiguration(t *testing.T) {
 		"authoritative\nsubnet": `dhcpd.conf:1:1: "authoritative" is not terminated: a semicolon is missing`,
 		"pool { range 1 2 }":    `dhcpd.conf:1:8: "range" is not terminated: a semicolon is missing`,
 		"authoritative;\n}":     "dhcpd.conf:2:1: unmatched }: remove it, or add the missing { before it",
-		"ab\x00;":               "dhcpd.conf:1:3: a NUL: this is no text",
-		"# B\xfcro\na;":         "dhcpd.conf:1:4: octet 0xfc is no UTF-8 (ü in Latin-1): save the file as UTF-8",
+		"ab\x00;":               "dhcpd.conf:1:3: NUL character: this is not a text file",
+		"# B\xfcro\na;":         "dhcpd.conf:1:4: byte 0xfc is not valid UTF-8 (ü in Latin-1): save the file as UTF-8",
 		`filename "x;`:          "dhcpd.conf:1:10: unterminated string: close the quotes",
 		`include "x";`: `dhcpd.conf:1:1: include "x": no such file; the file is not next to the ` +
 			"configuration either: copy it there",

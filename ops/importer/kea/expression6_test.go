@@ -56,7 +56,7 @@ func TestExpression6(t *testing.T) {
 		`relay4[1].exists`:                  `column 1: relay4 is not a keyword`,
 		`relay6[0].frob == 'x'`:             `column 1: relay6[N] must be followed by .option[…]`,
 		`relay6[x].option[18].exists`:       `specify the number of the relay agent`,
-		`option[no-such].exists`:            `option no-such unknown`,
+		`option[no-such].exists`:            `unknown option no-such`,
 		`option[23].text == '2001:db8::1'`:  `compares Kea's printed form of the option`,
 		`vendor-class[4491].data[1] == 'x'`: `vendor-class supports only`,
 		`pkt.len == 300`:                    `pkt.len: this field is not supported`,

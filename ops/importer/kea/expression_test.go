@@ -116,7 +116,7 @@ func TestExpression_Refused(t *testing.T) {
 		`option[60].hex == `:                             `column 19: found the end of the expression, expected an expression`,
 		`option[60].hex = 'x'`:                           `column 16: unexpected character '='`,
 		`option[60.hex == 'x'`:                           `expected a closing bracket`,
-		`option[no-such].hex == 'x'`:                     `column 1: option no-such unknown`,
+		`option[no-such].hex == 'x'`:                     `column 1: unknown option no-such`,
 		`'x == option[60].hex`:                           `column 1: unterminated string`,
 		`(option[60].exists`:                             `expected a closing parenthesis`,
 		`option[60].exists x`:                            `column 19: unexpected "x" after the end`,

@@ -145,7 +145,7 @@ func TestImport_NoConfiguration(t *testing.T) {
 		`{"Dhcp4": <?include "x"?>}`:   `include "x": no such file; tried x: copy the file`,
 		`{"Dhcp4": <?embed "x"?>}`:     `invalid include`,
 		deep:                           `nested more than 64 levels deep`,
-		"{\n  \"a\": \"B\xfcro\"}":     `kea.conf:2:10: octet 0xfc is no UTF-8 (ü in Latin-1): save the file as UTF-8`,
+		"{\n  \"a\": \"B\xfcro\"}":     `kea.conf:2:10: byte 0xfc is not valid UTF-8 (ü in Latin-1): save the file as UTF-8`,
 		`[{"result": 1, "text": "x"}]`: `this Kea response contains no configuration (x): save the response to config-get`,
 	} {
 		_, err := kea.Import("kea.conf", []byte(src), from(nil))

@@ -114,7 +114,7 @@ func TestRead_NoTable(t *testing.T) {
 	for file, want := range map[string]string{
 		"":                         "no column for hardware addresses",
 		"Dear all,\nhere is it.\n": "the first row is \"Dear all,\"",
-		"ip,mac\n\x00":             "this is no text",
+		"ip,mac\n\x00":             "this is not a text file",
 	} {
 		if _, err := Read([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", file, err, want)
