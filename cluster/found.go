@@ -36,8 +36,8 @@ const (
 	AdminKeyFile  = "admin.key"
 )
 
-// Founded describes a new single-node cluster, and holds the credentials for its operator.
-type Founded struct {
+// FoundResult describes a new single-node cluster, and holds the credentials for its operator.
+type FoundResult struct {
 	ClusterID string
 	Node      storage.NodeID
 	// The first administrator's certificate and key, and the cluster's CA certificate, as PEM. The first two are
@@ -48,16 +48,21 @@ type Founded struct {
 	CACert    []byte
 }
 
+// Founded is another name of FoundResult.
+//
+// Deprecated: Use FoundResult.
+type Founded = FoundResult
+
 // Found creates a new cluster of one node in the data folder dir: its ID, its certificate authority,
 // certificates for this node and the first administrator, and the first entries of the log. first may be
 // nil. If anything fails, dir is left as it was.
-func Found(dir string, info NodeInfo, first *FirstConfig) (Founded, error) {
+func Found(dir string, info NodeInfo, first *FirstConfig) (FoundResult, error) {
 	return createCluster(dir, info, first, nil)
 }
 
 // Revive is like Found, but the new cluster continues with the state of a backup: see storage.State.Revive.
 // It modifies old.
-func Revive(dir string, info NodeInfo, first *FirstConfig, old *storage.State) (Founded, error) {
+func Revive(dir string, info NodeInfo, first *FirstConfig, old *storage.State) (FoundResult, error) {
 	return createCluster(dir, info, first, old)
 }
 
@@ -71,9 +76,9 @@ func Salvage(dir string) (*storage.State, error) {
 }
 
 func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.State,
-) (founded Founded, err error) {
+) (founded FoundResult, err error) {
 	if err := info.check(); err != nil {
-		return Founded{}, err
+		return FoundResult{}, err
 	}
 	now := time.Now()
 	founded.ClusterID = uuid.NewString()
@@ -81,24 +86,24 @@ func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.S
 	founded.AdminName = "first"
 	authority, err := trust.NewAuthority(founded.ClusterID, now)
 	if err != nil {
-		return Founded{}, err
+		return FoundResult{}, err
 	}
 	node := info.node(founded.Node)
 	entries, err := firstEntries(founded.ClusterID, authority, node, first, old, now)
 	if err != nil {
-		return Founded{}, err
+		return FoundResult{}, err
 	}
 	cert, key, err := newPair(authority, trust.Identity{
 		Cluster: founded.ClusterID, Role: trust.RoleNode, Name: string(node.ID),
 	}, hostsOf(node), now)
 	if err != nil {
-		return Founded{}, err
+		return FoundResult{}, err
 	}
 	founded.AdminCert, founded.AdminKey, err = newPair(authority, trust.Identity{
 		Cluster: founded.ClusterID, Role: trust.RoleAdmin, Name: founded.AdminName,
 	}, nil, now)
 	if err != nil {
-		return Founded{}, err
+		return FoundResult{}, err
 	}
 	founded.CACert = trust.CertPEM(authority.CertDER())
 	return founded, createFolder(dir, info.level(), map[string][]byte{

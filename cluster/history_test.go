@@ -73,8 +73,8 @@ func TestHistory_OfEveryNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := what(first.past(c))
-	if len(want) != 3 || history.What(want[0].Ordinal) != history.Bound ||
-		history.What(want[1].Ordinal) != history.Released {
+	if len(want) != 3 || history.EventKind(want[0].Ordinal) != history.Bound ||
+		history.EventKind(want[1].Ordinal) != history.Released {
 		t.Errorf("history %v, want bound, released, and bound again", want)
 	}
 	if diff := cmp.Diff(want, what(second.past(c))); diff != "" {

@@ -68,13 +68,13 @@ type member struct {
 // heard collects the exchanges that other nodes have reported.
 type heard struct {
 	mu   sync.Mutex
-	list []Handled
+	list []AnswerNotice
 }
 
-func (h *heard) all() []Handled {
+func (h *heard) all() []AnswerNotice {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return append([]Handled(nil), h.list...)
+	return append([]AnswerNotice(nil), h.list...)
 }
 
 // newMember prepares a folder and a port for a node.
@@ -128,7 +128,7 @@ func (m *member) start() {
 	if testing.Verbose() {
 		o.Logger = slog.New(slog.NewTextHandler(newTestLog(m.t), nil))
 	}
-	o.OnHandled = func(_ storage.NodeID, h Handled) {
+	o.OnHandled = func(_ storage.NodeID, h AnswerNotice) {
 		m.heard.mu.Lock()
 		defer m.heard.mu.Unlock()
 		m.heard.list = append(m.heard.list, h)

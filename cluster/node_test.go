@@ -215,7 +215,7 @@ func TestExtend_RaisesABookingWithoutBeingWaitedFor(t *testing.T) {
 
 func TestTell_ReachesTheOthers(t *testing.T) {
 	members := three(t)
-	h := Handled{Client: 1 << 60, XID: 0xdeadbeef, Type: 3, GIAddr: [4]byte{10, 67, 0, 1}}
+	h := AnswerNotice{Client: 1 << 60, XID: 0xdeadbeef, Type: 3, GIAddr: [4]byte{10, 67, 0, 1}}
 	eventually(t, "told", func() bool {
 		members[1].Tell(h) // The stream may not be open yet, and notices can be lost.
 		a, b := members[0].heard.all(), members[2].heard.all()
@@ -229,12 +229,12 @@ func TestTell_ReachesTheOthers(t *testing.T) {
 // A node that was down first learns the open offers of the other nodes (design/answering.md#offers).
 func TestTell_BeginsWithWhatIsOnOffer(t *testing.T) {
 	members := three(t)
-	h := Handled{Client: 1, XID: 2, Type: 1, Offered: [4]byte{10, 67, 1, 9}, Earlier: true}
+	h := AnswerNotice{Client: 1, XID: 2, Type: 1, Offered: [4]byte{10, 67, 1, 9}, Earlier: true}
 	m := members[1]
 	if err := m.kill(); err != nil {
 		t.Fatal(err)
 	}
-	m.options.OnOffer = func() []Handled { return []Handled{h} }
+	m.options.OnOffer = func() []AnswerNotice { return []AnswerNotice{h} }
 	m.relisten()
 	m.start()
 	eventually(t, "told", func() bool {

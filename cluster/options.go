@@ -43,8 +43,8 @@ func (i NodeInfo) node(id storage.NodeID) storage.Node {
 	}
 }
 
-// Handled identifies one client message that a node has answered.
-type Handled struct {
+// AnswerNotice identifies one client message that a node has answered.
+type AnswerNotice struct {
 	Client uint64 // hash of the client's key
 	XID    uint32
 	Type   uint8   // option 53
@@ -54,6 +54,11 @@ type Handled struct {
 	// Earlier is true if the message was answered before the receiving node connected. Only the offer is used.
 	Earlier bool
 }
+
+// Handled is another name of AnswerNotice.
+//
+// Deprecated: Use AnswerNotice.
+type Handled = AnswerNotice
 
 // Load is a node's report about its queue of client messages. It is sent with each batch of Handled.
 type Load struct {
@@ -69,14 +74,14 @@ type Options struct {
 	// Logger receives the messages for operators. If it is nil, nothing is logged.
 	Logger *slog.Logger
 	// OnHandled is called for every exchange that another node reports as answered. It must not block.
-	OnHandled func(from storage.NodeID, h Handled)
+	OnHandled func(from storage.NodeID, h AnswerNotice)
 	// OnConnected is called when the connection from another node opens or closes. It must not block.
 	OnConnected func(from storage.NodeID, is bool)
 	// HasHeard reports whether this node has received the client's message of an exchange; nil: unknown.
-	HasHeard func(h Handled) bool
+	HasHeard func(h AnswerNotice) bool
 	// OnOffer returns the open offers of this node, each with Earlier set. They are sent to each node that has
 	// just connected. nil: nothing.
-	OnOffer func() []Handled
+	OnOffer func() []AnswerNotice
 	// Load returns this node's Load, and OnLoad receives the Load of another node. Neither may block; both may
 	// be nil.
 	Load   func() Load

@@ -43,14 +43,14 @@ type peers struct {
 	addr   func(storage.NodeID) (string, bool)
 	leader *leaderTracker
 	// onHandled is called for every exchange that another node reports as answered. It may be nil.
-	onHandled func(from storage.NodeID, h Handled)
+	onHandled func(from storage.NodeID, h AnswerNotice)
 	// onOffer returns the open offers, which are sent first on each new stream of exchanges.
-	onOffer func() []Handled
+	onOffer func() []AnswerNotice
 
 	load        func() Load                       // nil: this node reports none
 	onLoad      func(from storage.NodeID, l Load) // nil: reports are ignored
 	onConnected func(from storage.NodeID, is bool)
-	hasHeard    func(h Handled) bool
+	hasHeard    func(h AnswerNotice) bool
 	asking      chan struct{} // semaphore for the Heard calls in flight
 
 	mu       sync.Mutex
@@ -61,7 +61,7 @@ type peers struct {
 // link is the connection to one other node.
 type link struct {
 	conn  *grpc.ClientConn
-	tells chan Handled       // exchanges that this node has answered, to be sent
+	tells chan AnswerNotice  // exchanges that this node has answered, to be sent
 	stop  context.CancelFunc // stops the goroutine that runs tell; nil until it has started
 }
 
@@ -69,7 +69,7 @@ func newPeers(self storage.NodeID, dial transport.Dialer, addr func(storage.Node
 	leader *leaderTracker,
 ) *peers {
 	return &peers{
-		self: self, dial: dial, addr: addr, leader: leader, onOffer: func() []Handled { return nil },
+		self: self, dial: dial, addr: addr, leader: leader, onOffer: func() []AnswerNotice { return nil },
 		links: map[storage.NodeID]*link{}, incoming: map[storage.NodeID]int{}, asking: make(chan struct{}, asksMax),
 	}
 }
@@ -106,7 +106,7 @@ func (p *peers) link(id storage.NodeID) (*link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("node %s: %w", id, err)
 	}
-	l := &link{conn: conn, tells: make(chan Handled, tellsMax)}
+	l := &link{conn: conn, tells: make(chan AnswerNotice, tellsMax)}
 	p.links[id] = l
 	return l, nil
 }
@@ -187,7 +187,7 @@ func (p *peers) closeAll() {
 }
 
 // tellAll queues h for all other nodes. It does not wait.
-func (p *peers) tellAll(h Handled) {
+func (p *peers) tellAll(h AnswerNotice) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.links {
@@ -211,7 +211,7 @@ func (p *peers) newBatch(bound int64) *peerv1.ExchangesRequest {
 }
 
 // tell sends the queued exchanges until ctx is done, and reconnects when the stream breaks.
-func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesRequest, onOffer func() []Handled) {
+func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesRequest, onOffer func() []AnswerNotice) {
 	for ctx.Err() == nil {
 		stream, err := peerv1.NewPeerClient(l.conn).Tell(ctx)
 		if err == nil && tellFirst(stream, onOffer()) {
@@ -230,7 +230,7 @@ func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesReques
 }
 
 // tellFirst sends the offers that were made before the stream opened. It returns false if the stream breaks.
-func tellFirst(stream tellStream, earlier []Handled) bool {
+func tellFirst(stream tellStream, earlier []AnswerNotice) bool {
 	for some := range slices.Chunk(earlier, batchMax) {
 		var message peerv1.ExchangesRequest
 		for _, h := range some {
@@ -246,7 +246,7 @@ func tellFirst(stream tellStream, earlier []Handled) bool {
 // tellOn sends exchanges on one stream until it breaks.
 func (l *link) tellOn(ctx context.Context, stream tellStream, newBatch func() *peerv1.ExchangesRequest) {
 	for {
-		var first Handled
+		var first AnswerNotice
 		select {
 		case first = <-l.tells:
 		case <-stream.Context().Done(): // The connection broke. Return now instead of at the next Send.
@@ -272,7 +272,7 @@ func (l *link) tellOn(ctx context.Context, stream tellStream, newBatch func() *p
 	}
 }
 
-func (h Handled) proto() *peerv1.Exchange {
+func (h AnswerNotice) proto() *peerv1.Exchange {
 	return &peerv1.Exchange{
 		Client:  h.Client,
 		Xid:     h.XID,
@@ -283,15 +283,15 @@ func (h Handled) proto() *peerv1.Exchange {
 	}
 }
 
-func handledOf(x *peerv1.Exchange) Handled {
-	h := Handled{Client: x.GetClient(), XID: x.GetXid(), Type: uint8(x.GetType()), Earlier: x.GetEarlier()}
+func handledOf(x *peerv1.Exchange) AnswerNotice {
+	h := AnswerNotice{Client: x.GetClient(), XID: x.GetXid(), Type: uint8(x.GetType()), Earlier: x.GetEarlier()}
 	binary.BigEndian.PutUint32(h.GIAddr[:], x.GetGiaddr())
 	binary.BigEndian.PutUint32(h.Offered[:], x.GetOffered())
 	return h
 }
 
 // Tell reports to the other nodes that this one has answered an exchange. It does not wait.
-func (n *Node) Tell(h Handled) { n.peers.tellAll(h) }
+func (n *Node) Tell(h AnswerNotice) { n.peers.tellAll(h) }
 
 // flowWindow is the flow-control window. It is fixed, because gRPC adapts a window by frequent pings.
 const flowWindow = 1 << 20
@@ -409,7 +409,7 @@ const (
 
 // AskHeard asks other nodes whether they have received the client's message of h, and calls told with each
 // answer. A node that does not answer in time is reported as not having received it. AskHeard does not block.
-func (n *Node) AskHeard(h Handled, of []storage.NodeID, told func(from storage.NodeID, heard bool)) {
+func (n *Node) AskHeard(h AnswerNotice, of []storage.NodeID, told func(from storage.NodeID, heard bool)) {
 	for _, id := range of {
 		select {
 		case n.peers.asking <- struct{}{}:
@@ -425,7 +425,7 @@ func (n *Node) AskHeard(h Handled, of []storage.NodeID, told func(from storage.N
 	}
 }
 
-func (p *peers) heard(ctx context.Context, id storage.NodeID, h Handled) bool {
+func (p *peers) heard(ctx context.Context, id storage.NodeID, h AnswerNotice) bool {
 	client, err := p.client(id)
 	if err != nil {
 		return false

@@ -257,7 +257,7 @@ func sizeOf(c storage.Command) int {
 		return fixed + sizeOfClient(c.Client)
 	case storage.Extend:
 		return fixed + len(c.Key) + len(c.RelayInfo)
-	case storage.Joint:
+	case storage.Batch:
 		all := fixed
 		for _, part := range c.Commands {
 			all += sizeOf(part)

@@ -168,10 +168,10 @@ func (r *reporter) healthReport() *peerv1.HealthReportRequest {
 	}
 }
 
-func seenByLeader(all []*peerv1.MemberHealth) []health.Seen {
-	out := make([]health.Seen, len(all))
+func seenByLeader(all []*peerv1.MemberHealth) []health.MemberHealth {
+	out := make([]health.MemberHealth, len(all))
 	for i, h := range all {
-		out[i] = health.Seen{
+		out[i] = health.MemberHealth{
 			ID: storage.NodeID(h.GetId()), Ago: time.Duration(h.GetLastContactMillis()) * time.Millisecond,
 			Applied: h.GetApplied(), Trouble: h.GetTrouble(),
 		}

@@ -239,7 +239,7 @@ func BenchmarkStage6(b *testing.B) {
 			prefix := parts[1].Addr.As16()
 			binary.BigEndian.PutUint32(prefix[3:], binary.BigEndian.Uint32(prefix[3:])+1)
 			parts[1].Addr = netip.AddrFrom16(prefix)
-			s.alone.Apply(storage.Joint{Commands: []storage.Command{parts[0], parts[1]}})
+			s.alone.Apply(storage.Batch{Commands: []storage.Command{parts[0], parts[1]}})
 		}},
 		{"reply", func() { dhcp6.MakeReply(decision, nil) }},
 		{"encode", func() {

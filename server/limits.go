@@ -29,7 +29,7 @@ func (s *Server) Admit(in Datagram) bool {
 }
 
 // glance summarizes a DHCPv4 or DHCPv6 datagram without parsing it fully.
-func glance(in *Datagram) answering.Glance {
+func glance(in *Datagram) answering.PacketSummary {
 	if !in.Ingress.Dst.Is6() {
 		return wire4.Look(in.Payload)
 	}
@@ -45,7 +45,7 @@ func glance(in *Datagram) answering.Glance {
 
 // admitStranger reports whether a proposal for a possibly forged client is within limits.strangers. If not,
 // it counts the drop for the limit, but not the outcome.
-func (s *Server) admitStranger(g answering.Glance, in *Datagram) bool {
+func (s *Server) admitStranger(g answering.PacketSummary, in *Datagram) bool {
 	ok, name := s.limits.Stranger(&in.Ingress, in.Heard, g.Relay)
 	if !ok {
 		s.limited(outcome.LimitStranger, name, in, &g)
@@ -54,7 +54,7 @@ func (s *Server) admitStranger(g answering.Glance, in *Datagram) bool {
 }
 
 // limited counts a message that exceeded l, and periodically logs the senders with the most drops.
-func (s *Server) limited(l outcome.Limit, name uint64, in *Datagram, g *answering.Glance) {
+func (s *Server) limited(l outcome.Limit, name uint64, in *Datagram, g *answering.PacketSummary) {
 	s.observer.Limited(l)
 	for _, t := range s.topSenders.Note(l, name, &in.Ingress, in.Heard, g) {
 		s.log.Warn("messages dropped because of a limit", "limit", t.Limit.String(), "most", t.Who,

@@ -102,7 +102,7 @@ func TestLimited_NamesSubnetAndSetting(t *testing.T) {
 	s.Read(func(v storage.View) { server.limits.Follow(v.Config()) })
 	for _, after := range []time.Duration{0, time.Second} {
 		d := Datagram{Heard: s.Now().Add(after)}
-		g := answering.Glance{Relay: netip.MustParseAddr("10.67.1.1"), Client: []byte{0, 0, 0, 0, 0, 7}}
+		g := answering.PacketSummary{Relay: netip.MustParseAddr("10.67.1.1"), Client: []byte{0, 0, 0, 0, 0, 7}}
 		server.limited(outcome.LimitClient, 7, &d, &g)
 	}
 	for _, want := range []string{

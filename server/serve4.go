@@ -203,7 +203,7 @@ func (s *Server) look4(b *buffers4, offers *exchange.OffersAt) {
 // RateLimited, or 0 if the exchange continues. Over the limit, a rapid commit becomes an OFFER if that needs
 // no proposal.
 func (s *Server) limitStranger(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) outcome.Outcome {
-	if !d.Proposal.Stranger || s.admitStranger(answering.Glance{Relay: relayOf(q)}, in) {
+	if !d.Proposal.Stranger || s.admitStranger(answering.PacketSummary{Relay: relayOf(q)}, in) {
 		return 0
 	}
 	if !d.Proposal.Rapid {

@@ -93,7 +93,7 @@ type exchangeByRARP struct {
 	began    time.Time
 	frame    rarp.Frame
 	decision rarp.Decision
-	heard    rarp.Heard
+	heard    rarp.RequestVerdict
 	outcome  outcome.Outcome
 	err      error // why the reply could not be sent
 }

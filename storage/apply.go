@@ -137,7 +137,7 @@ func (s *State) dispatch(c Command) Result {
 		return s.advanceTime(c)
 	case EndRecovery:
 		return s.endRecovery(c)
-	case Joint:
+	case Batch:
 		return s.joint(c)
 	}
 	return s.dispatchCluster(c)

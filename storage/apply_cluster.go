@@ -59,7 +59,7 @@ func MinLevel(c Command) uint32 {
 		return levelOf(c.Client, c.Bits)
 	case ReleaseLease:
 		return levelOf(c.Client, c.Bits)
-	case Joint:
+	case Batch:
 		return ipv6Level
 	case LeadZones, NoteRecords, PutZoneKey, DeleteZoneKey, RetryNames:
 		return zonesLevel

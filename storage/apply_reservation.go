@@ -300,7 +300,7 @@ func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.Compile
 // choose returns an address from the pools of sub that is neither held nor reserved.
 func (p *reservationPlan) choose(sub *config.CompiledSubnet) (netip.Addr, bool) {
 	for _, pool := range sub.Pools {
-		a, ok := p.leases.Free(lease.Wanted{
+		a, ok := p.leases.Free(lease.FreeQuery{
 			Ranges: pool.Ranges, Start: p.next[pool], Buckets: lease.AllBuckets(), Reserved: p.reservations.Taken(),
 			Taken: func(a netip.Addr) bool { return p.addresses[a] || p.isShut(a) }, Now: p.clock,
 		})

@@ -136,7 +136,7 @@ func (c *linkClient) freeIn(pool *config.CompiledPool, owned *lease.BucketSet, t
 ) (netip.Addr, bool) {
 	shut := !c.open(pool) || c.declinedTooMany(pool, declined) || c.s.isClosed(pool)
 	if !shut && !c.s.isFull(pool) {
-		w := lease.Wanted{
+		w := lease.FreeQuery{
 			Ranges: pool.Ranges, Bits: pool.Length, Start: c.startIn(pool), Buckets: lease.AllBuckets(),
 			Early: pool.Subnet.EarlyReuse, Beside: taken, Reserved: c.s.reservations.Taken(), Taken: c.s.isShut,
 			Now: c.s.clock,

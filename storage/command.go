@@ -309,7 +309,7 @@ func (Extend) command()         {}
 func (Release) command()        {}
 func (Decline) command()        {}
 func (Conflict) command()       {}
-func (Joint) command()          {}
+func (Batch) command()          {}
 func (Tick) command()           {}
 func (SetConfig) command()      {}
 func (DeleteLease) command()    {}

@@ -294,7 +294,7 @@ func parseTrail(s *State, p *parser) {
 
 // appendZones appends the term, keys and problems of the zones of DNS servers. It includes the secrets,
 // because snapshots contain the key of the certificate authority anyway.
-func appendZones(b []byte, m *zone.Matters) []byte {
+func appendZones(b []byte, m *zone.ZoneStates) []byte {
 	b = binary.AppendUvarint(b, m.Term)
 	b = binary.AppendUvarint(b, uint64(len(m.Keys)))
 	for i := range m.Keys {
@@ -310,7 +310,7 @@ func appendZones(b []byte, m *zone.Matters) []byte {
 	return b
 }
 
-func (p *parser) zones() (m zone.Matters) {
+func (p *parser) zones() (m zone.ZoneStates) {
 	m.Term = p.uvarint()
 	for range p.count() {
 		m.Keys = append(m.Keys, zone.Key{

@@ -88,8 +88,8 @@ func (w *world) serve6(subnets ...*config.CompiledSubnet) {
 // versa.
 func TestJoint_EachIAHasAStatusOfItsOwn_P12_P17(t *testing.T) {
 	w := new6(t, hosts("2001:db8:67::/64"), delegated("2001:db8:1000::/55", 56))
-	both := func(n byte) Joint {
-		return Joint{Commands: []Command{rapid6(host(n), "", 0), rapid6(router(n), "::", 56)}}
+	both := func(n byte) Batch {
+		return Batch{Commands: []Command{rapid6(host(n), "", 0), rapid6(router(n), "::", 56)}}
 	}
 	for n, want := range map[byte][]Refusal{1: {Granted, Granted}, 2: {Granted, Granted}} {
 		r := w.must(both(n))
@@ -108,16 +108,16 @@ func TestJoint_EachIAHasAStatusOfItsOwn_P12_P17(t *testing.T) {
 	if r.Parts[0].Refusal != Granted || r.Parts[1].Refusal != Exhausted {
 		t.Errorf("without a prefix left: %+v", r.Parts)
 	}
-	turned := w.must(Joint{Commands: []Command{rapid6(router(4), "::", 56), rapid6(host(4), "", 0)}})
+	turned := w.must(Batch{Commands: []Command{rapid6(router(4), "::", 56), rapid6(host(4), "", 0)}})
 	if turned.Parts[0].Refusal != Exhausted || !turned.Parts[1].Lease.Addr.IsValid() {
 		t.Errorf("the prefix first: %+v", turned.Parts)
 	}
-	w.must(Joint{Commands: []Command{Release{Addr: r.Parts[0].Lease.Addr, Key: host(3).Key}}})
+	w.must(Batch{Commands: []Command{Release{Addr: r.Parts[0].Lease.Addr, Key: host(3).Key}}})
 	if l, _ := w.s.leases.Get(r.Parts[0].Lease.Addr); l.Status != lease.Released {
 		t.Errorf("released as a part: %+v", l)
 	}
 	anomalies := w.s.anomalies
-	for _, c := range []Joint{{}, {Commands: []Command{Tick{}}}, {Commands: []Command{Joint{}}},
+	for _, c := range []Batch{{}, {Commands: []Command{Tick{}}}, {Commands: []Command{Batch{}}},
 		{Commands: slices.Repeat([]Command{rapid6(host(1), "", 0)}, JointMost+1)}} {
 		w.want(Internal, c)
 	}
@@ -129,7 +129,7 @@ func TestJoint_EachIAHasAStatusOfItsOwn_P12_P17(t *testing.T) {
 // TestJoint_APartSeesWhatTheOneBeforeItDid_P1: two IAs of one message never get the same address or prefix.
 func TestJoint_APartSeesWhatTheOneBeforeItDid_P1(t *testing.T) {
 	w := new6(t, hosts("2001:db8:67::/64"), delegated("2001:db8:1000::/52", 56))
-	r := w.must(Joint{Commands: []Command{
+	r := w.must(Batch{Commands: []Command{
 		rapid6(router(1, 1), "2001:db8:1000:100::", 56), rapid6(router(1, 2), "2001:db8:1000:100::", 56),
 		rapid6(host(1, 1), "2001:db8:67::7", 0), rapid6(host(1, 2), "2001:db8:67::7", 0),
 	}})
@@ -284,7 +284,7 @@ func TestBind_V6_Refused(t *testing.T) {
 	w.want(Exhausted, Bind{Client: host(1), Link: link, Mode: Selecting})
 	low := newWorldAt(t, 2, office())
 	commands := []Command{
-		rapid6(host(1), "", 0), Joint{Commands: []Command{rapid6(host(1), "", 0)}}, Offer{Client: router(1), Link: link},
+		rapid6(host(1), "", 0), Batch{Commands: []Command{rapid6(host(1), "", 0)}}, Offer{Client: router(1), Link: link},
 	}
 	for _, c := range commands {
 		low.want(WrongLevel, c)
@@ -319,7 +319,7 @@ func TestBind_V6_Firmware(t *testing.T) {
 // TestSnapshot_V6_P14 restores leases of both kinds.
 func TestSnapshot_V6_P14(t *testing.T) {
 	w := new6(t, hosts("2001:db8:67::/64"), delegated("2001:db8:1000::/52", 56))
-	w.must(Joint{Commands: []Command{rapid6(host(1), "", 0), rapid6(router(1), "", 0)}})
+	w.must(Batch{Commands: []Command{rapid6(host(1), "", 0), rapid6(router(1), "", 0)}})
 	w.must(selecting(1, "10.67.0.12"))
 	var b bytes.Buffer
 	if _, err := w.s.Freeze().WriteTo(&b); err != nil {
@@ -426,7 +426,7 @@ func (p *routers) step() {
 	case k < 8:
 		again := bind
 		again.Mode = Rapid
-		for _, part := range p.propose(Joint{Commands: []Command{bind, again}}).Parts {
+		for _, part := range p.propose(Batch{Commands: []Command{bind, again}}).Parts {
 			if part.Refusal == Granted {
 				if l, _ := p.s.leases.Get(part.Lease.Addr); l.Client != part.Lease.Client || l.Bits != part.Lease.Bits {
 					p.t.Fatalf("%+v was granted, and there is %+v", part.Lease, l)

@@ -28,7 +28,7 @@ type linkClient struct {
 	varies             bool         // it sends its identifier in only some messages
 	bootp              bool         // a BOOTP client
 	usualID            lease.Key    // for BOOTP: its Key in DHCP, if it sends the usual identifier
-	shown              config.Shown
+	shown              config.ClientIdentity
 	reservation        *config.CompiledReservation // its reservation on the link; nil if it has none
 	// mine caches the result of leases if lookedUp is set, because the lookup is slower than most of its uses.
 	mine     []lease.Lease

@@ -2,19 +2,24 @@ package storage
 
 import "slices"
 
-// Joint holds the commands for several IAs of one client message (RFC 8415 §18.2). It is one command, so that
+// Batch holds the commands for several IAs of one client message (RFC 8415 §18.2). It is one command, so that
 // a crash cannot leave half of it, and one reply reports what one entry committed. It is not all or nothing,
 // because each IA has its own status: the commands are applied in order, each as if it were alone, and
 // Result.Parts has one result for each.
-type Joint struct {
+type Batch struct {
 	Commands []Command // Offer, Bind, Release and Decline only
 }
+
+// Joint is another name of Batch.
+//
+// Deprecated: Use Batch.
+type Joint = Batch
 
 // JointMost is the maximum number of commands in a Joint: two for each of up to 16 IAs in a message.
 const JointMost = 32
 
 // joint carries out a Joint.
-func (s *State) joint(c Joint) Result {
+func (s *State) joint(c Batch) Result {
 	if s.level < ipv6Level {
 		return refuse(WrongLevel, needsLevel)
 	}
@@ -42,13 +47,13 @@ func joins(c Command) bool {
 // Flat returns an entry and its results with each Joint replaced by its commands, for callers that need the
 // effects and not the grouping. Without a Joint, it returns its arguments unchanged.
 func Flat(e Entry, results []Result) (Entry, []Result) {
-	joint := func(c Command) bool { _, ok := Bare(c).(Joint); return ok }
+	joint := func(c Command) bool { _, ok := Bare(c).(Batch); return ok }
 	if !slices.ContainsFunc(e.Commands, joint) {
 		return e, results
 	}
 	flat, parts := Entry{At: e.At}, []Result(nil)
 	for i, c := range e.Commands {
-		j, ok := Bare(c).(Joint)
+		j, ok := Bare(c).(Batch)
 		switch {
 		case !ok:
 			flat.Commands, parts = append(flat.Commands, c), append(parts, results[i])

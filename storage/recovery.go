@@ -19,7 +19,7 @@ const restoreLevel = 4
 func (s *State) Foresee(e Entry) {
 	for _, c := range e.Commands {
 		switch c := Bare(c).(type) {
-		case Joint:
+		case Batch:
 			s.Foresee(Entry{Commands: c.Commands})
 		case SetConfig:
 			if c.Config == nil {

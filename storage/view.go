@@ -76,7 +76,7 @@ func (v View) FreeIn(p *config.CompiledPool, from netip.Addr, owned *lease.Bucke
 	if v.s.isClosed(p) {
 		return netip.Addr{}, false
 	}
-	return v.s.leases.Free(lease.Wanted{
+	return v.s.leases.Free(lease.FreeQuery{
 		Ranges: p.Ranges, Bits: p.Length, Start: from, Buckets: *owned, Early: p.Subnet.EarlyReuse, Beside: taken,
 		Reserved: v.s.reservations.Taken(), Taken: v.s.isShut, Now: v.s.clock,
 	})
@@ -330,7 +330,7 @@ func (v View) Divergence() (index uint64, theirs, ours [32]byte, parted bool) {
 // leases that these commands modify in place must be detached from the original here.
 func (v View) Outlook(c Command) Result {
 	switch c.(type) {
-	case Offer, Bind, Extend, Release, Decline, Conflict, Joint:
+	case Offer, Bind, Extend, Release, Decline, Conflict, Batch:
 	default:
 		return refuse(Internal, "not a command that results from a client's message or a probe")
 	}
@@ -358,7 +358,7 @@ type Trace struct {
 
 // Step is one address or pool that a search examined.
 type Step struct {
-	Rung Rung
+	Rung AllocationRule
 	// Addr is the address that was examined or found. It is invalid if there was none.
 	Addr netip.Addr
 	// Pool is the pool in which no address was free.
@@ -369,15 +369,20 @@ type Step struct {
 	Why string
 }
 
-// Rung is one of the allocation rules of RFC 2131 §4.3.1, which are preceded by reservations.
-type Rung uint8
+// AllocationRule is one of the allocation rules of RFC 2131 §4.3.1, which are preceded by reservations.
+type AllocationRule uint8
+
+// Rung is another name of AllocationRule.
+//
+// Deprecated: Use AllocationRule.
+type Rung = AllocationRule
 
 // The rules, in the order in which they are tried.
 const (
-	RungReserved Rung = iota + 1 // reserved for the client
-	RungOwn                      // the client's current or past address
-	RungAsked                    // requested by the client, or offered to it
-	RungFree                     // any free address of a pool
+	RungReserved AllocationRule = iota + 1 // reserved for the client
+	RungOwn                                // the client's current or past address
+	RungAsked                              // requested by the client, or offered to it
+	RungFree                               // any free address of a pool
 )
 
 // begins records the start of a search in the buckets in owned, or in all buckets if owned is nil.
@@ -388,7 +393,7 @@ func (t *Trace) begins(owned *lease.BucketSet) {
 }
 
 // took records that the search ended with a, and returns a.
-func (c *linkClient) took(r Rung, a netip.Addr) netip.Addr {
+func (c *linkClient) took(r AllocationRule, a netip.Addr) netip.Addr {
 	if t := c.s.trace; t != nil {
 		t.Steps = append(t.Steps, Step{Rung: r, Addr: a, Taken: true})
 	}
@@ -396,7 +401,7 @@ func (c *linkClient) took(r Rung, a netip.Addr) netip.Addr {
 }
 
 // passed records that a was skipped. sub is the subnet of a, or nil if a is not on the link.
-func (c *linkClient) passed(r Rung, sub *config.CompiledSubnet, a netip.Addr) {
+func (c *linkClient) passed(r AllocationRule, sub *config.CompiledSubnet, a netip.Addr) {
 	if t := c.s.trace; t != nil && a.IsValid() {
 		t.Steps = append(t.Steps, Step{Rung: r, Addr: a, Why: c.obstacle(sub, a)})
 	}

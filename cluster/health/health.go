@@ -114,17 +114,22 @@ func (t *Table) Describe(m *policy.Member, listening, now time.Time) {
 	}
 }
 
-// Seen is the leader's view of one member.
-type Seen struct {
+// MemberHealth is the leader's view of one member.
+type MemberHealth struct {
 	ID      storage.NodeID
 	Ago     time.Duration // since the leader's last contact with it; negative: never
 	Applied uint64
 	Trouble string
 }
 
+// Seen is another name of MemberHealth.
+//
+// Deprecated: Use MemberHealth.
+type Seen = MemberHealth
+
 // Answer records the answer to a report of this node. The node from has answered, and has applied the log up
 // to applied. If from is the leader, others is its view of the other members.
-func (t *Table) Answer(from storage.NodeID, applied uint64, others []Seen, now time.Time) {
+func (t *Table) Answer(from storage.NodeID, applied uint64, others []MemberHealth, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, o := range others {

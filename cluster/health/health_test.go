@@ -72,7 +72,7 @@ func TestTable_RunsTwice(t *testing.T) {
 
 func TestTable_Answer(t *testing.T) {
 	table := NewTable(timeout)
-	table.Answer("n1", 70, []Seen{
+	table.Answer("n1", 70, []MemberHealth{
 		{ID: "n2", Ago: 20 * time.Millisecond, Applied: 60, Trouble: "ill"}, {ID: "n3", Ago: -1},
 	}, at(100))
 	table.Answer("n1", 65, nil, at(200)) // Answers may overtake each other.

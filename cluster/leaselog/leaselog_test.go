@@ -59,7 +59,7 @@ func (w *world) after(p journal.Place) ([]journal.Record, journal.Place, error) 
 }
 
 // happen adds events of one entry.
-func (w *world) happen(index uint64, kinds ...history.What) {
+func (w *world) happen(index uint64, kinds ...history.EventKind) {
 	for i, what := range kinds {
 		w.past = append(w.past, journal.Record{Entry: history.Entry{
 			Position: history.Position{Index: index, Ordinal: uint32(i)}, Clock: 1000, Wall: w.now.Unix(),

@@ -38,7 +38,7 @@ type line struct {
 
 // kindOf returns the name under which an event is written. Offers are not written, because an offered address
 // is not assigned yet.
-func kindOf(w history.What) string {
+func kindOf(w history.EventKind) string {
 	switch w {
 	case history.Bound:
 		return "bound"

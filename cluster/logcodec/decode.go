@@ -233,7 +233,7 @@ func (d *decoder) audited(c *raftlogv1.Audited) storage.Command {
 
 func (d *decoder) joint(c *raftlogv1.Joint) storage.Command {
 	d.check("Joint", c)
-	var out storage.Joint
+	var out storage.Batch
 	for _, part := range c.Commands {
 		switch part.GetKind().(type) {
 		case *raftlogv1.Command_Joint, *raftlogv1.Command_Audited:

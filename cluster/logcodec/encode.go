@@ -143,7 +143,7 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 		}}
 	case storage.Audited:
 		e.audited(m, c)
-	case storage.Joint:
+	case storage.Batch:
 		e.joint(m, c)
 	case storage.PutAccount, storage.DeleteAccount, storage.AddAPIToken, storage.RevokeAPIToken:
 		e.accessCommand(m, c)
@@ -181,11 +181,11 @@ func (e *encoder) audited(m *raftlogv1.Command, c storage.Audited) {
 	}}
 }
 
-func (e *encoder) joint(m *raftlogv1.Command, c storage.Joint) {
+func (e *encoder) joint(m *raftlogv1.Command, c storage.Batch) {
 	joint := &raftlogv1.Joint{}
 	for _, part := range c.Commands {
 		switch part.(type) {
-		case storage.Joint, storage.Audited:
+		case storage.Batch, storage.Audited:
 			e.fail(fmt.Errorf("command %T: must not contain a %T", c, part))
 			return
 		}

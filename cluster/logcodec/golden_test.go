@@ -158,7 +158,7 @@ func story() []storage.Entry {
 		one(t+414, storage.EndRecovery{Author: "anna"}),
 		one(t+415, storage.PutNode{Node: later}, storage.SetLevel{Level: 2}),
 		one(t+416, storage.PutNode{Node: latest}, storage.SetLevel{Level: 3}),
-		one(t+417, storage.Joint{Commands: []storage.Command{
+		one(t+417, storage.Batch{Commands: []storage.Command{
 			storage.Bind{Client: host, Link: "floor-3/6", Addr: addr("2001:db8:67::ab"), Mode: storage.Rapid},
 			storage.Bind{Client: router, Link: "floor-3/6", Addr: addr("2001:db8:1000:ab00::"), Bits: 56, Mode: storage.Rapid},
 			storage.Offer{Client: router, Link: "floor-3/6", Asked: addr("::"), Bits: 60},

@@ -34,7 +34,7 @@ func kinds() []storage.Command {
 		storage.AdvanceTime{}, storage.EndRecovery{}, storage.SetBuckets{}, storage.Found{}, storage.PutNode{}, storage.RemoveNode{},
 		storage.DrainNode{}, storage.AddToken{}, storage.UseToken{}, storage.SetLevel{}, storage.Checkpoint{},
 		storage.ReplaceNode{}, storage.Conflict{}, storage.PutAccount{}, storage.DeleteAccount{}, storage.AddAPIToken{},
-		storage.RevokeAPIToken{}, storage.Audited{Command: storage.Tick{}}, storage.Joint{},
+		storage.RevokeAPIToken{}, storage.Audited{Command: storage.Tick{}}, storage.Batch{},
 		storage.LeadZones{}, storage.NoteRecords{}, storage.PutZoneKey{}, storage.DeleteZoneKey{}, storage.RetryNames{},
 		storage.ChangeReservations{},
 		storage.NoteReceivers{}, storage.PutReceiverKey{}, storage.DeleteReceiverKey{}, storage.ResumeReceiver{},
@@ -229,7 +229,7 @@ func TestCodec_Unwritable(t *testing.T) {
 		"kind of no list": stranger{storage.Tick{}},
 		"pointer":         &storage.Tick{},
 		"zone":            storage.Release{Addr: netip.MustParseAddr("fe80::1%eth0")},
-		"joint in joint":  storage.Joint{Commands: []storage.Command{storage.Joint{}}},
+		"joint in joint":  storage.Batch{Commands: []storage.Command{storage.Batch{}}},
 	} {
 		if b, err := logcodec.EncodeCommand(c); err == nil {
 			t.Errorf("%s: written as %x", name, b)

@@ -10,7 +10,7 @@ import (
 // when it is unknown whether it was committed.
 func Idempotent(c storage.Command) bool {
 	switch c := storage.Bare(c).(type) {
-	case storage.Joint:
+	case storage.Batch:
 		return !slices.ContainsFunc(c.Commands, func(part storage.Command) bool { return !Idempotent(part) })
 	case storage.Offer, storage.Bind, storage.Extend, storage.Release, storage.Decline, storage.Conflict,
 		storage.Tick, storage.PutNode, storage.RemoveNode, storage.DrainNode, storage.SetLevel, storage.AddToken,
@@ -26,7 +26,7 @@ func Idempotent(c storage.Command) bool {
 // first when disks fill up (safety.md G4).
 func Binds(c storage.Command) bool {
 	switch c := storage.Bare(c).(type) {
-	case storage.Joint:
+	case storage.Batch:
 		return slices.ContainsFunc(c.Commands, Binds)
 	case storage.Offer:
 		return true
@@ -44,7 +44,7 @@ func Binds(c storage.Command) bool {
 func Routine(c storage.Command) bool {
 	switch c.(type) {
 	case storage.Bind, storage.Extend, storage.Tick, storage.Checkpoint, storage.Release, storage.Decline,
-		storage.Conflict, storage.PutNode, storage.SetBuckets, storage.Joint, storage.LeadZones,
+		storage.Conflict, storage.PutNode, storage.SetBuckets, storage.Batch, storage.LeadZones,
 		storage.NoteRecords, storage.NoteReceivers:
 		return true
 	}

@@ -300,7 +300,7 @@ func (t *tool) checkBackup(name string, keys backup.Keys) (a *backup.Archive, re
 	defer line.End()
 	watch := func(done, all int64) { line.Bar(done, all, "checked") }
 	if keys != (backup.Keys{}) {
-		r, err := backup.Restore(name, backup.Wish{Keys: keys, Decode: logcodec.Decode, Watch: watch})
+		r, err := backup.Restore(name, backup.RestoreOptions{Keys: keys, Decode: logcodec.Decode, Watch: watch})
 		if err != nil {
 			return nil, reaches, err
 		}

@@ -136,7 +136,7 @@ func (t *tool) runProbe(c *cobra.Command, p *probe) error {
 	defer stop()
 	people := !slices.Contains([]string{"json", "yaml"}, t.format)
 	var messages []any
-	err := p.Run(ctx, func(s load.Said) {
+	err := p.Run(ctx, func(s load.ProbeMessage) {
 		if people {
 			t.printMessage(s, net.HardwareAddr(p.Hardware[:]).String())
 			return
@@ -156,7 +156,7 @@ func (t *tool) runProbe(c *cobra.Command, p *probe) error {
 }
 
 // printMessage prints one message.
-func (t *tool) printMessage(s load.Said, client string) {
+func (t *tool) printMessage(s load.ProbeMessage, client string) {
 	address := ""
 	if s.Address.IsValid() {
 		address = " " + s.Address.String()
@@ -176,7 +176,7 @@ func (t *tool) printMessage(s load.Said, client string) {
 // formatOption returns an option's name and value in the notation of the configuration file. Where possible,
 // the client library decodes the value, so that the server's encoding is not checked by the server's own
 // code.
-func formatOption(o load.SaidOption) (name, value string) {
+func formatOption(o load.ProbeOption) (name, value string) {
 	definitions := option.NewDefinitions(nil, nil)
 	def := definitions.ByCode(o.Code)
 	if name = def.Name; name == "" {
@@ -192,7 +192,7 @@ func formatOption(o load.SaidOption) (name, value string) {
 }
 
 // messageFields returns one message for JSON and YAML output.
-func messageFields(s load.Said) []field {
+func messageFields(s load.ProbeMessage) []field {
 	fields := []field{{"type", scalar(s.Type.String())}}
 	if s.Address.IsValid() {
 		fields = append(fields, field{"address", scalar(s.Address.String())})

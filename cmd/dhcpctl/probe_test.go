@@ -31,7 +31,7 @@ func TestProbe_ValuesInWords(t *testing.T) {
 		if load.Words(code, data) != "" {
 			read++
 		}
-		if _, got := formatOption(load.SaidOption{Code: code, Data: data}); got != option.Words(v) {
+		if _, got := formatOption(load.ProbeOption{Code: code, Data: data}); got != option.Words(v) {
 			t.Errorf("option %d, % x: %q, want %q", code, data, got, option.Words(v))
 		}
 	}
@@ -47,7 +47,7 @@ func TestProbe_ValuesInWords(t *testing.T) {
 		{121, "\x21\x0a", "classless-static-route", "hex:210a"},
 		{224, "abcd", "option-224", "text:abcd"},
 	} {
-		name, value := formatOption(load.SaidOption{Code: c.code, Data: []byte(c.data)})
+		name, value := formatOption(load.ProbeOption{Code: c.code, Data: []byte(c.data)})
 		if name != c.name || value != c.value {
 			t.Errorf("option %d of % x: %s %q, want %s %q", c.code, c.data, name, value, c.name, c.value)
 		}

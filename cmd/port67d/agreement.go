@@ -47,8 +47,8 @@ func (a clusterAdapter) Ask(x answering.Exchange, nodes []storage.NodeID) {
 	a.AskHeard(handled(x, netip.Addr{}), nodes, func(from storage.NodeID, heard bool) { a.heardBy(from, x, heard) })
 }
 
-func handled(x answering.Exchange, offered netip.Addr) cluster.Handled {
-	h := cluster.Handled{Client: x.Client, XID: x.XID, Type: x.Kind.Number()}
+func handled(x answering.Exchange, offered netip.Addr) cluster.AnswerNotice {
+	h := cluster.AnswerNotice{Client: x.Client, XID: x.XID, Type: x.Kind.Number()}
 	if x.Relay.Is4() {
 		h.GIAddr = x.Relay.As4()
 	}
@@ -59,7 +59,7 @@ func handled(x answering.Exchange, offered netip.Addr) cluster.Handled {
 }
 
 // onOffer returns the outstanding offers of s, for a node that has missed them.
-func onOffer(s *server.Server) (out []cluster.Handled) {
+func onOffer(s *server.Server) (out []cluster.AnswerNotice) {
 	s.OnOffer(func(x answering.Exchange, offered netip.Addr) {
 		h := handled(x, offered)
 		h.Earlier = true
@@ -68,7 +68,7 @@ func onOffer(s *server.Server) (out []cluster.Handled) {
 	return out
 }
 
-func exchangeOf(h cluster.Handled) (x answering.Exchange, offered netip.Addr) {
+func exchangeOf(h cluster.AnswerNotice) (x answering.Exchange, offered netip.Addr) {
 	if h.Offered != [4]byte{} {
 		offered = netip.AddrFrom4(h.Offered)
 	}
@@ -78,7 +78,7 @@ func exchangeOf(h cluster.Handled) (x answering.Exchange, offered netip.Addr) {
 }
 
 // handledBy forwards another node's notice that it has answered an exchange.
-func (n *node) handledBy(from storage.NodeID, h cluster.Handled) {
+func (n *node) handledBy(from storage.NodeID, h cluster.AnswerNotice) {
 	x, offered := exchangeOf(h)
 	switch {
 	case h.Earlier:
@@ -110,7 +110,7 @@ func (s standby) Busy() bool                       { return s.n.server.Busy() }
 func (n *node) connected(from storage.NodeID, is bool) { n.server.Connected(from, is) }
 
 // hasHeard reports whether this node has received the message of an exchange.
-func (n *node) hasHeard(h cluster.Handled) bool {
+func (n *node) hasHeard(h cluster.AnswerNotice) bool {
 	x, _ := exchangeOf(h)
 	return n.server.Heard(x)
 }

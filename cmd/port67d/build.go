@@ -86,7 +86,7 @@ func (n *node) open() (err error) {
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
 		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard,
-		OnOffer: func() []cluster.Handled { return onOffer(n.server) },
+		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) },
 	}))
 	if err != nil {
 		return err

@@ -48,7 +48,7 @@ a lost cluster. It reads them from a backup, or from the data folder of a stoppe
 		"apply later)")
 	archive := cmd.Flags().String("restore", "",
 		"restore from this backup and the incremental backups next to it, or from a data folder")
-	wish := backup.Wish{Decode: logcodec.Decode}
+	wish := backup.RestoreOptions{Decode: logcodec.Decode}
 	cmd.Flags().StringVar(&wish.Identity, "identity", "",
 		"file with an age identity (private key) to decrypt the backup")
 	cmd.Flags().StringVar(&wish.Passphrase, "passphrase-file", "",
@@ -99,7 +99,7 @@ a lost cluster. It reads them from a backup, or from the data folder of a stoppe
 }
 
 // restore opens a backup.
-func restore(file string, wish backup.Wish, line *progress.Line) (*backup.Restored, error) {
+func restore(file string, wish backup.RestoreOptions, line *progress.Line) (*backup.Restored, error) {
 	if (wish.Identity == "") == (wish.Passphrase == "") {
 		return nil, usage(errors.New("--restore requires either --identity or --passphrase-file"))
 	}

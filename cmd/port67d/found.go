@@ -22,7 +22,7 @@ import (
 
 // createCluster creates a new single-node cluster for the node that s describes. conf is the first
 // configuration, and old is the restored state to continue from. Both may be nil.
-func createCluster(s nodeSettings, source string, conf *config.Config, old *storage.State) (cluster.Founded, error) {
+func createCluster(s nodeSettings, source string, conf *config.Config, old *storage.State) (cluster.FoundResult, error) {
 	var first *cluster.FirstConfig
 	if conf != nil {
 		first = &cluster.FirstConfig{Config: conf, Source: source, Author: authorOfInit()}
@@ -84,7 +84,7 @@ func awaitSocket(name string, most time.Duration) {
 }
 
 // printCreated prints what init has created, and the next steps.
-func printCreated(cmd *cobra.Command, s nodeSettings, f cluster.Founded, configured bool) error {
+func printCreated(cmd *cobra.Command, s nodeSettings, f cluster.FoundResult, configured bool) error {
 	ctl := "dhcpctl" + socketFlag(s)
 	second := ctl + " subnet list"
 	if !configured {

@@ -54,10 +54,10 @@ func (n *node) healthReport() health.Report {
 }
 
 // healthOfOthers returns the leader's view of the other nodes' health.
-func (n *node) healthOfOthers() (out []health.Seen) {
+func (n *node) healthOfOthers() (out []health.MemberHealth) {
 	for _, other := range n.c.nodes {
 		if p := n.health.Peer(other.id); other != n && !p.LastContact.IsZero() {
-			out = append(out, health.Seen{ID: other.id, Ago: n.c.w.moment().Sub(p.LastContact), Applied: p.Applied})
+			out = append(out, health.MemberHealth{ID: other.id, Ago: n.c.w.moment().Sub(p.LastContact), Applied: p.Applied})
 		}
 	}
 	return out

@@ -145,7 +145,7 @@ func (j *judge) paced(index int, at lease.Instant, stamped time.Duration) {
 // carryOutParts is like carryOut, but also accepts a Joint. It applies the Joint's commands one by one, which
 // must give the same result.
 func (j *judge) carryOutParts(index int, at lease.Instant, c storage.Command) storage.Result {
-	joint, ok := c.(storage.Joint)
+	joint, ok := c.(storage.Batch)
 	if !ok || storage.ViewOf(j.truth).Level() < ipv6Level {
 		return j.carryOut(index, at, c)
 	}

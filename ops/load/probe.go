@@ -22,20 +22,30 @@ type Probe struct {
 	Wait time.Duration
 }
 
-// Said is one message of the exchange of a Probe.
-type Said struct {
+// ProbeMessage is one message of the exchange of a Probe.
+type ProbeMessage struct {
 	After   time.Duration // the delay since the client's message; 0 for the client's own messages
 	Type    dhcpv4.MessageType
 	From    netip.Addr // the sender of an answer; invalid for the client's own messages
 	Address netip.Addr // the assigned, requested or released address; invalid if there is none
-	Options []SaidOption
+	Options []ProbeOption
 }
 
-// SaidOption is an option of an answer.
-type SaidOption struct {
+// Said is another name of ProbeMessage.
+//
+// Deprecated: Use ProbeMessage.
+type Said = ProbeMessage
+
+// ProbeOption is an option of an answer.
+type ProbeOption struct {
 	Code uint8
 	Data []byte
 }
+
+// SaidOption is another name of ProbeOption.
+//
+// Deprecated: Use ProbeOption.
+type SaidOption = ProbeOption
 
 // The errors of an incomplete exchange.
 var (
@@ -48,13 +58,13 @@ type exchange struct {
 	Probe
 	sockets *sockets
 	heard   chan datagram
-	tell    func(Said)
+	tell    func(ProbeMessage)
 	message request
 	sent    time.Time
 }
 
 // Run runs the exchange, and calls tell for each message that is sent or received.
-func (p Probe) Run(ctx context.Context, tell func(Said)) error {
+func (p Probe) Run(ctx context.Context, tell func(ProbeMessage)) error {
 	o := Options{Interface: p.Interface, NoUnicast: true}
 	if p.Interface == "" {
 		o.Relays = []Relay{p.Relay}
@@ -112,7 +122,7 @@ func (x *exchange) send() error {
 	if x.Interface == "" {
 		p.relay, p.payload = 0, m.encode(x.Relay.GIAddr, x.Circuit)
 	}
-	said := Said{Type: m.kind, Address: m.requested}
+	said := ProbeMessage{Type: m.kind, Address: m.requested}
 	if m.ciaddr.IsValid() {
 		said.Address = m.ciaddr
 	}
@@ -150,15 +160,15 @@ func (x *exchange) say(ctx context.Context, wanted, last dhcpv4.MessageType) (an
 }
 
 // saidBy converts a server's answer to a Said.
-func saidBy(d datagram, r reply, after time.Duration) Said {
-	said := Said{After: after, Type: r.kind, From: d.from}
+func saidBy(d datagram, r reply, after time.Duration) ProbeMessage {
+	said := ProbeMessage{After: after, Type: r.kind, From: d.from}
 	if !r.yiaddr.IsUnspecified() {
 		said.Address = r.yiaddr
 	}
 	for _, code := range codesIn(d.payload) {
 		data, there := r.options[code]
 		if there && code != dhcpv4.OptionDHCPMessageType.Code() { // The message type has its own field.
-			said.Options = append(said.Options, SaidOption{code, data})
+			said.Options = append(said.Options, ProbeOption{code, data})
 		}
 		delete(r.options, code)
 	}

@@ -56,12 +56,12 @@ func probeFor(link *netlink.LinkAttrs) (load.Probe, error) {
 }
 
 // checkNoAnswer runs a probe probeTries times, and returns an error at the first answer or failure.
-func checkNoAnswer(ctx context.Context, name string, run func(context.Context, func(load.Said)) error) error {
+func checkNoAnswer(ctx context.Context, name string, run func(context.Context, func(load.ProbeMessage)) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for range probeTries {
 		var other netip.Addr
-		err := run(ctx, func(message load.Said) {
+		err := run(ctx, func(message load.ProbeMessage) {
 			if message.From.IsValid() {
 				other = message.From
 				cancel()

@@ -37,12 +37,12 @@ func TestCheckNoAnswer(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			runs := 0
-			err := checkNoAnswer(t.Context(), "eth0", func(_ context.Context, tell func(load.Said)) error {
+			err := checkNoAnswer(t.Context(), "eth0", func(_ context.Context, tell func(load.ProbeMessage)) error {
 				a := tt.attempts[runs]
 				runs++
-				tell(load.Said{}) // The probe's own DISCOVER.
+				tell(load.ProbeMessage{}) // The probe's own DISCOVER.
 				if a.answered {
-					tell(load.Said{From: netip.MustParseAddr("10.67.0.9")})
+					tell(load.ProbeMessage{From: netip.MustParseAddr("10.67.0.9")})
 				}
 				return a.err
 			})

@@ -195,7 +195,7 @@ func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] 
 		}
 		var book *reservation.Book
 		s.cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
-		for r := range book.From(reservation.Spot{}) {
+		for r := range book.From(reservation.Cursor{}) {
 			if !yield(scopedReservation{scope{prefix: r.Subnet}, config.FromRecord(&r), &r}) {
 				return
 			}

@@ -136,7 +136,7 @@ func addressesAfter(v storage.View, fixed []netip.Addr, after netip.Addr) (out [
 	}
 	take(source)
 	source = nil
-	for r := range v.Reservations().Spots(reservation.Spot{Addr: from}) { // Names need an address.
+	for r := range v.Reservations().Spots(reservation.Cursor{Addr: from}) { // Names need an address.
 		if source = append(source, r.Addr); len(source) == namesLen {
 			break
 		}

@@ -18,7 +18,7 @@ import (
 const recordsToken = "record "
 
 // recordsFrom returns the position at which a page of records begins. ok is false for any other page token.
-func recordsFrom(token string) (from reservation.Spot, ok bool) {
+func recordsFrom(token string) (from reservation.Cursor, ok bool) {
 	key, err := decodePage(token)
 	if err != nil {
 		return from, false
@@ -36,7 +36,7 @@ func recordsFrom(token string) (from reservation.Spot, ok bool) {
 
 // recordsPage fills the rest of a page with records, sorted by address and starting at from.
 func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservation,
-	req *adminv1.ListReservationsRequest, from reservation.Spot, revision uint64,
+	req *adminv1.ListReservationsRequest, from reservation.Cursor, revision uint64,
 ) (*adminv1.ListReservationsResponse, error) {
 	only, err := parseScope("subnet", req.GetSubnet())
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservat
 		return nil, err
 	}
 	resp, search := &adminv1.ListReservationsResponse{Revision: revision}, searchFor(req.GetSearch())
-	if only.prefix.IsValid() && from == (reservation.Spot{}) {
+	if only.prefix.IsValid() && from == (reservation.Cursor{}) {
 		from.Addr = only.prefix.Addr()
 	}
 	book, err := s.records(ctx, req.GetStale())

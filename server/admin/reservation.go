@@ -63,7 +63,7 @@ func (s *reservations) ListReservations(ctx context.Context, req *adminv1.ListRe
 		page[i] = reservationOf(now.config, p.in, p.reservation)
 	}
 	if next == "" {
-		return s.recordsPage(ctx, page, req, reservation.Spot{}, now.revision)
+		return s.recordsPage(ctx, page, req, reservation.Cursor{}, now.revision)
 	}
 	return &adminv1.ListReservationsResponse{
 		Reservations: page, NextPageToken: next, Revision: now.revision,

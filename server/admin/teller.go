@@ -9,21 +9,26 @@ import (
 	"port67/storage/lease"
 )
 
-// Teller converts events of the log into messages of EventService, for the configured receivers.
-type Teller struct{ events *events }
+// EventSource converts events of the log into messages of EventService, for the configured receivers.
+type EventSource struct{ events *events }
+
+// Teller is another name of EventSource.
+//
+// Deprecated: Use EventSource.
+type Teller = EventSource
 
 // Teller returns the Teller of s.
-func (s *Server) Teller() *Teller { return &Teller{s.newEvents(s.backend())} }
+func (s *Server) Teller() *EventSource { return &EventSource{s.newEvents(s.backend())} }
 
 // Describe converts an event of the log.
-func (t *Teller) Describe(e *history.Entry) *adminv1.Event { return t.events.describe(e) }
+func (t *EventSource) Describe(e *history.Entry) *adminv1.Event { return t.events.describe(e) }
 
 // Alarms returns the active alarms by subject. The caller must not modify the map.
-func (t *Teller) Alarms() map[string]string { return t.events.alarms.now(t.events) }
+func (t *EventSource) Alarms() map[string]string { return t.events.alarms.now(t.events) }
 
 // Expired returns events for the leases whose booking ended after the given instant. until is the end of the
 // covered period, and index is the last log entry that was applied before the scan.
-func (t *Teller) Expired(ctx context.Context, after lease.Instant,
+func (t *EventSource) Expired(ctx context.Context, after lease.Instant,
 ) (out []*adminv1.Event, until lease.Instant, index uint64) {
 	now := t.events.now()
 	for l := range t.events.lapsed(ctx, &leaseFilter{}, after, now.expired) {

@@ -15,9 +15,9 @@ const (
 	Ask              // a leasequery, which does not come from a client
 )
 
-// Glance summarizes a message for code that must choose what to drop before it can afford a full parse. Its
+// PacketSummary summarizes a message for code that must choose what to drop before it can afford a full parse. Its
 // slices point into the message, and are empty for missing fields.
-type Glance struct {
+type PacketSummary struct {
 	Kind     Kind
 	Purpose  Purpose
 	Relay    netip.Addr // 0.0.0.0 if there is no relay agent
@@ -25,3 +25,8 @@ type Glance struct {
 	Hardware []byte
 	Circuit  []byte // the client's place, as reported by the relay agent
 }
+
+// Glance is another name of PacketSummary.
+//
+// Deprecated: Use PacketSummary.
+type Glance = PacketSummary

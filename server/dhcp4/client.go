@@ -244,7 +244,7 @@ func (s *Sender) reservation(link *config.Link) (*config.CompiledReservation, bo
 }
 
 // identity returns the identifiers by which reservations can match the client.
-func (s *Sender) identity() config.Shown {
+func (s *Sender) identity() config.ClientIdentity {
 	relayInfo := ""
 	if s.Config.ReservesPlaces() {
 		relayInfo = string(s.relayInfo)

@@ -63,7 +63,7 @@ type Answer struct {
 	// Extend extends the booking of a renewal after the answer. It is nil if that is not needed.
 	Extend *storage.Extend
 	// Instead is the content of an OFFER without an address. settings are the settings for that OFFER.
-	Instead  Instead
+	Instead  NoAddressReply
 	settings *config.Effective
 	// use is the utilization of the address's pool, if it affects the lease time.
 	use config.Permille
@@ -99,10 +99,10 @@ type Sender struct {
 	class     string
 	relay     *config.Relay // settings for the relay agent; nil for the defaults
 	place     clientLink
-	serverID  netip.Addr      // server identifier of the reply
-	mode      storage.Mode    // the client's state, for a REQUEST or a BOOTREQUEST
-	named     netip.Addr      // the address that the message is about; zero if none
-	dnsName   *names.Prospect // the DNS name to report, if the client asks for it
+	serverID  netip.Addr         // server identifier of the reply
+	mode      storage.Mode       // the client's state, for a REQUEST or a BOOTREQUEST
+	named     netip.Addr         // the address that the message is about; zero if none
+	dnsName   *names.PendingName // the DNS name to report, if the client asks for it
 	// nonces is the secret for the nonce of an ACK, or nil if the client does not support nonces. now is an
 	// estimate of the current cluster time that errs on the late side.
 	nonces *forcerenew.Secret

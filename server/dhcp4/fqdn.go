@@ -49,7 +49,7 @@ func (q *Query) Unnamed() bool {
 
 // prospect returns the DNS name that the client will get. It returns nil if the client sent no option 81, or
 // if no client gets a name.
-func (c *chooser) prospect() *names.Prospect {
+func (c *chooser) prospect() *names.PendingName {
 	if _, _, asks := c.query.fqdn(); !asks || c.query.Type == Inform || len(c.Config.NameDomains()) == 0 {
 		return nil
 	}

@@ -7,17 +7,22 @@ import (
 	"port67/storage/config"
 )
 
-// Instead is the content of an OFFER without an address (V4-105). The zero value means that the client is
+// NoAddressReply is the content of an OFFER without an address (V4-105). The zero value means that the client is
 // offered an address or gets no answer.
-type Instead uint8
+type NoAddressReply uint8
+
+// Instead is another name of NoAddressReply.
+//
+// Deprecated: Use NoAddressReply.
+type Instead = NoAddressReply
 
 // The kinds of OFFER without an address. Such an OFFER binds and holds nothing.
 const (
 	// IPv6Only tells a client that supports it to operate without IPv4 (RFC 8925 §3.3).
-	IPv6Only Instead = 1
+	IPv6Only NoAddressReply = 1
 	// AutoConfigure tells a client for which no address is free whether it may use a link-local address
 	// (RFC 2563 §2.3).
-	AutoConfigure Instead = 2
+	AutoConfigure NoAddressReply = 2
 )
 
 // without returns the kind of OFFER without an address that the client gets, or 0, and the settings that call
@@ -25,7 +30,7 @@ const (
 //
 // If auto-config is not set, a client that asks gets no answer, which is how a server allows clients to
 // configure themselves (RFC 2563 §2.3).
-func (c *chooser) without(a netip.Addr) (Instead, *config.Effective) {
+func (c *chooser) without(a netip.Addr) (NoAddressReply, *config.Effective) {
 	_, asks := c.query.Options.Get(optAutoConfigure)
 	asks = asks && !a.IsValid()
 	if !asks && !c.query.asksFor(optV6OnlyPreferred) {

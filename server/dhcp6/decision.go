@@ -76,11 +76,11 @@ type Sender struct {
 	link      *config.Link
 	subnet    *config.CompiledSubnet
 	htype     uint8
-	hardware  string          // raw octets; empty if it is not known
-	relayInfo string          // the client's place, in the form of DHCPv4 option 82
-	dnsName   *names.Prospect // the DNS name to report, if the client asks for it
-	serverID  []byte          // the server's DUID in the reply
-	revision  uint64          // of Config
+	hardware  string             // raw octets; empty if it is not known
+	relayInfo string             // the client's place, in the form of DHCPv4 option 82
+	dnsName   *names.PendingName // the DNS name to report, if the client asks for it
+	serverID  []byte             // the server's DUID in the reply
+	revision  uint64             // of Config
 }
 
 // noAnswer returns the decision to end the exchange without an answer.
@@ -124,7 +124,7 @@ func (d *Decision) propose() {
 	case 1:
 		d.Command = all[0]
 	default:
-		d.Command = storage.Joint{Commands: all}
+		d.Command = storage.Batch{Commands: all}
 	}
 }
 

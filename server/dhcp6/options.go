@@ -36,7 +36,7 @@ const (
 
 // options returns the options of a reply other than its IAs: the requested options in the client's order
 // (V6-103), those that are always sent, and those that follow from the exchange.
-func (d *Decision) options(m *Made, e *config.Effective) []Option {
+func (d *Decision) options(m *ReplyResult, e *config.Effective) []Option {
 	b := builder{d: d, e: e}
 	if d.Rapid {
 		b.list = append(b.list, Option{Code: optRapidCommit})
@@ -78,7 +78,7 @@ func (q *Query) httpClient() []byte {
 }
 
 // complete reports whether every IA gets a lease. Only then is a client told not to wait for other servers.
-func complete(m *Made) bool {
+func complete(m *ReplyResult) bool {
 	return !slices.ContainsFunc(m.IAs, func(ia ReplyIA) bool { return len(ia.Leases) == 0 })
 }
 
@@ -141,7 +141,7 @@ const (
 
 // prospect returns the DNS name that the client will get. It returns nil if the client sent no option 39, or
 // if no client gets a name.
-func (c *chooser) prospect() *names.Prospect {
+func (c *chooser) prospect() *names.PendingName {
 	_, asks := c.query.Option(optFQDN)
 	if !asks || len(c.query.IAs) == 0 || len(c.Config.NameDomains()) == 0 {
 		return nil
@@ -154,7 +154,7 @@ func (c *chooser) prospect() *names.Prospect {
 }
 
 // nameOf returns the DNS name of the first address in m, or "" if there is none.
-func (d *Decision) nameOf(m *Made) string {
+func (d *Decision) nameOf(m *ReplyResult) string {
 	for _, ia := range m.IAs {
 		for _, l := range ia.Leases {
 			if l.Bits == 0 && l.Valid > 0 {
@@ -168,7 +168,7 @@ func (d *Decision) nameOf(m *Made) string {
 // answerFQDN returns option 39 with the client's DNS name, or nil if the client did not send the option. If
 // the client has no DNS name, the option says that nothing is updated, and carries the name from the client's
 // reservation or else the client's own.
-func (d *Decision) answerFQDN(m *Made) []byte {
+func (d *Decision) answerFQDN(m *ReplyResult) []byte {
 	sent, ok := d.query.Option(optFQDN)
 	if !ok || len(sent) == 0 {
 		return nil

@@ -21,17 +21,22 @@ const (
 	textReceived  = "done"
 )
 
-// Made is a reply and the outcome of its exchange.
-type Made struct {
+// ReplyResult is a reply and the outcome of its exchange.
+type ReplyResult struct {
 	Message
 	Outcome outcome.Outcome
 }
 
+// Made is another name of ReplyResult.
+//
+// Deprecated: Use ReplyResult.
+type Made = ReplyResult
+
 // MakeReply builds the message for the client from a decision and the cluster's result. r is the committed
 // Result of the Command, or nil if the cluster was not asked. The Message has type 0 if nothing is to be
 // sent.
-func MakeReply(d *Decision, r *storage.Result) Made {
-	out := Made{Message: Message{
+func MakeReply(d *Decision, r *storage.Result) ReplyResult {
+	out := ReplyResult{Message: Message{
 		Type: d.Reply, XID: d.query.XID, ClientID: d.query.ClientID, ServerID: d.serverID,
 		Relays: d.query.ReplyRelays(),
 	}}
@@ -62,7 +67,7 @@ func MakeReply(d *Decision, r *storage.Result) Made {
 }
 
 // leases fills in the IAs, and returns the first address or prefix that the client gets.
-func (d *Decision) leases(out *Made, r *storage.Result) (first netip.Addr) {
+func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr) {
 	renews := d.query.Type == Renew || d.query.Type == Rebind
 	waits, served := false, 0
 	out.IAs = make([]ReplyIA, 0, len(d.IAs))
@@ -270,7 +275,7 @@ func statusOf(kind Kind, r storage.Refusal) Status {
 
 // left answers a RELEASE or DECLINE with Success, and with NoBinding for each IA that holds none of the
 // leases that it names (V6-081 … V6-084).
-func (d *Decision) left(out *Made, r *storage.Result) {
+func (d *Decision) left(out *ReplyResult, r *storage.Result) {
 	out.Status, out.Outcome = Status{Success, textReceived}, outcome.NotHolder
 	for i := range d.IAs {
 		a := &d.IAs[i]

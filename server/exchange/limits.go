@@ -94,7 +94,7 @@ func (r *Limits) SubnetOf(a netip.Addr) string {
 }
 
 // match returns how clients are identified on a datagram's link, as far as g reveals the link.
-func (r *Limits) match(in *answering.Ingress, g *answering.Glance) config.Match {
+func (r *Limits) match(in *answering.Ingress, g *answering.PacketSummary) config.Match {
 	f := r.config.Load()
 	if f == nil {
 		return config.MatchStrict
@@ -117,7 +117,7 @@ func (r *Limits) match(in *answering.Ingress, g *answering.Glance) config.Match 
 // When a whole site is powered on, its clients exceed any default limit for a relay agent or interface. Under
 // those defaults a DISCOVER therefore counts only until its client requests the offer, which a flood never
 // does.
-func (r *Limits) Check(in *answering.Ingress, at time.Time, g *answering.Glance,
+func (r *Limits) Check(in *answering.Ingress, at time.Time, g *answering.PacketSummary,
 ) (l outcome.Limit, name uint64) {
 	limits := r.limits()
 	if g.Purpose == answering.Ask { // A leasequery only names a client, and requesters are configured.

@@ -47,7 +47,7 @@ type Report struct {
 
 // Note records that a message exceeded l, and returns the reports that are due, usually none.
 func (t *TopSenders) Note(l outcome.Limit, name uint64, in *answering.Ingress, now time.Time,
-	g *answering.Glance,
+	g *answering.PacketSummary,
 ) []Report {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -100,7 +100,7 @@ func (t *TopSenders) reports(now time.Time) []Report {
 }
 
 // placeOf returns an address on the link of a client; it is invalid if none is known.
-func placeOf(in *answering.Ingress, g *answering.Glance) netip.Addr {
+func placeOf(in *answering.Ingress, g *answering.PacketSummary) netip.Addr {
 	switch {
 	case !g.Relay.IsUnspecified():
 		return g.Relay
@@ -113,7 +113,7 @@ func placeOf(in *answering.Ingress, g *answering.Glance) netip.Addr {
 }
 
 // whoRan describes the sender that exceeded l. Values that clients supply are shown in hexadecimal.
-func whoRan(l outcome.Limit, in *answering.Ingress, g *answering.Glance) string {
+func whoRan(l outcome.Limit, in *answering.Ingress, g *answering.PacketSummary) string {
 	path := "interface " + in.Interface
 	if !g.Relay.IsUnspecified() {
 		path = "relay agent " + g.Relay.String()

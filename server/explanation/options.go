@@ -58,7 +58,7 @@ func (x *Explanation) Rungs() []RungLine {
 	return out
 }
 
-func rungWord(r storage.Rung) string {
+func rungWord(r storage.AllocationRule) string {
 	switch r {
 	case storage.RungReserved:
 		return "reserved"
@@ -73,7 +73,7 @@ func rungWord(r storage.Rung) string {
 }
 
 // nothingThere explains why a rung had no address to consider.
-func nothingThere(r storage.Rung) string {
+func nothingThere(r storage.AllocationRule) string {
 	switch r {
 	case storage.RungReserved:
 		return "no address is reserved for the client on this link"
@@ -88,7 +88,7 @@ func nothingThere(r storage.Rung) string {
 }
 
 // whyTaken explains why an address was chosen.
-func (x *Explanation) whyTaken(r storage.Rung, s storage.Step) string {
+func (x *Explanation) whyTaken(r storage.AllocationRule, s storage.Step) string {
 	switch r {
 	case storage.RungReserved:
 		return "reserved for the client"

@@ -14,15 +14,20 @@ import (
 // every message with option 81 or 39 needs a Prospect, and thousands of phones may use their model name.
 const rivalsMax = 16
 
-// Prospect predicts the DNS name of a client before its address is settled. The client is sent that name,
+// PendingName predicts the DNS name of a client before its address is settled. The client is sent that name,
 // which must not resolve to another host.
-type Prospect struct {
+type PendingName struct {
 	hostname string // empty if the client can only get a reserved name
 	client   storage.Client
 	held     []lease.Lease // the client's existing leases
 	rivals   []lease.Lease // leases of all clients that use the same name
 	refused  []nameAddress // names and addresses that DNS servers have refused
 }
+
+// Prospect is another name of PendingName.
+//
+// Deprecated: Use PendingName.
+type Prospect = PendingName
 
 // nameAddress is a name paired with an address.
 type nameAddress struct {
@@ -32,8 +37,8 @@ type nameAddress struct {
 
 // Expect returns the Prospect of c, whose leases have the given keys. c.Hostname is the name that the client
 // sent. If it is empty, the client keeps its previous name.
-func Expect(v storage.View, c storage.Client, keys ...lease.Key) *Prospect {
-	p := &Prospect{hostname: c.Hostname, client: c}
+func Expect(v storage.View, c storage.Client, keys ...lease.Key) *PendingName {
+	p := &PendingName{hostname: c.Hostname, client: c}
 	for _, k := range keys {
 		p.held = append(p.held, v.Held(k)...)
 	}
@@ -64,7 +69,7 @@ func Expect(v storage.View, c storage.Client, keys ...lease.Key) *Prospect {
 
 // At returns the name that will resolve to the client if it gets address a. It returns "" if there will be
 // none, or if p is nil.
-func (p *Prospect) At(c *config.Compiled, a netip.Addr) string {
+func (p *PendingName) At(c *config.Compiled, a netip.Addr) string {
 	if p == nil {
 		return ""
 	}

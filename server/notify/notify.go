@@ -48,8 +48,8 @@ type Proposer interface {
 	Propose(ctx context.Context, c storage.Command) (storage.Result, error)
 }
 
-// Teller converts events of the log into messages of the admin API.
-type Teller interface {
+// EventSource converts events of the log into messages of the admin API.
+type EventSource interface {
 	// Describe converts one event of the log.
 	Describe(e *history.Entry) *adminv1.Event
 	// Expired returns events for the leases that expired after the given instant and up to until. All log
@@ -58,6 +58,11 @@ type Teller interface {
 	// Alarms returns the texts of the current alarms by subject. The caller must not modify the map.
 	Alarms() map[string]string
 }
+
+// Teller is another name of EventSource.
+//
+// Deprecated: Use EventSource.
+type Teller = EventSource
 
 // Observer receives the metrics of a Notifier.
 type Observer interface {
@@ -85,7 +90,7 @@ type Options struct {
 	// Follow returns a function that reads the journal after a position. Each call returns some records, or
 	// none at the end. A gap stands for records that no node has.
 	Follow   func(after history.Position) (next func() ([]history.Record, error))
-	Teller   Teller
+	Teller   EventSource
 	Observer Observer
 	// Connect returns the Client for a receiver, as NewClient does.
 	Connect func(*config.Receiver, *receiver.Key) (Client, error)

@@ -82,7 +82,7 @@ func (w *world) Propose(_ context.Context, c storage.Command) (storage.Result, e
 }
 
 // happen appends lease events to the journal, one per entry.
-func (w *world) happen(n int, what history.What) {
+func (w *world) happen(n int, what history.EventKind) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for range n {

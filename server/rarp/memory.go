@@ -40,14 +40,19 @@ type device struct {
 	replies  int
 }
 
-// Heard is the verdict of a Memory on one request.
-type Heard struct {
+// RequestVerdict is the verdict of a Memory on one request.
+type RequestVerdict struct {
 	// Why is LeftToOthers (RP-010), TooMany (RP-011), or 0 if this node answers.
 	Why outcome.Outcome
 	// Before is the time since the device's previous request. It is valid if Known is set.
 	Before Millis
 	Known  bool
 }
+
+// Heard is another name of RequestVerdict.
+//
+// Deprecated: Use RequestVerdict.
+type Heard = RequestVerdict
 
 // NewMemory returns a Memory for up to limit devices.
 func NewMemory(limit int) *Memory { return &Memory{recent.NewMap[uint64, *device](limit)} }
@@ -56,9 +61,9 @@ func NewMemory(limit int) *Memory { return &Memory{recent.NewMap[uint64, *device
 // precede it. The first node answers at once. The second answers the second request if the first node is not
 // known to have answered, and so on. A node that has taken over keeps answering until the other node reports
 // an answer.
-func (m *Memory) Hear(id uint64, ahead int, now Millis) Heard {
+func (m *Memory) Hear(id uint64, ahead int, now Millis) RequestVerdict {
 	d := m.device(id)
-	h := Heard{Before: now - d.heard, Known: d.known}
+	h := RequestVerdict{Before: now - d.heard, Known: d.known}
 	if !within(d.heard, now, retryWindow) {
 		d.pending = 0
 	}

@@ -51,7 +51,7 @@ func (f *Filter) named(m *Message) bool {
 // six reports whether m was carried over IPv6.
 func (m *Message) six() bool { return m.Dst.Addr().Is6() }
 
-func (m *Message) look() answering.Glance {
+func (m *Message) look() answering.PacketSummary {
 	if m.six() {
 		return wire6.Look(m.Payload)
 	}

@@ -15,8 +15,8 @@ const optClientID = 61
 // Look returns a summary of b. It makes one pass over the options field, ignores overloaded fields, and
 // treats malformed options as absent. For a datagram that is not a BOOTP message, only Relay is set, to
 // 0.0.0.0.
-func Look(b []byte) answering.Glance {
-	g := answering.Glance{Relay: GIAddr(b)}
+func Look(b []byte) answering.PacketSummary {
+	g := answering.PacketSummary{Relay: GIAddr(b)}
 	if len(b) < headerLen {
 		return g
 	}

@@ -23,19 +23,19 @@ func TestLook(t *testing.T) {
 	long[hLenAt] = 255
 	for name, tt := range map[string]struct {
 		in   []byte
-		want answering.Glance
+		want answering.PacketSummary
 	}{
-		"nothing": {nil, answering.Glance{Relay: netip.IPv4Unspecified()}},
-		"bootp":   {header, answering.Glance{Relay: relay, Client: hardware, Hardware: hardware}},
+		"nothing": {nil, answering.PacketSummary{Relay: netip.IPv4Unspecified()}},
+		"bootp":   {header, answering.PacketSummary{Relay: relay, Client: hardware, Hardware: hardware}},
 		"discover": {
 			with(53, 1, 1, 0, 0, 82, 7, 2, 1, 'x', 1, 2, 'p', '7', 255, 61, 1, 9),
-			answering.Glance{Kind: dhcp4.Discover.Kind(), Purpose: answering.Discover, Relay: relay, Client: hardware, Hardware: hardware, Circuit: []byte("p7")},
+			answering.PacketSummary{Kind: dhcp4.Discover.Kind(), Purpose: answering.Discover, Relay: relay, Client: hardware, Hardware: hardware, Circuit: []byte("p7")},
 		},
-		"client identifier":  {with(61, 2, 0, 'a', 53, 1, 3, 255), answering.Glance{Kind: dhcp4.Request.Kind(), Purpose: answering.Request, Relay: relay, Client: []byte("\x00a"), Hardware: hardware}},
-		"hardware too long":  {long, answering.Glance{Relay: relay, Client: long[chAddrAt : chAddrAt+16], Hardware: long[chAddrAt : chAddrAt+16]}},
-		"option cut off":     {with(53, 1, 1, 61, 9, 1), answering.Glance{Kind: dhcp4.Discover.Kind(), Purpose: answering.Discover, Relay: relay, Client: hardware, Hardware: hardware}},
-		"sub-option cut off": {with(82, 3, 1, 9, 'p', 53, 1, 1), answering.Glance{Kind: dhcp4.Discover.Kind(), Purpose: answering.Discover, Relay: relay, Client: hardware, Hardware: hardware}},
-		"empty values":       {with(53, 0, 61, 0, 82, 0), answering.Glance{Relay: relay, Client: hardware, Hardware: hardware}},
+		"client identifier":  {with(61, 2, 0, 'a', 53, 1, 3, 255), answering.PacketSummary{Kind: dhcp4.Request.Kind(), Purpose: answering.Request, Relay: relay, Client: []byte("\x00a"), Hardware: hardware}},
+		"hardware too long":  {long, answering.PacketSummary{Relay: relay, Client: long[chAddrAt : chAddrAt+16], Hardware: long[chAddrAt : chAddrAt+16]}},
+		"option cut off":     {with(53, 1, 1, 61, 9, 1), answering.PacketSummary{Kind: dhcp4.Discover.Kind(), Purpose: answering.Discover, Relay: relay, Client: hardware, Hardware: hardware}},
+		"sub-option cut off": {with(82, 3, 1, 9, 'p', 53, 1, 1), answering.PacketSummary{Kind: dhcp4.Discover.Kind(), Purpose: answering.Discover, Relay: relay, Client: hardware, Hardware: hardware}},
+		"empty values":       {with(53, 0, 61, 0, 82, 0), answering.PacketSummary{Relay: relay, Client: hardware, Hardware: hardware}},
 	} {
 		got := Look(tt.in)
 		if d := cmp.Diff(tt.want, got, cmpopts.EquateComparable(netip.Addr{}), cmpopts.EquateEmpty()); d != "" {

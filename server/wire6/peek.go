@@ -27,8 +27,8 @@ func Peek(b []byte) (answering.Kind, answering.Purpose) {
 // circuit. A relay agent without a link-address is a switch between the client and a router or this node
 // (RFC 6221). It counts as part of the link, so on its own it leaves the relay address at ::. Malformed parts
 // are treated as absent.
-func Look(b []byte) answering.Glance {
-	g := answering.Glance{Relay: netip.IPv6Unspecified()}
+func Look(b []byte) answering.PacketSummary {
+	g := answering.PacketSummary{Relay: netip.IPv6Unspecified()}
 	for level := 0; Relayed(b) && level < relaysMax; level++ {
 		r := peel(b)
 		if r.link.IsValid() && !r.link.IsUnspecified() {

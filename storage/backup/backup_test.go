@@ -140,7 +140,7 @@ func TestRestore_ByPassphrase(t *testing.T) {
 			last = part
 		}
 	}
-	got, err := Restore(path, Wish{Keys: Keys{Passphrase: file("right", []byte("\ufeffcorrect horse\r\n"))}, Watch: watch})
+	got, err := Restore(path, RestoreOptions{Keys: Keys{Passphrase: file("right", []byte("\ufeffcorrect horse\r\n"))}, Watch: watch})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func TestRestore_ByPassphrase(t *testing.T) {
 	if last <= 50 { // The manifest, which is most of this backup, is read once.
 		t.Errorf("%d %% are done at the end", last)
 	}
-	if _, err := Restore(path, Wish{Keys: Keys{Passphrase: file("wrong", []byte("battery staple"))}}); err == nil {
+	if _, err := Restore(path, RestoreOptions{Keys: Keys{Passphrase: file("wrong", []byte("battery staple"))}}); err == nil {
 		t.Error("a wrong passphrase opens it")
 	}
 }

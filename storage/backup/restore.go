@@ -13,8 +13,8 @@ import (
 	"port67/storage"
 )
 
-// Wish holds the options of Restore.
-type Wish struct {
+// RestoreOptions holds the options of Restore.
+type RestoreOptions struct {
 	Keys
 	// Until is the time up to which changes are applied. If it is zero, all changes are applied.
 	Until time.Time
@@ -23,8 +23,13 @@ type Wish struct {
 	Watch  Watch
 }
 
+// Wish is another name of RestoreOptions.
+//
+// Deprecated: Use RestoreOptions.
+type Wish = RestoreOptions
+
 // reached reports whether a state as of the time at has reached Until.
-func (w *Wish) reached(at time.Time) bool { return !w.Until.IsZero() && !at.Before(w.Until) }
+func (w *RestoreOptions) reached(at time.Time) bool { return !w.Until.IsZero() && !at.Before(w.Until) }
 
 // Restored is a restored state and its source.
 type Restored struct {
@@ -38,7 +43,7 @@ type Restored struct {
 //
 // If a file is missing, damaged or from another history, the error names it, unless the requested time is
 // before that file. Every file is read twice.
-func Restore(path string, w Wish) (*Restored, error) {
+func Restore(path string, w RestoreOptions) (*Restored, error) {
 	m := &meter{watch: w.Watch, all: 2 * sizeOf(path)}
 	a, f, err := open(path, m)
 	if err != nil {
@@ -67,7 +72,7 @@ func Restore(path string, w Wish) (*Restored, error) {
 }
 
 // applyFiles applies the changes in files, which are in log order.
-func (r *Restored) applyFiles(files []string, w *Wish) error {
+func (r *Restored) applyFiles(files []string, w *RestoreOptions) error {
 	for _, name := range files {
 		reached := w.reached(r.Reaches)
 		if err := r.take(name, w); err != nil && !reached {
@@ -83,7 +88,7 @@ func (r *Restored) applyFiles(files []string, w *Wish) error {
 }
 
 // take applies the changes in one file, up to the requested time.
-func (r *Restored) take(name string, w *Wish) error {
+func (r *Restored) take(name string, w *RestoreOptions) error {
 	a, f, err := open(name, r.meter)
 	if err != nil {
 		return err
@@ -96,7 +101,7 @@ func (r *Restored) take(name string, w *Wish) error {
 }
 
 // join checks that the changes in a follow the state, and then decrypts and applies them.
-func (r *Restored) join(a *Archive, w *Wish) error {
+func (r *Restored) join(a *Archive, w *RestoreOptions) error {
 	index := storage.ViewOf(r.State).Index()
 	switch {
 	case !bytes.Equal(a.Authority, r.Authority):
@@ -118,7 +123,7 @@ func (r *Restored) join(a *Archive, w *Wish) error {
 
 // replay applies log entries. Entries after the requested time are only inspected, because clients hold the
 // leases that these entries granted, and the recovery must outlast them.
-func (r *Restored) replay(a *Archive, content *bufio.Reader, w *Wish) error {
+func (r *Restored) replay(a *Archive, content *bufio.Reader, w *RestoreOptions) error {
 	over, cut := w.reached(r.Reaches), !w.Until.IsZero() && a.Created.After(w.Until)
 	for {
 		index, b, err := nextEntry(content)

@@ -120,7 +120,7 @@ func (p *past) save(whole bool) string {
 // restore restores a backup with all changes up to until. In these files an entry is represented by its
 // index.
 func (p *past) restore(path string, until time.Time) (*Restored, error) {
-	return Restore(path, Wish{
+	return Restore(path, RestoreOptions{
 		Keys: Keys{Identity: filepath.Join(p.dir, "key")}, Until: until,
 		Decode: func(b []byte) (storage.Entry, error) { return p.entries[uint64(b[0])], nil },
 	})

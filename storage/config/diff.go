@@ -12,7 +12,7 @@ type Changes struct {
 	// old one.
 	Changes []Change
 	// Stranded lists the leases that their clients may not keep, in the order in which Diff received them.
-	Stranded []Stranded
+	Stranded []UnentitledLease
 }
 
 // Change describes one difference.
@@ -35,12 +35,17 @@ const (
 // String returns path and text as one line.
 func (c Change) String() string { return c.Path + ": " + c.Text }
 
-// Stranded is a lease whose address its client may not keep under the new Config. The lease is not revoked:
+// UnentitledLease is a lease whose address its client may not keep under the new Config. The lease is not revoked:
 // its booking runs to the end, but is not extended.
-type Stranded struct {
+type UnentitledLease struct {
 	Lease  lease.Lease
 	Reason string // its subnet is gone; printed after "ADDRESS: "
 }
+
+// Stranded is another name of UnentitledLease.
+//
+// Deprecated: Use UnentitledLease.
+type Stranded = UnentitledLease
 
 // Diff describes the effect of replacing old with updated. Both must be valid; old may be nil. leases are the
 // leases to check; the caller omits leases whose booking has ended. A lease is reported only if its client
@@ -63,7 +68,7 @@ func Diff(old, updated *Config, leases iter.Seq[lease.Lease]) Changes {
 			continue
 		}
 		if why := after.stranded(&l); why != "" {
-			out.Stranded = append(out.Stranded, Stranded{Lease: l, Reason: why})
+			out.Stranded = append(out.Stranded, UnentitledLease{Lease: l, Reason: why})
 		}
 	}
 	return out

@@ -40,19 +40,24 @@ type step struct {
 	place placeKinds
 }
 
-// Shown holds the identifiers of a client that the configured reservations can match.
-type Shown struct {
+// ClientIdentity holds the identifiers of a client that the configured reservations can match.
+type ClientIdentity struct {
 	steps         []step
 	key, hardware lease.Key
 	place         relayIdentity
 	classes       []string
 }
 
+// Shown is another name of ClientIdentity.
+//
+// Deprecated: Use ClientIdentity.
+type Shown = ClientIdentity
+
 // Shown collects the identifiers of a client for matching reservations: its Key, the Key of its hardware
 // address (empty if it has none), option 82 from its relay agent, and the names of its classes. It retains
 // classes.
-func (c *Compiled) Shown(key, hardware lease.Key, relayInfo string, classes []string) Shown {
-	id := Shown{steps: c.steps, key: key, hardware: hardware, classes: classes}
+func (c *Compiled) Shown(key, hardware lease.Key, relayInfo string, classes []string) ClientIdentity {
+	id := ClientIdentity{steps: c.steps, key: key, hardware: hardware, classes: classes}
 	if c.ReservesPlaces() && relayInfo != "" {
 		id.place.circuit, _ = lease.RelayOption(relayInfo, lease.SubOptionCircuitID)
 		id.place.remote, _ = lease.RelayOption(relayInfo, lease.SubOptionRemoteID)
@@ -62,7 +67,7 @@ func (c *Compiled) Shown(key, hardware lease.Key, relayInfo string, classes []st
 }
 
 // Holder is like Shown for the holder of l, using the identifiers stored in the lease.
-func (c *Compiled) Holder(l *lease.Lease) Shown {
+func (c *Compiled) Holder(l *lease.Lease) ClientIdentity {
 	var classes []string
 	if l.Class != "" {
 		classes = []string{l.Class}
@@ -112,7 +117,7 @@ func (x *reservationIndex) add(r *CompiledReservation) {
 }
 
 // find returns the reservation that step s finds for id, or nil.
-func (x *reservationIndex) find(s step, id *Shown) *CompiledReservation {
+func (x *reservationIndex) find(s step, id *ClientIdentity) *CompiledReservation {
 	switch s.by {
 	case ByClass:
 		for _, c := range id.classes {
@@ -146,7 +151,7 @@ func (x *reservationIndex) find(s step, id *Shown) *CompiledReservation {
 // ReservationFor returns the reservation of a client on l that matches its most important identifier. It
 // searches the subnets of l first, then the global reservations if they apply (V4-087). If the address of a
 // global reservation is on another link, the client gets only the reservation's settings.
-func (l *Link) ReservationFor(id *Shown) (*CompiledReservation, bool) {
+func (l *Link) ReservationFor(id *ClientIdentity) (*CompiledReservation, bool) {
 	steps, records := id.steps, l.of.hasRecords()
 	if records {
 		steps = l.of.stepsWithRecords()
@@ -176,7 +181,7 @@ func (l *Link) ReservationFor(id *Shown) (*CompiledReservation, bool) {
 
 // DeviceFor returns the reservation in s, or else the global reservation, that matches a client by its Key or
 // hardware address, regardless of its place. Clients with the same device reservation are one client.
-func (s *CompiledSubnet) DeviceFor(id *Shown) (*CompiledReservation, bool) {
+func (s *CompiledSubnet) DeviceFor(id *ClientIdentity) (*CompiledReservation, bool) {
 	for _, x := range []*reservationIndex{&s.index, s.Link.global} {
 		if x == nil {
 			continue
@@ -201,7 +206,7 @@ func (s *CompiledSubnet) DeviceFor(id *Shown) (*CompiledReservation, bool) {
 }
 
 // Shows reports whether id matches the place or one of the classes of r. It is false if r is for a device.
-func (r *CompiledReservation) Shows(id *Shown) bool {
+func (r *CompiledReservation) Shows(id *ClientIdentity) bool {
 	return r.ClassOf(id) != "" || slices.ContainsFunc(r.places, func(p relayIdentity) bool {
 		shown, ok := id.place.only(p.kinds())
 		return ok && shown == p
@@ -209,7 +214,7 @@ func (r *CompiledReservation) Shows(id *Shown) bool {
 }
 
 // ClassOf returns the first class of id that r is for, or "".
-func (r *CompiledReservation) ClassOf(id *Shown) string {
+func (r *CompiledReservation) ClassOf(id *ClientIdentity) string {
 	if len(r.Class) == 0 {
 		return ""
 	}
@@ -298,7 +303,7 @@ func stepsOf(order []Identifier, used []step) []step {
 }
 
 // KnownBy describes the identifier of id that matches r, or returns "" if none matches.
-func (r *CompiledReservation) KnownBy(id *Shown) string {
+func (r *CompiledReservation) KnownBy(id *ClientIdentity) string {
 	if c := r.ClassOf(id); c != "" {
 		return "class " + c
 	}

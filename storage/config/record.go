@@ -75,7 +75,7 @@ func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 var noSettings = layerOf(new(Settings))
 
 // recordFor returns the reservation that a step finds for a client among the records of these subnets.
-func recordFor(by step, id *Shown, subnets ...*CompiledSubnet) *CompiledReservation {
+func recordFor(by step, id *ClientIdentity, subnets ...*CompiledSubnet) *CompiledReservation {
 	if len(subnets) == 0 {
 		return nil
 	}
@@ -92,7 +92,7 @@ func recordFor(by step, id *Shown, subnets ...*CompiledSubnet) *CompiledReservat
 }
 
 // identities returns the keys under which records index a client for step s.
-func (id *Shown) identities(s step) (out []string) {
+func (id *ClientIdentity) identities(s step) (out []string) {
 	switch s.by {
 	case ByClass:
 	case ByClientID:

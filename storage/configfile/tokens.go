@@ -17,15 +17,20 @@ const (
 	documentsMax = 64
 )
 
-// Unfit is the reason why a YAML text must not be parsed.
-type Unfit struct {
+// Rejection is the reason why a YAML text must not be parsed.
+type Rejection struct {
 	At   *token.Token
 	Text string
 }
 
+// Unfit is another name of Rejection.
+//
+// Deprecated: Use Rejection.
+type Unfit = Rejection
+
 // Tokenize returns the tokens of a YAML text for the parser, or the reason why they must not be parsed. It
 // treats pasted no-break spaces as spaces.
-func Tokenize(text string) (token.Tokens, *Unfit) {
+func Tokenize(text string) (token.Tokens, *Rejection) {
 	tokens := joined(lexer.Tokenize(PastedBlanks(text)))
 	out := make(token.Tokens, 0, len(tokens))
 	var o nestingState
@@ -39,7 +44,7 @@ func Tokenize(text string) (token.Tokens, *Unfit) {
 			out = slices.Insert(out, o.lastAt+1, implicitNull(o.last))
 		}
 		if what := o.add(t); what != "" {
-			return nil, &Unfit{At: t, Text: what}
+			return nil, &Rejection{At: t, Text: what}
 		}
 		o.lastAt = len(out)
 		out = append(out, t)

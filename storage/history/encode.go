@@ -27,7 +27,7 @@ const (
 )
 
 // appendEvent appends an event, given the lease l after the event.
-func appendEvent(b []byte, what What, l *lease.Lease, told lease.Seconds, author string) []byte {
+func appendEvent(b []byte, what EventKind, l *lease.Lease, told lease.Seconds, author string) []byte {
 	author = author[:min(len(author), authorLenMax)]
 	from := len(b)
 	b = append(b, 0, 0, byte(what), l.HType)
@@ -130,7 +130,7 @@ func (r *Raw) place() (a netip.Addr, bits uint8) {
 
 // Event returns the decoded event, which does not refer to r.
 func (r *Raw) Event() Event {
-	what := What(r.fixed[0])
+	what := EventKind(r.fixed[0])
 	if what >= ReservationCreated {
 		addr, _ := netip.ParseAddr(string(r.client))
 		return Event{
@@ -146,7 +146,7 @@ func (r *Raw) Event() Event {
 	}
 	addr, bits := r.place()
 	return Event{
-		What: What(r.fixed[0]), HType: r.fixed[1],
+		What: EventKind(r.fixed[0]), HType: r.fixed[1],
 		Told:   lease.Seconds(binary.BigEndian.Uint32(r.fixed[2:])),
 		Start:  lease.Instant(binary.BigEndian.Uint64(r.fixed[6:])),
 		Booked: lease.Instant(binary.BigEndian.Uint64(r.fixed[14:])),

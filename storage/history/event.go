@@ -16,41 +16,46 @@ import (
 	"port67/storage/lease"
 )
 
-// What is the kind of an event.
-type What uint8
+// EventKind is the kind of an event.
+type EventKind uint8
+
+// What is another name of EventKind.
+//
+// Deprecated: Use EventKind.
+type What = EventKind
 
 // The kinds of events, starting with those of leases. The numbers are stored in journals and are never
 // reused.
 const (
-	Offered  What = 1 // briefly held for a client
-	Bound    What = 2 // the client got the address
-	Renewed  What = 3 // the client renewed, or its booking was extended
-	Released What = 4 // released by the client or by an operator
-	Declined What = 5 // out of service, because a client or a probe found it in use
-	Cleared  What = 6 // an operator put it back into service
-	Deleted  What = 7 // an operator deleted the lease
+	Offered  EventKind = 1 // briefly held for a client
+	Bound    EventKind = 2 // the client got the address
+	Renewed  EventKind = 3 // the client renewed, or its booking was extended
+	Released EventKind = 4 // released by the client or by an operator
+	Declined EventKind = 5 // out of service, because a client or a probe found it in use
+	Cleared  EventKind = 6 // an operator put it back into service
+	Deleted  EventKind = 7 // an operator deleted the lease
 	// Expired means that the booking ended and the client did not return. No log entry causes this event, so
 	// it is not in any journal. Readers derive it from the state.
-	Expired What = 8
+	Expired EventKind = 8
 
-	Configured What = 16 // a revision of the configuration took effect
-	Joined     What = 17 // a node became a member
-	Altered    What = 18 // a member has another address or runs another release
-	Removed    What = 19 // a member was removed
-	Drained    What = 20 // a node was drained of its clients
-	Undrained  What = 21 // a drained node gets clients again
+	Configured EventKind = 16 // a revision of the configuration took effect
+	Joined     EventKind = 17 // a node became a member
+	Altered    EventKind = 18 // a member has another address or runs another release
+	Removed    EventKind = 19 // a member was removed
+	Drained    EventKind = 20 // a node was drained of its clients
+	Undrained  EventKind = 21 // a drained node gets clients again
 
-	ReservationCreated What = 22 // these three concern reservations outside the configuration
-	ReservationChanged What = 23
-	ReservationDeleted What = 24
+	ReservationCreated EventKind = 22 // these three concern reservations outside the configuration
+	ReservationChanged EventKind = 23
+	ReservationDeleted EventKind = 24
 )
 
 // OfLease reports whether w is an event of a lease.
-func (w What) OfLease() bool { return w < Configured }
+func (w EventKind) OfLease() bool { return w < Configured }
 
 // Event is one change of a lease, a node or the configuration.
 type Event struct {
-	What   What
+	What   EventKind
 	Addr   netip.Addr
 	Bits   uint8 // as in lease.Lease
 	Client lease.Key
@@ -138,7 +143,7 @@ func authorOf(c storage.Command) string {
 
 // appendOther appends the events of a command that changed a node or the configuration.
 func appendOther(body []byte, c storage.Command, r *storage.Result) []byte {
-	node := func(what What, id storage.NodeID) {
+	node := func(what EventKind, id storage.NodeID) {
 		body = appendEvent(body, what, &lease.Lease{Client: lease.Key(id)}, 0, "")
 	}
 	switch c := c.(type) {
@@ -188,7 +193,7 @@ func appendReservation(body []byte, c *storage.ReservationChange, r *storage.Res
 	return appendEvent(body, what, &l, 0, author)
 }
 
-func boundOrRenewed(l *lease.Lease, clock lease.Instant) What {
+func boundOrRenewed(l *lease.Lease, clock lease.Instant) EventKind {
 	if l.Start == clock {
 		return Bound
 	}

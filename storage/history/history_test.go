@@ -74,7 +74,7 @@ func audited(author string, c storage.Command) storage.Command {
 
 // TestAppend_EveryCommand: the events that each command causes, if any.
 func TestAppend_EveryCommand(t *testing.T) {
-	event := func(w What, told lease.Seconds, author string) []Event {
+	event := func(w EventKind, told lease.Seconds, author string) []Event {
 		return []Event{{
 			What: w, Addr: address, Client: laptop.Client, HType: 1, CHAddr: string(octets), Hostname: "laptop",
 			RelayInfo: "\x01\x02ab", Told: told, Start: 100, Booked: 7300, Author: author,

@@ -48,10 +48,10 @@ type Query struct {
 // Match reports whether an event matches the query, ignoring its time.
 func (q *Query) Match(r *Raw) bool {
 	if q.Gone {
-		return What(r.fixed[0]) == Cleared || What(r.fixed[0]) == Deleted
+		return EventKind(r.fixed[0]) == Cleared || EventKind(r.fixed[0]) == Deleted
 	}
 	if q.Reservations {
-		return What(r.fixed[0]) >= ReservationCreated
+		return EventKind(r.fixed[0]) >= ReservationCreated
 	}
 	if q.Addr.IsValid() {
 		addr, bits := r.place()

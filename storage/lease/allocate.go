@@ -8,8 +8,8 @@ import (
 	"sort"
 )
 
-// Wanted describes a search for a free address.
-type Wanted struct {
+// FreeQuery describes a search for a free address.
+type FreeQuery struct {
 	// Ranges are the ranges to search. They are ascending, disjoint and of one address family.
 	Ranges []Range
 	// Bits is the length of the wanted prefix, or 0 for an address. For a prefix, Ranges contain whole prefixes,
@@ -33,6 +33,11 @@ type Wanted struct {
 	Now Instant
 }
 
+// Wanted is another name of FreeQuery.
+//
+// Deprecated: Use FreeQuery.
+type Wanted = FreeQuery
+
 // sampleSize is the number of reusable addresses that are compared to find the least recently used.
 const sampleSize = 8
 
@@ -42,7 +47,7 @@ const sampleSize = 8
 // reusable addresses, so that a returning client finds its address free (RFC 2131 §4.3.1). Ties go by
 // address, starting at w.Start. Held addresses and those in w.Beside are skipped a block at a time. Each
 // address that w.Taken rejects costs O(log n) in the number of leases.
-func (t *Table) Free(w Wanted) (netip.Addr, bool) {
+func (t *Table) Free(w FreeQuery) (netip.Addr, bool) {
 	if len(w.Ranges) > 0 && w.Ranges[0].First.Is6() {
 		return t.freeUnit(&w)
 	}
@@ -81,7 +86,7 @@ func (s *lruSample) full(a netip.Addr) bool {
 
 // first returns the first address of w that is not in set and that accept accepts. A nil accept accepts every
 // address.
-func (t *Table) first(set int, w *Wanted, accept func(netip.Addr) bool) (netip.Addr, bool) {
+func (t *Table) first(set int, w *FreeQuery, accept func(netip.Addr) bool) (netip.Addr, bool) {
 	for lo, hi := range w.segments {
 		for ; ; lo++ {
 			n, ok := t.next(set, lo, hi, w)
@@ -101,7 +106,7 @@ func (t *Table) first(set int, w *Wanted, accept func(netip.Addr) bool) (netip.A
 }
 
 // next returns the first address from lo to hi, inclusive, that is neither in set nor skipped by w.
-func (t *Table) next(set int, lo, hi uint32, w *Wanted) (uint32, bool) {
+func (t *Table) next(set int, lo, hi uint32, w *FreeQuery) (uint32, bool) {
 	all := AllBuckets()
 	for {
 		n, ok := t.leases.next(set, lo, hi, &w.Buckets, w.Beside)
@@ -116,7 +121,7 @@ func (t *Table) next(set int, lo, hi uint32, w *Wanted) (uint32, bool) {
 
 // leftBehind is Free for the addresses that Advance has not reached yet. Such addresses exist only after a
 // jump of the clock.
-func (t *Table) leftBehind(w *Wanted) (netip.Addr, bool) {
+func (t *Table) leftBehind(w *FreeQuery) (netip.Addr, bool) {
 	for a := range t.due.until(uint64(w.Now), false) {
 		if w.has(a) && !w.Beside.Has(a) && !w.Reserved.Has(a) && (w.Taken == nil || !w.Taken(a)) {
 			return a, true
@@ -125,14 +130,14 @@ func (t *Table) leftBehind(w *Wanted) (netip.Addr, bool) {
 	return netip.Addr{}, false
 }
 
-func (w *Wanted) has(a netip.Addr) bool {
+func (w *FreeQuery) has(a netip.Addr) bool {
 	i := sort.Search(len(w.Ranges), func(i int) bool { return w.Ranges[i].Last.Compare(a) >= 0 })
 	return i < len(w.Ranges) && w.Ranges[i].Contains(a) && w.Buckets.Has(AddrBucket(a))
 }
 
 // segments calls yield with the first and the last address of each range of w in the order of the search:
 // from Start to the end, then from the beginning to Start.
-func (w *Wanted) segments(yield func(lo, hi uint32) bool) {
+func (w *FreeQuery) segments(yield func(lo, hi uint32) bool) {
 	start, _ := number(w.Start)
 	for _, r := range w.Ranges {
 		lo, ok := number(r.First)
@@ -175,13 +180,13 @@ const blockedMost = 256
 
 // unitSearch is a search for a free IPv6 unit.
 type unitSearch struct {
-	*Wanted
+	*FreeQuery
 	blocked int // number of leases of other lengths skipped so far
 }
 
 // freeUnit is Free for IPv6. The order is the same.
-func (t *Table) freeUnit(w *Wanted) (netip.Addr, bool) {
-	s := unitSearch{Wanted: w}
+func (t *Table) freeUnit(w *FreeQuery) (netip.Addr, bool) {
+	s := unitSearch{FreeQuery: w}
 	if a, ok := t.firstUnit(known, &s, nil); ok || s.blocked > blockedMost {
 		return a, ok
 	}
@@ -242,7 +247,7 @@ func (t *Table) nextUnit(set int, lo, hi unit, s *unitSearch) (unit, bool) {
 	}
 }
 
-func (w *Wanted) hasUnit(a netip.Addr) bool {
+func (w *FreeQuery) hasUnit(a netip.Addr) bool {
 	for _, r := range w.Ranges {
 		if r.Contains(a) {
 			return w.Buckets.Has(bucketOf(a, w.Bits))
@@ -252,7 +257,7 @@ func (w *Wanted) hasUnit(a netip.Addr) bool {
 }
 
 // stretches is segments for IPv6.
-func (w *Wanted) stretches(yield func(lo, hi unit) bool) {
+func (w *FreeQuery) stretches(yield func(lo, hi unit) bool) {
 	var start unit
 	if w.Start.Is6() {
 		start = unitOf(w.Start, w.Bits)

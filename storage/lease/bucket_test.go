@@ -22,7 +22,7 @@ func TestFree_HA_013_PrefixesOfAllBuckets(t *testing.T) {
 	table := NewTable()
 	table.Put(Lease{Addr: a, Bits: 56, Client: PrefixesKey(1, []byte("router")), Status: Bound, Booked: 10, Reusable: 20})
 	for _, bucket := range []uint8{0, 0x67, 0x68} {
-		w := Wanted{Ranges: []Range{{a, LastOf(a, 56)}}, Bits: 56, Now: 20}
+		w := FreeQuery{Ranges: []Range{{a, LastOf(a, 56)}}, Bits: 56, Now: 20}
 		w.Buckets.Add(bucket)
 		if _, found := table.Free(w); found != (bucket == 0x67) {
 			t.Errorf("2001:db8:0:6700::/56 is in bucket %#x: %t", bucket, found)

@@ -108,7 +108,7 @@ func TestTable_P1_P3_PrefixesOfAnyLengthNeverOverlap(t *testing.T) {
 func compareUnits(t rapid.TB, r *rand.Rand, table *Table, model estate, now Instant) {
 	t.Helper()
 	bits := lengths[1+r.Intn(len(lengths)-1)]
-	w := Wanted{
+	w := FreeQuery{
 		Bits: bits, Buckets: AllBuckets(), Early: r.Intn(3) == 0, Now: now, Start: somewhere(r, bits),
 		Ranges: []Range{
 			{netip.MustParseAddr("2001:db8::"), netip.MustParseAddr("2001:db8:0:ffff:ffff:ffff:ffff:ffff")},
@@ -238,7 +238,7 @@ func TestFree_V6_AnywhereInA64(t *testing.T) {
 	secret, other, seen := &[32]byte{1}, &[32]byte{2}, map[netip.Addr]bool{}
 	for i := range 3000 {
 		k := AddressesKey(1, fmt.Appendf(nil, "machine %d", i))
-		w := Wanted{Ranges: []Range{pool}, Start: HiddenStart(secret, k, pool, 0), Buckets: AllBuckets(), Now: Genesis}
+		w := FreeQuery{Ranges: []Range{pool}, Start: HiddenStart(secret, k, pool, 0), Buckets: AllBuckets(), Now: Genesis}
 		a, ok := table.Free(w)
 		if !ok || !pool.Contains(a) || seen[a] || a != w.Start {
 			t.Fatalf("Free = %v, %t from %v", a, ok, w.Start)
@@ -256,7 +256,7 @@ func TestFree_V6_AnywhereInA64(t *testing.T) {
 		t.Errorf("Usage = %+v", u)
 	}
 	table.Put(Lease{Addr: pool.Last, Client: "c", Status: Bound, Booked: Never, Reusable: Never})
-	w := Wanted{Ranges: []Range{pool}, Start: pool.Last, Buckets: AllBuckets(), Now: Genesis}
+	w := FreeQuery{Ranges: []Range{pool}, Start: pool.Last, Buckets: AllBuckets(), Now: Genesis}
 	if a, _ := table.Free(w); a != pool.First {
 		t.Errorf("Free = %v behind the last address, want the first", a)
 	}
@@ -273,7 +273,7 @@ func TestFree_V6_AfterAChangeOfLength(t *testing.T) {
 				Booked: Never, Reusable: Never})
 		}
 	}
-	w := Wanted{Bits: 64, Ranges: []Range{pool}, Buckets: AllBuckets(), Now: Genesis}
+	w := FreeQuery{Bits: 64, Ranges: []Range{pool}, Buckets: AllBuckets(), Now: Genesis}
 	put(200)
 	if a, ok := table.Free(w); !ok || a != netip.MustParseAddr("2001:db8:0:c800::") {
 		t.Errorf("Free = %v, %t, want the first behind the old prefixes", a, ok)

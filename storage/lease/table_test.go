@@ -28,7 +28,7 @@ func (n naive) sorted() []Lease {
 }
 
 // free returns all free addresses of w in the best category that has any.
-func (n naive) free(w Wanted) map[netip.Addr]bool {
+func (n naive) free(w FreeQuery) map[netip.Addr]bool {
 	vacant, past := map[netip.Addr]bool{}, map[netip.Addr]bool{}
 	for _, r := range w.Ranges {
 		for a := r.First; r.Contains(a); a = a.Next() {
@@ -165,7 +165,7 @@ func TestTable_AgreesWithNaiveMap(t *testing.T) {
 
 func compareSearch(t rapid.TB, r *rand.Rand, table *Table, model naive, now Instant) {
 	t.Helper()
-	w := Wanted{
+	w := FreeQuery{
 		Ranges: []Range{
 			{netip.MustParseAddr("10.67.0.20"), netip.MustParseAddr("10.67.0.40")},
 			{netip.MustParseAddr("10.67.0.200"), netip.MustParseAddr("10.67.1.7")},
@@ -296,7 +296,7 @@ func TestFree_OldestOfTheReusable_V4_184(t *testing.T) {
 			Booked: 100, Reusable: 100,
 		})
 	}
-	w := Wanted{Ranges: []Range{all}, Buckets: AllBuckets(), Now: 50}
+	w := FreeQuery{Ranges: []Range{all}, Buckets: AllBuckets(), Now: 50}
 	table.Advance(50, 100)
 	if a, ok := table.Free(w); ok {
 		t.Errorf("Free = %v before it is reusable", a)
@@ -324,7 +324,7 @@ func TestFree_FindsTheOnlyOne(t *testing.T) {
 			table.Put(Lease{Addr: a, Client: "c", Status: Bound, Booked: Never, Reusable: Never})
 		}
 	}
-	w := Wanted{Ranges: []Range{all}, Buckets: AllBuckets(), Now: Genesis}
+	w := FreeQuery{Ranges: []Range{all}, Buckets: AllBuckets(), Now: Genesis}
 	for _, start := range []string{"10.67.0.0", "10.67.201.77", "10.67.201.78", "10.67.255.255", "10.68.0.1"} {
 		w.Start = netip.MustParseAddr(start)
 		if a, ok := table.Free(w); !ok || a != only {
@@ -346,7 +346,7 @@ func TestFree_EndsOfTheAddressSpace(t *testing.T) {
 	table := NewTable()
 	last := netip.MustParseAddr("255.255.255.255")
 	table.Put(Lease{Addr: last, Client: "c", Status: Bound, Booked: Never, Reusable: Never})
-	w := Wanted{Buckets: AllBuckets(), Now: Genesis, Start: last}
+	w := FreeQuery{Buckets: AllBuckets(), Now: Genesis, Start: last}
 	w.Ranges = []Range{{netip.MustParseAddr("255.255.255.254"), last}}
 	if a, _ := table.Free(w); a != netip.MustParseAddr("255.255.255.254") {
 		t.Errorf("Free = %v, want the last but one", a)
@@ -449,7 +449,7 @@ func TestFree_PassesOverWhatIsOnHoldByTheBlock(t *testing.T) {
 			space = space.With(a)
 		}
 	}
-	w := Wanted{Ranges: []Range{all}, Buckets: AllBuckets(), Now: Genesis, Beside: space}
+	w := FreeQuery{Ranges: []Range{all}, Buckets: AllBuckets(), Now: Genesis, Beside: space}
 	asked := 0
 	w.Taken = func(netip.Addr) bool { asked++; return false }
 	a, ok := table.Free(w)

@@ -25,18 +25,21 @@ type Book struct {
 	size    atomic.Int64         // number of records; readers of an empty book skip the lock
 	records *btree.BTreeG[entry] // by number; copied on write
 	found   *btree.BTreeG[indexEntry]
-	placed  *btree.BTreeG[Spot]
+	placed  *btree.BTreeG[Cursor]
 	taken   lease.Ledger // the reserved addresses
 	places  [8]int       // number of records by Place.Kinds
 	sum     [4]uint64    // sum of the digests of all records, in four lanes
 	Given
 }
 
-// Given holds the counters from which records get their numbers and revisions.
-type Given struct {
+// Counters holds the counters from which records get their numbers and revisions.
+type Counters struct {
 	Last     uint64 // the highest number assigned
 	Revision uint64 // the number of changes to the records
 }
+
+// Given is another name of Counters. Structs embed it under this name, so that their field keeps its name.
+type Given = Counters
 
 // entry is a record in the encoding of Append, which takes less memory than a Record. It is parsed on each
 // access.
@@ -48,14 +51,19 @@ type entry struct {
 // indexEntry maps the hash of an identity to a record with that identity.
 type indexEntry struct{ hash, number uint64 }
 
-// Spot is the position of a record in address order. A record without an address sorts at the first address
+// Cursor is the position of a record in address order. A record without an address sorts at the first address
 // of its subnet.
-type Spot struct {
+type Cursor struct {
 	Addr   netip.Addr
 	Number uint64
 }
 
-func (s Spot) before(o Spot) bool {
+// Spot is another name of Cursor.
+//
+// Deprecated: Use Cursor.
+type Spot = Cursor
+
+func (s Cursor) before(o Cursor) bool {
 	if c := s.Addr.Compare(o.Addr); c != 0 {
 		return c < 0
 	}
@@ -63,11 +71,11 @@ func (s Spot) before(o Spot) bool {
 }
 
 // Spot returns the position of r in address order.
-func (r *Record) Spot() Spot {
+func (r *Record) Spot() Cursor {
 	if r.Address.IsValid() {
-		return Spot{r.Address, r.Number}
+		return Cursor{r.Address, r.Number}
 	}
-	return Spot{r.Subnet.Addr(), r.Number}
+	return Cursor{r.Subnet.Addr(), r.Number}
 }
 
 // seed differs in each process, so that nobody can construct many identities with the same hash. No result
@@ -84,7 +92,7 @@ func NewBook() *Book {
 		found: btree.NewBTreeGOptions(func(a, b indexEntry) bool {
 			return a.hash < b.hash || a.hash == b.hash && a.number < b.number
 		}, alone),
-		placed: btree.NewBTreeGOptions(Spot.before, alone),
+		placed: btree.NewBTreeGOptions(Cursor.before, alone),
 	}
 }
 
@@ -98,10 +106,10 @@ func (b *Book) Any() bool { return b.size.Load() > 0 }
 func (b *Book) Empty() bool { return b.Last == 0 }
 
 // SetGiven sets the counters to those of the book that is being restored.
-func (b *Book) SetGiven(last, revision uint64) { b.Given = Given{last, revision} }
+func (b *Book) SetGiven(last, revision uint64) { b.Given = Counters{last, revision} }
 
 // AppendGiven appends the arguments for SetGiven, as uvarints.
-func (g Given) AppendGiven(b []byte) []byte {
+func (g Counters) AppendGiven(b []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, g.Last), g.Revision)
 }
 
@@ -230,7 +238,7 @@ func (b *Book) At(a netip.Addr) (r Record, ok bool) {
 	}
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-	b.placed.Ascend(Spot{Addr: a}, func(s Spot) bool {
+	b.placed.Ascend(Cursor{Addr: a}, func(s Cursor) bool {
 		if s.Addr == a {
 			r, ok = b.Get(s.Number)
 		}
@@ -269,9 +277,9 @@ func all(records *btree.BTreeG[entry], from uint64) iter.Seq[Record] {
 }
 
 // From returns the records in address order, starting at from.
-func (b *Book) From(from Spot) iter.Seq[Record] {
+func (b *Book) From(from Cursor) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
-		b.placed.Ascend(from, func(s Spot) bool {
+		b.placed.Ascend(from, func(s Cursor) bool {
 			r, ok := b.Get(s.Number)
 			return ok && yield(r)
 		})
@@ -279,8 +287,8 @@ func (b *Book) From(from Spot) iter.Seq[Record] {
 }
 
 // Spots returns the positions of the records, starting at from. It is ten times as fast as From.
-func (b *Book) Spots(from Spot) iter.Seq[Spot] {
-	return func(yield func(Spot) bool) { b.placed.Ascend(from, yield) }
+func (b *Book) Spots(from Cursor) iter.Seq[Cursor] {
+	return func(yield func(Cursor) bool) { b.placed.Ascend(from, yield) }
 }
 
 // Within returns the number of records whose position is in p, in O(log² n). A record without an address is

@@ -33,13 +33,16 @@ type Table struct {
 	Matters
 }
 
-// Matters holds the data that concerns whole zones.
-type Matters struct {
+// ZoneStates holds the data that concerns whole zones.
+type ZoneStates struct {
 	// Term counts how often a leader has started to write names. Updates from an earlier term are refused.
 	Term     uint64
 	Keys     []Key     // sorted by name
 	Troubles []Trouble // sorted by zone
 }
+
+// Matters is another name of ZoneStates. Structs embed it under this name, so that their field keeps its name.
+type Matters = ZoneStates
 
 // nameKey indexes a record by its name.
 type nameKey struct {
@@ -63,7 +66,7 @@ func NewTable() *Table {
 // Empty reports whether no names were ever written to a zone, and there are no keys.
 func (t *Table) Empty() bool { return t.records.Len() == 0 && t.Matters.empty() }
 
-func (m *Matters) empty() bool { return m.Term == 0 && len(m.Keys) == 0 && len(m.Troubles) == 0 }
+func (m *ZoneStates) empty() bool { return m.Term == 0 && len(m.Keys) == 0 && len(m.Troubles) == 0 }
 
 // Len returns the number of records.
 func (t *Table) Len() int { return t.records.Len() }
@@ -167,7 +170,7 @@ func (r *Record) Wrong() string {
 }
 
 // NoteTrouble records the problem of a zone. An empty Why clears the problem.
-func (m *Matters) NoteTrouble(t Trouble) {
+func (m *ZoneStates) NoteTrouble(t Trouble) {
 	i, there := slices.BinarySearchFunc(m.Troubles, t.Zone, func(t Trouble, zone string) int {
 		return strings.Compare(t.Zone, zone)
 	})
@@ -184,14 +187,14 @@ func (m *Matters) NoteTrouble(t Trouble) {
 	}
 }
 
-func (m *Matters) findKey(name string) (int, bool) {
+func (m *ZoneStates) findKey(name string) (int, bool) {
 	return slices.BinarySearchFunc(m.Keys, name, func(k Key, name string) int {
 		return strings.Compare(k.Name, name)
 	})
 }
 
 // Key returns the key with the given name.
-func (m *Matters) Key(name string) (Key, bool) {
+func (m *ZoneStates) Key(name string) (Key, bool) {
 	i, there := m.findKey(name)
 	if !there {
 		return Key{}, false
@@ -202,7 +205,7 @@ func (m *Matters) Key(name string) (Key, bool) {
 }
 
 // PutKey adds k, or replaces the key with the same name. It returns the reason for a refusal, or "".
-func (m *Matters) PutKey(k Key) string {
+func (m *ZoneStates) PutKey(k Key) string {
 	i, there := m.findKey(k.Name)
 	if why := k.Wrong(); why != "" {
 		return why
@@ -221,7 +224,7 @@ func (m *Matters) PutKey(k Key) string {
 }
 
 // DeleteKey removes a key. It is idempotent.
-func (m *Matters) DeleteKey(name string) {
+func (m *ZoneStates) DeleteKey(name string) {
 	if i, there := m.findKey(name); there {
 		m.Keys = slices.Delete(slices.Clone(m.Keys), i, i+1)
 	}

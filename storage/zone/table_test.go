@@ -84,7 +84,7 @@ func TestTable_RetryForgetsWhenANameWasRefused(t *testing.T) {
 }
 
 func TestMatters_TroublesAndKeys(t *testing.T) {
-	var m Matters
+	var m ZoneStates
 	for _, zone := range []string{"b", "a", "b"} {
 		m.NoteTrouble(Trouble{Zone: zone, Why: "no answer" + strings.Repeat("…", 400)})
 	}

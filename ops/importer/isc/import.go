@@ -30,7 +30,7 @@ func Import(name string, src []byte, open kea.Open, checks ...kea.Check) (*kea.I
 // lists them. It returns a *kea.SyntaxError if the input is not a dhcpd configuration at all. checks are as
 // in kea.Import.
 func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
-	var said kea.Said
+	var said kea.ForeignConfig
 	var report importer.Report
 	order := make(map[string]int)
 	for _, f := range from.Files {

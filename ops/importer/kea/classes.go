@@ -15,21 +15,21 @@ import (
 
 // classNames tracks the classes of the file that have been translated so far.
 type classNames struct {
-	ours      map[string]string            // our class name, by Kea name
-	taken     map[string]bool              // our class names that are in use
-	templates map[string]expression.Phrase // the expression of each template class, by Kea name
-	kept      map[string]bool              // template classes that remain templates, by Kea name
-	demanded  map[string]bool              // classes that apply only where they are required, by Kea name
-	lost      map[string]string            // the reason why a class was not imported, by Kea name
-	assigned  map[string]memberList        // the clients that reservations assign to a class, by Kea name
-	scoped    map[string]bool              // Kea names of classes whose test refers to an HA scope
+	ours      map[string]string          // our class name, by Kea name
+	taken     map[string]bool            // our class names that are in use
+	templates map[string]expression.Term // the expression of each template class, by Kea name
+	kept      map[string]bool            // template classes that remain templates, by Kea name
+	demanded  map[string]bool            // classes that apply only where they are required, by Kea name
+	lost      map[string]string          // the reason why a class was not imported, by Kea name
+	assigned  map[string]memberList      // the clients that reservations assign to a class, by Kea name
+	scoped    map[string]bool            // Kea names of classes whose test refers to an HA scope
 }
 
 // clientClasses translates the classes in file order.
 func (t *translator) clientClasses(obj *node, above level) {
 	t.classes = classNames{
 		ours: make(map[string]string), taken: make(map[string]bool),
-		templates: make(map[string]expression.Phrase), kept: make(map[string]bool), demanded: make(map[string]bool),
+		templates: make(map[string]expression.Term), kept: make(map[string]bool), demanded: make(map[string]bool),
 		lost:   make(map[string]string),
 		scoped: make(map[string]bool), assigned: make(map[string]memberList),
 	}
@@ -154,7 +154,7 @@ var builtIn = map[string]string{
 }
 
 // testOf translates the membership condition of a class into a test or a template.
-func (t *translator) testOf(s *expression.Speaker, n *node, k *class) error {
+func (t *translator) testOf(s *expression.Translator, n *node, k *class) error {
 	src, at := t.text(n, "test")
 	template, _ := t.text(n, "template-test")
 	roll := t.classes.assigned[k.kea]
@@ -203,7 +203,7 @@ func (t *translator) testOf(s *expression.Speaker, n *node, k *class) error {
 // templateOf translates a template. The class remains a template if the expression yields a string and no
 // reservation assigns clients to it. Otherwise the class gets a test, and so does each value that the file
 // names.
-func (t *translator) templateOf(s *expression.Speaker, src string, k *class, roll memberList,
+func (t *translator) templateOf(s *expression.Translator, src string, k *class, roll memberList,
 ) *expression.Error {
 	p, wrong := s.Template(src)
 	if wrong != nil {
@@ -226,7 +226,7 @@ func (t *translator) templateOf(s *expression.Speaker, src string, k *class, rol
 // mergeHAClass reports whether a class is the counterpart of an earlier class in an HA pair: it has no
 // settings, and the same test once the HA scopes are removed. Both then become one class, so that their pools
 // can be merged.
-func (t *translator) mergeHAClass(n *node, s *expression.Speaker, name, test string) bool {
+func (t *translator) mergeHAClass(n *node, s *expression.Translator, name, test string) bool {
 	if !s.Scoped {
 		return false
 	}
@@ -262,8 +262,8 @@ func vendorClassTest(vendor string) string {
 }
 
 // speaker returns an expression translator for this file.
-func (t *translator) speaker() *expression.Speaker {
-	s := &expression.Speaker{
+func (t *translator) speaker() *expression.Translator {
+	s := &expression.Translator{
 		Option: t.optionName, Member: t.memberTest, IPv6: t.ipv6,
 		Textual: func(code int) bool { return textual(t.definitions.ByCode(uint8(code)).Type) },
 	}

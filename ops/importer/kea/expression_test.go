@@ -16,7 +16,7 @@ func testTranslator(t *testing.T) *translator {
 	tr.classes = classNames{
 		ours: map[string]string{"phones": "phones", "boot x": "boot-x"}, taken: map[string]bool{},
 		lost:      map[string]string{"odd": "…"},
-		templates: map[string]expression.Phrase{"by-mac": expression.Octets("pkt.chaddr")},
+		templates: map[string]expression.Term{"by-mac": expression.Octets("pkt.chaddr")},
 	}
 	return tr
 }

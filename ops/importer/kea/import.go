@@ -159,19 +159,24 @@ func (t *translator) families(four, six *protocolRoot) {
 // content of Dhcp4. Unlike in Kea, the settings of a class take precedence over those of a subnet or pool,
 // and not-NAME in client-class or client-classes excludes the clients of NAME.
 func Translate(v *importer.Value, checks ...Check) *Imported {
-	return TranslateBoth(Said{DHCPv4: v}, checks...)
+	return TranslateBoth(ForeignConfig{DHCPv4: v}, checks...)
 }
 
-// Said is another server's configuration, converted to Kea's format.
-type Said struct {
+// ForeignConfig is another server's configuration, converted to Kea's format.
+type ForeignConfig struct {
 	// DHCPv4 and DHCPv6 are the contents of Dhcp4 and Dhcp6; nil if the server does not serve that protocol.
 	DHCPv4, DHCPv6 *importer.Value
 	// ServerDUIDs holds the DUIDs by which DHCPv6 clients know the server.
 	ServerDUIDs [][]byte
 }
 
+// Said is another name of ForeignConfig.
+//
+// Deprecated: Use ForeignConfig.
+type Said = ForeignConfig
+
 // TranslateBoth is Translate for a server that serves both protocols, or only DHCPv6.
-func TranslateBoth(said Said, checks ...Check) *Imported {
+func TranslateBoth(said ForeignConfig, checks ...Check) *Imported {
 	t := newTranslator()
 	t.classesFirst, t.limited, t.duids = true, true, said.ServerDUIDs
 	var of [2]*protocolRoot

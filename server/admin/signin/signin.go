@@ -72,8 +72,13 @@ func New(opt Options) *Provider {
 	return &Provider{opt: opt, client: &http.Client{Timeout: askTime}, asks: make(chan struct{}, asksMax)}
 }
 
-// Enter logs a user in to an account, and returns the session cookie.
-type Enter func(r *http.Request, person, account string) (*http.Cookie, error)
+// LoginFunc logs a user in to an account, and returns the session cookie.
+type LoginFunc func(r *http.Request, person, account string) (*http.Cookie, error)
+
+// Enter is another name of LoginFunc.
+//
+// Deprecated: Use LoginFunc.
+type Enter = LoginFunc
 
 // Refusal is an error whose Text may be shown to the user. Cause is only logged.
 type Refusal struct {
@@ -92,7 +97,7 @@ func (e *Refusal) Error() string {
 
 // Handler serves the paths under /sign-in. A nil Provider reports that no provider is configured. refused is
 // called with the reason for each failed sign-in.
-func (p *Provider) Handler(enter Enter, refused func(r *http.Request, err error)) http.Handler {
+func (p *Provider) Handler(enter LoginFunc, refused func(r *http.Request, err error)) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /sign-in/provider", p.describe)
 	if p != nil {
@@ -171,7 +176,7 @@ func cookie(value string, maxAge int) *http.Cookie {
 }
 
 // end completes a sign-in when the browser returns from the provider.
-func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter Enter) (string, error) {
+func (p *Provider) end(w http.ResponseWriter, r *http.Request, enter LoginFunc) (string, error) {
 	http.SetCookie(w, cookie("", -1))
 	b, err := pendingSignInOf(r)
 	if err != nil {

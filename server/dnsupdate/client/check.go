@@ -9,18 +9,23 @@ import (
 	"port67/storage/zone"
 )
 
-// Checked is the result of a test update on one server of a zone.
-type Checked struct {
+// CheckResult is the result of a test update on one server of a zone.
+type CheckResult struct {
 	Server config.ZoneServer
 	Err    error // a message for operators; nil if names can be written
 }
+
+// Checked is another name of CheckResult.
+//
+// Deprecated: Use CheckResult.
+type Checked = CheckResult
 
 // checkedName is the name that Check removes. No client has it, because host names contain no underscore.
 const checkedName = "_port67-check"
 
 // Check tests whether each server of a zone accepts updates with a key. It removes records that do not exist,
 // so the zone and its serial number do not change.
-func (c *Client) Check(ctx context.Context, z *config.Zone, key *zone.Key) []Checked {
+func (c *Client) Check(ctx context.Context, z *config.Zone, key *zone.Key) []CheckResult {
 	name := checkedName + "." + z.Name
 	types := []dnsupdate.Type{dnsupdate.TypeA}
 	if strings.HasSuffix(z.Name, ".arpa") {
@@ -32,7 +37,7 @@ func (c *Client) Check(ctx context.Context, z *config.Zone, key *zone.Key) []Che
 	for _, t := range types {
 		m.Changes = append(m.Changes, dnsupdate.RR{Name: name, Type: t, Class: dnsupdate.ClassAny})
 	}
-	out := make([]Checked, len(z.Servers))
+	out := make([]CheckResult, len(z.Servers))
 	for i, s := range z.Servers {
 		out[i].Server = s
 		if z.Key != "" && key == nil {

@@ -35,7 +35,7 @@ type scan struct {
 	phase    phase
 	revision uint64       // of the configuration
 	reserved []netip.Addr // reserved addresses that remain to be checked
-	spot     reservation.Spot
+	spot     reservation.Cursor
 	from     netip.Addr // the next lease, or the last record
 	again    time.Time  // start of the next scan
 	whole    time.Time  // start of the next full scan
@@ -62,7 +62,7 @@ func (s *scan) next(v storage.View, now time.Time) (out []netip.Addr) {
 		n := min(len(s.reserved), partMost)
 		out, s.reserved = s.reserved[:n], s.reserved[n:]
 		if len(s.reserved) == 0 {
-			s.phase, s.spot = recorded, reservation.Spot{}
+			s.phase, s.spot = recorded, reservation.Cursor{}
 		}
 	case recorded:
 		return s.recorded(v)

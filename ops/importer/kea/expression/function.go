@@ -7,7 +7,7 @@ import (
 )
 
 // function translates a function call.
-func (s *Speaker) function(t *term) Phrase {
+func (s *Translator) function(t *term) Term {
 	switch t.op {
 	case "member":
 		return s.classMember(t)
@@ -37,7 +37,7 @@ func (s *Speaker) function(t *term) Phrase {
 }
 
 // arguments reports whether t has n arguments, and records an error otherwise.
-func (s *Speaker) arguments(t *term, n int) bool {
+func (s *Translator) arguments(t *term, n int) bool {
 	if len(t.args) != n {
 		s.fail(t, "%s requires %d arguments, but has %d", t.op, n, len(t.args))
 		return false
@@ -46,7 +46,7 @@ func (s *Speaker) arguments(t *term, n int) bool {
 }
 
 // number returns the value of an integer literal.
-func (s *Speaker) number(t *term) int {
+func (s *Translator) number(t *term) int {
 	v, err := strconv.ParseInt(t.text, 10, 32)
 	if t.op != "number" || err != nil {
 		s.fail(t, "expected an integer")
@@ -55,9 +55,9 @@ func (s *Speaker) number(t *term) int {
 	return int(v)
 }
 
-func (s *Speaker) substring(t *term) Phrase {
+func (s *Translator) substring(t *term) Term {
 	if !s.arguments(t, 3) {
-		return Phrase{}
+		return Term{}
 	}
 	start, length := s.number(t.args[1]), -1
 	if t.args[2].op != "all" {
@@ -69,29 +69,29 @@ func (s *Speaker) substring(t *term) Phrase {
 	of := func(inner string) string { return fmt.Sprintf("substring(%s, %d, %d)", inner, start, length) }
 	if p.apply != "" { // Case conversion works per character, so it can be applied after substring.
 		inner := of(p.inner)
-		return Phrase{sort: words, text: p.apply + "(text(" + inner + "))", inner: inner, apply: p.apply}
+		return Term{sort: words, text: p.apply + "(text(" + inner + "))", inner: inner, apply: p.apply}
 	}
-	return Phrase{sort: octets, text: of(s.bytes(t.args[0], p))}
+	return Term{sort: octets, text: of(s.bytes(t.args[0], p))}
 }
 
-func (s *Speaker) concat(t *term) Phrase {
+func (s *Translator) concat(t *term) Term {
 	if !s.arguments(t, 2) {
-		return Phrase{}
+		return Term{}
 	}
 	p, q := s.say(t.args[0]), s.say(t.args[1])
 	switch {
 	case p.sort == literal && q.sort == literal:
-		return Phrase{sort: literal, text: p.text + q.text}
+		return Term{sort: literal, text: p.text + q.text}
 	case p.sort == words || q.sort == words:
-		return Phrase{
+		return Term{
 			sort: words, text: s.asWords(t.args[0], p) + " + " + s.asWords(t.args[1], q), ors: true,
 		}
 	}
-	return Phrase{sort: octets, text: s.beside(t.args[0], p) + " + " + s.beside(t.args[1], q), ors: true}
+	return Term{sort: octets, text: s.beside(t.args[0], p) + " + " + s.beside(t.args[1], q), ors: true}
 }
 
 // beside returns a phrase as bytes, in parentheses if it needs them next to an operator.
-func (s *Speaker) beside(t *term, p Phrase) string {
+func (s *Translator) beside(t *term, p Term) string {
 	text := s.bytes(t, p)
 	if p.ors {
 		return "(" + text + ")"
@@ -99,12 +99,12 @@ func (s *Speaker) beside(t *term, p Phrase) string {
 	return text
 }
 
-func (s *Speaker) ifelse(t *term) Phrase {
+func (s *Translator) ifelse(t *term) Term {
 	if !s.arguments(t, 3) {
-		return Phrase{}
+		return Term{}
 	}
 	cond, p, q := s.truth(t.args[0]), s.say(t.args[1]), s.say(t.args[2])
-	out := Phrase{sort: octets, ors: true}
+	out := Term{sort: octets, ors: true}
 	var then, otherwise string
 	switch {
 	case p.sort == words || q.sort == words:
@@ -123,35 +123,35 @@ func (s *Speaker) ifelse(t *term) Phrase {
 	return out
 }
 
-func (s *Speaker) hexString(t *term) Phrase {
+func (s *Translator) hexString(t *term) Term {
 	if !s.arguments(t, 2) {
-		return Phrase{}
+		return Term{}
 	}
 	inner, by := s.bytes(t.args[0], s.say(t.args[0])), t.args[1]
 	if by.op != "text" || !ASCII(by.text) {
 		return s.fail(by, "the separator must be a quoted string")
 	}
 	if by.text == "" {
-		return Phrase{sort: words, text: "hex(" + inner + ")"}
+		return Term{sort: words, text: "hex(" + inner + ")"}
 	}
-	return Phrase{sort: words, text: "hex(" + inner + ", " + TextLiteral(by.text) + ")"}
+	return Term{sort: words, text: "hex(" + inner + ", " + TextLiteral(by.text) + ")"}
 }
 
-func (s *Speaker) letterCase(t *term) Phrase {
+func (s *Translator) letterCase(t *term) Term {
 	if !s.arguments(t, 1) {
-		return Phrase{}
+		return Term{}
 	}
 	word := map[string]string{"lcase": "lower", "ucase": "upper"}[t.op]
 	p := s.say(t.args[0])
 	if p.sort == octets {
-		return Phrase{sort: words, text: word + "(text(" + p.text + "))", inner: p.text, apply: word}
+		return Term{sort: words, text: word + "(text(" + p.text + "))", inner: p.text, apply: word}
 	}
-	return Phrase{sort: words, text: word + "(" + s.asWords(t.args[0], p) + ")"}
+	return Term{sort: words, text: word + "(" + s.asWords(t.args[0], p) + ")"}
 }
 
-func (s *Speaker) split(t *term) Phrase {
+func (s *Translator) split(t *term) Term {
 	if !s.arguments(t, 3) {
-		return Phrase{}
+		return Term{}
 	}
 	by := t.args[1]
 	if by.op != "text" || len(by.text) != 1 || !ASCII(by.text) {
@@ -162,27 +162,27 @@ func (s *Speaker) split(t *term) Phrase {
 		return s.fail(t.args[2], "field numbers start at 1")
 	}
 	value := s.asWords(t.args[0], s.say(t.args[0]))
-	return Phrase{sort: words, text: fmt.Sprintf("split(%s, %s, %d)", value, TextLiteral(by.text), field)}
+	return Term{sort: words, text: fmt.Sprintf("split(%s, %s, %d)", value, TextLiteral(by.text), field)}
 }
 
-func (s *Speaker) addressText(t *term) Phrase {
+func (s *Translator) addressText(t *term) Term {
 	if !s.arguments(t, 1) {
-		return Phrase{}
+		return Term{}
 	}
 	p := s.say(t.args[0])
 	if p.sort == dotted || p.sort == dotted6 {
-		return Phrase{sort: words, text: p.text}
+		return Term{sort: words, text: p.text}
 	}
-	return Phrase{sort: words, text: "address(" + s.bytes(t.args[0], p) + ")"}
+	return Term{sort: words, text: "address(" + s.bytes(t.args[0], p) + ")"}
 }
 
 // numberText translates the conversion of a number to text. The result can be compared with digits.
-func (s *Speaker) numberText(t *term) Phrase {
+func (s *Translator) numberText(t *term) Term {
 	if !s.arguments(t, 1) {
-		return Phrase{}
+		return Term{}
 	}
 	bits, _ := strconv.Atoi(strings.TrimSuffix(strings.TrimLeft(t.op, "uint"), "totext"))
-	return Phrase{
+	return Term{
 		sort: digits, text: s.bytes(t.args[0], s.say(t.args[0])), width: bits / 8, sign: t.op[0] == 'i',
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // packet6 translates a field of a DHCPv6 message or of a relay message.
-func (s *Speaker) packet6(t *term) Phrase {
+func (s *Translator) packet6(t *term) Term {
 	switch t.op {
 	case "option":
 		return s.option6(t, "pkt6", t.words)
@@ -27,7 +27,7 @@ func (s *Speaker) packet6(t *term) Phrase {
 }
 
 // headerFields6 holds the fields of pkt and pkt6.
-var headerFields6 = map[string]Phrase{
+var headerFields6 = map[string]Term{
 	"pkt .iface":    {sort: words, text: "pkt.interface"},
 	"pkt .src":      {sort: dotted6, text: "pkt.src"},
 	"pkt .dst":      {sort: dotted6, text: "pkt.dst"},
@@ -43,7 +43,7 @@ var messageTypes6 = map[string]string{
 }
 
 // equalLiteral6 compares an address or a message type with a literal.
-func equalLiteral6(p Phrase, want string) string {
+func equalLiteral6(p Term, want string) string {
 	text := messageTypes6[want]
 	if p.sort == dotted6 && len(want) == 16 {
 		text = netip.AddrFrom16([16]byte([]byte(want))).String()
@@ -58,7 +58,7 @@ func equalLiteral6(p Phrase, want string) string {
 var fields6 = map[int]string{18: ".interface_id", 38: ".subscriber_id", 53: ".relay_id"}
 
 // relay6 translates relay6[N]. Kea numbers relay agents in the same way as we do.
-func (s *Speaker) relay6(t *term) Phrase {
+func (s *Translator) relay6(t *term) Term {
 	if len(t.words) < 2 {
 		return s.fail(t, "relay6[N] must be followed by .option[…], .peeraddr or .linkaddr")
 	}
@@ -69,9 +69,9 @@ func (s *Speaker) relay6(t *term) Phrase {
 	of := fmt.Sprintf("pkt6.relay(%d)", n)
 	switch {
 	case t.words[1] == ".peeraddr" && len(t.words) == 2:
-		return Phrase{sort: dotted6, text: of + ".peer"}
+		return Term{sort: dotted6, text: of + ".peer"}
 	case t.words[1] == ".linkaddr" && len(t.words) == 2:
-		return Phrase{sort: dotted6, text: of + ".link"}
+		return Term{sort: dotted6, text: of + ".link"}
 	case t.words[1] == ".option":
 		return s.option6(t, of, t.words[2:])
 	}
@@ -80,7 +80,7 @@ func (s *Speaker) relay6(t *term) Phrase {
 
 // option6 translates an option or a sub-option of a message or relay message. path holds the words that
 // follow "option".
-func (s *Speaker) option6(t *term, of string, path []string) Phrase {
+func (s *Translator) option6(t *term, of string, path []string) Term {
 	if len(path) < 2 {
 		return s.fail(t, "an option must be followed by .hex, .text, .exists or .option[…]")
 	}
@@ -98,62 +98,62 @@ func (s *Speaker) option6(t *term, of string, path []string) Phrase {
 	switch {
 	case len(path) != 2:
 	case path[1] == ".exists":
-		return Phrase{sort: truth, text: of + ".has(" + name + ")"}
+		return Term{sort: truth, text: of + ".has(" + name + ")"}
 	case path[1] == ".hex":
 		if field := fields6[code]; of != "pkt6" && field != "" {
-			return Phrase{sort: octets, text: of + field}
+			return Term{sort: octets, text: of + field}
 		}
-		return Phrase{sort: octets, text: of + ".raw(" + name + ")"}
+		return Term{sort: octets, text: of + ".raw(" + name + ")"}
 	case path[1] == ".text" && !s.Textual(code):
 		return s.fail(t, "option[%s].text compares Kea's printed form of the option, not its octets: use .hex",
 			path[0])
 	case path[1] == ".text":
 		s.Note("the text of an option is compared octet by octet")
-		return Phrase{sort: octets, text: of + ".raw(" + name + ")"}
+		return Term{sort: octets, text: of + ".raw(" + name + ")"}
 	}
 	return s.fail(t, "an option must be followed by .hex, .text, .exists or .option[…]")
 }
 
 // inside6 translates an access to a sub-option.
-func (s *Speaker) inside6(t *term, sub, asked string) Phrase {
+func (s *Translator) inside6(t *term, sub, asked string) Term {
 	switch asked {
 	case ".exists":
 		s.Note("an empty sub-option is treated as missing")
-		return Phrase{sort: truth, text: "size(" + sub + ") > 0", ors: true}
+		return Term{sort: truth, text: "size(" + sub + ") > 0", ors: true}
 	case ".hex":
-		return Phrase{sort: octets, text: sub}
+		return Term{sort: octets, text: sub}
 	}
 	return s.fail(t, "only .hex and .exists are supported for a sub-option")
 }
 
 // vendor6 translates vendor[…] and vendor-class[…].
-func (s *Speaker) vendor6(t *term) Phrase {
+func (s *Translator) vendor6(t *term) Term {
 	name, raw := `"vendor-opts"`, `pkt6.raw("vendor-opts")`
 	if t.op == "vendor-class" {
 		name, raw = `"vendor-class"`, `pkt6.raw("vendor-class")`
 	}
 	path := t.path()
 	if path == ".enterprise" {
-		return Phrase{sort: octets, text: "substring(" + raw + ", 0, 4)"}
+		return Term{sort: octets, text: "substring(" + raw + ", 0, 4)"}
 	}
 	if t.op == "vendor-class" && (path == ".data" || path == "* .data" && t.words[0] == "*") {
 		// The first value of any enterprise.
-		return Phrase{sort: octets, text: `pkt.raw("vendor-class-identifier")`}
+		return Term{sort: octets, text: `pkt.raw("vendor-class-identifier")`}
 	}
 	if len(t.words) < 2 {
 		return s.fail(t, "%s requires an enterprise number in brackets", t.op)
 	}
 	if t.words[0] == "*" && path == "* .exists" {
-		return Phrase{sort: truth, text: "pkt6.has(" + name + ")"}
+		return Term{sort: truth, text: "pkt6.has(" + name + ")"}
 	}
 	number, err := strconv.ParseUint(t.words[0], 10, 32)
 	switch {
 	case err != nil:
 		return s.fail(t, "%s[%s]: specify the number of the enterprise", t.op, t.words[0])
 	case path == "* .exists":
-		return Phrase{sort: truth, text: fmt.Sprintf("pkt6.has(%s, %d)", name, number)}
+		return Term{sort: truth, text: fmt.Sprintf("pkt6.has(%s, %d)", name, number)}
 	case t.op == "vendor-class" && (path == "* .data" || path == "* .data *" && t.words[2] == "0"):
-		return Phrase{sort: octets, text: fmt.Sprintf("pkt6.vendor_class(%d)", number)}
+		return Term{sort: octets, text: fmt.Sprintf("pkt6.vendor_class(%d)", number)}
 	case t.op == "vendor" && strings.HasPrefix(path, "* .option * ") && len(t.words) == 4:
 		n, err := strconv.ParseUint(t.words[2], 10, 16)
 		if err != nil {

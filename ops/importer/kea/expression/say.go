@@ -26,8 +26,8 @@ const (
 	kind6                        // pkt.type of DHCPv6; in Kea four octets
 )
 
-// Phrase is a term translated into our language.
-type Phrase struct {
+// Term is a term translated into our language.
+type Term struct {
 	sort  valueType
 	text  string // for a literal, the octets
 	inner string // for lower(…) or upper(…) of octets, the argument
@@ -37,8 +37,13 @@ type Phrase struct {
 	ors   bool   // needs parentheses next to an operator
 }
 
-// Speaker translates the tests of one file. Its zero value knows no options and no classes.
-type Speaker struct {
+// Phrase is another name of Term.
+//
+// Deprecated: Use Term.
+type Phrase = Term
+
+// Translator translates the tests of one file. Its zero value knows no options and no classes.
+type Translator struct {
 	// Option looks up an option. name is the argument for pkt.raw: a quoted name or a number.
 	Option func(word string) (code int, name string, err error)
 	// Textual reports whether an option's value is text, or octets that may be text.
@@ -50,8 +55,13 @@ type Speaker struct {
 	err     *Error
 }
 
+// Speaker is another name of Translator.
+//
+// Deprecated: Use Translator.
+type Speaker = Translator
+
 // Note records a difference from Kea's behavior, unless it is already recorded.
-func (s *Speaker) Note(text string) {
+func (s *Translator) Note(text string) {
 	for _, n := range s.Notes {
 		if n == text {
 			return
@@ -60,15 +70,15 @@ func (s *Speaker) Note(text string) {
 	s.Notes = append(s.Notes, text)
 }
 
-func (s *Speaker) fail(t *term, format string, args ...any) Phrase {
+func (s *Translator) fail(t *term, format string, args ...any) Term {
 	if s.err == nil {
 		s.err = &Error{t.at + 1, fmt.Sprintf(format, args...)}
 	}
-	return Phrase{sort: octets, text: `b""`}
+	return Term{sort: octets, text: `b""`}
 }
 
 // Test translates the test of a class.
-func (s *Speaker) Test(src string) (string, *Error) {
+func (s *Translator) Test(src string) (string, *Error) {
 	t, err := parseExpression(src)
 	if err != nil {
 		return "", err
@@ -78,10 +88,10 @@ func (s *Speaker) Test(src string) (string, *Error) {
 }
 
 // Template translates a template-test into an expression that yields text or octets.
-func (s *Speaker) Template(src string) (Phrase, *Error) {
+func (s *Translator) Template(src string) (Term, *Error) {
 	t, err := parseExpression(src)
 	if err != nil {
-		return Phrase{}, err
+		return Term{}, err
 	}
 	out := s.say(t)
 	if out.sort != words {
@@ -91,7 +101,7 @@ func (s *Speaker) Template(src string) (Phrase, *Error) {
 }
 
 // truth translates a term that must be boolean.
-func (s *Speaker) truth(t *term) Phrase {
+func (s *Translator) truth(t *term) Term {
 	p := s.say(t)
 	if p.sort != truth && s.err == nil {
 		return s.fail(t, "found octets, expected true or false")
@@ -100,16 +110,16 @@ func (s *Speaker) truth(t *term) Phrase {
 }
 
 // IsText reports whether p yields text rather than octets.
-func (p Phrase) IsText() bool { return p.sort == words }
+func (p Term) IsText() bool { return p.sort == words }
 
 // String returns the source text of p.
-func (p Phrase) String() string { return p.text }
+func (p Term) String() string { return p.text }
 
 // Octets returns a phrase that yields octets and has the given source text.
-func Octets(text string) Phrase { return Phrase{sort: octets, text: text} }
+func Octets(text string) Term { return Term{sort: octets, text: text} }
 
 // Close returns the source text of p, in parentheses if it needs them next to an operator.
-func (p Phrase) Close() string {
+func (p Term) Close() string {
 	if p.ors {
 		return "(" + p.text + ")"
 	}
@@ -117,35 +127,35 @@ func (p Phrase) Close() string {
 }
 
 // say translates a term.
-func (s *Speaker) say(t *term) Phrase {
+func (s *Translator) say(t *term) Term {
 	switch t.op {
 	case "text":
-		return Phrase{sort: literal, text: t.text}
+		return Term{sort: literal, text: t.text}
 	case "number":
 		v, err := strconv.ParseUint(t.text, 10, 32)
 		if err != nil {
 			return s.fail(t, "%s is not a 32-bit number", t.text)
 		}
-		return Phrase{sort: literal, text: string(binary.BigEndian.AppendUint32(nil, uint32(v)))}
+		return Term{sort: literal, text: string(binary.BigEndian.AppendUint32(nil, uint32(v)))}
 	case "address":
 		a, err := netip.ParseAddr(t.text)
 		if err != nil {
 			return s.fail(t, "%q is not an IP address", t.text)
 		}
-		return Phrase{sort: literal, text: string(a.AsSlice())}
+		return Term{sort: literal, text: string(a.AsSlice())}
 	case "and", "or":
 		sign := map[string]string{"and": " && ", "or": " || "}[t.op]
 		left, right := s.truth(t.args[0]), s.truth(t.args[1])
 		if folded, ok := fold(t.op == "and", left, right); ok {
 			return folded
 		}
-		return Phrase{sort: truth, text: left.Close() + sign + right.Close(), ors: true}
+		return Term{sort: truth, text: left.Close() + sign + right.Close(), ors: true}
 	case "not":
 		part := s.truth(t.args[0])
 		if part.text == "true" || part.text == "false" {
-			return Phrase{sort: truth, text: strconv.FormatBool(part.text == "false")}
+			return Term{sort: truth, text: strconv.FormatBool(part.text == "false")}
 		}
-		return Phrase{sort: truth, text: "!" + part.Close()}
+		return Term{sort: truth, text: "!" + part.Close()}
 	case "==":
 		return s.equal(t, t.args[0], t.args[1])
 	case "option", "vendor", "vendor-class", "relay4", "pkt", "pkt4", "relay6", "pkt6":
@@ -158,7 +168,7 @@ func (s *Speaker) say(t *term) Phrase {
 }
 
 // packet translates a field of a DHCPv4 message.
-func (s *Speaker) packet(t *term) Phrase {
+func (s *Translator) packet(t *term) Term {
 	switch t.op {
 	case "option":
 		return s.optionOf(t)
@@ -173,8 +183,8 @@ func (s *Speaker) packet(t *term) Phrase {
 }
 
 // fold simplifies "and" or "or" if one operand is constant.
-func fold(and bool, a, b Phrase) (Phrase, bool) {
-	for _, p := range [][2]Phrase{{a, b}, {b, a}} {
+func fold(and bool, a, b Term) (Term, bool) {
+	for _, p := range [][2]Term{{a, b}, {b, a}} {
 		known, other := p[0], p[1]
 		switch known.text {
 		case strconv.FormatBool(and): // true and x, false or x
@@ -183,11 +193,11 @@ func fold(and bool, a, b Phrase) (Phrase, bool) {
 			return known, true
 		}
 	}
-	return Phrase{}, false
+	return Term{}, false
 }
 
 // equal compares two terms by their octets.
-func (s *Speaker) equal(t, a, b *term) Phrase {
+func (s *Translator) equal(t, a, b *term) Term {
 	p, q := s.say(a), s.say(b)
 	if p.sort == literal && q.sort != literal {
 		p, q = q, p
@@ -208,11 +218,11 @@ func (s *Speaker) equal(t, a, b *term) Phrase {
 	default:
 		return s.fail(t, "the two sides have different types: compare each with a quoted string or 0x…")
 	}
-	return Phrase{sort: truth, text: text, ors: text != "true" && text != "false"}
+	return Term{sort: truth, text: text, ors: text != "true" && text != "false"}
 }
 
 // equalLiteral compares a phrase with a literal.
-func (s *Speaker) equalLiteral(t *term, p Phrase, want string) string {
+func (s *Translator) equalLiteral(t *term, p Term, want string) string {
 	switch p.sort {
 	case octets:
 		return p.Close() + " == " + BytesLiteral(want)
@@ -256,7 +266,7 @@ func (s *Speaker) equalLiteral(t *term, p Phrase, want string) string {
 }
 
 // bytes converts a phrase to octets, if possible.
-func (s *Speaker) bytes(t *term, p Phrase) string {
+func (s *Translator) bytes(t *term, p Term) string {
 	switch p.sort {
 	case octets:
 		return p.text
@@ -271,7 +281,7 @@ func (s *Speaker) bytes(t *term, p Phrase) string {
 
 // asWords converts a phrase to text, if possible. Non-ASCII octets do not matter, because the result is
 // compared with ASCII.
-func (s *Speaker) asWords(t *term, p Phrase) string {
+func (s *Translator) asWords(t *term, p Term) string {
 	switch p.sort {
 	case octets:
 		return "text(" + p.text + ")"
@@ -289,7 +299,7 @@ func (s *Speaker) asWords(t *term, p Phrase) string {
 }
 
 // match translates a regular expression that must match a whole value.
-func (s *Speaker) match(t *term) Phrase {
+func (s *Translator) match(t *term) Term {
 	if len(t.args) != 2 || t.args[0].op != "text" {
 		return s.fail(t, "match requires a quoted regular expression and a value")
 	}
@@ -299,7 +309,7 @@ func (s *Speaker) match(t *term) Phrase {
 	}
 	s.Note("the regular expression matches UTF-8 characters here, but single octets in Kea")
 	value := s.asWords(t.args[1], s.say(t.args[1]))
-	return Phrase{sort: truth, text: value + ".matches(" + TextLiteral(pattern) + ")"}
+	return Term{sort: truth, text: value + ".matches(" + TextLiteral(pattern) + ")"}
 }
 
 // subOptionNames holds the sub-options of option 82 that have names in our language.
@@ -320,7 +330,7 @@ func (t *term) path() string {
 }
 
 // optionOf translates option[…], with or without a sub-option.
-func (s *Speaker) optionOf(t *term) Phrase {
+func (s *Translator) optionOf(t *term) Term {
 	if len(t.words) == 0 {
 		return s.fail(t, "option requires a name or a number in brackets")
 	}
@@ -330,16 +340,16 @@ func (s *Speaker) optionOf(t *term) Phrase {
 	}
 	switch t.path() {
 	case "* .exists":
-		return Phrase{sort: truth, text: "pkt.has(" + name + ")"}
+		return Term{sort: truth, text: "pkt.has(" + name + ")"}
 	case "* .hex":
-		return Phrase{sort: octets, text: "pkt.raw(" + name + ")"}
+		return Term{sort: octets, text: "pkt.raw(" + name + ")"}
 	case "* .text":
 		if !s.Textual(code) {
 			return s.fail(t, "option[%s].text compares Kea's printed form of the option, not its octets: use .hex",
 				t.words[0])
 		}
 		s.Note("the text of an option is compared octet by octet")
-		return Phrase{sort: octets, text: "pkt.raw(" + name + ")"}
+		return Term{sort: octets, text: "pkt.raw(" + name + ")"}
 	case "* .option * .hex", "* .option * .text", "* .option * .exists":
 		return s.inside(t, code, name)
 	}
@@ -347,7 +357,7 @@ func (s *Speaker) optionOf(t *term) Phrase {
 }
 
 // inside translates a sub-option.
-func (s *Speaker) inside(t *term, code int, name string) Phrase {
+func (s *Translator) inside(t *term, code int, name string) Term {
 	n, err := strconv.ParseUint(t.words[2], 10, 8)
 	if err != nil {
 		return s.fail(t, "option[%s]: specify a sub-option by its number", t.words[2])
@@ -359,23 +369,23 @@ func (s *Speaker) inside(t *term, code int, name string) Phrase {
 	sub := fmt.Sprintf("pkt.sub(%s, %d)", name, n)
 	if exists {
 		s.Note("an empty sub-option is treated as missing")
-		return Phrase{sort: truth, text: "size(" + sub + ") > 0", ors: true}
+		return Term{sort: truth, text: "size(" + sub + ") > 0", ors: true}
 	}
-	return Phrase{sort: octets, text: sub}
+	return Term{sort: octets, text: sub}
 }
 
-func relaySub(n uint64, exists bool) Phrase {
+func relaySub(n uint64, exists bool) Term {
 	switch name := subOptionNames[n]; {
 	case exists:
-		return Phrase{sort: truth, text: fmt.Sprintf("relay.has(%d)", n)}
+		return Term{sort: truth, text: fmt.Sprintf("relay.has(%d)", n)}
 	case name != "":
-		return Phrase{sort: octets, text: name}
+		return Term{sort: octets, text: name}
 	}
-	return Phrase{sort: octets, text: fmt.Sprintf("relay.sub(%d)", n)}
+	return Term{sort: octets, text: fmt.Sprintf("relay.sub(%d)", n)}
 }
 
 // relay translates relay4[N].
-func (s *Speaker) relay(t *term) Phrase {
+func (s *Translator) relay(t *term) Term {
 	path := t.path()
 	if path != "* .hex" && path != "* .text" && path != "* .exists" {
 		return s.fail(t, "relay4[N] must be followed by .hex, .text or .exists")
@@ -394,14 +404,14 @@ const (
 )
 
 // vendor translates vendor[…] and vendor-class[…]. Kea examines only the first enterprise in the option.
-func (s *Speaker) vendor(t *term) Phrase {
+func (s *Translator) vendor(t *term) Term {
 	raw := vendorOption
 	if t.op == "vendor-class" {
 		raw = vendorClassOption
 	}
 	enterprise := "substring(pkt.raw(" + raw + "), 0, 4)"
 	if t.path() == ".enterprise" {
-		return Phrase{sort: octets, text: enterprise}
+		return Term{sort: octets, text: enterprise}
 	}
 	if len(t.words) == 0 {
 		return s.fail(t, "%s requires an enterprise number in brackets", t.op)
@@ -413,10 +423,10 @@ func (s *Speaker) vendor(t *term) Phrase {
 	}
 	switch path := t.path(); {
 	case path == "* .exists" && any:
-		return Phrase{sort: truth, text: "pkt.has(" + raw + ")"}
+		return Term{sort: truth, text: "pkt.has(" + raw + ")"}
 	case path == "* .exists":
 		want := string(binary.BigEndian.AppendUint32(nil, uint32(number)))
-		return Phrase{sort: truth, text: enterprise + " == " + BytesLiteral(want), ors: true}
+		return Term{sort: truth, text: enterprise + " == " + BytesLiteral(want), ors: true}
 	case t.op == "vendor" && !any && (path == "* .option * .hex" || path == "* .option * .exists"):
 		n, err := strconv.ParseUint(t.words[2], 10, 8)
 		if err != nil {
@@ -425,15 +435,15 @@ func (s *Speaker) vendor(t *term) Phrase {
 		sub := fmt.Sprintf("pkt.vendor(%d, %d)", number, n)
 		if t.words[3] == ".exists" {
 			s.Note("an empty sub-option is treated as missing")
-			return Phrase{sort: truth, text: "size(" + sub + ") > 0", ors: true}
+			return Term{sort: truth, text: "size(" + sub + ") > 0", ors: true}
 		}
-		return Phrase{sort: octets, text: sub}
+		return Term{sort: octets, text: sub}
 	}
 	return s.fail(t, "%s supports only .enterprise, .exists and, for a single enterprise, .option[…]", t.op)
 }
 
 // headerFields holds the fields of pkt and pkt4.
-var headerFields = map[string]Phrase{
+var headerFields = map[string]Term{
 	"pkt .iface":    {sort: words, text: "pkt.interface"},
 	"pkt .src":      {sort: dotted, text: "pkt.src"},
 	"pkt .dst":      {sort: dotted, text: "pkt.dst"},
@@ -446,7 +456,7 @@ var headerFields = map[string]Phrase{
 	"pkt4 .msgtype": {sort: kind, text: "pkt.type"},
 }
 
-func (s *Speaker) header(t *term) Phrase {
+func (s *Translator) header(t *term) Term {
 	p, ok := headerFields[t.op+" "+t.path()]
 	if !ok {
 		return s.fail(t, "%s%s: this field is not supported", t.op, strings.Join(t.words, ""))
@@ -455,7 +465,7 @@ func (s *Speaker) header(t *term) Phrase {
 }
 
 // classMember translates member('NAME').
-func (s *Speaker) classMember(t *term) Phrase {
+func (s *Translator) classMember(t *term) Term {
 	if len(t.args) != 1 || t.args[0].op != "text" {
 		return s.fail(t, "member requires a quoted class name")
 	}
@@ -464,5 +474,5 @@ func (s *Speaker) classMember(t *term) Phrase {
 	if err != nil {
 		return s.fail(t, "%v", err)
 	}
-	return Phrase{sort: truth, text: text, ors: strings.Contains(text, " ")}
+	return Term{sort: truth, text: text, ors: strings.Contains(text, " ")}
 }
