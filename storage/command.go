@@ -381,7 +381,7 @@ type Result struct {
 	// Here is set if this node has applied the command, so that its copy of the state shows the effect. That is
 	// not guaranteed for a result that was received from the leader.
 	Here bool
-	// Parts are the results of the commands in a Joint.
+	// Parts are the results of the commands in a Batch.
 	Parts []Result
 	// Reserved holds the outcome of each change in a ChangeReservations.
 	Reserved []ReservationResult

@@ -15,10 +15,10 @@ type Batch struct {
 // Deprecated: Use Batch.
 type Joint = Batch
 
-// JointMost is the maximum number of commands in a Joint: two for each of up to 16 IAs in a message.
+// JointMost is the maximum number of commands in a Batch: two for each of up to 16 IAs in a message.
 const JointMost = 32
 
-// joint carries out a Joint.
+// joint carries out a Batch.
 func (s *State) joint(c Batch) Result {
 	if s.level < ipv6Level {
 		return refuse(WrongLevel, needsLevel)
@@ -35,7 +35,7 @@ func (s *State) joint(c Batch) Result {
 	return r
 }
 
-// joins reports whether c can be in a Joint.
+// joins reports whether c can be in a Batch.
 func joins(c Command) bool {
 	switch c.(type) {
 	case Offer, Bind, Release, Decline:
@@ -44,8 +44,8 @@ func joins(c Command) bool {
 	return false
 }
 
-// Flat returns an entry and its results with each Joint replaced by its commands, for callers that need the
-// effects and not the grouping. Without a Joint, it returns its arguments unchanged.
+// Flat returns an entry and its results with each Batch replaced by its commands, for callers that need the
+// effects and not the grouping. Without a Batch, it returns its arguments unchanged.
 func Flat(e Entry, results []Result) (Entry, []Result) {
 	joint := func(c Command) bool { _, ok := Bare(c).(Batch); return ok }
 	if !slices.ContainsFunc(e.Commands, joint) {
@@ -57,7 +57,7 @@ func Flat(e Entry, results []Result) (Entry, []Result) {
 		switch {
 		case !ok:
 			flat.Commands, parts = append(flat.Commands, c), append(parts, results[i])
-		case len(results[i].Parts) == len(j.Commands): // Otherwise the Joint was refused as a whole.
+		case len(results[i].Parts) == len(j.Commands): // Otherwise the Batch was refused as a whole.
 			flat.Commands, parts = append(flat.Commands, j.Commands...), append(parts, results[i].Parts...)
 		}
 	}

@@ -325,7 +325,7 @@ func (v View) Divergence() (index uint64, theirs, ours [32]byte, parted bool) {
 }
 
 // Outlook returns the Result that c would have if it were the next entry at the view's clock. It runs the
-// code of Apply on a copy that discards writes, so nothing changes, and the commands of a Joint do not affect
+// code of Apply on a copy that discards writes, so nothing changes, and the commands of a Batch do not affect
 // each other. It accepts only commands that result from a client's message or a probe. Any state other than
 // leases that these commands modify in place must be detached from the original here.
 func (v View) Outlook(c Command) Result {

@@ -142,7 +142,7 @@ func (j *judge) paced(index int, at lease.Instant, stamped time.Duration) {
 	j.ahead = min(j.ahead, ahead)
 }
 
-// carryOutParts is like carryOut, but also accepts a Joint. It applies the Joint's commands one by one, which
+// carryOutParts is like carryOut, but also accepts a Batch. It applies the Batch's commands one by one, which
 // must give the same result.
 func (j *judge) carryOutParts(index int, at lease.Instant, c storage.Command) storage.Result {
 	joint, ok := c.(storage.Batch)

@@ -17,7 +17,7 @@ type EventSource struct{ events *events }
 // Deprecated: Use EventSource.
 type Teller = EventSource
 
-// Teller returns the Teller of s.
+// Teller returns the EventSource of s.
 func (s *Server) Teller() *EventSource { return &EventSource{s.newEvents(s.backend())} }
 
 // Describe converts an event of the log.

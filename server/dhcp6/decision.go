@@ -24,7 +24,7 @@ type Decision struct {
 	Silence outcome.Outcome
 	// Ahead lists, in order, the nodes that should answer before this one.
 	Ahead []storage.NodeID
-	// Command is the command to commit, or nil. The commands of several IAs form a storage.Joint.
+	// Command is the command to commit, or nil. The commands of several IAs form a storage.Batch.
 	Command storage.Command
 	// Stranger is true if the Command is for a client that may be forged: see dhcp4.Proposal.
 	Stranger bool
@@ -100,7 +100,7 @@ func (a *Answer) Told(r *storage.Result) []storage.Result {
 	switch {
 	case r == nil || len(a.commands) == 0:
 		return a.Results
-	case r.Parts == nil: // One command, or a Joint that was refused as a whole.
+	case r.Parts == nil: // One command, or a Batch that was refused as a whole.
 		return slices.Repeat([]storage.Result{*r}, len(a.commands))
 	}
 	return r.Parts[a.from : a.from+len(a.commands)]

@@ -10,8 +10,8 @@ import (
 	"port67/storage/lease"
 )
 
-// rivalsMax is the maximum number of leases with the same name that a Prospect examines. It is low because
-// every message with option 81 or 39 needs a Prospect, and thousands of phones may use their model name.
+// rivalsMax is the maximum number of leases with the same name that a PendingName examines. It is low because
+// every message with option 81 or 39 needs a PendingName, and thousands of phones may use their model name.
 const rivalsMax = 16
 
 // PendingName predicts the DNS name of a client before its address is settled. The client is sent that name,
@@ -35,7 +35,7 @@ type nameAddress struct {
 	addr netip.Addr
 }
 
-// Expect returns the Prospect of c, whose leases have the given keys. c.Hostname is the name that the client
+// Expect returns the PendingName of c, whose leases have the given keys. c.Hostname is the name that the client
 // sent. If it is empty, the client keeps its previous name.
 func Expect(v storage.View, c storage.Client, keys ...lease.Key) *PendingName {
 	p := &PendingName{hostname: c.Hostname, client: c}
