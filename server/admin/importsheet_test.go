@@ -145,11 +145,11 @@ func TestImportReservations_InSteps(t *testing.T) {
 		fmt.Fprintf(table, "10.67.%d.%d,02:67:01:%02x:%02x:%02x\n", 2+i/250, 1+i%250, i>>16, i>>8&255, i&255)
 	}
 	unbounded := grpc.MaxCallRecvMsgSize(32 << 20)
-	resp, err := client.ImportReservations(deadline(t), &adminv1.ImportReservationsRequest{Table: table.Bytes()}, unbounded)
+	resp, err := client.ImportReservations(t.Context(), &adminv1.ImportReservationsRequest{Table: table.Bytes()}, unbounded)
 	if err != nil || resp.GetAdded() != rows || resp.GetSteps() != 2 {
 		t.Fatalf("%d added in %d steps, %v, want %d in 2", resp.GetAdded(), resp.GetSteps(), err, rows)
 	}
-	resp, err = client.ImportReservations(deadline(t), &adminv1.ImportReservationsRequest{Table: table.Bytes()}, unbounded)
+	resp, err = client.ImportReservations(t.Context(), &adminv1.ImportReservationsRequest{Table: table.Bytes()}, unbounded)
 	if err != nil || resp.GetUnchanged() != rows || resp.GetSteps() != 0 {
 		t.Errorf("the same again: %d of %d unchanged, %v", resp.GetUnchanged(), rows, err)
 	}
