@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -29,6 +30,16 @@ import (
 
 // readyz is a command that shows why a node is not ready.
 const readyz = "curl --silent --noproxy '*' http://127.0.0.1:6703/readyz"
+
+// showFile returns a command that prints a file of the repository.
+func showFile(t *testing.T, name string) string {
+	t.Helper()
+	path, err := filepath.Abs("../../" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return "cat " + path
+}
 
 // singleConfig has three subnets with one address each, and a receiver of events. The long grace period keeps
 // the address of an expired lease occupied until the test ends.
@@ -86,9 +97,8 @@ func (o operator) repairsFullPools() {
 
 	o.t.Log("A pool is exhausted.")
 	o.sees("dhcpctl doctor", `10\.71\.0\.0/24.*\n.*→ [Ee]nlarge the pool`)
-	page, err := filepath.Abs("../../docs/operations/emergency.md")
-	o.must(err)
-	o.types("sed -i s/-10.71.0.10/-10.71.0.20/ FILE\n" + o.sees("cat "+page, "Enlarge the pool with `(.*?)`"))
+	page := showFile(o.t, "docs/operations/emergency.md")
+	o.types("sed -i s/-10.71.0.10/-10.71.0.20/ FILE\n" + o.sees(page, "Enlarge the pool with `(.*?)`"))
 	o.bound(client(0), 1)
 
 	o.t.Log("A client that has left occupies a pool.")

@@ -101,7 +101,8 @@ func TestEmergency_Systemd(t *testing.T) {
 	o.types("dpkg --install port67.deb")
 	o.writes("/etc/port67/node.yaml", "name: n1\ninterfaces: [eth0]\npeer: {listen: '"+o.node.Addr+":6701'}\n"+
 		"allow-slow-disk: true\n")
-	o.writes("dhcp.yaml", rigConfig)
+	o.writes("dhcp.yaml", rigConfig+
+		"  - {prefix: 10.68.0.0/24, pools: [10.68.0.10-10.68.0.20], lease: {default: infinite, max: infinite}}\n")
 	o.types(o.finds(o.types("port67d init --config dhcp.yaml"), `(systemctl enable .*)`))
 	o.sees("systemctl is-enabled port67", `^enabled`)
 	o.hasLeader()
@@ -139,6 +140,11 @@ func TestEmergency_Systemd(t *testing.T) {
 
 	t.Log("The commands of the page restore the data folder again.")
 	o.types(o.page("port67d init --restore"))
+	intact(before)
+
+	t.Log("A pool with infinite leases stays closed until the operator ends the recovery.")
+	o.types(o.sees("dhcpctl cluster status", "until `(dhcpctl.*)`"))
+	r.holding(r.load.Add(load.Group{Clients: 5}), 5)
 	intact(before)
 }
 

@@ -56,8 +56,9 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 
 	r.steady(2)
 	r.withoutIPv6(ipv6)
-	_, err := r.Ctl(t.Context(), 2, "cluster", "upgrade", "finalize", "--yes")
-	r.must(err)
+	finalize := r.at(2).sees("dhcpctl doctor", `run (dhcpctl cluster upgrade [a-z]+)`)
+	r.at(2).sees("dhcpctl config apply --yes "+ipv6, finalize)
+	r.at(2).types(finalize)
 	r.withIPv6(ipv6, crowd)
 	r.must(Poll(t.Context(), "no way back", 10*time.Second, func(context.Context) error {
 		for _, n := range r.Nodes() {

@@ -52,7 +52,7 @@ func (s *explanations) Explain(ctx context.Context, req *adminv1.ExplainRequest,
 	})
 	if conf == nil {
 		return nil, cmp.Or(s.errUnapplied(),
-			errState("CONFIG", "config", "no configuration yet: apply one with dhcpctl config apply"))
+			errState("CONFIG", "config", "no configuration yet: apply one with dhcpctl config apply FILE"))
 	}
 	d := messageBuilder{
 		req: req, config: conf, own: own, served: s.explainer.Served(), relay: req.GetRelay(), link: req.GetLink(),

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/dnsupdate/client"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -31,7 +32,7 @@ func (s *dnsNames) ListZones(ctx context.Context, req *adminv1.ListZonesRequest,
 			t := troubles[z.Name]
 			out.Trouble, since = t.Why, append(since, t.Since)
 			if _, known := v.ZoneKey(z.Key); z.Key != "" && !known {
-				out.Trouble = noKey(z.Key)
+				out.Trouble = client.NoKey(&z).Text
 			}
 			resp.Zones = append(resp.Zones, out)
 		}
@@ -40,11 +41,6 @@ func (s *dnsNames) ListZones(ctx context.Context, req *adminv1.ListZonesRequest,
 		z.TroubleTime = s.wall(since[i])
 	}
 	return resp, err
-}
-
-// noKey returns the message for a zone whose key the cluster does not have.
-func noKey(name string) string {
-	return "there is no key " + name + ": add it with dhcpctl zone key add " + name + " < FILE"
 }
 
 // CheckZone tests whether the servers of a zone accept updates.

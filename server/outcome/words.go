@@ -104,7 +104,7 @@ var outcomes = [...]entry{
 		"The log and dhcpctl explain show why the addresses are not free. If they are leased, enlarge the pool, " +
 			"shorten the lease time, or find out which devices use so many. If they were released, set " +
 			"early-reuse: on for the subnet. If they were declined, find the devices that use them, then run " +
-			"dhcpctl lease clear-declined.",
+			"dhcpctl lease clear-declined ADDRESS.",
 	},
 	ExhaustedTold: {
 		"exhausted_told",
