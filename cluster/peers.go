@@ -211,7 +211,9 @@ func (p *peers) newBatch(bound int64) *peerv1.ExchangesRequest {
 }
 
 // tell sends the queued exchanges until ctx is done, and reconnects when the stream breaks.
-func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesRequest, onOffer func() []AnswerNotice) {
+func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesRequest,
+	onOffer func() []AnswerNotice,
+) {
 	for ctx.Err() == nil {
 		stream, err := peerv1.NewPeerClient(l.conn).Tell(ctx)
 		if err == nil && tellFirst(stream, onOffer()) {

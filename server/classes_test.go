@@ -117,7 +117,7 @@ func TestServe4_ClassErrorsAreTold(t *testing.T) {
 	if kind, _ := s.reply(2); kind != dhcp4.OfferMsg {
 		t.Error("no OFFER: a test that fails is false")
 	}
-	if n := s.classErrors.Load(); n != 1 || !strings.Contains(log.String(), "class it: number of 6 octets") {
+	if n := s.classErrors.Load(); n != 1 || !strings.Contains(log.String(), "class it: cannot convert 6 octets to a number") {
 		t.Errorf("%d tests failed, want 1; log\n%s", n, log.String())
 	}
 }

@@ -112,10 +112,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 			return decision.Silence, nil
 		}
 	}
-	if o := s.limitStranger(decision, query, in); o != 0 {
-		if decision.Answer.Hold { // Otherwise a flood would hold the addresses that the limit protects.
-			s.offers.Drop(exchange.Client{Key: decision.Holder, Link: decision.Path.Link}, b.exchange)
-		}
+	if o := s.limitStranger(b); o != 0 {
 		return o, nil
 	}
 	if o := s.probe4(waiting, b); o != 0 {
@@ -202,18 +199,20 @@ func (s *Server) look4(b *buffers4, offers *exchange.OffersAt) {
 // limitStranger applies limits.strangers to a proposal for a client that may be forged. It returns
 // RateLimited, or 0 if the exchange continues. Over the limit, a rapid commit becomes an OFFER if that needs
 // no proposal.
-func (s *Server) limitStranger(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) outcome.Outcome {
-	if !d.Proposal.Stranger || s.admitStranger(answering.PacketSummary{Relay: relayOf(q)}, in) {
+func (s *Server) limitStranger(b *buffers4) outcome.Outcome {
+	d := &b.decision
+	if !d.Proposal.Stranger || s.admitStranger(answering.PacketSummary{Relay: relayOf(&b.query)}, &b.in) {
 		return 0
 	}
-	if !d.Proposal.Rapid {
-		return outcome.RateLimited
+	if d.Proposal.Rapid {
+		if d.WithoutRapidCommit(); d.Proposal.Command == nil {
+			return 0
+		}
 	}
-	d.WithoutRapidCommit()
-	if d.Proposal.Command != nil { // The OFFER needs a proposal too.
-		return outcome.RateLimited
+	if d.Answer.Hold { // Otherwise a flood would hold the addresses that the limit protects.
+		s.offers.Drop(exchange.Client{Key: d.Holder, Link: d.Path.Link}, b.exchange)
 	}
-	return 0
+	return outcome.RateLimited
 }
 
 // commit4 proposes the decision's command, if it has one. It returns the result and the outcome that a reply

@@ -96,7 +96,7 @@ type ClusterClock struct {
 
 	mu      sync.Mutex
 	leading bool
-	// base is where this node's clock as leader started. It is valid while leading is true.
+	// base is the starting point of this node's clock as leader. It is valid while leading is true.
 	base mark
 	// heard is the last time received from a leader, at the moment of receipt. Cluster time is not earlier.
 	heard mark

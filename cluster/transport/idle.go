@@ -10,7 +10,7 @@ import (
 const (
 	// holdMax is the longest delay of a repeated call.
 	holdMax = 2 * time.Second
-	// contactMax is how old a follower's last answer may be if a repeated call is left out. The library
+	// contactMax is the maximum age of a follower's last answer if a repeated call is omitted. The library
 	// counts such a call as a contact, so a leader that is cut off can step down this much later.
 	contactMax = 120 * time.Millisecond
 )

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// ackTimeout is how long a peer may owe a TCP acknowledgement before its connection is closed. The kernel
-	// alone would retransmit for a quarter of an hour, and nodes would stay apart after a partition has healed.
+	// ackTimeout is the maximum wait for a TCP acknowledgement before the connection is closed. The kernel
+	// alone would retransmit for a quarter of an hour, and nodes would stay apart after a partition has
+	// healed.
 	ackTimeout = 3 * time.Second
 	// ackCheckEvery is the interval between two checks of a connection.
 	ackCheckEvery = ackTimeout / 6

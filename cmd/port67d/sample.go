@@ -18,7 +18,7 @@ type devLink struct {
 	Gateways []netip.Addr // gateways of this host's default routes; they may be outside Prefix
 }
 
-// routesFile is where Linux lists the IPv4 routes.
+// routesFile lists the IPv4 routes.
 const routesFile = "/proc/net/route"
 
 // defaultGateways returns the gateways of the default routes. routes is the content of routesFile, in which

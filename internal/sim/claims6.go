@@ -247,7 +247,7 @@ func (j *judge) promised6(n *node, m *machine, t *replyIA, renews bool) {
 	}
 }
 
-// settled6 is how long the configured links must be unchanged before every answering node knows them. It
+// settled6 is the time after a change of the configured links by which every answering node knows it. It
 // covers the maximum message delay, and the time for which a node may lack contact with the leader.
 const settled6 = 15 * time.Second
 

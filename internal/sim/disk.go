@@ -115,7 +115,7 @@ func (n *node) restore(s snapshotFile) {
 	n.state, n.applied = state, s.index
 }
 
-// startupTimeout is how long a node that has just started waits for members that may be dead.
+// startupTimeout is the time that a starting node waits for members that may be dead.
 const startupTimeout = 500 * time.Millisecond
 
 // fence keeps a node that has just started from voting and serving, until the other members confirm that it

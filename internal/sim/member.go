@@ -57,7 +57,9 @@ func (n *node) healthReport() health.Report {
 func (n *node) healthOfOthers() (out []health.MemberHealth) {
 	for _, other := range n.c.nodes {
 		if p := n.health.Peer(other.id); other != n && !p.LastContact.IsZero() {
-			out = append(out, health.MemberHealth{ID: other.id, Ago: n.c.w.moment().Sub(p.LastContact), Applied: p.Applied})
+			out = append(out, health.MemberHealth{
+				ID: other.id, Ago: n.c.w.moment().Sub(p.LastContact), Applied: p.Applied,
+			})
 		}
 	}
 	return out

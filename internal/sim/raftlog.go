@@ -18,7 +18,7 @@ const (
 	beat        = 100 * time.Millisecond
 	patienceMin = 300 * time.Millisecond // the minimum election timeout
 	patienceMax = 600 * time.Millisecond
-	// leaderLease is how long a leader keeps leading without an answer from a majority.
+	// leaderLease is the time for which a leader keeps leading without an answer from a majority.
 	leaderLease = 250 * time.Millisecond
 	nobody      = -1
 )

@@ -24,12 +24,10 @@ var exceptions = map[string]string{
 	"storage":        "one file for each group of commands, and for each thing that decides about addresses",
 	"storage/config": "one file for each group of settings, with its types, defaults and checks",
 
-	"cmd/port67d columns":    wrapped,
-	"ops/bench columns":      wrapped,
-	"ops/lab columns":        wrapped,
-	"ops/lab/demo columns":   wrapped,
-	"ops/load columns":       wrapped,
-	"proto/admin/v1 columns": wrapped,
+	"cmd/port67d columns": wrapped,
+	"ops/bench columns":   wrapped,
+	"ops/lab columns":     wrapped,
+	"ops/load columns":    wrapped,
 }
 
 const wrapped = "lines of up to 117 columns that predate the check"

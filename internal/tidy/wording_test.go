@@ -54,7 +54,7 @@ var textRules = []wordingRule{
 		"one event a line", "one event per line",
 	},
 	{`(?i)\bspans? of time\b`, "", `write "duration"`, "a span of time", "a duration"},
-	{`(?i)\bmostly\b`, "", `write "usually"`, "It mostly takes a second.", "It usually takes a second."},
+	{`(?i)(ipv6-)?\bmostly\b`, `(?i)^ipv6-`, `write "usually"`, "It mostly takes a second.", "It usually takes a second."},
 	{
 		`(?i)\bbeside\b`, "", `write "next to", "in addition to" or "outside"`,
 		"reservations beside the configuration", "reservations outside the configuration file",

@@ -11,7 +11,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// transferMax is how long an administrator waits for a transfer of leadership.
+// transferMax is the maximum time that an administrator waits for a transfer of leadership.
 const transferMax = 10 * time.Second
 
 // transfer asks one node to hand leadership to another, and describes the result. A refusal is a valid

@@ -28,7 +28,7 @@ const (
 	noteSName = "RFC 951 §7.3: a client that names a server only wants an answer from that server. The others do not check " +
 		"this."
 	noteKnows = "RFC 951 §3: yiaddr is for clients that do not know their address. If ciaddr is set, the client uses that."
-	noteWho   = "RFC 951 has no client identifier, and two devices that send the same one would share an address without end. " +
+	noteWho   = "RFC 951 has no client identifier, and two devices that send the same one would share an address permanently. " +
 		"Kea and ISC dhcpd can be configured to ignore all identifiers."
 	noteFrame = "RFC 2131 §4.1. Kea sends the broadcast datagram in a unicast frame to the client."
 	noteNone  = "A BOOTREPLY without an address is useless for the client."

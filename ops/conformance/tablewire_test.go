@@ -30,7 +30,7 @@ func atOnce() []Vector {
 			return ""
 		})
 	}
-	const noRapid = "RFC 4039: a server MAY do this. Of the others, only dnsmasq can, either on all links or on none."
+	const noRapid = "RFC 4039: a server MAY do this. dnsmasq is the only other server that can, either on all links or on none."
 	const noUpdates = "RFC 4702 §2: flag N says that the server does not update the DNS; S is then 0, and both codes are 255. No " +
 		"server updates the DNS in this test. Kea says so, but with other codes."
 	return []Vector{
@@ -47,7 +47,7 @@ func atOnce() []Vector {
 		{Rows: "V4-111", Asks: "rapid commit where it is off: OFFER without option 80", Note: noRapid, Steps: then(
 			discover(rapid).want(offer(), none(optRapid)))},
 		{Rows: "V4-115", Asks: "secs below min-secs: silence", Steps: then(discover(patient, secs(4)).silent()),
-			Note: "Of the others, only ISC dhcpd has this setting."},
+			Note: "ISC dhcpd is the only other server with this setting."},
 		{Rows: "V4-115", Asks: "secs of min-secs: OFFER", Steps: then(discover(patient, secs(5)).want(offer()))},
 		{Rows: "V4-115 W-005", Asks: "secs below min-secs, octets swapped: silence", Steps: then(
 			discover(patient, secs(0x0400)).silent()),

@@ -75,7 +75,7 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	r.allThere(r.leader(), r.load.Checker().Held(r.load.Now()))
 }
 
-// upgradeIPv6 is what an operator adds to rigConfig after the upgrade.
+// upgradeIPv6 has the subnets that an operator adds to rigConfig after the upgrade.
 const upgradeIPv6 = `  - prefix: 2001:db8:67::/64
     pools:
       - 2001:db8:67::/64

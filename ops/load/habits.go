@@ -60,7 +60,7 @@ type Habits struct {
 	Renumbers bool
 }
 
-// declinePause is how long a client waits after it has declined an address (RFC 2131 §3.1).
+// declinePause is the time that a client waits after it has declined an address (RFC 2131 §3.1).
 const declinePause = 10 * time.Second
 
 // identify sets the client's identity. first is the number of the first client in its group.

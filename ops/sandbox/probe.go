@@ -56,7 +56,8 @@ func probeFor(link *netlink.LinkAttrs) (load.Probe, error) {
 }
 
 // checkNoAnswer runs a probe probeTries times, and returns an error at the first answer or failure.
-func checkNoAnswer(ctx context.Context, name string, run func(context.Context, func(load.ProbeMessage)) error) error {
+func checkNoAnswer(ctx context.Context, name string, run func(context.Context, func(load.ProbeMessage)) error,
+) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for range probeTries {

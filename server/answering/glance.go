@@ -15,8 +15,8 @@ const (
 	Ask              // a leasequery, which does not come from a client
 )
 
-// PacketSummary summarizes a message for code that must choose what to drop before it can afford a full parse. Its
-// slices point into the message, and are empty for missing fields.
+// PacketSummary summarizes a message for code that must choose what to drop before it can afford a full
+// parse. Its slices point into the message, and are empty for missing fields.
 type PacketSummary struct {
 	Kind     Kind
 	Purpose  Purpose

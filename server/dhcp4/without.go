@@ -7,8 +7,8 @@ import (
 	"port67/storage/config"
 )
 
-// NoAddressReply is the content of an OFFER without an address (V4-105). The zero value means that the client is
-// offered an address or gets no answer.
+// NoAddressReply is the content of an OFFER without an address (V4-105). The zero value means that the
+// client is offered an address or gets no answer.
 type NoAddressReply uint8
 
 // Instead is another name of NoAddressReply.

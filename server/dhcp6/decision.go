@@ -43,8 +43,9 @@ type Decision struct {
 // Answer is the decision about one IA.
 type Answer struct {
 	Key lease.Key
-	// Results are what this node may send without the cluster: they bind nothing, or stay within existing
-	// bookings. If there is a Command, they are the fallback for when the cluster is unavailable.
+	// Results are the answers that this node may send without the cluster: they bind nothing, or stay
+	// within existing bookings. If there is a Command, they are the fallback for when the cluster is
+	// unavailable.
 	Results []storage.Result
 	// Extend extends the bookings of renewals after the answer.
 	Extend []storage.Extend

@@ -18,8 +18,8 @@ type Standby interface {
 }
 
 const (
-	// readPause is how long a reader lets datagrams accumulate. A wake-up costs several times as much as a
-	// datagram that another node answers.
+	// readPause is the time for which a reader lets datagrams accumulate. A wake-up costs several times as
+	// much as a datagram that another node answers.
 	readPause = 3 * time.Millisecond
 	// busyReadPause applies while the cluster is busy, whoever answers. It must stay below the delays at which
 	// exchange.Balancer acts.

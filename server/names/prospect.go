@@ -35,8 +35,8 @@ type nameAddress struct {
 	addr netip.Addr
 }
 
-// Expect returns the PendingName of c, whose leases have the given keys. c.Hostname is the name that the client
-// sent. If it is empty, the client keeps its previous name.
+// Expect returns the PendingName of c, whose leases have the given keys. c.Hostname is the name that the
+// client sent. If it is empty, the client keeps its previous name.
 func Expect(v storage.View, c storage.Client, keys ...lease.Key) *PendingName {
 	p := &PendingName{hostname: c.Hostname, client: c}
 	for _, k := range keys {

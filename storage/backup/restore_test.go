@@ -18,7 +18,7 @@ import (
 	"port67/storage/storagetest"
 )
 
-// genesis is when cluster time was 0 in these tests.
+// genesis is the Unix time of cluster time 0 in these tests.
 const genesis = 1_800_000_000
 
 // past is a cluster whose backups are in a folder. It gets an entry every ten seconds.

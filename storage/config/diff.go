@@ -35,8 +35,8 @@ const (
 // String returns path and text as one line.
 func (c Change) String() string { return c.Path + ": " + c.Text }
 
-// UnentitledLease is a lease whose address its client may not keep under the new Config. The lease is not revoked:
-// its booking runs to the end, but is not extended.
+// UnentitledLease is a lease whose address its client may not keep under the new Config. The lease is not
+// revoked: its booking runs to the end, but is not extended.
 type UnentitledLease struct {
 	Lease  lease.Lease
 	Reason string // its subnet is gone; printed after "ADDRESS: "

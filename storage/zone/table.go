@@ -41,7 +41,8 @@ type ZoneStates struct {
 	Troubles []Trouble // sorted by zone
 }
 
-// Matters is another name of ZoneStates. Structs embed it under this name, so that their field keeps its name.
+// Matters is another name of ZoneStates. Structs embed it under this name, so that their field keeps its
+// name.
 type Matters = ZoneStates
 
 // nameKey indexes a record by its name.
