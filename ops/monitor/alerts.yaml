@@ -16,7 +16,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down or unreachable"
           description: >-
-            The other nodes serve this node's clients. Start port67d on the node. If it does not start, read its log.
+            The other nodes serve this node's clients, provided that the clients' messages reach them. Start port67d
+            on the node. If port67d does not start, read its log.
 
       - alert: Port67AllDown
         expr: sum by (job) (up{job="port67"}) == 0
@@ -25,7 +26,7 @@ groups:
         annotations:
           summary: All nodes are down or unreachable
           description: >-
-            No client is served, unless only Prometheus has lost its connection to the nodes. Start port67d. If it
+            No client is served, unless the nodes are running and Prometheus cannot reach them. Start port67d. If it
             does not start, read its log.
 
       # The quorum is lost only if no node sees one. A single node without a quorum fires Port67CutOff.
@@ -46,7 +47,7 @@ groups:
         annotations:
           summary: The cluster has a leader, but commits nothing
           description: >-
-            New clients get no address. A leader that cannot commit normally stops by itself. If the leader keeps
+            New clients get no address. Normally, a leader that cannot commit stops by itself. If the leader keeps
             running, restart it and read its log.
 
       - alert: Port67SubnetDeserted
@@ -76,7 +77,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach the other nodes"
           description: >-
-            The node renews leases, but new clients get no address from it. Check the network between the nodes.
+            The node renews leases only within their bookings, and assigns no addresses to new clients. Check the
+            network between the nodes.
 
       - alert: Port67NoMargin
         expr: max by (job) (port67_raft_failure_tolerance) == 0
@@ -94,9 +96,9 @@ groups:
         annotations:
           summary: Replicated state differs between nodes
           description: >-
-            The node with the wrong state has stopped serving clients. dhcpctl node list shows which node it is. Keep
-            its data folder for a bug report, remove the node, and join it again. Then restart the other nodes one at
-            a time to clear this alert.
+            A node whose state differs from that of the majority stops serving clients. dhcpctl node list shows which
+            node has stopped. Keep that node's data folder for a bug report, remove the node, and join it again. Then
+            restart the other nodes one at a time to clear this alert.
 
       - alert: Port67NoConfig
         expr: port67_config_revision == 0 and on (instance) port67_raft_leader_known == 1
@@ -122,8 +124,8 @@ groups:
         annotations:
           summary: "Pool {{ $labels.pool }} is {{ $value | humanizePercentage }} full"
           description: >-
-            New clients will get no address when the pool is full. Enlarge the pool, or shorten the lease time.
-            dhcpctl subnet list estimates when the pool will be full.
+            When the pool is full, new clients will get no address unless another pool is open to them. Enlarge the
+            pool, or shorten the lease time. dhcpctl subnet list estimates when the subnet will be full.
 
       - alert: Port67ForeignServer
         expr: sum by (job, interface) (port67_foreign_servers{evidence="heard"}) > 0
@@ -141,7 +143,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} serves no clients on {{ $labels.interface }}"
           description: >-
-            Clients on that link are served only if another node is connected to it. dhcpctl doctor shows the reason.
+            Clients on that link are served only if their messages reach another node. dhcpctl doctor shows the
+            reason.
 
       - alert: Port67NamesNotWritten
         expr: >-
@@ -160,7 +163,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The receiver {{ $labels.receiver }} does not get events"
+          summary: "The receiver {{ $labels.receiver }} is not getting events"
           description: >-
             DHCP clients are not affected. dhcpctl receiver list shows the reason, and dhcpctl receiver test sends a
             test event.
@@ -169,7 +172,7 @@ groups:
         expr: sum by (job, receiver) (increase(port67_receiver_events_total{result=~"refused|lost"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Events for the receiver {{ $labels.receiver }} are lost"
+          summary: "Events for the receiver {{ $labels.receiver }} were lost"
           description: >-
             The receiver refused the events, or was unreachable for longer than the nodes' history reaches back. The
             leader's log shows the reason. The receiver should list the leases and reservations again.
@@ -183,8 +186,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} drops messages from clients"
           description: >-
-            The node receives more messages than it can handle. Find the sender with dhcpctl capture, and set a rate
-            limit for it under limits in the configuration.
+            The node receives more messages than it can handle. Find the sender with dhcpctl capture, and set a
+            suitable rate under the key limits in the configuration.
 
       - alert: Port67NotSent
         expr: sum by (instance) (rate(port67_packets_total{outcome="send_failed"}[5m])) > 0.1
@@ -193,7 +196,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot send replies"
           description: >-
-            Some clients get no reply from this node. Read its log, and check its interfaces, its firewall, and its
+            Some clients get no reply from this node. Read the node's log, and check its interfaces, firewall and
             routes to the relay agents.
 
       - alert: Port67SlowAnswers
@@ -205,8 +208,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} answers slowly"
           description: >-
-            More than 5 % of the clients wait longer than one second. Check the node's disk and load, and the network
-            between the nodes.
+            More than 5 % of the node's DISCOVER and REQUEST exchanges take longer than one second. Check the node's
+            disk and load, and the network between the nodes.
 
       - alert: Port67SlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(port67_raft_fsync_seconds_bucket[10m]))) > 0.1
@@ -215,8 +218,8 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow"
           description: >-
-            Every new lease waits for this disk, and the cluster may lose its leader. Find out which other programs
-            write to the disk.
+            A slow disk can delay new leases and cause a change of leader. Find out which other programs write to the
+            disk.
 
       - alert: Port67DiskFillsUp
         expr: port67_disk_free_bytes < 16 * 2^30 and port67_disk_free_bytes / port67_disk_size_bytes < 0.15
@@ -225,7 +228,8 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is filling up"
           description: >-
-            New clients will get no address when a majority of the nodes has less than 10 % free. Free some space.
+            New clients will get no address when less than 10 % of the disk space is free on a majority of the nodes.
+            Free some space.
 
       - alert: Port67DiskFull
         expr: >-
@@ -236,8 +240,8 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is almost full"
           description: >-
-            If a majority of the nodes is this full, new clients get no address. A node stops when it cannot write.
-            Free some space now.
+            If the disks of a majority of the nodes are this full, new clients get no address. A node stops when it
+            cannot write. Free some space now.
 
       - alert: Port67CertificateEnds
         expr: port67_certificate_left_seconds < 14 * 86400
@@ -247,7 +251,8 @@ groups:
           summary: "The certificate of {{ $labels.instance }} expires soon"
           description: >-
             DHCP clients are not affected, but browsers and dhcpctl will refuse to connect to the node after the
-            certificate expires. The node's log shows why the certificate was not renewed.
+            certificate expires. Read the node's log to find out why the certificate was not renewed, and check the
+            system clocks.
 
       # Each change is counted twice (leader lost, new leader), and an upgrade of three nodes may cause three changes.
       - alert: Port67LeaderUnsteady
@@ -256,7 +261,7 @@ groups:
         annotations:
           summary: The leader changes too often
           description: >-
-            New clients have to wait during each election. Check the network between the nodes, and their disks.
+            New clients have to wait during each election. Check the nodes' disks and the network between the nodes.
 
       - alert: Port67Behind
         expr: max by (job) (port67_raft_lag_entries) > 8192
@@ -275,8 +280,8 @@ groups:
         annotations:
           summary: The cluster is recovering after a restore from a backup
           description: >-
-            New clients get no address until the recovery ends. docs/operations/backup.md says when you may end it
-            early.
+            New clients get no address from a pool until the recovery of that pool ends. docs/operations/backup.md
+            says when you may end the recovery early.
 
       - alert: Port67Anomaly
         expr: max by (job) (increase(port67_anomalies_total[10m])) > 0
@@ -284,8 +289,8 @@ groups:
         annotations:
           summary: The Raft log contains an invalid command
           description: >-
-            The command was refused. The cause is a bug or a compromised node. Please report it with the logs of all
-            nodes.
+            The command was refused. The cause is a bug or a compromised node. Please report the problem with the logs
+            of all nodes.
 
       - alert: Port67Panicked
         expr: sum by (instance) (increase(port67_packets_total{outcome="panicked"}[10m])) > 0

@@ -35,7 +35,8 @@ tests:
             exp_annotations:
               summary: n3 cannot reach the other nodes
               description: >-
-                The node renews leases, but new clients get no address from it. Check the network between the nodes.
+                The node renews leases only within their bookings, and assigns no addresses to new clients. Check the
+                network between the nodes.
   - name: a leader commits nothing, and no node serves a link
     interval: 15s
     input_series:
@@ -53,7 +54,7 @@ tests:
             exp_annotations:
               summary: The cluster has a leader, but commits nothing
               description: >-
-                New clients get no address. A leader that cannot commit normally stops by itself. If the leader keeps
+                New clients get no address. Normally, a leader that cannot commit stops by itself. If the leader keeps
                 running, restart it and read its log.
   - name: all nodes are down
     interval: 30s
@@ -69,8 +70,8 @@ tests:
             exp_annotations:
               summary: All nodes are down or unreachable
               description: >-
-                No client is served, unless only Prometheus has lost its connection to the nodes. Start port67d. If it
-                does not start, read its log.
+                No client is served, unless the nodes are running and Prometheus cannot reach them. Start port67d. If
+                it does not start, read its log.
   - name: disks, large and small
     interval: 1m
     input_series:
@@ -88,12 +89,14 @@ tests:
             exp_annotations:
               summary: The disk of n2 is filling up
               description: >-
-                New clients will get no address when a majority of the nodes has less than 10 % free. Free some space.
+                New clients will get no address when less than 10 % of the disk space is free on a majority of the
+                nodes. Free some space.
           - exp_labels: {severity: warning, job: port67, instance: n3}
             exp_annotations:
               summary: The disk of n3 is filling up
               description: >-
-                New clients will get no address when a majority of the nodes has less than 10 % free. Free some space.
+                New clients will get no address when less than 10 % of the disk space is free on a majority of the
+                nodes. Free some space.
       - eval_time: 10m
         alertname: Port67DiskFull
         exp_alerts:
@@ -101,8 +104,8 @@ tests:
             exp_annotations:
               summary: The disk of n3 is almost full
               description: >-
-                If a majority of the nodes is this full, new clients get no address. A node stops when it cannot
-                write. Free some space now.
+                If the disks of a majority of the nodes are this full, new clients get no address. A node stops when
+                it cannot write. Free some space now.
   - name: nodes are upgraded, one after the other, each while it leads
     interval: 30s
     input_series:
@@ -124,7 +127,8 @@ tests:
               summary: The certificate of n2 expires soon
               description: >-
                 DHCP clients are not affected, but browsers and dhcpctl will refuse to connect to the node after the
-                certificate expires. The node's log shows why the certificate was not renewed.
+                certificate expires. Read the node's log to find out why the certificate was not renewed, and check
+                the system clocks.
   - name: the quorum is lost
     interval: 30s
     input_series:
@@ -171,8 +175,8 @@ tests:
             exp_annotations:
               summary: Pool a is 95% full
               description: >-
-                New clients will get no address when the pool is full. Enlarge the pool, or shorten the lease time.
-                dhcpctl subnet list estimates when the pool will be full.
+                When the pool is full, new clients will get no address unless another pool is open to them. Enlarge
+                the pool, or shorten the lease time. dhcpctl subnet list estimates when the subnet will be full.
       - eval_time: 25m
         alertname: Port67PoolExhausted
         exp_alerts:
@@ -207,7 +211,7 @@ tests:
             exp_annotations:
               summary: n1 serves no clients on eth1
               description: >-
-                Clients on that link are served only if another node is connected to it. dhcpctl doctor shows the
+                Clients on that link are served only if their messages reach another node. dhcpctl doctor shows the
                 reason.
   - name: a receiver that gets no events, and one that has lost some
     interval: 1m
@@ -224,7 +228,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: port67, receiver: ipam}
             exp_annotations:
-              summary: The receiver ipam does not get events
+              summary: The receiver ipam is not getting events
               description: >-
                 DHCP clients are not affected. dhcpctl receiver list shows the reason, and dhcpctl receiver test sends
                 a test event.
@@ -233,7 +237,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: port67, receiver: siem}
             exp_annotations:
-              summary: Events for the receiver siem are lost
+              summary: Events for the receiver siem were lost
               description: >-
                 The receiver refused the events, or was unreachable for longer than the nodes' history reaches back.
                 The leader's log shows the reason. The receiver should list the leases and reservations again.
