@@ -79,8 +79,8 @@ func newCollector(reader server.Reader, stats func() Stats) *collector {
 	return &collector{
 		reader: reader, stats: stats,
 
-		clock: newGauge("cluster_time_seconds", "Cluster time, by which leases expire; it is unrelated to "+
-			"wall-clock time."),
+		clock: newGauge("cluster_time_seconds", "Cluster time, which determines when leases expire. It is "+
+			"unrelated to wall-clock time."),
 		index:    newGauge("state_index", "Index of the last log entry that was applied to the replicated state."),
 		revision: newGauge("config_revision", "Revision of the active configuration, or 0 if there is none."),
 		nodes:    newGauge("nodes", "Nodes in the cluster, by whether they are drained.", "drained"),
@@ -88,12 +88,14 @@ func newCollector(reader server.Reader, stats func() Stats) *collector {
 
 		leases: newGauge("leases", "Leases in the replicated state, including expired ones."),
 		anomalies: newCounter("anomalies_total",
-			"Log entries with invalid commands, which were refused. The cause is a bug or a compromised node."),
+			"Invalid commands in the Raft log, which were refused. The cause is a bug or a compromised "+
+				"node."),
 		diverged: newGauge("state_diverged",
 			"1 if the state of this node has differed from the leader's after the same log entry."),
 
 		recovery: newGauge("recovery_seconds",
-			"Remaining time of the recovery after a restore, or 0. During the recovery, new clients get no address."),
+			"Remaining time of the recovery after a restore, or 0. New clients get no address from a pool "+
+				"until that pool has recovered."),
 
 		pools: newPools(),
 
@@ -102,7 +104,8 @@ func newCollector(reader server.Reader, stats func() Stats) *collector {
 		applied: newGauge("raft_applied_index", "Index of the last log entry that Raft has passed on to be "+
 			"applied."),
 		lag: newGauge("raft_lag_entries",
-			"Number of log entries by which this node is behind. On the leader, the lag of the slowest follower."),
+			"Number of committed log entries that this node has not applied. On the leader, the lag of the "+
+				"slowest voter."),
 		leader:      newGauge("raft_leader", "1 if this node is the leader."),
 		leaderKnown: newGauge("raft_leader_known", "1 if this node knows a leader."),
 		voters:      newGauge("raft_voters", "Number of voting nodes."),
@@ -112,16 +115,17 @@ func newCollector(reader server.Reader, stats func() Stats) *collector {
 		losses:      newGauge("raft_losses_bearable", "Former name of port67_raft_failure_tolerance."),
 		snapshotAge: newGauge("raft_snapshot_age_seconds", "Time since the last snapshot of this node."),
 		historyLost: newCounter("history_lost_entries_total",
-			"Log entries that are missing from the lease history of this node, because its disk was full or too "+
-				"slow."),
+			"Log entries that are missing from the lease history of this node, for example because its disk "+
+				"was full or too slow."),
 		leaseLog: newGauge("lease_log_behind_seconds",
-			"Time for which the lease log has been incomplete. More than a few seconds means that it cannot be "+
-				"written."),
+			"Time for which the lease log has been incomplete. A value of more than a few seconds means "+
+				"that the lease log cannot be written."),
 		queries:  newGauge("active_leasequeries", "Active leasequeries that this node is answering."),
 		diskFree: newGauge("disk_free_bytes", "Free space on the disk of the data folder."),
 		diskSize: newGauge("disk_size_bytes", "Size of the disk of the data folder."),
 		certificate: newGauge("certificate_left_seconds",
-			"Time until the certificate of this node expires. It is renewed when a third of its lifetime is left."),
+			"Time until the certificate of this node expires. The certificate is renewed when less than a "+
+				"third of its lifetime is left."),
 	}
 }
 

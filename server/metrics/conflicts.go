@@ -19,10 +19,9 @@ type conflicts struct {
 func newConflicts(probed func() server.ProbeStats, servers func() []server.ForeignServer) *conflicts {
 	c := &conflicts{
 		probed: probed, servers: servers,
-		probes: newGauge("probes_total", "Addresses that were probed before an offer, by result: silent (not in "+
-			"use), in_use, not_asked "+
-			"(no probe could be sent), disbelieved (one device answers for too many addresses), skipped "+
-			"(too many probes at once; offered unprobed).", "result"),
+		probes: newGauge("probes_total", "Checks of addresses before they are offered, by result: silent "+
+			"(not in use), in_use, not_asked (no probe could be sent), disbelieved (one device answers for "+
+			"too many addresses), skipped (too many probes at once).", "result"),
 		found: newCounter("probe_conflicts_total",
 			"Addresses that were taken out of service because another device answered the probe."),
 		foreign: newGauge("foreign_servers", "Other DHCP servers seen within the last hour that are not in "+

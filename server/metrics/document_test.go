@@ -19,11 +19,13 @@ func TestDocument_IsUpToDate(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("# Metrics\n\n" +
 		"If `metrics.listen` is set in its node file, a node serves Prometheus metrics at `/metrics`: the metrics below,\n" +
-		"and the usual `go_*` and `process_*`. Outcomes are explained in [outcomes.md](outcomes.md). Generated from\n" +
-		"`server/metrics` by `make docs`.\n\n" +
+		"and the usual `go_*` and `process_*`. Outcomes are explained in " +
+		"[outcomes.md](outcomes.md). This page is\n" +
+		"generated from `server/metrics` by `make docs`.\n\n" +
 		"For load balancers and supervisors: `/readyz` answers 200 while the node serves all clients, including new ones, and\n" +
-		"is not draining. `/healthz` answers 200 unless the process should be restarted. Otherwise both answer 503 with\n" +
-		"the reason.\n\n" +
+		"is not drained. Otherwise it answers 503 with the reason. `/healthz` answers 200 as " +
+		"long as the process runs,\n" +
+		"because a node exits by itself after a fatal error.\n\n" +
 		"Alerts and a dashboard are in `ops/monitor`: see [diagnosis.md](operations/diagnosis.md).\n\n" +
 		"| metric | kind | labels | meaning |\n| --- | --- | --- | --- |\n")
 	for _, f := range families {

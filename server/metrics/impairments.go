@@ -9,10 +9,10 @@ type impairments struct {
 }
 
 func newImpairments(count func() map[string]int) *impairments {
-	const help = "Problems that can affect clients even if all nodes look healthy, by kind: commits (nothing " +
-		"is committed), offers (clients do not accept the offers of this node), subnet (no node serves its " +
-		"link), zone (updates of an external DNS zone fail), receiver (an event receiver gets no events), log " +
-		"(this node has restarted, and cannot apply its log without a quorum)."
+	const help = "Problems that can affect clients even if all nodes look healthy, by kind: commits " +
+		"(nothing is committed), offers (clients do not accept the offers of this node), subnet (no node " +
+		"serves the link of a subnet), zone (updates of an external DNS zone fail), receiver (an event " +
+		"receiver gets no events), log (this node has restarted, and cannot apply its log without a quorum)."
 	return &impairments{count, newGauge("impairments", help, "kind")}
 }
 

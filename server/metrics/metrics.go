@@ -104,7 +104,7 @@ func New(o Options) *Metrics {
 	}, []string{"type"})
 	m.unallocated = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "allocation_failures_total",
-		Help: "Requests that left a client without an address, by outcome.",
+		Help: "Requests that left a client without an address because of a shortage or a fault, by outcome.",
 	}, []string{"reason"})
 	m.dropped = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "datagrams_dropped_total",
@@ -120,11 +120,12 @@ func New(o Options) *Metrics {
 	})
 	m.irregular = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Name: "irregular_packets_total",
-		Help: "Messages that violate the protocol, but were answered anyway, by kind of violation.",
+		Help: "Messages with a defect that does not prevent an answer, by kind of defect.",
 	}, []string{"kind"})
 	m.omitted = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Name: "options_omitted_total",
-		Help: "Options that were left out of replies because they exceeded the size that the client accepts.",
+		Help: "Options that were left out of replies because the reply would have exceeded max-reply-size " +
+			"or the size that the client accepts.",
 	})
 	m.classErrors = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Name: "class_errors_total",

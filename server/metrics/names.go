@@ -29,8 +29,9 @@ func newZoneUpdates() zoneUpdates {
 	return zoneUpdates{
 		prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Name: "dns_updates_total",
-			Help: "Names that this node has added to or removed from an external DNS zone (result written), and " +
-				"failed updates by the server's response. The result silent means that the server did not respond.",
+			Help: "Updates that this node has sent to an external DNS zone, by result: written (a name was " +
+				"added or removed) or, for a failed update, the server's response. The result silent means " +
+				"that the server did not respond.",
 		}, []string{"zone", "result"}),
 		prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Namespace: namespace, Name: "dns_names_waiting",

@@ -20,16 +20,18 @@ func newPools() pools {
 			"(offered, released or expired).", "subnet", "status"),
 		size: of("addresses", "Addresses in the pool, or prefixes that it delegates, not counting reserved and "+
 			"excluded ones. The value is capped at the pool's limit."),
-		used: of("used_addresses", "Addresses of the pool that no other client can get now."),
+		used: of("used_addresses", "Addresses of the pool that a new client cannot get now."),
 		held: of("held_addresses", "Former name of port67_pool_used_addresses."),
 		bound: of("bound_addresses",
-			"Addresses of the pool that are bound to a client, including the grace period after the booking."),
+			"Addresses of the pool that are bound to a client, including those in the grace period after a "+
+				"booking."),
 		randomMAC: of("random_mac_addresses",
 			"Addresses of the pool that are bound to clients with random hardware addresses."),
 		declined: of("declined_addresses",
 			"Addresses of the pool that are out of service because another device uses them."),
 		factor: of("booking_factor_ratio",
-			"Length of new bookings as a multiple of the lease time. It is 1 when the pool is nearly full."),
+			"Length of new bookings as a multiple of the lease time. The value is 1 if 85% or more of the "+
+				"pool is in use."),
 	}
 }
 

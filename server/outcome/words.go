@@ -12,18 +12,19 @@ type entry struct{ word, is, do string }
 var outcomes = [...]entry{
 	Offered: {"offered", "A DISCOVER was answered with an OFFER, or a SOLICIT with an ADVERTISE.", "Nothing."},
 	Acknowledged: {
-		"acknowledged", "A REQUEST was committed by the cluster and answered with an ACK.", "Nothing.",
+		"acknowledged", "The cluster committed a lease, and the client got an ACK or, in DHCPv6, a " +
+			"REPLY.", "Nothing.",
 	},
 	Renewed: {
-		"renewed", "A client renewed its lease within its booking, so the node answered without writing to the " +
-			"Raft log.", "Nothing.",
+		"renewed", "A client renewed its lease within its booking, so the node answered without waiting " +
+			"for the Raft log.", "Nothing.",
 	},
 	RenewedWithoutQuorum: {
 		"renewed_without_quorum",
-		"A client renewed its lease, or booted, while the cluster had no quorum. The client got the remaining " +
-			"time of its booking.",
-		"Start nodes until a majority is running, otherwise the leases gradually expire. dhcpctl cluster status " +
-			"shows which nodes are down.",
+		"A client renewed its lease or rebooted while this node could not commit anything, usually because " +
+			"the cluster had no quorum. The client got a lease that ends within its existing booking.",
+		"Start nodes until a majority is running. Otherwise the leases gradually expire. dhcpctl cluster " +
+			"status shows which nodes are down.",
 	},
 	Denied: {
 		"denied", "The cluster refused the address that a client asked for, and the client was told so.",
@@ -33,8 +34,9 @@ var outcomes = [...]entry{
 	Confirmed: {
 		"confirmed", "A DHCPv6 client asked whether its addresses belong to its link, and they do.", "Nothing.",
 	},
-	Informed: {"informed", "A DHCPINFORM was answered with options, without a lease.", "Nothing."},
-	Released: {"released", "A client released its address. There is no reply.", "Nothing."},
+	Informed: {"informed", "A client asked only for options (DHCPINFORM or INFORMATION-REQUEST), and got " +
+		"them without a lease.", "Nothing."},
+	Released: {"released", "A client released its address. Only DHCPv6 clients get a reply.", "Nothing."},
 	Declined: {
 		"declined", "A client found its address in use by another device. No client gets the address during the " +
 			"quarantine.",
@@ -58,7 +60,7 @@ var outcomes = [...]entry{
 	},
 	OtherServer: {
 		"other_server",
-		"The client chose another DHCP server: the server identifier in its message does not belong to this " +
+		"The client chose another DHCP server: its message names a server that does not belong to this " +
 			"cluster.",
 		"If there should be no other DHCP server, find it with dhcpctl node foreign-servers.",
 	},
@@ -74,10 +76,11 @@ var outcomes = [...]entry{
 	},
 	Duplicate: {
 		"duplicate", "The node is already answering the same message from the same client.",
-		"Nothing, unless it happens often: then a relay agent sends every message twice.",
+		"Nothing, unless it happens often: then look for a relay agent that sends every message twice.",
 	},
 	BOOTPUnserved: {
-		"bootp_unserved", "A BOOTP client has no reservation, and its link has no pool for BOOTP.",
+		"bootp_unserved", "A BOOTP client has no reserved address that it can get, and its link has no " +
+			"BOOTP pool that is open to the client.",
 		"Nothing. If the device should be served, reserve an address for it, or set bootp: {dynamic: on} for a " +
 			"pool.",
 	},
@@ -101,15 +104,16 @@ var outcomes = [...]entry{
 	},
 	Exhausted: {
 		"exhausted", "The client got no address because none is free on its link.",
-		"The log and dhcpctl explain show why the addresses are not free. If they are leased, enlarge the pool, " +
-			"shorten the lease time, or find out which devices use so many. If they were released, set " +
-			"early-reuse: on for the subnet. If they were declined, find the devices that use them, then run " +
-			"dhcpctl lease clear-declined ADDRESS.",
+		"The log and dhcpctl explain show why the addresses are not free. If they are leased, enlarge the " +
+			"pool, shorten the lease time, or find out which devices use so many addresses. If they were " +
+			"released, set early-reuse: on for the subnet. If they were declined, find the devices that " +
+			"use them, then run dhcpctl lease clear-declined ADDRESS.",
 	},
 	ExhaustedTold: {
 		"exhausted_told",
-		"No address is free on the link, and the client was told so. DHCPv6 clients are always told. DHCPv4 " +
-			"clients are told only if they asked whether to use a link-local address (RFC 2563).",
+		"No address is free on the link, and the client was told so. DHCPv6 clients are always told. " +
+			"DHCPv4 clients are told only if they asked whether to use a link-local address (RFC 2563) and " +
+			"the option auto-config is set.",
 		"The same as for exhausted.",
 	},
 	AddressesInUse: {
@@ -159,9 +163,10 @@ var outcomes = [...]entry{
 	},
 	NoQuorum: {
 		"no_quorum",
-		"The client got no answer because the cluster has no leader, or is overloaded with proposals. Nothing " +
-			"was committed.",
-		"If the problem persists, start nodes until a majority is running.",
+		"The client got no answer because the cluster has no leader, is overloaded, or is running out of " +
+			"disk space. Nothing was committed.",
+		"If the problem persists, start nodes until a majority is running. If a majority is running, check " +
+			"the load and the free disk space of the nodes.",
 	},
 	Uncertain: {
 		"uncertain",
@@ -176,21 +181,22 @@ var outcomes = [...]entry{
 	TooOld: {
 		"too_old",
 		"The message was dropped because it had waited for more than ten seconds, or because its time of " +
-			"arrival is in the future. The machine was paused, or its clock was changed.",
+			"arrival is in the future. The machine was probably paused, or its clock was changed.",
 		"Nothing if it happens in a single burst. Otherwise check the machine's clock and load.",
 	},
 	OverLimit: {
 		"over_limit",
 		"The client was offered no address because its circuit, remote-id or class already has as many " +
-			"addresses as the configuration allows.",
+			"addresses as the configuration allows, or because the client itself holds too many addresses " +
+			"on the link.",
 		"Nothing. If the devices should be served, raise bindings-per-circuit, bindings-per-remote-id or the " +
 			"limit of the class. dhcpctl lease list shows which clients have the addresses.",
 	},
 	HolderWaits: {
 		"holder_waits",
-		"The client gets neither an ACK nor a NAK, because it may no longer use its last address, but the " +
-			"address is not free for other clients yet. After a restore from a backup, this outcome means that " +
-			"another client may be using the address.",
+		"The client gets neither an ACK nor a NAK, because it is no longer allowed to use its last " +
+			"address, but the address is not free for other clients yet. After a restore from a backup, " +
+			"this outcome can also mean that another client may be using the address.",
 		"Nothing. The client gets an answer when the address becomes free, or when its pool has recovered. " +
 			"dhcpctl cluster status shows the progress of a recovery.",
 	},
@@ -213,8 +219,9 @@ var outcomes = [...]entry{
 	},
 	TooManyDeclines: {
 		"too_many_declines",
-		"A DHCPDECLINE was ignored because its client has declined too many addresses, or because too many " +
-			"addresses of the pool were declined within an hour.",
+		"A DECLINE was ignored because too many addresses were declined within an hour, by the same client " +
+			"or in the same pool. From feature level 3, this happens only if the declined addresses have " +
+			"also reached the address limit of the client's circuit, remote-id or class.",
 		"Find the device that answers for addresses that are not its own, or the client that keeps declining " +
 			"addresses.",
 	},
@@ -223,7 +230,8 @@ var outcomes = [...]entry{
 		"Nothing.",
 	},
 	NoIdentity: {
-		"no_identity", "The message has neither a client identifier nor a hardware address.",
+		"no_identity", "The message does not identify its client: it has no client identifier and, in " +
+			"DHCPv4, no hardware address either.",
 		"Find the device. It cannot be served.",
 	},
 	NothingAsked: {
@@ -239,11 +247,13 @@ var outcomes = [...]entry{
 		"If it happens often, find the sender.",
 	},
 	OffLink: {
-		"off_link", "The address in a DHCPINFORM does not belong to the link of its relay agent.",
+		"off_link", "The client's address in a DHCPINFORM or BOOTP request does not belong to the link " +
+			"from which the message came.",
 		"Check the static address of the device.",
 	},
 	NotForServers: {
-		"not_for_servers", "The message type is one that clients never send to servers.",
+		"not_for_servers", "The node does not handle messages of this type, for example because clients " +
+			"never send them to servers.",
 		"If it happens often, find the sender.",
 	},
 	TooManyHops: {
@@ -251,7 +261,7 @@ var outcomes = [...]entry{
 		"Look for relay agents that forward in a loop.",
 	},
 	Malformed: {
-		"malformed", "The datagram is not a DHCP message, or the frame is not a RARP packet.",
+		"malformed", "The datagram is not a valid DHCP message, or the frame is not a valid RARP packet.",
 		"If it happens often, find the sender.",
 	},
 	AnsweredByRARP: {
@@ -260,8 +270,8 @@ var outcomes = [...]entry{
 	},
 	LeftToOthers: {
 		"left_to_others",
-		"Another node should answer this RARP request. This node answers if the device asks again within three " +
-			"seconds and no other node has answered.",
+		"Another node should answer this RARP request. This node answers if the device keeps asking at " +
+			"intervals of less than three seconds and no other node answers.",
 		"Nothing. This is normal.",
 	},
 	NotReserved: {
@@ -278,8 +288,8 @@ var outcomes = [...]entry{
 	},
 	ReservedButHeld: {
 		"reserved_but_held",
-		"A RARP request got no answer because the reserved address is not available: another client has it, it " +
-			"was declined, or a node uses it.",
+		"A RARP request got no answer because the reserved address is not available: it is leased to " +
+			"another client, declined, or used by a node.",
 		"Run dhcpctl lease show ADDRESS to see which client has the address. Wait until that lease expires, or " +
 			"reserve another address.",
 	},
@@ -294,13 +304,14 @@ var outcomes = [...]entry{
 	},
 	LeaseQueryNotAllowed: {
 		"leasequery_not_allowed",
-		"The configuration does not allow this requester to send leasequeries, or allows them only over TLS. " +
-			"The connection was closed.",
+		"The configuration does not allow this requester to send leasequeries, or allows them only over " +
+			"TLS. The query was refused.",
 		"If the requester is allowed to see which client has which address, add it to leasequery.requesters. " +
 			"Otherwise find the sender.",
 	},
 	LeaseQueryUnclear: {
-		"leasequery_unclear", "A leasequery contains no search criterion, or more than one.",
+		"leasequery_unclear", "A leasequery is invalid, for example because it contains more than one " +
+			"search criterion.",
 		"Find the requester. It sends invalid leasequeries.",
 	},
 	LeaseQueryNotReady: {

@@ -25,19 +25,20 @@ type Class struct {
 
 var classKeys = []Entry[Class]{
 	{
-		Key: Key{Name: "name", Text: "The name of the class. To give one value of the template `NAME` its own " +
-			"settings, list `NAME:VALUE` without an expression. Required."},
+		Key: Key{Name: "name", Text: "The name of the class. To give one value of the template `NAME` its " +
+			"own settings, add a class named `NAME:VALUE` without an expression. Required."},
 		field: plain(words, func(c *Class) *string { return &c.Name }), names: true,
 	},
 	{
-		Key: Key{Name: "test", Text: "A CEL expression that is true for the clients of the class. It can " +
-			"refer to classes above it with `member(\"NAME\")`. See docs/operations/classes.md."},
+		Key: Key{Name: "test", Text: "A CEL expression that is true for the clients of the class. Use " +
+			"`member(\"NAME\")` to refer to a class that is defined earlier. See " +
+			"docs/operations/classes.md."},
 		field: plain(words.called("expression"), func(c *Class) *string { return &c.Test }),
 	},
 	{
-		Key: Key{Name: "template", Text: "A CEL expression that yields a text for each client. The client is " +
-			"then in this class and in the class `NAME:VALUE`. A value has at most 64 printable ASCII characters; " +
-			"an empty value yields no class."},
+		Key: Key{Name: "template", Text: "A CEL expression that yields a text for each client. The client " +
+			"is then in this class and in the class `NAME:VALUE`. A value may consist of at most 64 " +
+			"printable ASCII characters; an empty value yields no class."},
 		field: plain(words.called("expression"), func(c *Class) *string { return &c.Template }),
 	},
 	{

@@ -41,7 +41,8 @@ func settingsDocument() string {
 		"- Keys marked *IPv6* apply only to IPv6: see [IPv6](operations/ipv6.md).\n\n" +
 		"## Inherited settings\n\n" +
 		"You can set these keys at the top of the file, or in a shared network, subnet, pool, class or reservation,\n" +
-		"unless the table lists specific levels. The innermost level that sets a key wins, in this order:\n" +
+		"unless the table lists specific levels. The innermost level that sets a key takes " +
+		"precedence, in this order:\n" +
 		"reservation, class, pool, subnet, shared network, top.\n\n" +
 		"| key | value | default | what it does | levels | source |\n| --- | --- | --- | --- | --- | --- |\n")
 	for _, k := range withGroups(Keys().Settings) {
@@ -124,19 +125,24 @@ func document() string {
 	b.WriteString("# Options\n\n" +
 		"Every DHCPv4 option that has a name in Port67, with the type of its value and an example. This page is\n" +
 		"generated from `storage/option/registry.go`.\n\n" +
-		"- The type of a record shows the name of each field, then its type. Write a record as a mapping of its\n" +
+		"- For a record, the value column shows the name and type of each field. Write a " +
+		"record as a mapping of its\n" +
 		"  fields, or as a list in field order.\n" +
-		"- Every option also accepts raw octets: `hex:` followed by pairs of hex digits. If the type is hex, you can\n" +
+		"- You can also write any value as raw octets: `hex:` followed by pairs of hex " +
+		"digits. If the type is hex, you can\n" +
 		"  also write `text:` followed by a text.\n" +
 		"- `search-list` is a list of domain names, and `ipv4-address-group` a list of addresses. `resolver` is a\n" +
 		"  mapping of `priority`, `name`, `addresses` and `params` (`alpn`, `no-default-alpn`, `port`, `dohpath` or\n" +
 		"  `keyNUMBER`). `counted-text` and `user-classes` are length-prefixed texts, or raw octets.\n" +
 		"- `sub-options of SPACE` is a mapping of sub-option names or codes. `vendor-options` is such a mapping under\n" +
-		"  the name of its space, or raw octets. `enterprise-options` has such a mapping under the number or space of\n" +
+		"  the name of its space, or raw octets. `enterprise-options` contains one such " +
+		"mapping under the number or space of\n" +
 		"  each enterprise.\n" +
-		"- Some options cannot be configured directly. For these, the example column says why, and what to set instead.\n" +
+		"- Some options cannot be configured directly. Their example column says why, and " +
+		"names the key to set\n" +
+		"  instead if there is one.\n" +
 		"- Vendors use the codes 128 to 135, 150, 160, 175 to 177, and 224 and above in different ways, so\n" +
-		"  `option-definitions` may give these codes another type.\n\n" +
+		"  you can redefine these codes in `option-definitions`.\n\n" +
 		"| code | name | IANA's name | value | example | source |\n| --- | --- | --- | --- | --- | --- |\n")
 	for _, o := range option.Standard() {
 		example := "`" + o.Example + "`"
@@ -146,11 +152,14 @@ func document() string {
 		fmt.Fprintf(&b, "| %d | `%s` | %s | %s | %s | %s |\n", o.Code, o.Name, o.Title, o.Type, example, o.RFC)
 	}
 	b.WriteString("\n## Codes without a name\n\n" +
-		"Configure these options by code with raw octets, or name them in `option-definitions`. The names of options\n" +
-		"that were never used (RFC 3679 §2) are refused, so that nobody expects these options to have their\n" +
-		"intended effect.\n\n" + nameless() + "\n## Spaces of sub-options\n\n" +
+		"Configure these options by code with raw octets, or name them in " +
+		"`option-definitions`. Some codes were\n" +
+		"assigned to options that were never used, and were returned to IANA (RFC 3679 §2). " +
+		"The configuration\n" +
+		"does not accept the names of those options.\n\n" + nameless() + "\n## Spaces of sub-options\n\n" +
 		"These spaces are built in; `option-spaces` defines others. If a space has an enterprise number, its\n" +
-		"sub-options go into option 125 under that number. \"Ends with End\" means that an End sub-option closes\n" +
+		"sub-options can be sent in option 125 under that number. \"Ends with End\" means " +
+		"that an End sub-option closes\n" +
 		"option 43.\n")
 	for _, s := range option.StandardSpaces() {
 		fmt.Fprintf(&b, "\n### %s\n\n%s", s.Name, s.RFC)

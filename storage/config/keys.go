@@ -14,14 +14,15 @@ var topKeys = slices.Concat(
 	[]Entry[Config]{
 		inheriting(func(c *Config) *Settings { return &c.Settings }),
 		{
-			Key: Key{Name: "booking.factor", Default: "2", Text: "The length of a booking, as a multiple of the " +
-				"lease time."},
+			Key: Key{Name: "booking.factor", Default: "2", Text: "The length of a booking, as a multiple " +
+				"of the lease time. As the usage of a pool rises from 60% to 85%, the factor for that pool " +
+				"falls to 1."},
 			field: plain(factors, func(c *Config) *uint32 { return &c.Booking.FactorPercent }),
 		},
 		{
-			Key: Key{Name: "booking.grace", Default: "120s + 1%", Text: "Grace period: how long other clients " +
-				"cannot get an address after its booking has ended. A duration, a percentage of the booking, or both. " +
-				"It allows for clock errors."},
+			Key: Key{Name: "booking.grace", Default: "120s + 1%", Text: "The grace period: how long an " +
+				"address remains unavailable to other clients after its booking has ended. Give a " +
+				"duration, a percentage of the booking, or both. The grace period allows for clock errors."},
 			field: grace(),
 		},
 		{
@@ -30,46 +31,52 @@ var topKeys = slices.Concat(
 			field: plain(pauses, func(c *Config) *lease.Seconds { return &c.Booking.Pause }),
 		},
 		{
-			Key: Key{Name: "renewals", Default: "local", Text: "`local`: a node answers a renewal within the " +
-				"booking on its own. `committed`: every renewal waits for the log."},
+			Key: Key{Name: "renewals", Default: "local", Text: "With `local`, a node answers a renewal on " +
+				"its own if the booking still covers at least half of the lease time. With `committed`, " +
+				"every renewal waits for the Raft log."},
 			field: plain(oneOf(RenewalsLocal, RenewalsCommitted), func(c *Config) *RenewalMode { return &c.Renewals }),
 		},
 		{
 			Key: Key{Name: "nak-unknown-links", Default: "off", Source: "RFC 2131 §4.3.2", Family: IPv4Only,
-				Text: "Send a DHCPNAK to a rebooting client (INIT-REBOOT) on a link that has no subnet here. Use this " +
-					"only in networks without another DHCP server."},
+				Text: "Send a DHCPNAK to a rebooting client (INIT-REBOOT) on a link for which no subnet is " +
+					"configured. Use this only in networks without another DHCP server."},
 			field: toggle(func(c *Config) *bool { return &c.NAKUnknownLinks }),
 		},
 		{
 			Key: Key{Name: "decline.quarantine", Default: "24h", Source: "RFC 2131 §4.3.3",
 				Text: "How long an address stays out of service after a client reports that it is in use " +
-					"(DHCPDECLINE). Reserved addresses, and addresses from clients that decline very many, return after " +
-					"ten minutes."},
+					"(DHCPDECLINE). The quarantine lasts at most ten minutes if the address is reserved, " +
+					"or if too many addresses were declined within an hour by the same client or in the " +
+					"same pool."},
 			field: plain(quarantines, func(c *Config) *lease.Seconds { return &c.Decline.Quarantine }),
 		},
 		{
-			Key: Key{Name: "known-servers", Family: IPv4Only, Text: "Other DHCP servers that are expected on " +
-				"your links, for example during a migration, by the address in their option 54 (at most 256). They " +
-				"raise no alarm. All other servers are counted, logged once an hour, and listed by `dhcpctl node " +
-				"foreign-servers`. See docs/operations/conflicts.md."},
+			Key: Key{Name: "known-servers", Family: IPv4Only, Text: "Other DHCP servers that are expected " +
+				"on your links, for example during a migration. List up to 256 servers, each by the " +
+				"address in its option 54. The listed servers raise no alarm. All other servers are " +
+				"counted, logged once an hour, and listed by `dhcpctl node foreign-servers`. See " +
+				"docs/operations/conflicts.md."},
 			field: list(servers, func(c *Config) *[]netip.Addr { return &c.KnownServers }),
 		},
 		{
 			Key: Key{Name: "server-duids", Source: "RFC 9915 §11", Family: IPv6Only, Since: 3,
-				Text: "DUIDs of the servers that this cluster replaces, so that their clients can still reach it. New " +
-					"clients get the first DUID. Default: the cluster's own DUID."},
+				Text: "DUIDs of the servers that this cluster replaces, so that the cluster answers " +
+					"messages that are addressed to those servers. New clients get the first DUID. " +
+					"Default: the cluster's own DUID."},
 			field: list(duids, func(c *Config) *[][]byte { return &c.ServerDUIDs }),
 		},
 		{
-			Key: Key{Name: "leasequery.requesters", Source: "RFC 4388, RFC 6926", Text: "Relay agents and access " +
-				"concentrators that may send leasequeries: IPv4 addresses, or prefixes of at least 8 bits. Leases " +
-				"reveal who is where, so list only agents that need them. Default: none."},
+			Key: Key{Name: "leasequery.requesters", Source: "RFC 4388, RFC 6926", Text: "Relay agents and " +
+				"access concentrators that may send leasequeries: IPv4 addresses, or prefixes of at least " +
+				"8 bits. Leases reveal which device is connected where, so list only agents that need this " +
+				"information. Default: none."},
 			field: list(agents, func(c *Config) *[]netip.Prefix { return &c.LeaseQuery.Requesters }),
 		},
 		{
-			Key: Key{Name: "leasequery.tls", Default: "off", Source: "RFC 7724", Text: "Whether a connection " +
-				"switches to TLS when the requester sends DHCPTLS. `off` refuses TLS, `allow` accepts it, and " +
-				"`require` answers no query without TLS. The node presents its certificate, which is signed by the " +
+			Key: Key{Name: "leasequery.tls", Default: "off", Source: "RFC 7724", Text: "Whether a " +
+				"connection switches to TLS when the requester sends DHCPTLS. `off` refuses TLS, `allow` " +
+				"accepts it, and `require` refuses bulk and active leasequeries without TLS. Leasequeries " +
+				"over UDP are not affected. The node presents its certificate, which is signed by the " +
 				"cluster's certificate authority."},
 			field: plain(oneOf(LeaseQueryTLSOff, LeaseQueryTLSAllow, LeaseQueryTLSRequire),
 				func(c *Config) *LeaseQueryTLS { return &c.LeaseQuery.TLS }),
@@ -83,9 +90,10 @@ var topKeys = slices.Concat(
 			parts: func(f *flattener, _ string, c *Config) { f.zones(c.Zones) },
 		},
 		{
-			Key: Key{Name: "event-receivers", Since: 3, Text: "Receivers of events about leases, reservations, " +
-				"nodes, the configuration and alarms, such as an IPAM, a SIEM or a chat. The leader sends each event " +
-				"at least once and in order, by webhook or syslog. See docs/operations/events.md."},
+			Key: Key{Name: "event-receivers", Since: 3, Text: "Systems, such as an IPAM, a SIEM or a chat " +
+				"service, that receive events about leases, reservations, nodes, the configuration and " +
+				"alarms. The leader sends the events in order, as webhooks or syslog messages. It retries " +
+				"after a failure, so an event can arrive more than once. See docs/operations/events.md."},
 			field: mappings(func(c *Config) *[]Receiver { return &c.Receivers }),
 			parts: func(f *flattener, _ string, c *Config) { f.receivers(c.Receivers) },
 		},
@@ -93,8 +101,8 @@ var topKeys = slices.Concat(
 	within(func(c *Config) *Limits { return &c.Limits }, limitKeys),
 	[]Entry[Config]{
 		{
-			Key: Key{Name: "relay-trust.agents", Source: "RFC 3046 §5", Text: "Relay agents whose option 82 is " +
-				"trusted, by `giaddr`. Default: all."},
+			Key: Key{Name: "relay-trust.agents", Source: "RFC 3046 §5", Text: "Relay agents whose option " +
+				"82 is trusted, identified by `giaddr`. Default: all."},
 			field: list(agents, func(c *Config) *[]netip.Prefix { return &c.RelayTrust.Agents }),
 		},
 		{
@@ -104,14 +112,15 @@ var topKeys = slices.Concat(
 			field: plain(relayPolicies, func(c *Config) *RelayPolicy { return &c.RelayTrust.Others }),
 		},
 		{
-			Key: Key{Name: "relay-trust.direct", Default: "take", Source: "RFC 3046 §5", Text: "How to treat " +
-				"messages with option 82 that did not pass a relay agent: `take`, `ignore` or `drop`. Switches with " +
-				"DHCP snooping send such messages, and need `take` to get the option back."},
+			Key: Key{Name: "relay-trust.direct", Default: "take", Source: "RFC 3046 §5", Text: "How to " +
+				"treat messages with option 82 that did not come through a relay agent: `take`, `ignore` " +
+				"or `drop`. Switches with DHCP snooping send such messages, and need `take` to get the " +
+				"option back."},
 			field: plain(relayPolicies, func(c *Config) *RelayPolicy { return &c.RelayTrust.Direct }),
 		},
 		{
-			Key: Key{Name: "relays", Text: "Relay agents that need different treatment than RFC 2131 §4.1 and " +
-				"RFC 3046 prescribe. The first matching entry applies."},
+			Key: Key{Name: "relays", Text: "Relay agents that need exceptions to the rules of RFC 2131 " +
+				"§4.1 and RFC 3046. The first matching entry applies."},
 			field: mappings(func(c *Config) *[]Relay { return &c.Relays }),
 			parts: func(f *flattener, _ string, c *Config) { f.relays(c.Relays) },
 		},
@@ -132,23 +141,24 @@ var topKeys = slices.Concat(
 			parts: func(f *flattener, _ string, c *Config) { f.spaces(c.OptionSpaces) },
 		},
 		{
-			Key: Key{Name: "classes", Text: "Classes of clients. They control which clients may use shared " +
-				"networks, subnets, pools and options, and can have their own settings.\n" +
-				"These classes are built in: `known` (clients with a reservation on the link), `unknown`, `bootp`, " +
-				"`pxe`, `pxe-bios`, `pxe-uefi-ia32`, `pxe-uefi-x64`, `pxe-uefi-arm64`, `http-client`, `ipxe`, " +
-				"`random-mac`."},
+			Key: Key{Name: "classes", Text: "Classes of clients. Classes control which clients may use " +
+				"shared networks, subnets, pools and options, and can have their own settings.\n" +
+				"These classes are built in: `known` (clients with a reservation on the link), `unknown`, " +
+				"`bootp`, `pxe`, `pxe-bios`, `pxe-uefi-ia32`, `pxe-uefi-x64`, `pxe-uefi-arm64`, " +
+				"`http-client`, `ipxe`, `random-mac`."},
 			field: mappings(func(c *Config) *[]Class { return &c.Classes }),
 			parts: func(f *flattener, _ string, c *Config) { f.classes(c.Classes) },
 		},
 		{
-			Key: Key{Name: "deny", Text: "Classes whose clients are not answered, as if the class had `ignore: " +
-				"on`."},
+			Key: Key{Name: "deny", Text: "Classes whose clients are not answered, as if each class had " +
+				"`ignore: on`."},
 			field: list(classNames, func(c *Config) *[]string { return &c.Deny }),
 		},
 		{
-			Key: Key{Name: "nak-denied", Default: "off", Family: IPv4Only, Text: "Send a DHCPNAK, instead of no " +
-				"answer, when a client of a class in `deny` or with `ignore` reboots or rebinds. The client still " +
-				"gets no answer while its last address is booked for it."},
+			Key: Key{Name: "nak-denied", Default: "off", Family: IPv4Only, Text: "Send a DHCPNAK, instead " +
+				"of no answer, to a rebooting or rebinding client whose class is listed in `deny` or has " +
+				"`ignore: on`. The client still gets no answer until its last address is free for other " +
+				"clients."},
 			field: toggle(func(c *Config) *bool { return &c.NakDenied }),
 		},
 		{
@@ -165,19 +175,21 @@ var topKeys = slices.Concat(
 			parts: func(f *flattener, _ string, c *Config) { f.subnets(c.Subnets) },
 		},
 		{
-			Key: Key{Name: "reservation-identifiers", Default: identifierOrder, Text: "The identifiers by which " +
-				"reservations are matched, most important first. If two reservations match a client, the one with the " +
-				"earlier identifier applies. A place with several identifiers ranks as the first of them, and before " +
-				"a place with fewer. Identifiers that are not listed are ignored, and no reservation may use them."},
+			Key: Key{Name: "reservation-identifiers", Default: identifierOrder, Text: "The identifiers by " +
+				"which reservations are matched, most important first. If two reservations match a client, " +
+				"the one with the earlier identifier applies. A place with several identifiers has the " +
+				"rank of its earliest identifier, and takes precedence over a place of the same rank with " +
+				"fewer identifiers. Identifiers that are not listed are ignored, and no reservation may " +
+				"use them."},
 			field: list(oneOf(Identifiers()...), func(c *Config) *[]Identifier { return &c.ReservationIdentifiers }),
 		},
 	},
 	within(func(c *Config) *ReservationScope { return &c.ReservationScope }, scopeKeys),
 	[]Entry[Config]{{
 		Key: Key{Name: "reservations", Text: "Global reservations, for clients on any link. They have the " +
-			"same keys as reservations in subnets, and an address from any subnet or no address. A client on a " +
-			"different link than its address gets only the reservation's settings. A reservation in a subnet of " +
-			"the client's link takes precedence."},
+			"same keys as reservations in subnets. The address is optional, and can be in any subnet. If " +
+			"the reserved address is not on the client's link, the client gets only the reservation's " +
+			"settings. A reservation in a subnet of the client's link takes precedence."},
 		field: mappings(func(c *Config) *[]Reservation { return &c.Reservations }),
 		parts: func(f *flattener, _ string, c *Config) {
 			f.reservations("", "global reservation of ", c.Reservations)
@@ -189,15 +201,17 @@ var topKeys = slices.Concat(
 var groupKeys = []Key{
 	{
 		Name: "lease", Source: "RFC 2131 §4.3.1",
-		Text: "The lease time that clients get (option 51). A client that requests a lease time gets it, within " +
-			"`min` and `max`. `min` <= `default` <= `max` must hold at every level. If one of the three is not set " +
-			"at any level, it adapts to the others: with `{default: 8d}`, `max` is 8d, too.",
+		Text: "The lease time that clients get (option 51). A client that requests a lease time gets that " +
+			"time, limited by `min` and `max`. `min` <= `default` <= `max` must hold at every level. If " +
+			"one of the three is not set at a level or above, it adapts to the others: with `{default: " +
+			"8d}`, `max` is 8d, too.",
 	},
 	{
 		Name: "probe", Source: "RFC 2131 §2.2, §3.1",
-		Text: "Probe an address before offering it to a client that did not have it. If another device answers, " +
-			"the address goes out of service, as after a DHCPDECLINE. Most addresses are probed before they are " +
-			"needed; for the others the client waits for `timeout`. See docs/operations/conflicts.md.",
+		Text: "Probe an address before offering it to a client that does not currently hold it. If another " +
+			"device answers, the address is taken out of service, as after a DHCPDECLINE. Most addresses " +
+			"are probed in advance. Otherwise, the client waits until `timeout` has passed. See " +
+			"docs/operations/conflicts.md.",
 	},
 	{
 		Name: "bootp", Source: "RFC 951",
@@ -210,32 +224,34 @@ var groupKeys = []Key{
 	},
 	{
 		Name: "identity",
-		Text: "Which messages come from the same client. These settings apply to a whole link, so a subnet can " +
-			"set them only if it is not in a shared network.",
+		Text: "The rules that decide whether two messages come from the same client. These settings apply " +
+			"to a whole link, so a subnet can set them only if it is not in a shared network.",
 	},
 	{
 		Name: "booking",
-		Text: "The log books an address for longer than its lease time, so that a renewal within the booking " +
-			"need not wait for the log.",
+		Text: "The cluster normally books an address for longer than its lease time, so that a renewal " +
+			"within the booking need not wait for the Raft log.",
 	},
 	{
 		Name: "leasequery", Source: "RFC 4388, RFC 6148, RFC 6926, RFC 7724",
-		Text: "Who may query leases. A DHCPLEASEQUERY is answered to the agent at `giaddr`. Bulk and active " +
-			"leasequery use TCP port 67, which is open only if there are requesters.",
+		Text: "Settings for leasequery. The reply to a DHCPLEASEQUERY is sent to the agent at `giaddr`. " +
+			"Bulk and active leasequery use TCP port 67, which is open only if requesters are configured.",
 	},
 	{
 		Name: "limits",
-		Text: "Limits that keep one client from denying service to the others. Messages above a rate are " +
-			"dropped. A rate is a number per second, and a burst that is allowed after an idle period. The burst " +
-			"defaults to the number per second; both are at most 1000000. `off` means no limit.\n" +
-			"Each node measures rates on its own. Dropped messages are counted as `rate_limited`, and per limit in " +
-			"`port67_rate_limited_total`. At most once a minute, the log names the client or agent with the most " +
-			"dropped messages.",
+		Text: "Limits that keep one client from denying service to the others. Messages that exceed a rate " +
+			"limit are dropped. A rate limit consists of a number of messages per second and a burst, " +
+			"which is the number of messages allowed at once after an idle period. The burst defaults to " +
+			"the number per second, and neither number may exceed 1000000. `off` means no limit.\n" +
+			"Each node measures rates on its own. Dropped messages have the outcome `rate_limited`, and " +
+			"are counted per limit in `port67_rate_limited_total`. At most once per minute, the node logs " +
+			"the sender with the most dropped messages for each limit.",
 	},
 	{
 		Name: "relay-trust", Source: "RFC 3046",
-		Text: "Whose relay agent information (option 82) is trusted. A client can forge `giaddr`, so these " +
-			"settings protect you only if the network keeps clients from sending directly to the servers.",
+		Text: "Settings that decide whose relay agent information (option 82) is trusted. A client can " +
+			"forge `giaddr`, so these settings protect you only if the network keeps clients from sending " +
+			"directly to the servers.",
 	},
 }
 

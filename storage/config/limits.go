@@ -148,47 +148,53 @@ func (q *Quotas) CountsValues(template string) bool { return q != nil && q.byTem
 // the operator knows whether a circuit is a port or a network.
 var limitKeys = []Entry[Limits]{
 	{
-		Key: Key{Name: "limits.discover-per-circuit", Default: "off", Text: "The maximum rate of DISCOVER and " +
-			"INFORM messages per circuit-id of a relay agent (RFC 3046 §3.1). If a circuit is a port, `10/s burst " +
-			"20` is enough. A circuit can also be a whole network, so this limit is off by default."},
+		Key: Key{Name: "limits.discover-per-circuit", Default: "off", Text: "The maximum rate of DISCOVER " +
+			"and INFORM messages per circuit-id of a relay agent (RFC 3046 §3.1). If each circuit is a " +
+			"switch port, `10/s burst 20` is enough. A circuit can also be a whole network, so this limit " +
+			"is off by default."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.DiscoverPerCircuit }),
 	},
 	{
-		Key: Key{Name: "limits.discover-per-relay", Default: "5000/s burst 50000", Text: "The maximum rate of " +
-			"DISCOVER and INFORM messages per relay agent. With the default, a DISCOVER counts only until its " +
-			"client accepts the offer."},
+		Key: Key{Name: "limits.discover-per-relay", Default: "5000/s burst 50000", Text: "The maximum rate " +
+			"of DISCOVER and INFORM messages per relay agent. If this key is not set, a DISCOVER counts " +
+			"towards the limit only until its client accepts the offer."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.DiscoverPerRelay }),
 	},
 	{
 		Key: Key{Name: "limits.discover-per-interface", Default: "5000/s burst 50000",
-			Text: "The maximum rate of DISCOVER and INFORM messages per interface of a node, from clients without " +
-				"a relay agent. With the default, a DISCOVER counts only until its client accepts the offer."},
+			Text: "The maximum rate of DISCOVER and INFORM messages per interface of a node, from clients " +
+				"without a relay agent. If this key is not set, a DISCOVER counts towards the limit only " +
+				"until its client accepts the offer."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.DiscoverPerInterface }),
 	},
 	{
-		Key: Key{Name: "limits.per-client", Default: "1/s burst 5", Text: "The maximum rate of all messages " +
-			"from one client on its circuit. No other rate applies to renewals."},
+		Key: Key{Name: "limits.per-client", Default: "1/s burst 5", Text: "The maximum rate of all " +
+			"messages from one client on its circuit. No other rate limit applies to a client that renews " +
+			"its own lease."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.PerClient }),
 	},
 	{
 		Key: Key{Name: "limits.strangers", Default: "100/s burst 1000", Text: "The maximum rate, per relay " +
-			"agent or interface, of messages from unknown clients that cost a log entry: REQUESTs for an address " +
-			"that this node did not offer and the client does not hold, DISCOVERs after this node has used up its " +
-			"share of the addresses, and requests of BOOTP clients that get a pool address."},
+			"agent or interface, of messages that come from unknown clients and need an entry in the Raft " +
+			"log. These include REQUESTs for an address that was not offered to the client and that the " +
+			"client does not hold, and BOOTP requests for a pool address. DISCOVERs need an entry only " +
+			"with rapid commit, or after this node has used up its share of the addresses."},
 		field: pointer(rates, func(l *Limits) **Rate { return &l.Strangers }),
 	},
 	{
 		Key: Key{Name: "limits.bindings-per-circuit", Default: "off", Source: "RFC 3046 §3.1",
-			Text: "The maximum number of addresses per circuit, which is a circuit-id and its remote-id, if any, " +
-				"on one link. The log counts addresses for all nodes. An address counts until its booking ends, even " +
-				"after a release, except with `early-reuse`. A client that would exceed the limit is refused. No " +
-				"client loses its address, and reserved addresses are always assigned."},
+			Text: "The maximum number of addresses per circuit. A circuit is identified by its link, its " +
+				"circuit-id and, if present, its remote-id. The limit applies to the whole cluster, not to " +
+				"each node. An address counts towards the limit until its booking ends, even after a " +
+				"release, except with `early-reuse`. A client that would exceed the limit is refused. The " +
+				"limit does not apply to reserved addresses, or to an address that is still booked for the " +
+				"client."},
 		field: plain(quotas, func(l *Limits) *uint32 { return &l.BindingsPerCircuit }),
 	},
 	{
 		Key: Key{Name: "limits.bindings-per-remote-id", Default: "off", Source: "RFC 3046 §3.2",
-			Text: "The maximum number of addresses per remote-id, across all links. They are counted as for " +
-				"`limits.bindings-per-circuit`."},
+			Text: "The maximum number of addresses per remote-id, across all links. The addresses are " +
+				"counted in the same way as for `limits.bindings-per-circuit`."},
 		field: plain(quotas, func(l *Limits) *uint32 { return &l.BindingsPerRemoteID }),
 	},
 }

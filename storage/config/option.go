@@ -230,9 +230,9 @@ var definitionKeys = []Entry[OptionDefinition]{
 		field: plain(words, func(o *OptionDefinition) *string { return &o.Name }),
 	},
 	{
-		Key: Key{Name: "code", Text: "The option code, 1 to 254. Codes from 224 up are free for private use " +
-			"(RFC 3942 §4). Vendors use 128 to 135, 150, 160 and 175 to 177 in different ways, so you can define " +
-			"these, too. Required."},
+		Key: Key{Name: "code", Text: "The option code, 1 to 254. Codes from 224 up are free for private " +
+			"use (RFC 3942 §4). Vendors use 128 to 135, 150, 160 and 175 to 177 in different ways, so you " +
+			"can also define these codes. Required."},
 		field: fieldOf(codes, func(o *OptionDefinition) *uint8 { return &o.Code }, // A sub-option may have code 0.
 			func(o *OptionDefinition, code uint8) { o.Code = code }),
 	},
@@ -252,7 +252,8 @@ var definitionKeys = []Entry[OptionDefinition]{
 		field: toggle(func(o *OptionDefinition) *bool { return &o.Repeat }),
 	},
 	{
-		Key:   Key{Name: "space", Text: "The space whose sub-options make up the value. Use it instead of `type`."},
+		Key: Key{Name: "space", Text: "The space whose sub-options make up the value. Use this key instead " +
+			"of `type`."},
 		field: plain(words, func(o *OptionDefinition) *string { return &o.Space }),
 	},
 }
@@ -268,7 +269,7 @@ var spaceKeys = []Entry[OptionSpace]{
 	},
 	{
 		Key: Key{Name: "end", Default: "off", Source: "RFC 2132 §8.4", Text: "Close option 43 with an End " +
-			"sub-option. Some boot ROMs need it."},
+			"sub-option. Some boot ROMs require this."},
 		field: toggle(func(s *OptionSpace) *bool { return &s.End }),
 	},
 	{
@@ -287,8 +288,9 @@ var guardedKeys = []Entry[GuardedOption]{
 		field: field[GuardedOption]{Kind: "value of the option", Said: func(*GuardedOption) bool { return true }},
 	},
 	{
-		Key: Key{Name: "classes", Text: "Classes whose clients get the value. Write `not-` before a class to " +
-			"exclude its clients. The last value in a list may omit this key, and then applies to all other clients."},
+		Key: Key{Name: "classes", Text: "Classes whose clients get the value. Write `not-` before a class " +
+			"to exclude its clients. If you omit this key from the last value in a list, that value " +
+			"applies to all other clients."},
 		field: list(classNames, func(o *GuardedOption) *[]string { return &o.Classes }),
 	},
 }

@@ -181,13 +181,14 @@ func (v *validator) period(path string, p Period) {
 // periodKeys are keys of shared networks, subnets and pools.
 var periodKeys = []Entry[Period]{
 	{
-		Key: Key{Name: "from", Text: "The time from which new clients get addresses here, with a time zone. " +
-			"The clock of the answering node decides."},
+		Key: Key{Name: "from", Text: "The date and time, including a time zone, from which clients can get " +
+			"addresses here. The answering node checks it against its own system clock."},
 		field: plain(moments, func(p *Period) *Moment { return &p.From }),
 	},
 	{
-		Key: Key{Name: "until", Text: "The time until which new clients get addresses here, with a time zone. " +
-			"No client gets a lease that lasts beyond it."},
+		Key: Key{Name: "until", Text: "The date and time, including a time zone, until which clients can " +
+			"get addresses here. After that time, existing clients can keep their addresses until their " +
+			"bookings end."},
 		field: plain(moments, func(p *Period) *Moment { return &p.Until }),
 	},
 }

@@ -34,9 +34,9 @@ var poolKeys = slices.Concat(
 	[]Entry[Pool]{
 		{
 			Key: Key{Name: "length", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: 3,
-				Text: "Delegate prefixes of this length to routers. The range must be one prefix outside all subnets; " +
-					"if subnets lie inside it, list them in `exclude`. Without this key the pool assigns addresses, all " +
-					"from one /64."},
+				Text: "Delegate prefixes of this length to routers. The range must be one prefix outside " +
+					"all subnets; if subnets lie inside it, list them in `exclude`. Without this key, the " +
+					"pool assigns addresses, and its range must lie within one /64."},
 			field: plain(lengths, func(p *Pool) *uint8 { return &p.Length }),
 		},
 		{
@@ -46,8 +46,9 @@ var poolKeys = slices.Concat(
 			field: plain(limits, func(p *Pool) *uint32 { return &p.Limit }),
 		},
 		{
-			Key: Key{Name: "uplink", Source: "RFC 6603", Family: IPv6Only, Since: 3, Text: "The part of each " +
-				"delegated prefix that numbers the router's upstream link, as NUMBER/LENGTH. `0/64` is the first /64."},
+			Key: Key{Name: "uplink", Source: "RFC 6603", Family: IPv6Only, Since: 3, Text: "The part of " +
+				"each delegated prefix that is used for the router's upstream link, written as " +
+				"NUMBER/LENGTH. `0/64` is the first /64."},
 			field: plain(uplinks, func(p *Pool) *Uplink { return &p.Uplink }),
 		},
 		{

@@ -201,8 +201,8 @@ var receiverKeys = []Entry[Receiver]{
 		names: true,
 	},
 	{
-		Key: Key{Name: "url", Source: "Standard Webhooks", Text: "The URL to which webhooks are sent. They " +
-			"are signed with the key that `dhcpctl receiver key set` creates."},
+		Key: Key{Name: "url", Source: "Standard Webhooks", Text: "The URL to which webhooks are sent. " +
+			"Webhooks are signed with the key that `dhcpctl receiver key set` creates."},
 		field: plain(targets("URL", "https", "http"), func(r *Receiver) *string { return &r.URL }),
 	},
 	{
@@ -213,7 +213,8 @@ var receiverKeys = []Entry[Receiver]{
 	},
 	{
 		Key: Key{Name: "events", Default: "[lease, reservation, node, config, alarm]", Text: "The kinds of " +
-			"events to send. `lease` covers all lease events except renewals; add `renewal` to get those."},
+			"events to send. `lease` covers all lease events except renewals; add `renewal` to include " +
+			"renewals."},
 		field: list(oneOf(EventLease, EventRenewal, EventReservation, EventNode, EventConfig, EventAlarm),
 			func(r *Receiver) *[]EventKind { return &r.Events }),
 	},

@@ -128,18 +128,20 @@ var relayKeys = []Entry[Relay]{
 	},
 	{
 		Key: Key{Name: "reply-port", Default: RelayServer, Source: "RFC 8357", Text: "The port to which " +
-			"replies are sent: `server` is port 67, and `source` is the source port of the request, even if the " +
-			"agent did not ask for it. Behind NAT, set both this key and `reply-to` to `source`."},
+			"replies are sent: `server` is port 67, unless the agent asks for replies to its source port. " +
+			"`source` is always the source port of the request. Behind NAT, set both this key and " +
+			"`reply-to` to `source`."},
 		field: plain(oneOf(RelayServer, RelaySource), func(r *Relay) *string { return &r.ReplyPort }),
 	},
 	{
-		Key: Key{Name: "return-relay-info", Default: "on", Source: "RFC 3046 §2.2", Text: "Return option 82. " +
-			"Turn it off for agents that would pass the option on to clients."},
+		Key: Key{Name: "return-relay-info", Default: "on", Source: "RFC 3046 §2.2", Text: "Return option " +
+			"82 in replies. Turn this off for agents that would pass the option on to clients."},
 		field: pointer(switches, func(r *Relay) **bool { return &r.ReturnRelayInfo }),
 	},
 	{
-		Key: Key{Name: "link-selection", Default: "on", Source: "RFC 3527", Text: "Follow the link selection " +
-			"sub-option (5) of option 82. Turn it off for agents that send it unnecessarily."},
+		Key: Key{Name: "link-selection", Default: "on", Source: "RFC 3527", Text: "Follow the link " +
+			"selection sub-option (5) of option 82. Turn this off for agents that send the sub-option " +
+			"unnecessarily."},
 		field: pointer(switches, func(r *Relay) **bool { return &r.LinkSelection }),
 	},
 }

@@ -45,8 +45,8 @@ type Reservation struct {
 
 var reservationKeys = []Entry[Reservation]{
 	{
-		Key: Key{Name: "hardware", Text: "The Ethernet address of the device, or a list if it has several " +
-			"network cards."},
+		Key: Key{Name: "hardware", Text: "The Ethernet address of the device, as in `02:67:00:00:00:01`. " +
+			"Give a list if the device has several network cards."},
 		field: bare(list(hardware, func(r *Reservation) *[][]byte { return &r.Hardware })), names: true,
 	},
 	{
@@ -55,57 +55,60 @@ var reservationKeys = []Entry[Reservation]{
 		field: bare(list(clientIDs, func(r *Reservation) *[][]byte { return &r.ClientID })), names: true,
 	},
 	{
-		Key: Key{Name: "duid", Source: "RFC 4361 §6.1", Since: 3, Text: "The DUID of the device, which " +
-			"matches all its interfaces. In DHCPv4 the DUID is part of the client identifier."},
+		Key: Key{Name: "duid", Source: "RFC 4361 §6.1", Since: 3, Text: "The DUID of the device, as pairs " +
+			"of hex digits. The reservation then matches all interfaces of the device. In DHCPv4, the DUID " +
+			"is part of the client identifier."},
 		field: bare(list(duids, func(r *Reservation) *[][]byte { return &r.DUID })), names: true,
 	},
 	{
 		Key: Key{Name: "circuit-id", Source: "RFC 3046 §3.1", Text: "The circuit-id that the relay agent " +
-			"sends for the place in option 82: pairs of hex digits, or `text:NAME`."},
+			"sends in option 82, usually for a switch port: pairs of hex digits, or `text:NAME`."},
 		field: bare(list(relayValues, func(r *Reservation) *[][]byte { return &r.CircuitID })), names: true,
 	},
 	{
-		Key: Key{Name: "remote-id", Source: "RFC 3046 §3.2", Text: "The remote-id of the place, written like " +
-			"`circuit-id`."},
+		Key: Key{Name: "remote-id", Source: "RFC 3046 §3.2", Text: "The remote-id that the relay agent " +
+			"sends in option 82, usually for a switch or modem: pairs of hex digits, or `text:NAME`."},
 		field: bare(list(relayValues, func(r *Reservation) *[][]byte { return &r.RemoteID })), names: true,
 	},
 	{
-		Key: Key{Name: "relay-id", Source: "RFC 6925 §4", Text: "The relay-id of the place, written like " +
-			"`circuit-id`."},
+		Key: Key{Name: "relay-id", Source: "RFC 6925 §4", Text: "The relay-id by which the relay agent " +
+			"identifies itself in option 82: pairs of hex digits, or `text:NAME`."},
 		field: bare(list(relayValues, func(r *Reservation) *[][]byte { return &r.RelayID })), names: true,
 	},
 	{
-		Key: Key{Name: "class", Text: "The class, or template value, whose clients get the reservation. With " +
-			"a list, any of the classes matches."},
+		Key: Key{Name: "class", Text: "The class, or template value, whose clients get the reservation. If " +
+			"you give a list, a client must be in at least one of the classes."},
 		field: bare(list(classNames, func(r *Reservation) *[]string { return &r.Class })), names: true,
 	},
 	{
-		Key: Key{Name: "address", Text: "The reserved address, inside or outside a pool. Without it, the " +
-			"client gets only the reservation's settings."},
+		Key: Key{Name: "address", Text: "The reserved address, inside or outside a pool. Without this key, " +
+			"the client gets a pool address, together with the reservation's settings."},
 		field: plain(hosts, func(r *Reservation) *netip.Addr { return &r.Address }),
 	},
 	{
-		Key: Key{Name: "prefix", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: 3, Text: "The prefix to " +
-			"delegate to the client, which is a router. It must lie in a pool with `length` on the link."},
+		Key: Key{Name: "prefix", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: 3, Text: "The IPv6 " +
+			"prefix to delegate to a router. The prefix must lie in one of the link's pools that have " +
+			"`length`."},
 		field: plain(prefixes, func(r *Reservation) *netip.Prefix { return &r.Prefix }),
 	},
 	{
-		Key: Key{Name: "hostname", Source: "RFC 2132 §3.14", Text: "The host name that the client gets " +
-			"(option 12). Give one name, or one for each entry of `hardware` and then of `client-id`, as in " +
-			"`[laptop, laptop-dock]`."},
+		Key: Key{Name: "hostname", Source: "RFC 2132 §3.14", Text: "The host name of the client. DHCPv4 " +
+			"clients get it in option 12 if they request that option. Give one name, or one for each entry " +
+			"of `hardware` and then of `client-id`, as in `[laptop, laptop-dock]`."},
 		field: hostnames(),
 	},
 	{
-		Key: Key{Name: "rarp", Default: "off", Source: "RFC 903", Family: IPv4Only, Text: "Also answer RARP " +
-			"requests for this Ethernet address. Nodes with an interface on the link send the answers, and need " +
-			"CAP_NET_RAW. Requires `hardware` and `address`. RARP has no leases: the device keeps the address " +
-			"until you remove the reservation and switch the device off."},
+		Key: Key{Name: "rarp", Default: "off", Source: "RFC 903", Family: IPv4Only, Text: "Also answer " +
+			"RARP requests for the device's Ethernet address. Nodes with an interface on the link send the " +
+			"answers, and need CAP_NET_RAW. This key requires `hardware` and `address`. RARP has no " +
+			"leases: the device keeps the address until you remove the reservation and switch the device " +
+			"off."},
 		field: toggle(func(r *Reservation) *bool { return &r.RARP }),
 	},
 	{
-		Key: Key{Name: "one-device", Default: "off", Text: "Only one device is ever connected at this place, " +
-			"so a new device gets the address at once. If the old device is still connected, both have the same " +
-			"address."},
+		Key: Key{Name: "one-device", Default: "off", Text: "Assume that only one device at a time is " +
+			"connected at the switch port or other place, and give the address to a new device at once. If " +
+			"the old device is still connected, both devices use the same address."},
 		field: toggle(func(r *Reservation) *bool { return &r.OneDevice }),
 	},
 	inheriting(func(r *Reservation) *Settings { return &r.Settings }),

@@ -18,15 +18,15 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "lease.min", Default: "5m", Source: "RFC 2131 §4.3.1",
-			Text: "The shortest lease time that a client can request."},
+			Text: "The shortest lease time that a client can get by requesting one."},
 		optional(leaseTimes, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.Lease.Min, &e.LeaseMin
 		}),
 	},
 	{
 		Key{Name: "lease.max", Default: "24h", Source: "RFC 2131 §4.3.1",
-			Text: "The longest lease time that a client can request. Clients get an infinite lease only if this is " +
-				"`infinite`."},
+			Text: "The longest lease time that a client can get by requesting one. DHCP clients get an " +
+				"infinite lease only if this key is `infinite`."},
 		optional(leaseTimes, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.Lease.Max, &e.LeaseMax
 		}),
@@ -48,80 +48,88 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "lease.pressure.max",
-			Text: "The longest lease time while the client's pool is nearly full. Clients never get less than " +
-				"`lease.min`. Reserved addresses and running leases are not affected. Without this key, lease times " +
-				"are not shortened."},
+			Text: "The longest lease time while the client's pool is nearly full. A value below " +
+				"`lease.min` is treated as `lease.min`. Reserved addresses are not affected, and existing " +
+				"leases are affected only when they are renewed. Without this key, pool usage does not " +
+				"shorten lease times."},
 		optional(spans, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.Lease.Pressure.Max, &e.PressureMax
 		}),
 	},
 	{
 		Key{Name: "t1", Default: "50%", Source: "RFC 2131 §4.4.5",
-			Text: "When a client renews its lease (option 58): a percentage of the lease time, or a duration such " +
-				"as `15m`. If a lease is shorter than the duration, the percentage of the level above applies, or " +
-				"else the default. 0% < `t1` < `t2` < 100% must hold."},
+			Text: "The time after which a client renews its lease (option 58): a percentage of the lease " +
+				"time, or a duration such as `15m`. For IPv6, a percentage refers to the preferred " +
+				"lifetime. If the duration does not end before `t2`, the percentage of an outer level " +
+				"applies, or else the default. 0% < `t1` < `t2` < 100% must hold."},
 		timer(func(s *Settings, e *Effective) timerFields {
 			return timerFields{&s.T1, &s.T1After, &e.T1, &e.T1After, new(Permille)}
 		}),
 	},
 	{
 		Key{Name: "t2", Default: "87.5%", Source: "RFC 2131 §4.4.5",
-			Text: "When a client whose renewals got no answer turns to any server (option 59), written like `t1`. " +
-				"For IPv6 the default is 80% of the preferred lifetime."},
+			Text: "The time after which a client whose renewals got no answer asks all servers (option " +
+				"59), written like `t1`. For IPv6 the default is 80% of the preferred lifetime."},
 		timer(func(s *Settings, e *Effective) timerFields {
 			return timerFields{&s.T2, &s.T2After, &e.T2, &e.T2After, &e.T2IPv6}
 		}),
 	},
 	{
 		Key{Name: "timer-spread", Default: "0%", Source: "RFC 2131 §4.4.5",
-			Text: "The maximum amount by which `t1` and `t2` vary between clients, so that clients that were " +
-				"powered on together do not renew together. Each client always gets the same offset."},
+			Text: "The maximum percentage by which a client's `t1` and `t2` are raised or lowered, so that " +
+				"clients that were powered on together do not renew together. Each client always gets the " +
+				"same offset."},
 		optional(timerSpreads, func(s *Settings, e *Effective) (**Permille, *Permille) {
 			return &s.TimerSpread, &e.TimerSpread
 		}),
 	},
 	{
 		Key{Name: "keep-expiry", Default: "off", Source: "RFC 2131 §4.3.1", Family: IPv4Only,
-			Text: "If a client that has a lease restarts and requests no lease time, give it the remaining time of " +
-				"its lease, unless less than a minute remains. With `off` it gets the default lease time again, as " +
-				"from other servers."},
+			Text: "If a client that has a lease starts over with a DISCOVER and requests no lease time, " +
+				"give it the remaining time of its lease, unless less than a minute remains. With `off`, " +
+				"the client gets the default lease time again, as it would from other DHCP servers."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.KeepExpiry, &e.KeepExpiry }),
 	},
 	{
 		Key{Name: "authoritative", Default: "on", Source: "RFC 2131 §4.3.2", Family: IPv4Only,
-			Text: "The cluster knows all addresses of the link, so a client that requests an address that cannot " +
-				"be its own gets a DHCPNAK at once. With `off` it gets no answer."},
+			Text: "Assume that the cluster knows all leases on the link, and send a DHCPNAK at once to a " +
+				"client that requests a wrong address. With `off`, a rebooting or rebinding client that " +
+				"the cluster does not know gets no answer."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.Authoritative, &e.Authoritative }),
 	},
 	{
 		Key{Name: "echo-client-id", Default: "on", Source: "RFC 6842 §3", Family: IPv4Only,
-			Text: "Return the client identifier to the client. Turn it off for clients that do not accept it."},
+			Text: "Return the client identifier to the client. Turn this off for clients that reject such " +
+				"replies."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.EchoClientID, &e.EchoClientID }),
 	},
 	{
 		Key{Name: "always-broadcast", Default: "off", Source: "RFC 2131 §4.1", Family: IPv4Only,
-			Text: "Broadcast every OFFER and ACK, even if the client did not ask for it. This is for clients that " +
-				"cannot receive unicast before they have an address, but do not set the broadcast bit."},
+			Text: "Broadcast OFFERs and ACKs to clients that have no address yet, even if they did not ask " +
+				"for a broadcast. This is for clients that cannot receive unicast before they have an " +
+				"address, but do not set the broadcast bit."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.AlwaysBroadcast, &e.AlwaysBroadcast }),
 	},
 	{
 		Key{Name: "adopt-unknown", Default: "off", Source: "RFC 2131 §4.3.2", Family: IPv4Only,
-			Text: "If a client on an authoritative link rebinds an address for which the cluster has no lease, " +
-				"give it that address, provided that the address is free and open to the client. Use this when you " +
-				"replace another server without importing its leases. With `off` the client has to start over."},
+			Text: "If a client on an authoritative link rebinds an address for which the cluster has no " +
+				"lease, give the client that address, provided that the address is free and open to the " +
+				"client. Use this when you replace another server without importing its leases. With `off` " +
+				"the client has to start over."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.AdoptUnknown, &e.AdoptUnknown }),
 	},
 	{
 		Key{Name: "nak-offlink-renew", Default: "off", Source: "RFC 2131 §4.1", Family: IPv4Only,
-			Text: "If a renewal that came through a router is refused, send the DHCPNAK to the refused address, " +
-				"because the node cannot broadcast on the client's link. With `off` no DHCPNAK is sent until the " +
-				"client rebinds."},
+			Text: "If a renewal that came through a router is refused, send the DHCPNAK by unicast to the " +
+				"refused address, because the node cannot broadcast on the client's link. With `off` no " +
+				"DHCPNAK is sent until the client rebinds."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.NAKOffLinkRenew, &e.NAKOffLinkRenew }),
 	},
 	{
 		Key{Name: "ipv6-only", Default: "off", Source: "RFC 8925 §3.3", Family: IPv4Only,
-			Text: "Give no IPv4 address to clients that can do without one, even if addresses are free. Such " +
-				"clients request the option `v6-only-preferred`, which must be set at this level or above."},
+			Text: "Assign no IPv4 address to clients that can work without one, even if addresses are " +
+				"free. Such clients request the option `v6-only-preferred`, which must be set at this " +
+				"level or above."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.IPv6Only, &e.IPv6Only }),
 	},
 	{
@@ -133,9 +141,9 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "min-secs", Default: "0s", Source: "RFC 2131 §2", Family: IPv4Only,
-			Text: "How long a client must have been trying, according to the `secs` field, before its DISCOVER is " +
-				"answered. This is for links on which another server should answer first. A client that always sends " +
-				"0 never gets an answer."},
+			Text: "How long a client must have been trying, according to the `secs` field, before its " +
+				"DISCOVER is answered. This is for links on which another server should answer first. With " +
+				"a value above 0s, a client that always sends 0 in `secs` never gets an offer."},
 		optional(triedFor, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.MinSecs, &e.MinSecs
 		}),
@@ -152,8 +160,8 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "probe.timeout", Default: "200ms", Family: IPv4Only,
-			Text: "How long to wait for an answer to a probe. With more than 200ms, another node may answer the " +
-				"client as well."},
+			Text: "How long to wait for an answer to a probe. With a timeout above 200ms, another node may " +
+				"answer the client as well."},
 		nonZero(probeTimes, func(s *Settings, e *Effective) (*uint32, *uint32) {
 			return &s.Probe.TimeoutMillis, &e.Probe.TimeoutMillis
 		}),
@@ -172,18 +180,19 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "boot-file-name", Source: "RFC 2131 §2", Family: IPv4Only,
-			Text: "The boot file (field `file`), at most 255 octets. A name of more than 127 octets is also sent " +
-				"in option 67.\n" +
-				"PXE and HTTP boot firmware also gets the server name and boot file in options 66 and 67, and options " +
-				"43 and 60, without requesting them. Option 60 with PXEClient is sent only together with option 43, " +
-				"because UEFI would otherwise look for a boot server on port 4011. A configuration that sets this " +
-				"option 60 but no option 43 at all is refused."},
+			Text: "The boot file (field `file`), at most 255 octets. A name of more than 127 octets is " +
+				"also sent in option 67.\n" +
+				"PXE and HTTP boot firmware gets the server name in option 66, the boot file in option 67, " +
+				"and options 43 and 60 if they are set, even if it does not request them. Option 60 with " +
+				"PXEClient is sent only together with option 43, because UEFI would otherwise look for a " +
+				"boot server on port 4011. A configuration is refused if it sets option 60 to PXEClient " +
+				"and does not set option 43 anywhere."},
 		nonZero(words, func(s *Settings, e *Effective) (*string, *string) { return &s.BootFile, &e.BootFile }),
 	},
 	{
 		Key{Name: "option-overload", Default: "on", Source: "RFC 2132 §9.3", Family: IPv4Only,
-			Text: "Put options into the fields `sname` and `file` if they do not fit otherwise. This is never done " +
-				"for boot firmware."},
+			Text: "Put options that do not otherwise fit into the fields `sname` and `file`. This is never " +
+				"done for PXE or HTTP boot firmware."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.OptionOverload, &e.Layout.OptionOverload
 		}),
@@ -196,8 +205,9 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "add-default-to-121", Default: "on", Source: "RFC 3442", Family: IPv4Only,
-			Text: "Add the first of `routers` to options 121 and 249 as the default route, if they have none. " +
-				"Clients that use these options ignore `routers`."},
+			Text: "Add a default route through the first address in `routers` to options 121 and 249, " +
+				"unless they already contain a default route. Clients that use these options ignore " +
+				"`routers`."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.AddDefaultTo121, &e.Layout.AddDefaultTo121
 		}),
@@ -220,24 +230,24 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "bootp.dynamic", Default: "off", Source: "RFC 1534 §2", Family: IPv4Only,
-			Text: "Assign pool addresses to BOOTP clients. A BOOTP client with a reserved address is always " +
-				"answered."},
+			Text: "Assign pool addresses to BOOTP clients. A BOOTP client with a reserved address does not " +
+				"need this setting."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) { return &s.BOOTP.Dynamic, &e.BOOTP.Dynamic }),
 	},
 	{
 		Key{Name: "bootp.lease", Default: "infinite", Family: IPv4Only,
-			Text: "How long the address of a BOOTP client stays booked. With `infinite` it stays booked until you " +
-				"run `dhcpctl lease delete --force`. Set a duration only if no device runs longer without asking " +
-				"again; otherwise two devices can have the same address."},
+			Text: "How long the address of a BOOTP client stays booked. With `infinite` it stays booked " +
+				"until you run `dhcpctl lease delete --force`. Set a duration only if every device sends a " +
+				"new request within that time; otherwise two devices can have the same address."},
 		optional(bootpLeases, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.BOOTP.Lease, &e.BOOTP.Lease
 		}),
 	},
 	{
 		Key{Name: "bootp.files", Source: "RFC 951 §7.3", Family: IPv4Only,
-			Text: "The paths of boot files that clients request by a generic name. Names and paths have at most " +
-				"127 octets, and the mapping is inherited as a whole. A client that requests another file gets " +
-				"`boot-file-name` or, if that is not set, the name that it sent."},
+			Text: "The paths of boot files that clients request by a generic name. Names and paths are " +
+				"limited to 127 octets, and the mapping is inherited as a whole. A client that requests " +
+				"another file gets `boot-file-name` or, if that is not set, the name that it sent."},
 		structured("mapping", func(s *Settings) bool { return len(s.BOOTP.Files) > 0 },
 			func(e *Effective, s *Settings) {
 				if len(s.BOOTP.Files) > 0 {
@@ -254,23 +264,25 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "bootp.always-options", Default: "off", Source: "RFC 1497", Family: IPv4Only,
-			Text: "Send options even to BOOTP clients that sent no magic cookie. With `off` they get back what " +
-				"they sent."},
+			Text: "Send options even to BOOTP clients that sent no magic cookie. With `off`, the reply " +
+				"repeats the vendor field of the request."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.BOOTP.AlwaysOptions, &e.BOOTP.AlwaysOptions
 		}),
 	},
 	{
 		Key{Name: "bootp.short-requests", Default: "on", Source: "RFC 1542 §2.1", Family: IPv4Only,
-			Text: "Answer requests of less than 300 octets. With `off` they are ignored, as the RFC demands."},
+			Text: "Answer BOOTP requests that are shorter than 300 octets. With `off`, such requests are " +
+				"ignored, as the RFC requires."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.BOOTP.ShortRequests, &e.BOOTP.ShortRequests
 		}),
 	},
 	{
 		Key{Name: "preference", Default: "255", Source: "RFC 9915 §18.3.9", Family: IPv6Only, Since: 3,
-			Text: "How strongly clients prefer this cluster to other servers. With 255 they do not wait for other " +
-				"servers. Use 0 if a second server should be preferred, for example during a migration."},
+			Text: "How strongly clients prefer this cluster to other servers. With 255, clients do not " +
+				"wait for other servers. Use 0 if a second server should be preferred, for example during " +
+				"a migration."},
 		optional(preferences, func(s *Settings, e *Effective) (**uint8, *uint8) {
 			return &s.Preference, &e.Preference
 		}),
@@ -285,17 +297,18 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "ddns.domain", Source: "RFC 1034 §3.1", Levels: AtTop | InNetwork | InSubnet, Since: 3,
-			Text: "The domain in which client names can be resolved. Each node answers queries on port 53 for this " +
-				"domain and for the addresses of its clients. `off` cancels the domain of an outer level. See " +
-				"docs/operations/names.md. Default: off."},
+			Text: "The domain in which client names can be resolved. Unless the domain is in one of the " +
+				"`ddns-zones`, each node answers queries on port 53 for the domain and for the clients' " +
+				"addresses. `off` cancels the domain of an outer level. See docs/operations/names.md. " +
+				"Default: off."},
 		optional(domains, func(s *Settings, e *Effective) (**string, *string) {
 			return &s.DDNS.Domain, &e.NameDomain
 		}),
 	},
 	{
 		Key{Name: "ddns.transfer", Source: "RFC 5936", Levels: AtTop, Since: 3,
-			Text: "DNS servers that may transfer the zones of the nodes to act as secondary servers, by address or " +
-				"prefix. Servers that are listed by address are notified of each change."},
+			Text: "Addresses or prefixes of the secondary DNS servers that may transfer the zones that the " +
+				"nodes serve. Servers that are listed by address are notified of changes."},
 		value{
 			field:   list(networks, func(s *Settings) *[]netip.Prefix { return &s.DDNS.Transfer }),
 			inherit: func(*Effective, *Settings) {}, // It does not affect clients.
@@ -304,14 +317,16 @@ var settings = [...]Setting{
 	{
 		Key{Name: "identity.match", Default: "strict", Source: "RFC 2131 §4.2",
 			Levels: AtTop | InNetwork | InSubnet,
-			Text: "What two messages must have in common to come from the same client.\n" +
+			Text: "What two messages must have in common to be treated as coming from the same client.\n" +
 				"`strict`: the client identifier or, without one, the hardware address.\n" +
-				"`cid-then-mac`: like `strict`, but a client that sends an identifier only sometimes is recognized by " +
-				"its hardware address. If hosts share a hardware address (ipvlan, some bridges), all of them must " +
-				"send an identifier; otherwise two of them can get the same address.\n" +
-				"`mac`: only the hardware address. This is for links on which no two hosts share one.\n" +
-				"`distinct-by-mac`: both identifier and hardware address. Cloned machines with the same identifier " +
-				"each get an address, and a machine with a new network card is a new client."},
+				"`cid-then-mac`: like `strict`, but a client that sends an identifier in only some of its " +
+				"messages is recognized by its hardware address. If hosts share a hardware address " +
+				"(ipvlan, some bridges), all of them must send an identifier; otherwise two of them can " +
+				"get the same address.\n" +
+				"`mac`: only the hardware address. This is for links on which no two hosts share a " +
+				"hardware address.\n" +
+				"`distinct-by-mac`: both identifier and hardware address. Cloned machines with the same " +
+				"identifier each get an address, and a machine with a new network card is a new client."},
 		nonZero(matches, func(s *Settings, e *Effective) (*Match, *Match) {
 			return &s.Identity.Match, &e.Identity.Match
 		}),
@@ -319,9 +334,10 @@ var settings = [...]Setting{
 	{
 		Key{Name: "identity.firmware-handover", Default: "on",
 			Levels: AtTop | InNetwork | InSubnet,
-			Text: "Give the operating system the address of the machine's PXE, HTTP boot or iPXE firmware, if " +
-				"the system has no address of its own. Turn it off if machines boot over the network, keep their " +
-				"firmware's address without asking again, and share their hardware address with other hosts."},
+			Text: "Pass the lease of a machine's PXE, HTTP boot or iPXE firmware on to its operating " +
+				"system, if the operating system has no address of its own. Turn this off if machines boot " +
+				"over the network, keep their firmware's address without asking again, and share their " +
+				"hardware address with other hosts."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.FirmwareHandover, &e.Identity.FirmwareHandover
 		}),
@@ -338,20 +354,24 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "options", Source: "RFC 2132", Family: IPv4Only,
-			Text: "Options by name or code. docs/options.md lists all names, each with its type and an example. " +
-				"Options are inherited one by one. Options that the server sets itself (lease time, server " +
-				"identifier, message type …) are refused, and the error names the key to use instead.\n" +
-				"A list of one element needs no brackets. A record is a mapping of its fields, or a list in field " +
-				"order. Every option accepts raw octets: `hex:` followed by pairs of hex digits. An option without a " +
-				"definition accepts only raw octets, or `text:` followed by a text.\n" +
-				"Sub-options are a mapping by name or code. In option 43 they go under the name of their space, and " +
-				"in option 125 under the enterprise number or its space. Sub-options of the same space are inherited " +
-				"one by one; raw octets are inherited as a whole.\n" +
-				"`auto-config` tells a client that gets no address whether to choose a link-local address (RFC 2563 " +
-				"§2.3). Without this option such a client gets no answer. `v6-only-preferred` is sent only to clients " +
-				"that request it (RFC 8925 §3.3).\n" +
-				"To restrict a value to certain classes, write `{value: VALUE, classes: [CLASS]}`. In a list of such " +
-				"values, the first match applies. If none matches, the level above decides."},
+			Text: "Options by name or code. docs/options.md lists all names, each with its type and an " +
+				"example. Options are inherited one by one. Options that the server sets itself (lease " +
+				"time, server identifier, message type …) are refused, and the error names the key to use " +
+				"instead, if there is one.\n" +
+				"A list of one element needs no brackets. A record is a mapping of its fields, or a list " +
+				"in field order. Every option accepts raw octets: `hex:` followed by pairs of hex digits. " +
+				"An option without a definition accepts only raw octets, or `text:` followed by a text.\n" +
+				"Write sub-options as a mapping with their names or codes as keys. In option 43, put the " +
+				"mapping under the name of its space; in option 125, under the enterprise number or the " +
+				"name of the enterprise's space. Sub-options of the same space are inherited one by one; " +
+				"raw octets are inherited as a whole.\n" +
+				"If no address is free, `auto-config` tells clients that send this option whether to " +
+				"choose a link-local address (RFC 2563 §2.3). If `auto-config` is not set, these clients " +
+				"get no answer. `v6-only-preferred` is sent only to clients that request it (RFC 8925 " +
+				"§3.3).\n" +
+				"To restrict a value to certain classes, write `{value: VALUE, classes: [CLASS]}`. In a " +
+				"list of such values, the first match applies. If no value matches, the option is " +
+				"inherited from the outer levels."},
 		structured("mapping", func(s *Settings) bool { return len(s.Options) > 0 || len(s.Guarded) > 0 },
 			func(e *Effective, s *Settings) {
 				e.Options, e.guarded = overlay(e.Options, s.Options), guardedUnder(e.guarded, s)
@@ -359,8 +379,8 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "always-send", Source: "RFC 2131 §4.3.1", Family: IPv4Only,
-			Text: "Options, by name or code, that are sent even if the client did not request them. The innermost " +
-				"level that lists an option here or in `never-send` decides."},
+			Text: "Options, by name or code, that are sent even if the client did not request them. The " +
+				"innermost level that lists an option here or in `never-send` takes precedence."},
 		structured("list of options", func(s *Settings) bool { return len(s.AlwaysSend) > 0 },
 			func(e *Effective, s *Settings) { e.send(s.AlwaysSend, true) }),
 	},
@@ -391,9 +411,10 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "by-class", Levels: AtTop | InNetwork | InSubnet | InPool | InReservation, Since: 3,
-			Text: "Settings of this level for clients of certain classes. An entry can have any inherited setting " +
-				"except `by-class` and `identity`. The first entry that matches a client takes precedence. It " +
-				"overrides the general settings of this level, and inner levels override it."},
+			Text: "Settings of this level for clients of certain classes. An entry can have any inherited " +
+				"setting except `by-class` and `identity`. If several entries match a client and set the " +
+				"same key, the first entry takes precedence. The entries override the general settings of " +
+				"this level, and are overridden by inner levels."},
 		structured("list of settings", func(s *Settings) bool { return len(s.ByClass) > 0 },
 			func(*Effective, *Settings) {}), // It depends on the client: see resolved.
 	},

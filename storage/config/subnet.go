@@ -22,7 +22,7 @@ type SharedNetwork struct {
 var networkKeys = slices.Concat(
 	[]Entry[SharedNetwork]{
 		{
-			Key:   Key{Name: "name", Text: "The name of the link in output, logs and metrics. Required."},
+			Key:   Key{Name: "name", Text: "The name of the link in command output and logs. Required."},
 			field: plain(words, func(n *SharedNetwork) *string { return &n.Name }), names: true,
 		},
 		{
@@ -40,8 +40,8 @@ var networkKeys = slices.Concat(
 )
 
 const guardText = "Classes whose clients can get an address here. Write `not-` before a class to exclude " +
-	"its clients, regardless of their other classes. In subnets and shared networks this also applies to " +
-	"reserved addresses. Default: all clients."
+	"its clients, regardless of their other classes. In subnets and shared networks, the restriction also " +
+	"applies to reserved addresses. Default: all clients."
 
 // Subnet is a prefix on a link.
 type Subnet struct {
@@ -79,9 +79,10 @@ var subnetKeys = slices.Concat(
 	within(func(s *Subnet) *About { return &s.About }, aboutKeys),
 	[]Entry[Subnet]{
 		{
-			Key: Key{Name: "kea-id", Since: 3, Text: "The `subnet-id` by which programs written for Kea know the " +
-				"subnet. `dhcpctl import kea` writes the IDs that Kea used. By default the ID is derived from the " +
-				"prefix, and never changes."},
+			Key: Key{Name: "kea-id", Since: 3, Text: "The `subnet-id` by which programs written for Kea " +
+				"identify the subnet. `dhcpctl import kea` writes the IDs that Kea used. By default the ID " +
+				"is derived from the prefix alone, so it does not change when other subnets are added or " +
+				"removed."},
 			field: plain(keaIDs, func(s *Subnet) *uint32 { return &s.KeaID }),
 		},
 		{
@@ -92,38 +93,41 @@ var subnetKeys = slices.Concat(
 	within(func(s *Subnet) *Period { return &s.Period }, periodKeys),
 	[]Entry[Subnet]{
 		{
-			Key: Key{Name: "relays", Text: "The only relay agents (`giaddr`) whose messages belong to this " +
-				"subnet. If an agent's address is in no subnet, its clients belong to the first subnet that lists the " +
-				"agent and admits their classes. Default: all."},
+			Key: Key{Name: "relays", Text: "The relay agents (`giaddr`) that may forward messages for this " +
+				"subnet. If an agent's address is in no subnet, its clients belong to the first subnet " +
+				"that lists the agent and admits their classes. By default, all relay agents are allowed."},
 			field: list(hosts, func(s *Subnet) *[]netip.Addr { return &s.Relays }),
 		},
 		{
-			Key: Key{Name: "interfaces", Since: 3, Text: "Node interfaces whose clients belong to this subnet, " +
-				"even if the node has no address of the subnet there. If several subnets list an interface, a client " +
-				"belongs to the first one that admits its classes. But a client that has a reserved address, or " +
-				"requests its previous address, belongs to the subnet of that address. By default, clients belong to " +
-				"the subnet of the node's address."},
+			Key: Key{Name: "interfaces", Since: 3, Text: "Node interfaces whose clients belong to this " +
+				"subnet, even if the interface has no address in the subnet. If several subnets list an " +
+				"interface, a client belongs to the first subnet that admits the client's classes. " +
+				"However, a client that has a reserved address, or requests its previous address, belongs " +
+				"to the subnet of that address. By default, clients belong to the subnet that contains the " +
+				"interface's address."},
 			field: list(words.called("interface"), func(s *Subnet) *[]string { return &s.Interfaces }),
 		},
 		{
 			Key: Key{Name: "service-address", Source: "RFC 2132 §9.7", Family: IPv4Only,
-				Text: "The server identifier (option 54) that all nodes use for this subnet, and to which clients " +
-					"send renewals. It must be an address of the prefix outside all pools. The cluster assigns it to one " +
-					"of the nodes that have another address in the subnet, and moves it if that node stops responding. " +
-					"If the subnet is behind relay agents and no node has an address in it, you must add the address to " +
-					"every node (anycast). By default, every node uses its own address."},
+				Text: "The server identifier (option 54) that all nodes use for this subnet, and to which " +
+					"clients send renewals. The address must be in the subnet's prefix, and either outside " +
+					"all pools or listed in `exclude`. The cluster assigns the address to one of the nodes " +
+					"that have another address in the subnet, and moves it if that node stops responding. " +
+					"If the subnet is behind relay agents and no node has an address in it, you must add " +
+					"the address to every node (anycast). By default, every node uses its own address."},
 			field: plain(servers, func(s *Subnet) *netip.Addr { return &s.ServiceAddress }),
 		},
 		{
-			Key: Key{Name: "early-reuse", Default: "off", Text: "Make a released address available to other " +
-				"clients at once. Use this only on links where every DHCPRELEASE is genuine and arrives in time, " +
-				"because a release can be forged, late or repeated. With `off` the address stays with its client " +
-				"until the booking ends."},
+			Key: Key{Name: "early-reuse", Default: "off", Text: "Make a released address available to " +
+				"other clients at once. Use this only on links where every DHCPRELEASE is genuine and " +
+				"arrives in time, because a release can be forged, late or repeated. With `off`, other " +
+				"clients cannot get the address until its booking and the grace period have ended."},
 			field: toggle(func(s *Subnet) *bool { return &s.EarlyReuse }),
 		},
 		{
-			Key: Key{Name: "allocation", Default: "spread", Text: "The order in which free addresses are assigned. " +
-				"`spread` distributes clients over the pools, and `lowest` assigns the lowest address first."},
+			Key: Key{Name: "allocation", Default: "spread", Text: "The order in which free addresses are " +
+				"assigned. `spread` distributes clients across the addresses of a pool, and `lowest` " +
+				"assigns a pool's lower addresses first."},
 			field: plain(oneOf(AllocationSpread, AllocationLowest), func(s *Subnet) *Allocation {
 				return &s.Allocation
 			}),
@@ -139,19 +143,20 @@ var subnetKeys = slices.Concat(
 			parts: func(f *flattener, parent string, s *Subnet) { f.pools(parent, s.Pools) },
 		},
 		{
-			Key:   Key{Name: "exclude", Text: "Addresses in the pools that are never assigned."},
+			Key: Key{Name: "exclude", Text: "Addresses that the pools never assign. An excluded address " +
+				"can still be reserved for a client."},
 			field: list(ranges, func(s *Subnet) *[]AddrRange { return &s.Exclude }),
 			parts: func(f *flattener, parent string, s *Subnet) { f.excluded(parent, s.Exclude) },
 		},
 		{
-			Key: Key{Name: "reservations", Text: "Addresses and settings for individual clients. A reservation " +
-				"is for a device, a place or a class.\n" +
-				"A device is matched by any of `hardware`, `client-id` and `duid`. All its identifiers are one client " +
-				"with one lease.\n" +
-				"A place is matched by `circuit-id`, `remote-id` and `relay-id` in option 82. All keys that you set " +
-				"must match; if a key has a list, one of its values must match.\n" +
-				"Each device at a place or in a class is a separate client. A new device gets the address once the " +
-				"previous device can no longer use it."},
+			Key: Key{Name: "reservations", Text: "Addresses and settings for individual clients. A " +
+				"reservation is for a device, a place or a class.\n" +
+				"A device is matched by any of `hardware`, `client-id` and `duid`. All identifiers of a " +
+				"device are treated as one client with one lease.\n" +
+				"A place is matched by `circuit-id`, `remote-id` and `relay-id` in option 82. All keys " +
+				"that you set must match; if a key has a list, one of its values must match.\n" +
+				"Each device at a place or in a class is a separate client. A new device gets the address " +
+				"once the previous device can no longer use it."},
 			field: mappings(func(s *Subnet) *[]Reservation { return &s.Reservations }),
 			parts: func(f *flattener, parent string, s *Subnet) {
 				f.reservations(parent, "reservation of ", s.Reservations)
@@ -401,14 +406,15 @@ type ReservationScope struct {
 var scopeKeys = []Entry[ReservationScope]{
 	{
 		Key: Key{Name: "reservations-global", Default: "on", Text: "Whether the reservations at the top of " +
-			"the file apply. They apply on a link if they apply in one of its subnets. This key can be set at the " +
-			"top, in shared networks and in subnets; the innermost level decides."},
+			"the file apply. These reservations apply on a whole link if they are enabled for any of its " +
+			"subnets. This key can be set at the top, in shared networks and in subnets; the innermost " +
+			"level takes precedence."},
 		field: pointer(switches, func(s *ReservationScope) **bool { return &s.ReservationsGlobal }),
 	},
 	{
 		Key: Key{Name: "reservations-in-subnet", Default: "on", Text: "Whether the reservations in subnets " +
-			"apply. It can be set at the same levels as `reservations-global`. If a reservation does not apply, " +
-			"its address is still not assigned to any other client."},
+			"apply. This key can be set at the same levels as `reservations-global`. Even if a reservation " +
+			"does not apply, its address is not assigned to any other client."},
 		field: pointer(switches, func(s *ReservationScope) **bool { return &s.ReservationsInSubnet }),
 	},
 }

@@ -342,8 +342,9 @@ var zoneTTLs = positive(spans).within("at most "+FormatSeconds(zoneTTLMax), "%s:
 
 var zoneKeys = []Entry[DNSZone]{
 	{
-		Key: Key{Name: "zone", Text: "The name of the zone, or a prefix for a reverse zone: 10.67.0.0/16 means " +
-			"67.10.in-addr.arpa. A prefix that does not end on a label boundary means several zones. Required."},
+		Key: Key{Name: "zone", Text: "The name of the zone, or a prefix for a reverse zone: 10.67.0.0/16 " +
+			"means 67.10.in-addr.arpa. A prefix that does not end on a label boundary covers several " +
+			"zones. Required."},
 		field: plain(form[string]{
 			kind: "domain or prefix", parse: parseDNSZone, wrong: wrongZone,
 			format: func(s string) string { return s },
@@ -355,9 +356,9 @@ var zoneKeys = []Entry[DNSZone]{
 		field: plain(prefixes, func(z *DNSZone) *netip.Prefix { return &z.For }),
 	},
 	{
-		Key: Key{Name: "servers", Source: "RFC 2136 §4", Text: "DNS servers that accept updates for the zone: " +
-			"ADDRESS, ADDRESS:PORT or [IPv6]:PORT. For Active Directory add the server's name, as in " +
-			"`dc1.ad.example.org=10.67.0.10`. The first server that answers gets the updates. Required."},
+		Key: Key{Name: "servers", Source: "RFC 2136 §4", Text: "DNS servers that accept updates for the " +
+			"zone: ADDRESS, ADDRESS:PORT or [IPv6]:PORT. For Active Directory, add the server's name, as " +
+			"in `dc1.ad.example.org=10.67.0.10`. The first server that answers gets the updates. Required."},
 		field: list(form[ZoneServer]{
 			kind: "server", parse: parseZoneServer, format: formatZoneServer,
 		}, func(z *DNSZone) *[]ZoneServer { return &z.Servers }),
@@ -369,20 +370,23 @@ var zoneKeys = []Entry[DNSZone]{
 	},
 	{
 		Key: Key{Name: "conflict", Default: string(ConflictNewest), Source: "RFC 4703 §5.3",
-			Text: "Which existing names a client may take over. `newest`: names that any DHCP server has written. " +
-				"`first`: only its own names. `overwrite`: all names, including names that people have entered."},
+			Text: "Which existing names a client may take over. `newest`: names that any DHCP server has " +
+				"written. `first`: only the client's own names. `overwrite`: all names except aliases " +
+				"(CNAME), including names that were entered manually. With `dhcid: off`, `newest` and " +
+				"`first` replace only records that the cluster has written."},
 		field: plain(oneOf(ConflictNewest, ConflictFirst, ConflictOverwrite),
 			func(z *DNSZone) *Conflict { return &z.Conflict }),
 	},
 	{
 		Key: Key{Name: "dhcid", Default: "on", Source: "RFC 4701", Text: "Write a DHCID record with each " +
-			"name, so that DHCP servers know which client owns the name. Turn it off for DNS servers that do not " +
-			"support this record type, such as Samba's."},
+			"name, so that DHCP servers know which client owns the name. Turn this off for DNS servers " +
+			"that do not support this record type, such as Samba's."},
 		field: pointer(flags, func(z *DNSZone) **bool { return &z.DHCID }),
 	},
 	{
-		Key: Key{Name: "ttl", Source: "RFC 4702 §5", Text: "How long resolvers may cache a name. Default: a " +
-			"third of the lease time, but at least 10m."},
+		Key: Key{Name: "ttl", Source: "RFC 4702 §5", Text: "How long resolvers may cache a name. The " +
+			"default is a third of the lease time, but at least 10m. For a name without a lease or with an " +
+			"infinite lease, the default is 1h."},
 		field: pointer(zoneTTLs, func(z *DNSZone) **lease.Seconds { return &z.TTL }),
 	},
 }

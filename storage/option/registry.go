@@ -343,17 +343,17 @@ var standardOptions = [...]Def{
 		"{type: 0, vpn: text:blue-vpn}",
 	},
 	{
-		245, "azure-wireserver", "Private Use; where virtual machines of Azure find their host",
+		245, "azure-wireserver", "Private Use; host address for Azure virtual machines",
 		one(Address), "RFC 3942 §4",
 		"10.67.0.9",
 	},
 	{
-		249, "ms-classless-static-route", "Private Use; option 121 for old Windows",
+		249, "ms-classless-static-route", "Private Use; option 121 for older Windows versions",
 		list(Route), "RFC 3442 §2",
 		"[10.9.0.0/16 via 10.67.0.1]",
 	},
 	{
-		252, "wpad", "Private Use; where a proxy is configured from",
+		252, "wpad", "Private Use; URL of the proxy configuration",
 		one(Text), "RFC 3942 §4",
 		"http://wpad.example.org/wpad.dat",
 	},
