@@ -24,7 +24,7 @@ import (
 func (t *tool) auditNoun() *cobra.Command {
 	return noun("audit", "Show who changed what, and verify exported audit records",
 		`Show who changed what, and verify exported audit records. The cluster keeps the newest
-10,000 records. To keep them longer, export them regularly.`,
+10,000 records. For a longer history, export the records regularly.`,
 		t.auditList(), t.auditShow(), t.auditExport(), t.auditVerify())
 }
 
@@ -158,7 +158,8 @@ func (t *tool) auditVerify() *cobra.Command {
 	c := &cobra.Command{
 		Use: "verify FILE", Short: "Verify exported audit records",
 		Long: `Verify that no record of an export was changed, removed or inserted, and that the last
-record matches the cluster's copy.
+record matches the cluster's copy. Records that were cut off at the beginning or the end
+of the file are not detected, so check the record numbers in the output.
 
 With --offline, no node is contacted. A file that was completely rewritten is then
 detected only if you compare its last hash with a hash that you have stored elsewhere.`,

@@ -26,9 +26,9 @@ import (
 // backupNoun returns the commands for backups.
 func (t *tool) backupNoun() *cobra.Command {
 	return noun("backup", "Create, verify and restore backups",
-		`Create, verify and restore backups. A backup is one file with the whole state of the
-cluster at one moment: leases, configuration and its history, accounts, and keys. It is
-always encrypted with age, and signed by the cluster's certificate authority.`,
+		`Create, verify and restore backups. A full backup is one file with the whole state of
+the cluster at one moment: leases, configuration and its history, accounts, and keys.
+Every backup is encrypted with age, and signed by the cluster's certificate authority.`,
 		t.backupCreate(), t.backupVerify(), t.backupRestore(), t.backupSchedule())
 }
 
@@ -69,18 +69,18 @@ const backupCreateHelp = `Create a backup while the cluster is running. FILE mus
 only when it is complete and its signature has been verified.
 
 With --directory, the file is named after the cluster, the time and the node. Add --keep
-to delete this cluster's oldest backups in the directory once the new backup is
-complete.
+to delete this cluster's oldest backups in the directory, with their incremental
+backups, once the new backup is complete.
 
 With --incremental, the file contains only the changes since the newest backup in the
 directory. Incremental backups are fast and small enough to create every minute, and a
 restore applies all of them. If there is no backup yet, a full backup is created
-instead. The same happens, at most once an hour, if the node does not know where the
-newest backup ends.
+instead. If the node does not know where the newest backup ends, the command fails until
+that backup is an hour old, and then creates a full backup.
 
-Store the identity or the passphrase separately from the backups: you cannot restore
-without it, and anybody who has both can control the cluster. age-keygen creates an
-identity and shows its recipient, which is the public key.`
+Store the identity or the passphrase separately from the backups. You need this secret
+to restore, and anybody who has both the secret and a backup can control the cluster.
+age-keygen creates an identity and shows its recipient, which is the public key.`
 
 // backupCreate returns the command that downloads a backup.
 func (t *tool) backupCreate() *cobra.Command {
@@ -136,7 +136,7 @@ func (t *tool) backupCreate() *cobra.Command {
 	c.Flags().StringVar(&dir, "directory", "",
 		"create the backup in this directory, with a generated name")
 	c.Flags().IntVar(&keep, "keep", 0,
-		"keep only this many of the cluster's backups in the directory (default all)")
+		"keep only this many of the cluster's full backups in the directory (default all)")
 	c.Flags().BoolVar(&incremental, "incremental", false,
 		"back up only the changes since the newest backup in the directory")
 	return t.reads(renamed(c, map[string]string{"changes": "incremental"}))
@@ -388,15 +388,15 @@ this command, each pool opens when all leases that it may have granted after the
 have expired; dhcpctl cluster status shows the time. Clients keep the leases that are in
 the backup in either case.
 
-Ending the recovery is safe if no device uses an address that this cluster does not know
-about, for example because all devices were off or all have renewed since the restore.
-Otherwise two devices may get the same address.
+Ending the recovery is safe if this cluster knows every address that is in use, for
+example because all devices were off or all have renewed since the restore. Otherwise
+two devices may get the same address.
 
-With --probe, the cluster first checks each address with ARP and ping, even if probing
-is off in the configuration, and does not assign the address if a device answers. These
-checks continue until the recovery would have ended. A sleeping device does not answer,
-and behind a relay agent only ping is possible, which devices may ignore. To stop the
-checks, run the command again without --probe.`,
+With --probe, the cluster first checks each IPv4 address with ARP and ping, even if
+probing is off in the configuration, and does not assign the address if a device
+answers. These checks continue at least until the recovery would have ended. A sleeping
+device does not answer, and a device behind a relay agent can be checked only with a
+ping, which it may ignore. To stop the checks, run the command again without --probe.`,
 		Example: "  dhcpctl cluster status\n  dhcpctl cluster recovery end --probe",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -421,7 +421,7 @@ checks, run the command again without --probe.`,
 		},
 	}
 	c.Flags().BoolVar(&probe, "probe", false,
-		"check with ARP and ping that an address is not in use before giving it to a new client")
+		"check with ARP and ping that an IPv4 address is not in use before giving it to a new client")
 	return t.asks(c)
 }
 
@@ -433,12 +433,12 @@ func (t *tool) backupRestore() *cobra.Command {
 		Use:   "restore FILE",
 		Short: "Create a new cluster from a backup, on this machine",
 		Long: `Create a new cluster from a backup, with this machine as its first node. The incremental
-backups in the same directory as FILE are also applied. This command is the same as
+backups in the same directory as FILE are also applied. Internally, this command runs
 port67d init --restore.
 
-Use it only if the old cluster is lost: none of the old nodes may still be running. The
-data folder must be empty. During the recovery that follows, new clients get no address;
-see dhcpctl cluster status.`,
+Restore only if the old cluster is lost, and make sure that none of its nodes is
+running. The data folder must be empty. During the recovery that follows, new clients
+get no address from the pools; see dhcpctl cluster status.`,
 		Example: `  dhcpctl backup restore port67.backup --identity key.txt --node /etc/port67/node.yaml
   dhcpctl backup restore port67.backup --identity key.txt --until '2026-11-24 14:02'`,
 		Args: exactly("FILE"),

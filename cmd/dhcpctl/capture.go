@@ -28,10 +28,10 @@ whether a client's messages arrive and why the client gets no answer. The last c
 the outcome of the exchange (see docs/outcomes.md); in the file, the outcome is the
 packet comment. Replies of other DHCP servers are shown if the node receives them.
 
-One node answers each client, and the other nodes report handled_elsewhere. --all-nodes
-shows the messages of all nodes, sorted by time, with a delay of 2 seconds.
+Usually one node answers each client, and the other nodes report handled_elsewhere.
+--all-nodes shows the messages of all nodes, sorted by time, with a delay of 2 seconds.
 
-The capture never slows the node down. If messages arrive faster than they can be shown,
+The node never waits for the capture. If messages arrive faster than they can be shown,
 some are dropped and counted.`,
 		Example: `  dhcpctl capture --hardware 02:67:00:00:00:01
   dhcpctl capture -w dhcp.pcapng --count 1000
@@ -61,11 +61,11 @@ some are dropped and counted.`,
 	f.StringVarP(&file, "write", "w", "", "write the messages to this pcapng file; - is standard output")
 	f.IntVar(&count, "count", 0, "stop after this many messages (default never)")
 	f.StringVar(&req.Hardware, "hardware", "",
-		"only messages from and to the client with this hardware address")
+		"only messages to or from the client with this hardware address")
 	f.StringVar(&req.ClientId, "client-id", "",
 		"only messages with this client identifier (option 61): hex digits with the type octet, or text:NAME")
 	f.StringVar(&req.Address, "address", "",
-		"only messages that contain this IPv4 address, or have it as source or destination")
+		"only messages whose source, destination or client address is this IPv4 or IPv6 address")
 	f.StringVar(&req.Interface, "interface", "", "only messages on this interface of the node")
 	f.StringVar(&node, "node", "", "capture on this node (default: the node that dhcpctl is connected to)")
 	f.BoolVar(&all, "all-nodes", false, "capture on all nodes; requires --server or --context")

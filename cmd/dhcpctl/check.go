@@ -44,10 +44,12 @@ type checkResult struct {
 func (t *tool) checkNoun() *cobra.Command {
 	c := noun("check", "Check the cluster from a monitoring system",
 		`Check the cluster from Nagios, Icinga, Checkmk and other systems that run monitoring
-plugins. A check prints one line with performance data. Its exit code is 0 for OK, 1 for
-WARNING, 2 for CRITICAL, and 3 for UNKNOWN if the check could not be run.
+plugins. A check prints one line with performance data. The exit code is 0 for OK, 1 for
+WARNING, 2 for CRITICAL, and 3 for UNKNOWN. The state is CRITICAL if no node answers,
+and UNKNOWN if the check cannot be run for another reason.
 
--o nagios is the default here; json and yaml give the same result for programs.`,
+-o nagios is the default for checks; -o json and -o yaml print the same result for
+programs.`,
 		t.checkPools(), t.checkCluster())
 	c.RunE = func(c *cobra.Command, args []string) error {
 		return t.printResult(unknownResult(nounOnly(c, args)))
@@ -130,10 +132,10 @@ func (t *tool) checkPools() *cobra.Command {
 	c := t.check(&cobra.Command{
 		Use:   "pools",
 		Short: "Check how full the pools are",
-		Long: `Check how full the IPv4, IPv6 and prefix pools are. The fullest pools are listed first.
+		Long: `Check how full the IPv4, IPv6 and prefix pools are. The result names the fullest pools.
 An address counts as used if no other client can get it now.
 
-The node that answers uses its local copy of the data, so the check also works without a
+The node that answers uses its local copy of the data, so the check works even without a
 quorum.`,
 		Example: `  dhcpctl check pools -o nagios
   dhcpctl check pools --warning 70 --critical 90 --subnet 10.67.0.0/16`,

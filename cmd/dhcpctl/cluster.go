@@ -18,14 +18,14 @@ const digestLenShown = 16
 // clusterNoun returns the commands for the cluster as a whole.
 func (t *tool) clusterNoun() *cobra.Command {
 	return noun("cluster", "Show the cluster, and change its members",
-		"Show the cluster, let nodes join it, remove them, and change its leader.",
+		"Show the state of the cluster, add and remove nodes, and change the leader.",
 		t.clusterStatus(), t.clusterToken(), t.clusterRemove(), t.clusterTransfer(), t.clusterAdvanceTime(),
 		noun("recovery", "End the recovery after a restore early",
-			`End the recovery early. After a restore from a backup, new clients get no address for
-some time.`,
+			`End the recovery early. The recovery is the period after a restore in which new clients
+get no address from the pools.`,
 			t.clusterRecoveryEnd()),
 		noun("upgrade", "Show the progress of an upgrade, and finish it",
-			"Show the progress of a rolling upgrade, wait between two nodes, and finish it.",
+			"Show the progress of a rolling upgrade, wait before the next node, and finish the upgrade.",
 			t.clusterUpgradeStatus(), t.clusterUpgradeWait(), t.clusterUpgradeFinalize()))
 }
 
@@ -34,13 +34,14 @@ func (t *tool) clusterStatus() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the quorum, the leader and all nodes",
-		Long: `Show the quorum, the leader and all nodes, as seen by one node. This works without a
-quorum.
+		Long: `Show the quorum, the leader and all nodes, as seen by one node. The command works
+without a quorum.
 
-The quorum line shows how many more nodes may fail. In the table, * marks the node that
-answers this command. LAG is how many log entries a node is behind the leader. ANSWERED
-is the node's share of the leases that were granted or renewed in the last ten minutes.
-Nodes that have applied the same log entry must have the same digest.`,
+The quorum line shows how many more nodes can fail without a loss of the quorum. In the
+table, * marks the node that answers this command. LAG is the number of log entries by
+which a node is behind the leader. ANSWERED is the node's share of the leases that were
+granted or renewed in the last ten minutes. Nodes that have applied the same log entry
+must have the same digest.`,
 		Example: `  dhcpctl cluster status
   dhcpctl cluster status -o json | jq .failure_tolerance`,
 		Args: exactly(),
@@ -130,7 +131,7 @@ func (t *tool) clusterToken() *cobra.Command {
 		Use:   "token",
 		Short: "Create a token for a new node",
 		Long: `Create a token with which one new node can join the cluster, and show the command to run
-on that node. Keep the token secret: anybody who has it can become a member.`,
+on that node. Keep the token secret: anybody who has it can add a node to the cluster.`,
 		Example: "  dhcpctl cluster token\n  dhcpctl cluster token --valid-for 10m -o json | jq -r .token",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -165,9 +166,9 @@ func (t *tool) clusterRemove() *cobra.Command {
 		Use:   "remove NODE",
 		Short: "Remove a node permanently",
 		Long: `Remove a node from the cluster permanently, whether it is running or lost. NODE is a
-name or an ID. The other nodes take over its clients. The machine can only come back as
-a new node, with an empty data folder and a new token. For maintenance, use dhcpctl node
-drain instead.
+name or an ID. The other nodes take over the node's clients. The machine can come back
+only as a new node, with an empty data folder and a new token. For maintenance, use
+dhcpctl node drain instead.
 
 The command is refused if the cluster would lose its quorum.`,
 		Example: "  dhcpctl node drain n3\n  dhcpctl cluster remove n3",
@@ -222,7 +223,7 @@ func (t *tool) clusterAdvanceTime() *cobra.Command {
 	return t.asks(&cobra.Command{
 		Use:   "advance-time DURATION",
 		Short: "Expire leases earlier after an outage of the whole cluster",
-		Long: `Move cluster time forward, which cannot be undone. While the whole cluster is down,
+		Long: `Move cluster time forward. This cannot be undone. While the whole cluster is down,
 cluster time stops, so all leases are kept for longer. If addresses are scarce after
 such an outage, this command compensates: all leases expire earlier by DURATION.
 

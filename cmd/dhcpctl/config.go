@@ -64,11 +64,12 @@ func (t *tool) configShow() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show",
 		Short: "Print the configuration",
-		Long: `Print the active configuration, or an earlier revision, exactly as it was written.
+		Long: `Print the active configuration, or an earlier revision, as it was written. An added
+first line names the revision.
 
 To change the configuration, save it to a file, edit the file, and run dhcpctl config
-apply. Keep the first line, which names the revision: dhcpctl uses it to detect changes
-that others have made in the meantime.`,
+apply. Keep the first line, because dhcpctl uses it to detect changes that others have
+made in the meantime.`,
 		Example: "  dhcpctl config show > dhcp.yaml\n  dhcpctl config show --revision 3",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -110,7 +111,7 @@ func (t *tool) configValidate() *cobra.Command {
 	return &cobra.Command{
 		Use:   "validate FILE",
 		Short: "Check a configuration file without contacting a node",
-		Long: `Check a configuration file, and show every problem with line and column. No node is
+		Long: `Check a configuration file, and show every problem with its line and column. No node is
 contacted. To see what the file would change, and its effect on leases, use dhcpctl
 config diff.`,
 		Example: "  dhcpctl config validate dhcp.yaml",
@@ -273,11 +274,12 @@ func (t *tool) configApply() *cobra.Command {
 		Use:   "apply FILE",
 		Short: "Apply a configuration file on all nodes",
 		Long: `Apply a configuration file on all nodes at once, and show what it changes. dhcpctl asks
-for confirmation if that would strand leases, or undo changes that others have made
+for confirmation if the file would strand leases, or undo changes that others have made
 since the file was written. In a script, add --yes to confirm.
 
-To find changes by others, dhcpctl compares the file with the revision in its first
-line, as written by config show. Without that line it uses the most similar revision.`,
+To find changes by others, dhcpctl compares the file with the revision that config show
+has named in the file's first line. Without that line, dhcpctl uses the revision given
+with --expect-revision, or else the most similar revision.`,
 		Example: `  dhcpctl config apply dhcp.yaml --comment 'pool for floor 3'
   dhcpctl config apply dhcp.yaml --dry-run`,
 		Args: exactly("FILE"),
@@ -329,8 +331,9 @@ func (t *tool) configRollback() *cobra.Command {
 		Use:   "rollback REVISION",
 		Short: "Apply an earlier revision again",
 		Long: `Apply an earlier revision again, as a new revision, and show what it changes. dhcpctl
-asks for confirmation if that would strand leases, or undo changes that others have made
-since. In a script, add --yes to confirm. dhcpctl config history lists the revisions.`,
+asks for confirmation if the rollback would strand leases, or undo changes that others
+have made since that revision. In a script, add --yes to confirm. dhcpctl config history
+lists the revisions.`,
 		Example: "  dhcpctl config history\n  dhcpctl config rollback 3",
 		Args:    exactly("REVISION"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -17,8 +17,8 @@ func (t *tool) consoleCommand() *cobra.Command {
 		Long: `Print a link that opens the node's web console and logs you in. The link works once,
 within ten minutes. Anybody who has the link can use it, so do not share it.
 
-Without ACCOUNT, the link is for the account console, an administrator without a
-password. That account is created if it does not exist.`,
+Without ACCOUNT, the link is for the account named console, which is an administrator
+without a password. That account is created if it does not exist.`,
 		Example: `  dhcpctl console
   dhcpctl console ada`,
 		Args: between(0, "ACCOUNT"),

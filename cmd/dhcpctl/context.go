@@ -15,16 +15,17 @@ import (
 // contextNoun returns the commands for saved connections to clusters.
 func (t *tool) contextNoun() *cobra.Command {
 	return noun("context", "Save connections to clusters, and switch between them",
-		`Save connections to clusters, and switch between them. A context contains the addresses
-of nodes, and the paths of the client certificate, its key and the cluster's CA
-certificate.
+		`Save connections to clusters, and switch between them. A context contains either the
+path of a local socket, or the addresses of nodes and the paths of the files that are
+needed to connect to them.
 
 dhcpctl uses the context given with --context, otherwise the one in PORT67_CONTEXT,
 otherwise the one chosen with dhcpctl context use. Connection flags such as --server or
---cert override individual values. DHCPCTL_SERVER and DHCPCTL_SOCKET also override the
-context, unless --context is given. The context local is the node on this machine.
+--cert override individual values. If DHCPCTL_SERVER or DHCPCTL_SOCKET is set, a context
+is used only if you give --context. The context named local is the node on this machine.
 
-Contexts are stored in $XDG_CONFIG_HOME/port67/contexts.yaml, by default in ~/.config.`,
+Contexts are stored in $XDG_CONFIG_HOME/port67/contexts.yaml. XDG_CONFIG_HOME defaults
+to ~/.config.`,
 		t.contextAdd(), t.contextList(), t.contextUse(), t.contextDelete())
 }
 
@@ -65,7 +66,7 @@ files are checked, but not copied. No node is contacted.`,
 			return t.changeContexts(f, fmt.Sprintf("context %s saved%s", s.Name, hint))
 		},
 	}
-	c.Flags().BoolVar(&use, "use", false, "make it the default context")
+	c.Flags().BoolVar(&use, "use", false, "make this context the default")
 	c.Flags().BoolVar(&replace, "replace", false, "overwrite a context of the same name")
 	return t.changes(c)
 }
@@ -180,7 +181,7 @@ func (t *tool) contextUse() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:               "use NAME",
 		Short:             "Choose the default context",
-		Long:              "Choose the context that dhcpctl uses by default. local is the node on this machine.",
+		Long:              "Choose the default context. The context named local is the node on this machine.",
 		Example:           "  dhcpctl context use lab\n  dhcpctl context use local",
 		Args:              exactly("NAME"),
 		ValidArgsFunction: t.completeWith(t.contextNames),
@@ -212,8 +213,8 @@ func (t *tool) contextDelete() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a context",
-		Long: `Delete a context. Its certificates and keys are not deleted. If it was the default,
-dhcpctl uses the node on this machine from now on.`,
+		Long: `Delete a context. Its certificates and keys are not deleted. If the context was the
+default, the node on this machine becomes the default.`,
 		Example:           "  dhcpctl context delete lab",
 		Args:              exactly("NAME"),
 		ValidArgsFunction: t.completeWith(t.contextNames),

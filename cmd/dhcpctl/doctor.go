@@ -19,15 +19,16 @@ func (t *tool) doctorCommand() *cobra.Command {
 		Long: `Find problems that affect clients, and suggest remedies. Run this command first if
 clients get no address.
 
-It checks the cluster (quorum, releases, nodes that are behind or not serving, subnets
-without free addresses, other DHCP servers), and the interfaces, clock, disk and
+The command checks the cluster (quorum, releases, nodes that are behind or not serving,
+subnets without free addresses, other DHCP servers), and the interfaces, clock, disk and
 certificate of each node. Through the local socket it reaches only the node on this
 machine; use --server or --context to examine all nodes.
 
-On a node's machine it also checks which program uses port 67, the firewall, and the
-routes to relay agents. Run it there as root to see everything.
+On a node's machine, the command also checks which program uses port 67, the firewall,
+and the routes to relay agents. These checks are complete only if you run the command as
+root.
 
-The exit code is 1 if there is a problem, and 0 if there are only warnings.`,
+The exit code is 1 if there is a problem, and otherwise 0, even if there are warnings.`,
 		Example: `  dhcpctl doctor
   dhcpctl --context lab doctor -o json | jq '.findings[] | select(.verdict == "problem")'`,
 		Args: exactly(),

@@ -41,13 +41,14 @@ func (t *tool) eventsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "events",
 		Short: "Show events as they happen",
-		Long: `Show lease, node and configuration events and alarms as they happen, one per line, until
-you press Ctrl-C. -o json prints one object per line, for other programs.
+		Long: `Show lease, reservation, node and configuration events and alarms as they happen, one
+per line, until you press Ctrl-C. -o json prints one object per line, for other
+programs.
 
 If the node fails, dhcpctl continues with another node from --server without missing an
 event. To resume after you have stopped the command, give the position of the last event
-with --after; -o wide and -o json show positions. If the node no longer has all events
-since that position, dhcpctl reports this.`,
+with --after; -o wide and -o json show positions. If the node no longer stores all
+events since that position, dhcpctl reports this.`,
 		Example: `  dhcpctl events
   dhcpctl events --kind node,config,alarm
   dhcpctl events --after 4711.0@86400 -o json | jq -r .text`,
@@ -71,10 +72,10 @@ since that position, dhcpctl reports this.`,
 		},
 	}
 	c.Flags().StringVar(&a.req.After, "after", "",
-		"start after the event at this position; 0: the oldest event that the node has (default: now)")
+		"start after the event at this position; 0: start with the node's oldest event (default: now)")
 	c.Flags().StringSliceVar(&kinds, "kind", nil, "only these kinds of events: "+joinWords(eventKinds()))
-	c.Flags().StringVar(&a.req.Subnet, "subnet", "", "only lease events of addresses in this subnet")
-	c.Flags().StringVar(&a.req.Search, "search", "", "only lease events that contain this text")
+	c.Flags().StringVar(&a.req.Subnet, "subnet", "", "limit lease events to addresses in this subnet")
+	c.Flags().StringVar(&a.req.Search, "search", "", "limit lease events to those that contain this text")
 	c.Flags().IntVar(&count, "count", 0, "stop after this many events (default never)")
 	return c
 }

@@ -30,21 +30,21 @@ func (t *tool) explainCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explain",
 		Short: "Explain what a client would get, and why",
-		Long: `Explain what a node would answer to a client, and why: its subnet and classes, its
-reservation, the addresses that were considered, and where each option comes from. If
-the client would get no answer, the reason is shown. Nothing is sent, changed or
-reserved.
+		Long: `Explain how a node would answer a client, and why. The output shows the client's subnet,
+classes and reservation, the addresses that were considered, and where each option comes
+from. If the client would get no answer, the reason is shown. Nothing is sent, changed
+or reserved.
 
-Describe the message with flags, or give a captured one with --packet. Specify the
+Describe the message with flags, or give a captured message with --packet. Specify the
 client's location with one of these flags:
-  --link         a subnet, a shared network, or the address that a relay agent has there:
-                 giaddr, or the link address of DHCPv6
-  --relay        the address of its relay agent
+  --link         a subnet, a shared network, or a relay agent's address on the client's link
+                 (giaddr, or the DHCPv6 link address)
+  --relay        the address of the client's relay agent
   --interface    an interface of the node, for a client on the same link
 
-With --message request, --ciaddr means a renewal, --requested-address a client that has
-restarted (INIT-REBOOT), and --requested-address with --server-id a client that accepts
-an offer.`,
+With --message request, give --ciaddr for a renewal, --requested-address for a client
+that has restarted (INIT-REBOOT), or both --requested-address and --server-id for a
+client that accepts an offer.`,
 		Example: `  dhcpctl explain --hardware 02:67:00:00:00:01 --link 10.67.0.0/16
   dhcpctl explain --hardware 02:67:00:00:00:01 --relay 10.68.0.1 --circuit-id text:ge-0/0/1 \
       --vendor-class PXEClient:Arch:00007 --arch 7 --request 1,3,6,66,67
@@ -97,12 +97,12 @@ func (d *explainFlags) flags(c *cobra.Command) {
 	f.BoolVar(&r.Broadcast, "broadcast", false, "the client sets its broadcast flag")
 	f.StringVar(&r.Relay, "relay", "", "address of the relay agent (giaddr)")
 	f.StringVar(&r.CircuitId, "circuit-id", "",
-		"circuit ID from the relay agent (option 82), or its DHCPv6 interface ID: hex digits or text:NAME")
+		"circuit ID from the relay agent (option 82), or DHCPv6 interface ID: hex digits or text:NAME")
 	f.StringVar(&r.RemoteId, "remote-id", "", "remote ID from the relay agent: hex digits or text:NAME")
 	f.StringVar(&r.RelayId, "relay-id", "", "relay ID from the relay agent: hex digits or text:NAME")
 	f.StringVar(&r.Interface, "interface", "", "interface on which the node would receive the message")
 	f.StringVar(&r.Link, "link", "",
-		"subnet or shared network of the client, or the address of a relay agent there")
+		"subnet or shared network of the client, or a relay agent's address on the client's link")
 	f.StringVar(&d.file, "packet", "",
 		"file with a captured message: its UDP payload in hex digits; - is standard input")
 	f.StringVar(&d.node, "node", "", "node that would answer (default: the node that dhcpctl is connected to)")

@@ -23,8 +23,8 @@ import (
 // exportNoun returns the commands that export data to other servers and programs.
 func (t *tool) exportNoun() *cobra.Command {
 	return noun("export", "Export leases to Kea or to a spreadsheet",
-		`Export leases to Kea or to a spreadsheet. For your own programs, dhcpctl lease list -o
-json and dhcpctl config show may be better.`,
+		`Export leases to Kea or to a spreadsheet. To read the leases or the configuration in
+your own programs, use dhcpctl lease list -o json or dhcpctl config show.`,
 		t.exportCSV(), noun("kea", "Export to Kea DHCPv4",
 			"Export to Kea DHCPv4.", t.exportKeaLeases()))
 }
@@ -83,8 +83,9 @@ func (t *tool) exportKeaLeases() *cobra.Command {
 		Use:   "leases",
 		Short: "Export the leases in Kea's format",
 		Long: `Export the leases as a CSV file for Kea's memfile backend, to migrate back to Kea or to
-another server. Bound and released leases expire when their booking ends, declined ones
-when their quarantine ends. Offers, expired leases and IPv6 leases are left out.
+another server. In the file, bound and released leases expire when their booking ends,
+and declined leases expire when their address becomes reusable. Offers, expired leases,
+IPv6 leases and leases in subnets without an ID are left out.
 
 Kea identifies subnets by ID. Give Kea's configuration file with --ids so that the IDs
 match. Otherwise subnets are numbered in ascending order, and Kea needs the setting

@@ -32,12 +32,13 @@ before now, such as 90m or 2h. Times are in the local time zone unless they incl
 zone, as in 2026-11-24T14:02:00Z.
 
 BOOKED-UNTIL is the latest time at which the client may still have had the address. The
-journal does not record renewals within a booking, or that a client has disappeared. A
-time marked with ~ is an estimate.
+journal records a renewal only if the renewal changes the stored lease, for example by
+extending the booking. The journal does not record that a client has disappeared. A time
+marked with ~ is an estimate.
 
 Each node keeps its own journal of limited size, and answers without a quorum. The
-output shows when the journal begins and where it has gaps. To fill a gap, ask another
-node with --node.`,
+output shows when the journal begins and where there are gaps. To fill a gap, ask
+another node with --node.`,
 		Example: `  dhcpctl lease history 10.67.1.5
   dhcpctl lease history 10.67.1.5 --at '2026-11-24 14:02'
   dhcpctl lease history 02:67:00:00:00:05 --since 24h

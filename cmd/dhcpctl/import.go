@@ -32,8 +32,8 @@ const (
 func (t *tool) importNoun() *cobra.Command {
 	return noun("import", "Import from another DHCP server or a spreadsheet",
 		`Import the configuration, reservations and leases of another DHCP server, or
-reservations from a spreadsheet. docs/operations has a guide for each server, including
-the steps for the switchover.`,
+reservations from a spreadsheet. docs/operations contains a guide for each server,
+including the steps for the switchover.`,
 		t.importKea(), t.importISC(),
 		t.importMicrosoft(), t.importDnsmasq(), t.importCSV())
 }
@@ -89,14 +89,14 @@ func (t *tool) importKea() *cobra.Command {
 		Use:   "kea [FILE] [FILE] [FILE]",
 		Short: "Import from Kea",
 		Long: `Convert a Kea configuration. FILE is the configuration file of kea-dhcp4 or kea-dhcp6.
-If you use both, give both files, because the cluster has one configuration for IPv4 and
-IPv6, and --apply replaces all of it. If Kea updates the DNS, also give the
-configuration file of kea-dhcp-ddns.
+If you run both servers, give both files, because the cluster has one configuration for
+IPv4 and IPv6, and --apply replaces the whole configuration. If Kea updates the DNS,
+also give the configuration file of kea-dhcp-ddns.
 
-By default the result is printed. --out writes it to a file, and --apply applies it to
-the cluster at once. A report lists everything that was changed or could not be
-imported, with the line, the reason and the remedy. Pools that depend on a class which
-could not be imported are left out, so that no other clients get their addresses.
+By default the result is printed. --out writes the result to a file, and --apply applies
+it to the cluster at once. A report shows what was changed or could not be imported,
+with the line, the reason and any remedy. If a class cannot be imported, the pools that
+depend on it are left out, so that their addresses do not go to the wrong clients.
 
 --leases imports the leases, so that clients keep their addresses. Stop Kea first. Give
 the lease file of Kea's memfile backend; its cleanup files (.completed, .2, .1) are also
@@ -158,16 +158,16 @@ func (t *tool) importISC() *cobra.Command {
 		Short: "Import from ISC dhcpd",
 		Long: `Convert an ISC dhcpd configuration. FILE is the configuration file of dhcpd. If a second
 dhcpd runs for DHCPv6, also give its file, because the cluster has one configuration for
-IPv4 and IPv6, and --apply replaces all of it.
+IPv4 and IPv6, and --apply replaces the whole configuration.
 
-By default the result is printed. --out writes it to a file, and --apply applies it to
-the cluster at once. A report lists everything that was changed or could not be
-imported, with the line, the reason and the remedy. Pools for clients that cannot be
-identified here are left out, so that no other clients get their addresses.
+By default the result is printed. --out writes the result to a file, and --apply applies
+it to the cluster at once. A report shows what was changed or could not be imported,
+with the line, the reason and any remedy. If Port67 cannot identify the clients of a
+pool, the pool is left out, so that its addresses do not go to the wrong clients.
 
-Host names that are used instead of addresses are left out. With --resolve, they are
-looked up once, during the import. Hosts that dhcpd stores in its lease file become
-reservations if you add --leases.
+By default, host names that are used instead of addresses are left out. With --resolve,
+they are looked up once, during the import. Hosts that dhcpd stores in its lease file
+become reservations if you add --leases.
 
 --leases imports the leases, so that clients keep their addresses. Stop dhcpd first.
 Apply the configuration first, or in the same command with --apply. You can repeat the
@@ -217,14 +217,14 @@ func (t *tool) importMicrosoft() *cobra.Command {
 		Long: `Convert the configuration of a Windows DHCP server. FILE is the export that you create
 on that server with the PowerShell command Export-DhcpServer -File dhcp.xml.
 
-By default the result is printed. --out writes it to a file, and --apply applies it to
-the cluster at once. A report lists everything that was changed or could not be
-imported, with the line, the reason and the remedy.
+By default the result is printed. --out writes the result to a file, and --apply applies
+it to the cluster at once. A report shows what was changed or could not be imported,
+with the line, the reason and any remedy.
 
 --reservations writes the reservations to a CSV file, with their names and descriptions.
 Import that file with dhcpctl import csv, after the configuration and before the leases.
-Without this flag, the reservations become part of the configuration, which keeps only
-their host names.
+Without this flag, the reservations become part of the configuration, which keeps their
+host names but not their descriptions.
 
 --leases imports the leases, so that clients keep their addresses. First stop the
 Windows server from answering; docs/operations/migrate-windows.md explains how to do
@@ -235,7 +235,7 @@ with --apply. You can repeat the import.`,
   dhcpctl import microsoft --leases leases.csv`,
 	})
 	c.Flags().StringVar(&k.devices, "reservations", "", "write the reservations to this new CSV file instead "+
-		"of the configuration")
+		"of into the configuration")
 	return c
 }
 
@@ -265,13 +265,14 @@ func (t *tool) importDnsmasq() *cobra.Command {
 		Use:   "dnsmasq [FILE]",
 		Short: "Import from dnsmasq",
 		Long: `Convert a dnsmasq configuration. FILE is the configuration file of dnsmasq; the files
-that it includes are also read. DNS and TFTP settings are not imported.
+that it includes are also read. The settings of dnsmasq's own DNS and TFTP servers are
+not imported.
 
-By default the result is printed. --out writes it to a file, and --apply applies it to
-the cluster at once. A report lists everything that was changed or could not be
-imported, with the line, the reason and the remedy.
+By default the result is printed. --out writes the result to a file, and --apply applies
+it to the cluster at once. A report shows what was changed or could not be imported,
+with the line, the reason and any remedy.
 
-By default dnsmasq gives clients its own address as router and DNS server, and takes
+By default dnsmasq gives clients its own address as router and DNS server, and reads
 netmasks from its interfaces. To import these values, run the command with --local on
 the dnsmasq host. Otherwise add them to the result yourself.
 
@@ -283,7 +284,7 @@ configuration first, or in the same command with --apply. You can repeat the imp
   dhcpctl import dnsmasq --leases /var/lib/misc/dnsmasq.leases`,
 	})
 	c.Flags().BoolVar(&local, "local", false,
-		"take addresses and netmasks from this host, on which dnsmasq runs")
+		"read addresses and netmasks from this host, which must be the dnsmasq host")
 	return c
 }
 

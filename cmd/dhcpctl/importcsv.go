@@ -21,21 +21,22 @@ func (t *tool) importCSV() *cobra.Command {
 		Use:   "csv FILE",
 		Short: "Import reservations from a spreadsheet",
 		Long: `Compare a table of devices with the reservations of the cluster, and show what each row
-would change. --apply makes the changes: up to 20,000 reservations in one atomic step.
+would change. --apply makes the changes, in atomic steps of up to 20,000 reservations.
 
 FILE is a table that a spreadsheet, Windows, NetBox, phpIPAM or Infoblox has saved as
 CSV or text, or - for standard input. Columns are recognized by their headings, in any
-order. A reservation needs a column for the address or the subnet, and one for the
+order. A new reservation needs an address or a subnet, and an identifier such as the
 hardware address, the client identifier or the DUID. docs/operations/reservations.md
 lists the headings.
 
 A row updates the reservation of its device or, if there is none, the reservation of its
-address. A row without an address gets a free address from its subnet. Fields for which
+address. A new reservation without an address gets a free address from its subnet. A row
+is refused if it would change a reservation in the configuration file. Fields for which
 the table has no column are not changed, and reservations that are not in the table are
 kept.
 
-If rows are refused, dhcpctl asks before it imports the others. In a script, add --yes to
-confirm, or --strict to fail.`,
+If rows are refused, dhcpctl asks for confirmation before it imports the other rows. In
+a script, add --yes to confirm, or --strict to fail.`,
 		Example: `  dhcpctl import csv devices.csv
   dhcpctl import csv devices.csv --apply
   dhcpctl import csv printers.csv --subnet 10.67.0.0/16 --apply --strict`,

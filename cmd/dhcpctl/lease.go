@@ -20,7 +20,7 @@ const leasePage = 5000
 // leaseNoun returns the commands for leases.
 func (t *tool) leaseNoun() *cobra.Command {
 	return noun("lease", "Show, release, reserve and renew leases",
-		`Show leases and their history, and change them. Times are in the local time zone.
+		`Show and change leases, and show their history. Times are in the local time zone.
 docs/operations/leases.md explains status, booking and lease time.`,
 		t.leaseList(), t.leaseShow(), t.leaseHistory(), t.leaseReserve(), t.leaseRelease(), t.leaseDelete(),
 		t.leaseQuarantine(), t.leaseClearDeclined(), t.leaseRenew(), t.leaseWatch())
@@ -42,15 +42,16 @@ func (t *tool) leaseList() *cobra.Command {
 		Short: "List leases",
 		Long: `List leases sorted by address, IPv4 before IPv6. A prefix that is delegated to a router
 is shown with its length, as in 2001:db8:1000:ab00::/56. BOOKED-UNTIL is the time until
-which the cluster keeps the address for the client; it is later than the end of the
-lease time that the client was given. REUSABLE is the time from which another client can
-get the address. For released and declined addresses, a note below the list explains how
-to free them earlier.
+which the cluster keeps the address for the client; this is usually later than the end
+of the lease time that the client was given. REUSABLE is the time from which another
+client can get the address. For released and declined addresses, a note below the list
+explains how to free them earlier.
 
---search finds text in address, client, hardware address, host name, circuit ID and
-remote ID. --status is offered, bound, released, expired or declined; it can be
-repeated. --client finds all leases of one machine: by its hardware address (IPv4 and
-IPv6), by its DUID, or by the client as -o wide shows it.`,
+--search finds text in the address, client, hardware address, host name, circuit ID and
+remote ID. --status is offered, bound, released, expired or declined, and can be
+repeated. --client finds the leases of one machine by its hardware address, its DUID, or
+its value in the CLIENT column of -o wide. A hardware address also finds the IPv6 leases
+in which it is recorded.`,
 		Example: `  dhcpctl lease list --subnet 10.67.0.0/16 --status bound
   dhcpctl lease list --client 02:67:00:00:00:05
   dhcpctl lease list --search printer -o wide`,
@@ -309,8 +310,9 @@ func (t *tool) leaseRelease() *cobra.Command {
 		Use:   "release ADDRESS",
 		Short: "Release a lease, as its client would",
 		Long: `Release a lease, as if its client had released it. The cluster still keeps the address
-for this client until the booking ends. To free it at once, use dhcpctl lease delete
---force. ADDRESS can also be a delegated prefix.`,
+for this client until the booking and the grace period end, unless early-reuse is on. To
+free the address at once, use dhcpctl lease delete --force. ADDRESS can also be a
+delegated prefix.`,
 		Example: "  dhcpctl lease release 10.67.1.5\n  dhcpctl lease release 2001:db8:1000:ab00::/56",
 		Args:    exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -340,9 +342,10 @@ func (t *tool) leaseDelete() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete ADDRESS",
 		Short: "Delete a lease",
-		Long: `Delete a lease that has expired. With --force, also delete one that is still booked, so
-that another client can get the address at once. Do this only if the device is off,
-otherwise two devices may use the same address. ADDRESS can also be a delegated prefix.`,
+		Long: `Delete a lease whose booking, grace period and quarantine have ended. With --force,
+delete the lease even earlier, so that another client can get the address at once. Use
+--force only if the device is off. Otherwise two devices may use the same address.
+ADDRESS can also be a delegated prefix.`,
 		Example: "  dhcpctl lease delete 10.67.1.5\n  dhcpctl lease delete 10.67.1.5 --force",
 		Args:    exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -378,11 +381,12 @@ func (t *tool) leaseQuarantine() *cobra.Command {
 		Use:   "quarantine ADDRESS",
 		Short: "Take an address out of service",
 		Long: `Take an address out of service, as if a client had found it in use by another device.
-Use it if you know that a device uses the address without a lease. If a client has a
-lease for it, the client gets another address when it renews.
+Use this command if you know that a device uses the address without a lease. If the
+address is leased to a client, the client loses the address when it renews. An IPv6
+address can be quarantined only while it is bound.
 
-The setting decline.quarantine determines how long the quarantine lasts. End it earlier
-with dhcpctl lease clear-declined.`,
+The setting decline.quarantine determines how long the quarantine lasts. To end the
+quarantine earlier, use dhcpctl lease clear-declined.`,
 		Example: "  dhcpctl lease quarantine 10.67.1.9",
 		Args:    exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -405,9 +409,9 @@ func (t *tool) leaseClearDeclined() *cobra.Command {
 		Use:   "clear-declined [ADDRESS]",
 		Short: "Put declined addresses back into service",
 		Long: `Put a declined address back into service, or all declined addresses with --all. An
-address is declined when another device uses it, so find that device first: dhcpctl
-lease list --status declined shows its hardware address if it is known. This command
-does not end bookings.`,
+address is usually declined because another device uses it, so find that device first.
+If a probe has found the device's hardware address, dhcpctl lease list --status declined
+shows it. This command does not end bookings.`,
 		Example: "  dhcpctl lease list --status declined\n  dhcpctl lease clear-declined 10.67.1.5",
 		Args:    between(0, "ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {

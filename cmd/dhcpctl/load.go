@@ -25,16 +25,17 @@ func (t *tool) loadCommand() *cobra.Command {
 		Use:   "load",
 		Short: "Simulate many clients, and measure how long they wait",
 		Long: `Simulate many DHCP clients, to test the performance of the cluster. Each client gets a
-lease, keeps it for --hold, and releases it. The report shows how long clients waited,
-how many messages were retransmitted, and whether two clients got the same address.
+lease, keeps it for the duration given with --hold, and releases it. The report shows
+how long clients waited, how many messages were retransmitted, and whether two clients
+got the same address.
 
 Use a separate subnet with a short lease time: released addresses stay booked for their
-clients, and this may use up all addresses. The clients have the hardware addresses
+clients, so the test may exhaust the pools. The clients have the hardware addresses
 02:67:00:00:00:00 and up.
 
 The clients are on the link of --interface, or behind a simulated relay agent: see
-dhcpctl probe. Limits in the configuration also apply to them. The exit code is 1 if a
-client was not served.`,
+dhcpctl probe. The limits in the configuration also apply to the simulated clients. The
+exit code is 1 if a client was not served, or if two clients got the same address.`,
 		Example: `  dhcpctl load --relay 10.99.0.1 --dhcp-server 10.67.0.2,10.67.0.3 --clients 5000 --rate 1000
   dhcpctl load --interface eth1 --clients 200 --hold 1m --renew 10s`,
 		Args: exactly(),

@@ -97,9 +97,9 @@ func (t *tool) root() *cobra.Command {
 		Short: "Show and change a Port67 DHCP cluster",
 		Long: `Show and change a Port67 DHCP cluster.
 
-Without flags, dhcpctl connects to the node on this machine through its local socket, or
-to the cluster of the current context (see dhcpctl context). Every node can answer for
-the whole cluster, and forwards changes to the leader.
+By default, dhcpctl connects to the node on this machine through the local socket. If
+you have chosen a context (see dhcpctl context), it connects to that cluster instead.
+You can connect to any node, because nodes forward changes to the leader.
 
 If a client gets no address, run dhcpctl doctor first, then dhcpctl explain.
 
@@ -128,7 +128,7 @@ be reached.`,
 	t.link = &link{}
 	t.link.flags(root.PersistentFlags(), t.getenv)
 	root.PersistentFlags().StringVar(&t.context, "context", "",
-		"saved connection to use, see dhcpctl context (PORT67_CONTEXT)")
+		"saved connection to use; see dhcpctl context (PORT67_CONTEXT)")
 	root.PersistentFlags().StringVarP(&t.format, "output", "o", "table",
 		"output format: table, wide (with more columns), json or yaml; csv for reservation list and lease list")
 	root.PersistentFlags().DurationVar(&t.wait, "timeout", 0,
@@ -211,6 +211,6 @@ func (t *tool) asks(c *cobra.Command) *cobra.Command {
 // reads adds --stale to a read command that normally waits for the leader.
 func (t *tool) reads(c *cobra.Command) *cobra.Command {
 	c.Flags().BoolVar(&t.stale, "stale", false,
-		"read this node's copy of the data, which may be out of date but needs no quorum")
+		"read the node's own copy of the data; this needs no quorum, but the data may be out of date")
 	return c
 }

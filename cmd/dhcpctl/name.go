@@ -12,8 +12,8 @@ import (
 // nameNoun returns the commands for the DNS names of clients.
 func (t *tool) nameNoun() *cobra.Command {
 	return noun("name", "Show the DNS names of clients",
-		`Show the names that clients have in the DNS, and retry the names that DNS servers have
-refused. docs/operations/names.md explains where names come from.`,
+		`Show the DNS names of clients, and retry the names that DNS servers have refused.
+docs/operations/names.md explains where names come from.`,
 		t.nameList(), t.nameRetry())
 }
 
@@ -26,7 +26,7 @@ func (t *tool) nameList() *cobra.Command {
 records that can be resolved: A or AAAA from the name to the address, and PTR from the
 address to the name. If a record is missing, TROUBLE shows the reason and the remedy.
 
---search finds text in name, address and client.`,
+--search finds text in the name, address and client.`,
 		Example: "  dhcpctl name list --search laptop\n  dhcpctl name list --troubled",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -98,8 +98,8 @@ func withRemedy(trouble, remedy string) string {
 func (t *tool) nameRetry() *cobra.Command {
 	c := t.changes(&cobra.Command{
 		Use: "retry [NAME]", Short: "Retry names that DNS servers have refused",
-		Long: `Retry a name that a DNS server has refused, or all such names. Remove the cause first:
-dhcpctl name list --troubled shows it.`,
+		Long: `Retry a name that a DNS server has refused, or all such names. First fix the cause,
+which dhcpctl name list --troubled shows.`,
 		Example: "  dhcpctl name retry printer.example.org\n  dhcpctl name retry",
 		Args:    between(0, "NAME"),
 		RunE: func(c *cobra.Command, args []string) error {

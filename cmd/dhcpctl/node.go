@@ -22,7 +22,7 @@ func (t *tool) nodeList() *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List the nodes",
-		Long:    "List the nodes, as seen by one of them. This works without a quorum.",
+		Long:    "List the nodes, as seen by one of them. The command works without a quorum.",
 		Example: "  dhcpctl node list -o wide",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -149,12 +149,12 @@ func (t *tool) nodeForeignServers() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "foreign-servers",
 		Short: "List other DHCP servers on the links of a node",
-		Long: `List other (rogue) DHCP servers that a node has detected on its links during the last
-day. STATUS is one of:
+		Long: `List other (rogue) DHCP servers that a node has detected on its links in the last 24
+hours. STATUS is one of:
 
   heard   the node has received a reply from the server
   named   only clients have mentioned the server
-  known   the server is in known-servers of the configuration
+  known   the server is listed under known-servers in the configuration
 
 Each node knows only its own links: ask the other nodes with --node.`,
 		Example: "  dhcpctl node foreign-servers",
@@ -203,9 +203,10 @@ func (t *tool) nodeDrain() *cobra.Command {
 		Short: "Move the clients of a node to the other nodes",
 		Long: `Move the clients of a node to the other nodes, for maintenance. If the node is the
 leader, another node becomes the leader. The node remains a member and keeps its vote.
-Give it clients again with dhcpctl node undrain.
+To let the node serve clients again, use dhcpctl node undrain.
 
-You need not do this before you stop or restart port67d: the node drains itself.`,
+You need not drain a node before you stop or restart port67d, because the node drains
+itself.`,
 		Example: "  dhcpctl node drain n3",
 		Args:    exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -223,8 +224,8 @@ You need not do this before you stop or restart port67d: the node drains itself.
 func (t *tool) nodeUndrain() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:     "undrain NODE",
-		Short:   "Give a drained node clients again",
-		Long:    "Give a drained node its share of the clients again.",
+		Short:   "Let a drained node serve clients again",
+		Long:    "Let a drained node serve its share of the clients again.",
 		Example: "  dhcpctl node undrain n3",
 		Args:    exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -69,17 +69,18 @@ func (t *tool) probeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "probe",
 		Short: "Send a DHCPDISCOVER, and show which servers answer",
-		Long: `Send a DHCPDISCOVER as a client would, and show all answers with their options. Use it
-to check which DHCP servers answer on a link, including rogue servers. It needs root,
-but no access to the cluster.
+		Long: `Send a DHCPDISCOVER as a client would, and show all answers with their options. Use this
+command to check which DHCP servers answer on a link, including rogue servers. It needs
+root, but no access to the cluster.
 
 With --interface the client is on the link of that interface. With --relay the command
-acts as a relay agent, and sends to each --dhcp-server; the address must belong to this
-machine and lie in a configured subnet. Run it on a machine that is not a node: a node
-does not receive messages from itself.
+acts as a relay agent, and sends to each --dhcp-server; the relay address must belong to
+this machine and lie in a configured subnet. Run the command on a machine that is not a
+node: a node does not receive messages from itself.
 
-No address is used up. With --bind the client accepts the first offer, and releases the
-address at once. The exit code is 1 if no server answers.`,
+By default the client accepts no offer, so it gets no lease. With --bind, the client
+accepts the first offer, and releases the address at once. The exit code is 1 if no
+server answers.`,
 		Example: `  dhcpctl probe --interface eth0
   dhcpctl probe --interface eth0 --bind
   dhcpctl probe --relay 10.68.0.1 --dhcp-server 10.67.0.2,10.67.0.3 --circuit-id port-7`,

@@ -29,17 +29,17 @@ func (t *tool) receiverNoun() *cobra.Command {
 configuration), and set the keys that sign the events. See docs/operations/events.md.`,
 		t.receiverList(), t.receiverTest(), t.receiverResume(),
 		noun("key", "Set and delete the credentials for a receiver",
-			`Set and delete the credentials that the cluster uses for a receiver. They are stored on
-all nodes, and encrypted in backups. A secret is shown only once, when dhcpctl creates
-it.`,
+			`Set and delete the credentials that the cluster uses for a receiver. The credentials are
+stored on all nodes, and encrypted in backups. A secret is shown only once, when dhcpctl
+creates it.`,
 			t.receiverKeySet(), t.receiverKeyDelete()))
 }
 
 func (t *tool) receiverList() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use: "list", Short: "List receivers",
-		Long: `List the event receivers, their progress, and why events are not delivered. WAITING is
-the time of the oldest undelivered event.`,
+		Long: `List the event receivers with their progress, and any problem that prevents delivery.
+WAITING is the time of the oldest undelivered event.`,
 		Example: "  dhcpctl receiver list", Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			resp, err := call(t, c, waitDefault, adminv1.NewEventServiceClient,
@@ -120,8 +120,8 @@ func (t *tool) receiverKeySet() *cobra.Command {
 	c := &cobra.Command{
 		Use: "set NAME", Short: "Create a new signing secret, or set a receiver's credentials",
 		Long: `Create a new secret for signing a receiver's webhooks, and show it once. Messages are
-also signed with the previous secret until the next change, so you can update the
-receiver at any time.
+also signed with the previous secret until you change the secret again, so you need not
+update the receiver at once.
 
 With --secret, --authorization or --authority, the values are read from the given files,
 and no new secret is created. Use - for standard input.`,
@@ -207,7 +207,7 @@ func parseSecret(s string) ([]byte, error) {
 
 func (t *tool) receiverKeyDelete() *cobra.Command {
 	c := t.changes(&cobra.Command{
-		Use: "delete NAME", Short: "Delete the key of a receiver",
+		Use: "delete NAME", Short: "Delete the credentials for a receiver",
 		Long:    "Delete the credentials for a receiver. Webhooks are not sent without a secret.",
 		Example: "  dhcpctl receiver key delete ipam", Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {

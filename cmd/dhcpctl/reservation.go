@@ -27,13 +27,15 @@ func (t *tool) reservationNoun() *cobra.Command {
 	return noun("reservation", "Show and change reservations",
 		`Show and change reservations, which give an address or settings to one client.
 
-Reservations that you add here are stored separately from the configuration file, so
-config apply does not change them. Each can have a name, a note and labels.
+By default, reservations that you add with these commands are stored separately from the
+configuration file, so config apply does not change them. Each of these reservations can
+have a name, a note and labels.
 
 Reservations that are in the configuration file stay there, and these commands edit them
-in the file's text. The file is also edited for anything that only the file supports (a
-class, a prefix, RARP, the subnet global), and for every change with --comment or
---expect-revision. Each edit of the file creates a new revision of the configuration.`,
+in the file's text. A new reservation is written to the file if you give --comment or
+--expect-revision, or if it needs a feature that only the file supports, such as a
+class, a prefix, RARP or the subnet global. Each edit of the file creates a new revision
+of the configuration.`,
 		t.reservationList(), t.reservationAdd(), t.reservationUpdate(), t.reservationDelete())
 }
 
@@ -132,8 +134,9 @@ func (t *tool) reservationList() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List reservations",
-		Long: `List reservations, ordered by subnet and address. -o csv prints a table for a
-spreadsheet, which dhcpctl import csv can read back.`,
+		Long: `List reservations: first those in the configuration file, then the others, each group
+ordered by subnet and address. For a spreadsheet, -o csv prints a table that dhcpctl
+import csv can read back.`,
 		Example: `  dhcpctl reservation list --subnet 10.67.0.0/16
   dhcpctl reservation list --search printer
   dhcpctl reservation list -o csv > devices.csv`,
@@ -161,7 +164,8 @@ spreadsheet, which dhcpctl import csv can read back.`,
 			return t.show(all, func(wide bool) error { return t.reservationTable(all.GetReservations(), wide) })
 		},
 	}
-	c.Flags().StringVar(&subnet, "subnet", "", "only reservations of this subnet, or global")
+	c.Flags().StringVar(&subnet, "subnet", "",
+		"only reservations in this subnet; global: those that belong to no subnet")
 	c.Flags().StringVar(&search, "search", "", "only reservations that contain this text")
 	return t.reads(tabular(c))
 }
@@ -246,9 +250,11 @@ func (t *tool) reservationAdd() *cobra.Command {
   a place    --circuit-id, --remote-id, --relay-id: all given flags must match
   a class    --class
 
-If another client currently has the address, that client keeps it until its booking
-ends. Without --address and --hostname, the cluster chooses an unused address from the
-pools of --subnet, and the output shows it.`,
+If another client currently has the address, the reservation usually takes effect only
+when that client's booking ends. Without --address and --hostname, the cluster chooses
+an unused address from the pools of --subnet, and the output shows the address. The
+cluster does not choose addresses for reservations that are written to the configuration
+file.`,
 		Example: "  dhcpctl reservation add --subnet 10.67.0.0/16 --hardware 02:67:00:00:00:01 --name Printer\n" +
 			"  dhcpctl reservation add --address 10.67.0.100 --hardware 02:67:00:00:00:01\n" +
 			"  dhcpctl reservation add --address 10.67.0.105 --circuit-id 0004000a --remote-id text:switch-7\n" +
@@ -300,7 +306,7 @@ func revisionWords(r *adminv1.Reservation, revision uint64) string {
 
 // keyHelp explains the argument KEY.
 const keyHelp = `KEY identifies the reservation by its address, a hardware address, id:HEX for a client
-identifier, or circuit-id:, remote-id:, relay-id: or class: followed by the value.`
+identifier, or a value preceded by duid:, circuit-id:, remote-id:, relay-id: or class:.`
 
 // reservationUpdate returns the command that changes a reservation.
 func (t *tool) reservationUpdate() *cobra.Command {
@@ -309,8 +315,8 @@ func (t *tool) reservationUpdate() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "update KEY",
 		Short: "Change a reservation",
-		Long: `Change the fields of a reservation for which you give a flag, and keep the others. An
-empty value removes a field.
+		Long: `Change a reservation. Only the fields for which you give a flag are changed. An empty
+value clears a field.
 
 ` + keyHelp,
 		Example: "  dhcpctl reservation update 10.67.0.100 --hardware 02:67:00:00:00:02",
@@ -346,7 +352,8 @@ func (t *tool) reservationDelete() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete KEY",
 		Short: "Delete a reservation",
-		Long: `Delete a reservation. The client keeps its lease until the lease expires.
+		Long: `Delete a reservation. The client's lease is not deleted, but the client can renew it
+only if the address is in a pool that the client may use.
 
 ` + keyHelp,
 		Example: "  dhcpctl reservation delete 10.67.0.100\n  dhcpctl reservation delete 02:67:00:00:00:01 --yes",
@@ -379,7 +386,7 @@ func (t *tool) reservationDelete() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&subnet, "subnet", "",
-		"subnet of the reservation; required if KEY is in several subnets")
+		"subnet of the reservation; required if KEY matches in several subnets")
 	e.flags(c.Flags())
 	return t.asks(c)
 }

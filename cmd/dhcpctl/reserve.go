@@ -29,16 +29,16 @@ func (t *tool) leaseReserve() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reserve ADDRESS",
 		Short: "Reserve an address for the client that has it",
-		Long: `Create a reservation from a lease, so that its client always gets this address. The
-client keeps the lease and is not affected.
+		Long: `Create a reservation from a lease, so that the client keeps this address permanently.
+The client keeps the lease and is not affected.
 
-By default the client is identified by its hardware address, so that the machine gets
-the address with every operating system, and during network boot. Use --by client-id if
-the hardware address may change, as with phones, or if several hosts share one hardware
-address. Use --by both to accept either. --place reserves the address for any device at
-the same switch port, as reported by the relay agent.
+By default, a client with an Ethernet address is identified by that address, so that the
+machine gets the reserved address with every operating system, and during network boot.
+Use --by client-id if the hardware address may change, as with phones, or if several
+hosts share one hardware address. Use --by both to accept either. --place reserves the
+address for any device at the same switch port, as reported by the relay agent.
 
-The reservation is stored like one from dhcpctl reservation add.`,
+The reservation is stored in the same way as with dhcpctl reservation add.`,
 		Example: "  dhcpctl lease reserve 10.67.1.5 --dry-run\n" +
 			"  dhcpctl lease reserve 10.67.1.5 --hostname printer",
 		Args: exactly("ADDRESS"),
@@ -67,7 +67,7 @@ The reservation is stored like one from dhcpctl reservation add.`,
 		},
 	}
 	c.Flags().StringVar(&hostname, "hostname", "",
-		"host name for the client (default: the name that the client sends; empty: none)")
+		"host name for the client (default: the host name in the lease; empty: none)")
 	c.Flags().StringVar(&by, "by", byHardware, "identify the client by hardware, client-id or both")
 	c.Flags().BoolVar(&place, "place", false,
 		"reserve the address for the switch port (circuit ID and remote ID), not for the client")

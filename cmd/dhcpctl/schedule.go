@@ -29,7 +29,7 @@ func (t *tool) backupSchedule() *cobra.Command {
 		Short: "Create backups regularly, with systemd timers",
 		Long: `Create backups regularly: write a systemd service and a timer that run dhcpctl backup
 create. You can do this on any machine that can reach a node, preferably on two
-machines. If the machine was off, it creates the missed backup after it has started.
+machines. If the machine was off, the missed backup is created after the next boot.
 --dry-run shows the units.
 
 With --recipient, a second timer creates an incremental backup every minute.`,
@@ -75,8 +75,9 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 	}
 	s.flags(c)
 	c.Flags().StringVar(&dir, "directory", "/var/backups/port67", "directory for the backups")
-	c.Flags().IntVar(&keep, "keep", 14, "keep this many backups")
-	c.Flags().StringVar(&at, "at", "daily", "when to create a backup, as for OnCalendar= in systemd.timer(5)")
+	c.Flags().IntVar(&keep, "keep", 14, "keep this many full backups")
+	c.Flags().StringVar(&at, "at", "daily",
+		"when to create a full backup, in the format of OnCalendar= in systemd.timer(5)")
 	c.Flags().StringVar(&units, "units", "/etc/systemd/system", "directory for the systemd units")
 	return t.changes(c)
 }

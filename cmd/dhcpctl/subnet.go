@@ -29,13 +29,14 @@ func (t *tool) subnetList() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use:   "list",
 		Short: "List subnets with their usage",
-		Long: `List subnets with their usage. If clients get no address because a pool is exhausted, a
-note below the list explains why the addresses are unavailable, and how to free some.
+		Long: `List subnets with their usage. If clients get no address because the pools are
+exhausted, a note below the list explains why the addresses are unavailable, and how to
+free some.
 
-A pool that delegates prefixes to routers (IPv6) has its own line below its subnet,
-which counts prefixes instead of addresses.
+A pool that delegates prefixes to routers (IPv6) is shown on a separate line below its
+subnet. That line counts prefixes instead of addresses.
 
-  SIZE        addresses in all pools, or their limit
+  SIZE        addresses in all pools (or the pool limit), not counting reserved addresses
   USED        addresses that no other client can get now, including DECLINED and RELEASED
   DECLINED    out of service, because another device uses them
   RELEASED    released, but still booked for their last client; early-reuse: on frees them
@@ -199,7 +200,7 @@ func (t *tool) subnetShow() *cobra.Command {
 		Use:   "show PREFIX",
 		Short: "Show a subnet with its pools and settings",
 		Long: `Show a subnet with its pools, and the settings that its clients get. -o wide also lists
-each setting by its key in the configuration file, and which level sets it.`,
+each setting by its key in the configuration file, with the level at which it is set.`,
 		Example: "  dhcpctl subnet show 10.67.0.0/16",
 		Args:    exactly("PREFIX"),
 		RunE: func(c *cobra.Command, args []string) error {

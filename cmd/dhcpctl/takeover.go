@@ -38,7 +38,8 @@ func (t *tool) importCommand(k *importJob, c *cobra.Command) *cobra.Command {
 		"for a failover pair give the flag twice, with the file of each server")
 	f.StringVar(&k.out, "out", "", "write the configuration to this new file")
 	f.BoolVar(&k.apply, "apply", false, "apply the configuration to the cluster")
-	f.BoolVar(&k.strict, "strict", false, "fail, and change nothing, if anything cannot be imported")
+	f.BoolVar(&k.strict, "strict", false,
+		"fail if anything cannot be imported; change nothing if the files cannot be fully converted")
 	f.BoolVar(&k.all, "all", false, "also report what was imported without changes")
 	k.flags(f)
 	return t.asks(c)

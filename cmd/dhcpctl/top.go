@@ -24,9 +24,9 @@ func (t *tool) topCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "top",
 		Short: "Show messages, nodes and subnets live",
-		Long: `Show a live view of the messages that a node receives and their outcomes, the nodes, and
-the fullest subnets, until you press Ctrl-C. The messages come from one node; choose
-another node with --node.`,
+		Long: `Show a live view of the nodes, the fullest subnets, and the received messages with their
+outcomes, until you press Ctrl-C. The messages come from one node; choose another node
+with --node.`,
 		Example: "  dhcpctl top\n  dhcpctl --context lab top --node n2 --every 10s",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {

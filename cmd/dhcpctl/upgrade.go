@@ -27,9 +27,9 @@ func (t *tool) clusterUpgradeStatus() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the versions of the nodes, and the feature level",
-		Long: `Show the version of each node, the feature level of the cluster, and whether it can be
-raised with finalize. The cluster uses only features that all its nodes support. This
-works without a quorum.`,
+		Long: `Show the version of each node, the feature level of the cluster, and whether finalize
+can raise the level. The cluster uses only features that all its nodes support. The
+command works without a quorum.`,
 		Example: "  dhcpctl cluster upgrade status\n  dhcpctl cluster upgrade status -o json | jq .level_outlook",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -53,9 +53,9 @@ this command after you have upgraded all nodes and are satisfied with the new re
 Until then, you can go back to the previous release. Afterwards, nodes that run the
 previous release stop.
 
-The command is refused if a node does not answer, or if there is nothing to raise. With
---level it also succeeds if the cluster is already at that level, so scripts can repeat
-it.`,
+The command is refused if a node does not answer, if the nodes' states differ, or if the
+level cannot be raised. With --level, the command succeeds even if the cluster is
+already at that level, so scripts can repeat it.`,
 		Example: "  dhcpctl cluster upgrade finalize --dry-run\n  dhcpctl cluster upgrade finalize --yes",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -117,13 +117,14 @@ func (t *tool) clusterUpgradeWait() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "wait",
 		Short: "Wait until the next node can be upgraded",
-		Long: `Wait until one more node can be stopped without affecting clients. For this, every node
-must be running, be a voter, serve its share of the clients and have the same state, for
-the time --steady and under the same leader. Run this command between the nodes of a
-rolling upgrade.
+		Long: `Wait until one more node can be stopped without affecting clients. Every node must be
+running, be a voter, serve its share of the clients and have the same state, and the
+cluster must tolerate the loss of a node. These conditions must hold under one leader
+for the duration given with --steady. In a rolling upgrade, run this command before you
+upgrade each node.
 
-The command shows what it is waiting for. It fails after --within, and at once if the
-state of a node differs.`,
+The command shows what it is waiting for. It fails after the duration given with
+--within, or at once if the nodes' states differ.`,
 		Example: "  dhcpctl cluster upgrade wait && ssh n2 'apt-get install port67 && systemctl restart port67'",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {

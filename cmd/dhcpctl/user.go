@@ -24,9 +24,9 @@ import (
 )
 
 const roleHelp = `Each role includes the permissions of the roles listed above it:
-  viewer          show everything, except accounts
-  operator        change leases and nodes
-  editor          change the configuration and reservations
+  viewer          view leases, the configuration, the cluster and the audit records
+  operator        change leases, drain nodes, change the leader and capture messages
+  editor          change reservations and the configuration, except event-receivers
   administrator   everything`
 
 // userNoun returns the commands for accounts.
@@ -92,8 +92,8 @@ func (t *tool) userAdd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add NAME",
 		Short: "Add an account",
-		Long: `Add an account. dhcpctl asks for its password, or reads it from a file. Use
---no-password for accounts that only have tokens or certificates, such as those of
+		Long: `Add an account. dhcpctl asks for the account's password, or reads it from a file. Use
+--no-password for accounts that use only tokens or certificates, such as accounts for
 programs.
 
 ` + roleHelp,
@@ -124,7 +124,7 @@ programs.
 	}
 	c.Flags().StringVar(&role, "role", "viewer", "role: viewer, operator, editor or administrator")
 	c.Flags().StringSliceVar(&subnets, "subnet", nil,
-		"restrict changes to leases and reservations of this subnet; may be repeated")
+		"allow changes only to leases and reservations in this subnet; may be repeated")
 	c.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this file")
 	c.Flags().BoolVar(&without, "no-password", false, "create an account without a password")
 	return t.changes(c)
@@ -137,8 +137,8 @@ func (t *tool) userUpdate() *cobra.Command {
 		Use:   "update NAME",
 		Short: "Change an account",
 		Long: `Change the role, the subnets or the status of an account. Only the fields for which you
-give a flag are changed; --subnet "" removes the restriction to subnets. --disabled ends
-the account's logins at once, and its tokens and certificates are refused.`,
+give a flag are changed; --subnet "" removes the restriction to subnets. --disabled
+takes effect at once: the account's logins, tokens and certificates are refused.`,
 		Example: "  dhcpctl user update ada --role operator\n  dhcpctl user update ada --disabled",
 		Args:    exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -167,7 +167,7 @@ the account's logins at once, and its tokens and certificates are refused.`,
 	}
 	c.Flags().StringVar(&role, "role", "", "new role: viewer, operator, editor or administrator")
 	c.Flags().StringSliceVar(&a.Subnets, "subnet", nil,
-		"restrict changes to leases and reservations of this subnet; may be repeated")
+		"allow changes only to leases and reservations in this subnet; may be repeated")
 	c.Flags().BoolVar(&a.Disabled, "disabled", false, "disable the account; --disabled=false enables it again")
 	return t.changes(c)
 }
@@ -177,9 +177,9 @@ func (t *tool) userDelete() *cobra.Command {
 		Use: "delete NAME", Short: "Delete an account",
 		Long: `Delete an account with its tokens and certificates.
 
-Do not delete an account that has the same name as the first administrator's
-certificate, which port67d init creates: without an account, that certificate has full
-access. Disable the account instead.`,
+port67d init creates a certificate for the first administrator. Do not delete an account
+with the same name as that certificate, because the certificate then has full access.
+Disable the account instead.`,
 		Example: "  dhcpctl user delete ada",
 		Args:    exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -211,8 +211,8 @@ func (t *tool) userPassword() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "password NAME",
 		Short: "Set the password of an account",
-		Long: `Set the password of an account, and end its logins. Its tokens stay valid. dhcpctl asks
-for the password, or reads it from a file.`,
+		Long: `Set the password of an account, and end the account's login sessions. API tokens stay
+valid. dhcpctl asks for the password, or reads it from a file.`,
 		Example: "  dhcpctl user password ada",
 		Args:    exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -379,9 +379,9 @@ func discard(files []*os.File) {
 // userToken returns the commands for API tokens.
 func (t *tool) userToken() *cobra.Command {
 	return noun("token", "Show, create and revoke API tokens",
-		`Show, create and revoke the tokens with which programs access the cluster, with dhcpctl
---token-file or the HTTP header Authorization: Bearer TOKEN. To let a new node join, use
-dhcpctl cluster token.`,
+		`Show, create and revoke the tokens with which programs access the cluster. A program
+passes its token with dhcpctl --token-file or in the HTTP header Authorization: Bearer
+TOKEN. To let a new node join, use dhcpctl cluster token.`,
 		t.tokenList(), t.tokenAdd(), t.tokenRevoke())
 }
 
@@ -428,8 +428,8 @@ func (t *tool) tokenAdd() *cobra.Command {
 	var valid time.Duration
 	c := &cobra.Command{
 		Use: "add NAME", Short: "Create a token for a user",
-		Long: `Create a token for a user and print it. It is not shown again. Keep it secret: anybody
-who has it can act as this user until it expires or is revoked.`,
+		Long: `Create a token for a user and print it. The token is not shown again. Keep it secret:
+anybody who has the token can act as this user until the token expires or is revoked.`,
 		Example: "  dhcpctl user token add monitoring --for grafana > token.txt",
 		Args:    exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -28,9 +28,10 @@ func (t *tool) leaseWatch() *cobra.Command {
 		Use:   "watch",
 		Short: "Show lease changes as they happen",
 		Long: `Show lease changes as they happen, one per line, until you press Ctrl-C. -o json prints
-one object per line. Each change is a lease that was added, changed or removed.
+one object per line. Each line shows a lease that was added, changed or removed.
 
-dhcpctl events shows more kinds of events, and continues with another node if one fails.`,
+dhcpctl events shows more kinds of events, and continues with another node if a node
+fails.`,
 		Example: "  dhcpctl lease watch --subnet 10.67.0.0/16\n  dhcpctl lease watch -o json | jq .lease.address",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -138,15 +139,16 @@ func (t *tool) leaseRenew() *cobra.Command {
 		Use:   "renew [ADDRESS]",
 		Short: "Ask clients to renew their leases now",
 		Long: `Ask clients to renew their leases now, so that they get a changed configuration at once.
-Otherwise they renew after half of their lease time. Give an ADDRESS, --subnet or --all.
+Otherwise they renew at their renewal time, by default after about half of the lease
+time. Give an ADDRESS, --subnet or --all.
 
 The node sends DHCPFORCERENEW (RFC 6704), which many clients do not support. The result
 for each client is one of:
 
   renewed   the client has renewed
   silent    the client was asked several times, but did not renew
-  unable    the client does not support this, or must renew once before it can be asked
-  unsent    the node could not send the message; see its log
+  unable    the client lacks support, or must renew once before it can be asked
+  unsent    the node could not send the message; see the node's log
 
 Ctrl-C stops the command. The exit code is 1 if any result is silent or unsent, or if
 the result for ADDRESS is unable.`,
@@ -178,7 +180,8 @@ the result for ADDRESS is unable.`,
 	}
 	c.Flags().StringVar(&req.Subnet, "subnet", "", "ask the clients in this subnet or prefix")
 	c.Flags().BoolVar(&req.All, "all", false, "ask all clients")
-	c.Flags().Uint32Var(&req.PerSecond, "per-second", 0, "ask at most this many clients per second (default 50)")
+	c.Flags().Uint32Var(&req.PerSecond, "per-second", 0,
+		"ask at most this many clients per second, up to 1000 (default 50)")
 	return t.changes(c)
 }
 

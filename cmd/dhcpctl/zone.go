@@ -19,13 +19,13 @@ const zoneKeyLenMax = 1 << 20
 // zoneNoun returns the commands for zones on external DNS servers.
 func (t *tool) zoneNoun() *cobra.Command {
 	return noun("zone", "Show and check DNS zones, and set the keys for their updates",
-		`Show and check the zones on your DNS servers into which client names are written
-(ddns-zones in the configuration), and add the keys that sign updates.
-docs/operations/zones.md explains how to set them up.`,
+		`Show and check the zones that the cluster updates on your DNS servers (ddns-zones in the
+configuration), and add the keys that sign the updates. docs/operations/zones.md
+explains how to set up the zones.`,
 		t.zoneList(), t.zoneCheck(),
 		noun("key", "Show, add and delete keys for DNS servers",
-			`Show, add and delete the keys that sign zone updates. They are stored on all nodes, and
-encrypted in backups. A key's secret is never shown.`,
+			`Show, add and delete the keys that sign zone updates. The keys are stored on all nodes,
+and encrypted in backups. A key's secret is never shown.`,
 			t.zoneKeyList(), t.zoneKeyAdd(), t.zoneKeyDelete()))
 }
 
@@ -89,7 +89,7 @@ accept them.`,
 func (t *tool) zoneKeyList() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use: "list", Short: "List keys",
-		Long:    "List the keys for DNS servers, without their secrets, and the zones that use them.",
+		Long:    "List the keys for DNS servers, and the zones that use each key. Secrets are not shown.",
 		Example: "  dhcpctl zone key list", Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			resp, err := call(t, c, waitDefault, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZoneKeys,
@@ -122,7 +122,8 @@ func (t *tool) zoneKeyAdd() *cobra.Command {
 the format of tsig-keygen (BIND) or keymgr -t (Knot). The DNS server must know the key
 by the same name.
 
-For Active Directory, give the account of the cluster, its keytab and a domain controller.`,
+For Active Directory, give the cluster's account, the account's keytab and a domain
+controller.`,
 		Example: "  tsig-keygen port67 > port67.key\n  dhcpctl zone key add port67 < port67.key\n" +
 			"  dhcpctl zone key add ad --principal port67@AD.EXAMPLE.ORG --keytab port67.keytab --kdc 10.67.0.10",
 		Args: exactly("NAME"),
@@ -153,7 +154,7 @@ For Active Directory, give the account of the cluster, its keytab and a domain c
 	}
 	c.Flags().StringVar(&key.Principal, "principal", "",
 		"account of the cluster in Active Directory, with its realm")
-	c.Flags().StringVar(&keytab, "keytab", "", "file with the keys of this account")
+	c.Flags().StringVar(&keytab, "keytab", "", "keytab file of the Active Directory account")
 	c.Flags().StringVar(&key.Kdc, "kdc", "", "address of a domain controller (KDC)")
 	c.ValidArgsFunction = t.completeWith(t.zoneKeyNames)
 	return t.changes(c)

@@ -38,7 +38,7 @@ administrator. If the node file or the configuration has an error, nothing is cr
 Start the node afterwards with port67d run.
 
 With --restore, the new cluster continues with the leases, configuration and accounts of
-a lost cluster. It reads them from a backup, or from the data folder of a stopped node.`,
+a lost cluster. They are read from a backup, or from the data folder of a stopped node.`,
 		Example: `  port67d init --config dhcp.yaml
   port67d init --restore port67.backup --identity backup.key`,
 		Args: noArguments,
@@ -139,7 +139,8 @@ func joinCommand() *cobra.Command {
 member; its output includes the complete command to run here. ADDRESS is the peer
 address of any member. Start the node afterwards with port67d run.
 
-With --token -, token and ADDRESS are read from the output of dhcpctl cluster token.`,
+With --token -, the token and ADDRESS are read from standard input, which must contain
+the output of dhcpctl cluster token.`,
 		Example: "  port67d join --token TOKEN 10.67.0.2:6701\n" +
 			"  ssh n1 dhcpctl cluster token | port67d join --token -",
 		Args: func(_ *cobra.Command, args []string) error {
@@ -150,8 +151,8 @@ With --token -, token and ADDRESS are read from the output of dhcpctl cluster to
 		},
 	}
 	settings := nodeFlags(cmd)
-	token := cmd.Flags().String("token", "", "token from dhcpctl cluster token; - reads it and ADDRESS from "+
-		"standard input")
+	token := cmd.Flags().String("token", "", "token from dhcpctl cluster token; - reads the token and "+
+		"ADDRESS from standard input")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		s, err := settings()
 		if err != nil {
@@ -230,10 +231,10 @@ func readToken(flag string, in io.Reader) (token, addr string, err error) {
 func runCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "run [--node FILE] [--wait]", Short: "Start this node", Args: noArguments,
-		Long: `Start this node, and serve clients until SIGTERM, SIGINT or SIGHUP. Before it stops, the
-node hands over its clients and its leadership to other nodes, and completes the
-exchanges in progress, so clients are not affected. A second signal stops the node at
-once.`,
+		Long: `Start this node, and serve clients until the node receives SIGTERM, SIGINT or SIGHUP.
+Before it stops, the node hands over its clients and its leadership to other nodes, and
+completes the exchanges in progress. Clients are not affected, provided that the other
+nodes still form a quorum. A second signal stops the node at once.`,
 		Example: `  port67d run
   port67d run --node /etc/port67/node.yaml --log-level debug`,
 	}
@@ -267,9 +268,9 @@ func checkCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "check [--node FILE] [--config FILE] [--kea FILE]", Args: noArguments,
 		Short: "Check a node file and a configuration",
-		Long: `Check a node file and a configuration, and show every problem with line and column.
-Nothing is changed, and the node need not be running. The exit code is 1 if there is a
-problem.`,
+		Long: `Check a node file and a configuration, and show every problem, with its line and column
+where possible. Nothing is changed, and the node need not be running. The exit code is 1
+if there is a problem.`,
 		Example: "  port67d check --config dhcp.yaml",
 	}
 	settings := nodeFlags(cmd)

@@ -21,12 +21,12 @@ func devCommand() *cobra.Command {
 opens the web console on this machine. All data is removed when the command ends.
 
 Without --interface, the node serves simulated devices on a virtual link inside the
-process. It needs no root, and no DHCP message reaches a real network.
+process. This mode does not need root, and no DHCP message reaches a real network.
 
-With --interface, the node serves the real clients on that link, and needs root. It first
-probes the link for 8 seconds. If another DHCP server answers, or if the link cannot be
-probed, it serves nothing and the exit code is 1. The probe does not find a server that
-starts later, or one that ignores this machine.`,
+With --interface, the node serves the real clients on that link, and needs root. It
+first probes the link for 8 seconds. If another DHCP server answers, or if the link
+cannot be probed, the node serves no clients and the exit code is 1. The probe does not
+find a server that starts later, or one that ignores this machine.`,
 		Example: `  port67d dev
   port67d dev --interface eth1`,
 		Args: noArguments,

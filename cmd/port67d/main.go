@@ -68,10 +68,10 @@ func rootCommand() *cobra.Command {
 		Use:   "port67d",
 		Short: "A node of a DHCP cluster",
 		Long: `port67d is the server: one node of a DHCP cluster. Create a cluster on the first node
-with init, let other nodes join it with join, and start each with run. Then use dhcpctl
-to configure and watch the cluster.
+with init, add other nodes with join, and start each node with run. Then use dhcpctl to
+configure and watch the cluster.
 
-To try it out on one machine, use port67d dev.`,
+To try out Port67 on one machine, use port67d dev.`,
 		Example: `  port67d init --config dhcp.yaml
   port67d run`,
 		SilenceErrors: true, SilenceUsage: true,

@@ -28,17 +28,18 @@ func signInKeys() []settingKey {
 			example: "/etc/port67/sign-in.secret", take: func(s *nodeSettings, word rawValue) error {
 				return takePath(&s.SignIn.SecretFile, strings.Join(word.values, ""))
 			}},
-		{path: "sign-in.url", text: "single sign-on: URL of the console of this node",
+		{path: "sign-in.url", text: "single sign-on: URL of this node's web console",
 			value: "https URL without a path", example: "https://n1.example.org:6702", take: takeConsole},
-		{path: "sign-in.accounts", text: "single sign-on: VALUE=ACCOUNT: people whose claim has this value use " +
-			"this account; the first " +
-			"match applies", value: "pairs of a value and an account", example: "netops=operators",
-			list: true, take: takeGrants},
+		{path: "sign-in.accounts", text: "single sign-on: VALUE=ACCOUNT pairs that map claim values to " +
+			"accounts (the first match applies)", value: "pairs of a value and an account",
+			example: "netops=operators", list: true, take: takeGrants},
 		{path: "sign-in.claim", text: "single sign-on: claim to compare with sign-in.accounts", value: "text", example: "memberOf",
 			preset: "groups", take: text(func(o *signin.Options) *string { return &o.Claim })},
-		{path: "sign-in.person", text: "single sign-on: claim with the name for the audit records", value: "text",
-			example: "preferred_username", preset: "email", take: text(func(o *signin.Options) *string { return &o.Person })},
-		{path: "sign-in.scopes", text: "single sign-on: requested scopes, besides openid", value: "list of scopes", example: "groups",
+		{path: "sign-in.person", text: "single sign-on: claim that names the person in audit records",
+			value: "text", example: "preferred_username", preset: "email",
+			take: text(func(o *signin.Options) *string { return &o.Person })},
+		{path: "sign-in.scopes", text: "single sign-on: scopes to request besides openid",
+			value: "list of scopes", example: "groups",
 			preset: "profile,email", list: true, take: func(s *nodeSettings, word rawValue) error {
 				s.SignIn.Scopes = word.values
 				return nil
