@@ -135,19 +135,19 @@ This page lists test messages for the rules of [protocol.md](protocol.md), each 
 The messages are sent to several servers in network namespaces. All servers have the same network and
 equivalent configurations, for [DHCPv4](../ops/conformance/network) and for
 [DHCPv6](../ops/conformance/table6/network). The tests are defined next to these folders, in the files whose
-names begin with table. Each test has its own clients. Unless a row says otherwise, the client is on the
+names begin with "table". Each test has its own clients. Unless a row says otherwise, the client is on the
 server's link, requests nothing in particular, and does not set the broadcast bit.
 
 Each cell says whether the server gave the expected answer, or what it did instead. A difference is not
 necessarily a fault: where the RFCs leave a choice, the expected answer is our choice, and other choices can
-be just as valid. Where servers differ, the notes say which is right. A dash means that a test was not run.
-Tests that need time to pass run only against the protocol code. RARP tests run only against Port67, because
-the other servers do not support RARP.
+be just as valid. Where servers differ, the notes say which server is right. A dash means that a test was not
+run. Tests that need time to pass run only against the protocol code. RARP tests run only against Port67,
+because the other servers do not support RARP.
 
 The tables cover only behaviour that a packet and its reply reveal. They do not cover other nodes, a second
-interface, configuration changes, or effects without a reply. [protocol.md](protocol.md) names the tests of
-those rules.
+interface, configuration changes, or effects without a reply. [protocol.md](protocol.md) names the tests for
+the rules on those subjects.
 
-To repeat the tests, run make conformance as root on Debian 12, which writes this page. make test runs the
-same tables against the protocol code, and make lab runs them against port67d.
+To repeat the tests, run "make conformance" as root on Debian 12. That command also writes this page.
+"make test" runs the same tables against the protocol code, and "make lab" runs them against port67d.
 `

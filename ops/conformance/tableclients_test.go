@@ -22,15 +22,15 @@ func matched() []Vector {
 	far, room := by("10.68.0.1"), relayInfo(1, 5, 'r', 'o', 'o', 'm', '7')
 	domain := func(s string) Check { return valueText(optDomain, s) }
 	stray := text(optVendor, "stray")
-	const exact = "RFC 2131 §4.3.1: parameters of a vendor class are only sent if the class matches exactly."
-	const kept = "A renewal passes no relay agent that could add option 82. No RFC requires servers to remember it, but an " +
-		"address that was given because of it should not be lost at the first renewal. Kea 2.2 and dnsmasq have no " +
-		"setting for this."
+	const exact = "RFC 2131 §4.3.1: parameters of a vendor class are sent only if the class matches exactly."
+	const kept = "A renewal passes no relay agent that could add option 82. No RFC requires servers to " +
+		"remember the option, but a client that got its address because of the option should not lose the " +
+		"address at the first renewal. Kea 2.2 and dnsmasq have no setting for this."
 	return []Vector{
 		{Rows: "V4-017", Asks: "vendor class with a trailing NUL: matches the class", Steps: then(
 			discover(far, text(optVendor, "acme-phone\x00"), list(optDomain)).want(offer(), domain("phones.example.org"))),
-			Note: "RFC 2132 §2: a trailing NUL must be removed from text. Option 60 consists of octets according to §9.13, but " +
-				"in practice of text."},
+			Note: "RFC 2132 §2: a trailing NUL must be removed from text. According to §9.13, option 60 is a " +
+				"string of octets, but in practice it is text."},
 		{Rows: "V4-065", Asks: "vendor class that matches exactly: its options", Steps: then(
 			discover(far, text(optVendor, "acme-phone"), list(optDomain)).want(offer(), domain("phones.example.org")))},
 		{Rows: "V4-065", Asks: "vendor class that matches only as a prefix: not its options", Note: exact, Steps: then(
@@ -114,8 +114,8 @@ func clients() []Vector {
 			discover(apple()).want(offer(), valueOf(optLease, 86400))), Note: "dnsmasq has no settings for this."},
 		{Rows: "W-012 V4-142", Asks: "Apple, joins with the address of another network: NAK", Steps: then(
 			reboot(is("192.168.1.20"), apple()).want(nak(), broadcast())),
-			Note: "RFC 2131 §4.3.2: a wrong address SHOULD be denied. With silence the client loses some seconds. Kea sends the " +
-				"broadcast datagram in a unicast frame to the client."},
+			Note: "RFC 2131 §4.3.2: a wrong address SHOULD be denied. With silence the client loses a few " +
+				"seconds. Kea sends the broadcast datagram in a unicast frame to the client."},
 		{Rows: "W-013 V4-129", Asks: "Android 4, takes its old address instead of the offered: ACK", Steps: then(
 			discover(android()).want(offer()).before(),
 			request(android(), asks(own(1)), to(heard)).want(ack(), yours(own(1))))},
@@ -143,8 +143,9 @@ func clients() []Vector {
 			discover(by("10.68.0.1"), text(optVendor, "pktc1.0:0506010100020102"), list(optDomain)).
 				want(offer(), valueText(optDomain, "two-lines.example.org")))},
 		{Rows: "W-043 V4-019 V4-029", Asks: "UDP checksum offloaded to a virtual interface: served, with complete checksums", Only: OnWire,
-			Note: "RFC 768. With a UDP socket the interface computes the checksum. Virtual interfaces may not, and then clients " +
-				"that read raw frames need a setting on the server (ethtool, iptables CHECKSUM).", Steps: then(
+			Note: "RFC 768. With a UDP socket the interface computes the checksum. Virtual interfaces may omit " +
+				"this step, and then clients that read raw frames need a setting on the server (ethtool, iptables " +
+				"CHECKSUM).", Steps: then(
 				discover(sum(SumUnfinished)).want(offer(), complete()),
 				selecting(sum(SumUnfinished)).want(ack(), complete()),
 				discover(sum(SumUnfinished), broadcastBit()).want(offer(), complete()))},
@@ -172,21 +173,23 @@ func clients() []Vector {
 			discover(asks(other(0))).client(1).want(offer(), notYours(other(0))))},
 		{Rows: "W-055 V4-105", Asks: "dhcpcd on a link that can do without IPv4: OFFER of no address with 108", Steps: then(
 			discover(by("10.81.0.1"), dhcpcd(108)).want(offer(), yiaddr(zero), valueOf(108, 1800))),
-			Note: "RFC 8925 §3.3 allows this. With other servers the offered address remains unused."},
+			Note: "RFC 8925 §3.3 allows an OFFER without an address. With other servers the offered address " +
+				"remains unused."},
 		{Rows: "W-055", Asks: "dhcpcd, NAK: with server identifier, because the client may ignore the NAK otherwise", Steps: then(
 			reboot(is("10.90.0.7"), dhcpcd()).want(nak(), every(optServer)))},
 		{Rows: "W-055", Asks: "dhcpcd, supports FORCERENEW: option 145, and a nonce with the ACK", Steps: then(
 			discover(dhcpcd()).want(offer(), value(145, 1)), selecting(dhcpcd()).want(ack(), none(145), every(90))),
-			Note: "RFC 6704 §3.1.3. Servers that do not support DHCPFORCERENEW send neither."},
+			Note: "RFC 6704 §3.1.3. Servers that do not support DHCPFORCERENEW send neither option 145 nor a " +
+				"nonce."},
 	}
 }
 
 const (
-	noteUserClass = "RFC 3004 §4 defines a list of texts, each with its length. Windows sends only the text. Expressions of Kea " +
-		"2.2 cannot search a list."
+	noteUserClass = "RFC 3004 §4 defines a list of texts, each with its length. Windows sends only the text. " +
+		"Expressions in Kea 2.2 cannot search a list."
 	noteInfiniBand = "RFC 4390 §2.1: the broadcast bit is set, and the client identifier identifies the port. Kea sends the " +
 		"broadcast datagram in a unicast frame to the client."
-	noteSnooped = "RFC 3046 §2.2: the server returns the option. Switches drop replies without it."
+	noteSnooped = "RFC 3046 §2.2: the server returns the option. Switches drop replies that lack the option."
 )
 
 // tiny imitates a small DHCP client that sends no client identifier, and requests few options or none (row
@@ -195,7 +198,7 @@ func tiny(who string, e ...Edit) Vector {
 	checks := []Check{every(optMask, optRouter, optDNS, optLease, optServer), none(optClientID), size(payloadMin, 548)}
 	return Vector{
 		Rows: "W-028 V4-004 V4-061 V4-081", Asks: who + ": served with what it needs",
-		Note: "RFC 1542 §2.1: messages have at least 300 octets. Some clients drop shorter ones.",
+		Note: "RFC 1542 §2.1: messages are at least 300 octets long. Some clients drop shorter ones.",
 		Steps: then(discover(e...).want(append([]Check{offer()}, checks...)...),
 			selecting(e...).want(append([]Check{ack(), yours(leased)}, checks...)...)),
 	}

@@ -78,9 +78,10 @@ func first(i int) func(*Memory) netip.Addr {
 }
 
 const (
-	unserved = "Kea 2.2 as packaged by Debian and dnsmasq do not answer leasequeries; Kea needs a library that is not " +
-		"included."
-	notTold = unserved + " RFC 4388: the requested options SHOULD be sent, as far as the client of the lease may get them."
+	unserved = "Neither dnsmasq nor Debian's package of Kea 2.2 answers leasequeries; Kea needs a library " +
+		"that is not included."
+	notTold = unserved + " RFC 4388: the requested options SHOULD be sent, provided that the lease's client " +
+		"may get them."
 )
 
 // leaseQueries tests leasequery over UDP (rows LQ-001 to LQ-011).
@@ -167,13 +168,13 @@ func leaseQueryFields(hasModem Edit) []Vector {
 			}))), Note: notTold},
 		{Rows: "LQ-006", Asks: "option 82 of the query: returned", Steps: then(bound(),
 			leaseQuery(has(other(0)), list(optLease), relayInfo(1, 2, 'm', 'e')).client(1).want(active(), echoed(optRelay))),
-			Note: unserved + " RFC 3046 §2.2: a server that knows option 82 returns it."},
+			Note: unserved + " RFC 3046 §2.2: a server that supports option 82 returns it."},
 		{Rows: "LQ-007", Asks: "by address and hardware address: silence", Steps: then(bound(),
 			leaseQuery(has(other(0)), byMAC(0)).client(1).silent()),
 			Note: "RFC 4388 requires the other fields to be zero. ISC dhcpd uses the address."},
 		{Rows: "LQ-007", Asks: "by hardware address and client identifier: silence", Steps: then(bound(clientID(9)),
 			leaseQuery(byMAC(0), byID(0)).client(1).silent()),
-			Note: "RFC 4388 requires the other fields to be zero. ISC dhcpd uses one of them."},
+			Note: "RFC 4388 requires the other fields to be zero. ISC dhcpd uses one of the two identifiers."},
 		{Rows: "LQ-007", Asks: "without any key: silence", Steps: then(leaseQuery().silent()),
 			Note: "RFC 4388 does not define such a query. ISC dhcpd answers that it does not know the client."},
 		{Rows: "LQ-011", Asks: "base-time (152) and state (156) requested over UDP: returned", Steps: then(bound(),

@@ -48,31 +48,36 @@ func sizes() []Vector {
 	return []Vector{
 		{Rows: "V4-031 W-029", Asks: "a small OFFER: at least 300 octets", Steps: then(
 			discover(list(1)).want(offer(), size(300, 548))),
-			Note: "RFC 1542 §2.1: messages have at least 300 octets. Some clients drop shorter ones."},
-		{Rows: "V4-031 V4-048", Asks: "a NAK: at least 300 octets", Note: "RFC 1542 §2.1: messages have at least 300 octets. Some clients drop shorter ones.", Steps: then(
+			Note: "RFC 1542 §2.1: messages are at least 300 octets long. Some clients drop shorter ones."},
+		{Rows: "V4-031 V4-048", Asks: "a NAK: at least 300 octets", Note: "RFC 1542 §2.1: messages are at " +
+			"least 300 octets long. Some clients drop shorter ones.", Steps: then(
 			bound(by("10.68.0.1")), reboot(is("10.90.0.7"), by("10.68.0.1")).
 				want(nak(), size(300, 548), giaddr(is("10.68.0.1")), yiaddr(zero), ciaddr(zero), siaddr(zero)))},
 		{Rows: "V4-032", Asks: "no option 57, six texts of 80 octets asked for: at most 548 octets", Steps: then(
 			discover(rich, asking(6)).want(offer(), size(300, 548), laidOut())),
-			Note: "RFC 2131 §2: a client must be prepared for 312 octets of options, and for no more."},
+			Note: "RFC 2131 §2: a client must be prepared for 312 octets of options, but need not accept more."},
 		{Rows: "V4-033", Asks: "option 57 = 1000: all six texts, at most 972 octets", Steps: then(
 			discover(rich, asking(6), maxSize(1000)).want(offer(), every(texts...), size(549, 972), laidOut()))},
-		{Rows: "V4-033", Asks: "option 57 = 700: at most 672 octets, and more than 548", Note: "RFC 2132 §9.10 for the size. RFC 2131 §3: the last option must be End, also in the options field of an " +
+		{Rows: "V4-033", Asks: "option 57 = 700: at most 672 octets, and more than 548", Note: "RFC 2132 §9.10 " +
+			"limits the size. RFC 2131 §3: the last option must be End, even in the options field of an " +
 			"overloaded message.", Steps: then(
 			discover(rich, asking(6), maxSize(700)).want(offer(), size(549, 672), laidOut()))},
 		{Rows: "V4-033", Asks: "option 57 = 300: taken as 576", Steps: then(
 			discover(rich, asking(3), maxSize(300)).want(offer(), every(texts[:3]...), size(300, 548))),
-			Note: "RFC 2132 §9.10: the least legal value is 576."},
+			Note: "RFC 2132 §9.10: the minimum legal value is 576."},
 		{Rows: "V4-033", Asks: "option 57 = 65535: all, at most 1472 octets", Steps: then(
 			discover(rich, asking(6), maxSize(65535)).want(offer(), every(texts...), size(549, 1472)))},
-		{Rows: "V4-034 V4-055", Asks: "200 octets of option 82 and many other options: option 82 returned", Note: "RFC 3046 §2.2: if there is not enough room, other options are left out, not this one.", Steps: then(
+		{Rows: "V4-034 V4-055", Asks: "200 octets of option 82 and many other options: option 82 returned", Note: "RFC " +
+			"3046 §2.2: if there is not enough room, other options are left out, but not option 82.", Steps: then(
 			discover(rich, asking(6), relayInfo(agent...)).want(offer(), echoed(optRelay), every(kept...)))},
 		{Rows: "V4-035", Asks: "four texts: overloaded by option 52, all there", Steps: then(
 			discover(rich, asking(4)).want(offer(), size(300, 548), every(texts[:4]...), laidOut(),
 				overloadedBy(1, 2, 3))),
-			Note: "RFC 2131 §4.1 allows a server to use file and sname if there is not enough room. Otherwise it must leave out " +
-				"options, or exceed the size that a client must accept."},
-		{Rows: "V4-036", Asks: "class PXEClient: no overload", Note: "The RFCs allow this. The expected answer is our choice, because boot ROMs read sname and file as names.", Steps: then(
+			Note: "RFC 2131 §4.1 allows a server to use file and sname if there is not enough room. A server " +
+				"that does not use these fields must leave out options, or exceed the size that a client must " +
+				"accept."},
+		{Rows: "V4-036", Asks: "class PXEClient: no overload", Note: "The RFCs allow overloading here. The " +
+			"expected answer is our choice, because boot ROMs read sname and file as names.", Steps: then(
 			discover(rich, asking(6), text(optVendor, "PXEClient:Arch:00000")).want(offer(), overloadedBy(0)))},
 		{Rows: "V4-036 V4-049", Asks: "file and sname have values: no overload", Note: "Without overload the reply is too large for a client that sent no option 57 (RFC 2131 §2), unless options are left out.", Steps: then(
 			discover(by("10.74.0.1"), asking(6)).want(offer(), overloadedBy(0), size(300, 548),
@@ -80,17 +85,18 @@ func sizes() []Vector {
 		{Rows: "V4-037", Asks: "too many options: the end of the request list is dropped", Steps: then(
 			discover(rich, list(slices.Concat([]byte{1}, texts, []byte{optDomain})...)).
 				want(offer(), size(300, 548), every(kept...), prefixKept(slices.Concat(texts, []byte{optDomain})...))),
-			Note: "RFC 2131 §4.3.1 only says that a server should send as many as possible. The client's list is in order of " +
-				"preference (RFC 2132 §9.8)."},
+			Note: "RFC 2131 §4.3.1 says only that a server should send as many options as possible. The client's " +
+				"list is in order of preference (RFC 2132 §9.8)."},
 		{Rows: "V4-037 V4-054 V4-055", Asks: "too many options: 61 and 82 are kept", Note: "RFC 6842 §3, RFC 3046 §2.2. dnsmasq never returns option 61.", Steps: then(
 			discover(rich, asking(6), clientID(0), relayInfo(1, 2, 'a', 'b')).
 				want(offer(), every(kept...), echoed(optClientID), echoed(optRelay)))},
-		{Rows: "V4-038", Asks: "OFFER begins with options 53, 54, 51", Note: "No RFC requires this, but some boot ROMs only look there.", Steps: then(
+		{Rows: "V4-038", Asks: "OFFER begins with options 53, 54, 51", Note: "No RFC requires this order, but " +
+			"some boot ROMs look for these options only at the beginning.", Steps: then(
 			discover(list(1, 3, 6)).want(offer(), begins(optType, optServer, optLease)))},
 		{Rows: "V4-038 V4-055", Asks: "option 82 is the last", Steps: then(
 			discover(by("10.68.0.1"), list(1, 3, 6, 15), relayInfo(1, 2, 'a', 'b'), clientID(0)).
 				want(offer(), ends(optRelay))),
-			Note: "RFC 3046 §2.2: it SHOULD be the last option, so that relay agents find it."},
+			Note: "RFC 3046 §2.2: option 82 SHOULD be the last option, so that relay agents find it."},
 		{Rows: "V4-039", Asks: "router asked for before the mask: the mask goes first", Steps: then(
 			discover(list(3, 1)).want(offer(), order(optMask, optRouter))),
 			Note: "RFC 2132 §3.3: the subnet mask MUST be first."},
@@ -130,15 +136,15 @@ func header() []Vector {
 				yours(func(m *Memory) netip.Addr { return m.Offered.YIAddr })))},
 		{Rows: "V4-045 V4-046", Asks: "ACK in RENEWING: ciaddr and yiaddr are the client's", Steps: then(bound(),
 			renew(leased).want(ack(), yours(leased), ciaddr(leased))),
-			Note: "RFC 2131 Table 3: ciaddr of the DHCPREQUEST, or 0."},
+			Note: "RFC 2131 Table 3: ciaddr is copied from the DHCPREQUEST, or is 0."},
 		{Rows: "V4-046", Asks: "NAK: yiaddr, ciaddr, siaddr 0", Steps: then(bound(), reboot(is("10.90.0.7")).
 			want(nak(), yiaddr(zero), ciaddr(zero), siaddr(zero)))},
 		{Rows: "V4-047", Asks: "siaddr is the next server", Steps: then(
 			discover(by("10.74.0.1")).want(offer(), siaddr(is("10.74.0.9"))),
 			selecting(by("10.74.0.1")).want(ack(), siaddr(is("10.74.0.9"))))},
 		{Rows: "V4-047", Asks: "no next server: siaddr 0", Steps: then(discover().want(offer(), siaddr(zero))),
-			Note: "RFC 2131 §2: the next server for booting. With a wrong one, a client that boots over the network waits in " +
-				"vain."},
+			Note: "RFC 2131 §2: siaddr is the next server for booting. With a wrong address, a client that boots " +
+				"over the network waits in vain."},
 		{Rows: "V4-048", Asks: "giaddr copied", Steps: then(
 			discover(by("10.68.0.1")).want(offer(), giaddr(is("10.68.0.1"))),
 			selecting(by("10.68.0.1")).want(ack(), giaddr(is("10.68.0.1"))))},
@@ -167,8 +173,9 @@ func options() []Vector {
 		{Rows: "V4-054", Asks: "client identifier returned in OFFER and ACK", Steps: then(
 			discover(clientID(0)).want(offer(), echoed(optClientID)),
 			selecting(clientID(0)).want(ack(), echoed(optClientID))),
-			Note: "RFC 6842 §3: MUST. The older RFC 2131 said MUST NOT."},
-		{Rows: "V4-054", Asks: "client identifier returned in NAK", Note: "RFC 6842 §3: MUST. The older RFC 2131 said MUST NOT.", Steps: then(bound(clientID(0)),
+			Note: "RFC 6842 §3: the server MUST return the client identifier. The older RFC 2131 said MUST NOT."},
+		{Rows: "V4-054", Asks: "client identifier returned in NAK", Note: "RFC 6842 §3: the server MUST return " +
+			"the client identifier. The older RFC 2131 said MUST NOT.", Steps: then(bound(clientID(0)),
 			reboot(is("10.90.0.7"), clientID(0)).want(nak(), echoed(optClientID)))},
 		{Rows: "V4-054", Asks: "none sent: none returned", Steps: then(discover().want(offer(), none(optClientID)))},
 		{Rows: "V4-055", Asks: "option 82 returned octet for octet, unknown sub-options too", Steps: then(
@@ -178,8 +185,8 @@ func options() []Vector {
 			reboot(is("10.90.0.7"), by("10.68.0.1"), relayInfo(agent...)).want(nak(), echoed(optRelay)))},
 		{Rows: "V4-055", Asks: "option 82 without giaddr: returned", Steps: then(
 			discover(relayInfo(agent...)).want(offer(), echoed(optRelay))),
-			Note: "Switches insert this option although they are not relay agents. RFC 3046 §2.2 requires servers to return it " +
-				"in any case."},
+			Note: "Switches insert option 82 although they are not relay agents. RFC 3046 §2.2 requires servers " +
+				"to return it in any case."},
 		{Rows: "V4-056", Asks: "an empty option 82: not returned", Steps: then(
 			discover(by("10.68.0.1"), relayInfo()).want(offer(), none(optRelay)))},
 		{Rows: "V4-057", Asks: "option 82 of the relayed REQUEST is not in the ACK to a direct renewal", Steps: then(
@@ -190,8 +197,9 @@ func options() []Vector {
 			Note: "RFC 3011 §2: the option MUST be returned in every reply."},
 		{Rows: "V4-059", Asks: "sub-option 11 (RFC 5107): it is option 54 of the reply", Steps: then(
 			discover(by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).want(offer(), valueAddr(optServer, "10.68.0.1"))),
-			Note: "RFC 5107: it MUST be used. The relay agent sends this sub-option so that renewals pass through it; with the " +
-				"server's own address they would not."},
+			Note: "RFC 5107: the address in the sub-option MUST be used as the server identifier. The relay " +
+				"agent sends this sub-option so that it receives the renewals. With the server's own address, " +
+				"renewals would bypass the relay agent."},
 		{Rows: "V4-059 V4-120", Asks: "a REQUEST that names that identifier: accepted", Steps: then(
 			discover(by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).want(offer()).before(),
 			request(asks(leased), optAddr(optServer, "10.68.0.1"), by("10.68.0.1"), relayInfo(11, 4, 10, 68, 0, 1)).
@@ -200,14 +208,15 @@ func options() []Vector {
 			discover(list(6, 15, 6, 230, 15, 1, 1)).want(offer(), every(1, 6, 15), none(230), once()))},
 		{Rows: "V4-061", Asks: "no request list: 1, 3, 6, 15, 51, 54", Steps: then(
 			discover().want(offer(), every(1, 3, 6, 15, optLease, optServer))),
-			Note: "Boot ROMs that request no options need them. RFC 2131 §4.3.1 leaves this to the server."},
+			Note: "Boot ROMs need these options even if they request none. RFC 2131 §4.3.1 leaves the choice to " +
+				"the server."},
 		{Rows: "V4-062", Asks: "mask not asked for: sent", Steps: then(discover(list(6)).want(offer(), every(1)),
 			selecting(list(6)).want(ack(), every(1)))},
 		{Rows: "V4-063", Asks: "an option that is always sent: present although not requested", Steps: then(
 			discover(by("10.77.0.1"), list(1)).want(offer(), every(optNTP)))},
 		{Rows: "V4-063", Asks: "an option that is never sent: absent although requested", Steps: then(
 			discover(by("10.77.0.1"), list(1, optDomain)).want(offer(), none(optDomain))),
-			Note: "The versions of the other servers in Debian have no setting for this."},
+			Note: "Debian's versions of the other servers have no setting that suppresses an option."},
 		{Rows: "V4-064", Asks: "pool before subnet before global", Steps: then(
 			discover(by("10.76.0.1"), list(optDomain, optNTP, optDNS)).want(offer(),
 				valueText(optDomain, "pool.example.org"), valueAddr(optNTP, "10.76.0.42"), valueAddr(optDNS, "10.67.0.53")))},

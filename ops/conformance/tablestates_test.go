@@ -18,13 +18,21 @@ func leaseTimes() []Vector {
 				"clients ([design: Protocol settings](design/dhcpv4.md#protocol-settings): `keep-expiry`)."},
 		{Rows: "V4-072", Asks: "1200 s asked for: 1200 s", Steps: then(discover(leaseOf(1200)).want(lasts(1200)...),
 			selecting(leaseOf(1200)).want(ack(), valueOf(optLease, 1200)))},
-		{Rows: "V4-072", Asks: "60 s asked for: the minimum, 600 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(discover(leaseOf(60)).want(lasts(600)...))},
-		{Rows: "V4-072", Asks: "a million asked for: the maximum, 86400 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(
+		{Rows: "V4-072", Asks: "60 s asked for: the minimum, 600 s", Note: "dnsmasq has no settings for a " +
+			"minimum and a maximum lease time: it grants at least 120 s, and at most the lease time of the " +
+			"range.", Steps: then(discover(leaseOf(60)).want(lasts(600)...))},
+		{Rows: "V4-072", Asks: "a million asked for: the maximum, 86400 s", Note: "dnsmasq has no settings for " +
+			"a minimum and a maximum lease time: it grants at least 120 s, and at most the lease time of the " +
+			"range.", Steps: then(
 			discover(leaseOf(1_000_000)).want(lasts(86400)...))},
-		{Rows: "V4-073", Asks: "0 s asked for: the default", Note: "No RFC defines this. The expected answer is our choice.", Steps: then(discover(leaseOf(0)).want(lasts(3600)...))},
-		{Rows: "V4-074", Asks: "an infinite lease asked for: the maximum, 86400 s", Note: "dnsmasq has no settings for this: it allows at least 120 s, and at most the time of the range.", Steps: then(
+		{Rows: "V4-073", Asks: "0 s asked for: the default", Note: "No RFC defines this case. The expected " +
+			"answer is our choice.", Steps: then(discover(leaseOf(0)).want(lasts(3600)...))},
+		{Rows: "V4-074", Asks: "an infinite lease asked for: the maximum, 86400 s", Note: "dnsmasq has no " +
+			"settings for a minimum and a maximum lease time: it grants at least 120 s, and at most the lease " +
+			"time of the range.", Steps: then(
 			discover(leaseOf(0xffffffff)).want(lasts(86400)...))},
-		{Rows: "V4-075", Asks: "an infinite lease: 51 is 4294967295, no 58 and 59", Note: "RFC 2131 §3.3. ISC dhcpd ends all leases in 2038, and sends the time until then.", Steps: then(
+		{Rows: "V4-075", Asks: "an infinite lease: 51 is 4294967295, no 58 and 59", Note: "RFC 2131 §3.3. In " +
+			"ISC dhcpd, all leases expire by 2038, so it sends the time remaining until then.", Steps: then(
 			discover(by("10.75.0.1")).want(offer(), valueOf(optLease, 0xffffffff), none(optT1, optT2)),
 			selecting(by("10.75.0.1")).want(ack(), valueOf(optLease, 0xffffffff), none(optT1, optT2)))},
 	}
@@ -46,8 +54,9 @@ func identities() []Vector {
 		{Rows: "V4-084", Asks: "client identifiers of one octet, two chaddrs: two clients", Steps: then(
 			bound(opt(optClientID, 1)), discover(opt(optClientID, 1), asks(other(0))).client(1).
 				want(offer(), notYours(other(0)))),
-			Note: "RFC 2132 §9.14: the least length is 2."},
-		{Rows: "V4-084", Asks: "client identifiers of no octet, two chaddrs: two clients", Note: "RFC 2132 §9.14: the least length is 2.", Steps: then(
+			Note: "RFC 2132 §9.14: the minimum length is 2."},
+		{Rows: "V4-084", Asks: "client identifiers of no octet, two chaddrs: two clients", Note: "RFC 2132 " +
+			"§9.14: the minimum length is 2.", Steps: then(
 			bound(opt(optClientID)), discover(opt(optClientID), asks(other(0))).client(1).
 				want(offer(), notYours(other(0))))},
 		{Rows: "V4-086", Asks: "away on another link and back: the first address again", Steps: then(bound(),
@@ -69,7 +78,9 @@ func discovers() []Vector {
 		{Rows: "V4-100", Asks: "with a lease, asks for another: the same address", Steps: then(bound(),
 			discover(asks(own(0))).want(offer(), yours(leased))),
 			Note: "RFC 2131 §4.3.1: the client's current address comes first."},
-		{Rows: "V4-101", Asks: "released: the same address again", Note: "RFC 2131 §4.3.1: the client gets its previous address if that is free. Kea 2.2 deletes released leases.", Steps: then(bound(), release(leased, to(heard)).silent(),
+		{Rows: "V4-101", Asks: "released: the same address again", Note: "RFC 2131 §4.3.1: the client gets its " +
+			"previous address if that address is free. Kea 2.2 deletes released " +
+			"leases.", Steps: then(bound(), release(leased, to(heard)).silent(),
 			discover().want(offer(), yours(leased)))},
 		{Rows: "V4-102", Asks: "asks for a free address: that one", Steps: then(
 			discover(asks(own(0))).want(offer(), yours(own(0))), selecting().want(ack(), yours(own(0))))},
@@ -84,12 +95,13 @@ func discovers() []Vector {
 		{Rows: "V4-105", Asks: "no free address: silence", Steps: then(discover(by("10.72.0.1")).silent())},
 		{Rows: "V4-105", Asks: "no free address, option 116 sent: OFFER of no address with 116", Steps: then(
 			discover(by("10.72.0.1"), opt(116, 1)).want(offer(), yiaddr(zero), value(116, 1))),
-			Note: "RFC 2563 §2.3. Needs the option to be set for the link."},
+			Note: "RFC 2563 §2.3. Option 116 must be configured for the link."},
 		{Rows: "V4-106", Asks: "an address on offer is not offered to another", Steps: then(
 			discover(asks(own(0))).want(offer(), yours(own(0))).before(),
 			discover(asks(own(0))).client(1).want(offer(), notYours(own(0)))),
-			Note: "RFC 2131 §4.3.1: SHOULD NOT. The other servers do not remember their offers, so both clients are offered the " +
-				"address, and one gets a NAK."},
+			Note: "RFC 2131 §4.3.1: a server SHOULD NOT reuse an offered address before the client responds. The " +
+				"other servers do not remember their offers, so both clients are offered the address, and one of " +
+				"them gets a NAK."},
 		{Rows: "V4-107", Asks: "DISCOVER again: the same address", Note: "A server that neither remembers offers nor chooses addresses by a hash of the client offers the next address.", Steps: then(discover().want(offer()).before(),
 			discover().want(offer(), yours(leased)), discover(secs(4)).want(offer(), yours(leased)))},
 		{Rows: "V4-110", Asks: "relay of an unknown link: silence", Steps: then(discover(by("10.99.0.1")).silent())},
@@ -99,7 +111,7 @@ func discovers() []Vector {
 		{Rows: "V4-112", Asks: "sub-option 5 before option 118", Steps: then(
 			discover(by("10.68.0.1"), optAddr(optSubnet, "10.76.0.0"), relayInfo(5, 4, 10, 73, 0, 0)).
 				want(offer(), inside("10.73.0.0/24"))),
-			Note: "RFC 3527 §3: the sub-option of the relay agent takes precedence over the option of the client."},
+			Note: "RFC 3527 §3: the relay agent's sub-option takes precedence over the client's option."},
 		{Rows: "V4-112", Asks: "sub-option 5 of an unknown subnet: silence", Steps: then(
 			discover(by("10.68.0.1"), relayInfo(5, 4, 10, 99, 0, 0)).silent())},
 		{Rows: "V4-113", Asks: "giaddr in a shared network, its subnet full: an address of the other", Steps: then(
@@ -109,7 +121,8 @@ func discovers() []Vector {
 			discover(by("10.70.0.1")).want(offer(), inside("10.68.0.0/14")))},
 		{Rows: "V4-114", Asks: "DISCOVER with a server identifier: OFFER", Steps: then(
 			discover(optAddr(optServer, "10.67.0.77")).want(offer())),
-			Note: "RFC 2131 Table 5: a client MUST NOT send it. What a server does is not specified; only silence would do harm."},
+			Note: "RFC 2131 Table 5: a client MUST NOT send a server identifier in a DISCOVER. The server's " +
+				"behaviour is not specified; only silence would do harm."},
 	}
 }
 
@@ -118,13 +131,15 @@ func selects() []Vector {
 	named := func(a func(*Memory) netip.Addr) Step { return request(asks(a), to(heard)) }
 	return []Vector{
 		{Rows: "V4-120 V4-121", Asks: "the offer is accepted: ACK", Steps: then(bound(), rebind(leased).want(ack(), yours(leased)))},
-		{Rows: "V4-122", Asks: "another server chosen: silence", Note: "RFC 2131 §3.1 (4): for a server that was not chosen, this means that its offer was declined. ISC dhcpd only " +
-			"checks the identifier in failover or with `server-id-check`. dnsmasq as an authoritative server sends a NAK, " +
-			"which RFC 2131 does not provide for.", Steps: then(discover().want(offer()).before(),
+		{Rows: "V4-122", Asks: "another server chosen: silence", Note: "RFC 2131 §3.1 (4): such a REQUEST " +
+			"tells a server that was not chosen that its offer was declined. ISC dhcpd checks the identifier " +
+			"only with failover or with `server-id-check`. When dnsmasq is authoritative, it sends a NAK, which " +
+			"RFC 2131 does not provide for.", Steps: then(discover().want(offer()).before(),
 			request(asks(leased), to(stranger)).silent())},
-		{Rows: "V4-122 V4-106", Asks: "another server chosen: the offer is free for others", Note: "RFC 2131 §3.1 (4): for a server that was not chosen, this means that its offer was declined. ISC dhcpd only " +
-			"checks the identifier in failover or with `server-id-check`. dnsmasq as an authoritative server sends a NAK, " +
-			"which RFC 2131 does not provide for.", Steps: then(
+		{Rows: "V4-122 V4-106", Asks: "another server chosen: the offer is free for others", Note: "RFC 2131 " +
+			"§3.1 (4): such a REQUEST tells a server that was not chosen that its offer was declined. ISC dhcpd " +
+			"checks the identifier only with failover or with `server-id-check`. When dnsmasq is authoritative, " +
+			"it sends a NAK, which RFC 2131 does not provide for.", Steps: then(
 			discover(asks(own(0))).want(offer(), yours(own(0))).before(),
 			request(asks(own(0)), to(stranger)).silent().before(),
 			discover(asks(own(0))).client(1).want(offer(), yours(own(0))))},
@@ -142,7 +157,7 @@ func selects() []Vector {
 		{Rows: "V4-124", Asks: "neither server identifier nor address: silence", Note: "RFC 2131 §4.3.2 does not allow such a message, and it is unclear what the client wants.", Steps: then(request().silent())},
 		{Rows: "V4-125", Asks: "offered address in ciaddr, server identifier (RFC 1541): ACK", Steps: then(
 			discover().want(offer()).before(), request(has(leased), to(heard)).want(ack(), yours(leased))),
-			Note: "Clients that follow RFC 1541 send the address in this field."},
+			Note: "Clients that follow RFC 1541 send the address in ciaddr."},
 		{Rows: "V4-127", Asks: "REQUEST again: the same ACK", Steps: then(bound(),
 			request(asks(leased), to(heard)).want(ack(), yours(leased), valueOf(optLease, 3600)))},
 		{Rows: "V4-128", Asks: "no OFFER before, the address free: ACK", Steps: then(named(own(0)).want(ack(), yours(own(0))))},
@@ -167,12 +182,14 @@ func reboots() []Vector {
 			reboot(is("10.90.0.7"), quiet).silent()),
 			Note: "dnsmasq is authoritative either for all links or for none."},
 		{Rows: "V4-143", Asks: "unknown client, authoritative: NAK", Steps: then(reboot(own(0)).want(nak())),
-			Note: "RFC 2131 §4.3.2: without a record of the client the server MUST be silent. An authoritative server knows all " +
-				"records of its link, so it sends a NAK, and the client need not wait ([design: NAK or silence](design/dhcpv4.md#nak-or-silence))."},
+			Note: "RFC 2131 §4.3.2: without a record of the client the server MUST be silent. An authoritative " +
+				"server knows all records for its link, so it sends a NAK, and the client need not wait ([design: " +
+				"NAK or silence](design/dhcpv4.md#nak-or-silence))."},
 		{Rows: "V4-143", Asks: "unknown client, not authoritative: silence", Note: "RFC 2131 §4.3.2: without a record of the client the server MUST be silent.", Steps: then(
 			reboot(is("10.71.0.200"), quiet).silent())},
 		{Rows: "V4-144", Asks: "relay of an unknown link: silence", Steps: then(reboot(is("10.99.0.9"), by("10.99.0.1")).silent()),
-			Note: "Our choice ([design: NAK or silence](design/dhcpv4.md#nak-or-silence)); a global setting sends a NAK instead."},
+			Note: "The expected answer is our choice ([design: NAK or " +
+				"silence](design/dhcpv4.md#nak-or-silence)); a global setting makes the server send a NAK instead."},
 		{Rows: "V4-145", Asks: "expired, still free: ACK", Only: InProcess, Steps: then(bound(),
 			Step{Pass: 30 * time.Hour}, reboot(leased).want(ack(), yours(leased)))},
 		{Rows: "V4-146 V4-170", Asks: "an address that it has declined: NAK", Note: "RFC 2131 §4.3.2, §3.1 (4): a wrong address SHOULD be denied. With silence the client retransmits in vain.", Steps: then(bound(),

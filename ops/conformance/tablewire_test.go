@@ -30,9 +30,10 @@ func atOnce() []Vector {
 			return ""
 		})
 	}
-	const noRapid = "RFC 4039: a server MAY do this. dnsmasq is the only other server that can, either on all links or on none."
-	const noUpdates = "RFC 4702 §2: flag N says that the server does not update the DNS; S is then 0, and both codes are 255. No " +
-		"server updates the DNS in this test. Kea says so, but with other codes."
+	const noRapid = "RFC 4039: a server MAY use rapid commit. dnsmasq is the only other server that supports " +
+		"it, either on all links or on none."
+	const noUpdates = "RFC 4702 §2: flag N says that the server does not update the DNS; S is then 0, and " +
+		"both codes are 255. No server updates the DNS in this test. Kea sets flag N, but sends other codes."
 	return []Vector{
 		{Rows: "V4-111 W-015", Asks: "rapid commit: ACK with option 80, and a lease", Note: noRapid, Steps: then(
 			discover(quick, rapid).want(ack(), every(optRapid, optLease), inside("10.83.0.0/24")),

@@ -5,7 +5,7 @@ package table6
 // Notes that several rules share.
 const (
 	noPrefixes = "dnsmasq delegates no prefixes."
-	inMessage  = "RFC 9915 §18.3.9 and §18.3.2: the status is in the IA. dnsmasq puts it at the top " +
+	inMessage  = "RFC 9915 §18.3.9 and §18.3.2: the status is in the IA. dnsmasq puts the status at the top " +
 		"level of the message, as RFC 3315 did, and delegates no prefixes."
 	noBinding = "RFC 9915 §18.3.4 allows the server to create a new lease or to answer NoBinding. Some " +
 		"clients never recover from NoBinding. dnsmasq delegates no prefixes."
@@ -16,8 +16,8 @@ var notes = map[string]string{
 	"V6-002": "RFC 9915 §16: a server should not accept unicast messages from clients. RFC 8415 §18.4 " +
 		"required the status UseMulticast, which RFC 9915 has made obsolete.",
 	"V6-007": "RFC 9915 §16.12: a server discards such a message.",
-	"V6-009": "RFC 9915 §11.1 sets the length limits. If a message has two identifiers, the server " +
-		"cannot know which is the client's.",
+	"V6-009": "RFC 9915 §11.1 sets the length limits. If a message has two identifiers, the server cannot " +
+		"know which one is the client's.",
 	"V6-011": "RFC 9915 does not say how to handle malformed messages. We answer the readable parts, " +
 		"unless the client's identity is in doubt.",
 	"V6-012": "RFC 9915 has made IA_TA obsolete.",
@@ -26,9 +26,9 @@ var notes = map[string]string{
 	"V6-022": "RFC 9915 does not say which link such a client is on. We use the link on which its " +
 		"relay agent can be reached.",
 	"V6-025": "RFC 9915 §13.1: addresses should not be predictable.",
-	"V6-030": "ISC dhcpd takes the hardware address from the DUID, which may belong to another network " +
-		"card. Kea recognizes only hardware addresses that a manufacturer has assigned, and not those of " +
-		"virtual machines.",
+	"V6-030": "ISC dhcpd takes the hardware address from the DUID, but that address may belong to another " +
+		"network card. Kea recognizes only hardware addresses that a manufacturer has assigned, and not those " +
+		"of virtual machines.",
 	"V6-031": "RFC 9915 §18.3.1 allows an ADVERTISE. ISC dhcpd never uses rapid commit; dnsmasq " +
 		"delegates no prefixes.",
 	"V6-032": "dnsmasq always accepts rapid commit.",
@@ -40,7 +40,7 @@ var notes = map[string]string{
 	"V6-037": "RFC 9915 §18.2.1: a client accepts an ADVERTISE with preference 255 at once, and does " +
 		"not wait for a server that may offer more.",
 	"V6-038": inMessage,
-	"V6-040": "RFC 9915 §18.3.2 leaves this to the server. A client that gets another address does not " +
+	"V6-040": "RFC 9915 §18.3.2 leaves the choice to the server. A client that gets another address does not " +
 		"have to start again.",
 	"V6-041": "RFC 9915 §18.3.2: the status NotOnLink is sent in the IA.",
 	"V6-042": inMessage,
@@ -59,21 +59,21 @@ var notes = map[string]string{
 	"V6-073": "RFC 9915 §18.3.5 requires an answer only if the server knows that the address is wrong " +
 		"for this link. Another server may have leased the address.",
 	"V6-081 RELEASE: Success": "RFC 9915 §18.3.7: the reply lists only IAs without a lease.",
-	"V6-081": "RFC 9915 leaves this to the server. A returning client is easier to recognize if it " +
+	"V6-081": "RFC 9915 leaves the choice to the server. A returning client is easier to recognize if it " +
 		"keeps its old address.",
 	"V6-082": "RFC 9915 §18.3.7: NoBinding is in the IA, and the message as a whole succeeds.",
 	"V6-083": "RFC 9915 §18.3.7: the lease must belong to the IA.",
-	"V6-084": "RFC 9915 §18.3.8: the address is in use by another device. If the client gets it again, " +
-		"it declines it again.",
+	"V6-084": "RFC 9915 §18.3.8: the address is in use by another device. If the address is assigned again, " +
+		"the client declines it again.",
 	"V6-092": "ISC dhcpd and dnsmasq do not support RFC 8357.",
-	"V6-093": "RFC 9915 §19.3 requires servers to return the interface-id, and RFC 4994 the options " +
-		"that the relay agent lists. dnsmasq returns all options.",
-	"V6-094": "RFC 9915 §19.3 requires servers to return the interface-id, and RFC 4994 the options " +
-		"that the relay agent lists. dnsmasq returns all options.",
+	"V6-093": "RFC 9915 §19.3 requires servers to return the interface-id, and RFC 4994 requires them to " +
+		"return the options that the relay agent lists. dnsmasq returns all options.",
+	"V6-094": "RFC 9915 §19.3 requires servers to return the interface-id, and RFC 4994 requires them to " +
+		"return the options that the relay agent lists. dnsmasq returns all options.",
 	"V6-080": "RFC 9915 §21.23: only a reply to an INFORMATION-REQUEST contains the refresh time, and " +
-		"clients have to request it.",
+		"clients have to request that option.",
 	"V6-085": noPrefixes,
-	"V6-100": "RFC 8168 §3.2: the server uses the nearest length that it has. ISC dhcpd looks only for " +
+	"V6-100": "RFC 8168 §3.2: the server uses the nearest available prefix length. ISC dhcpd looks only for " +
 		"an exact match, and Kea ignores the hint. dnsmasq delegates no prefixes.",
 	"V6-101": noPrefixes,
 	"V6-102": "ISC dhcpd has no setting for excluding the uplink's prefix (RFC 6603). dnsmasq " +
