@@ -109,9 +109,10 @@ func (k *NodeIdentity) errorUnlessCached(err error) error {
 
 // Left returns the remaining validity of the certificate at now. A certificate that is not valid yet has
 // none, so that the node replaces a certificate that a leader has signed with a clock that was ahead.
+// But if now is before the creation of the cluster, then now is wrong, and the certificate is kept.
 func (k *NodeIdentity) Left(now time.Time) (time.Duration, error) {
 	cert, err := k.Certificate()
-	if err != nil || now.Before(cert.Leaf.NotBefore) {
+	if err != nil || now.Before(cert.Leaf.NotBefore) && now.After(k.ca.NotBefore) {
 		return 0, err
 	}
 	return cert.Leaf.NotAfter.Sub(now), nil
