@@ -30,9 +30,10 @@ type Node struct {
 	// Daemon is the port67d that Start runs. The default is Options.Daemon.
 	Daemon string
 
-	mu    sync.Mutex
-	proc  *process
-	began atomic.Int64 // start time of proc, in Unix nanoseconds
+	mu     sync.Mutex
+	proc   *process
+	began  atomic.Int64 // start time of proc, in Unix nanoseconds
+	killed atomic.Int64 // time of the last Kill, in Unix nanoseconds
 }
 
 // process is one run of port67d. gone is closed after the process has exited and err is set.
@@ -274,6 +275,7 @@ func (n *Node) signal(s syscall.Signal) error {
 
 // Kill sends SIGKILL to the node and waits until it has exited.
 func (n *Node) Kill() error {
+	n.killed.Store(time.Now().UnixNano())
 	if err := n.signal(syscall.SIGKILL); err != nil {
 		return err
 	}

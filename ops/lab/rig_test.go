@@ -147,6 +147,13 @@ func (r *rig) plugLoad(ctx context.Context, lo load.Options) error {
 		}
 		return at
 	}
+	lo.Checker.Killed = func() time.Time {
+		var last int64
+		for _, n := range r.Nodes() {
+			last = max(last, n.killed.Load())
+		}
+		return time.Unix(0, last)
+	}
 	return host.In(func() (err error) {
 		r.load, err = load.Open(lo)
 		return err

@@ -19,6 +19,9 @@ type Checker struct {
 	// Started returns when a server's process started, because a server does not know of earlier offers. If
 	// Started is nil, all servers are assumed to know all their offers.
 	Started func(server netip.Addr) time.Time
+	// Killed returns when a server was last killed; nil: never. A killed server may have committed an offer
+	// that neither its client nor the other servers have received.
+	Killed func() time.Time
 
 	mu         sync.Mutex
 	claims     map[netip.Addr][]Claim

@@ -90,6 +90,10 @@ func (k *Checker) refused(a netip.Addr, client string, from netip.Addr, at time.
 	if own.client == "" || at-own.at > fresh {
 		return
 	}
+	if k.Killed != nil && k.Killed().Sub(k.Start) > own.at-fresh {
+		k.raced++
+		return
+	}
 	rival := "to nobody else"
 	for _, o := range k.offers[a] {
 		if o.client == client || at-o.at > rivalry {
