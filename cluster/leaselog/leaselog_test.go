@@ -297,3 +297,12 @@ func TestLines(t *testing.T) {
 		})
 	}
 }
+
+// Without its length, a line would not say which addresses a router had.
+func TestLine_DelegatedPrefix(t *testing.T) {
+	var r journal.Record
+	r.What, r.Addr, r.Bits = history.Bound, netip.MustParseAddr("2001:db8:6700:100::"), 56
+	if l, _ := lineOf(&r); l.Address != "2001:db8:6700:100::/56" {
+		t.Errorf("address %q, want the prefix with its length", l.Address)
+	}
+}

@@ -76,7 +76,7 @@ func lineOf(r *journal.Record) (l line, ok bool) {
 	if l.Kind = kindOf(r.What); l.Kind == "" {
 		return l, false
 	}
-	l.Address, l.Hardware = r.Addr.String(), config.FormatHardware([]byte(r.CHAddr))
+	l.Address, l.Hardware = lease.UnitWords(r.Addr, r.Bits), config.FormatHardware([]byte(r.CHAddr))
 	l.Client, l.Hostname, l.Author = r.Client.String(), r.Hostname, r.Author
 	l.StartTime, l.BookedTime, l.Permanent = wallOf(r, r.Start), wallOf(r, r.Booked), r.Booked == lease.Never
 	if r.Told != 0 && r.Told != lease.Infinite {
