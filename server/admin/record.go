@@ -388,6 +388,10 @@ func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateRese
 	}
 	in, err := listFor(now.config, req.GetReservation().GetSubnet(), made.Address)
 	if err == nil && !fitsRecord(in.scope, made) {
+		if choose {
+			return nil, true, errField("choose_address", "this reservation is stored in the configuration file, "+
+				"where the cluster cannot choose an address: give the address")
+		}
 		err = checkRecordOnlyFields(req)
 		return nil, err != nil, err
 	}

@@ -82,6 +82,12 @@ func TestRecords(t *testing.T) {
 		Address: "10.67.200.77", Hardware: []string{"02:67:00:00:01:77"}, Name: "lost in the configuration",
 	}})
 	wantCode(t, err, codes.InvalidArgument)
+	_, err = client.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{ChooseAddress: true,
+		Reservation: &adminv1.Reservation{Subnet: "10.67.0.0/16", Class: []string{"pxe"}},
+	})
+	if s := wantCode(t, err, codes.InvalidArgument); !strings.Contains(s.Message(), "choose_address") {
+		t.Errorf("got %q, want a refusal of choose_address", s.Message())
+	}
 	twice := &adminv1.ReservationChange{Delete: true, Reservation: &adminv1.Reservation{Number: 1}}
 	_, err = client.ChangeReservations(deadline(t), &adminv1.ChangeReservationsRequest{Changes: []*adminv1.ReservationChange{twice, twice}})
 	wantCode(t, err, codes.InvalidArgument)
