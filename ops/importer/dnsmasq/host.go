@@ -102,6 +102,7 @@ func (t *translator) reservations() {
 			t.keep(in, h)
 			continue
 		case t.pattern(h):
+			t.keep(in, h)
 			continue
 		case len(h.macs) == 0 && h.id == nil:
 			t.Lose(importer.Reservation, h.Place, "the host is identified only by the name that it sends",
