@@ -13,6 +13,7 @@ import (
 
 	"port67/ops/importer/spreadsheet"
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
 )
 
 const (
@@ -71,29 +72,32 @@ type reservationFields struct {
 
 // flags adds the flags of a reservation.
 func (r *reservationFields) flags(f *pflag.FlagSet) {
+	const repeatable = "; may be repeated"
 	f.StringVar(&r.subnet, "subnet", "",
 		"subnet of the reservation, or global; required if neither --address nor KEY determines it")
-	f.StringVar(&r.address, "address", "", "address to reserve, or next to let the cluster choose a free one")
+	f.StringVar(&r.address, "address", "", keyHelp("address")+"; next lets the cluster choose a free address")
 	f.StringVar(&r.name, "name", "", "descriptive name of the device")
 	f.StringVar(&r.note, "note", "", "free-text note")
 	f.StringToStringVar(&r.labels, "label", nil, "label, as in rack=b12; may be repeated")
-	f.StringVar(&r.prefix, "prefix", "", "IPv6 prefix to delegate to the client (a router); requires --subnet")
-	f.StringArrayVar(&r.hardware, "hardware", nil,
-		"hardware address of the client, as in 02:67:00:00:00:01; may be repeated")
-	f.StringArrayVar(&r.clientID, "client-id", nil,
-		"client identifier (option 61): hex digits with the type octet, text:NAME or duid:DUID; may be repeated")
-	f.StringArrayVar(&r.circuitID, "circuit-id", nil,
-		"circuit ID from the relay agent: hex digits or text:NAME; may be repeated")
-	f.StringArrayVar(&r.remoteID, "remote-id", nil,
-		"remote ID from the relay agent: hex digits or text:NAME; may be repeated")
-	f.StringArrayVar(&r.relayID, "relay-id", nil,
-		"relay ID from the relay agent: hex digits or text:NAME; may be repeated")
-	f.StringArrayVar(&r.class, "class", nil,
-		"class of the client, or TEMPLATE:VALUE; may be repeated")
-	f.BoolVar(&r.oneDevice, "one-device", false,
-		"only one device is ever connected at this place, so a new device gets the address at once")
-	f.StringVar(&r.hostname, "hostname", "", "host name to send to the client")
-	f.BoolVar(&r.rarp, "rarp", false, "also answer RARP requests from the client; --rarp=false turns this off")
+	f.StringVar(&r.prefix, "prefix", "", keyHelp("prefix")+"; requires --subnet")
+	f.StringArrayVar(&r.hardware, "hardware", nil, keyHelp("hardware")+repeatable)
+	f.StringArrayVar(&r.clientID, "client-id", nil, keyHelp("client-id")+repeatable)
+	f.StringArrayVar(&r.circuitID, "circuit-id", nil, keyHelp("circuit-id")+repeatable)
+	f.StringArrayVar(&r.remoteID, "remote-id", nil, keyHelp("remote-id")+repeatable)
+	f.StringArrayVar(&r.relayID, "relay-id", nil, keyHelp("relay-id")+repeatable)
+	f.StringArrayVar(&r.class, "class", nil, keyHelp("class")+repeatable)
+	f.BoolVar(&r.oneDevice, "one-device", false, keyHelp("one-device"))
+	f.StringVar(&r.hostname, "hostname", "", keyHelp("hostname"))
+	f.BoolVar(&r.rarp, "rarp", false, keyHelp("rarp")+"; --rarp=false turns this off")
+}
+
+// keyHelp returns the help for the flag that sets a key of a reservation: the first sentence of the key's
+// description in the configuration reference.
+func keyHelp(name string) string {
+	keys := config.Keys().Reservation
+	key := keys[slices.IndexFunc(keys, func(e config.Entry[config.Reservation]) bool { return e.Name == name })]
+	text, _, _ := strings.Cut(strings.TrimSuffix(key.Text, "."), ". ")
+	return strings.ToLower(text[:1]) + strings.ReplaceAll(text[1:], "`", "")
 }
 
 // reservationFlags lists the flags for the fields of a reservation that can be changed, named after the API
