@@ -427,7 +427,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 	}
 }
 
-// Upper returns an upper bound of cluster time: an instant that cluster time has certainly not passed. It
+// Upper returns an upper bound on cluster time: an instant that cluster time has certainly not passed. It
 // returns false if this node has no bound, has halted, or is still fenced.
 func (n *Node) Upper() (lease.Instant, bool) {
 	bound, ok := n.clusterClock.UpperBound()

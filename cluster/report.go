@@ -207,7 +207,7 @@ func (r *reporter) repeatedInstall(id raft.ServerID, index uint64) {
 	r.health.SetStuck(storage.NodeID(id), index)
 }
 
-// boundMillis returns the upper bound of cluster time that this node sends to the other nodes. It uses only
+// boundMillis returns the upper bound on cluster time that this node sends to the other nodes. It uses only
 // the bound from this node's own exchange with a leader. Bounds are rounded up, so nodes that passed on each
 // other's bounds would raise them endlessly.
 func (r *reporter) boundMillis() int64 {

@@ -26,7 +26,7 @@ import (
 	"port67/storage/lease"
 )
 
-// trio runs three nodes of the Raft library in one process and in virtual time. It uses this package's
+// trio runs three Raft nodes in one process and in virtual time. It uses this package's
 // settings, guards, replica and proposer, with connections, stores and snapshots in memory. It must be
 // created inside a bubble of testing/synctest. The library works there as long as no goroutine waits for a
 // socket, a file or a locked mutex, so tests must block with channels.

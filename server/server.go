@@ -49,7 +49,7 @@ type Proposer interface {
 
 // Timekeeper provides bounds of cluster time without contacting other nodes.
 type Timekeeper interface {
-	// Upper returns an upper bound of cluster time. It returns false if this node has no anchor for a bound;
+	// Upper returns an upper bound on cluster time. It returns false if this node has no anchor for a bound;
 	// the node then answers nothing from its local state alone.
 	Upper() (lease.Instant, bool)
 	// InTouch reports whether this node has heard from the leader within the last 3 s, so that it may make

@@ -102,7 +102,7 @@ func (s *State) held(pool *config.CompiledPool) uint64 {
 	return n
 }
 
-// heldMost returns an upper bound of held in constant time. For most IPv6 pools, which are large, the bound
+// heldMost returns an upper bound on held in constant time. For most IPv6 pools, which are large, the bound
 // is enough to show that they are far from full.
 func (s *State) heldMost(pool *config.CompiledPool) uint64 {
 	return s.leases.HeldAnywhere(pool.Range.First.Is6(), pool.Length)

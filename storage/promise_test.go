@@ -55,7 +55,7 @@ func promiseConfig(r *rand.Rand) *config.Config {
 	})
 }
 
-// clusterTime returns the time that a leader would stamp now. The lowest valid upper bound of a node is one
+// clusterTime returns the time that a leader would stamp now. The lowest valid upper bound on a node is one
 // second later.
 func (p *promise) clusterTime() lease.Instant {
 	return p.start + lease.Instant(p.now*1005/1000/1000)

@@ -91,7 +91,7 @@ func (v View) SuitableBOOTP(c Client, link string, wish netip.Addr, owned *lease
 }
 
 // Renewal returns the lease time that a node may give c without a commit. c is the holder of address a or, if
-// bits is not 0, of the prefix a/bits. told is min(L, B − upper), where upper is an upper bound of cluster
+// bits is not 0, of the prefix a/bits. told is min(L, B − upper), where upper is an upper bound on cluster
 // time and L is the lease time for a client that requests asked. extend reports whether the booking should be
 // raised soon. ok is false if a commit is needed: the client does not hold a, firmware had it last, the lease
 // is from a backup, the client is no longer entitled to it, or less than half of L is left. remaining is

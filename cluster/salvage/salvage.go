@@ -29,7 +29,7 @@ type Result struct {
 	Damage *disk.Damage
 }
 
-// Read returns the content of the data folder dir, which no process may use. commitTimeout is the time after
+// Read returns the contents of the data folder dir, which must not be in use. commitTimeout is the time after
 // which a leader stops waiting for the commit of an entry.
 func Read(dir string, commitTimeout time.Duration) (r Result, err error) {
 	f, err := disk.Open(dir, storage.Level)

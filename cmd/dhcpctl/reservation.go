@@ -75,25 +75,25 @@ func (r *reservationFields) flags(f *pflag.FlagSet) {
 	const repeatable = "; may be repeated"
 	f.StringVar(&r.subnet, "subnet", "",
 		"subnet of the reservation, or global; required if neither --address nor KEY determines it")
-	f.StringVar(&r.address, "address", "", keyHelp("address")+"; next lets the cluster choose a free address")
+	f.StringVar(&r.address, "address", "", flagHelp("address")+"; next lets the cluster choose a free address")
 	f.StringVar(&r.name, "name", "", "descriptive name of the device")
 	f.StringVar(&r.note, "note", "", "free-text note")
 	f.StringToStringVar(&r.labels, "label", nil, "label, as in rack=b12; may be repeated")
-	f.StringVar(&r.prefix, "prefix", "", keyHelp("prefix")+"; requires --subnet")
-	f.StringArrayVar(&r.hardware, "hardware", nil, keyHelp("hardware")+repeatable)
-	f.StringArrayVar(&r.clientID, "client-id", nil, keyHelp("client-id")+repeatable)
-	f.StringArrayVar(&r.circuitID, "circuit-id", nil, keyHelp("circuit-id")+repeatable)
-	f.StringArrayVar(&r.remoteID, "remote-id", nil, keyHelp("remote-id")+repeatable)
-	f.StringArrayVar(&r.relayID, "relay-id", nil, keyHelp("relay-id")+repeatable)
-	f.StringArrayVar(&r.class, "class", nil, keyHelp("class")+repeatable)
-	f.BoolVar(&r.oneDevice, "one-device", false, keyHelp("one-device"))
-	f.StringVar(&r.hostname, "hostname", "", keyHelp("hostname"))
-	f.BoolVar(&r.rarp, "rarp", false, keyHelp("rarp")+"; --rarp=false turns this off")
+	f.StringVar(&r.prefix, "prefix", "", flagHelp("prefix")+"; requires --subnet")
+	f.StringArrayVar(&r.hardware, "hardware", nil, flagHelp("hardware")+repeatable)
+	f.StringArrayVar(&r.clientID, "client-id", nil, flagHelp("client-id")+repeatable)
+	f.StringArrayVar(&r.circuitID, "circuit-id", nil, flagHelp("circuit-id")+repeatable)
+	f.StringArrayVar(&r.remoteID, "remote-id", nil, flagHelp("remote-id")+repeatable)
+	f.StringArrayVar(&r.relayID, "relay-id", nil, flagHelp("relay-id")+repeatable)
+	f.StringArrayVar(&r.class, "class", nil, flagHelp("class")+repeatable)
+	f.BoolVar(&r.oneDevice, "one-device", false, flagHelp("one-device"))
+	f.StringVar(&r.hostname, "hostname", "", flagHelp("hostname"))
+	f.BoolVar(&r.rarp, "rarp", false, flagHelp("rarp")+"; --rarp=false turns this off")
 }
 
-// keyHelp returns the help for the flag that sets a key of a reservation: the first sentence of the key's
+// flagHelp returns the help for the flag that sets a key of a reservation: the first sentence of the key's
 // description in the configuration reference.
-func keyHelp(name string) string {
+func flagHelp(name string) string {
 	keys := config.Keys().Reservation
 	key := keys[slices.IndexFunc(keys, func(e config.Entry[config.Reservation]) bool { return e.Name == name })]
 	text, _, _ := strings.Cut(strings.TrimSuffix(key.Text, "."), ". ")

@@ -140,7 +140,7 @@ func Believed(heard, knew lease.Instant, late lease.Seconds) lease.Instant {
 	return heard
 }
 
-// Present returns an estimate of the current cluster time. If anchored is true, upper is an upper bound of
+// Present returns an estimate of the current cluster time. If anchored is true, upper is an upper bound on
 // it.
 func Present(view storage.View, upper lease.Instant, anchored bool) lease.Instant {
 	if anchored {

@@ -20,10 +20,10 @@ type Self struct {
 	Node storage.NodeID
 	// Exchange identifies the message among the nodes.
 	Exchange answering.Exchange
-	// Upper is an upper bound of cluster time. It is valid only if Anchored is true.
+	// Upper is an upper bound on cluster time. It is valid only if Anchored is true.
 	Upper    lease.Instant
 	Anchored bool
-	// Late is an upper bound of the time that the message has waited here, or 0 if it was handled promptly.
+	// Late is an upper bound on the time that the message has waited here, or 0 if it was handled promptly.
 	Late lease.Seconds
 	// InTouch is true if the leader was heard from recently, so that offers may be made.
 	InTouch bool

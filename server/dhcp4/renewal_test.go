@@ -81,7 +81,7 @@ func TestRenewal_EverythingThroughTheLog(t *testing.T) {
 		name  string
 		scene func(*world)
 	}{
-		{"no upper bound of cluster time", func(w *world) { w.self.Anchored = false }},
+		{"no upper bound on cluster time", func(w *world) { w.self.Anchored = false }},
 		{"renewals: committed", func(w *world) {
 			w.reconfigure(func(c *config.Config) { c.Renewals = config.RenewalsCommitted })
 		}},

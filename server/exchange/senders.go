@@ -41,7 +41,7 @@ type Report struct {
 	Limit   outcome.Limit
 	Who     string
 	At      netip.Addr // an address in the sender's subnet
-	Dropped uint64     // upper bound of the sender's drops
+	Dropped uint64     // upper bound on the sender's drops
 	All     uint64
 }
 

@@ -18,7 +18,7 @@ import (
 
 // Moment is the time at which a query is answered.
 type Moment struct {
-	// Cluster is an upper bound of the current cluster time, so the remaining time of a lease is never
+	// Cluster is an upper bound on the current cluster time, so the remaining time of a lease is never
 	// overstated. Fresh is true if this node has heard from the leader recently, so that its copy of the
 	// state can be trusted. Cluster is valid only if Fresh is set.
 	Cluster lease.Instant

@@ -121,7 +121,7 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
-// The remaining time runs from an upper bound of cluster time to the end of the booking. It never exceeds the
+// The remaining time runs from an upper bound on cluster time to the end of the booking. It never exceeds the
 // booking, and is never less than the client may have been granted.
 func TestAnswer_LQ_005_RemainingIsWhatIsBooked(t *testing.T) {
 	w := newWorld(t)

@@ -236,9 +236,9 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "bootp.lease", Default: "infinite", Family: IPv4Only,
-			Text: "How long the address of a BOOTP client stays booked. With `infinite` it stays booked " +
-				"until you run `dhcpctl lease delete --force`. Set a duration only if every device sends a " +
-				"new request within that time; otherwise two devices can have the same address."},
+			Text: "The lease time of a BOOTP client; the booking factor applies. With `infinite`, the address " +
+				"stays booked until you run `dhcpctl lease delete --force`. Set a duration only if every device " +
+				"sends a new request within that time; otherwise two devices can have the same address."},
 		optional(bootpLeases, func(s *Settings, e *Effective) (**lease.Seconds, *lease.Seconds) {
 			return &s.BOOTP.Lease, &e.BOOTP.Lease
 		}),

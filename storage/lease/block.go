@@ -7,17 +7,17 @@ import (
 	"slices"
 )
 
-// block is a node of a tree that records which IPv4 addresses are in which sets. A leaf (no kids) covers 256
-// addresses, and each level above covers 16 times as many. Every block records which last octets are missing
-// from a set somewhere below it, so one descent along each end of a range finds the first address of given
-// buckets that is not in the set. An address without a block is in no set, so the tree grows with the address
-// space in use and does not depend on the configuration.
+// block is a node of a tree that records which IPv4 addresses are in which sets. A leaf (no children)
+// covers 256 addresses, and each level above covers 16 times as many. Every block records which last octets
+// are missing from a set somewhere below it, so one descent along each end of a range finds the first
+// address of given buckets that is not in the set. An address without a block is in no set, so the tree
+// grows with the address space in use and does not depend on the configuration.
 //
 // An address that is in any set is also in the first set. IPv6 uses regions instead of blocks.
 type block[T tallies] struct {
-	sets  T
-	owner *owner // nil: no owner
-	kids  *[fanout]*block[T]
+	sets     T
+	owner    *owner // nil: no owner
+	children *[fanout]*block[T]
 	// records holds, in a leaf, the encoded leases of the addresses in the first set, in ascending order. See
 	// the type records.
 	records []string
@@ -79,12 +79,12 @@ func (b *block[T]) set(width uint, n uint32, is membership, who *owner) (_ *bloc
 		b = b.copy(who)
 	}
 	octet := uint8(n)
-	if b.kids == nil {
+	if b.children == nil {
 		changed = b.membership(octet) ^ is
 	} else {
 		width -= fanoutBits
 		i := n >> width & (fanout - 1)
-		b.kids[i], changed = b.kids[i].set(width, n, is, who)
+		b.children[i], changed = b.children[i].set(width, n, is, who)
 	}
 	for i := range len(b.sets) {
 		if !changed.in(i) {
@@ -93,7 +93,7 @@ func (b *block[T]) set(width uint, n uint32, is membership, who *owner) (_ *bloc
 		t := &b.sets[i]
 		if is.in(i) {
 			t.taken++
-			if b.kids == nil || !b.leaves(i, octet) {
+			if b.children == nil || !b.leaves(i, octet) {
 				t.free.remove(octet)
 			}
 		} else {
@@ -111,7 +111,7 @@ func newBlock[T tallies](width uint, who *owner) *block[T] {
 	var b *block[T]
 	if width > leafBits {
 		p := new(parent[T])
-		b, p.kids = &p.block, &p.room
+		b, p.children = &p.block, &p.room
 	} else {
 		b = new(block[T])
 	}
@@ -122,17 +122,17 @@ func newBlock[T tallies](width uint, who *owner) *block[T] {
 	return b
 }
 
-// parent is a block and the array of its kids in one allocation.
+// parent is a block and the array of its children in one allocation.
 type parent[T tallies] struct {
 	block[T]
 	room [fanout]*block[T]
 }
 
-// copy returns a shallow copy of b that who owns. It has its own array of kids, but shares the kids.
+// copy returns a shallow copy of b that who owns. It has its own array of children, but shares the children.
 func (b *block[T]) copy(who *owner) *block[T] {
-	if b.kids != nil {
-		c := &parent[T]{*b, *b.kids}
-		c.owner, c.kids = who, &c.room
+	if b.children != nil {
+		c := &parent[T]{*b, *b.children}
+		c.owner, c.children = who, &c.room
 		return &c.block
 	}
 	c := *b
@@ -158,9 +158,9 @@ func (b *block[T]) count(set int) uint32 {
 	return b.sets[set].taken
 }
 
-// leaves reports whether octet is missing from a set somewhere below b, which has kids.
+// leaves reports whether octet is missing from a set somewhere below b, which has children.
 func (b *block[T]) leaves(set int, octet uint8) bool {
-	for _, k := range b.kids {
+	for _, k := range b.children {
 		if k == nil || k.sets[set].free.Has(octet) {
 			return true
 		}
@@ -170,9 +170,9 @@ func (b *block[T]) leaves(set int, octet uint8) bool {
 
 // leaf returns the block of 256 addresses that contains n, or nil if there is none. b is the root.
 func (b *block[T]) leaf(n uint32) *block[T] {
-	for width := uint(addressBits); b != nil && b.kids != nil; {
+	for width := uint(addressBits); b != nil && b.children != nil; {
 		width -= fanoutBits
-		b = b.kids[n>>width&(fanout-1)]
+		b = b.children[n>>width&(fanout-1)]
 	}
 	return b
 }
@@ -216,14 +216,14 @@ func (s span) cut() (span, bool) {
 	return s, s.lo <= s.hi
 }
 
-// kid returns the part of s that is in kid i of its block.
-func (s span) kid(i uint64) span {
+// child returns the part of s that is in child i of its block.
+func (s span) child(i uint64) span {
 	width := s.width - fanoutBits
 	return span{width, s.base + i<<width, s.lo, s.hi}
 }
 
-// kids returns the first and the last kid that s overlaps.
-func (s span) kids() (first, last uint64) {
+// children returns the first and the last child that s overlaps.
+func (s span) children() (first, last uint64) {
 	width := s.width - fanoutBits
 	return (s.lo - s.base) >> width, (s.hi - s.base) >> width
 }
@@ -247,27 +247,27 @@ func (b *block[T]) nextOf(set int, c *block[[1]tally], s span, buckets *BucketSe
 	if free == (BucketSet{}) {
 		return 0, false
 	}
-	if b.kids == nil {
+	if b.children == nil {
 		octet, ok := free.from(int(s.lo & 0xff))
 		if !ok || s.base+uint64(octet) > s.hi {
 			return 0, false
 		}
 		return uint32(s.base) + uint32(octet), true
 	}
-	for i, last := s.kids(); i <= last; i++ {
-		if n, ok := b.kids[i].nextOf(set, c.kid(i), s.kid(i), buckets); ok {
+	for i, last := s.children(); i <= last; i++ {
+		if n, ok := b.children[i].nextOf(set, c.child(i), s.child(i), buckets); ok {
 			return n, true
 		}
 	}
 	return 0, false
 }
 
-// kid returns kid i of b, or nil if b is nil.
-func (b *block[T]) kid(i uint64) *block[T] {
+// child returns child i of b, or nil if b is nil.
+func (b *block[T]) child(i uint64) *block[T] {
 	if b == nil {
 		return nil
 	}
-	return b.kids[i]
+	return b.children[i]
 }
 
 // firstOf returns the first number from lo to hi whose last octet is in buckets.
@@ -300,7 +300,7 @@ func (b *block[T]) withinBut(set int, c *block[[1]tally], s span) uint64 {
 		return 0
 	case c.count(0) == 0:
 		return b.withinOf(set, s)
-	case b.kids == nil:
+	case b.children == nil:
 		var n int
 		for octet := s.lo - s.base; octet <= s.hi-s.base; octet = octet&^63 + 64 {
 			from, to := octet&63, min(63, s.hi-s.base-octet&^63)
@@ -310,8 +310,8 @@ func (b *block[T]) withinBut(set int, c *block[[1]tally], s span) uint64 {
 		return uint64(n)
 	}
 	var n uint64
-	for i, last := s.kids(); i <= last; i++ {
-		n += b.kids[i].withinBut(set, c.kid(i), s.kid(i))
+	for i, last := s.children(); i <= last; i++ {
+		n += b.children[i].withinBut(set, c.child(i), s.child(i))
 	}
 	return n
 }
@@ -323,13 +323,13 @@ func (b *block[T]) withinOf(set int, s span) uint64 {
 		return 0
 	case s.hi-s.lo == 1<<s.width-1:
 		return uint64(b.sets[set].taken)
-	case b.kids == nil:
+	case b.children == nil:
 		t := &b.sets[set]
 		return uint64(t.rank(int(s.hi-s.base)+1) - t.rank(int(s.lo-s.base)))
 	}
 	var n uint64
-	for i, last := s.kids(); i <= last; i++ {
-		n += b.kids[i].withinOf(set, s.kid(i))
+	for i, last := s.children(); i <= last; i++ {
+		n += b.children[i].withinOf(set, s.child(i))
 	}
 	return n
 }

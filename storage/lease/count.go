@@ -246,7 +246,7 @@ func (t *Table) Usage(r Range, bits uint8, but *Space) Usage {
 func (t *Table) Held(r Range, bits uint8, but *Space) uint64 { return t.within(held, r, bits, but) }
 
 // HeldAnywhere returns, in constant time, the number of held addresses of one family or, if bits is not 0, of
-// held prefixes of that length. It is an upper bound of Held for any range.
+// held prefixes of that length. It is an upper bound on Held for any range.
 func (t *Table) HeldAnywhere(six bool, bits uint8) uint64 {
 	if !six {
 		return uint64(t.leases.count(held))

@@ -19,7 +19,7 @@ type records struct {
 	six                 *btree.BTreeG[record6]
 }
 
-// The sets that addresses are in.
+// The sets to which an address can belong.
 const (
 	known  = iota // has a current or past lease
 	held          // other clients cannot get it: it becomes reusable after Table.moved
@@ -167,7 +167,7 @@ func (b *block[T]) each(width uint, base, lo uint64, yield func(string) bool) bo
 	if b == nil || base+1<<width <= lo {
 		return true
 	}
-	if b.kids == nil {
+	if b.children == nil {
 		first := 0
 		if lo > base {
 			first = b.rank(uint8(lo))
@@ -180,7 +180,7 @@ func (b *block[T]) each(width uint, base, lo uint64, yield func(string) bool) bo
 		return true
 	}
 	width -= fanoutBits
-	for i, k := range b.kids {
+	for i, k := range b.children {
 		if !k.each(width, base+uint64(i)<<width, lo, yield) {
 			return false
 		}

@@ -15,10 +15,10 @@ type region[T tallies] struct {
 	*regionNode[T]            // nil: a single unit
 }
 
-// regionNode holds the sets and kids of a region that is larger than a single unit.
+// regionNode holds the sets and children of a region that is larger than a single unit.
 type regionNode[T tallies] struct {
-	sets T
-	kids *[fanout]*region[T] // nil: a leaf of 256 units. A kid covers at most a sixteenth of the region.
+	sets     T
+	children *[fanout]*region[T] // nil: a leaf of 256 units. A child covers at most a sixteenth of the region.
 }
 
 // regionRoots holds the root region for each length of units. Lengths are as in Lease.Bits.
@@ -76,11 +76,11 @@ func (r *region[T]) set(u unit, is membership, who *owner) (_ *region[T], change
 		return r, changed
 	}
 	octet := uint8(u.low)
-	if r.kids == nil {
+	if r.children == nil {
 		changed = r.membership(octet) ^ is
 	} else {
-		i := u.kid(uint(r.width) - fanoutBits)
-		r.kids[i], changed = r.kids[i].set(u, is, who)
+		i := u.child(uint(r.width) - fanoutBits)
+		r.children[i], changed = r.children[i].set(u, is, who)
 	}
 	for i := range len(r.sets) {
 		if !changed.in(i) {
@@ -89,7 +89,7 @@ func (r *region[T]) set(u unit, is membership, who *owner) (_ *region[T], change
 		t := &r.sets[i]
 		if is.in(i) {
 			t.taken++
-			if r.kids == nil || !r.leaves(i, octet) {
+			if r.children == nil || !r.leaves(i, octet) {
 				t.free.remove(octet)
 			}
 		} else {
@@ -112,7 +112,7 @@ func newRegion[T tallies](u unit, width uint, who *owner) *region[T] {
 			own regionNode[T]
 			at  [fanout]*region[T]
 		})
-		r, all.regionNode, all.own.kids = &all.region, &all.own, &all.at
+		r, all.regionNode, all.own.children = &all.region, &all.own, &all.at
 	} else {
 		all := new(struct {
 			region[T]
@@ -137,28 +137,28 @@ func (r *region[T]) above(u unit, who *owner) *region[T] {
 		width += fanoutBits
 	}
 	out := newRegion[T](u, width, who)
-	if out.kids != nil {
-		out.kids[r.first.kid(width-fanoutBits)] = r
+	if out.children != nil {
+		out.children[r.first.child(width-fanoutBits)] = r
 	}
 	for i := range len(out.sets) {
 		t := &out.sets[i]
-		if t.taken = r.taken(i); out.kids == nil && r.is.in(i) {
+		if t.taken = r.taken(i); out.children == nil && r.is.in(i) {
 			t.free.remove(uint8(r.first.low))
 		}
 	}
 	return out
 }
 
-// folded returns the region that replaces r after a removal: nil, its only kid, or r itself.
+// folded returns the region that replaces r after a removal: nil, its only child, or r itself.
 func (r *region[T]) folded() *region[T] {
 	if r.taken(0) == 0 {
 		return nil
 	}
-	if r.kids == nil {
+	if r.children == nil {
 		return r
 	}
 	var only *region[T]
-	for _, k := range r.kids {
+	for _, k := range r.children {
 		if k != nil && only != nil {
 			return r
 		}
@@ -177,13 +177,13 @@ func (r *region[T]) copy(who *owner) *region[T] {
 		return &c
 	}
 	c := newRegion[T](r.first, uint(r.width), who)
-	if c.sets = r.sets; r.kids != nil {
-		*c.kids = *r.kids
+	if c.sets = r.sets; r.children != nil {
+		*c.children = *r.children
 	}
 	return c
 }
 
-// membership returns the sets that a unit of r, which has room and no kids, is in.
+// membership returns the sets that a unit of r, which has room and no children, is in.
 func (r *region[T]) membership(octet uint8) (m membership) {
 	for i := range len(r.sets) {
 		if !r.sets[i].free.Has(octet) {
@@ -193,9 +193,9 @@ func (r *region[T]) membership(octet uint8) (m membership) {
 	return m
 }
 
-// leaves reports whether octet is missing from a set somewhere below r, which has kids.
+// leaves reports whether octet is missing from a set somewhere below r, which has children.
 func (r *region[T]) leaves(set int, octet uint8) bool {
-	for _, k := range r.kids {
+	for _, k := range r.children {
 		if k == nil || k.width < r.width-fanoutBits || k.sets[set].free.Has(octet) {
 			return true
 		}
@@ -209,10 +209,10 @@ func (r *region[T]) in(set int, u unit) bool {
 		switch {
 		case r.regionNode == nil:
 			return r.is.in(set)
-		case r.kids == nil:
+		case r.children == nil:
 			return !r.sets[set].free.Has(uint8(u.low))
 		}
-		r = r.kids[u.kid(uint(r.width)-fanoutBits)]
+		r = r.children[u.child(uint(r.width)-fanoutBits)]
 	}
 	return false
 }
@@ -224,7 +224,7 @@ func (r *region[T]) within(set int, lo, hi unit) (n uint64) {
 		return 0
 	case lo.compare(r.first) <= 0 && r.last().compare(hi) <= 0:
 		return uint64(r.taken(set))
-	case r.kids == nil:
+	case r.children == nil:
 		from, to := 0, Buckets
 		if r.first.compare(lo) < 0 {
 			from = int(uint8(lo.low))
@@ -237,12 +237,12 @@ func (r *region[T]) within(set int, lo, hi unit) (n uint64) {
 	}
 	from, to, width := uint64(0), uint64(fanout-1), uint(r.width)-fanoutBits
 	if r.first.compare(lo) < 0 {
-		from = lo.kid(width)
+		from = lo.child(width)
 	}
 	if hi.compare(r.last()) < 0 {
-		to = hi.kid(width)
+		to = hi.child(width)
 	}
-	for _, k := range r.kids[from : to+1] {
+	for _, k := range r.children[from : to+1] {
 		n += k.within(set, lo, hi)
 	}
 	return n
@@ -254,14 +254,14 @@ type unitSpan struct {
 	first, lo, hi unit
 }
 
-// of returns the part of r that is in kid, a kid of s. r lies within s or has the same size.
-func (r *region[T]) of(s, kid *unitSpan) *region[T] {
+// of returns the part of r that is in child, a child of s. r lies within s or has the same size.
+func (r *region[T]) of(s, child *unitSpan) *region[T] {
 	switch {
 	case r == nil:
 		return nil
 	case uint(r.width) == s.width:
-		return r.kids[kid.first.kid(kid.width)]
-	case r.first.base(kid.width) == kid.first:
+		return r.children[child.first.child(child.width)]
+	case r.first.base(child.width) == child.first:
 		return r
 	}
 	return nil
@@ -292,10 +292,10 @@ func nextUnit[T tallies](r *region[T], set int, beside *region[[1]tally], lo, hi
 // leavesAlone reports whether r contains none of the 256 units around u.
 func (r *region[T]) leavesAlone(u unit) bool {
 	for r != nil && r.has(u) {
-		if r.regionNode == nil || r.kids == nil {
+		if r.regionNode == nil || r.children == nil {
 			return false
 		}
-		r = r.kids[u.kid(uint(r.width)-fanoutBits)]
+		r = r.children[u.child(uint(r.width)-fanoutBits)]
 	}
 	return r == nil || r.first.base(leafBits) != u.base(leafBits)
 }
@@ -324,10 +324,10 @@ func nextIn[T tallies](r *region[T], set int, c *region[[1]tally], s unitSpan, b
 	if s.width == leafBits {
 		return firstUnit(s.lo, s.hi, &free)
 	}
-	kid := unitSpan{width: s.width - fanoutBits, lo: s.lo, hi: s.hi}
-	for i, last := s.lo.kid(kid.width), s.hi.kid(kid.width); i <= last; i++ {
-		kid.first = s.first.or(unit{low: i}.left(kid.width))
-		if u, ok := nextIn(r.of(&s, &kid), set, c.of(&s, &kid), kid, buckets); ok {
+	child := unitSpan{width: s.width - fanoutBits, lo: s.lo, hi: s.hi}
+	for i, last := s.lo.child(child.width), s.hi.child(child.width); i <= last; i++ {
+		child.first = s.first.or(unit{low: i}.left(child.width))
+		if u, ok := nextIn(r.of(&s, &child), set, c.of(&s, &child), child, buckets); ok {
 			return u, true
 		}
 	}

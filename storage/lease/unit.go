@@ -94,8 +94,8 @@ func (u unit) base(n uint) unit {
 	return unit{u.high &^ not.high, u.low &^ not.low}
 }
 
-// kid returns the index of the kid that contains u, in a region whose kids have 2^width units.
-func (u unit) kid(width uint) uint64 { return u.right(width).low & (fanout - 1) }
+// child returns the index of the child that contains u, in a region whose children have 2^width units.
+func (u unit) child(width uint) uint64 { return u.right(width).low & (fanout - 1) }
 
 // next returns the number after u, and whether there is one.
 func (u unit) next() (unit, bool) {

@@ -33,7 +33,8 @@ const (
 	Role_ROLE_VIEWER Role = 1
 	// ROLE_OPERATOR may also act on leases and nodes.
 	Role_ROLE_OPERATOR Role = 2
-	// ROLE_EDITOR may also change the configuration and reservations.
+	// ROLE_EDITOR may also import leases, and change reservations and the configuration, except for the event
+	// receivers.
 	Role_ROLE_EDITOR Role = 3
 	// ROLE_ADMINISTRATOR may do everything.
 	Role_ROLE_ADMINISTRATOR Role = 4
@@ -101,10 +102,10 @@ type AuditRecord struct {
 	Source string `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
 	// method is the API method that was called, as SERVICE/METHOD.
 	Method string `protobuf:"bytes,7,opt,name=method,proto3" json:"method,omitempty"`
-	// subject is a readable description of the object that the call was to change.
+	// subject is a readable description of the object that the call tried to change.
 	Subject string `protobuf:"bytes,8,opt,name=subject,proto3" json:"subject,omitempty"`
-	// outcome is granted, begun, or the name of a refusal. It is begun if the change needs more than one
-	// command, because the record is then written before the change is made.
+	// outcome is granted, begun, or the name of a refusal. The value begun means that the record was written
+	// before the action, for example because the action needs more than one command.
 	Outcome string `protobuf:"bytes,9,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// revision is the revision of the configuration after the change.
 	Revision uint64 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -432,8 +433,8 @@ type GetAuditRecordResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Record *AuditRecord           `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
 	// reservations are the reservations that the record's author changed during the second given by the
-	// record's clock. They come from the answering node's history, so the list is empty if the history does not
-	// reach back that far.
+	// record's clock. The list comes from the answering node's history, so it is empty if the history does not
+	// reach back to that second.
 	Reservations  []*ReservationEvent `protobuf:"bytes,2,rep,name=reservations,proto3" json:"reservations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -577,8 +578,8 @@ type Account struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Role  Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
-	// subnets, if set, allows the account to change only leases and reservations in these prefixes. Read access
-	// is not restricted.
+	// subnets, if set, restricts the account's changes to leases and reservations in these prefixes. The
+	// account can still read the leases and reservations of all subnets.
 	Subnets []string `protobuf:"bytes,3,rep,name=subnets,proto3" json:"subnets,omitempty"`
 	// disabled is true if the account's password, tokens and certificates are refused.
 	Disabled bool `protobuf:"varint,4,opt,name=disabled,proto3" json:"disabled,omitempty"`
@@ -666,7 +667,8 @@ type LoginRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Password string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	// link replaces name and password. It is the part after #/link/ of a URL from CreateLoginLink.
+	// link can be sent instead of a name and a password. It is the part that follows #/link/ in a URL from
+	// CreateLoginLink.
 	Link          string `protobuf:"bytes,3,opt,name=link,proto3" json:"link,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -725,8 +727,8 @@ func (x *LoginRequest) GetLink() string {
 
 type CreateLoginLinkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// account is the account to log in to. Default: console, an administrator account without a password, which
-	// is created if it does not exist.
+	// account is the account to log in to. Default: console. If the account console does not exist, it is
+	// created as an administrator account without a password.
 	Account       string `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1008,7 +1010,8 @@ type WhoAmIResponse struct {
 	AuthMethod string `protobuf:"bytes,6,opt,name=auth_method,json=authMethod,proto3" json:"auth_method,omitempty"`
 	// way is the former name of auth_method.
 	Way string `protobuf:"bytes,4,opt,name=way,proto3" json:"way,omitempty"`
-	// expire_time is the time at which the token expires. It is unset if the caller has no token.
+	// expire_time is the time at which the caller's token or account certificate expires. It is unset if the
+	// caller uses neither.
 	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1522,7 +1525,7 @@ type SetPasswordRequest struct {
 	// name may be empty for the caller's own account.
 	Name     string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Password string `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
-	// current_password is required, except for administrators.
+	// current_password is required, except for administrators whose account is not restricted to subnets.
 	CurrentPassword string `protobuf:"bytes,3,opt,name=current_password,json=currentPassword,proto3" json:"current_password,omitempty"`
 	ValidateOnly    bool   `protobuf:"varint,4,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -1634,7 +1637,7 @@ func (x *SetPasswordResponse) GetAccount() *Account {
 // APIToken is a token without its secret.
 type APIToken struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// id identifies the token, for example to revoke it.
+	// id identifies the token, for example in RevokeAPIToken.
 	Id      string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Account string `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
 	// name describes the purpose of the token.
@@ -1737,8 +1740,8 @@ type CreateAPITokenRequest struct {
 	// valid_for is the lifetime of the token. Default: 90 days. Maximum: ten years.
 	ValidFor     *durationpb.Duration `protobuf:"bytes,4,opt,name=valid_for,json=validFor,proto3" json:"valid_for,omitempty"`
 	ValidateOnly bool                 `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// certificate_request, if set, requests a client certificate instead of a token. It is a PKCS #10 request
-	// in DER format. Only its public key is used.
+	// certificate_request, if set, requests a client certificate instead of a token. The value is a PKCS #10
+	// request in DER format. Only the public key in the request is used.
 	CertificateRequest []byte `protobuf:"bytes,6,opt,name=certificate_request,json=certificateRequest,proto3" json:"certificate_request,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -1885,7 +1888,7 @@ type ListAPITokensRequest struct {
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// account, if set, selects the tokens of one account.
 	Account string `protobuf:"bytes,3,opt,name=account,proto3" json:"account,omitempty"`
-	// logins includes the tokens that were created by logins.
+	// logins, if true, also lists the tokens that were created by logins.
 	Logins        bool `protobuf:"varint,4,opt,name=logins,proto3" json:"logins,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2003,7 +2006,7 @@ func (x *ListAPITokensResponse) GetNextPageToken() string {
 
 type RevokeAPITokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// id is the ID of the token, or the beginning of the ID.
+	// id is the ID of the token, or at least the first four digits of the ID.
 	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields

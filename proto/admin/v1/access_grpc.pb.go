@@ -43,11 +43,12 @@ const (
 // AccessService shows and changes accounts and tokens. Callers authenticate through the local socket, with a
 // client certificate, or with a token in the metadata of each call: authorization: Bearer p67_….
 type AccessServiceClient interface {
-	// Login returns a token that is valid for twelve hours. It is the only method that needs no authentication.
-	// A wrong name and a wrong password get the same answer, and each failed attempt delays the next one.
+	// Login returns a token that is valid for twelve hours. Login is the only method that needs no
+	// authentication. A wrong name and a wrong password get the same answer. After three failed attempts, the
+	// caller must wait before trying again, and the wait grows with further failures.
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*LoginResponse, error)
-	// CreateLoginLink returns a URL that logs a browser in once. The URL works on any node and expires after
-	// ten minutes.
+	// CreateLoginLink returns a URL that logs a browser in once. Any node accepts the link, provided that the
+	// node that created it is reachable and has not restarted. The link expires after ten minutes.
 	CreateLoginLink(ctx context.Context, in *CreateLoginLinkRequest, opts ...grpc.CallOption) (*CreateLoginLinkResponse, error)
 	// Logout revokes the login token with which the call was made.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
@@ -60,7 +61,8 @@ type AccessServiceClient interface {
 	UpdateAccount(ctx context.Context, in *UpdateAccountRequest, opts ...grpc.CallOption) (*UpdateAccountResponse, error)
 	// DeleteAccount deletes an account and its tokens.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
-	// SetPassword sets a password and revokes the account's login tokens. All users may set their own password.
+	// SetPassword sets a password and revokes the account's login tokens. Every user may set their own
+	// password.
 	SetPassword(ctx context.Context, in *SetPasswordRequest, opts ...grpc.CallOption) (*SetPasswordResponse, error)
 	// CreateAPIToken creates a token with which a program can use an account. The token is shown only once. The
 	// method can also issue a client certificate, which is listed and revoked like a token.
@@ -68,12 +70,13 @@ type AccessServiceClient interface {
 	// ListAPITokens returns the tokens without their secrets, sorted by account and age.
 	ListAPITokens(ctx context.Context, in *ListAPITokensRequest, opts ...grpc.CallOption) (*ListAPITokensResponse, error)
 	RevokeAPIToken(ctx context.Context, in *RevokeAPITokenRequest, opts ...grpc.CallOption) (*RevokeAPITokenResponse, error)
-	// ListAudit returns the changes made through this API, newest first. The cluster keeps 10,000 records.
+	// ListAudit returns the changes made through this API, newest first. Logins and logouts are not recorded.
+	// The cluster keeps the newest 10,000 records.
 	ListAudit(ctx context.Context, in *ListAuditRequest, opts ...grpc.CallOption) (*ListAuditResponse, error)
 	// GetAuditRecord returns one audit record, with all affected reservations that are stored outside the
 	// configuration file.
 	GetAuditRecord(ctx context.Context, in *GetAuditRecordRequest, opts ...grpc.CallOption) (*GetAuditRecordResponse, error)
-	// ExportAudit returns all audit records, oldest first.
+	// ExportAudit streams the stored audit records, oldest first.
 	ExportAudit(ctx context.Context, in *ExportAuditRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportAuditResponse], error)
 }
 
@@ -251,11 +254,12 @@ type AccessService_ExportAuditClient = grpc.ServerStreamingClient[ExportAuditRes
 // AccessService shows and changes accounts and tokens. Callers authenticate through the local socket, with a
 // client certificate, or with a token in the metadata of each call: authorization: Bearer p67_….
 type AccessServiceServer interface {
-	// Login returns a token that is valid for twelve hours. It is the only method that needs no authentication.
-	// A wrong name and a wrong password get the same answer, and each failed attempt delays the next one.
+	// Login returns a token that is valid for twelve hours. Login is the only method that needs no
+	// authentication. A wrong name and a wrong password get the same answer. After three failed attempts, the
+	// caller must wait before trying again, and the wait grows with further failures.
 	Login(context.Context, *LoginRequest) (*LoginResponse, error)
-	// CreateLoginLink returns a URL that logs a browser in once. The URL works on any node and expires after
-	// ten minutes.
+	// CreateLoginLink returns a URL that logs a browser in once. Any node accepts the link, provided that the
+	// node that created it is reachable and has not restarted. The link expires after ten minutes.
 	CreateLoginLink(context.Context, *CreateLoginLinkRequest) (*CreateLoginLinkResponse, error)
 	// Logout revokes the login token with which the call was made.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)
@@ -268,7 +272,8 @@ type AccessServiceServer interface {
 	UpdateAccount(context.Context, *UpdateAccountRequest) (*UpdateAccountResponse, error)
 	// DeleteAccount deletes an account and its tokens.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
-	// SetPassword sets a password and revokes the account's login tokens. All users may set their own password.
+	// SetPassword sets a password and revokes the account's login tokens. Every user may set their own
+	// password.
 	SetPassword(context.Context, *SetPasswordRequest) (*SetPasswordResponse, error)
 	// CreateAPIToken creates a token with which a program can use an account. The token is shown only once. The
 	// method can also issue a client certificate, which is listed and revoked like a token.
@@ -276,12 +281,13 @@ type AccessServiceServer interface {
 	// ListAPITokens returns the tokens without their secrets, sorted by account and age.
 	ListAPITokens(context.Context, *ListAPITokensRequest) (*ListAPITokensResponse, error)
 	RevokeAPIToken(context.Context, *RevokeAPITokenRequest) (*RevokeAPITokenResponse, error)
-	// ListAudit returns the changes made through this API, newest first. The cluster keeps 10,000 records.
+	// ListAudit returns the changes made through this API, newest first. Logins and logouts are not recorded.
+	// The cluster keeps the newest 10,000 records.
 	ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error)
 	// GetAuditRecord returns one audit record, with all affected reservations that are stored outside the
 	// configuration file.
 	GetAuditRecord(context.Context, *GetAuditRecordRequest) (*GetAuditRecordResponse, error)
-	// ExportAudit returns all audit records, oldest first.
+	// ExportAudit streams the stored audit records, oldest first.
 	ExportAudit(*ExportAuditRequest, grpc.ServerStreamingServer[ExportAuditResponse]) error
 	mustEmbedUnimplementedAccessServiceServer()
 }

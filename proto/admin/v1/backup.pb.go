@@ -28,11 +28,12 @@ type CreateBackupRequest struct {
 	Recipients []string `protobuf:"bytes,1,rep,name=recipients,proto3" json:"recipients,omitempty"`
 	// sealed is a recipient's identity, encrypted with a passphrase. It is stored in the backup unchanged.
 	Sealed []byte `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"`
-	// stale backs up this node's own copy of the state, without contacting the leader.
+	// stale, if true, backs up the answering node's own copy of the state, which may be out of date. Such a
+	// backup needs no quorum.
 	Stale bool `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
 	// after requests an incremental backup. It lists the end positions of existing backups, in order of
-	// preference. The new backup contains only the changes since the first position that this node knows. If
-	// the node knows none of the positions, the call returns FAILED_PRECONDITION.
+	// preference. The new backup contains only the changes since the first listed position that the answering
+	// node knows. If the node knows none of the positions, the call returns FAILED_PRECONDITION.
 	After         []*BackupEnd `protobuf:"bytes,4,rep,name=after,proto3" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -28,7 +28,8 @@ type CaptureMessagesRequest struct {
 	Interface string                 `protobuf:"bytes,1,opt,name=interface,proto3" json:"interface,omitempty"`
 	// hardware is the client's Ethernet address.
 	Hardware string `protobuf:"bytes,2,opt,name=hardware,proto3" json:"hardware,omitempty"`
-	// client_id is the client identifier (option 61): hex digits including the type octet, or text:NAME.
+	// client_id is the client identifier (option 61), as hex digits including the type octet or as text:NAME.
+	// For DHCPv6 it is the DUID in hex digits.
 	ClientId string `protobuf:"bytes,3,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	// address is an address that the client has, requests, is assigned, or sends from.
 	Address       string `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
@@ -172,13 +173,14 @@ type CapturedMessage struct {
 	// hardware is the client's hardware address.
 	Hardware string `protobuf:"bytes,7,opt,name=hardware,proto3" json:"hardware,omitempty"`
 	// outcome is the result of the exchange that a received message started, as listed in docs/outcomes.md, or
-	// overheard for a reply of another server. It is empty if the result is not known within a second. For an
-	// outgoing message, outcome is the reason why sending failed, and is empty if the message was sent.
+	// the word overheard for another server's reply. It is empty if the result is not known within a second,
+	// and may be empty if the caller reads too slowly. For an outgoing message, outcome is the reason why
+	// sending failed, and is empty if the message was sent.
 	Outcome string `protobuf:"bytes,8,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// outcome_meaning explains the outcome in one sentence.
 	OutcomeMeaning string `protobuf:"bytes,9,opt,name=outcome_meaning,json=outcomeMeaning,proto3" json:"outcome_meaning,omitempty"`
 	Payload        []byte `protobuf:"bytes,10,opt,name=payload,proto3" json:"payload,omitempty"`
-	// dropped is the number of messages on the interface that were dropped since the capture began.
+	// dropped is the number of messages on the interface that have been dropped since the capture began.
 	Dropped       uint64 `protobuf:"varint,11,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

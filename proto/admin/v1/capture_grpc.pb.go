@@ -30,7 +30,7 @@ const (
 type CaptureServiceClient interface {
 	// CaptureMessages streams the DHCP and BOOTP messages that the answering node receives and sends, until the
 	// caller ends the call. The first response is sent immediately and contains no message. From then on, all
-	// messages are captured. If the caller reads too slowly, messages are dropped and counted.
+	// matching messages are captured. If the caller reads too slowly, messages are dropped and counted.
 	CaptureMessages(ctx context.Context, in *CaptureMessagesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CaptureMessagesResponse], error)
 }
 
@@ -69,7 +69,7 @@ type CaptureService_CaptureMessagesClient = grpc.ServerStreamingClient[CaptureMe
 type CaptureServiceServer interface {
 	// CaptureMessages streams the DHCP and BOOTP messages that the answering node receives and sends, until the
 	// caller ends the call. The first response is sent immediately and contains no message. From then on, all
-	// messages are captured. If the caller reads too slowly, messages are dropped and counted.
+	// matching messages are captured. If the caller reads too slowly, messages are dropped and counted.
 	CaptureMessages(*CaptureMessagesRequest, grpc.ServerStreamingServer[CaptureMessagesResponse]) error
 	mustEmbedUnimplementedCaptureServiceServer()
 }

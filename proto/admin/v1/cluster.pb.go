@@ -91,8 +91,8 @@ type Node struct {
 	LastSeen *durationpb.Duration `protobuf:"bytes,6,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
 	// lag is the number of log entries by which the node is behind the leader. It is 0 if unknown.
 	Lag uint64 `protobuf:"varint,7,opt,name=lag,proto3" json:"lag,omitempty"`
-	// buckets is the number of buckets that the node owns, out of 256. The node offers the free addresses in
-	// these buckets first.
+	// buckets is the number of buckets that the node owns, out of a total of 256. The node offers the free
+	// addresses in these buckets first.
 	Buckets int32 `protobuf:"varint,8,opt,name=buckets,proto3" json:"buckets,omitempty"`
 	// trouble is the reason why the node does not serve clients. It is empty if the node serves them.
 	Trouble string `protobuf:"bytes,9,opt,name=trouble,proto3" json:"trouble,omitempty"`
@@ -107,7 +107,8 @@ type Node struct {
 	// self is true for the answering node.
 	Self bool `protobuf:"varint,15,opt,name=self,proto3" json:"self,omitempty"`
 	// answered is the number of leases that the node has granted or renewed in the last ten minutes. It is
-	// unset if the node does not respond, or if its release or the leader's release does not report the number.
+	// unset if the node does not respond, or if the node's release or the leader's release does not report the
+	// number.
 	Answered      *uint64 `protobuf:"varint,16,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -323,24 +324,25 @@ type GetStatusResponse struct {
 	ClusterClock int64 `protobuf:"varint,17,opt,name=cluster_clock,json=clusterClock,proto3" json:"cluster_clock,omitempty"`
 	// level_outlook says whether the feature level can be raised and, if not, why.
 	LevelOutlook string `protobuf:"bytes,18,opt,name=level_outlook,json=levelOutlook,proto3" json:"level_outlook,omitempty"`
-	// level_common is the highest feature level that all members support; FinalizeUpgrade raises level to it.
+	// level_common is the highest feature level that all members support; by default, FinalizeUpgrade raises
+	// the cluster's feature level to this value.
 	LevelCommon uint32 `protobuf:"varint,19,opt,name=level_common,json=levelCommon,proto3" json:"level_common,omitempty"`
 	// exchanges is the number of exchanges with clients that the answering node has completed since it started.
 	Exchanges uint64 `protobuf:"varint,20,opt,name=exchanges,proto3" json:"exchanges,omitempty"`
 	// recovery describes the restrictions for new clients after a restore from a backup. recovery_end_time is
-	// the time at which the recovery ends automatically, and is unset if it has to be ended manually.
+	// the time at which the recovery ends automatically, and is unset if the recovery has to be ended manually.
 	Recovery        string                 `protobuf:"bytes,21,opt,name=recovery,proto3" json:"recovery,omitempty"`
 	RecoveryEndTime *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=recovery_end_time,json=recoveryEndTime,proto3" json:"recovery_end_time,omitempty"`
 	// answers is the number of exchanges that the node answered with an offer, an ACK or a NAK. answer_time is
-	// their total duration, measured from when the node read each message.
+	// the total duration of these exchanges, each measured from the time at which the node read the message.
 	Answers    uint64               `protobuf:"varint,23,opt,name=answers,proto3" json:"answers,omitempty"`
 	AnswerTime *durationpb.Duration `protobuf:"bytes,24,opt,name=answer_time,json=answerTime,proto3" json:"answer_time,omitempty"`
-	// impairments are problems of the cluster or the answering node that affect clients.
+	// impairments lists the problems that affect clients, in the cluster or on the answering node.
 	Impairments []*Impairment `protobuf:"bytes,25,rep,name=impairments,proto3" json:"impairments,omitempty"`
 	// unserved lists the interfaces on which the answering node should serve clients but does not.
 	Unserved []*ServedInterface `protobuf:"bytes,30,rep,name=unserved,proto3" json:"unserved,omitempty"`
 	// rebuild_commands are the commands that create a new cluster from this node's data if the other nodes are
-	// permanently lost. Run them as root on this node. The field is set only while the quorum is lost.
+	// permanently lost. Run the commands as root on this node. The field is set only while the quorum is lost.
 	RebuildCommands []string `protobuf:"bytes,33,rep,name=rebuild_commands,json=rebuildCommands,proto3" json:"rebuild_commands,omitempty"`
 	// way_back is the former name of rebuild_commands.
 	WayBack       []string `protobuf:"bytes,31,rep,name=way_back,json=wayBack,proto3" json:"way_back,omitempty"`
@@ -940,17 +942,17 @@ func (x *ListForeignServersResponse) GetServers() []*ForeignServer {
 // ForeignServer is a DHCP server that does not belong to the cluster.
 type ForeignServer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// address is the server identifier of the server.
+	// address is the server identifier or, if the server sends none, its source address.
 	Address   string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	Interface string `protobuf:"bytes,2,opt,name=interface,proto3" json:"interface,omitempty"`
 	// source and hardware_address are the source addresses of the server's last reply. They are empty if the
-	// server is known only from messages of clients.
+	// server is known only from client messages.
 	Source          string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	HardwareAddress string `protobuf:"bytes,4,opt,name=hardware_address,json=hardwareAddress,proto3" json:"hardware_address,omitempty"`
 	// last_reply is the type of the server's last reply, and offered_address is the address in that reply.
 	LastReply      string `protobuf:"bytes,5,opt,name=last_reply,json=lastReply,proto3" json:"last_reply,omitempty"`
 	OfferedAddress string `protobuf:"bytes,6,opt,name=offered_address,json=offeredAddress,proto3" json:"offered_address,omitempty"`
-	// heard counts the server's replies. named counts the client messages that were addressed to the server.
+	// heard counts the server's replies. named counts the client messages that name the server.
 	Heard     uint64                 `protobuf:"varint,7,opt,name=heard,proto3" json:"heard,omitempty"`
 	Named     uint64                 `protobuf:"varint,8,opt,name=named,proto3" json:"named,omitempty"`
 	FirstSeen *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=first_seen,json=firstSeen,proto3" json:"first_seen,omitempty"`
@@ -1109,8 +1111,8 @@ type ExamineNodeResponse struct {
 	NodeName string                 `protobuf:"bytes,1,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	// time is the node's system time.
 	Time *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
-	// interfaces lists the interfaces on which the node serves clients, and those on which it should but does
-	// not.
+	// interfaces lists the interfaces on which the node serves clients, and those on which it should serve
+	// clients but does not.
 	Interfaces []*ServedInterface `protobuf:"bytes,3,rep,name=interfaces,proto3" json:"interfaces,omitempty"`
 	DataFolder string             `protobuf:"bytes,4,opt,name=data_folder,json=dataFolder,proto3" json:"data_folder,omitempty"`
 	FreeBytes  uint64             `protobuf:"varint,5,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`
@@ -1254,7 +1256,7 @@ type CompareNodesResponse struct {
 	// differences lists the members that have a different state or are behind, each with a remedy. It is empty
 	// if all members have the same state.
 	Differences []string `protobuf:"bytes,3,rep,name=differences,proto3" json:"differences,omitempty"`
-	// diverged is true if a member has a different state. This does not resolve itself.
+	// diverged is true if a member has a different state. Such a difference does not resolve itself.
 	Diverged      bool `protobuf:"varint,4,opt,name=diverged,proto3" json:"diverged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1406,8 +1408,8 @@ func (x *GetTrafficResponse) GetTraffic() []*Traffic {
 	return nil
 }
 
-// Traffic counts the messages of one type with one outcome. It uses the label values of the metric
-// port67_packets_total.
+// Traffic counts the messages of one type with one outcome. The types and outcomes are the label values of
+// the metric port67_packets_total.
 type Traffic struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
@@ -2034,7 +2036,8 @@ func (x *CreateTokenResponse) GetJoinAddresses() []string {
 
 type AdvanceTimeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// by is the duration by which to advance the time. It must be a positive number of whole seconds.
+	// by is the duration by which to advance the time. It must be a whole number of seconds, between 1 s and
+	// 366 days.
 	By            *durationpb.Duration `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
 	ValidateOnly  bool                 `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2133,8 +2136,9 @@ func (x *AdvanceTimeResponse) GetExpiredLeases() uint64 {
 type EndRecoveryRequest struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	ValidateOnly bool                   `protobuf:"varint,1,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// probe makes the nodes probe addresses that are unknown to the cluster before a new client gets them.
-	// Probing continues for as long as clients of the lost cluster may still use such addresses.
+	// probe, if true, makes the nodes probe each address that is unknown to the cluster before they assign it
+	// to a new client. Probing continues for as long as clients of the lost cluster may still use such
+	// addresses.
 	Probe         bool `protobuf:"varint,2,opt,name=probe,proto3" json:"probe,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

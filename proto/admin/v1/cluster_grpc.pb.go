@@ -46,8 +46,8 @@ type ClusterServiceClient interface {
 	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
 	ListNodes(ctx context.Context, in *ListNodesRequest, opts ...grpc.CallOption) (*ListNodesResponse, error)
 	GetNode(ctx context.Context, in *GetNodeRequest, opts ...grpc.CallOption) (*GetNodeResponse, error)
-	// DrainNode moves a node's clients to the other nodes. If the node is the leader, it also transfers
-	// leadership.
+	// DrainNode moves a node's clients to the other nodes. If the node is the leader and is not the only voter,
+	// the call also transfers leadership.
 	DrainNode(ctx context.Context, in *DrainNodeRequest, opts ...grpc.CallOption) (*DrainNodeResponse, error)
 	// UndrainNode lets a drained node serve clients again.
 	UndrainNode(ctx context.Context, in *UndrainNodeRequest, opts ...grpc.CallOption) (*UndrainNodeResponse, error)
@@ -57,22 +57,24 @@ type ClusterServiceClient interface {
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 	// CreateToken returns a single-use token with which a new node can join the cluster.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
-	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. It
-	// is safe only after an outage during which all clients were powered off for that long.
+	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. The
+	// call is safe only if all clients were powered off during an outage for at least the given duration. It is
+	// refused if a member does not respond.
 	AdvanceTime(ctx context.Context, in *AdvanceTimeRequest, opts ...grpc.CallOption) (*AdvanceTimeResponse, error)
-	// EndRecovery ends the recovery after a restore early, so that new clients get addresses.
+	// EndRecovery ends the recovery that follows a restore ahead of time, so that new clients get addresses.
 	EndRecovery(ctx context.Context, in *EndRecoveryRequest, opts ...grpc.CallOption) (*EndRecoveryResponse, error)
 	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
-	// support the new level. The call is refused unless all members support a higher level.
+	// support the new level. The level is raised only if all members support the new level, respond, and have
+	// the same state.
 	FinalizeUpgrade(ctx context.Context, in *FinalizeUpgradeRequest, opts ...grpc.CallOption) (*FinalizeUpgradeResponse, error)
 	// CompareNodes compares the replicated state of all members at the newest log entry that the answering node
 	// has applied. The call may take a second.
 	CompareNodes(ctx context.Context, in *CompareNodesRequest, opts ...grpc.CallOption) (*CompareNodesResponse, error)
 	// ListForeignServers returns the other DHCP servers that the answering node has detected in the last 24
-	// hours. Each node sees only its own links.
+	// hours. Each node sees only the messages that reach it.
 	ListForeignServers(ctx context.Context, in *ListForeignServersRequest, opts ...grpc.CallOption) (*ListForeignServersResponse, error)
-	// ExamineNode returns the condition of the answering node's machine. It writes a small amount of data to
-	// measure the speed of the disk.
+	// ExamineNode returns the condition of the answering node's machine. The call writes a small amount of data
+	// to measure the speed of the disk.
 	ExamineNode(ctx context.Context, in *ExamineNodeRequest, opts ...grpc.CallOption) (*ExamineNodeResponse, error)
 	// GetTraffic returns the number of messages that the answering node has received since it started, by
 	// outcome.
@@ -247,8 +249,8 @@ type ClusterServiceServer interface {
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
 	ListNodes(context.Context, *ListNodesRequest) (*ListNodesResponse, error)
 	GetNode(context.Context, *GetNodeRequest) (*GetNodeResponse, error)
-	// DrainNode moves a node's clients to the other nodes. If the node is the leader, it also transfers
-	// leadership.
+	// DrainNode moves a node's clients to the other nodes. If the node is the leader and is not the only voter,
+	// the call also transfers leadership.
 	DrainNode(context.Context, *DrainNodeRequest) (*DrainNodeResponse, error)
 	// UndrainNode lets a drained node serve clients again.
 	UndrainNode(context.Context, *UndrainNodeRequest) (*UndrainNodeResponse, error)
@@ -258,22 +260,24 @@ type ClusterServiceServer interface {
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	// CreateToken returns a single-use token with which a new node can join the cluster.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
-	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. It
-	// is safe only after an outage during which all clients were powered off for that long.
+	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. The
+	// call is safe only if all clients were powered off during an outage for at least the given duration. It is
+	// refused if a member does not respond.
 	AdvanceTime(context.Context, *AdvanceTimeRequest) (*AdvanceTimeResponse, error)
-	// EndRecovery ends the recovery after a restore early, so that new clients get addresses.
+	// EndRecovery ends the recovery that follows a restore ahead of time, so that new clients get addresses.
 	EndRecovery(context.Context, *EndRecoveryRequest) (*EndRecoveryResponse, error)
 	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
-	// support the new level. The call is refused unless all members support a higher level.
+	// support the new level. The level is raised only if all members support the new level, respond, and have
+	// the same state.
 	FinalizeUpgrade(context.Context, *FinalizeUpgradeRequest) (*FinalizeUpgradeResponse, error)
 	// CompareNodes compares the replicated state of all members at the newest log entry that the answering node
 	// has applied. The call may take a second.
 	CompareNodes(context.Context, *CompareNodesRequest) (*CompareNodesResponse, error)
 	// ListForeignServers returns the other DHCP servers that the answering node has detected in the last 24
-	// hours. Each node sees only its own links.
+	// hours. Each node sees only the messages that reach it.
 	ListForeignServers(context.Context, *ListForeignServersRequest) (*ListForeignServersResponse, error)
-	// ExamineNode returns the condition of the answering node's machine. It writes a small amount of data to
-	// measure the speed of the disk.
+	// ExamineNode returns the condition of the answering node's machine. The call writes a small amount of data
+	// to measure the speed of the disk.
 	ExamineNode(context.Context, *ExamineNodeRequest) (*ExamineNodeResponse, error)
 	// GetTraffic returns the number of messages that the answering node has received since it started, by
 	// outcome.

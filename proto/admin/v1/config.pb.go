@@ -33,8 +33,8 @@ type Revision struct {
 	// revision. Keep that line when you apply the text again. Lists do not contain the source.
 	Source string `protobuf:"bytes,5,opt,name=source,proto3" json:"source,omitempty"`
 	// changes describes the first 10 changes of the revision, such as "pool 10.67.0.10-10.67.0.99 of
-	// 10.67.0.0/24 added". It is set only in lists that request changes, and only if the previous revision is
-	// still stored.
+	// 10.67.0.0/24 added". The field is set only if the list request sets changes, and is empty if the
+	// preceding revision is no longer stored.
 	Changes []string `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`
 	// change_count is the total number of changes.
 	ChangeCount   uint32 `protobuf:"varint,7,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"`
@@ -194,7 +194,8 @@ type Overwritten struct {
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Path string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
-	// revision and author identify the other user's change. They are unset if they are no longer known.
+	// revision and author identify the other user's change. Both are unset if the revision cannot be
+	// determined.
 	Revision      uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	Author        string `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -422,7 +423,8 @@ type ListRevisionsRequest struct {
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	Stale     bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
-	// changes requests the changes of each revision. This takes a moment if the configuration is large.
+	// changes requests the changes of each revision. Computing them takes a moment if the configuration is
+	// large.
 	Changes       bool `protobuf:"varint,4,opt,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -544,11 +546,11 @@ type DiffConfigRequest struct {
 	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	Name   string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Stale  bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
-	// expected_revision, if set, is the revision that the caller has seen. Unlike in ApplyConfigRequest, it
-	// does not have to be the current revision.
+	// expected_revision, if set, is the revision that the caller has seen. Unlike in ApplyConfigRequest, the
+	// value does not have to be the current revision.
 	ExpectedRevision *uint64 `protobuf:"varint,4,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
-	// rollback_revision, if set, replaces source. The response then shows the effect of a rollback to that
-	// revision.
+	// rollback_revision, if set, is used instead of source. The response then shows the effect of a rollback to
+	// that revision.
 	RollbackRevision uint64 `protobuf:"varint,5,opt,name=rollback_revision,json=rollbackRevision,proto3" json:"rollback_revision,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -627,7 +629,8 @@ type DiffConfigResponse struct {
 	// stranded lists the first 1000 leases that would be stranded. stranded_count is their total number.
 	Stranded      []*StrandedLease `protobuf:"bytes,3,rep,name=stranded,proto3" json:"stranded,omitempty"`
 	StrandedCount uint64           `protobuf:"varint,4,opt,name=stranded_count,json=strandedCount,proto3" json:"stranded_count,omitempty"`
-	// overwritten lists the changes by other users that the text would undo. They are also included in changes.
+	// overwritten lists the changes by other users that the text would undo. These changes are also listed in
+	// the field changes.
 	Overwritten []*Overwritten `protobuf:"bytes,5,rep,name=overwritten,proto3" json:"overwritten,omitempty"`
 	// base_revision is the revision on which the text is based, or 0 if it is unknown.
 	BaseRevision  uint64 `protobuf:"varint,6,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`
@@ -796,9 +799,10 @@ func (x *ApplyConfigRequest) GetOverwrite() bool {
 
 type ApplyConfigResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// revision is the new revision. With validate_only, it is the revision that would be replaced.
+	// revision is the new revision. With validate_only, or if nothing changed, it is the current revision.
 	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	// unchanged is true if nothing was done because the configuration is the same as the current one.
+	// unchanged is true if nothing was done because the text is the same as the current text. With
+	// validate_only, it is true if the two texts define the same configuration.
 	Unchanged     bool `protobuf:"varint,2,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -30,11 +30,13 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ConfigService shows the configuration of the cluster and its earlier revisions, and replaces it as a whole.
+// ConfigService shows the configuration of the cluster and its earlier revisions, and replaces the
+// configuration as a whole.
 //
-// Every configuration text has a base revision. This is the revision named in its first line, which GetConfig
-// writes. Without that line it is expected_revision, and without either it is the most similar stored
-// revision. Changes by other users since the base revision are undone only if overwrite is set.
+// Every configuration text has a base revision. GetConfig writes the base revision into the first line of the
+// text. If that line is missing, the base revision is expected_revision or, if that is not set, the most
+// similar stored revision. ApplyConfig undoes changes that other users have made since the base revision only
+// if overwrite is set.
 type ConfigServiceClient interface {
 	// GetConfig returns the current configuration or an earlier revision.
 	GetConfig(ctx context.Context, in *GetConfigRequest, opts ...grpc.CallOption) (*GetConfigResponse, error)
@@ -48,7 +50,7 @@ type ConfigServiceClient interface {
 	// users that the text would undo.
 	ApplyConfig(ctx context.Context, in *ApplyConfigRequest, opts ...grpc.CallOption) (*ApplyConfigResponse, error)
 	// RollbackConfig applies an earlier revision again, as a new revision. The caller's own later changes are
-	// undone. Later changes by other users are protected as in ApplyConfig.
+	// undone. Later changes by other users are undone only if overwrite or expected_revision is set.
 	RollbackConfig(ctx context.Context, in *RollbackConfigRequest, opts ...grpc.CallOption) (*RollbackConfigResponse, error)
 }
 
@@ -114,11 +116,13 @@ func (c *configServiceClient) RollbackConfig(ctx context.Context, in *RollbackCo
 // All implementations must embed UnimplementedConfigServiceServer
 // for forward compatibility.
 //
-// ConfigService shows the configuration of the cluster and its earlier revisions, and replaces it as a whole.
+// ConfigService shows the configuration of the cluster and its earlier revisions, and replaces the
+// configuration as a whole.
 //
-// Every configuration text has a base revision. This is the revision named in its first line, which GetConfig
-// writes. Without that line it is expected_revision, and without either it is the most similar stored
-// revision. Changes by other users since the base revision are undone only if overwrite is set.
+// Every configuration text has a base revision. GetConfig writes the base revision into the first line of the
+// text. If that line is missing, the base revision is expected_revision or, if that is not set, the most
+// similar stored revision. ApplyConfig undoes changes that other users have made since the base revision only
+// if overwrite is set.
 type ConfigServiceServer interface {
 	// GetConfig returns the current configuration or an earlier revision.
 	GetConfig(context.Context, *GetConfigRequest) (*GetConfigResponse, error)
@@ -132,7 +136,7 @@ type ConfigServiceServer interface {
 	// users that the text would undo.
 	ApplyConfig(context.Context, *ApplyConfigRequest) (*ApplyConfigResponse, error)
 	// RollbackConfig applies an earlier revision again, as a new revision. The caller's own later changes are
-	// undone. Later changes by other users are protected as in ApplyConfig.
+	// undone. Later changes by other users are undone only if overwrite or expected_revision is set.
 	RollbackConfig(context.Context, *RollbackConfigRequest) (*RollbackConfigResponse, error)
 	mustEmbedUnimplementedConfigServiceServer()
 }

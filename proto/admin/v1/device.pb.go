@@ -121,8 +121,8 @@ func (x *FindDevicesResponse) GetMore() bool {
 	return false
 }
 
-// Device contains the IPv4 and IPv6 leases and reservations of one device. They belong to the same device if
-// they share a hardware address, a DUID or a client identifier.
+// Device contains the IPv4 and IPv6 leases and reservations of one device. Leases and reservations belong to
+// the same device if they share a hardware address, a DUID or a client identifier.
 type Device struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// key is a search text that finds this device again: its hardware address or, if that is unknown, another
@@ -132,14 +132,14 @@ type Device struct {
 	HardwareAddress string `protobuf:"bytes,3,opt,name=hardware_address,json=hardwareAddress,proto3" json:"hardware_address,omitempty"`
 	// duid is hexadecimal.
 	Duid string `protobuf:"bytes,4,opt,name=duid,proto3" json:"duid,omitempty"`
-	// client is the client's key, as in Lease. It is empty if the device has no lease.
+	// client is the client's key, as in Lease. It may be empty if the device has no lease.
 	Client string `protobuf:"bytes,5,opt,name=client,proto3" json:"client,omitempty"`
-	// leases are the device's current and past leases, with bound leases first.
+	// leases lists up to 100 of the device's current and past leases, with bound leases first.
 	Leases []*Lease `protobuf:"bytes,6,rep,name=leases,proto3" json:"leases,omitempty"`
 	// reservations are the reservations for this device or for one of its addresses.
 	Reservations []*Reservation `protobuf:"bytes,7,rep,name=reservations,proto3" json:"reservations,omitempty"`
-	// last_event is the newest event in the answering node's journal for a device that has no lease. It is
-	// unset if the journal has no such event.
+	// last_event is the device's newest event in the answering node's journal. It is set only if the device has
+	// no lease and the journal contains such an event.
 	LastEvent     *LeaseEvent `protobuf:"bytes,8,opt,name=last_event,json=lastEvent,proto3" json:"last_event,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -291,7 +291,8 @@ type WatchMessagesResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	NodeName string                 `protobuf:"bytes,1,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	Message  *CapturedMessage       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// trouble is the reason why this node's messages are missing. The answering node retries the capture.
+	// trouble is the reason why this node's messages are missing. The answering node retries the capture,
+	// unless the caller has no token.
 	Trouble       string `protobuf:"bytes,3,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

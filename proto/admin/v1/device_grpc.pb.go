@@ -31,11 +31,12 @@ const (
 // because the answering node uses its own copy of the state.
 type DeviceServiceClient interface {
 	// FindDevices returns the devices whose name, address or identifier matches the search text exactly. If
-	// there is no exact match, it returns partial matches. A search for an identifier returns a device even if
-	// nothing else is known about it.
+	// there is no exact match, the call returns partial matches. A search for a complete hardware address, DUID
+	// or client key returns a device even if nothing else is known about the device.
 	FindDevices(ctx context.Context, in *FindDevicesRequest, opts ...grpc.CallOption) (*FindDevicesResponse, error)
 	// WatchMessages streams one device's messages as any node receives or sends them, until the caller ends the
-	// call. The answering node calls the other nodes with the caller's token.
+	// call. The answering node calls the other nodes with the caller's token, so a caller without a token gets
+	// only the answering node's messages.
 	WatchMessages(ctx context.Context, in *WatchMessagesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchMessagesResponse], error)
 }
 
@@ -84,11 +85,12 @@ type DeviceService_WatchMessagesClient = grpc.ServerStreamingClient[WatchMessage
 // because the answering node uses its own copy of the state.
 type DeviceServiceServer interface {
 	// FindDevices returns the devices whose name, address or identifier matches the search text exactly. If
-	// there is no exact match, it returns partial matches. A search for an identifier returns a device even if
-	// nothing else is known about it.
+	// there is no exact match, the call returns partial matches. A search for a complete hardware address, DUID
+	// or client key returns a device even if nothing else is known about the device.
 	FindDevices(context.Context, *FindDevicesRequest) (*FindDevicesResponse, error)
 	// WatchMessages streams one device's messages as any node receives or sends them, until the caller ends the
-	// call. The answering node calls the other nodes with the caller's token.
+	// call. The answering node calls the other nodes with the caller's token, so a caller without a token gets
+	// only the answering node's messages.
 	WatchMessages(*WatchMessagesRequest, grpc.ServerStreamingServer[WatchMessagesResponse]) error
 	mustEmbedUnimplementedDeviceServiceServer()
 }

@@ -76,9 +76,10 @@ func (Verdict) EnumDescriptor() ([]byte, []int) {
 
 type ListFindingsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// nodes also examines each node's machine: its interfaces, clock, disk and certificate, and the other DHCP
-	// servers that it detects. This requires the operator role, because it writes a small amount of data to
-	// measure the speed of each disk. The answering node calls the other nodes with the caller's token.
+	// nodes, if true, also examines each node's machine: its interfaces, clock, disk and certificate, and the
+	// other DHCP servers that the node detects. This requires the operator role, because the call writes a
+	// small amount of data to measure the speed of each disk. The answering node calls the other nodes with the
+	// caller's token, so without a token only the answering node is examined.
 	Nodes         bool `protobuf:"varint,1,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -174,8 +175,8 @@ type Finding struct {
 	Text    string  `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	// remedy is empty if nothing needs to be done.
 	Remedy string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	// subnets lists the subnets whose clients are affected. It is empty if all clients or no clients are
-	// affected.
+	// subnets lists the subnets whose clients are affected. It is empty if the finding is not specific to any
+	// subnet.
 	Subnets       []string `protobuf:"bytes,5,rep,name=subnets,proto3" json:"subnets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

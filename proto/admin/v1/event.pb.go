@@ -27,8 +27,8 @@ type EventKind int32
 
 const (
 	EventKind_EVENT_KIND_UNSPECIFIED EventKind = 0
-	// Not an event, but only the current position. It is sent at the start of the stream, and after 10 s
-	// without an event.
+	// The message contains no event, only the current position. It is sent at the start of the stream, and
+	// after 10 s without an event.
 	EventKind_EVENT_KIND_POSITION EventKind = 1
 	EventKind_EVENT_KIND_LEASE    EventKind = 2
 	EventKind_EVENT_KIND_NODE     EventKind = 3
@@ -38,8 +38,8 @@ const (
 	EventKind_EVENT_KIND_ALARM EventKind = 5
 	// A reservation outside the configuration file was created, changed or deleted.
 	EventKind_EVENT_KIND_RESERVATION EventKind = 6
-	// The next two kinds are sent only to configured receivers: a period whose events are unknown, and a test
-	// event.
+	// EVENT_KIND_GAP marks a period whose events are unknown, and EVENT_KIND_TEST marks a test event. Both
+	// kinds are sent only to configured receivers.
 	EventKind_EVENT_KIND_GAP  EventKind = 7
 	EventKind_EVENT_KIND_TEST EventKind = 8
 )
@@ -217,8 +217,8 @@ type WatchEventsRequest struct {
 	After string `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
 	// kinds, if set, selects the kinds of events to send. EVENT_KIND_POSITION is always sent.
 	Kinds []EventKind `protobuf:"varint,2,rep,packed,name=kinds,proto3,enum=port67.admin.v1.EventKind" json:"kinds,omitempty"`
-	// subnet and search have the same meaning as in ListLeasesRequest. If either is set, only matching lease
-	// events are sent.
+	// subnet and search have the same meaning as in ListLeasesRequest. They filter only lease events, so events
+	// of other kinds are still sent.
 	Subnet        string `protobuf:"bytes,3,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	Search        string `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -333,14 +333,14 @@ type Event struct {
 	// position is the value with which to resume after this event, on any node.
 	Position string `protobuf:"bytes,1,opt,name=position,proto3" json:"position,omitempty"`
 	// log_index and ordinal identify the event on all nodes: the log entry, and the event within that entry.
-	// Both are 0 for alarms and lease expiries, which are not in the log.
+	// Both are 0 for alarms, positions and lease expiries, which are not in the log.
 	LogIndex uint64                 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	Ordinal  uint32                 `protobuf:"varint,3,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
 	Time     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
 	Kind     EventKind              `protobuf:"varint,5,opt,name=kind,proto3,enum=port67.admin.v1.EventKind" json:"kind,omitempty"`
 	// text describes the event in one line.
 	Text string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
-	// One of the following fields is set, depending on kind.
+	// Depending on kind, at most one of the fields lease, node, config, alarm, reservation and gap is set.
 	Lease *LeaseEvent `protobuf:"bytes,7,opt,name=lease,proto3" json:"lease,omitempty"`
 	Node  *NodeEvent  `protobuf:"bytes,8,opt,name=node,proto3" json:"node,omitempty"`
 	// config is the revision that took effect, without its source.
@@ -482,7 +482,7 @@ type ReservationEvent struct {
 	Kind  ReservationEventKind   `protobuf:"varint,1,opt,name=kind,proto3,enum=port67.admin.v1.ReservationEventKind" json:"kind,omitempty"`
 	// number identifies the reservation.
 	Number uint64 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
-	// address is empty if only a name is reserved.
+	// address is empty if the reservation has no address.
 	Address       string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
 	Hostname      string `protobuf:"bytes,4,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	Author        string `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
@@ -555,7 +555,7 @@ func (x *ReservationEvent) GetAuthor() string {
 	return ""
 }
 
-// NodeEvent is a change to a member. A member that does not respond causes an alarm instead.
+// NodeEvent is a change to a member. A member that does not respond causes an alarm, not a node event.
 type NodeEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          NodeEventKind          `protobuf:"varint,1,opt,name=kind,proto3,enum=port67.admin.v1.NodeEventKind" json:"kind,omitempty"`
@@ -685,9 +685,9 @@ type Receiver struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// target is the destination of the events: the value of url or syslog in the configuration.
 	Target string `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
-	// log_index is the log entry up to which all events were delivered. It is updated every few seconds.
-	// waiting_time is the time of the oldest unconfirmed event that the answering node knows, and is unset if
-	// there is none.
+	// log_index is the index of the log entry up to which all events have been delivered. It is updated every
+	// few seconds. waiting_time is the time of the oldest unconfirmed event that the answering node knows, and
+	// is unset if there is no such event or if the event is less than 10 s old.
 	LogIndex    uint64                 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	WaitingTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=waiting_time,json=waitingTime,proto3" json:"waiting_time,omitempty"`
 	// trouble says why the receiver gets no events, and what to do. trouble_time is the time at which the
@@ -1077,12 +1077,12 @@ type PutReceiverKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// secret is the key that signs webhooks: 24 to 64 bytes. Webhooks are also signed with the previous secret
-	// until the next change.
+	// until the secret is changed again.
 	Secret []byte `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
 	// authorization is the value of the Authorization header.
 	Authorization string `protobuf:"bytes,3,opt,name=authorization,proto3" json:"authorization,omitempty"`
 	// authority contains CA certificates in PEM format. The receiver's certificate must be signed by one of
-	// them.
+	// these CAs.
 	Authority     []byte `protobuf:"bytes,4,opt,name=authority,proto3" json:"authority,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields

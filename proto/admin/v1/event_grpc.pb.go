@@ -33,8 +33,9 @@ const (
 //
 // EventService streams events of the cluster as they happen.
 type EventServiceClient interface {
-	// WatchEvents streams events until the caller ends the call. All nodes send the same events. After an
-	// interruption you can resume on any node, from the position of the last event.
+	// WatchEvents streams events until the caller ends the call. All nodes send the same events, except that
+	// each node raises its own alarms. After an interruption you can resume on any node, from the position of
+	// the last event.
 	//
 	// To keep a complete copy, start watching, then list leases, nodes and revisions, and then apply the
 	// events. OUT_OF_RANGE means that the node no longer has all events since the given position. In that case
@@ -42,7 +43,7 @@ type EventServiceClient interface {
 	WatchEvents(ctx context.Context, in *WatchEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchEventsResponse], error)
 	// ListReceivers returns the configured event receivers and their delivery progress, sorted by name.
 	ListReceivers(ctx context.Context, in *ListReceiversRequest, opts ...grpc.CallOption) (*ListReceiversResponse, error)
-	// TestReceiver sends an event of kind EVENT_KIND_TEST from this node to a receiver.
+	// TestReceiver sends an event of kind EVENT_KIND_TEST from the answering node to a receiver.
 	TestReceiver(ctx context.Context, in *TestReceiverRequest, opts ...grpc.CallOption) (*TestReceiverResponse, error)
 	// ResumeReceiver resumes delivery to a receiver that asked for no more events (410 Gone). Delivery
 	// continues where it stopped.
@@ -136,8 +137,9 @@ func (c *eventServiceClient) DeleteReceiverKey(ctx context.Context, in *DeleteRe
 //
 // EventService streams events of the cluster as they happen.
 type EventServiceServer interface {
-	// WatchEvents streams events until the caller ends the call. All nodes send the same events. After an
-	// interruption you can resume on any node, from the position of the last event.
+	// WatchEvents streams events until the caller ends the call. All nodes send the same events, except that
+	// each node raises its own alarms. After an interruption you can resume on any node, from the position of
+	// the last event.
 	//
 	// To keep a complete copy, start watching, then list leases, nodes and revisions, and then apply the
 	// events. OUT_OF_RANGE means that the node no longer has all events since the given position. In that case
@@ -145,7 +147,7 @@ type EventServiceServer interface {
 	WatchEvents(*WatchEventsRequest, grpc.ServerStreamingServer[WatchEventsResponse]) error
 	// ListReceivers returns the configured event receivers and their delivery progress, sorted by name.
 	ListReceivers(context.Context, *ListReceiversRequest) (*ListReceiversResponse, error)
-	// TestReceiver sends an event of kind EVENT_KIND_TEST from this node to a receiver.
+	// TestReceiver sends an event of kind EVENT_KIND_TEST from the answering node to a receiver.
 	TestReceiver(context.Context, *TestReceiverRequest) (*TestReceiverResponse, error)
 	// ResumeReceiver resumes delivery to a receiver that asked for no more events (410 Gone). Delivery
 	// continues where it stopped.

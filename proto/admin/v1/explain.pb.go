@@ -26,7 +26,7 @@ const (
 // from the other fields.
 type ExplainRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// packet is a BOOTP or DHCP message: the payload of a UDP datagram.
+	// packet is a BOOTP or DHCPv4 message: the payload of a UDP datagram.
 	Packet []byte `protobuf:"bytes,1,opt,name=packet,proto3" json:"packet,omitempty"`
 	// message is discover, request, inform or bootp. Default: discover.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
@@ -53,9 +53,9 @@ type ExplainRequest struct {
 	Architecture *uint32 `protobuf:"varint,13,opt,name=architecture,proto3,oneof" json:"architecture,omitempty"`
 	// options are additional options, by name or code, with values as in the configuration file.
 	Options []*ExplainOption `protobuf:"bytes,14,rep,name=options,proto3" json:"options,omitempty"`
-	// requested are the options that the client asks for, by name or code.
+	// requested lists the options that the client asks for, by name or code.
 	Requested []string `protobuf:"bytes,15,rep,name=requested,proto3" json:"requested,omitempty"`
-	// broadcast sets the broadcast flag, as a client does that cannot receive unicast replies.
+	// broadcast sets the broadcast flag, like a client that cannot receive unicast replies.
 	Broadcast bool `protobuf:"varint,16,opt,name=broadcast,proto3" json:"broadcast,omitempty"`
 	// relay is the address of the relay agent that forwards the message (giaddr).
 	Relay string `protobuf:"bytes,17,opt,name=relay,proto3" json:"relay,omitempty"`
@@ -65,13 +65,13 @@ type ExplainRequest struct {
 	// link, a relay agent is assumed. link can also be the address of a relay agent on the client's link:
 	// giaddr, or the link address in DHCPv6.
 	Link string `protobuf:"bytes,19,opt,name=link,proto3" json:"link,omitempty"`
-	// duid, in hex digits, makes the message a DHCPv6 SOLICIT for an address from the machine with that DUID.
-	// circuit_id is then the interface ID. relay is the relay agent's source address, and also the link address
-	// unless link is an address.
+	// duid, in hex digits, turns the message into a DHCPv6 SOLICIT in which the machine with that DUID requests
+	// an address. circuit_id is then the interface ID. relay is the relay agent's source address, and also the
+	// link address unless link is an address.
 	Duid string `protobuf:"bytes,21,opt,name=duid,proto3" json:"duid,omitempty"`
 	// iaid is the ID of the client's identity association.
 	Iaid uint32 `protobuf:"varint,22,opt,name=iaid,proto3" json:"iaid,omitempty"`
-	// delegation makes the client also request a prefix.
+	// delegation, if true, makes the DHCPv6 client also request a prefix.
 	Delegation bool `protobuf:"varint,23,opt,name=delegation,proto3" json:"delegation,omitempty"`
 	// hostname is the host name that the client sends.
 	Hostname      string `protobuf:"bytes,24,opt,name=hostname,proto3" json:"hostname,omitempty"`
@@ -339,27 +339,29 @@ type ExplainResponse struct {
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// assumed lists the assumptions about how the message arrives, if the request did not specify this.
 	Assumed string `protobuf:"bytes,3,opt,name=assumed,proto3" json:"assumed,omitempty"`
-	// outcome is an outcome from docs/outcomes.md. outcome_meaning and outcome_remedy are its texts on that
-	// page.
+	// outcome is an outcome from docs/outcomes.md. outcome_meaning explains the outcome, and outcome_remedy
+	// says what to do.
 	Outcome        string `protobuf:"bytes,4,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	OutcomeMeaning string `protobuf:"bytes,5,opt,name=outcome_meaning,json=outcomeMeaning,proto3" json:"outcome_meaning,omitempty"`
 	OutcomeRemedy  string `protobuf:"bytes,6,opt,name=outcome_remedy,json=outcomeRemedy,proto3" json:"outcome_remedy,omitempty"`
-	// reply is OFFER, ACK, NAK or BOOTREPLY; empty if the client gets no answer.
+	// reply is the type of the reply, such as OFFER, ACK, NAK, BOOTREPLY or ADVERTISE; empty if the client gets
+	// no answer.
 	Reply string `protobuf:"bytes,7,opt,name=reply,proto3" json:"reply,omitempty"`
 	// address is the address that the client would get.
 	Address string `protobuf:"bytes,8,opt,name=address,proto3" json:"address,omitempty"`
-	// lease_time is the lease time that the client would get. It is unset if there is none, or if it is
-	// infinite.
+	// lease_time is the lease time that the client would get. It is unset if the client would get no lease or
+	// an infinite lease.
 	LeaseTime *durationpb.Duration `protobuf:"bytes,9,opt,name=lease_time,json=leaseTime,proto3" json:"lease_time,omitempty"`
 	// destination says where the reply would be sent.
 	Destination string `protobuf:"bytes,10,opt,name=destination,proto3" json:"destination,omitempty"`
-	// size is the size of the datagram in octets, including headers. size_max is the maximum allowed size.
+	// size is the size of the reply datagram in octets, including headers. size_max is the maximum allowed
+	// size. For DHCPv6, size excludes the headers, and size_max is 0.
 	Size    uint32 `protobuf:"varint,11,opt,name=size,proto3" json:"size,omitempty"`
 	SizeMax uint32 `protobuf:"varint,12,opt,name=size_max,json=sizeMax,proto3" json:"size_max,omitempty"`
 	// steps are the steps of the decision, in order.
 	Steps   []*ExplainStep  `protobuf:"bytes,13,rep,name=steps,proto3" json:"steps,omitempty"`
 	Classes []*ExplainClass `protobuf:"bytes,14,rep,name=classes,proto3" json:"classes,omitempty"`
-	// candidates are the addresses and pools that were considered, in order.
+	// candidates are the addresses and pools that were considered, in order. The list is empty for DHCPv6.
 	Candidates []*ExplainCandidate `protobuf:"bytes,21,rep,name=candidates,proto3" json:"candidates,omitempty"`
 	// rungs is the former name of candidates.
 	Rungs   []*ExplainRung        `protobuf:"bytes,15,rep,name=rungs,proto3" json:"rungs,omitempty"`

@@ -27,10 +27,10 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // ExplainService explains what a client would get, and why. Nothing is sent or changed. The answering node
-// uses its own copy of the state, as for real messages, so it needs no quorum.
+// uses its own copy of the state, as it does for real messages, so the service needs no quorum.
 type ExplainServiceClient interface {
-	// Explain processes a message as if the answering node had just received it. The message is given as raw
-	// octets or by its fields.
+	// Explain processes a message as if the answering node had just received it. The request contains either
+	// the raw octets of the message or its fields.
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
 }
 
@@ -57,10 +57,10 @@ func (c *explainServiceClient) Explain(ctx context.Context, in *ExplainRequest, 
 // for forward compatibility.
 //
 // ExplainService explains what a client would get, and why. Nothing is sent or changed. The answering node
-// uses its own copy of the state, as for real messages, so it needs no quorum.
+// uses its own copy of the state, as it does for real messages, so the service needs no quorum.
 type ExplainServiceServer interface {
-	// Explain processes a message as if the answering node had just received it. The message is given as raw
-	// octets or by its fields.
+	// Explain processes a message as if the answering node had just received it. The request contains either
+	// the raw octets of the message or its fields.
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
 	mustEmbedUnimplementedExplainServiceServer()
 }

@@ -32,8 +32,8 @@ type Name struct {
 	Client string `protobuf:"bytes,3,opt,name=client,proto3" json:"client,omitempty"`
 	// records lists the record types that can be resolved: A or AAAA for the name, and PTR for the address.
 	Records []string `protobuf:"bytes,4,rep,name=records,proto3" json:"records,omitempty"`
-	// zone is the zone on DNS servers that contains the name. It is empty if the nodes answer queries for the
-	// name.
+	// zone is the name of the zone that contains the name, if that zone is on DNS servers. It is empty if the
+	// nodes themselves answer queries for the name.
 	Zone string `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
 	// written_time is the time at which the records in the zone were last written or checked. It is unset if
 	// the nodes answer queries for the name.
@@ -133,15 +133,17 @@ func (x *Name) GetRemedy() string {
 
 type ListNamesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// page_size is the maximum number of names per page. Default: 500. Values above 5000 are treated as 5000.
+	// page_size is the maximum number of names per page, except that all names of one address are on the same
+	// page. Default: 500. Values above 5000 are treated as 5000.
 	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// page_token is the next_page_token of the previous page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// search, if set, must occur in the name, address or client. The search is case-insensitive.
 	Search string `protobuf:"bytes,3,opt,name=search,proto3" json:"search,omitempty"`
-	// troubled selects only the names that have a problem.
+	// troubled, if true, selects only the names that have a problem.
 	Troubled bool `protobuf:"varint,4,opt,name=troubled,proto3" json:"troubled,omitempty"`
-	// stale reads the answering node's own copy, which may be behind, and needs no quorum.
+	// stale, if true, reads the answering node's own copy of the state, which may be out of date. Such a read
+	// needs no quorum.
 	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -364,13 +366,13 @@ func (x *RetryNamesResponse) GetNames() int32 {
 	return 0
 }
 
-// Zone is a zone on DNS servers that the cluster updates with names.
+// Zone is a zone on DNS servers to which the cluster writes names.
 type Zone struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// name is the name of the zone, such as example.org or 67.10.in-addr.arpa.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// servers are the DNS servers that accept updates. If a server's name is needed, it precedes the address,
-	// as in dc1.ad.example.org=10.67.0.10.
+	// servers are the DNS servers that accept updates. If a server's name is needed, the name precedes the
+	// address, as in dc1.ad.example.org=10.67.0.10.
 	Servers []string `protobuf:"bytes,2,rep,name=servers,proto3" json:"servers,omitempty"`
 	// key is the name of the key that signs updates; empty if updates are not signed.
 	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`

@@ -37,14 +37,14 @@ const (
 type NameServiceClient interface {
 	// ListNames returns the names of clients, reservations and nodes, sorted by address.
 	ListNames(ctx context.Context, in *ListNamesRequest, opts ...grpc.CallOption) (*ListNamesResponse, error)
-	// RetryNames retries the updates of names that DNS servers have refused.
+	// RetryNames retries the name updates that DNS servers have refused.
 	RetryNames(ctx context.Context, in *RetryNamesRequest, opts ...grpc.CallOption) (*RetryNamesResponse, error)
-	// ListZones returns the configured zones on DNS servers, in the order of the configuration.
+	// ListZones returns the zones that the cluster updates on DNS servers, in the order of the configuration.
 	ListZones(ctx context.Context, in *ListZonesRequest, opts ...grpc.CallOption) (*ListZonesResponse, error)
-	// CheckZone tests whether each server of a zone accepts updates from this node. It does not change the
-	// zone.
+	// CheckZone tests whether each server of a zone accepts updates from the answering node. The test does not
+	// change the zone.
 	CheckZone(ctx context.Context, in *CheckZoneRequest, opts ...grpc.CallOption) (*CheckZoneResponse, error)
-	// ListZoneKeys returns the keys for DNS servers without their secrets, sorted by name.
+	// ListZoneKeys returns the keys for DNS servers, sorted by name. The secrets are omitted.
 	ListZoneKeys(ctx context.Context, in *ListZoneKeysRequest, opts ...grpc.CallOption) (*ListZoneKeysResponse, error)
 	// PutZoneKey adds a key, or replaces the key with the same name.
 	PutZoneKey(ctx context.Context, in *PutZoneKeyRequest, opts ...grpc.CallOption) (*PutZoneKeyResponse, error)
@@ -139,14 +139,14 @@ func (c *nameServiceClient) DeleteZoneKey(ctx context.Context, in *DeleteZoneKey
 type NameServiceServer interface {
 	// ListNames returns the names of clients, reservations and nodes, sorted by address.
 	ListNames(context.Context, *ListNamesRequest) (*ListNamesResponse, error)
-	// RetryNames retries the updates of names that DNS servers have refused.
+	// RetryNames retries the name updates that DNS servers have refused.
 	RetryNames(context.Context, *RetryNamesRequest) (*RetryNamesResponse, error)
-	// ListZones returns the configured zones on DNS servers, in the order of the configuration.
+	// ListZones returns the zones that the cluster updates on DNS servers, in the order of the configuration.
 	ListZones(context.Context, *ListZonesRequest) (*ListZonesResponse, error)
-	// CheckZone tests whether each server of a zone accepts updates from this node. It does not change the
-	// zone.
+	// CheckZone tests whether each server of a zone accepts updates from the answering node. The test does not
+	// change the zone.
 	CheckZone(context.Context, *CheckZoneRequest) (*CheckZoneResponse, error)
-	// ListZoneKeys returns the keys for DNS servers without their secrets, sorted by name.
+	// ListZoneKeys returns the keys for DNS servers, sorted by name. The secrets are omitted.
 	ListZoneKeys(context.Context, *ListZoneKeysRequest) (*ListZoneKeysResponse, error)
 	// PutZoneKey adds a key, or replaces the key with the same name.
 	PutZoneKey(context.Context, *PutZoneKeyRequest) (*PutZoneKeyResponse, error)

@@ -79,16 +79,16 @@ func (ImportedRowResult) EnumDescriptor() ([]byte, []int) {
 }
 
 // Reservation reserves an address or options for a device (hardware, client_id), a place (circuit_id,
-// remote_id, relay_id), or a class. Identifiers are in hex. Requests also accept the forms of the
-// configuration file.
+// remote_id, relay_id), or a class. Identifiers are in hex. Requests also accept the notations that the
+// configuration file uses.
 type Reservation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// subnet is the prefix of the reservation's subnet, or the word global. When you create a reservation with
 	// an address, you can omit subnet.
 	Subnet  string `protobuf:"bytes,1,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	// hardware lists Ethernet addresses, such as 02:67:00:00:00:01. A client matches if it has any value in
-	// hardware or client_id.
+	// hardware lists Ethernet addresses, such as 02:67:00:00:00:01. A client matches if one of its identifiers
+	// is listed in hardware or client_id.
 	Hardware []string `protobuf:"bytes,3,rep,name=hardware,proto3" json:"hardware,omitempty"`
 	// client_id lists values of option 61, including the type octet, or duid: followed by a DUID
 	// (RFC 4361 §6.1).
@@ -97,8 +97,8 @@ type Reservation struct {
 	Rarp     bool     `protobuf:"varint,6,opt,name=rarp,proto3" json:"rarp,omitempty"`
 	// options is read-only, and is kept when other fields change. Change options in the configuration file.
 	Options []*Option `protobuf:"bytes,7,rep,name=options,proto3" json:"options,omitempty"`
-	// circuit_id, remote_id and relay_id are sub-options 1, 2 and 12 of option 82. Each field that is set must
-	// match with one of its values.
+	// circuit_id, remote_id and relay_id are sub-options 1, 2 and 12 of option 82. For each of these fields
+	// that is set, the client's sub-option must equal one of the listed values.
 	CircuitId []string `protobuf:"bytes,8,rep,name=circuit_id,json=circuitId,proto3" json:"circuit_id,omitempty"`
 	RemoteId  []string `protobuf:"bytes,9,rep,name=remote_id,json=remoteId,proto3" json:"remote_id,omitempty"`
 	RelayId   []string `protobuf:"bytes,10,rep,name=relay_id,json=relayId,proto3" json:"relay_id,omitempty"`
@@ -109,8 +109,8 @@ type Reservation struct {
 	OneDevice bool `protobuf:"varint,12,opt,name=one_device,json=oneDevice,proto3" json:"one_device,omitempty"`
 	// prefix is the prefix that is delegated to the client (DHCPv6), such as 2001:db8:1000:ff00::/56.
 	Prefix string `protobuf:"bytes,13,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// number is the permanent number of the record, or 0 for a reservation in the configuration file. The
-	// following fields exist only for records.
+	// number is the permanent number of the record, or 0 for a reservation in the configuration file. Only
+	// records have a name, a note, labels, authors, timestamps and a record revision.
 	Number uint64 `protobuf:"varint,14,opt,name=number,proto3" json:"number,omitempty"`
 	// name, note and labels are descriptive and do not affect clients.
 	Name       string                 `protobuf:"bytes,15,opt,name=name,proto3" json:"name,omitempty"`
@@ -120,8 +120,8 @@ type Reservation struct {
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	ChangedBy  string                 `protobuf:"bytes,20,opt,name=changed_by,json=changedBy,proto3" json:"changed_by,omitempty"`
 	ChangeTime *timestamppb.Timestamp `protobuf:"bytes,21,opt,name=change_time,json=changeTime,proto3" json:"change_time,omitempty"`
-	// record_revision changes with every update of the record. If a request includes it, the request is refused
-	// if the record was changed in the meantime.
+	// record_revision changes with every update of the record. A request that includes this value is refused if
+	// the record has been changed in the meantime.
 	RecordRevision uint64 `protobuf:"varint,22,opt,name=record_revision,json=recordRevision,proto3" json:"record_revision,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -458,8 +458,9 @@ type CreateReservationRequest struct {
 	ExpectedRevision *uint64 `protobuf:"varint,2,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string  `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly     bool    `protobuf:"varint,4,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// choose_address lets the cluster choose a free address from the subnet's pools. The response contains the
-	// address. With validate_only, it contains the address that would be chosen now.
+	// choose_address lets the cluster choose a free address from the subnet's pools. This works only for
+	// records. The response contains the chosen address or, with validate_only, the address that would be
+	// chosen now.
 	ChooseAddress bool `protobuf:"varint,5,opt,name=choose_address,json=chooseAddress,proto3" json:"choose_address,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -584,13 +585,17 @@ func (x *CreateReservationResponse) GetRevision() uint64 {
 
 type UpdateReservationRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// key identifies the reservation to change: its address, a hardware address, id: followed by a client ID in
-	// hex, or circuit-id:, remote-id:, relay-id: or class: followed by a value.
+	// key identifies the reservation to change: its address or delegated prefix, a hardware address, id:
+	// followed by a client ID in hex, or duid:, circuit-id:, remote-id:, relay-id: or class: followed by a
+	// value.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// subnet is a prefix or the word global. It is needed only if key matches in several subnets.
+	// subnet is a prefix or the word global. It is needed only if the key matches reservations in several
+	// subnets.
 	Subnet      string       `protobuf:"bytes,2,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	Reservation *Reservation `protobuf:"bytes,3,opt,name=reservation,proto3" json:"reservation,omitempty"`
-	// update_mask lists the fields of reservation to change. All fields except subnet and options are allowed.
+	// update_mask lists the fields to change: address, hardware, client_id, circuit_id, remote_id, relay_id,
+	// hostname or one_device. For a record, name, note and labels are also allowed. For a reservation in the
+	// configuration file, class, prefix and rarp are also allowed.
 	UpdateMask       *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	ExpectedRevision *uint64                `protobuf:"varint,5,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string                 `protobuf:"bytes,6,opt,name=comment,proto3" json:"comment,omitempty"`
@@ -782,8 +787,8 @@ func (x *ChangeReservationsRequest) GetValidateOnly() bool {
 	return false
 }
 
-// ReservationChange creates a record if reservation.number is 0. Otherwise it replaces all fields of the
-// record with that number, or deletes the record.
+// ReservationChange creates a record if reservation.number is 0. Otherwise the change replaces all fields of
+// the record with that number, or deletes the record.
 type ReservationChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reservation   *Reservation           `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
@@ -846,11 +851,11 @@ func (x *ReservationChange) GetChooseAddress() bool {
 
 type ChangeReservationsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// reservations are the records after the changes, in the order of the request. A deleted record has its
-	// last values.
+	// reservations are the records after the changes, in the order of the request. A deleted record is shown
+	// with its last values.
 	Reservations []*Reservation `protobuf:"bytes,1,rep,name=reservations,proto3" json:"reservations,omitempty"`
-	// problems lists up to 1,000 problems if validate_only is set. Otherwise the call returns the first problem
-	// as its error.
+	// problems lists the problems if validate_only is set. The list may stop after 1,000 problems. Without
+	// validate_only, the call returns the first problem as its error.
 	Problems      []*ReservationProblem `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -972,11 +977,11 @@ type ImportReservationsRequest struct {
 	Subnet string `protobuf:"bytes,2,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	// validate_only returns the result for each row, and changes nothing.
 	ValidateOnly bool `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// leave_refused skips refused rows and imports the others. Without it, nothing is imported if any row is
-	// refused.
+	// leave_refused skips refused rows and imports the others. If the field is false, nothing is imported if
+	// any row is refused.
 	LeaveRefused bool `protobuf:"varint,4,opt,name=leave_refused,json=leaveRefused,proto3" json:"leave_refused,omitempty"`
-	// plan, if set, is the plan of an earlier response that the user has reviewed. If the import would now have
-	// a different result, the call returns FAILED_PRECONDITION.
+	// plan, if set, is the value of plan from an earlier response that the user has reviewed. If the import
+	// would now have a different result, the call returns FAILED_PRECONDITION.
 	Plan          string `protobuf:"bytes,5,opt,name=plan,proto3" json:"plan,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1227,10 +1232,11 @@ type ImportedRow struct {
 	// row is the row number as shown in a spreadsheet.
 	Row    int32             `protobuf:"varint,1,opt,name=row,proto3" json:"row,omitempty"`
 	Result ImportedRowResult `protobuf:"varint,2,opt,name=result,proto3,enum=port67.admin.v1.ImportedRowResult" json:"result,omitempty"`
-	// reservation is the reservation after the import. For a refused row it has the values of the row.
+	// reservation is the reservation after the import. For a refused row, the field contains the values from
+	// the row.
 	Reservation *Reservation   `protobuf:"bytes,3,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	Changes     []*FieldChange `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
-	// problems say why the row is refused.
+	// problems says why the row is refused.
 	Problems      []*ColumnProblem `protobuf:"bytes,5,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

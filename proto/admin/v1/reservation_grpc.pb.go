@@ -33,15 +33,17 @@ const (
 //
 // ReservationService creates, changes and deletes reservations. Most reservations are records, which are
 // stored outside the configuration file. Each record is changed individually, and applying a configuration
-// never changes records. Reservations in the configuration file are changed by editing its text, which keeps
-// comments, order and quotes. Each such edit creates a new revision of the configuration.
+// never changes records. Reservations in the configuration file are changed by editing the file's text.
+// Comments, order and quotes are kept wherever the layout of the text allows. Each such edit creates a new
+// revision of the configuration.
 type ReservationServiceClient interface {
 	// ListReservations returns the reservations in the configuration file, sorted by subnet and address,
 	// followed by the records, sorted by address.
 	ListReservations(ctx context.Context, in *ListReservationsRequest, opts ...grpc.CallOption) (*ListReservationsResponse, error)
-	// CreateReservation creates a record (feature level 3). It writes the reservation to the configuration file
-	// instead if it uses something that records do not support (a class, a prefix, rarp, several places, the
-	// subnet global), or if the request has a comment or an expected revision.
+	// CreateReservation normally creates a record. The call writes to the configuration file instead if the
+	// reservation uses something that records do not support (a class, a prefix, rarp, several places, the
+	// subnet global), or if the request has a comment or an expected revision. It also writes to the file if
+	// the feature level is below 3, or if the request sets none of address, hostname and choose_address.
 	CreateReservation(ctx context.Context, in *CreateReservationRequest, opts ...grpc.CallOption) (*CreateReservationResponse, error)
 	// UpdateReservation changes the fields that update_mask names and keeps all others.
 	UpdateReservation(ctx context.Context, in *UpdateReservationRequest, opts ...grpc.CallOption) (*UpdateReservationResponse, error)
@@ -49,8 +51,9 @@ type ReservationServiceClient interface {
 	// ChangeReservations creates, changes and deletes up to 20,000 records atomically.
 	ChangeReservations(ctx context.Context, in *ChangeReservationsRequest, opts ...grpc.CallOption) (*ChangeReservationsResponse, error)
 	// ImportReservations creates records from the rows of a table, such as a spreadsheet of devices or an
-	// export from another server. A row updates the record of its device or, if there is none, the record of
-	// its address. Fields without a column keep their values. Up to 20,000 records are changed atomically.
+	// export from another server. If a record exists for a row's device or, failing that, for the row's
+	// address, the row updates that record. Fields without a column keep their values. The records are changed
+	// in atomic batches of up to 20,000.
 	ImportReservations(ctx context.Context, in *ImportReservationsRequest, opts ...grpc.CallOption) (*ImportReservationsResponse, error)
 }
 
@@ -128,15 +131,17 @@ func (c *reservationServiceClient) ImportReservations(ctx context.Context, in *I
 //
 // ReservationService creates, changes and deletes reservations. Most reservations are records, which are
 // stored outside the configuration file. Each record is changed individually, and applying a configuration
-// never changes records. Reservations in the configuration file are changed by editing its text, which keeps
-// comments, order and quotes. Each such edit creates a new revision of the configuration.
+// never changes records. Reservations in the configuration file are changed by editing the file's text.
+// Comments, order and quotes are kept wherever the layout of the text allows. Each such edit creates a new
+// revision of the configuration.
 type ReservationServiceServer interface {
 	// ListReservations returns the reservations in the configuration file, sorted by subnet and address,
 	// followed by the records, sorted by address.
 	ListReservations(context.Context, *ListReservationsRequest) (*ListReservationsResponse, error)
-	// CreateReservation creates a record (feature level 3). It writes the reservation to the configuration file
-	// instead if it uses something that records do not support (a class, a prefix, rarp, several places, the
-	// subnet global), or if the request has a comment or an expected revision.
+	// CreateReservation normally creates a record. The call writes to the configuration file instead if the
+	// reservation uses something that records do not support (a class, a prefix, rarp, several places, the
+	// subnet global), or if the request has a comment or an expected revision. It also writes to the file if
+	// the feature level is below 3, or if the request sets none of address, hostname and choose_address.
 	CreateReservation(context.Context, *CreateReservationRequest) (*CreateReservationResponse, error)
 	// UpdateReservation changes the fields that update_mask names and keeps all others.
 	UpdateReservation(context.Context, *UpdateReservationRequest) (*UpdateReservationResponse, error)
@@ -144,8 +149,9 @@ type ReservationServiceServer interface {
 	// ChangeReservations creates, changes and deletes up to 20,000 records atomically.
 	ChangeReservations(context.Context, *ChangeReservationsRequest) (*ChangeReservationsResponse, error)
 	// ImportReservations creates records from the rows of a table, such as a spreadsheet of devices or an
-	// export from another server. A row updates the record of its device or, if there is none, the record of
-	// its address. Fields without a column keep their values. Up to 20,000 records are changed atomically.
+	// export from another server. If a record exists for a row's device or, failing that, for the row's
+	// address, the row updates that record. Fields without a column keep their values. The records are changed
+	// in atomic batches of up to 20,000.
 	ImportReservations(context.Context, *ImportReservationsRequest) (*ImportReservationsResponse, error)
 	mustEmbedUnimplementedReservationServiceServer()
 }

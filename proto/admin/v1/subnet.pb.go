@@ -29,7 +29,8 @@ type Trend int32
 
 const (
 	Trend_TREND_UNSPECIFIED Trend = 0
-	// There are too few samples, because the node started recently or the pools were changed.
+	// The subnet has no pools, or there are too few samples because the node started recently or the size of
+	// the pools changed.
 	Trend_TREND_UNKNOWN Trend = 1
 	// Usage is not growing, or grows so slowly that the pools will not be full within ten times the observed
 	// period.
@@ -87,19 +88,20 @@ func (Trend) EnumDescriptor() ([]byte, []int) {
 // Usage counts addresses or delegated prefixes. size is the sum of used and free.
 type Usage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// size is the number of addresses that can be assigned at the same time. 18446744073709551615 means that
-	// many or more.
+	// size is the number of addresses that can be assigned at the same time. The value 18446744073709551615
+	// means that many addresses or more.
 	Size uint64 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
-	// used counts the addresses that no other client can get now: bound, offered, released but still booked, or
-	// declined.
+	// used counts the addresses that no other client can get now, for example because they are bound, offered,
+	// declined, or released but still booked.
 	Used uint64 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
 	Free uint64 `protobuf:"varint,3,opt,name=free,proto3" json:"free,omitempty"`
 	// bound counts the addresses that clients currently hold.
 	Bound uint64 `protobuf:"varint,4,opt,name=bound,proto3" json:"bound,omitempty"`
-	// declined counts the addresses that are out of service because a client found them in use.
+	// declined counts the addresses that are out of service because they were found in use or quarantined by an
+	// operator.
 	Declined uint64 `protobuf:"varint,5,opt,name=declined,proto3" json:"declined,omitempty"`
 	// random_mac counts the bound addresses of clients with random hardware addresses. Such a client leaves an
-	// unused lease behind when its hardware address changes.
+	// unused lease behind whenever its hardware address changes.
 	RandomMac uint64 `protobuf:"varint,6,opt,name=random_mac,json=randomMac,proto3" json:"random_mac,omitempty"`
 	// released counts the addresses that were released but are still booked for their last clients. It is 0 if
 	// early-reuse is on.
@@ -265,22 +267,23 @@ type Subnet struct {
 	// empty if there is no limit.
 	From  string `protobuf:"bytes,12,opt,name=from,proto3" json:"from,omitempty"`
 	Until string `protobuf:"bytes,13,opt,name=until,proto3" json:"until,omitempty"`
-	// service_address_node is the node that currently has the service address; empty if no node has it.
+	// service_address_node is the name of the node that currently holds the service address; empty if no node
+	// holds it.
 	ServiceAddressNode string `protobuf:"bytes,14,opt,name=service_address_node,json=serviceAddressNode,proto3" json:"service_address_node,omitempty"`
 	// interfaces lists node interfaces whose clients are in the subnet, in addition to the interfaces that have
 	// an address in the subnet.
 	Interfaces []string `protobuf:"bytes,20,rep,name=interfaces,proto3" json:"interfaces,omitempty"`
-	// classes lists the classes whose clients can get an address in the subnet. If it is empty, all clients
-	// can.
+	// classes lists the classes whose clients can get an address in the subnet. A class with the prefix not-
+	// excludes its clients. If the list is empty, all clients can get an address.
 	Classes []string `protobuf:"bytes,21,rep,name=classes,proto3" json:"classes,omitempty"`
-	// shortages are reasons why clients get no address now: no address is free on the link of the subnet, or a
-	// reserved address is out of service.
+	// shortages are reasons why clients get no address now: no address or prefix is free on the subnet's link,
+	// or a reserved address is out of service.
 	Shortages []*Shortage `protobuf:"bytes,15,rep,name=shortages,proto3" json:"shortages,omitempty"`
 	// name is a readable name for the subnet, and note is a free-form comment.
 	Name string `protobuf:"bytes,22,opt,name=name,proto3" json:"name,omitempty"`
 	Note string `protobuf:"bytes,23,opt,name=note,proto3" json:"note,omitempty"`
-	// kea_id is the subnet ID for programs written for Kea. If the configuration sets no ID, it is derived from
-	// the prefix.
+	// kea_id is the subnet ID for programs written for Kea. If the configuration sets no ID, the ID is derived
+	// from the prefix.
 	KeaId         uint32 `protobuf:"varint,24,opt,name=kea_id,json=keaId,proto3" json:"kea_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -457,13 +460,13 @@ func (x *Subnet) GetKeaId() uint32 {
 }
 
 // Forecast predicts the usage of a subnet. It is a linear fit to the samples that the answering node has
-// taken since it started, for at most one week. It does not take working hours into account.
+// taken since it started, for at most one week. The forecast does not take working hours into account.
 type Forecast struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Trend Trend                  `protobuf:"varint,1,opt,name=trend,proto3,enum=port67.admin.v1.Trend" json:"trend,omitempty"`
 	// full_in is the estimated time until no address is free. It is set only with TREND_FILLING.
 	FullIn *durationpb.Duration `protobuf:"bytes,2,opt,name=full_in,json=fullIn,proto3" json:"full_in,omitempty"`
-	// observed is the period that the samples cover. The shorter it is, the less reliable the forecast.
+	// observed is the period that the samples cover. The shorter the period, the less reliable the forecast.
 	Observed      *durationpb.Duration `protobuf:"bytes,3,opt,name=observed,proto3" json:"observed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -532,8 +535,8 @@ type Pool struct {
 	Until string `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"`
 	// length is the length of the delegated prefixes; 0 for a pool of addresses.
 	Length uint32 `protobuf:"varint,6,opt,name=length,proto3" json:"length,omitempty"`
-	// limit is the maximum number of simultaneous leases in the pool. 0 means that only the pool's size limits
-	// them.
+	// limit is the maximum number of simultaneous leases in the pool. 0 means that the only limit is the pool's
+	// size.
 	Limit uint64 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
 	// forecast is set only for a pool that delegates prefixes. Address pools are included in the forecast of
 	// the subnet.
@@ -648,7 +651,8 @@ func (x *Pool) GetNote() string {
 // EffectiveSettings contains the settings that apply to a subnet after inheritance.
 type EffectiveSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The lease times. Unset means infinite.
+	// lease_default, lease_min and lease_max are the default, minimum and maximum lease times. Unset means
+	// infinite.
 	LeaseDefault *durationpb.Duration `protobuf:"bytes,1,opt,name=lease_default,json=leaseDefault,proto3" json:"lease_default,omitempty"`
 	LeaseMin     *durationpb.Duration `protobuf:"bytes,2,opt,name=lease_min,json=leaseMin,proto3" json:"lease_min,omitempty"`
 	LeaseMax     *durationpb.Duration `protobuf:"bytes,3,opt,name=lease_max,json=leaseMax,proto3" json:"lease_max,omitempty"`
@@ -664,7 +668,7 @@ type EffectiveSettings struct {
 	PressureAbovePermille uint32               `protobuf:"varint,10,opt,name=pressure_above_permille,json=pressureAbovePermille,proto3" json:"pressure_above_permille,omitempty"`
 	PressureMax           *durationpb.Duration `protobuf:"bytes,11,opt,name=pressure_max,json=pressureMax,proto3" json:"pressure_max,omitempty"`
 	ServerName            string               `protobuf:"bytes,12,opt,name=server_name,json=serverName,proto3" json:"server_name,omitempty"`
-	// timer_spread_permille is the maximum amount by which T1 and T2 are varied.
+	// timer_spread_permille is the maximum amount by which T1 and T2 vary between clients, in thousandths.
 	TimerSpreadPermille uint32 `protobuf:"varint,13,opt,name=timer_spread_permille,json=timerSpreadPermille,proto3" json:"timer_spread_permille,omitempty"`
 	KeepExpiry          bool   `protobuf:"varint,14,opt,name=keep_expiry,json=keepExpiry,proto3" json:"keep_expiry,omitempty"`
 	EchoClientId        bool   `protobuf:"varint,15,opt,name=echo_client_id,json=echoClientId,proto3" json:"echo_client_id,omitempty"`
@@ -673,7 +677,7 @@ type EffectiveSettings struct {
 	NakOfflinkRenew     bool   `protobuf:"varint,18,opt,name=nak_offlink_renew,json=nakOfflinkRenew,proto3" json:"nak_offlink_renew,omitempty"`
 	Ipv6Only            bool   `protobuf:"varint,19,opt,name=ipv6_only,json=ipv6Only,proto3" json:"ipv6_only,omitempty"`
 	RapidCommit         bool   `protobuf:"varint,20,opt,name=rapid_commit,json=rapidCommit,proto3" json:"rapid_commit,omitempty"`
-	// min_secs is the minimum time for which a client must have been trying before it is answered.
+	// min_secs is the minimum time for which a client must have been trying before its DISCOVER is answered.
 	MinSecs          *durationpb.Duration `protobuf:"bytes,21,opt,name=min_secs,json=minSecs,proto3" json:"min_secs,omitempty"`
 	OptionOverload   bool                 `protobuf:"varint,22,opt,name=option_overload,json=optionOverload,proto3" json:"option_overload,omitempty"`
 	NulTerminate     bool                 `protobuf:"varint,23,opt,name=nul_terminate,json=nulTerminate,proto3" json:"nul_terminate,omitempty"`
@@ -691,10 +695,10 @@ type EffectiveSettings struct {
 	// firmware_handover is true if the system that a machine boots takes over the address of the machine's
 	// firmware.
 	FirmwareHandover bool `protobuf:"varint,31,opt,name=firmware_handover,json=firmwareHandover,proto3" json:"firmware_handover,omitempty"`
-	// one_lease_per_client is true if a client gives up its addresses in this subnet when it is bound
-	// elsewhere.
+	// one_lease_per_client is true if a client's addresses in this subnet are released when the client is bound
+	// in another subnet. If that subnet is on another link, both links need the setting.
 	OneLeasePerClient bool `protobuf:"varint,32,opt,name=one_lease_per_client,json=oneLeasePerClient,proto3" json:"one_lease_per_client,omitempty"`
-	// values lists all single-valued settings, in the order of the configuration file.
+	// values lists the single-valued settings that have a value and apply to the subnet's IP version.
 	Values        []*SettingValue `protobuf:"bytes,33,rep,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -968,7 +972,8 @@ type SettingValue struct {
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// value has the same form as in the configuration file.
 	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	// source is the level that sets the value, such as subnet 10.67.0.0/16, or default if no level sets it.
+	// source is the level that sets the value, such as subnet 10.67.0.0/16, or the word default if no level
+	// sets the value.
 	Source        string `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1457,9 +1462,10 @@ func (x *GetSubnetUsageRequest) GetPrefix() string {
 
 type GetSubnetUsageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// series has one element for the subnet and, if the subnet has several pools, one for each pool.
+	// series has one element for the subnet, and one for each pool that delegates prefixes. If the subnet has
+	// several address pools, series also has one element for each address pool.
 	Series []*UsageSeries `protobuf:"bytes,1,rep,name=series,proto3" json:"series,omitempty"`
-	// node_name is the node that took the samples.
+	// node_name is the name of the node that took the samples.
 	NodeName      string `protobuf:"bytes,2,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -30,7 +30,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// SubnetService shows the configured subnets and their usage. Use ConfigService to change them.
+// SubnetService shows the configured subnets and their usage. Use ConfigService to change the subnets.
 type SubnetServiceClient interface {
 	// ListSubnets returns the subnets, sorted by prefix.
 	ListSubnets(ctx context.Context, in *ListSubnetsRequest, opts ...grpc.CallOption) (*ListSubnetsResponse, error)
@@ -42,7 +42,7 @@ type SubnetServiceClient interface {
 	// DraftSubnet returns the text of the current configuration with a subnet added or changed. Nothing changes
 	// until ApplyConfig applies the text. INVALID_ARGUMENT lists the problems of each field.
 	DraftSubnet(ctx context.Context, in *DraftSubnetRequest, opts ...grpc.CallOption) (*DraftSubnetResponse, error)
-	// DraftPool returns the text of the current configuration with a pool added or changed. It works like
+	// DraftPool returns the text of the current configuration with a pool added or changed. The call works like
 	// DraftSubnet.
 	DraftPool(ctx context.Context, in *DraftPoolRequest, opts ...grpc.CallOption) (*DraftPoolResponse, error)
 }
@@ -109,7 +109,7 @@ func (c *subnetServiceClient) DraftPool(ctx context.Context, in *DraftPoolReques
 // All implementations must embed UnimplementedSubnetServiceServer
 // for forward compatibility.
 //
-// SubnetService shows the configured subnets and their usage. Use ConfigService to change them.
+// SubnetService shows the configured subnets and their usage. Use ConfigService to change the subnets.
 type SubnetServiceServer interface {
 	// ListSubnets returns the subnets, sorted by prefix.
 	ListSubnets(context.Context, *ListSubnetsRequest) (*ListSubnetsResponse, error)
@@ -121,7 +121,7 @@ type SubnetServiceServer interface {
 	// DraftSubnet returns the text of the current configuration with a subnet added or changed. Nothing changes
 	// until ApplyConfig applies the text. INVALID_ARGUMENT lists the problems of each field.
 	DraftSubnet(context.Context, *DraftSubnetRequest) (*DraftSubnetResponse, error)
-	// DraftPool returns the text of the current configuration with a pool added or changed. It works like
+	// DraftPool returns the text of the current configuration with a pool added or changed. The call works like
 	// DraftSubnet.
 	DraftPool(context.Context, *DraftPoolRequest) (*DraftPoolResponse, error)
 	mustEmbedUnimplementedSubnetServiceServer()
