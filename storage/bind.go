@@ -9,8 +9,8 @@ import (
 )
 
 // addressesPerClient is the maximum number of addresses that one client may hold on one link. A client holds
-// several if it changed its mind, or if two devices share one identifier. None of the addresses is freed
-// early, because safety comes first.
+// several if it switched to another address, or if two devices share one identifier. None of the addresses
+// is freed early, because a device may still be using it.
 const addressesPerClient = 3
 
 // PromiseMin is the shortest lease time worth giving to a client whose booking is not raised, either because

@@ -222,8 +222,9 @@ func (v View) CA() (cert, key []byte) {
 	return bytes.Clone(v.s.identity.caCert), bytes.Clone(v.s.identity.caKey)
 }
 
-// Secret returns a secret for one purpose that only the nodes of the cluster know. It is derived from the key
-// of the certificate authority, and reveals nothing about that key or the secrets for other purposes.
+// Secret returns the secret for the given purpose. Only the nodes of the cluster know the secret. It is
+// derived from the key of the certificate authority, and reveals nothing about that key or the secrets for
+// other purposes.
 func (v View) Secret(purpose string) (secret [32]byte) {
 	h := hmac.New(sha256.New, v.s.identity.caKey)
 	h.Write([]byte(purpose))

@@ -16,7 +16,7 @@ import (
 // The judge finds IPv6 overlaps by a linear search, using only netip.Prefix. It shares no code with the
 // indexed tables of package storage/lease, so it does not repeat their bugs.
 
-// claim6 is an address or a prefix that an IA believes it may use, until a moment of true time.
+// claim6 is an address or a prefix that an IA believes it may use. Its expiry is measured in true time.
 type claim6 struct {
 	ia *ia
 	heldLease

@@ -88,7 +88,8 @@ func newBatch(from *socket) *batch {
 	return b
 }
 
-// read waits for datagrams and returns their number. It first replaces the taken packets from the pool.
+// read waits for datagrams and returns the number received. It first refills the slots that take has emptied
+// with packets from the pool.
 func (b *batch) read(pool *sync.Pool) (int, error) {
 	for i := range b.packets {
 		if b.packets[i] == nil {

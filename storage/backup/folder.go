@@ -86,8 +86,8 @@ func peek(path string) (Manifest, error) {
 	return m, nil
 }
 
-// Prune removes old files from the folder of the full backup name, which must be intact. It keeps keep full
-// backups, namely that one and the newest others, and the changes that the oldest kept backup does not
+// Prune removes old files from the folder that contains name, which must be an intact full backup. It
+// retains name, the newest keep-1 other full backups, and the changes that the oldest kept backup does not
 // contain.
 func Prune(name, cluster string, keep int) error {
 	dir := filepath.Dir(name)

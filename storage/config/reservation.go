@@ -32,8 +32,9 @@ type Reservation struct {
 	// Prefix is delegated to the client, if it is a router (RFC 9915 §6.3).
 	Prefix   netip.Prefix `json:"prefix,omitzero"`
 	Hostname string       `json:"hostname,omitempty"`
-	// Hostnames replaces Hostname for a device with several names, such as a laptop with another name in its
-	// dock. It has one name for each entry of Hardware, then of ClientID.
+	// Hostnames replaces Hostname for a device with several names, such as a laptop that uses a different
+	// name when it is docked. The list has one name for each entry of Hardware, followed by one for each
+	// entry of ClientID.
 	Hostnames []string `json:"hostnames,omitempty"`
 	// RARP enables answers to RARP requests for Hardware (RFC 903).
 	RARP bool `json:"rarp,omitempty"`

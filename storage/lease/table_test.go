@@ -119,8 +119,9 @@ func compareMachines(t rapid.TB, table *Table, want []Lease) {
 	}
 }
 
-// TestTable_AgreesWithNaiveMap applies random operations to a Table and to a map, and compares them after
-// each. Each number is a step, and 0 is a no-op, so that a failing history shrinks to the steps that matter.
+// TestTable_AgreesWithNaiveMap applies random operations to a Table and to a map, and compares the two after
+// each operation. Each generated number is the seed of one step, and 0 is a no-op, so that a failing history
+// shrinks to the steps that matter.
 func TestTable_AgreesWithNaiveMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := rand.New(rand.NewSource(0))

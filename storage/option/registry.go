@@ -385,7 +385,7 @@ func record(r repetition, fields ...Field) Type {
 
 func is(name string, k Kind) Field { return Field{name, k} }
 
-// nameAndCode is an option name that is not the registry's own.
+// nameAndCode holds an option name that the registry does not define, and the option's code.
 type nameAndCode struct {
 	name string
 	code uint8

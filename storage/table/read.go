@@ -114,8 +114,8 @@ func (s *scanner) next() (more bool) {
 }
 
 // quoted returns a cell up to its closing quote, and the remaining text. Two quotes in a row represent one.
-// If a single quote character is not at the end of the cell, as in "A" wing, the cell is not quoted and ok is
-// false. Otherwise all rows up to the next quote would be lost.
+// If the closing quote is not at the end of the cell, as in "A" wing, the cell is treated as unquoted and ok
+// is false. Without this rule, all rows up to the next quote would be lost.
 func (s *scanner) quoted(words string) (cell, rest string, ok bool) {
 	var b strings.Builder
 	for {

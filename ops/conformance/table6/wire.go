@@ -16,7 +16,7 @@ import (
 	"port67/ops/lab"
 )
 
-// Wire is the clients' end of a link: one packet socket that plays all clients and all relay agents. It
+// Wire is the clients' end of a link: one packet socket that simulates all clients and all relay agents. It
 // answers neighbour solicitations for their addresses (RFC 4861).
 type Wire struct {
 	*conformance.Tap
