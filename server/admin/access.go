@@ -252,8 +252,8 @@ func (s *accounts) CreateAccount(ctx context.Context, req *adminv1.CreateAccount
 	want := req.GetAccount()
 	a := access.Account{Name: want.GetName()}
 	if !access.ValidName(a.Name) {
-		return nil, errField("account.name", "%q: use 1 to 64 letters, digits or any of . _ @ -, beginning with "+
-			"a letter or digit", a.Name)
+		return nil, errField("account.name", "%q is not a valid name: use 1 to 64 letters, digits or any of "+
+			". _ @ -, beginning with a letter or digit", a.Name)
 	}
 	for _, field := range accountFields {
 		if err := takeAccountField(&a, want, field); err != nil {

@@ -67,7 +67,7 @@ func (b backend) errUnapplied() error {
 		return nil
 	}
 	return errReason(codes.Unavailable, reasonNoQuorum,
-		"this node has no leases and no configuration, because it has not applied the log yet")
+		"this node cannot show the leases or the configuration, because it has not applied the log yet")
 }
 
 // barrier waits until this node has applied everything that was committed before the call.

@@ -14,7 +14,8 @@ export class Refused extends Error {
     this.status = status;
     this.details = answer.details ?? [];
     this.fields = this.details.flatMap((d) => d.field_violations ?? []).map(({ field, description }) => ({
-      field: field.split(".").at(-1).replace(/\[.*/, "").replaceAll("-", "_"), description: description.replace(field + ": ", "") }));
+      field: field.split(".").at(-1).replace(/\[.*/, "").replaceAll("-", "_"),
+      description: description.startsWith(field + ": ") ? description.slice(field.length + 2) : description }));
   }
 }
 
