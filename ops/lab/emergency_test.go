@@ -119,6 +119,7 @@ func TestEmergency_PowerCut(t *testing.T) {
 	end := n2.finds(restored, `If they cannot wait: (.*)`)
 	n2.sees("dhcpctl doctor", `with `+regexp.QuoteMeta(end)+`\n`)
 	n2.types(end)
+	n2.sees("dhcpctl doctor", `is probed.*\n.*→ nothing`)
 	r.bound(r.load.Add(load.Group{Clients: 20, Rate: 20}), 20)
 	after := r.claims()
 	for client, c := range before {
@@ -154,6 +155,9 @@ func (o operator) admitsItsUnappliedLog(commands string) {
 	}
 	if _, err := os.Stat(filepath.Join(o.node.Dir, "stale.backup")); err == nil {
 		o.t.Error("the node has created a backup without its log")
+	}
+	if out := outputs["dhcpctl doctor"]; strings.Contains(out, "finalize") || strings.Contains(out, "add a subnet") {
+		o.t.Errorf("doctor gives advice about the empty state:\n%s", out)
 	}
 	o.sees("dhcpctl doctor", `cannot apply its log(?s:.*)still on the disk`)
 }

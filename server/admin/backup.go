@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/findings"
 	"port67/storage"
 	"port67/storage/backup"
 	"port67/storage/config"
@@ -190,7 +191,7 @@ func (s *clusters) recovery() (words string, end *timestamppb.Timestamp) {
 	case until == 0 && doubt == 0:
 		return "", nil
 	}
-	return restored + "an address is probed before a new client gets it", s.wall(max(until, doubt))
+	return restored + findings.OnlyProbing, s.wall(max(until, doubt))
 }
 
 // closedPoolWords names a pool that is closed to new clients, and says for how many minutes.

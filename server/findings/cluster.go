@@ -63,7 +63,9 @@ func checkCluster(f *Facts, r *Report) {
 			r.about(subnet)
 		}
 	}
-	if s.GetRecovery() != "" {
+	if strings.HasSuffix(s.GetRecovery(), OnlyProbing) {
+		r.Add(Warning, "nothing: all pools are open, and the probes end by themselves", "%s", s.GetRecovery())
+	} else if s.GetRecovery() != "" {
 		r.Add(Warning, "wait until the recovery ends. docs/operations/backup.md says when you can end it early, "+
 			"with dhcpctl cluster recovery end --probe", "%s", s.GetRecovery())
 	}
@@ -73,10 +75,26 @@ func checkCluster(f *Facts, r *Report) {
 	r.Fine("%d nodes, %s", len(s.GetNodes()), s.GetQuorumMargin())
 }
 
+// OnlyProbing is the end of the description of a recovery in which all pools are open.
+const OnlyProbing = "an address is probed before a new client gets it"
+
+// notApplied is the result of checks that need the state of the cluster, if the node does not have it.
+const notApplied = "not checked: the node has not applied the log yet"
+
+// unapplied reports whether the node has restarted without a quorum and without a snapshot. Its state is then
+// empty, and says nothing about the cluster.
+func (f *Facts) unapplied() bool {
+	return f.Status != nil && f.Status.GetRevision() == 0 && !Unconfigured(f.Status)
+}
+
 // checkVersions reports nodes that run different releases, and a feature level that could be raised.
 func checkVersions(f *Facts, r *Report) {
 	if f.Status == nil {
 		r.Fine("not checked: no node answers")
+		return
+	}
+	if f.unapplied() {
+		r.Fine(notApplied)
 		return
 	}
 	var versions []string

@@ -12,6 +12,10 @@ import (
 
 // checkInterfaces compares the served interfaces with the configured subnets.
 func checkInterfaces(f *Facts, r *Report) {
+	if f.unapplied() {
+		r.Fine(notApplied)
+		return
+	}
 	served := 0
 	for _, n := range f.Nodes {
 		if len(n.GetInterfaces()) == 0 {
