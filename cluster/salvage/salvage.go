@@ -105,9 +105,8 @@ func lastCommitted(entries []entry, commitTimeout time.Duration) (index uint64) 
 	return index
 }
 
-// replay applies all entries to s. Then it takes back the bookings of the entries after committed, because a
-// later leader may have replaced these entries and given the addresses to other clients. The leases stay, and
-// the recovery outlasts them.
+// replay applies all entries to s. Then it stops trusting the bookings of the entries after committed,
+// because a later leader may have replaced these entries and given the addresses to other clients.
 func replay(s *storage.State, entries []entry, committed uint64) {
 	earlier := map[netip.Addr]lease.Lease{} // as of the entry committed
 	var booked []netip.Addr

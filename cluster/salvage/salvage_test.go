@@ -67,11 +67,11 @@ func replayed(t *testing.T) (s *storage.State, committed lease.Lease) {
 	return a.State, committed
 }
 
-// All entries are applied, with the results that they had in the old cluster. Only committed ones book.
+// All entries are applied, with the results that they had in the old cluster. Only committed ones extend a booking.
 func TestReplay_KeepsEveryLease(t *testing.T) {
 	s, committed := replayed(t)
 	v := storage.ViewOf(s)
-	for client, want := range map[byte]lease.Status{1: lease.Bound, 2: lease.Expired, 3: lease.Bound} {
+	for client, want := range map[byte]lease.Status{1: lease.Bound, 2: lease.Bound, 3: lease.Bound} {
 		b := bind(client, client, 0)
 		l, _ := v.Lease(b.Addr)
 		if l.Client != b.Client.Key || l.StatusAt(v.Clock()) != want {
@@ -101,6 +101,23 @@ func TestReplay_P1_AnUncommittedLeaseGoesToTheClientThatRenews(t *testing.T) {
 		if r := a.Apply(bind(holder, 2, storage.Renewing)); r.Refusal != storage.Granted {
 			t.Errorf("client %d cannot renew: %v %s", holder, r.Refusal, r.Detail)
 		}
+	}
+}
+
+// The last entry of a log is never known to be committed, but its client has usually got an ACK. So ending the
+// recovery must not give the address to another client.
+func TestReplay_P1_AnUncommittedLeaseOutlastsTheRecovery(t *testing.T) {
+	s, _ := replayed(t)
+	first := storage.Found{ClusterID: "new", Node: storagetest.Member("n1", "10.67.0.2")}
+	if r := s.Revive(first, 0); r.Refusal != storage.Granted {
+		t.Fatal(r.Detail)
+	}
+	a := storagetest.Alone{State: s, Index: 1, At: storage.ViewOf(s).Clock() + 600}
+	if err := a.Must(storage.EndRecovery{}); err != nil {
+		t.Fatal(err)
+	}
+	if a.Apply(bind(6, 2, storage.Selecting)).Refusal == storage.Granted {
+		t.Error("a new client gets the address of the last lease in the log")
 	}
 }
 
