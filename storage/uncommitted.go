@@ -8,8 +8,8 @@ import (
 
 // RevertBooking reverts the bookings of address a by log entries that may be uncommitted. earlier is the
 // lease of a before these entries, or the zero Lease. If earlier is a running booking of the same client,
-// the client keeps that booking. Otherwise the lease becomes uncertain, because the client may not have got its
-// ACK. Like Foresee, RevertBooking is only for a state that is passed to Revive.
+// the client keeps that booking. Otherwise the lease becomes uncertain, because the client may not have
+// got its ACK. Like Foresee, RevertBooking is only for a state that is passed to Revive.
 func (s *State) RevertBooking(a netip.Addr, earlier lease.Lease) {
 	l, ok := s.leases.Get(a)
 	if !ok || l.Status == lease.Declined {

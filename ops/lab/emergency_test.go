@@ -118,6 +118,7 @@ func TestEmergency_PowerCut(t *testing.T) {
 	r.must(err)
 	end := n2.finds(restored, `If they cannot wait: (.*)`)
 	n2.sees("dhcpctl doctor", `with `+regexp.QuoteMeta(end)+`\n`)
+	n2.sees(showFile(t, "docs/operations/emergency.md"), regexp.QuoteMeta(end))
 	n2.types(end)
 	n2.sees("dhcpctl doctor", `is probed.*\n.*→ nothing`)
 	r.bound(r.load.Add(load.Group{Clients: 20, Rate: 20}), 20)

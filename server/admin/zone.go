@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/dnsupdate/client"
+	"port67/server/dnsupdate"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -32,7 +32,7 @@ func (s *dnsNames) ListZones(ctx context.Context, req *adminv1.ListZonesRequest,
 			t := troubles[z.Name]
 			out.Trouble, since = t.Why, append(since, t.Since)
 			if _, known := v.ZoneKey(z.Key); z.Key != "" && !known {
-				out.Trouble = client.NoKey(&z).Text
+				out.Trouble = dnsupdate.NoKeyText(&z)
 			}
 			resp.Zones = append(resp.Zones, out)
 		}

@@ -49,20 +49,5 @@ func (c *Client) Check(ctx context.Context, z *config.Zone, key *zone.Key) []Che
 	return out
 }
 
-// NoKey returns the Trouble for a zone whose key is missing from the cluster. The configuration does not say
-// which kind of key that is, but Kerberos is possible only if the zone has servers with host names.
-func NoKey(z *config.Zone) *Trouble {
-	var controllers []string
-	for _, s := range z.Servers {
-		if s.Name != "" {
-			controllers = append(controllers, s.Addr.Addr().String())
-		}
-	}
-	add := "dhcpctl zone key add " + z.Key
-	if len(controllers) == 0 {
-		return trouble("key", "there is no key %s for %s: add it with %s < FILE", z.Key, z.Name, add)
-	}
-	return trouble("key", "there is no key %s for %s: for a TSIG key, run %s < FILE; for Active Directory, "+
-		"run %s --principal PRINCIPAL --keytab FILE --kdc %s", z.Key, z.Name, add, add,
-		strings.Join(controllers, ","))
-}
+// NoKey returns the problem of a zone whose key the cluster does not have.
+func NoKey(z *config.Zone) *Trouble { return trouble("key", "%s", dnsupdate.NoKeyText(z)) }
