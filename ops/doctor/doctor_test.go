@@ -284,3 +284,24 @@ func TestFirewall(t *testing.T) {
 		t.Errorf("nonsense: %+v", r.Findings)
 	}
 }
+
+// A node that has restarted without a quorum knows no subnets, but a faulty interface may be the reason why it
+// has no quorum.
+func TestExamine_InterfacesWithoutState(t *testing.T) {
+	for name, c := range map[string]struct {
+		harm func(*Facts)
+		want findings.Verdict
+	}{
+		"no subnet is known": {func(*Facts) {}, findings.OK},
+		"missing interface":  {func(f *Facts) { f.Nodes[0].Interfaces[0].Trouble = "missing" }, findings.Problem},
+		"no interface":       {func(f *Facts) { f.Nodes[0].Interfaces = nil }, findings.Problem},
+	} {
+		f := healthy()
+		f.Status.Revision, f.Status.HasQuorum, f.Subnets = 0, false, nil
+		c.harm(f)
+		found := slices.DeleteFunc(Examine(f), func(f findings.Finding) bool { return f.Check != "interfaces" })
+		if got := findings.Worst(found); got != c.want {
+			t.Errorf("%s: got %+v, want %v", name, found, c.want)
+		}
+	}
+}

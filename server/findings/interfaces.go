@@ -12,10 +12,6 @@ import (
 
 // checkInterfaces compares the served interfaces with the configured subnets.
 func checkInterfaces(f *Facts, r *Report) {
-	if f.unapplied() {
-		r.Fine(notApplied)
-		return
-	}
 	served := 0
 	for _, n := range f.Nodes {
 		if len(n.GetInterfaces()) == 0 {
@@ -28,7 +24,9 @@ func checkInterfaces(f *Facts, r *Report) {
 			if i.GetTrouble() != "" && f.Local != nil && slices.Contains(f.Local.Down, i.GetName()) {
 				continue // Reported below.
 			}
-			checkInterface(n.GetNodeName(), i, f.Subnets, r)
+			if i.GetTrouble() != "" || !f.unapplied() { // A problem of the interface does not depend on subnets.
+				checkInterface(n.GetNodeName(), i, f.Subnets, r)
+			}
 		}
 	}
 	if f.Local != nil {
@@ -41,6 +39,9 @@ func checkInterfaces(f *Facts, r *Report) {
 	}
 	if served == 0 {
 		r.Fine("not checked: no node could be queried")
+	}
+	if f.unapplied() {
+		r.Fine("%d served; subnets %s", served, notApplied)
 	}
 	checkIPv6(f, r)
 	r.Fine("%d served, each with a subnet", served)
