@@ -90,11 +90,8 @@ func (k *Checker) refused(a netip.Addr, client string, from netip.Addr, at time.
 	if own.client == "" || at-own.at > fresh {
 		return
 	}
-	if k.Killed != nil && k.Killed().Sub(k.Start) > own.at-fresh {
-		k.raced++
-		return
-	}
-	rival := "to nobody else"
+	const nobody = "to nobody else"
+	rival := nobody
 	for _, o := range k.offers[a] {
 		if o.client == client || at-o.at > rivalry {
 			continue
@@ -105,6 +102,10 @@ func (k *Checker) refused(a netip.Addr, client string, from netip.Addr, at time.
 			return
 		}
 		rival = fmt.Sprintf("to %s at %v, too", o.client, o.at)
+	}
+	if rival == nobody && k.Killed != nil && k.Killed().Sub(k.Start) > own.at-fresh {
+		k.raced++
+		return
 	}
 	k.complaints = append(k.complaints, Complaint{
 		At: at, Addr: a, Client: client, Server: from, offeredBy: own.server, What: fmt.Sprintf(
