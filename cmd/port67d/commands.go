@@ -20,6 +20,7 @@ import (
 	"port67/cluster"
 	"port67/cluster/logcodec"
 	"port67/internal/progress"
+	"port67/internal/shellword"
 	"port67/server/classify"
 	"port67/storage"
 	"port67/storage/backup"
@@ -376,7 +377,7 @@ func commandLine(cmd *cobra.Command, verb string) string {
 	}
 	for _, name := range flags {
 		if f := cmd.Flags().Lookup(strings.TrimPrefix(name, "--")); f.Changed {
-			line += " " + name + " " + shellWord(f.Value.String())
+			line += " " + name + " " + shellword.Quote(f.Value.String())
 		}
 	}
 	return line
@@ -387,5 +388,5 @@ func socketFlag(s nodeSettings) string {
 	if s.AdminSocket == defaultSocket {
 		return ""
 	}
-	return " --socket " + shellWord(s.AdminSocket)
+	return " --socket " + shellword.Quote(s.AdminSocket)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"port67/cluster"
+	"port67/internal/shellword"
 	"port67/storage"
 )
 
@@ -61,7 +62,7 @@ func (p *process) command(verb string) string {
 	flags = slices.DeleteFunc(flags, func(f string) bool { return f == "--wait" || strings.HasPrefix(f, "--wait=") })
 	words = slices.Concat(words, []string{p.args[0], verb}, flags)
 	for i := range words {
-		words[i] = shellWord(words[i])
+		words[i] = shellword.Quote(words[i])
 	}
 	return strings.Join(words, " ")
 }
@@ -77,17 +78,6 @@ func (p *process) hasRelativePath() bool {
 		}
 	}
 	return false
-}
-
-// plainWord matches words that have no special meaning to a shell.
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// shellWord quotes a word for a shell, if necessary.
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // localData describes the local data of a node that has no quorum.
@@ -122,17 +112,17 @@ func rebuildCommands(s *nodeSettings, p *process, v localData) []string {
 	stop := fmt.Sprintf("kill %d; while kill -0 %[1]d 2>/dev/null; do sleep 1; done", p.pid)
 	start := p.command("run")
 	if service := p.service(); service != "" {
-		stop, start = "systemctl stop "+shellWord(service), "systemctl start "+shellWord(service)
+		stop, start = "systemctl stop "+shellword.Quote(service), "systemctl start "+shellword.Quote(service)
 	}
 	if p.hasRelativePath() {
-		lines = append(lines, "cd "+shellWord(p.dir))
+		lines = append(lines, "cd "+shellword.Quote(p.dir))
 	}
 	data := filepath.Clean(s.Data)
 	id, _, _ := strings.Cut(v.cluster, "-")
-	old := shellWord(data + "-old-" + id)
+	old := shellword.Quote(data + "-old-" + id)
 	return append(lines,
 		stop,
-		"mkdir -m 700 "+old+" && mv "+shellWord(data)+"/* "+old+"/",
+		"mkdir -m 700 "+old+" && mv "+shellword.Quote(data)+"/* "+old+"/",
 		p.command("init")+" --restore "+old,
 		start)
 }

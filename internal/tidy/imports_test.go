@@ -172,7 +172,7 @@ var table = []row{
 	},
 	{"server/listen/dns", shell, []string{"internal/beat", "internal/warnings"}, nil, "sockets for DNS queries"},
 	{
-		"server/dnsupdate/gss", shell, []string{"storage/config", "storage/zone"},
+		"server/dnsupdate/gss", shell, []string{"internal/shellword", "storage/config", "storage/zone"},
 		[]string{"github.com/jcmturner/gokrb5/v8/...", "github.com/miekg/dns", "golang.org/x/sync/singleflight"}, "Kerberos",
 	},
 	{"server/findings", shell, []string{"proto/admin/v1"}, nil, "evaluates the data that nodes report through the API"},
@@ -224,7 +224,7 @@ var table = []row{
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{
 		"cmd/port67d", shell,
-		[]string{"client", "cluster/...", "internal/beat", "internal/origin", "internal/progress", "internal/synopsis", "ops/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
+		[]string{"client", "cluster/...", "internal/beat", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "ops/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -356,6 +356,7 @@ var table = []row{
 	{"internal/apijson", codec, nil, []string{"google.golang.org/protobuf/..."}, "messages of the API as JSON"},
 	{"internal/progress", shell, nil, []string{"golang.org/x/term"}, "progress display for both programs, on terminals only"},
 	{"internal/beat", shell, nil, nil, "timers on the wall clock"},
+	{"internal/shellword", shell, nil, nil, "quoting for printed commands"},
 	{"internal/recent", pure, nil, nil, ""},
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "the time of each last warning, under a mutex"},
 	{"internal/mutants", machinery, []string{"internal/sim"}, nil, ""},

@@ -3,13 +3,13 @@ package gss
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/messages"
 
+	"port67/internal/shellword"
 	"port67/storage/zone"
 )
 
@@ -37,18 +37,7 @@ func (a *account) oldKey() error {
 // replaceCommand returns the command that gives key a new keytab. Only the name of the file is unknown here.
 func replaceCommand(key zone.Key) string {
 	return fmt.Sprintf("dhcpctl zone key add %s --principal %s --keytab FILE --kdc %s", key.Name,
-		shellWord(key.Principal), shellWord(strings.Join(splitKDCs(key.KDC), ",")))
-}
-
-// plainWord matches words that have no special meaning to a shell.
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// shellWord quotes a word for a shell, if necessary. For example, the name of a computer account ends in $.
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		shellword.Quote(key.Principal), shellword.Quote(strings.Join(splitKDCs(key.KDC), ",")))
 }
 
 // Principal returns the account's name in the form user@REALM.
