@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"port67/storage/config"
 	"port67/storage/option"
@@ -27,7 +28,7 @@ func unknownKey(name string, top bool, valid []string) string {
 	if group, inner, dotted := strings.Cut(name, "."); dotted && slices.Contains(valid, group) {
 		return fmt.Sprintf("%s: a dot means a nested mapping: write %s: {%s: …}", text, group, inner)
 	}
-	if places := keyPlaces[name]; len(places) > 0 {
+	if places := keyPlaces()[name]; len(places) > 0 {
 		return text + ": it belongs " + joinWithOr(places)
 	}
 	if near := config.Suggest(name, valid); near != "" {
@@ -37,7 +38,7 @@ func unknownKey(name string, top bool, valid []string) string {
 		return text + ": it is a DHCP option and belongs under options"
 	}
 	for _, ours := range wordsFor(name) {
-		if places := keyPlaces[ours]; len(places) > 0 {
+		if places := keyPlaces()[ours]; len(places) > 0 {
 			return text + ": use " + ours + " " + joinWithOr(places)
 		}
 	}
@@ -47,8 +48,9 @@ func unknownKey(name string, top bool, valid []string) string {
 	return text + ": use one of " + strings.Join(valid, ", ")
 }
 
-// keyPlaces maps each key to descriptions of the places in the file where it is valid. It never changes.
-var keyPlaces = func() map[string][]string {
+// keyPlaces maps each key to descriptions of the places in the file where it is valid. Only errors need
+// the map, so it is built at its first use.
+var keyPlaces = sync.OnceValue(func() map[string][]string {
 	levels := []string{ // in the order of the bits of config.Levels
 		"at the top of the file", "in a shared network", "in a subnet", "in a pool", "in a class",
 		"in a reservation",
@@ -72,7 +74,7 @@ var keyPlaces = func() map[string][]string {
 	addPlaces(places, "under option-definitions", tables.OptionDefinition)
 	addPlaces(places, "under option-spaces", tables.OptionSpace)
 	return places
-}()
+})
 
 // addPlaces adds the keys of entries to places, without duplicates. mapping describes the place of the
 // entries themselves. The place of a nested key, such as max in lease.max, is its group.
