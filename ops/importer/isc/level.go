@@ -98,7 +98,7 @@ func overruled(all []setting, i int) bool {
 	})
 }
 
-// nameOf returns the name of the value that k sets. Of several statements with the same name, only the last
+// nameOf returns the name of the value that k sets. If statements have the same name, only the last
 // applies. It returns "" for statements that do not override each other.
 func nameOf(k *statement) string {
 	switch key := k.key(); key {
