@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/internal/apijson"
-	"port67/ops/importer/kea"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/classify"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/importer/kea"
 	"port67/storage/lease"
 	"port67/storage/table"
 )

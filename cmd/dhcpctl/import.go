@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/ops/importer"
-	"port67/ops/importer/dnsmasq"
-	"port67/ops/importer/isc"
-	"port67/ops/importer/kea"
-	"port67/ops/importer/microsoft"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/classify"
 	"port67/storage/config"
+	"port67/storage/importer"
+	"port67/storage/importer/dnsmasq"
+	"port67/storage/importer/isc"
+	"port67/storage/importer/kea"
+	"port67/storage/importer/microsoft"
 )
 
 const (

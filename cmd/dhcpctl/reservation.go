@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"port67/ops/importer/spreadsheet"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/spreadsheet"
 	"port67/storage/config"
 )
 

@@ -13,12 +13,12 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/ops/importer"
-	"port67/ops/importer/kea"
-	"port67/ops/importer/spreadsheet"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/spreadsheet"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/importer"
+	"port67/storage/importer/kea"
 	"port67/storage/text"
 )
 

@@ -19,6 +19,7 @@ var bans = []ban{
 	{"server/dhcp4", "server/classify", "decisions do not depend on a library for expressions; classes are a port"},
 	{"server/...", "cluster/...", "DHCP and consensus are connected only in cmd; package server uses the port Proposer"},
 	{"cluster/...", "server/...", "consensus is independent of DHCP"},
+	{"server/...", "ops/...", "tools build on the product, not the other way round"},
 	{"storage/...", "server/...", "the replicated state is independent of the DHCP protocol"},
 	{"storage/...", "cluster/...", "the state is independent of how it is replicated"},
 	{"storage/lease", "storage/config", "a lease does not depend on the configuration that granted it"},

@@ -185,7 +185,7 @@ var table = []row{
 	{
 		"server/admin", shell,
 		[]string{
-			"client", "ops/importer/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
+			"client", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
 			"storage/table", "storage/text", "storage/zone",
@@ -204,7 +204,7 @@ var table = []row{
 	{
 		"server/keaapi", shell,
 		[]string{
-			"internal/recent", "ops/importer", "ops/importer/kea", "proto/admin/v1", "server/outcome", "storage/config",
+			"internal/recent", "storage/importer", "storage/importer/kea", "proto/admin/v1", "server/outcome", "storage/config",
 			"storage/configfile",
 		},
 		[]string{"google.golang.org/..."}, "gRPC; new reservations are parsed by the Kea importer",
@@ -229,7 +229,7 @@ var table = []row{
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{
 		"cmd/port67d", shell,
-		[]string{"client", "cluster/...", "internal/beat", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "ops/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
+		[]string{"client", "cluster/...", "internal/beat", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -238,8 +238,8 @@ var table = []row{
 	{
 		"cmd/dhcpctl", shell,
 		[]string{
-			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/synopsis", "ops/capture", "ops/doctor", "ops/importer/...", "ops/load", "proto/admin/v1",
-			"server/classify", "server/findings",
+			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
+			"server/classify", "server/findings", "server/spreadsheet",
 			"storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",
 		},
@@ -249,36 +249,36 @@ var table = []row{
 		}, "calls the admin API, prompts for passwords, and parses configuration files to locate their errors",
 	},
 
-	{"ops/importer", codec, nil, nil, "the report of every importer"},
+	{"storage/importer", codec, nil, nil, "the report of every importer"},
 	{
-		"ops/importer/spreadsheet", codec,
-		[]string{"ops/importer", "proto/admin/v1", "storage/config", "storage/option", "storage/table"}, nil,
+		"server/spreadsheet", codec,
+		[]string{"storage/importer", "proto/admin/v1", "storage/config", "storage/option", "storage/table"}, nil,
 		"tables of devices",
 	},
 	{
-		"ops/importer/kea", codec,
+		"storage/importer/kea", codec,
 		[]string{
-			"ops/importer", "ops/importer/kea/expression", "storage/config", "storage/lease", "storage/option",
+			"storage/importer", "storage/importer/kea/expression", "storage/config", "storage/lease", "storage/option",
 			"storage/option6", "storage/text",
 		}, nil,
 		"Kea's JSON and CSV are read here: no library gives positions, comments and includes",
 	},
-	{"ops/importer/kea/expression", codec, nil, nil, "translates Kea's class expressions"},
+	{"storage/importer/kea/expression", codec, nil, nil, "translates Kea's class expressions"},
 	{
-		"ops/importer/isc", codec,
+		"storage/importer/isc", codec,
 		[]string{
-			"ops/importer", "ops/importer/kea", "storage/config", "storage/lease", "storage/option", "storage/text",
+			"storage/importer", "storage/importer/kea", "storage/config", "storage/lease", "storage/option", "storage/text",
 		}, nil,
 		"translates dhcpd's files into Kea's model, so that one converter produces the configuration",
 	},
 	{
-		"ops/importer/dnsmasq", codec,
-		[]string{"ops/importer", "ops/importer/kea", "storage/text"}, nil,
+		"storage/importer/dnsmasq", codec,
+		[]string{"storage/importer", "storage/importer/kea", "storage/text"}, nil,
 		"the same for dnsmasq",
 	},
 	{
-		"ops/importer/microsoft", codec,
-		[]string{"ops/importer", "ops/importer/kea", "storage/config", "storage/option", "storage/text"}, nil,
+		"storage/importer/microsoft", codec,
+		[]string{"storage/importer", "storage/importer/kea", "storage/config", "storage/option", "storage/text"}, nil,
 		"the same for Windows",
 	},
 
@@ -316,7 +316,7 @@ var table = []row{
 	{
 		"ops/takeover", machinery,
 		[]string{
-			"ops/conformance", "ops/importer/...", "ops/lab", "server/classify", "storage/config", "storage/configfile",
+			"ops/conformance", "storage/importer/...", "ops/lab", "server/classify", "storage/config", "storage/configfile",
 		}, nil, "",
 	},
 	{

@@ -141,7 +141,7 @@ func TestNames_Vocabulary(t *testing.T) {
 	}
 	r := load(t)
 	for _, f := range r.files {
-		if f.generated() || f.test() || strings.HasPrefix(f.path, "ops/importer") {
+		if f.generated() || f.test() || strings.HasPrefix(f.path, "storage/importer") {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"port67/ops/conformance"
-	"port67/ops/importer"
-	"port67/ops/importer/kea"
 	"port67/ops/lab"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/importer"
+	"port67/storage/importer/kea"
 )
 
 // Case is a configuration of another server, with the clients to test it with.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"testing"
 
-	"port67/ops/importer/dnsmasq"
-	"port67/ops/importer/kea"
 	"port67/server/classify"
+	"port67/storage/importer/dnsmasq"
+	"port67/storage/importer/kea"
 )
 
 // Dnsmasq returns the Server for dnsmasq.

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"port67/ops/importer/isc"
-	"port67/ops/importer/kea"
 	"port67/server/classify"
+	"port67/storage/importer/isc"
+	"port67/storage/importer/kea"
 )
 
 // Server is another DHCP server whose configuration we import.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"port67/ops/importer/spreadsheet"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/spreadsheet"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/reservation"

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"port67/ops/importer/spreadsheet"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/spreadsheet"
 	"port67/storage"
 )
 

@@ -12,11 +12,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/ops/importer"
-	"port67/ops/importer/kea"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/importer"
+	"port67/storage/importer/kea"
 )
 
 // editsMax is the maximum number of attempts to write a reservation into the configuration when others change

@@ -14,10 +14,10 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/ops/importer/kea"
 	"port67/ops/lab"
 	"port67/server/classify"
 	"port67/storage/config"
+	"port67/storage/importer/kea"
 )
 
 var filesKea = flag.String("kea", "", "configurations of kea-dhcp6, parted by commas, for TestTakeover_Files")

@@ -19,7 +19,7 @@ export async function reservations(place, _, parameters, left) {
   });
 }
 
-/** csv returns the columns that ops/importer/spreadsheet writes, so that an export can be edited and imported again. */
+/** csv returns the columns that server/spreadsheet writes, so that an export can be edited and imported again. */
 const csv = (list) => ({
   address: (r) => r.address, delegated_prefix: (r) => r.prefix, hostname: (r) => r.hostname, hardware: (r) => r.hardware.join(" "),
   ...Object.fromEntries(["client_id", "circuit_id", "remote_id", "relay_id"].map((name) =>

@@ -1,0 +1,131 @@
+package dnsmasq_test
+
+import (
+	"errors"
+	"flag"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/rogpeppe/go-internal/txtar"
+
+	"port67/server/classify"
+	"port67/storage/configfile"
+	"port67/storage/importer"
+	"port67/storage/importer/dnsmasq"
+)
+
+var update = flag.Bool("update", false, "rewrite the expectations in the archives")
+
+// expected is the number of files at the end of an archive that hold the expected configuration and report.
+const expected = 2
+
+// TestImport runs the archives in testdata: a dnsmasq.conf, the files that it refers to, and the expected
+// results.
+func TestImport(t *testing.T) {
+	archives, err := filepath.Glob("testdata/*.txtar")
+	if err != nil || len(archives) == 0 {
+		t.Fatal(archives, err)
+	}
+	for _, name := range archives {
+		t.Run(filepath.Base(name), func(t *testing.T) { play(t, name) })
+	}
+}
+
+func play(t *testing.T, archive string) {
+	a, err := txtar.ParseFile(archive)
+	if err != nil {
+		t.Fatal(err)
+	}
+	in := a.Files[:len(a.Files)-expected]
+	out, err := dnsmasq.Import(in[0].Name, in[0].Data, sources(in), classify.Accept)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := configfile.Encode(out.Config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	report := out.Report.Heading() + "\n" + out.Report.Text(importer.Imported, importer.Changed, importer.Omitted)
+	for i, got := range []string{string(text), report} {
+		f := &a.Files[len(in)+i]
+		if diff := cmp.Diff(string(f.Data), got); diff != "" && !*update {
+			t.Errorf("%s: want (-), got (+):\n%s", f.Name, diff)
+		}
+		f.Data = []byte(got)
+	}
+	if *update {
+		if err := os.WriteFile(archive, txtar.Format(a), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// sources returns the files of an archive. The file named addresses lists the addresses of the host.
+func sources(files []txtar.File) dnsmasq.Sources {
+	var addrs []string
+	for _, f := range files {
+		if f.Name == "addresses" {
+			addrs = strings.Fields(string(f.Data))
+		}
+	}
+	return dnsmasq.Sources{
+		Addrs: addrs,
+		Open: func(name string) ([]byte, error) {
+			for _, f := range files {
+				if f.Name == name {
+					return f.Data, nil
+				}
+			}
+			return nil, errors.New("absent")
+		},
+		List: func(dir string) ([]string, error) {
+			var out []string
+			for _, f := range files {
+				if path.Dir(f.Name) == strings.TrimSuffix(dir, "/") {
+					out = append(out, path.Base(f.Name))
+				}
+			}
+			if len(out) == 0 {
+				return nil, errors.New("absent")
+			}
+			return out, nil
+		},
+	}
+}
+
+func FuzzImport(f *testing.F) {
+	archives, err := filepath.Glob("testdata/*.txtar")
+	if err != nil {
+		f.Fatal(err)
+	}
+	for _, name := range archives {
+		a, err := txtar.ParseFile(name)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(a.Files[0].Data)
+	}
+	f.Fuzz(func(t *testing.T, src []byte) {
+		out, err := dnsmasq.Import("dnsmasq.conf", src, sources(nil))
+		if err != nil {
+			return
+		}
+		if problems := out.Config.Validate(); len(problems) > 0 {
+			t.Errorf("invalid: %v", problems)
+		}
+		if _, err := configfile.Encode(out.Config); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestImport_OpenWrt(t *testing.T) {
+	_, err := dnsmasq.Import("dhcp", []byte("config dhcp 'guest'\n\toption start '20'\n"), sources(nil))
+	if err == nil || !strings.Contains(err.Error(), "/var/etc/dnsmasq.conf.") {
+		t.Errorf("got %v, want the name of the generated file", err)
+	}
+}

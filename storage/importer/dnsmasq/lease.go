@@ -1,0 +1,107 @@
+package dnsmasq
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"port67/storage/importer"
+	"port67/storage/importer/kea"
+	"port67/storage/text"
+)
+
+// oldest is the smallest value that is read as an end time, in seconds since 1970. Smaller values are lease
+// times, which dnsmasq writes on routers without a clock.
+const oldest = 1e9
+
+// ReadLeases adds the leases of dnsmasq to those read earlier. now is in seconds since 1970. If the file has
+// lease times instead of end times, the leases are assumed to start at now. It returns a *kea.SyntaxError if
+// the input is not a lease file.
+func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
+	found, ipv6, clockless := false, false, kea.Lease{}
+	for i, l := range strings.Split(text.Lenient(src), "\n") {
+		f := strings.Fields(l)
+		if len(f) == 0 {
+			continue
+		}
+		if f[0] == "duid" {
+			ipv6 = true // The rest of the file is for DHCPv6.
+			continue
+		}
+		if ipv6 {
+			left := kea.Lease{File: name, Line: i + 1}
+			left.Addr, _ = netip.ParseAddr(f[min(2, len(f)-1)]) // The report can do without the address.
+			to.Leave(left, errors.New("DHCPv6 leases of dnsmasq are not converted"))
+			continue
+		}
+		end, err := strconv.ParseInt(f[0], 10, 64)
+		if err != nil || end < 0 || len(f) < 4 {
+			if !found {
+				return &kea.SyntaxError{File: name, Line: i + 1, Column: 1, Text: "this is not a dnsmasq lease, " +
+					"such as 1800000000 02:67:00:00:00:01 10.67.1.1 name *: pass the dhcp-leasefile, usually " +
+					"/var/lib/misc/dnsmasq.leases"}
+			}
+			to.Leave(kea.Lease{File: name, Line: i + 1}, errors.New("the line is truncated"))
+			continue
+		}
+		found = true
+		lease := kea.Lease{File: name, Line: i + 1}
+		if err := leaseOf(&lease, end, now, f); err != nil {
+			to.Leave(lease, err)
+			continue
+		}
+		to.Add(lease)
+		if end > 0 && end < oldest && clockless.Line == 0 {
+			clockless = lease
+		}
+	}
+	if clockless.Line > 0 {
+		element := "lease " + clockless.Addr.String()
+		at := importer.Place{File: name, Line: clockless.Line, Column: 1, Element: element}
+		to.Report.Say(at, importer.Changed, "the file has lease times instead of end times, as on routers "+
+			"without a clock, so the leases were assumed to start now", "")
+	}
+	return nil
+}
+
+// leaseOf reads one lease: end, hardware address, address, name, identifier.
+func leaseOf(l *kea.Lease, end, now int64, f []string) error {
+	a, err := netip.ParseAddr(f[2])
+	if err != nil || !a.Is4() {
+		return fmt.Errorf("%.40q is not an IPv4 address", f[2])
+	}
+	l.Addr = a
+	mac := f[1]
+	if kind, rest, found := strings.Cut(mac, "-"); found && len(kind) == 2 {
+		mac = rest // A hardware type other than Ethernet.
+	}
+	if l.CHAddr, err = hex.DecodeString(strings.ReplaceAll(mac, ":", "")); err != nil || len(l.CHAddr) > 16 {
+		return fmt.Errorf("%.40q is not a hardware address", f[1])
+	}
+	if len(f) > 4 && f[4] != "*" {
+		l.ClientID, err = hex.DecodeString(strings.ReplaceAll(f[4], ":", ""))
+		if err != nil || len(l.ClientID) > 255 {
+			return fmt.Errorf("%.60q is not a client identifier", f[4])
+		}
+	}
+	if l.Key() == "" {
+		return errors.New("the lease has neither a hardware address nor a client identifier")
+	}
+	if f[3] != "*" {
+		l.Hostname, _ = importer.Hostname(f[3])
+	}
+	switch {
+	case end == 0:
+		l.Lifetime, l.Expire = math.MaxUint32, now+math.MaxUint32
+		return nil
+	case end < oldest:
+		end += now
+	}
+	// The file does not contain the lease time. Assume the default of one hour, or the remaining time if longer.
+	l.Expire, l.Lifetime = end, uint32(min(max(usualSeconds, end-now), math.MaxUint32-1))
+	return nil
+}

@@ -1,0 +1,158 @@
+package isc
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"port67/storage/importer"
+)
+
+// ddnsMode tells whether dhcpd updates the DNS, and whether its settings can be translated.
+type ddnsMode uint8
+
+const (
+	updatesNone ddnsMode = iota // also the default
+	updatesLost
+	updatesSaid
+)
+
+// updates converts the zones that dhcpd updates to Kea's format. file holds the top-level statements.
+func (t *translator) updates(file []*statement) {
+	var style *statement
+	for _, k := range file {
+		if k.key() == "ddns-update-style" {
+			style = k
+		}
+		t.domainSaid = t.domainSaid || k.key() == "ddns-domainname"
+	}
+	if style == nil || style.word(1).is("none") {
+		return
+	}
+	all := &importer.Value{Place: style.Place, Form: importer.Object}
+	trees := map[bool]*importer.Value{}
+	for _, k := range file {
+		switch k.key() {
+		case "zone":
+			z, reverse := t.zone(k)
+			if trees[reverse] == nil {
+				trees[reverse] = &importer.Value{Place: k.Place, Form: importer.Object}
+			}
+			trees[reverse].Add("ddns-domains", z)
+		case "key":
+			all.Add("tsig-keys", keyOf(k))
+		}
+	}
+	if len(trees) == 0 {
+		t.updating = updatesLost
+		t.omit(style, "the file declares no zones, so dhcpd looks up their servers in the DNS",
+			"add ddns: {domain: …}, and ddns-zones with the addresses of your DNS servers")
+		return
+	}
+	t.updating = updatesSaid
+	if trees[false] != nil {
+		all.Set("forward-ddns", trees[false])
+	}
+	if trees[true] != nil {
+		all.Set("reverse-ddns", trees[true])
+	}
+	if style.word(1).is("standard") {
+		t.taken(style)
+	} else {
+		t.Say(style.Place, importer.Changed, "the names that dhcpd has written have a TXT record instead of a "+
+			"DHCID record, so the cluster treats them as manually created",
+			"set conflict: overwrite in ddns-zones until the cluster has rewritten them")
+		t.out.Set("ddns-conflict-resolution-mode", importer.NewText(style.Place, "check-exists-with-dhcid"))
+	}
+	on := &importer.Value{Place: style.Place, Form: importer.Object}
+	on.Set("enable-updates", importer.NewTruth(style.Place, true))
+	t.out.Set("dhcp-ddns", on)
+	t.out.Set("DhcpDdns", all)
+}
+
+// zone returns a zone with its servers and key, and whether it is a reverse zone.
+func (t *translator) zone(k *statement) (z *importer.Value, reverse bool) {
+	name := k.word(1).text
+	z = &importer.Value{Place: k.Place, Form: importer.Object}
+	z.Set("name", importer.NewText(k.Place, name))
+	for _, s := range k.block {
+		switch s.key() {
+		case "key":
+			z.Set("key-name", importer.NewText(s.Place, s.word(1).text))
+		case "primary", "primary6", "secondary", "secondary6":
+			address := s.word(1).text
+			if found, err := t.addresses(address); err == nil {
+				address = found[0].String()
+			}
+			server := &importer.Value{Place: s.Place, Form: importer.Object}
+			server.Set("ip-address", importer.NewText(s.Place, address))
+			z.Add("dns-servers", server)
+		}
+	}
+	name = strings.ToLower(strings.TrimSuffix(name, "."))
+	return z, strings.HasSuffix(name, ".in-addr.arpa") || strings.HasSuffix(name, ".ip6.arpa")
+}
+
+// keyOf returns the name and the algorithm of a key. The secret is not copied.
+func keyOf(k *statement) *importer.Value {
+	v := &importer.Value{Place: k.Place, Form: importer.Object}
+	v.Set("name", importer.NewText(k.Place, k.word(1).text))
+	for _, s := range k.block {
+		if s.key() == "algorithm" {
+			algorithm, _, _ := strings.Cut(s.word(1).text, ".") // HMAC-MD5.SIG-ALG.REG.INT
+			v.Set("algorithm", importer.NewText(s.Place, algorithm))
+		}
+	}
+	return v
+}
+
+// defaultDomain uses the domain-name option as the domain for DNS updates, as dhcpd does without
+// ddns-domainname.
+func (t *translator) defaultDomain(k *statement, obj *importer.Value) {
+	name, err := constant(k.value())
+	if t.updating == updatesSaid && !t.domainSaid && err == nil && k.word(1).is("domain-name") &&
+		obj.Get("dns-domain") == nil {
+		obj.Set("dns-domain", importer.NewText(k.Place, string(name)))
+	}
+}
+
+// update translates a parameter for DNS updates. It returns false if the parameter has no translation.
+func (t *translator) update(k *statement, obj *importer.Value) bool {
+	if t.updating != updatesSaid {
+		return t.updating == updatesLost && k.key() == "ddns-update-style" // updates has reported it.
+	}
+	switch k.key() {
+	case "ddns-update-style", "zone", "key": // Translated by updates.
+	case "ddns-domainname":
+		name, err := constant(k.value())
+		if err != nil {
+			return false
+		}
+		obj.Set("dns-domain", importer.NewText(k.Place, string(name)))
+	case "ddns-rev-domainname":
+		usual := "in-addr.arpa"
+		if t.ipv6 {
+			usual = "ip6.arpa"
+		}
+		if name, err := constant(k.value()); err != nil || strings.Trim(string(name), ".") != usual {
+			return false
+		}
+		t.taken(k)
+	case "ddns-updates":
+		obj.Set("ddns-send-updates", importer.NewTruth(k.Place, k.on()))
+	case "ddns-ttl":
+		ttl, err := t.number(k.value(), 32)
+		if err != nil || obj != t.out {
+			return false
+		}
+		obj.Set("ddns-ttl", importer.NewNumber(k.Place, uint64(binary.BigEndian.Uint32(ttl))))
+	case "update-conflict-detection":
+		if !k.on() && obj == t.out {
+			obj.Set("ddns-conflict-resolution-mode", importer.NewText(k.Place, "no-check-with-dhcid"))
+			return true
+		}
+		t.taken(k)
+	default:
+		return false
+	}
+	return true
+}

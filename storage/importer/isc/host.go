@@ -1,0 +1,166 @@
+package isc
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"port67/storage/importer"
+)
+
+// fixedOf returns the statement that sets a host's addresses, or nil if there is none.
+func fixedOf(h *scope) *statement {
+	for _, k := range slices.Backward(h.own) {
+		if k.key() == "fixed-address" || k.key() == "fixed-address6" {
+			return k
+		}
+	}
+	return nil
+}
+
+// fixed returns the addresses of a host, skipping names that were not resolved.
+func (t *translator) fixed(h *scope) []netip.Addr {
+	var out []netip.Addr
+	if k := fixedOf(h); k != nil {
+		for _, w := range k.value() {
+			if all, err := t.addresses(w.text); err == nil && !w.is(",") {
+				out = append(out, all...)
+			}
+		}
+	}
+	return out
+}
+
+// reserve converts the hosts to reservations: one in each network in which the host has an address, or else a
+// global one. dhcpd knows a host on every network, wherever it is declared.
+func (t *translator) reserve(outside times) {
+	for _, h := range t.hosts {
+		t.Had(importer.Reservation, h.at.Place, false) // A successful import overrides this.
+		k := fixedOf(h)
+		if k != nil {
+			t.reportUnresolved(k)
+		}
+		var links []*scope
+		for _, a := range t.fixed(h) {
+			n := t.subnetOf(a)
+			switch {
+			case n == nil:
+				t.omit(k, a.String()+" is not in any subnet of the file", "declare the subnet, or correct the address")
+			case slices.Contains(links, n.link()):
+				t.Say(k.Place, importer.Changed, a.String()+
+					" was omitted: if a host has several addresses on one network, dhcpd assigns only the first", "")
+			default:
+				links = append(links, n.link())
+				v := t.reservation(h, h.said(n.scope), n.scope, n.times)
+				if t.ipv6 {
+					v.Add("ip-addresses", importer.NewText(k.Place, a.String()))
+				} else {
+					v.Set("ip-address", importer.NewText(k.Place, a.String()))
+				}
+				n.value.Add("reservations", v)
+			}
+		}
+		switch {
+		case k == nil:
+			t.global(h, t.reservation(h, t.elsewhere(h), nil, outside))
+		case t.knownElsewhere(links):
+			t.global(h, t.identity(h))
+		}
+	}
+}
+
+// global adds a reservation that applies on every network.
+func (t *translator) global(h *scope, v *importer.Value) {
+	t.out.Add("reservations", v)
+	t.out.Set("reservations-global", importer.NewTruth(h.at.Place, true))
+}
+
+// knownElsewhere reports whether any network other than links distinguishes known from unknown clients.
+func (t *translator) knownElsewhere(links []*scope) bool {
+	return slices.ContainsFunc(t.strangers, func(s *scope) bool { return !slices.Contains(links, s) })
+}
+
+// reportUnresolved reports the values of k that could not be resolved to addresses.
+func (t *translator) reportUnresolved(k *statement) {
+	for _, w := range k.value() {
+		if _, err := t.addresses(w.text); err != nil && !w.is(",") {
+			t.omit(k, err.Error(), lookUp)
+		}
+	}
+}
+
+// identity returns a reservation that contains only the host's identifiers.
+func (t *translator) identity(h *scope) *importer.Value {
+	v := &importer.Value{Place: h.at.Place, Form: importer.Object}
+	for _, p := range h.own {
+		identify(p, v)
+	}
+	return v
+}
+
+// identify translates a statement that identifies a host. It returns false for other statements.
+func identify(p *statement, v *importer.Value) bool {
+	last := p.word(len(p.words) - 1)
+	key := ""
+	switch {
+	case identify6(p, v):
+		return true
+	case p.key() == "hardware" && p.word(1).is("ethernet"):
+		v.Set("hw-address", importer.NewText(p.Place, p.word(2).text))
+		return true
+	case p.key() == "uid", p.key() == "option" && p.word(1).is("dhcp-client-identifier"),
+		p.key() == "host-identifier" && p.word(2).is("dhcp-client-identifier"):
+		key = "client-id"
+	case p.key() == "host-identifier" && p.word(2).is("agent.circuit-id"):
+		key = "circuit-id"
+	case p.key() == "host-identifier" && p.word(2).is("agent.remote-id"):
+		key = "remote-id"
+	default:
+		return false
+	}
+	v.Set(key, importer.NewText(p.Place, octetsOf(last)))
+	return true
+}
+
+// reservation translates a host without its address. list holds its statements, and outer is the enclosing
+// scope.
+func (t *translator) reservation(h *scope, list []*statement, outer *scope, outside times) *importer.Value {
+	v := &importer.Value{Place: h.at.Place, Form: importer.Object}
+	var rest []*statement
+	for _, p := range list {
+		switch {
+		case p.key() == "fixed-address", p.key() == "fixed-address6", identify(p, v):
+		case p.key() == "fixed-prefix6":
+			v.Add("prefixes", importer.NewText(p.Place, slashed(p.words[1:])))
+		case p.key() == "hardware":
+			t.omit(p, "this is not an Ethernet address", "reserve by client-id")
+		case p.key() == "host-identifier":
+			t.omit(p, "clients cannot be identified by this option", "reserve by client-id, circuit-id or class")
+		case (p.key() == "deny" || p.key() == "ignore") && p.word(1).is("booting"):
+			t.drop(p.Place, "")
+			v.Add("client-classes", importer.NewText(p.Place, dropClass))
+		case nameOf(p) == "option host-name" && hostname(p) != "":
+			v.Set("hostname", importer.NewText(p.Place, hostname(p)))
+		default:
+			rest = append(rest, p)
+		}
+	}
+	t.level(rest, v, outer, outside)
+	if k := h.last("use-host-decl-names"); k != nil && k.on() && v.Get("hostname") == nil {
+		v.Set("hostname", importer.NewText(h.at.Place, h.at.word(1).text))
+	}
+	return v
+}
+
+// hostname returns the host name that a statement sets, or "" if the value is not a valid host name.
+func hostname(k *statement) string {
+	octets, err := constant(k.value())
+	name := string(octets)
+	if err != nil && len(k.value()) == 1 {
+		name = k.value()[0].text // dhcpd needs no quotes around a single word.
+	}
+	if strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789-._") != "" {
+		return ""
+	}
+	return name
+}

@@ -1,0 +1,201 @@
+// Package isc reads the configuration and the leases of an ISC DHCP server (dhcpd), for DHCPv4 and DHCPv6.
+//
+// Read this file first. parse.go produces statements with their source positions. These are converted to
+// Kea's format, from which package kea builds our configuration: scope.go collects networks, pools and hosts,
+// parameter.go and option.go convert their settings, and class.go, expression.go and formatted.go convert
+// classes. lease.go reads leases.
+//
+// The package opens no files itself; the caller supplies a function for that. Statements that it does not
+// understand are reported as not imported, and anything that they restrict is not opened to all clients.
+//
+// This package is a codec.
+package isc
+
+import (
+	"net/netip"
+
+	"port67/storage/importer"
+	"port67/storage/importer/kea"
+)
+
+// Sources holds the inputs of an import.
+type Sources struct {
+	// Files holds dhcpd's configuration for DHCPv4, for DHCPv6 (-6), or both, which are merged into one.
+	Files []kea.File
+	Open  kea.Open // reads included files
+	// Lookup resolves a name that the file uses instead of an address. If it is nil, names are not resolved.
+	Lookup func(name string) ([]netip.Addr, error)
+	// Leases holds lease files by name. dhcpd stores the hosts that were created at run time in them.
+	Leases map[string][]byte
+	// ServerDUIDs holds lease files that contain dhcpd's DHCPv6 DUID. Leases is also searched for the DUID.
+	ServerDUIDs []kea.File
+}
+
+// Import is ImportFrom for a single configuration file.
+func Import(name string, src []byte, open kea.Open, checks ...kea.Check) (*kea.Imported, error) {
+	return ImportFrom(Sources{Files: []kea.File{{Name: name, Text: src}}, Open: open}, checks...)
+}
+
+// ImportFrom reads a dhcpd configuration and returns ours. Unknown statements are not an error; the report
+// lists them. It returns a *kea.SyntaxError if the input is not a dhcpd configuration at all. checks are as
+// in kea.Import.
+func ImportFrom(from Sources, checks ...kea.Check) (*kea.Imported, error) {
+	var said kea.ForeignConfig
+	var report importer.Report
+	order := make(map[string]int)
+	for _, f := range from.Files {
+		t, file, err := translate(f, from)
+		if err != nil {
+			return nil, err
+		}
+		to, version := &said.DHCPv4, "DHCPv4"
+		if t.ipv6 {
+			to, version = &said.DHCPv6, "DHCPv6"
+		}
+		if *to != nil {
+			return nil, &kea.SyntaxError{File: f.Name, Line: 1, Column: 1,
+				Text: "this file is for " + version + ", and so is " +
+					(*to).File + ": pass only one file per protocol"}
+		}
+		*to = t.out
+		said.ServerDUIDs = append(said.ServerDUIDs, t.duids...)
+		report.Add(&t.Report)
+		number(order, file)
+	}
+	in := kea.TranslateBoth(said, checks...)
+	if in.TooLarge != nil {
+		return nil, in.TooLarge
+	}
+	in.Report = report.Join(&in.Report, "dhcpd", order)
+	return in, nil
+}
+
+// translate converts one file to Kea's format, and also returns its statements.
+func translate(f kea.File, from Sources) (*translator, []*statement, error) {
+	whole := importer.Place{File: f.Name, Line: 1, Column: 1, Element: "the file"}
+	t := &translator{
+		out: &importer.Value{Place: whole, Form: importer.Object}, lookup: from.Lookup, options: newOptions(),
+		members: make(map[string][]*scope), tests: make(map[*importer.Value]string),
+		conditions: make(map[string]string), places: make(map[string]importer.Place), names: make(map[string]bool),
+		declared: make(map[string]*scope), partial: make(map[string]bool),
+	}
+	file, err := t.parse(f.Name, f.Text, from.Open)
+	if err != nil {
+		return nil, nil, err
+	}
+	t.ipv6 = isDHCPv6(file)
+	kept, err := t.dynamicRecords(from.Leases, len(from.Files) > 1)
+	if err != nil {
+		return nil, nil, err
+	}
+	file = append(file, kept...)
+	t.define(file)
+	root := &scope{value: t.out}
+	t.collect(file, root)
+	t.disjoint()
+	t.updates(root.own)
+	t.makeClasses(root)
+	outside := t.level(root.own, t.out, nil, t.dhcpdTimes())
+	t.defaults(outside)
+	t.makeNetworks(outside)
+	t.makeSubnets(outside)
+	t.makePools()
+	t.reserve(outside)
+	t.ignore()
+	t.undeclared()
+	if !t.ipv6 {
+		t.duids = nil // DHCPv4 does not use the DUID.
+		return t, file, nil
+	}
+	for _, f := range from.ServerDUIDs {
+		if err := t.keptDUID(f); err != nil {
+			return nil, nil, err
+		}
+	}
+	if len(t.duids) == 0 {
+		t.Say(whole, importer.Omitted,
+			"dhcpd generated the DUID that renewing clients use, and stores it in its lease file",
+			"also import that file: --server-duid /var/lib/dhcp/dhcpd6.leases")
+	}
+	return t, file, nil
+}
+
+// translator converts a dhcpd configuration to Kea's format.
+type translator struct {
+	importer.Report // entries for statements that have no equivalent in Kea's format
+
+	out     *importer.Value
+	ipv6    bool     // the file is for dhcpd -6
+	duids   [][]byte // the DUIDs by which DHCPv6 clients know the server
+	lookup  func(string) ([]netip.Addr, error)
+	options options
+
+	networks, classes, hosts []*scope
+	members                  map[string][]*scope // the subclasses of each class
+	declared                 map[string]*scope   // the first declaration of each class and subclass
+	partial                  map[string]bool     // the classes that lack some of their subclasses
+	subnets                  []*subnet
+	byPrefix                 map[netip.Prefix]*subnet
+	spans                    []span
+
+	tests      map[*importer.Value]string // the test of each class, in Kea's syntax
+	conditions map[string]string          // the class for each condition, by test
+	places     map[string]importer.Place  // the position of each condition, by test
+	names      map[string]bool            // class names in use
+	ignored    []string                   // tests for the clients that get no answer
+	ignoredAt  importer.Place
+	strangers  []*scope // links that distinguish known from unknown clients
+
+	updating   ddnsMode
+	domainSaid bool // ddns-domainname is set globally
+}
+
+func (t *translator) omit(s *statement, why, todo string) {
+	t.Say(s.Place, importer.Omitted, why, todo)
+}
+
+func (t *translator) taken(s *statement) { t.Say(s.Place, importer.Imported, "", "") }
+
+// defaults sets dhcpd's defaults explicitly where they differ from Kea's.
+func (t *translator) defaults(now times) {
+	if t.out.Get("valid-lifetime") == nil {
+		now.into(t.out, nil)
+	}
+	lookedFor := []string{"client-id", "hw-address", "circuit-id", "remote-id"} // in the order of dhcpd
+	if t.ipv6 {
+		lookedFor = []string{"duid", "hw-address", "circuit-id", "remote-id"}
+	}
+	for _, key := range lookedFor {
+		t.out.Add("host-reservation-identifiers", importer.NewText(importer.Place{}, key))
+	}
+	if t.ipv6 {
+		return
+	}
+	for _, key := range []string{"authoritative", "match-client-id"} {
+		if t.out.Get(key) == nil {
+			t.out.Set(key, importer.NewTruth(importer.Place{}, key != "authoritative"))
+		}
+	}
+}
+
+// undeclared reports subclasses whose class is not declared.
+func (t *translator) undeclared() {
+	for name, list := range t.members { //tidy:sorted the report is sorted into file order
+		if t.declared[classKey(name, "")] == nil {
+			for _, m := range list {
+				t.omit(m.at, "the class of this subclass is not declared",
+					"correct the statement; dhcpd would also reject it")
+			}
+		}
+	}
+}
+
+// number records the order in which the files were read.
+func number(order map[string]int, list []*statement) {
+	for _, s := range list {
+		if _, known := order[s.File]; !known {
+			order[s.File] = len(order)
+		}
+		number(order, s.block)
+	}
+}

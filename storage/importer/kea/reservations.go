@@ -1,0 +1,433 @@
+package kea
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"net/netip"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+
+	"port67/storage/config"
+	"port67/storage/importer/kea/expression"
+)
+
+// reservationIdentifiers maps Kea's reservation identifiers to ours.
+var reservationIdentifiers = []struct {
+	key string
+	by  config.Identifier
+}{
+	{"hw-address", config.ByHardware},
+	{"client-id", config.ByClientID},
+	{"circuit-id", config.ByCircuitID},
+	{"flex-id", config.ByClass},
+	{"duid", config.ByClientID},
+	{"remote-id", config.ByRemoteID}, // Used by other servers; Kea does not have it.
+}
+
+// byIdentifier returns our identifier for a Kea identifier.
+func byIdentifier(key string) config.Identifier {
+	for _, id := range reservationIdentifiers {
+		if id.key == key {
+			return id.by
+		}
+	}
+	return ""
+}
+
+// reservation translates a reservation. It returns nil if the client cannot be identified here. suffix is
+// appended to the host name.
+func (t *translator) reservation(n *node, suffix string) *reservation {
+	r := &reservation{at: n}
+	var wrong, todo string
+	for _, id := range reservationIdentifiers {
+		text, at := t.text(n, id.key)
+		if at == nil {
+			continue
+		}
+		if why, what := t.identify(r, id.key, id.by, text); why != "" {
+			wrong, todo = why, what
+			continue
+		}
+		t.taken(at)
+	}
+	if r.kinds() == nil {
+		if wrong == "" {
+			wrong = "the reservation has no client identifier"
+		}
+		t.omit(n, wrong, todo)
+		return nil
+	}
+	if wrong != "" {
+		t.omit(firstOf(n, "duid", "circuit-id", "flex-id", "hw-address", "client-id"), wrong, todo)
+	}
+	if t.ipv6 {
+		t.promised6(n, r)
+	} else if a, at := t.address(n, "ip-address"); at != nil {
+		r.address = a
+		t.taken(at)
+	}
+	t.hostname(n, r, suffix)
+	t.settingsOf(n, &r.settings, t.firstLevel().apart())
+	switch {
+	case r.address.IsValid():
+		t.keepComment(n, "address: "+r.address.String())
+	case len(r.hardware) > 0:
+		t.keepComment(n, `hardware: "`+config.FormatHardware(r.hardware[0])+`"`)
+	}
+	byFlexID := n.get("flex-id") != nil
+	if !byFlexID {
+		t.rolled = append(t.rolled, itemsOf(n, "client-classes")...)
+	}
+	for _, name := range itemsOf(n, "client-classes") {
+		if byFlexID {
+			t.omit(name, "a reservation by flex-id cannot assign classes, because classes are evaluated first", "")
+		}
+	}
+	return r
+}
+
+// identify adds an identifier to r. If that is not possible, it returns the reason and the remedy.
+func (t *translator) identify(r *reservation, key string, by config.Identifier, text string,
+) (why, todo string) {
+	octets, err := parseOctets(text)
+	switch {
+	case err != nil:
+		return key + ": " + err.Error(), "correct the value"
+	case !slices.Contains(t.draft.lookedFor, key):
+		return "Kea ignores " + key + " because it is not listed in host-reservation-identifiers", ""
+	case len(r.circuitID) > 0 && by == config.ByRemoteID: // Both identify the client's location.
+	case r.kinds() != nil && (by == config.ByCircuitID || by == config.ByClass || r.circuitID != nil):
+		return "the reservation has more than one identifier, which Kea would reject", "keep only one identifier"
+	}
+	switch {
+	case key == "duid":
+		if n := len(octets); n < 3 || n > 130 {
+			return fmt.Sprintf("the DUID has %d octets, but must have 3 to 130", n), "correct the value"
+		}
+		r.duid = append(r.duid, octets)
+	case by == config.ByHardware:
+		if len(octets) != 6 {
+			return "hw-address is not an Ethernet address", "reserve by client-id"
+		}
+		r.hardware = append(r.hardware, octets)
+	case by == config.ByClientID:
+		r.clientID = append(r.clientID, octets)
+	case by == config.ByCircuitID:
+		r.circuitID = append(r.circuitID, octets)
+	case by == config.ByRemoteID:
+		r.remoteID = append(r.remoteID, octets)
+	default:
+		class, ok := t.flexClass(octets)
+		if !ok {
+			return "no imported expression produces this flex-id, or it is longer than 64 characters",
+				"write a class with a template, and reserve by class"
+		}
+		r.class = append(r.class, class)
+	}
+	return "", ""
+}
+
+// kinds returns the kinds of identifiers that r has.
+func (r *reservation) kinds() []config.Identifier {
+	var out []config.Identifier
+	add := func(n int, by config.Identifier) {
+		if n > 0 {
+			out = append(out, by)
+		}
+	}
+	add(len(r.hardware), config.ByHardware)
+	add(len(r.clientID)+len(r.duid), config.ByClientID)
+	add(len(r.circuitID), config.ByCircuitID)
+	add(len(r.remoteID), config.ByRemoteID)
+	add(len(r.class), config.ByClass)
+	return out
+}
+
+// flexID is the class that replaces Kea's flexible identifier.
+type flexID struct {
+	name  string
+	words bool // the values are text rather than octets in hex
+}
+
+// flexIDHook is the hook library for flexible identifiers.
+const flexIDHook = "libdhcp_flex_id"
+
+// flexIdentifier translates the hook's expression into a class whose template yields the identifier.
+func (t *translator) flexIdentifier(obj *node) {
+	for _, n := range itemsOf(obj, "hooks-libraries") {
+		if !strings.HasPrefix(path.Base(textOf(n, "library")), flexIDHook) {
+			continue
+		}
+		params := n.get("parameters")
+		src, at := t.text(params, "identifier-expression")
+		if at == nil {
+			t.omit(n, "identifier-expression is missing", "add it; Kea also requires it")
+			continue
+		}
+		s := t.speaker()
+		p, wrong := s.Template(src)
+		if wrong != nil {
+			t.omit(n, "identifier-expression cannot be converted: "+wrong.Error(),
+				"write a class with a template by hand, and reserve by class")
+			continue
+		}
+		theirs, has := t.classes.ours["flex-id"]
+		flex := &flexID{name: t.nameClass("flex-id"), words: p.IsText()}
+		if delete(t.classes.ours, "flex-id"); has {
+			t.classes.ours["flex-id"] = theirs
+		}
+		k := &class{at: n, name: flex.name, template: p.String()}
+		if !flex.words {
+			k.template = "hex(" + p.String() + ")"
+		}
+		t.flex = flex
+		t.draft.classes = append(t.draft.classes, k)
+		t.changed(n, "converted to the class "+flex.name+", whose template is "+k.template, "")
+		if replaces := params.get("replace-client-id"); replaces != nil && replaces.yes {
+			t.omit(replaces, "leases are still identified by option 61 or the hardware address, so a replacement "+
+				"device gets the address only when the old device can no longer use it",
+				"set one-device: on in the reservations for locations that never have more than one device")
+		}
+	}
+}
+
+// flexClass returns the class of the clients with a given flexible identifier.
+func (t *translator) flexClass(octets []byte) (string, bool) {
+	switch {
+	case t.flex == nil:
+		return "", false
+	case t.flex.words:
+		return config.ClassOfValue(t.flex.name, string(octets))
+	}
+	return config.ClassOfValue(t.flex.name, hex.EncodeToString(octets))
+}
+
+// mergeHosts merges reservations with the same address, which Kea accepts if ip-reservations-unique is false.
+// They are the interfaces of one host, or locations of which only one is in use.
+func (t *translator) mergeHosts(list []*reservation) []*reservation {
+	first := make(map[netip.Addr]*reservation)
+	return slices.DeleteFunc(list, func(r *reservation) bool {
+		k := first[r.address]
+		if !r.address.IsValid() || k == nil {
+			first[r.address] = r
+			return false
+		}
+		device := func(r *reservation) bool { return len(r.hardware)+len(r.clientID)+len(r.duid) > 0 }
+		like := device(r) == device(k) && len(r.remoteID)+len(k.remoteID) == 0 &&
+			(len(r.class) > 0) == (len(k.class) > 0)
+		if !like || !reflect.DeepEqual(r.settings.config(), k.settings.config()) {
+			return false
+		}
+		k.hardware, k.clientID = append(k.hardware, r.hardware...), append(k.clientID, r.clientID...)
+		k.duid = append(k.duid, r.duid...)
+		k.circuitID, k.class = append(k.circuitID, r.circuitID...), append(k.class, r.class...)
+		t.remarkOn(r.at, r.at.element, "another reservation has the same address, so both were merged into "+
+			"one reservation with both identifiers; if they identify devices, these count as one client")
+		t.joinNames(k, r)
+		return true
+	})
+}
+
+// joinNames adds the host name of r to k, after r was merged into k. A device can have one name per hardware
+// address, but a location has only one name.
+func (t *translator) joinNames(k, r *reservation) {
+	all := len(k.hardware) + len(k.clientID)
+	switch {
+	case r.hostname == "" && len(k.names) == 0, r.hostname == k.hostname && len(k.names) == 0:
+	case k.hostname == "":
+		k.hostname = r.hostname
+	case len(k.clientID)+len(k.duid) > 0 || len(k.hardware) == 0:
+		t.omit(r.at.get("hostname"), "the host can have only one name here: "+k.hostname, "")
+	default:
+		for len(k.names) < all-len(r.hardware) {
+			k.names = append(k.names, k.hostname)
+		}
+		for len(k.names) < all {
+			k.names = append(k.names, cmp.Or(r.hostname, k.hostname))
+		}
+	}
+}
+
+// firstOf returns the first member with one of the keys that has no remark yet.
+func firstOf(n *node, keys ...string) *node {
+	for _, k := range keys {
+		if m := n.get(k); m != nil && !m.told {
+			return m
+		}
+	}
+	return nil
+}
+
+// hostname translates a host name. Kea appends the DDNS suffix, even if DNS updates are off, and sends the
+// name in lower case.
+func (t *translator) hostname(n *node, r *reservation, suffix string) {
+	name, at := t.text(n, "hostname")
+	if at == nil {
+		return
+	}
+	r.hostname = strings.TrimSuffix(name, ".")
+	suffix = strings.Trim(suffix, ".")
+	if !t.classesFirst {
+		r.hostname = strings.ToLower(r.hostname)
+		if name != "" && suffix != "" && r.hostname == strings.ToLower(name) &&
+			!strings.HasSuffix("."+r.hostname, "."+suffix) {
+			r.hostname += "." + strings.ToLower(suffix)
+		}
+	}
+	if r.hostname == name {
+		t.taken(at)
+		return
+	}
+	t.changed(at, "converted to "+r.hostname+", the name that Kea sends to the client", "")
+}
+
+// globalReservations translates the global reservations, if they apply in any subnet. A reserved address is
+// imported only if it is in a subnet where global reservations apply.
+func (t *translator) globalReservations() {
+	d, around := t.draft, t.draft.subnetsAround()
+	counts := func(s *subnet) bool { return s.countsGlobal }
+	anywhere := slices.ContainsFunc(d.subnets, counts)
+	for _, n := range t.globals {
+		if !anywhere {
+			t.omit(n, "Kea ignores global reservations unless reservations-global is true", "")
+			continue
+		}
+		r := t.reservation(n, t.suffix)
+		if r == nil {
+			t.lostHost(n, around)
+			continue
+		}
+		if r.address.IsValid() && !slices.ContainsFunc(around(r.address), counts) {
+			t.omit(cmp.Or(n.get("ip-address"), n.get("ip-addresses")),
+				r.address.String()+" is not in any subnet where global reservations apply", "")
+			r.address = netip.Addr{}
+		}
+		d.reservations = append(d.reservations, r)
+	}
+	d.reservations = t.mergeHosts(d.reservations)
+}
+
+// duidExpression extracts the DUID from a client identifier that consists of ff, four octets of IAID, and the
+// DUID (RFC 4361 §6.1). Kea compares only the DUID.
+const duidExpression = `substring(pkt.raw("dhcp-client-identifier"), 5, -1)`
+
+// memberList holds the clients that reservations assign to a class.
+type memberList struct {
+	hardware, clientIDs, circuits, duids []string
+	ipv6                                 bool // the clients are DHCPv6 clients
+}
+
+func (r memberList) empty() bool {
+	return len(r.hardware)+len(r.clientIDs)+len(r.circuits)+len(r.duids) == 0
+}
+
+// test returns a test that matches these clients.
+func (r memberList) test() string {
+	var parts []string
+	if len(r.hardware) > 0 {
+		parts = append(parts, "pkt.hardware in ["+strings.Join(r.hardware, ", ")+"]")
+	}
+	if len(r.clientIDs) > 0 {
+		parts = append(parts, `pkt.raw("dhcp-client-identifier") in [`+strings.Join(r.clientIDs, ", ")+"]")
+	}
+	if len(r.circuits) > 0 {
+		parts = append(parts, "relay.circuit_id in ["+strings.Join(r.circuits, ", ")+"]")
+	}
+	if len(r.duids) > 0 {
+		duid := duidExpression
+		if r.ipv6 {
+			duid = "pkt6.duid"
+		}
+		parts = append(parts, duid+" in ["+strings.Join(r.duids, ", ")+"]")
+	}
+	return strings.Join(parts, " || ")
+}
+
+// collectMembers collects the clients that reservations assign to each class. A client that cannot be
+// identified here is in no class, and its reservation is not imported.
+func (t *translator) collectMembers(obj *node) {
+	global := obj.get("reservations-global")
+	t.collectMembersAt(obj, global != nil && global.yes || textOf(obj, "reservation-mode") == "global")
+	above := countsInSubnet(obj, true)
+	for _, s := range itemsOf(obj, t.subnets()) {
+		t.collectMembersAt(s, countsInSubnet(s, above))
+	}
+	for _, n := range itemsOf(obj, "shared-networks") {
+		shared := countsInSubnet(n, above)
+		for _, s := range itemsOf(n, t.subnets()) {
+			t.collectMembersAt(s, countsInSubnet(s, shared))
+		}
+	}
+}
+
+// countsInSubnet reports whether subnet reservations apply at a level.
+func countsInSubnet(n *node, above bool) bool {
+	if mode := textOf(n, "reservation-mode"); mode != "" {
+		above = mode == "all" || mode == "out-of-pool"
+	}
+	if in := n.get("reservations-in-subnet"); in != nil {
+		return in.yes
+	}
+	return above
+}
+
+// collectMembersAt collects the class assignments from the reservations of one level, if these reservations
+// apply.
+func (t *translator) collectMembersAt(obj *node, counts bool) {
+	if !counts {
+		return
+	}
+	for _, r := range itemsOf(obj, "reservations") {
+		for _, name := range itemsOf(r, "client-classes") {
+			list := t.classes.assigned[name.text]
+			list.ipv6 = t.ipv6
+			if octets, err := parseOctets(textOf(r, "hw-address")); err == nil && len(octets) == 6 {
+				list.hardware = append(list.hardware, expression.TextLiteral(config.FormatHardware(octets)))
+			}
+			if octets, err := parseOctets(textOf(r, "client-id")); err == nil && len(octets) > 1 {
+				list.clientIDs = append(list.clientIDs, expression.BytesLiteral(string(octets)))
+			}
+			if octets, err := parseOctets(textOf(r, "circuit-id")); err == nil && len(octets) > 0 {
+				list.circuits = append(list.circuits, expression.BytesLiteral(string(octets)))
+			}
+			if octets, err := parseOctets(textOf(r, "duid")); err == nil && len(octets) > 0 {
+				list.duids = append(list.duids, expression.BytesLiteral(string(octets)))
+			}
+			t.classes.assigned[name.text] = list
+		}
+	}
+}
+
+// itemsOf returns the items of obj[key], or nil if that member is not a list.
+func itemsOf(obj *node, key string) []*node {
+	if n := obj.get(key); n != nil && n.form == isList {
+		return n.items
+	}
+	return nil
+}
+
+func textOf(obj *node, key string) string {
+	if n := obj.get(key); n != nil && n.form == isText {
+		return n.text
+	}
+	return ""
+}
+
+// reportMembers reports the result for the classes that reservations assign. It runs after pruning, when it
+// is known which classes are kept.
+func (t *translator) reportMembers() {
+	kept := make(map[string]bool)
+	for _, k := range t.draft.classes {
+		kept[k.name] = true
+	}
+	for _, name := range t.rolled {
+		if ours := t.classes.ours[name.text]; kept[ours] {
+			t.changed(name, "the client was added to the test of the class "+ours+", which applies on every link", "")
+		} else {
+			t.omit(name, "the class is missing or was not imported", "")
+		}
+	}
+}
