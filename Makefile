@@ -72,8 +72,10 @@ formatted:
 
 # internal/suite runs the parts of these targets. They compile everything with the flags of a release (ops/deploy/build),
 # so that they share one copy of each library in the build cache. Only the race detector needs cgo and a second copy.
+# They do not ask git for the version, because git refuses root in a clone that belongs to another user.
 SUITES := test verify lab race
-$(SUITES): export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -tags=grpcnotrace
+$(SUITES): export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -tags=grpcnotrace -buildvcs=false
+$(SUITES): export GOWORK = off
 $(SUITES): export CGO_ENABLED = 0
 $(SUITES): export PATH := $(PATH):$(CURDIR)/build/bin
 $(SUITES):

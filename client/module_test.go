@@ -57,11 +57,9 @@ func TestModule(t *testing.T) {
 		// Third-party modules come from this build's module cache or proxy. This module goes into a separate cache,
 		// so that the next test run does not find it there.
 		"GOPROXY=file://"+goEnv(t, "GOMODCACHE")+"/cache/download,"+goEnv(t, "GOPROXY"), "GOMODCACHE="+filepath.Join(dir, "modules"))}
-	root, err := filepath.Abs("..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	sh.run(dir, fmt.Sprintf("git clone -q --bare --depth 1 'file://%s' '%s' && git -C '%[2]s' tag '%s'", root, repository, tag))
+	// The repository gets the files of this tree, which may be an unpacked archive without a history.
+	sh.run("..", fmt.Sprintf("git init -q --bare '%[1]s/%s' && export GIT_DIR='%[1]s/%[2]s' GIT_WORK_TREE=. && git add . && "+
+		"git -c user.name=test -c user.email=test@example.org commit -qm source && git tag '%s'", dir, repository, tag))
 	sh.run(folder, commands)
 	if out := sh.run(folder, fmt.Sprintf("cp '%s' ca.crt && ./subnets", ca)); !strings.Contains(out, "10.67.0.0/16\n") {
 		t.Errorf("the program prints %q, want the subnets of the cluster", out)

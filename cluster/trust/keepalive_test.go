@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"port67/internal/privilege"
 )
 
 // linked returns both ends of a connection between two nodes.
@@ -63,6 +65,7 @@ func TestSilence_ADeadPeerIsNoticed(t *testing.T) {
 // deafen makes the kernel drop everything that arrives on a connection.
 func deafen(t *testing.T, c *net.TCPConn) {
 	t.Helper()
+	privilege.Need(t) // Only privileged processes may attach a filter to a TCP socket.
 	raw, err := c.SyscallConn()
 	if err != nil {
 		t.Fatal(err)

@@ -87,6 +87,7 @@ func TestScripts(t *testing.T) {
 
 // setup starts a server for one script.
 func setup(env *testscript.Env) error {
+	env.Setenv("USER", admintest.User())
 	socket := filepath.Join(env.WorkDir, "admin.sock")
 	cluster, stop, err := serve(socket)
 	if err != nil {

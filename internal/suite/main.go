@@ -39,6 +39,10 @@ func main() {
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	// Tests create Unix sockets in the temporary folder, and the path of a socket has at most 107 bytes.
+	if len(os.TempDir()) > len("/var/tmp") {
+		_ = os.Unsetenv("TMPDIR") // It cannot fail on Linux.
+	}
 	began := time.Now()
 	plan(ctx)
 	interrupted := ctx.Err() != nil

@@ -9,16 +9,18 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"port67/internal/privilege"
 )
 
 // test runs make test: all unit tests, which include a sample of the simulator, and one real cluster.
 func (s *suite) test(ctx context.Context) {
 	unit := goTest{packages: []string{"./..."}}.part("unit")
-	if os.Geteuid() != 0 {
-		s.play(ctx, unit, skip("failover", "network namespaces need root: run sudo make test"))
+	if os.Geteuid() == 0 && !s.play(ctx, install("packages-test")) {
 		return
 	}
-	if !s.play(ctx, install("packages-test")) {
+	if !privilege.Held() {
+		s.play(ctx, unit, skip("failover", privilege.Missing))
 		return
 	}
 	host := unchanged(watched(), "sudo make test")
@@ -62,14 +64,12 @@ func (s *suite) labAlone(ctx context.Context, pattern string) {
 	s.play(ctx, part{"lab", (&labRun{pattern: pattern, jobs: s.jobs, echo: s.out}).run}, host)
 }
 
-// needRoot reports whether this process runs as root, and records a failure otherwise.
+// needRoot reports whether this process may create network namespaces, and records a failure otherwise.
 func (s *suite) needRoot(target string) bool {
-	if os.Geteuid() != 0 {
-		s.record(result{
-			name: target, status: failed, output: "network namespaces need root", repeat: "sudo make " + target,
-		})
+	if !privilege.Held() {
+		s.record(result{name: target, status: failed, output: privilege.Missing, repeat: "sudo make " + target})
 	}
-	return os.Geteuid() == 0
+	return privilege.Held()
 }
 
 // install runs a target that installs Debian packages.

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"port67/internal/privilege"
 )
 
 // tree writes files into a new folder.
@@ -92,6 +94,16 @@ func TestSuite_Output(t *testing.T) {
 	}
 }
 
+func TestSuite_NamesMissingPrivilegesOnce(t *testing.T) {
+	var out strings.Builder
+	unprivileged := result{name: "TestA", status: skipped, output: "a_test.go:7: " + privilege.Missing}
+	green := summarize(&out, []result{unprivileged, {name: "TestB"}, unprivileged}, time.Second)
+	want := "\n--- skip 2 of the tests\n    " + privilege.Missing + "\n\ntook 1s\n1 passed, 0 failed, 2 skipped\n"
+	if !green || out.String() != want {
+		t.Errorf("green = %t with\n%s\nwant true with\n%s", green, &out, want)
+	}
+}
+
 func TestSuite_StartsNothingAfterAnInterrupt(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -111,7 +123,7 @@ func TestUnchanged(t *testing.T) {
 	if r := check.run(t.Context(), io.Discard)[0]; r.status != passed {
 		t.Errorf("without a change: %+v", r)
 	}
-	if err := errors.Join(os.Remove(at("etc/gone")), os.Chmod(at("etc/mode"), 0o600),
+	if err := errors.Join(os.Remove(at("etc/gone")), os.Chmod(at("etc/mode"), 0o700),
 		os.WriteFile(at("etc/resolv.conf"), []byte("b"), 0o644), os.Mkdir(at("leases"), 0o755)); err != nil {
 		t.Fatal(err)
 	}
@@ -127,12 +139,12 @@ func TestLab_FindsEveryTest(t *testing.T) {
 	t.Chdir("../..")
 	list := func(tags string) []string {
 		out, err := exec.Command("go", "list", "-e", "-tags="+tags, "-f",
-			`{{range .TestGoFiles}}{{$.Dir}}/{{.}} {{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{.}} {{end}}`,
+			`{{range .TestGoFiles}}{{$.Dir}}/{{.}}|{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{.}}|{{end}}`,
 			"./...").Output()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return strings.Fields(string(out))
+		return strings.FieldsFunc(string(out), func(r rune) bool { return r == '|' || r == '\n' })
 	}
 	untagged, want := list(""), 0
 	for _, file := range list("lab") {

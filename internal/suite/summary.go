@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"port67/internal/privilege"
 )
 
 // tally is the number of results with each status.
@@ -37,12 +39,8 @@ func (n tally) word() string {
 // summarize prints the output of the skipped and the failed tests, then the commands that repeat the failed
 // tests, then the numbers. It reports whether the run is green.
 func summarize(w io.Writer, results []result, took time.Duration) bool {
-	for _, s := range []status{skipped, failed} {
-		for _, r := range results {
-			if r.status == s {
-				fmt.Fprintf(w, "\n--- %s %s\n%s", count([]result{r}).word(), r.name, excerpt(r.output, r.log))
-			}
-		}
+	for _, r := range withoutRepeatedSkips(results) {
+		fmt.Fprintf(w, "\n--- %s %s\n%s", count([]result{r}).word(), r.name, excerpt(r.output, r.log))
 	}
 	n := count(results)
 	if n[failed] > 0 {
@@ -55,6 +53,29 @@ func summarize(w io.Writer, results []result, took time.Duration) bool {
 	}
 	fmt.Fprintf(w, "\ntook %v\n%v\n", took.Round(time.Second), n)
 	return n[failed] == 0
+}
+
+// withoutRepeatedSkips returns the skipped results and then the failed results. One result stands for all
+// tests that were skipped for lack of privileges.
+func withoutRepeatedSkips(results []result) (shown []result) {
+	var failures []result
+	unprivileged := 0
+	for _, r := range results {
+		switch {
+		case r.status == failed:
+			failures = append(failures, r)
+		case r.status == skipped && strings.Contains(r.output, privilege.Missing):
+			unprivileged++
+		case r.status == skipped:
+			shown = append(shown, r)
+		}
+	}
+	if unprivileged > 0 {
+		shown = append(shown, result{
+			name: fmt.Sprintf("%d of the tests", unprivileged), status: skipped, output: privilege.Missing,
+		})
+	}
+	return append(shown, failures...)
 }
 
 const (

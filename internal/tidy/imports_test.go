@@ -366,7 +366,8 @@ var table = []row{
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "the time of each last warning, under a mutex"},
 	{"internal/mutants", machinery, []string{"internal/sim"}, nil, ""},
 	{"internal/inputs", machinery, nil, nil, ""},
-	{"internal/suite", machinery, nil, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
+	{"internal/privilege", machinery, nil, []string{"golang.org/x/sys/unix"}, "reads the capabilities of the process"},
+	{"internal/suite", machinery, []string{"internal/privilege"}, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
 	{"internal/bubble", machinery, nil, nil, ""},
 	{"internal/tidy", machinery, nil, nil, ""},
 }

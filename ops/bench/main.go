@@ -124,6 +124,7 @@ func subjects() []subject {
 		{name: "one node, " + limited, start: withQuota(startCluster(1, broadcast))},
 		{name: "three nodes, " + limited + " each", start: withQuota(startCluster(3, broadcast))},
 		{name: "five nodes, " + limited + " each", start: withQuota(startCluster(5, broadcast))},
+		{name: "three nodes, " + limited + " each, load spread", start: withQuota(startCluster(3, spread))},
 		{name: blind, commit: "forgotten", start: startBlind},
 		{name: syncing, start: startSyncing, waits: true},
 		{name: keaSingle, commit: "written, not fsynced", start: starter(1, false, startKea), needs: "kea-dhcp4"},

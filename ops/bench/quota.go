@@ -111,7 +111,7 @@ func capacity(ctx context.Context, name string, b *testbed, opts options) (int, 
 // capacities compares limited clusters with one limited node.
 func capacities(found map[string][]figures, dhcp6 bool) table.Writer {
 	t := table.NewWriter()
-	t.AppendHeader(table.Row{"relay agent sends to all nodes", "new clients /s", "÷ one node"})
+	t.AppendHeader(table.Row{"relay agent sends to all nodes, unless the load is spread", "new clients /s", "÷ one node"})
 	single := 0
 	each(found, dhcp6, func(s subject, f figures) {
 		if !strings.Contains(s.name, limited) {

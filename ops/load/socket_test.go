@@ -13,11 +13,14 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"port67/internal/privilege"
 )
 
 // inOwnNetwork calls f on a thread with its own network namespace, in which only lo is up.
 func inOwnNetwork(t testing.TB, f func() error) {
 	t.Helper()
+	privilege.Need(t)
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
@@ -35,7 +38,7 @@ func inOwnNetwork(t testing.TB, f func() error) {
 		done <- err
 	}()
 	if err := <-done; err != nil {
-		t.Fatalf("network namespace (needs root): %v", err)
+		t.Fatalf("network namespace: %v", err)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -127,7 +128,11 @@ func TestSocket_ModeAndStaleFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	leaveBehind(t, path)
-	again, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: path, SocketGroup: "0"})
+	long := admin.Options{Cluster: cluster, Socket: path + strings.Repeat("x", 108-len(path))}
+	if _, err := admin.NewServer(long); err == nil || !strings.Contains(err.Error(), "108 bytes, but Linux allows 107") {
+		t.Errorf("a path that is too long: %v", err)
+	}
+	again, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: path, SocketGroup: strconv.Itoa(os.Getgid())})
 	if err != nil {
 		t.Fatalf("a socket left behind: %v", err)
 	}

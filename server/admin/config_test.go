@@ -44,7 +44,7 @@ func TestApplyConfig_NewRevisionWithAuthorAndComment(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := got.GetRevision()
-	if textOf(t, r, 2) != smaller() || r.GetComment() != "smaller" || r.GetAuthor() != "root via socket" {
+	if textOf(t, r, 2) != smaller() || r.GetComment() != "smaller" || r.GetAuthor() != admintest.User()+" via socket" {
 		t.Errorf("got %v, want the text as written, its comment and author", r)
 	}
 	list, err := client.ListRevisions(deadline(t), &adminv1.ListRevisionsRequest{})

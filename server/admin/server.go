@@ -168,6 +168,9 @@ func NewServer(opt Options) (*Server, error) {
 	return s, nil
 }
 
+// socketPathMax is the maximum length of the path of a Unix socket, in bytes (unix(7)).
+const socketPathMax = 107
+
 // openSocket opens the local socket with the mode that fits its group.
 func (s *Server) openSocket() error {
 	path := s.opt.Socket
@@ -178,6 +181,10 @@ func (s *Server) openSocket() error {
 			return fmt.Errorf("admin socket %s: %w", path, err)
 		}
 		s.group, mode = gid, socketModeGroup
+	}
+	if len(path) > socketPathMax {
+		return fmt.Errorf("admin socket %s: the path has %d bytes, but Linux allows %d: choose a shorter path",
+			path, len(path), socketPathMax)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("admin socket %s: %w: create the folder", path, err)

@@ -17,6 +17,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"port67/internal/privilege"
 	"port67/server"
 	"port67/server/answering"
 	"port67/server/outcome"
@@ -36,9 +37,7 @@ type world struct {
 // newWorld creates the namespaces. It locks the test's goroutine to its thread, which exits with the test.
 func newWorld(t testing.TB) *world {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Fatal("this test makes network namespaces: run it as root")
-	}
+	privilege.Need(t)
 	runtime.LockOSThread()
 	w := &world{t: t}
 	w.client = w.unshare()

@@ -103,6 +103,9 @@ func TestSyslog_TLSWithCertificates(t *testing.T) {
 // the server has moved.
 func TestSyslog_UDP(t *testing.T) {
 	server, err := net.ListenPacket("udp", "[::1]:0")
+	if err != nil { // IPv6 is off, as in many containers.
+		server, err = net.ListenPacket("udp", "127.0.0.1:0")
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

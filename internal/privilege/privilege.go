@@ -1,0 +1,32 @@
+// Package privilege tells tests whether they may create network namespaces. The user ID does not say so,
+// because root in a container usually lacks the capabilities.
+//
+// This package is test machinery.
+package privilege
+
+import (
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// Missing is the reason for skipping a test that needs the capabilities.
+const Missing = "network namespaces need CAP_SYS_ADMIN and CAP_NET_ADMIN: use sudo, " +
+	"or start the container with --privileged"
+
+// Held reports whether this process may create and configure network namespaces.
+func Held() bool {
+	const needed = 1<<unix.CAP_SYS_ADMIN | 1<<unix.CAP_NET_ADMIN
+	var sets [2]unix.CapUserData
+	err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0])
+	return err == nil && sets[0].Effective&needed == needed
+}
+
+// Need skips the test unless Held reports true. make verify refuses to run without the capabilities, so CI
+// never skips the test.
+func Need(t testing.TB) {
+	t.Helper()
+	if !Held() {
+		t.Skip(Missing)
+	}
+}
