@@ -27,6 +27,7 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Bool("update", false, "rewrite docs/dhcpctl.md and the outputs in the scripts")
+	time.Local = time.UTC // The expected output has times.
 	testscript.Main(m, map[string]func(){"dhcpctl": main})
 }
 
