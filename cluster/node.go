@@ -175,7 +175,7 @@ func (n *Node) loadIdentity(o Options) error {
 	})
 	n.peers = newPeers(n.id, identity.Dial, n.members.Addr, n.leader)
 	n.peers.onHandled, n.peers.onConnected, n.peers.hasHeard = o.OnHandled, o.OnConnected, o.HasHeard
-	n.peers.load, n.peers.onLoad, n.peers.lastSeen = o.Load, o.OnLoad, o.LastMessages
+	n.peers.load, n.peers.onLoad, n.peers.lastSeen, n.peers.alarms = o.Load, o.OnLoad, o.LastMessages, o.Alarms
 	if o.OnOffer != nil {
 		n.peers.onOffer = o.OnOffer
 	}

@@ -82,6 +82,8 @@ type Options struct {
 	HasHeard func(h AnswerNotice) bool
 	// LastMessages answers another node's question about the last messages of clients; nil: none are known.
 	LastMessages func(*peerv1.LastMessagesRequest) *peerv1.LastMessagesReply
+	// Alarms returns the problems that only this node can see, for another node; nil: none.
+	Alarms func() *peerv1.AlarmsReply
 	// OnOffer returns the open offers of this node, each with Earlier set. They are sent to each node that has
 	// just connected. nil: nothing.
 	OnOffer func() []AnswerNotice

@@ -52,6 +52,7 @@ type peers struct {
 	onConnected func(from storage.NodeID, is bool)
 	hasHeard    func(h AnswerNotice) bool
 	lastSeen    func(*peerv1.LastMessagesRequest) *peerv1.LastMessagesReply
+	alarms      func() *peerv1.AlarmsReply
 	asking      chan struct{} // semaphore for the Heard calls in flight
 
 	mu       sync.Mutex

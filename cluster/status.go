@@ -339,3 +339,20 @@ func (s *service) LastMessages(_ context.Context, in *peerv1.LastMessagesRequest
 	}
 	return s.n.peers.lastSeen(in), nil
 }
+
+// AskAlarms asks another node for the problems that only that node can see.
+func (n *Node) AskAlarms(ctx context.Context, id storage.NodeID) (*peerv1.AlarmsReply, error) {
+	client, err := n.peers.client(id)
+	if err != nil {
+		return nil, err
+	}
+	return client.Alarms(ctx, &peerv1.AlarmsRequest{})
+}
+
+// Alarms is part of peerv1.PeerServer.
+func (s *service) Alarms(context.Context, *peerv1.AlarmsRequest) (*peerv1.AlarmsReply, error) {
+	if s.n.peers.alarms == nil {
+		return &peerv1.AlarmsReply{}, nil
+	}
+	return s.n.peers.alarms(), nil
+}

@@ -58,6 +58,11 @@ type ForeignServer struct {
 // Present reports whether the server was noticed within foreignPresent.
 func (f *ForeignServer) Present(now time.Time) bool { return now.Sub(f.Last) < foreignPresent }
 
+// IsStray reports whether a server has replied, but too rarely to raise an alarm. heard and named are the
+// counts of a ForeignServer. One client that takes an address from the server is enough for an alarm, because
+// the node then sees the OFFER, the REQUEST and the ACK.
+func IsStray(heard, named uint64) bool { return heard > 0 && heard+named < messagesMin }
+
 // foreignTable is a bounded table of foreign servers.
 type foreignTable struct {
 	mu    sync.Mutex

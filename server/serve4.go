@@ -47,6 +47,7 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 		b.decision.Path.Link, b.given = "", lastseen.Lease{} // The exchange may end before it sets them.
 		o, err = s.exchange4(ctx, b)
 		s.remember4(b, began, o)
+		s.untaken.note4(b, o, began)
 	}
 	o = s.ended(&b.query, in, began, o, err)
 	s.countUnserved4(b, o)

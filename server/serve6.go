@@ -36,9 +36,10 @@ func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 		}
 		o, err = s.exchange6(ctx, b)
 		s.remember6(b, began, o)
+		s.untaken.note6(b, o, began)
 	}
 	s.ended6(b, began, o, err)
-	b.decision, b.given = dhcp6.Decision{}, [2]lastseen.Lease{}
+	b.decision, b.given, b.noPrefix = dhcp6.Decision{}, [2]lastseen.Lease{}, 0
 	s.buffers6.Put(b)
 	return o
 }
@@ -52,6 +53,7 @@ type buffers6 struct {
 	decision dhcp6.Decision
 	payload  []byte            // of the reply
 	given    [2]lastseen.Lease // in the reply
+	noPrefix outcome.Outcome   // as in dhcp6.ReplyResult
 }
 
 // exchange6 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
@@ -232,7 +234,7 @@ func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result
 		if err := s.sender6.Send6(ctx, b.payload, destination6(&b.query, &b.in.Ingress)); err != nil {
 			return outcome.SendFailed, err
 		}
-		b.given = given6(&m.Message)
+		b.given, b.noPrefix = given6(&m.Message), m.NoPrefix
 	}
 	if !b.decision.Private {
 		s.peers.Answered(b.exchange)

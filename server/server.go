@@ -202,6 +202,7 @@ type Server struct {
 	probes     *probeCache
 	foreign    foreignTable
 	unserved   unservedTable
+	untaken    untakenOffers
 	clones     *exchange.Clones
 	seen       *lastseen.Store
 

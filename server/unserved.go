@@ -47,8 +47,10 @@ type Attempt struct {
 	Relay     netip.Addr // invalid if the client is on a link of the node
 	Interface string
 
-	key   lease.Key
-	upper lease.Instant // an upper bound on the cluster time of the message; 0 if unknown
+	key lease.Key
+	// conclusive is true if the attempt confirms its cause alone, because it completes a handshake.
+	conclusive bool
+	upper      lease.Instant // an upper bound on the cluster time of the message; 0 if unknown
 }
 
 // UnservedCause is a link, and a reason why clients there get no address from this node.
@@ -60,7 +62,7 @@ type UnservedCause struct {
 	// Addr is the foreign server for OtherServer, and the address by which the relay agent names the link if
 	// Link is empty.
 	Addr netip.Addr
-	// Prefixes is true if the clients are routers that ask only for prefixes.
+	// Prefixes is true if the clients are routers that get no prefix.
 	Prefixes bool
 }
 
@@ -127,8 +129,8 @@ func (t *unservedTable) count(cause UnservedCause, a *Attempt) bool {
 	if len(c.clients) < messagesMin && !slices.Contains(c.clients, a.key) {
 		c.clients = append(c.clients, a.key)
 	}
-	confirms := !c.confirmed && c.Messages >= messagesMin &&
-		(len(c.clients) == messagesMin || a.Time.Sub(c.began) >= persistenceMin)
+	confirms := !c.confirmed && (a.conclusive || c.Messages >= messagesMin &&
+		(len(c.clients) == messagesMin || a.Time.Sub(c.began) >= persistenceMin))
 	if confirms && cause.Outcome != outcome.Exhausted {
 		c.Confirming = *a
 	}
@@ -200,21 +202,39 @@ func (s *Server) countUnserved4(b *buffers4, o outcome.Outcome) {
 	s.countUnserved(cause, &a, &b.in.Ingress)
 }
 
-// countUnserved6 is countUnserved4 for DHCPv6.
+// countUnserved6 is countUnserved4 for DHCPv6. A router that gets no prefix is counted separately, even if it
+// gets an address.
 func (s *Server) countUnserved6(b *buffers6, o outcome.Outcome) {
 	q, d := &b.query, &b.decision
 	// Clients send their REQUEST to other servers as a matter of course, for example for prefixes.
-	if o = causeOf(o); o == 0 || o == outcome.OtherServer || q.Type != dhcp6.Solicit && q.Type != dhcp6.Request {
+	if o == outcome.OtherServer || q.Type != dhcp6.Solicit && q.Type != dhcp6.Request {
 		return
 	}
-	cause := UnservedCause{Outcome: o, Link: d.Path.Link}
-	a := Attempt{Classes: d.Classes, Relay: q.RelayAddress(b.in.Ingress.Src.Addr()), key: dhcp6.Machine(q)}
-	if cause.Link == "" {
-		cause.Addr = a.Relay
+	count := func(o outcome.Outcome, prefixes bool) {
+		cause := UnservedCause{Outcome: o, Link: d.Path.Link, Prefixes: prefixes}
+		a := Attempt{Classes: d.Classes, Relay: q.RelayAddress(b.in.Ingress.Src.Addr()), key: dhcp6.Machine(q)}
+		if cause.Link == "" {
+			cause.Addr = a.Relay
+		}
+		if hardware, _ := q.Origin(&b.in.Ingress); hardware != "" {
+			a.Client = config.FormatHardware([]byte(hardware))
+		}
+		// A router that has accepted an address asks for its prefix again only when it renews.
+		a.conclusive = prefixes && q.Type == dhcp6.Request && b.given[0].Addr.IsValid()
+		s.countUnserved(cause, &a, &b.in.Ingress)
 	}
-	cause.Prefixes = len(q.IAs) > 0 &&
-		!slices.ContainsFunc(q.IAs, func(ia dhcp6.IA) bool { return ia.Kind == dhcp6.IANA })
-	s.countUnserved(cause, &a, &b.in.Ingress)
+	if b.noPrefix != 0 {
+		count(b.noPrefix, true)
+	}
+	if o != outcome.Offered || q.Elapsed() < retryingSecs*100 {
+		o = causeOf(o)
+	}
+	if o == 0 {
+		return
+	}
+	if onlyPrefixes := q.Has(dhcp6.IAPD) && !q.Has(dhcp6.IANA); !onlyPrefixes || b.noPrefix == 0 {
+		count(o, onlyPrefixes)
+	}
 }
 
 // countUnserved completes an attempt and counts it. An interface without a subnet is not counted, because it
@@ -273,7 +293,7 @@ func (c *unservedCounter) persists(v storage.View, offers answering.Offers) bool
 		_, member := v.OwnerOfAddress(c.Addr)
 		return c.confirmed && !member && !isKnown(v, c.Addr)
 	case outcome.Offered: // One client that ignores offers, such as a monitoring check, is not a broken link.
-		if len(c.clients) < messagesMin || c.overdue.Time.IsZero() || c.overdue.servedSince(v) {
+		if len(c.clients) < messagesMin || c.overdue.Time.IsZero() || c.overdue.servedSince(v, c.Prefixes) {
 			return false
 		}
 	case outcome.Exhausted, outcome.NoOpenPool:
@@ -292,12 +312,14 @@ func (c *unservedCounter) persists(v storage.View, offers answering.Offers) bool
 			return false // The client has no reservation either, so its pools have been closed since.
 		}
 	}
-	return c.confirmed && !c.Last.servedSince(v)
+	return c.confirmed && !c.Last.servedSince(v, c.Prefixes)
 }
 
-// servedSince reports whether the client has been given a lease since the attempt.
-func (a *Attempt) servedSince(v storage.View) bool {
+// servedSince reports whether the client has been given a lease since the attempt. If prefix is true, only a
+// delegated prefix counts.
+func (a *Attempt) servedSince(v storage.View, prefix bool) bool {
 	return slices.ContainsFunc(v.Held(a.key), func(l lease.Lease) bool {
-		return l.Status == lease.Bound && l.Last+lease.Instant(answering.LateMin) >= a.upper
+		return l.Status == lease.Bound && (l.Bits > 0 || !prefix) &&
+			l.Last+lease.Instant(answering.LateMin) >= a.upper
 	})
 }

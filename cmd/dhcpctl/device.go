@@ -106,9 +106,10 @@ func (t *tool) devicePage(c *cobra.Command, d *adminv1.Device, missing []string,
 	}
 	if len(bound) == 0 {
 		p.add("address", "none")
-		p.add("what to do", deviceAdvice(last))
 	}
-	p.add("declined", declinedWords(d))
+	for _, advice := range d.GetAdvice() {
+		p.add("what to do", advice)
+	}
 	p.add("hostname", d.GetHostname())
 	p.add("hardware", d.GetHardwareAddress())
 	p.add("DUID", d.GetDuid())
@@ -122,36 +123,6 @@ func (t *tool) devicePage(c *cobra.Command, d *adminv1.Device, missing []string,
 		return err
 	}
 	return t.deviceTables(c, d, wide)
-}
-
-// declinedWords describes the addresses that a device has declined, or returns "" if there are none. The
-// cluster ignores further DECLINEs of such a device, so the device may not be using its bound address.
-func declinedWords(d *adminv1.Device) string {
-	var n uint64
-	for _, l := range d.GetLeases() {
-		if l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_DECLINED {
-			n++
-		}
-	}
-	if n == 0 {
-		return ""
-	}
-	return count(n, "lease") + ", because another host answered for the address. If the device keeps asking, " +
-		"it declines every address: look for a host with proxy ARP on its link."
-}
-
-// deviceAdvice says what to do about a device without an address. last may be nil.
-func deviceAdvice(last *adminv1.LastMessage) string {
-	switch {
-	case last == nil:
-		return "Restart the device. If still no message arrives, check its switch, VLAN and relay agent."
-	case last.GetOutcome() == "offered":
-		return "If the device keeps asking, the offers probably do not reach it. Check the relay agent, and DHCP " +
-			"snooping on the switches."
-	case last.GetOutcomeRemedy() == "Nothing.":
-		return ""
-	}
-	return last.GetOutcomeRemedy()
 }
 
 // addForecasts adds what the device would get now in each IP version that it uses, and returns its subnets.
@@ -181,8 +152,10 @@ func (t *tool) addForecasts(c *cobra.Command, p *pairs, d *adminv1.Device) (subn
 			p.add("would get now", "unknown: "+t.link.describeError(err))
 		case x.GetAddress() != "":
 			p.add("would get now", x.GetReply()+" of "+x.GetAddress())
+		case x.GetOutcome() == x.GetLastMessage().GetOutcome():
+			p.add("would get now", "nothing, for the same reason")
 		default:
-			p.add("would get now", "no address: "+x.GetOutcomeMeaning())
+			p.add("would get now", "nothing: "+x.GetOutcomeMeaning())
 		}
 	}
 	return subnets

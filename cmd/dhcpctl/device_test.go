@@ -104,6 +104,7 @@ func TestDevice_FourReasonsForNoAddress(t *testing.T) {
 	wantMatch(t, "lease show", ctl(0, "lease", "show", "10.70.0.10"), got+`(?s:.*)\nlease ends +2096`)
 	wantMatch(t, "lease show", ctl(0, "lease", "show", "10.70.0.10", "-o", "json"), `"outcome": "acknowledged"`)
 	wantMatch(t, "device", ctl(0, "device", "10.70.0.10"), got+`address +10.70.0.10, lease ends 2096.*, booked until`)
+	wantMatch(t, "device", ctl(0, "device", "cam-yard"), `\nwhat to do +Enlarge(?s:.*)\nwould get now +nothing, for the same`)
 	wantMatch(t, "several", ctl(0, "device", "cam-"), `^DEVICE (?s:.*):21 +cam-yard +- +Asked .*no free address`)
 	wantMatch(t, "none", ctl(1, "device", "nobody"), "give the hardware address")
 
@@ -123,5 +124,5 @@ func TestDevice_NamesDeclinedLeases(t *testing.T) {
 	} {
 		c.Receive("n1", time.Now(), "10.71.0.1", admintest.Relayed(0x30, "10.71.0.1", m...))
 	}
-	wantMatch(t, "device", ctl(0, "device", "02:67:00:00:00:30"), `address +10.71.0.11.*\ndeclined +1 lease, because`)
+	wantMatch(t, "device", ctl(0, "device", "02:67:00:00:00:30"), `address +10.71.0.11.*\nwhat to do +The device declined 10.71.0.10, because`)
 }

@@ -53,7 +53,8 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 	f := &doctor.Facts{Facts: findings.Facts{Now: time.Now()}}
 	conn, err := t.dial(c)
 	if err == nil {
-		f.Status, err = adminv1.NewClusterServiceClient(conn).GetStatus(ctx, &adminv1.GetStatusRequest{})
+		f.Status, err = adminv1.NewClusterServiceClient(conn).GetStatus(ctx,
+			&adminv1.GetStatusRequest{AllNodes: true})
 	}
 	here := doctor.LookAround(ctx)
 	if len(t.link.servers) == 0 || here.Serves() {

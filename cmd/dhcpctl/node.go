@@ -149,10 +149,11 @@ func (t *tool) nodeForeignServers() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "foreign-servers",
 		Short: "List other DHCP servers on the links of a node",
-		Long: `List other (rogue) DHCP servers that a node has detected on its links in the last 24
+		Long: `List other (rogue) DHCPv4 servers that a node has detected on its links in the last 24
 hours. STATUS is one of:
 
-  heard   the node has received a reply from the server
+  heard   the node receives replies from the server
+  stray   the node has received only one or two replies, which raise no alarm
   named   only clients have mentioned the server
   known   the server is listed under known-servers in the configuration
 
@@ -190,6 +191,8 @@ func foreignStatus(f *adminv1.ForeignServer) string {
 	switch {
 	case f.GetKnown():
 		return "known"
+	case f.GetStray():
+		return "stray"
 	case f.GetHeard() > 0:
 		return "heard"
 	}

@@ -77,6 +77,7 @@ func (n *node) open() (err error) {
 		Unserved: func() map[string]string { return n.listener.Unserved() }, Impairments: n.impairments,
 		Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
 		UnservedClients: func() []server.UnservedClients { return n.server.UnservedClients() },
+		Untaken:         func() (uint64, time.Duration) { return n.server.UntakenOffers() },
 	})
 	warnOfAddresses(s, log)
 	messages := new(tap.Tap)
@@ -89,7 +90,7 @@ func (n *node) open() (err error) {
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
 		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard, LastMessages: n.seen.answer,
-		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) },
+		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms,
 	}))
 	if err != nil {
 		return err
@@ -122,6 +123,7 @@ func (n *node) open() (err error) {
 		Exchanges: n.exchanges, Examine: n.examine, Traffic: n.traffic, CheckZone: checkZone, CheckKey: checkKey,
 		TestReceiver: n.testReceiver, LastMessages: n.seen.ask, UnservedClients: n.server.UnservedClients,
 		Foreign: func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
+		AskNode: n.askAlarms,
 	})
 	if err != nil || s.MetricsListen == "" {
 		return err

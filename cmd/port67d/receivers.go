@@ -4,8 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 
+	"google.golang.org/protobuf/proto"
+
 	adminv1 "port67/proto/admin/v1"
+	peerv1 "port67/proto/peer/v1"
+	"port67/server/admin"
 	"port67/server/notify"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/receiver"
 )
@@ -35,4 +40,28 @@ func (n *node) testReceiver(ctx context.Context, r *config.Receiver, key *receiv
 	}
 	defer client.Close()
 	return client.Send(ctx, []*adminv1.Event{e})
+}
+
+// ownAlarms returns the problems that only this node can see, for another node.
+func (n *node) ownAlarms() *peerv1.AlarmsReply {
+	report := n.admin.NodeReport()
+	reply := &peerv1.AlarmsReply{Alarms: report.Alarms}
+	for _, u := range report.UnservedClients {
+		if b, err := proto.Marshal(u); err == nil {
+			reply.UnservedClients = append(reply.UnservedClients, b)
+		}
+	}
+	return reply
+}
+
+// askAlarms returns the problems that only another node can see.
+func (n *node) askAlarms(ctx context.Context, id storage.NodeID) (admin.NodeReport, error) {
+	reply, err := n.cluster.AskAlarms(ctx, id)
+	report := admin.NodeReport{Alarms: reply.GetAlarms()}
+	for _, b := range reply.GetUnservedClients() {
+		if u := new(adminv1.UnservedClients); proto.Unmarshal(b, u) == nil {
+			report.UnservedClients = append(report.UnservedClients, u)
+		}
+	}
+	return report, err
 }

@@ -115,21 +115,23 @@ func TestConflict_ForeignServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	dnsmasq, err := other.StartBackground("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0",
-		"--user=root", "--leasefile-ro", "--pid-file=", "--dhcp-broadcast",
+		"--user=root", "--leasefile-ro", "--pid-file=", "--dhcp-broadcast", "--no-ping",
 		"--dhcp-range=10.67.200.10,10.67.200.20,1h")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer dnsmasq.Kill()
-	host, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
+	for range 3 { // Fewer replies count as stray.
+		host, err := l.AddHost(ctx, "", LAN, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := l.StartClient(host, Udhcpc, 600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.End()
 	}
-	c, err := l.StartClient(host, Udhcpc, 600)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.End()
 	var listed string
 	if err := Poll(ctx, "the other server listed", 30*time.Second, func(ctx context.Context) error {
 		if listed, err = l.Ctl(ctx, 1, "node", "foreign-servers", "-o", "wide"); err != nil {

@@ -156,7 +156,7 @@ func (p *patient) breakNetwork() {
 	client, err := p.StartClient(host, Udhcpc, 600)
 	p.must(err)
 	defer client.End()
-	p.finds(1, "other servers", "sees replies from the DHCP server 10.67.0.250", "add it to known-servers")
+	p.finds(1, "other servers", "from the DHCP server 10.67.0.250", "add it to known-servers")
 	file := filepath.Join(p.Dir(), "known.yaml")
 	p.must(os.WriteFile(file, []byte("known-servers: [10.67.0.250]\n"+sickConfig), 0o600))
 	ctl("config", "apply", file, "--yes")

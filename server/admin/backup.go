@@ -14,7 +14,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
 	"port67/storage"
 	"port67/storage/backup"
 	"port67/storage/config"
@@ -160,8 +159,9 @@ func (c chunkWriter) Write(b []byte) (int, error) {
 // closedPoolsNamed is the maximum number of closed pools that the status names.
 const closedPoolsNamed = 3
 
-// recovery describes the recovery after a restore from a backup, and returns when it ends.
-func (s *clusters) recovery() (words string, end *timestamppb.Timestamp) {
+// recovery describes the recovery after a restore from a backup, and returns when it ends and the number of
+// closed pools. All results are zero if the cluster is not recovering.
+func (s *clusters) recovery() (words string, end *timestamppb.Timestamp, closedPools *uint32) {
 	var until, doubt lease.Instant
 	var closed []string
 	var pools int
@@ -187,11 +187,11 @@ func (s *clusters) recovery() (words string, end *timestamppb.Timestamp) {
 			closed = append(closed[:closedPoolsNamed], fmt.Sprintf("and %d more", n-closedPoolsNamed))
 		}
 		return fmt.Sprintf(restored+"clients keep their addresses, but new clients get none from %d of %d "+
-			"pools (%s)", n, pools, strings.Join(closed, "; ")), s.wall(until)
+			"pools (%s)", n, pools, strings.Join(closed, "; ")), s.wall(until), new(uint32(n))
 	case until == 0 && doubt == 0:
-		return "", nil
+		return "", nil, nil
 	}
-	return restored + findings.OnlyProbing, s.wall(max(until, doubt))
+	return restored + "an address is probed before a new client gets it", s.wall(max(until, doubt)), new(uint32)
 }
 
 // closedPoolWords names a pool that is closed to new clients, and says for how many minutes.
@@ -215,7 +215,7 @@ func (s *clusters) EndRecovery(ctx context.Context, req *adminv1.EndRecoveryRequ
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
-	if words, _ := s.recovery(); words == "" {
+	if words, _, _ := s.recovery(); words == "" {
 		return nil, errState("STATE", "recovery", "recovery: the cluster is not recovering")
 	}
 	if req.GetValidateOnly() {

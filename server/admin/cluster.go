@@ -60,10 +60,12 @@ type clusters struct {
 	wayBack   func() []string
 
 	unservedClients func() []server.UnservedClients
+	askNode         AskNode
 }
 
 // GetStatus returns this node's view of the cluster. It needs no quorum.
-func (s *clusters) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adminv1.GetStatusResponse, error) {
+func (s *clusters) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
+) (*adminv1.GetStatusResponse, error) {
 	st := s.cluster.Status()
 	resp := &adminv1.GetStatusResponse{
 		ClusterId:      st.ClusterID,
@@ -91,7 +93,10 @@ func (s *clusters) GetStatus(context.Context, *adminv1.GetStatusRequest) (*admin
 	}
 	resp.Unserved, resp.Impairments = s.unservedInterfaces(), impairmentsOf(Impairments(s.cluster, e))
 	resp.UnservedClients = unservedClientsOf(unservedReports(s.cluster, s.unservedClients))
-	resp.Recovery, resp.RecoveryEndTime = s.recovery()
+	if req.GetAllNodes() {
+		resp.UnservedClients = append(resp.UnservedClients, s.askNode.unservedClients(ctx, &st)...)
+	}
+	resp.Recovery, resp.RecoveryEndTime, resp.RecoveryClosedPools = s.recovery()
 	if st.LossesBearable < 0 && s.wayBack != nil {
 		resp.RebuildCommands = s.wayBack()
 		resp.WayBack = resp.RebuildCommands
@@ -116,7 +121,8 @@ func nodesOf(st ClusterStatus) []*adminv1.Node {
 		}
 		n := nodeOf(&st.Members[i], st.Self)
 		if n.GetSelf() && n.GetTrouble() == "" && st.LossesBearable < 0 && st.Unapplied > 0 {
-			n.Trouble = findings.AwaitsQuorum
+			n.Trouble = "serves no client until there is a quorum"
+			n.TroubleKind = adminv1.TroubleKind_TROUBLE_KIND_AWAITS_QUORUM
 		}
 		nodes = append(nodes, n)
 	}
@@ -137,12 +143,17 @@ func nodeOf(m *MemberStatus, self storage.NodeID) *adminv1.Node {
 		Lag: m.Lag, Buckets: int32(m.Buckets), Trouble: m.Trouble, Answered: m.Answered,
 		Version: m.Node.Version, Level: m.Node.Level,
 		PeerAddress: m.Node.PeerAddr, AdminAddress: m.Node.AdminAddr,
-		Self: m.Node.ID == self,
+		Self: m.Node.ID == self, TroubleKind: troubleKindOf(m),
 	}
 	for _, a := range m.Node.Addresses {
 		n.Addresses = append(n.Addresses, a.String())
 	}
 	return n
+}
+
+// troubleKindOf classifies the trouble of a member.
+func troubleKindOf(m *MemberStatus) adminv1.TroubleKind {
+	return findings.TroubleKind(&adminv1.Node{Trouble: m.Trouble})
 }
 
 // roleOf returns a member's Raft role.
@@ -196,7 +207,8 @@ func (s *clusters) ListForeignServers(context.Context, *adminv1.ListForeignServe
 		out := &adminv1.ForeignServer{
 			Address: f.Addr.String(), Interface: f.Interface, LastReply: f.LastReply, Heard: f.Heard,
 			Named: f.Named, FirstSeen: timestamppb.New(f.First), LastSeen: timestamppb.New(f.Last),
-			Known: f.Known, HardwareAddress: net.HardwareAddr(f.Hardware).String(),
+			Known: f.Known, Stray: server.IsStray(f.Heard, f.Named),
+			HardwareAddress: net.HardwareAddr(f.Hardware).String(),
 		}
 		if f.Source.IsValid() {
 			out.Source = f.Source.String()

@@ -16,7 +16,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/findings"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -91,7 +90,7 @@ func TestGetStatus_NodeThatAwaitsAQuorumIsNotServing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range st.GetNodes() {
-		if awaits := n.GetTrouble() == findings.AwaitsQuorum; awaits != n.GetSelf() {
+		if awaits := n.GetTroubleKind() == adminv1.TroubleKind_TROUBLE_KIND_AWAITS_QUORUM; awaits != n.GetSelf() {
 			t.Errorf("%s has the trouble %q; only the node that answers awaits a quorum", n.GetName(), n.GetTrouble())
 		}
 	}

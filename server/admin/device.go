@@ -29,8 +29,9 @@ const (
 type devices struct {
 	adminv1.UnimplementedDeviceServiceServer
 	backend
-	captures *captures
-	others   peerDialer
+	captures  *captures
+	others    peerDialer
+	forecasts *explanations
 }
 
 // FindDevices returns the devices that match a search text.
@@ -78,6 +79,9 @@ func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 			s.recall(ctx, d)
 		}
 		resp.Devices = append(resp.Devices, d.out)
+	}
+	if len(g.all) == 1 && now.compiled != nil {
+		g.all[0].out.Advice = s.advise(ctx, g.all[0], now.compiled)
 	}
 	return resp, ctx.Err()
 }
@@ -308,6 +312,7 @@ type device struct {
 	out         *adminv1.Device
 	identifiers []deviceIdentifier
 	has         []lease.Lease
+	last        []*lastMessage // at most one per IP version
 }
 
 // deviceIndex groups identifiers into devices.

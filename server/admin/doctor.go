@@ -31,7 +31,7 @@ func (s *doctor) ListFindings(ctx context.Context, req *adminv1.ListFindingsRequ
 ) (*adminv1.ListFindingsResponse, error) {
 	f := findings.Facts{Now: time.Now(), Here: s.selfName()}
 	var err error
-	if f.Status, err = s.clusters.GetStatus(ctx, &adminv1.GetStatusRequest{}); err != nil {
+	if f.Status, err = s.clusters.GetStatus(ctx, &adminv1.GetStatusRequest{AllNodes: true}); err != nil {
 		return nil, err
 	}
 	for page := (&adminv1.ListSubnetsRequest{Stale: true, PageSize: pageSizeMax}); ; {

@@ -62,7 +62,7 @@ func TestListFindings_Nodes(t *testing.T) {
 	far := run(t, admin.Options{
 		Cluster: c, Listen: "127.0.0.1:0", Identity: identity, Explainer: c.Explainer(),
 		Foreign: func() []admin.ForeignServer {
-			return []admin.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: 1}}
+			return []admin.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: 3}}
 		},
 	})
 	conn := serveWith(t, admin.Options{Cluster: c, Identity: identity, Explainer: c.Explainer()})

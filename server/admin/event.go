@@ -66,6 +66,7 @@ type events struct {
 
 	unserved        func() map[string]string
 	unservedClients func() []server.UnservedClients
+	askNode         AskNode
 }
 
 // alarms caches the active alarms by subject. All subscribers share the cache, because finding full subnets
@@ -74,6 +75,7 @@ type alarms struct {
 	mu       sync.Mutex
 	looked   time.Time
 	standing map[string]string // never changed, only replaced
+	peers    peerAlarms
 }
 
 // streamPosition is a caller's position in the event stream: a log position, and the instant up to which

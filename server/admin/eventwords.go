@@ -3,10 +3,12 @@ package admin
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server"
 	"port67/storage"
 	"port67/storage/history"
 	"port67/storage/shortage"
@@ -17,14 +19,14 @@ func (a *alarms) now(s *events) map[string]string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if time.Since(a.looked) >= alarmPause {
-		a.standing = s.activeAlarms()
+		a.standing = s.activeAlarms(&a.peers)
 		a.looked = time.Now()
 	}
 	return a.standing
 }
 
 // activeAlarms returns the text of each active alarm, by its subject.
-func (s *events) activeAlarms() map[string]string {
+func (s *events) activeAlarms(peers *peerAlarms) map[string]string {
 	alarms := map[string]string{}
 	st := s.cluster.Status()
 	if st.LossesBearable < 0 {
@@ -41,13 +43,27 @@ func (s *events) activeAlarms() map[string]string {
 	}
 	var e Exchanges
 	if s.exchanges != nil {
-		e = s.exchanges()
+		e.Contested = s.exchanges().Contested
 	}
 	for _, i := range Impairments(s.cluster, e) {
 		alarms[i.Subject] = i.Text
 	}
-	s.addUnserved(alarms)
+	for _, short := range s.shortages() {
+		addShortage(alarms, short, "")
+	}
 	s.addQuarantines(alarms)
+	peers.addTo(alarms, s.askNode, &st)
+	maps.Copy(alarms, s.ownAlarms(unservedReports(s.cluster, s.unservedClients)))
+	return alarms
+}
+
+// ownAlarms returns the alarms that only this node can raise. reports describes its unserved clients.
+func (s *events) ownAlarms(reports []unservedReport) map[string]string {
+	alarms := map[string]string{}
+	if s.exchanges != nil && s.exchanges().offersImpaired() {
+		alarms[ImpairedOffers] = "no client accepts the offers of " + s.selfName()
+	}
+	s.addUnserved(alarms, reports)
 	if s.unserved != nil {
 		for name, why := range s.unserved() {
 			alarms["interface "+name+" of "+s.selfName()] = "its clients are not served: " + why
@@ -55,7 +71,8 @@ func (s *events) activeAlarms() map[string]string {
 	}
 	if s.foreign != nil {
 		for _, f := range s.foreign() {
-			if !f.Known && f.Heard > 0 { // Servers that clients name are reported by addUnserved.
+			// Servers that only clients name are reported by addUnserved.
+			if !f.Known && f.Heard > 0 && !server.IsStray(f.Heard, f.Named) {
 				alarms["DHCP server "+f.Addr.String()] = "not part of this cluster, and not in known-servers"
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/receiver"
@@ -18,7 +17,6 @@ const (
 	// commitWaitMax is the longest time that requests may wait without any commit. Elections take less time.
 	commitWaitMax = 5 * time.Second
 	// Offers count as impaired if no client has accepted at least untakenMin offers over more than untakenTime.
-	// The thresholds allow for one device that rejects its offers and asks a few times per minute.
 	untakenMin  = 20
 	untakenTime = 2 * time.Minute
 	// zoneTroubleMin is the time for which updates of a zone must fail before this is reported. A DNS server
@@ -66,7 +64,7 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 			"start nodes until a majority runs; the leases and the configuration are still on the disk",
 		})
 	}
-	if e.Untaken >= untakenMin && e.UntakenFor > untakenTime {
+	if e.offersImpaired() {
 		out = append(out, Impairment{
 			ImpairedOffers, "offers",
 			fmt.Sprintf("this node has made %d offers in %v, and no client has accepted one", e.Untaken,
@@ -110,6 +108,11 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 	return out
 }
 
+// offersImpaired reports whether clients accept none of the node's offers.
+func (e Exchanges) offersImpaired() bool {
+	return e.Untaken >= untakenMin && e.UntakenFor > untakenTime
+}
+
 // CountImpairments counts impairments by kind. Kinds that do not occur have the count 0.
 func CountImpairments(list []Impairment) map[string]int {
 	count := map[string]int{
@@ -135,7 +138,7 @@ func unservedSubnets(subnets []*config.CompiledSubnet, members []MemberStatus) [
 				if m.Node.Removed || !s.Prefix.Contains(a) {
 					continue
 				}
-				if m.Alive && (m.Trouble == "" || findings.Lags(m.Trouble)) {
+				if m.Alive && (m.Trouble == "" || troubleKindOf(m) == adminv1.TroubleKind_TROUBLE_KIND_LAGGING) {
 					served[s.Link] = true
 				} else {
 					absent[s.Link] = append(absent[s.Link], m.Node.Name)

@@ -140,6 +140,7 @@ func (s *devices) gatherMessages(ctx context.Context, g *deviceIndex, conf *conf
 		for _, ipv6 := range []bool{false, true} {
 			if m := latest(of[d], ipv6); m != nil {
 				g.add(m.identifiers())
+				d.last = append(d.last, m)
 				d.out.LastMessages = append(d.out.LastMessages, m.describe(conf))
 			}
 		}

@@ -108,7 +108,7 @@ func TestLastMessage_IPv6(t *testing.T) {
 	}{
 		{0x40, "2001:db8:67::1", "\x01", "", "(2001:db8:67::/64): was offered 2001:db8:67:", "offered"},
 		{0x41, "2001:db8:99::1", "\x01", "", "through 2001:db8:99::1: no subnet is configured", "unknown_link"},
-		{0x42, "2001:db8:67::1", "\x03", "\x00\x02\x00\x03\x00\x09\x07", "another DHCP server, 000907", "offered"},
+		{0x42, "2001:db8:67::1", "\x03", "\x00\x02\x00\x03\x00\x09\x07", "another DHCPv6 server, with the DUID 00:09:07", "offered"},
 	} {
 		inner := tt.kind + "xid\x00\x01\x00\x0a" + string(admintest.DUID(tt.n)) + tt.server +
 			"\x00\x08\x00\x02\x10\x00\x00\x03\x00\x0c" + strings.Repeat("\x00", 12)

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"encoding/hex"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -60,6 +61,23 @@ func (m *lastMessage) describe(conf *config.Compiled) *adminv1.LastMessage {
 // routed reports whether the client sent m from an address of its own, so that m may have passed routers.
 func (m *lastMessage) routed() bool { return !m.Relay.IsValid() && m.Src.Addr().IsGlobalUnicast() }
 
+// lacksPrefix reports whether a router wanted an address and a prefix, and got only the address.
+func (m *lastMessage) lacksPrefix() bool {
+	return m.WantsPrefix && m.Leases[0].Addr.IsValid() && m.Leases[0].Bits == 0 && !m.Leases[1].Addr.IsValid()
+}
+
+// wantsOnlyTemporary reports whether a DHCPv6 client got no address because it has only an IA_TA.
+func (m *lastMessage) wantsOnlyTemporary() bool {
+	return m.WantsTemporary && !m.WantsAddress && !m.WantsPrefix &&
+		(m.Outcome == outcome.Informed || m.Outcome == outcome.NothingAsked)
+}
+
+// serverDUID returns the DUID of the server that a DHCPv6 client names, with colons.
+func (m *lastMessage) serverDUID() string {
+	duid, _ := hex.DecodeString(m.Server) // Details writes only hex digits.
+	return config.FormatHardware(duid)
+}
+
 // subnet returns the subnet of the client in the current configuration, or nil if the message had none.
 func (m *lastMessage) subnet(conf *config.Compiled) *config.CompiledSubnet {
 	if conf == nil || m.Outcome == outcome.UnknownLink {
@@ -94,6 +112,9 @@ func ageWords(d time.Duration) string {
 // outcomeWords returns the outcome of m in a few words. given lists the addresses in the reply.
 func (m *lastMessage) outcomeWords(given string) string {
 	if given != "" {
+		if m.lacksPrefix() {
+			given += " and no prefix"
+		}
 		switch m.Outcome {
 		case outcome.Offered:
 			return "was offered " + given + ", but has not requested it"
@@ -110,6 +131,9 @@ func (m *lastMessage) outcomeWords(given string) string {
 	case 0:
 		return "the outcome is known only to the later release on " + m.node
 	case outcome.OtherServer:
+		if m.IsIPv6() {
+			return "chose another DHCPv6 server, with the DUID " + m.serverDUID()
+		}
 		return strings.TrimSuffix("chose another DHCP server, "+m.Server, ", ")
 	case outcome.Denied, outcome.DeniedOffLink:
 		return "was refused " + address
@@ -119,6 +143,15 @@ func (m *lastMessage) outcomeWords(given string) string {
 		return "declined " + address + ", because another device uses it"
 	case outcome.UnknownClient:
 		return "no answer, because the cluster has no lease of " + address
+	}
+	switch {
+	case m.wantsOnlyTemporary():
+		return "requested only a temporary address (IA_TA), which the cluster does not assign"
+	case m.Outcome.LacksAddress() && m.WantsPrefix && !m.WantsAddress:
+		if m.Outcome == outcome.NoOpenPoolTold {
+			return "no prefix pool is open to this router"
+		}
+		return "no free prefix"
 	}
 	if words := shortOutcomes[m.Outcome.String()]; words != "" {
 		return words

@@ -27,11 +27,13 @@
 //	quorum.go                         descriptions of the quorum
 //	impairments.go                    problems that affect clients although all nodes look healthy
 //	unserved.go                       links whose clients get no address: texts and alarms
+//	nodereport.go                     problems that only one node can see, and their way to the other nodes
 //	configwarnings.go                 plausible mistakes in a change of the configuration
 //	event.go eventwords.go watch.go   streams of events, leases and captured messages
 //	receiver.go teller.go             event receivers, and the events that are sent to them
 //	explain.go explain6.go            the predicted result of a message, which explainmessage.go builds
 //	device.go devicemessages.go       the leases, reservations and messages of one device
+//	deviceadvice.go                   what to do about a device
 //	lastmessage.go lastwords.go       the last messages of clients on all nodes; their summaries
 //	explainrecall.go leaseend.go      their use in explanations, and for the ends of leases
 //	doctor.go                         checks for problems that keep clients from being served

@@ -77,6 +77,8 @@ type Options struct {
 	Unserved func() map[string]string
 	// UnservedClients returns the links whose clients get no address from this node. It may be nil.
 	UnservedClients func() []server.UnservedClients
+	// AskNode returns the problems that only another node can see. It may be nil.
+	AskNode AskNode
 	// Foreign returns the other DHCP servers that this node has detected. It may be nil.
 	Foreign func() []ForeignServer
 	// Exchanges returns this node's exchange counters since it started. It may be nil.
@@ -311,7 +313,7 @@ func (s *Server) newEvents(b backend) *events {
 	return &events{
 		backend: b, followers: s.followers, foreign: s.opt.Foreign, missed: s.opt.Missed, alarms: &s.alarms,
 		identity: s.opt.Identity, exchanges: s.opt.Exchanges, test: s.opt.TestReceiver,
-		unserved: s.opt.Unserved, unservedClients: s.opt.UnservedClients,
+		unserved: s.opt.Unserved, unservedClients: s.opt.UnservedClients, askNode: s.opt.AskNode,
 	}
 }
 
@@ -332,11 +334,12 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	networks := &subnets{backend: b, uses: s.uses}
 	adminv1.RegisterSubnetServiceServer(g, networks)
 	adminv1.RegisterReservationServiceServer(g, &reservations{backend: b})
-	adminv1.RegisterExplainServiceServer(g, &explanations{backend: b, explainer: s.opt.Explainer})
+	forecasts := &explanations{backend: b, explainer: s.opt.Explainer}
+	adminv1.RegisterExplainServiceServer(g, forecasts)
 	adminv1.RegisterConfigServiceServer(g, &configs{backend: b})
 	members := &clusters{
 		backend: b, foreign: s.opt.Foreign, exchanges: s.opt.Exchanges, examine: s.opt.Examine,
-		traffic: s.opt.Traffic, unservedClients: s.opt.UnservedClients,
+		traffic: s.opt.Traffic, unservedClients: s.opt.UnservedClients, askNode: s.opt.AskNode,
 		explainer: s.opt.Explainer, unserved: s.opt.Unserved, wayBack: s.opt.WayBack,
 	}
 	adminv1.RegisterClusterServiceServer(g, members)
@@ -344,7 +347,9 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterAccessServiceServer(g, &accounts{backend: b, logins: s.logins, others: far})
 	messages := &captures{backend: b, stopping: ctx.Done(), tap: s.opt.Tap, explainer: s.opt.Explainer}
 	adminv1.RegisterCaptureServiceServer(g, messages)
-	adminv1.RegisterDeviceServiceServer(g, &devices{backend: b, captures: messages, others: far})
+	adminv1.RegisterDeviceServiceServer(g, &devices{
+		backend: b, captures: messages, others: far, forecasts: forecasts,
+	})
 	adminv1.RegisterDoctorServiceServer(g, &doctor{
 		backend: b, clusters: members, subnets: networks, others: far,
 	})

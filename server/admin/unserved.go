@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -87,11 +88,22 @@ func describeUnserved(v storage.View, u *server.UnservedClients) unservedReport 
 	return r
 }
 
+// lacksPrefixPool reports whether the clients are routers on a link that delegates no prefixes.
+func (r *unservedReport) lacksPrefixPool() bool {
+	return r.Outcome == outcome.NoOpenPool && r.Prefixes && r.Shortage.Pools == 0
+}
+
 // describeClosedPools describes clients for which no pool is open. It leaves the reason empty on a link that
-// has only reservations, and for routers on a link that delegates no prefixes.
+// has only reservations.
 func (r *unservedReport) describeClosedPools(v storage.View) {
+	if r.lacksPrefixPool() {
+		r.reason = "it wants a delegated prefix, but the link has no prefix pool"
+		r.remedy = "if routers on the link should get prefixes, add a pool such as " + prefixPoolExample +
+			". Otherwise nothing: some phones and home automation hubs ask for a prefix, and work without one"
+		return
+	}
 	if r.Shortage.Pools == 0 {
-		if !r.Prefixes && !slices.ContainsFunc(r.Subnets, func(s *config.CompiledSubnet) bool {
+		if !slices.ContainsFunc(r.Subnets, func(s *config.CompiledSubnet) bool {
 			return s.Delegates || len(s.Reservations)+v.Reservations().Within(s.Prefix) > 0
 		}) {
 			r.reason, r.remedy = "the link has no pools and no reservations", r.Shortage.Remedy()
@@ -102,7 +114,9 @@ func (r *unservedReport) describeClosedPools(v storage.View) {
 		_, _, dated := config.DatedClass(name)
 		return dated
 	})
-	r.reason = "no pool is open to its classes"
+	if r.reason = "no pool is open to its classes"; r.Prefixes {
+		r.reason = "no prefix pool is open to its classes"
+	}
 	if len(classes) < len(r.Last.Classes) {
 		r.reason += " at this time"
 	}
@@ -146,7 +160,7 @@ func (r *unservedReport) asked(a *server.Attempt, when string) string {
 // alarmBeginning describes the attempt that confirmed the cause. An alarm whose text changes is raised again,
 // so the text names neither the latest client nor an age.
 func (r *unservedReport) alarmBeginning() string {
-	return r.asked(&r.Confirming, "at "+r.Confirming.Time.UTC().Format(time.RFC3339)) + ": "
+	return r.asked(&r.Confirming, "at "+r.Confirming.Time.UTC().Format(time.DateTime)+" UTC") + ": "
 }
 
 // unservedClientsOf converts reports for the API.
@@ -158,6 +172,7 @@ func unservedClientsOf(list []unservedReport) (out []*adminv1.UnservedClients) {
 		u := &adminv1.UnservedClients{
 			Outcome: r.Outcome.String(), Link: r.Link, Client: r.Last.Client, Age: durationpb.New(age),
 			MessageCount: r.Messages, Text: r.asked(&r.Last, when) + ": " + r.reason, Remedy: r.remedy,
+			Prefixes: r.Prefixes,
 		}
 		if r.detail != "" {
 			u.Text += "; " + r.detail
@@ -191,31 +206,35 @@ func rangesOf(s *shortage.Shortage) (out []string) {
 	return out
 }
 
-// addUnserved adds the alarms about clients that get no address, and about the pools that lack addresses.
-func (s *events) addUnserved(alarms map[string]string) {
-	reports := unservedReports(s.cluster, s.unservedClients)
-	for _, short := range s.shortages() {
-		text, pools := short.Brief(), short.OpenPools()
-		if at := slices.IndexFunc(reports, func(r unservedReport) bool {
-			return r.Outcome == outcome.Exhausted && r.Shortage.Open > 0 &&
-				slices.Contains(pools, r.Shortage.OpenPools()[0])
-		}); at >= 0 {
-			text = reports[at].alarmBeginning() + text
-			reports = slices.Delete(reports, at, at+1)
-		}
-		for _, p := range pools {
-			if p.Subnet.Delegates || short.Open < short.Pools {
-				alarms["pool "+p.Range.String()] = text
-			} else {
-				alarms["subnet "+p.Subnet.Prefix.String()] = text
-			}
+// addShortage adds the alarms about the pools that lack addresses. Their texts start with beginning.
+func addShortage(alarms map[string]string, short *shortage.Shortage, beginning string) {
+	for _, p := range short.OpenPools() {
+		if p.Subnet.Delegates || short.Open < short.Pools {
+			alarms["pool "+p.Range.String()] = beginning + short.Brief()
+		} else {
+			alarms["subnet "+p.Subnet.Prefix.String()] = beginning + short.Brief()
 		}
 	}
+}
+
+// addUnserved adds the alarms about clients that get no address. An alarm about full pools has the same
+// subject as the alarm that every node derives from the state, and replaces that alarm.
+func (s *events) addUnserved(alarms map[string]string, reports []unservedReport) {
+	shortages := sync.OnceValue(s.shortages)
 	for i := range reports {
-		r := &reports[i]
-		if r.Outcome == outcome.OtherServer {
+		r, at := &reports[i], -1
+		if r.Outcome == outcome.Exhausted && r.Shortage.Open > 0 {
+			at = slices.IndexFunc(shortages(), func(short *shortage.Shortage) bool {
+				return slices.Contains(short.OpenPools(), r.Shortage.OpenPools()[0])
+			})
+		}
+		switch {
+		case at >= 0:
+			addShortage(alarms, shortages()[at], r.alarmBeginning())
+		case r.lacksPrefixPool(): // Phones and home automation hubs ask for prefixes on ordinary links.
+		case r.Outcome == outcome.OtherServer:
 			alarms["DHCP server "+r.Addr.String()] = r.alarmBeginning() + r.reason
-		} else {
+		default:
 			alarms["link "+r.place()+" ("+r.Outcome.String()+")"] = r.alarmBeginning() + r.reason
 		}
 	}

@@ -51,6 +51,7 @@ func (*relaySite) Leader() storage.NodeID                               { return
 func (*relaySite) Handled(answering.Exchange, netip.Addr)               {}
 func (*relaySite) Ask(answering.Exchange, []storage.NodeID)             {}
 func (*relaySite) Send4(context.Context, []byte, answering.Dest) error  { return nil }
+func (*relaySite) Send6(context.Context, []byte, answering.Dest) error  { return nil }
 func (*relaySite) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
 
 func (s *relaySite) Upper() (now lease.Instant, ok bool) {
@@ -70,7 +71,7 @@ func newRelaySite(t *testing.T) *relaySite {
 	s.configure(campus)
 	s.server = server.New(server.Options{
 		Self: admintest.Self, Cluster: admintest.ClusterID, Reader: s, Proposer: s, Timekeeper: s, Notifier: s,
-		Sender: s, Observer: s, Clock: s, Logger: slog.New(slog.DiscardHandler),
+		Sender: s, Sender6: s, Observer: s, Clock: s, Logger: slog.New(slog.DiscardHandler),
 	})
 	return s
 }
@@ -188,7 +189,7 @@ func TestUnserved_FourDevices(t *testing.T) {
 			!regexp.MustCompile(begin+`4\d s ago through `+regexp.QuoteMeta(w.rest)+"$").MatchString(f.GetText()) {
 			t.Errorf("got %v, want %s: … through %s", f, w.check, w.rest)
 		}
-		if !regexp.MustCompile(begin + `at \S+Z through ` + regexp.QuoteMeta(w.alarm)).MatchString(alarms[w.subject]) {
+		if !regexp.MustCompile(begin + `at \S+ \S+ UTC through ` + regexp.QuoteMeta(w.alarm)).MatchString(alarms[w.subject]) {
 			t.Errorf("alarm %s: got %q, want … through %s", w.subject, alarms[w.subject], w.alarm)
 		}
 	}

@@ -224,7 +224,7 @@ func (c *chooser) ahead() []storage.NodeID {
 	}
 	bucket := c.Key.Bucket()
 	first, _ := answering.Responder(c.view, c.self.Leader, c.self.Handover, bucket, c.Path, c.self.Peers)
-	long := c.query.elapsed() >= patientFor || c.self.Peers.Unanswered(c.self.Exchange)
+	long := c.query.Elapsed() >= patientFor || c.self.Peers.Unanswered(c.self.Exchange)
 	if first == c.self.Node || long && !c.self.Peers.Busy(first) {
 		return nil
 	}
@@ -237,7 +237,7 @@ func (c *chooser) ahead() []storage.NodeID {
 func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Path, t answering.Turn,
 ) storage.NodeID {
 	wantsLease := q.Type == Solicit || q.Type == Request || q.Type == Renew || q.Type == Rebind
-	if !wantsLease || q.ClientID == nil || q.elapsed() >= patientFor || private(q, in) {
+	if !wantsLease || q.ClientID == nil || q.Elapsed() >= patientFor || private(q, in) {
 		return ""
 	}
 	first, _ := answering.Responder(view, t.Leader, t.Handover, Machine(q).Bucket(), p, t.Peers)
@@ -252,8 +252,8 @@ func private(q *Query, in *answering.Ingress) bool {
 	return len(q.Relays) == 0 && !in.Dst.IsMulticast()
 }
 
-// elapsed returns how long the client has been trying, in hundredths of a second.
-func (q *Query) elapsed() uint16 {
+// Elapsed returns how long the client has been trying, in hundredths of a second.
+func (q *Query) Elapsed() uint16 {
 	b, _ := q.Option(optElapsed)
 	if len(b) != 2 {
 		return 0

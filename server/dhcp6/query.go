@@ -3,6 +3,7 @@ package dhcp6
 import (
 	"encoding/binary"
 	"net/netip"
+	"slices"
 )
 
 // Query is a parsed message from a client, with the data that relay agents added. wire6.Parse creates it.
@@ -21,6 +22,8 @@ type Query struct {
 	Size int
 	// Broken counts IAs and options that were malformed and therefore ignored (V6-011).
 	Broken int
+	// Temporary is true if the message has an IA_TA, which is otherwise ignored (V6-012).
+	Temporary bool
 
 	leases  []Lease  // backing array for the leases of all IAs
 	options []Option // backing array for the options of all relay agents
@@ -127,4 +130,9 @@ func (q *Query) ReplyRelays() []ReplyRelay {
 		}
 	}
 	return out
+}
+
+// Has reports whether the message has an IA of a kind.
+func (q *Query) Has(kind Kind) bool {
+	return slices.ContainsFunc(q.IAs, func(ia IA) bool { return ia.Kind == kind })
 }

@@ -25,6 +25,9 @@ const (
 type ReplyResult struct {
 	Message
 	Outcome outcome.Outcome
+	// NoPrefix is Exhausted or NoOpenPool if the client is told that no prefix is available, and otherwise 0.
+	// The client may still get an address.
+	NoPrefix outcome.Outcome
 }
 
 // Made is another name of ReplyResult.
@@ -94,6 +97,9 @@ func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr
 				continue // The client keeps its lease and retries (P13), or another server knows it (V6-073).
 			}
 			ia.Status = statusOf(ia.Kind, refusal)
+			if ia.Status.Code == NoPrefixAvail && refusal == storage.Exhausted {
+				out.NoPrefix = d.whyNoPrefix()
+			}
 		}
 		out.IAs = append(out.IAs, ia)
 	}
@@ -130,6 +136,14 @@ func (d *Decision) shutOut() bool {
 	return !slices.ContainsFunc(d.query.IAs, func(ia IA) bool {
 		return d.link.HasPoolFor(d.Classes, ia.Kind == IAPD)
 	})
+}
+
+// whyNoPrefix returns the reason why no prefix was found for the client.
+func (d *Decision) whyNoPrefix() outcome.Outcome {
+	if r, ok := d.reservation(); ok && r.Prefix.IsValid() || d.link.HasPoolFor(d.Classes, true) {
+		return outcome.Exhausted
+	}
+	return outcome.NoOpenPool
 }
 
 // unheard reports whether a refusal is withheld from the client.

@@ -22,7 +22,8 @@ func (f *Facts) unserved() (out []*adminv1.UnservedClients) {
 	for _, u := range all {
 		at := slices.IndexFunc(out, func(o *adminv1.UnservedClients) bool {
 			return o.GetOutcome() == u.GetOutcome() && o.GetLink() == u.GetLink() && o.GetServer() == u.GetServer() &&
-				o.GetLinkAddress() == u.GetLinkAddress() && slices.Equal(o.GetPools(), u.GetPools())
+				o.GetLinkAddress() == u.GetLinkAddress() && slices.Equal(o.GetPools(), u.GetPools()) &&
+				o.GetPrefixes() == u.GetPrefixes()
 		})
 		if at < 0 {
 			out = append(out, u)
@@ -54,9 +55,7 @@ func checkClients(f *Facts, r *Report) {
 		r.Fine("not checked: no node answers")
 	case f.unapplied():
 		r.Fine(notApplied)
-	case len(f.Nodes) > 1:
-		r.Fine("no clients are refused repeatedly because of their link, relay agent or classes")
 	default:
-		r.Fine("this node refuses no clients repeatedly because of their link, relay agent or classes")
+		r.Fine("no clients are refused repeatedly because of their link, relay agent or classes")
 	}
 }

@@ -48,7 +48,7 @@ func checkCluster(f *Facts, r *Report) {
 			r.about(subnet)
 		}
 	}
-	if strings.HasSuffix(s.GetRecovery(), OnlyProbing) {
+	if onlyProbes(s) {
 		r.Add(Warning, "nothing: all pools are open, and the probes end by themselves", "%s", s.GetRecovery())
 	} else if s.GetRecovery() != "" {
 		r.Add(Warning, "wait until the recovery ends. An earlier end risks an address conflict for a sleeping "+
@@ -64,7 +64,7 @@ func checkCluster(f *Facts, r *Report) {
 // checkMembers checks the state of each node.
 func checkMembers(s *adminv1.GetStatusResponse, r *Report) {
 	for _, n := range s.GetNodes() {
-		switch {
+		switch kind := TroubleKind(n); {
 		case !n.GetAlive():
 			remedy := "start the node, or check the network between the nodes"
 			if s.GetHasQuorum() { // Removing a node needs a quorum.
@@ -75,8 +75,8 @@ func checkMembers(s *adminv1.GetStatusResponse, r *Report) {
 				silence = "since " + s.GetNodeName() + " started"
 			}
 			r.Add(Problem, remedy, "node %s has not been heard from %s", n.GetName(), silence)
-		case n.GetTrouble() == AwaitsQuorum: // The lost quorum is reported above, with its remedy.
-		case Lags(n.GetTrouble()):
+		case kind == adminv1.TroubleKind_TROUBLE_KIND_AWAITS_QUORUM: // The lost quorum is reported above.
+		case kind == adminv1.TroubleKind_TROUBLE_KIND_LAGGING:
 			r.Add(Problem, "if the node falls behind again after a restart, check its disk and the network",
 				"node %s answers clients from old data: it is %s", n.GetName(), n.GetTrouble())
 		case n.GetTrouble() != "":
@@ -104,17 +104,26 @@ func isGrowing(s *adminv1.GetStatusResponse) bool {
 	return learners && running >= 3
 }
 
-// Lags reports whether the trouble of a node says only that the node does not keep up with the log. Such a
-// node still serves clients. The API has no field for this, and the text is the same in all releases.
-func Lags(trouble string) bool {
-	return strings.Contains(trouble, " log entries behind and not catching up")
+// TroubleKind returns the kind of a node's trouble. If the kind is missing, as in the answers of earlier
+// releases, TroubleKind derives it from the text.
+func TroubleKind(n *adminv1.Node) adminv1.TroubleKind {
+	switch {
+	case n.GetTroubleKind() != adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED, n.GetTrouble() == "":
+		return n.GetTroubleKind()
+	case strings.Contains(n.GetTrouble(), " log entries behind and not catching up"):
+		return adminv1.TroubleKind_TROUBLE_KIND_LAGGING
+	}
+	return adminv1.TroubleKind_TROUBLE_KIND_NOT_SERVING
 }
 
-// AwaitsQuorum is the trouble of a node that has restarted without a quorum.
-const AwaitsQuorum = "serves no client until there is a quorum"
-
-// OnlyProbing is the end of the description of a recovery in which all pools are open.
-const OnlyProbing = "an address is probed before a new client gets it"
+// onlyProbes reports whether the cluster is in a recovery in which all pools are open. Earlier releases say
+// so only in the text.
+func onlyProbes(s *adminv1.GetStatusResponse) bool {
+	if s.RecoveryClosedPools != nil {
+		return s.GetRecoveryClosedPools() == 0
+	}
+	return s.GetRecovery() == "restored from a backup: an address is probed before a new client gets it"
+}
 
 // notApplied is the result of checks that need the state of the cluster, if the node does not have it.
 const notApplied = "not checked: the node has not applied the log yet"

@@ -10,6 +10,13 @@ func checkForeign(f *Facts, r *Report) {
 			if s.GetKnown() || s.GetHeard() == 0 {
 				continue // A single message that names a server does not prove that the server exists.
 			}
+			if s.GetStray() {
+				r.Add(Warning, "if you do not know the server, locate it on the switches "+
+					"by its hardware address; if it is legitimate, add it to known-servers",
+					"node %s has seen a stray reply from the DHCP server %s (%s) on %s", n.GetNodeName(), s.GetAddress(),
+					s.GetHardwareAddress(), s.GetInterface())
+				continue
+			}
 			heard = append(heard, s.GetAddress())
 			r.Add(Problem, "locate the server on the switches by its hardware address, and turn it off; if it is "+
 				"legitimate, add it to known-servers",

@@ -58,6 +58,9 @@ type Details struct {
 	Address netip.Addr
 	// Server is the server that the client names: an address, or a DUID in hex digits. It may be empty.
 	Server string
+	// WantsAddress, WantsPrefix and WantsTemporary are true if a DHCPv6 message has an IA_NA, an IA_PD or an
+	// IA_TA.
+	WantsAddress, WantsPrefix, WantsTemporary bool
 }
 
 // parser holds the memory for parsing one message after another.
@@ -116,6 +119,7 @@ func details6(q *dhcp6.Query, m *Message) Details {
 	}
 	d.Hardware, d.RelayInfo = q.Origin(&answering.Ingress{Src: m.Src, Hardware: m.Frame})
 	d.Relay = q.RelayAddress(m.Src.Addr())
+	d.WantsAddress, d.WantsPrefix, d.WantsTemporary = q.Has(dhcp6.IANA), q.Has(dhcp6.IAPD), q.Temporary
 	return d
 }
 

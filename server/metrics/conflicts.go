@@ -26,7 +26,8 @@ func newConflicts(probed func() server.ProbeStats, servers func() []server.Forei
 			"Addresses that were taken out of service because another device answered the probe."),
 		foreign: newGauge("foreign_servers", "Other DHCP servers seen within the last hour that are not in "+
 			"known-servers, by evidence: heard "+
-			"(they sent a reply) or named (only clients mentioned them).", "interface", "evidence"),
+			"(they send replies), stray (one or two replies) or named (only clients mentioned them).",
+			"interface", "evidence"),
 	}
 	c.probes.kind = prometheus.CounterValue
 	return c
@@ -63,7 +64,9 @@ func (c *conflicts) Collect(to chan<- prometheus.Metric) {
 			continue
 		}
 		evidence := "named"
-		if f.Heard > 0 {
+		if server.IsStray(f.Heard, f.Named) {
+			evidence = "stray"
+		} else if f.Heard > 0 {
 			evidence = "heard"
 		}
 		count[label{f.Interface, evidence}]++

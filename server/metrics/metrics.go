@@ -40,6 +40,8 @@ type Options struct {
 	Unserved func() map[string]string
 	// UnservedClients returns the links whose clients get no address from the node.
 	UnservedClients func() []server.UnservedClients
+	// Untaken returns the number of offers since a client last accepted one, and the age of the first.
+	Untaken func() (uint64, time.Duration)
 	// Impairments counts, by kind, the problems that affect clients even though every node may report that it is
 	// healthy.
 	Impairments func() map[string]int
@@ -60,11 +62,10 @@ type Metrics struct {
 	profiles bool
 
 	exchanges   atomic.Uint64
-	answers     atomic.Uint64 // exchanges that ended with an offer, an ACK or a NAK
-	answerTime  atomic.Int64  // total duration of those exchanges, in nanoseconds
-	leases      atomic.Uint64 // granted or renewed
-	untaken     atomic.Uint64 // offers since the last ACK
-	untakenFrom atomic.Int64  // time of the first of those offers, in Unix nanoseconds
+	answers     atomic.Uint64                  // exchanges that ended with an offer, an ACK or a NAK
+	answerTime  atomic.Int64                   // total duration of those exchanges, in nanoseconds
+	leases      atomic.Uint64                  // granted or renewed
+	untaken     func() (uint64, time.Duration) // may be nil
 	packets     *prometheus.CounterVec
 	seconds     *prometheus.HistogramVec
 	unallocated *prometheus.CounterVec
@@ -157,6 +158,7 @@ func New(o Options) *Metrics {
 		newImpairments(o.Impairments), newUnservedLinks(o.UnservedClients),
 		buildInfo(o.Version),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.untaken = o.Untaken
 	return m
 }
 
@@ -227,14 +229,7 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 		m.answerTime.Add(int64(took))
 	}
 	switch o {
-	case outcome.Offered:
-		if m.untaken.Add(1) == 1 {
-			m.untakenFrom.Store(time.Now().UnixNano())
-		}
-	case outcome.Acknowledged, outcome.Renewed, outcome.RenewedWithoutQuorum:
-		m.untaken.Store(0)
-		m.leases.Add(1)
-	case outcome.AnsweredByBOOTP:
+	case outcome.Acknowledged, outcome.Renewed, outcome.RenewedWithoutQuorum, outcome.AnsweredByBOOTP:
 		m.leases.Add(1)
 	}
 	m.packets.WithLabelValues(word, o.String()).Inc()
@@ -256,13 +251,12 @@ func (m *Metrics) Exchanges() (ended, answers uint64, took time.Duration) {
 // Leases returns the number of replies that have granted or renewed a lease.
 func (m *Metrics) Leases() uint64 { return m.leases.Load() }
 
-// Untaken returns the number of offers since the last granted or renewed lease, and the age of the first of
-// these offers.
+// Untaken returns the result of Options.Untaken, or zeros if that is nil.
 func (m *Metrics) Untaken() (offers uint64, since time.Duration) {
-	if offers = m.untaken.Load(); offers == 0 {
+	if m.untaken == nil {
 		return 0, 0
 	}
-	return offers, time.Since(time.Unix(0, m.untakenFrom.Load()))
+	return m.untaken()
 }
 
 // typeWord returns the message type as a label. A message without a type is BOOTP, unless it could not be

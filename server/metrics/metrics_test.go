@@ -33,7 +33,8 @@ func full(t *testing.T) *Metrics {
 		Foreign: func() []server.ForeignServer {
 			now := time.Now()
 			return []server.ForeignServer{
-				{Interface: "eth0", Heard: 3, Last: now}, {Interface: "eth0", Heard: 1, Last: now},
+				{Interface: "eth0", Heard: 3, Last: now}, {Interface: "eth0", Heard: 2, Named: 1, Last: now},
+				{Interface: "eth0", Heard: 1, Last: now}, {Interface: "eth0", Heard: 2, Last: now},
 				{Interface: "eth0", Named: 1, Last: now}, {Interface: "eth1", Heard: 1, Last: now, Known: true},
 				{Interface: "eth1", Heard: 1, Last: now.Add(-2 * time.Hour)},
 			}
@@ -74,10 +75,11 @@ func full(t *testing.T) *Metrics {
 // over an hour ago, are not counted.
 func TestConflicts_ForeignServers(t *testing.T) {
 	want := `
-# HELP port67_foreign_servers Other DHCP servers seen within the last hour that are not in known-servers, by evidence: heard (they sent a reply) or named (only clients mentioned them).
+# HELP port67_foreign_servers Other DHCP servers seen within the last hour that are not in known-servers, by evidence: heard (they send replies), stray (one or two replies) or named (only clients mentioned them).
 # TYPE port67_foreign_servers gauge
 port67_foreign_servers{evidence="heard",interface="eth0"} 2
 port67_foreign_servers{evidence="named",interface="eth0"} 1
+port67_foreign_servers{evidence="stray",interface="eth0"} 2
 `
 	if err := testutil.GatherAndCompare(full(t).registry, strings.NewReader(want), "port67_foreign_servers"); err != nil {
 		t.Error(err)

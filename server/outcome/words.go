@@ -73,7 +73,8 @@ var outcomes = [...]entry{
 		"other_server",
 		"The client chose another DHCP server: its message names a server that does not belong to this " +
 			"cluster.",
-		"If there should be no other DHCP server, find it with dhcpctl node foreign-servers.",
+		"If there should be no other DHCP server, find the server and turn it off. dhcpctl device shows the " +
+			"server that a client chose, and dhcpctl node foreign-servers lists the other DHCPv4 servers.",
 	},
 	UnicastIgnored: {
 		"unicast_ignored", "A DHCPv6 client sent its message by unicast to a node, and got no answer. The " +

@@ -198,6 +198,7 @@ func parseOptions(q *dhcp6.Query, b []byte) error {
 				q.Broken++
 			}
 		case optIATA: // V6-012
+			q.Temporary = true
 		default:
 			if n, fixed := fixedLen(o.Code); fixed && len(o.Data) != n {
 				q.Broken++

@@ -77,6 +77,62 @@ func (NodeRole) EnumDescriptor() ([]byte, []int) {
 	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{0}
 }
 
+// TroubleKind says what the trouble of a node means for clients.
+type TroubleKind int32
+
+const (
+	TroubleKind_TROUBLE_KIND_UNSPECIFIED TroubleKind = 0
+	// The node serves no clients, because of a problem of its own.
+	TroubleKind_TROUBLE_KIND_NOT_SERVING TroubleKind = 1
+	// The node does not keep up with the log, and serves clients from old data.
+	TroubleKind_TROUBLE_KIND_LAGGING TroubleKind = 2
+	// The node has restarted without a quorum, and serves clients again when there is a quorum.
+	TroubleKind_TROUBLE_KIND_AWAITS_QUORUM TroubleKind = 3
+)
+
+// Enum value maps for TroubleKind.
+var (
+	TroubleKind_name = map[int32]string{
+		0: "TROUBLE_KIND_UNSPECIFIED",
+		1: "TROUBLE_KIND_NOT_SERVING",
+		2: "TROUBLE_KIND_LAGGING",
+		3: "TROUBLE_KIND_AWAITS_QUORUM",
+	}
+	TroubleKind_value = map[string]int32{
+		"TROUBLE_KIND_UNSPECIFIED":   0,
+		"TROUBLE_KIND_NOT_SERVING":   1,
+		"TROUBLE_KIND_LAGGING":       2,
+		"TROUBLE_KIND_AWAITS_QUORUM": 3,
+	}
+)
+
+func (x TroubleKind) Enum() *TroubleKind {
+	p := new(TroubleKind)
+	*p = x
+	return p
+}
+
+func (x TroubleKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (TroubleKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_admin_v1_cluster_proto_enumTypes[1].Descriptor()
+}
+
+func (TroubleKind) Type() protoreflect.EnumType {
+	return &file_admin_v1_cluster_proto_enumTypes[1]
+}
+
+func (x TroubleKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use TroubleKind.Descriptor instead.
+func (TroubleKind) EnumDescriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{1}
+}
+
 // Node is a member of the cluster, as seen by the answering node.
 type Node struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -109,7 +165,10 @@ type Node struct {
 	// answered is the number of leases that the node has granted or renewed in the last ten minutes. It is
 	// unset if the node does not respond, or if the node's release or the leader's release does not report the
 	// number.
-	Answered      *uint64 `protobuf:"varint,16,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
+	Answered *uint64 `protobuf:"varint,16,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
+	// trouble_kind classifies trouble for programs. It is unspecified if trouble is empty, or if the answering
+	// node runs an earlier release.
+	TroubleKind   TroubleKind `protobuf:"varint,17,opt,name=trouble_kind,json=troubleKind,proto3,enum=port67.admin.v1.TroubleKind" json:"trouble_kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -256,8 +315,17 @@ func (x *Node) GetAnswered() uint64 {
 	return 0
 }
 
+func (x *Node) GetTroubleKind() TroubleKind {
+	if x != nil {
+		return x.TroubleKind
+	}
+	return TroubleKind_TROUBLE_KIND_UNSPECIFIED
+}
+
 type GetStatusRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// all_nodes, if true, adds the reports of the other running nodes to unserved_clients.
+	AllNodes      bool `protobuf:"varint,1,opt,name=all_nodes,json=allNodes,proto3" json:"all_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -290,6 +358,13 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
 	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *GetStatusRequest) GetAllNodes() bool {
+	if x != nil {
+		return x.AllNodes
+	}
+	return false
 }
 
 type GetStatusResponse struct {
@@ -333,6 +408,9 @@ type GetStatusResponse struct {
 	// the time at which the recovery ends automatically, and is unset if the recovery has to be ended manually.
 	Recovery        string                 `protobuf:"bytes,21,opt,name=recovery,proto3" json:"recovery,omitempty"`
 	RecoveryEndTime *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=recovery_end_time,json=recoveryEndTime,proto3" json:"recovery_end_time,omitempty"`
+	// recovery_closed_pools is the number of pools from which new clients get no address during the recovery.
+	// It is unset without a recovery, and if the answering node runs an earlier release.
+	RecoveryClosedPools *uint32 `protobuf:"varint,41,opt,name=recovery_closed_pools,json=recoveryClosedPools,proto3,oneof" json:"recovery_closed_pools,omitempty"`
 	// answers is the number of exchanges that the node answered with an offer, an ACK or a NAK. answer_time is
 	// the total duration of these exchanges, each measured from the time at which the node read the message.
 	Answers    uint64               `protobuf:"varint,23,opt,name=answers,proto3" json:"answers,omitempty"`
@@ -346,7 +424,8 @@ type GetStatusResponse struct {
 	RebuildCommands []string `protobuf:"bytes,33,rep,name=rebuild_commands,json=rebuildCommands,proto3" json:"rebuild_commands,omitempty"`
 	// way_back is the former name of rebuild_commands.
 	WayBack []string `protobuf:"bytes,31,rep,name=way_back,json=wayBack,proto3" json:"way_back,omitempty"`
-	// unserved_clients lists the links whose clients get no address from the answering node.
+	// unserved_clients lists the links whose clients get no address from the answering node or, with
+	// all_nodes, from any node. Several nodes may report the same link.
 	UnservedClients []*UnservedClients `protobuf:"bytes,40,rep,name=unserved_clients,json=unservedClients,proto3" json:"unserved_clients,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -543,6 +622,13 @@ func (x *GetStatusResponse) GetRecoveryEndTime() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *GetStatusResponse) GetRecoveryClosedPools() uint32 {
+	if x != nil && x.RecoveryClosedPools != nil {
+		return *x.RecoveryClosedPools
+	}
+	return 0
+}
+
 func (x *GetStatusResponse) GetAnswers() uint64 {
 	if x != nil {
 		return x.Answers
@@ -618,7 +704,9 @@ type UnservedClients struct {
 	// suggested_prefix is a guess at the prefix of a link without a subnet. Messages do not contain its length.
 	SuggestedPrefix string `protobuf:"bytes,11,opt,name=suggested_prefix,json=suggestedPrefix,proto3" json:"suggested_prefix,omitempty"`
 	// server is the DHCP server that the clients chose, if the outcome is other_server.
-	Server        string `protobuf:"bytes,12,opt,name=server,proto3" json:"server,omitempty"`
+	Server string `protobuf:"bytes,12,opt,name=server,proto3" json:"server,omitempty"`
+	// prefixes is true if the clients are routers that get no delegated prefix. They may get an address.
+	Prefixes      bool `protobuf:"varint,13,opt,name=prefixes,proto3" json:"prefixes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -735,6 +823,13 @@ func (x *UnservedClients) GetServer() string {
 		return x.Server
 	}
 	return ""
+}
+
+func (x *UnservedClients) GetPrefixes() bool {
+	if x != nil {
+		return x.Prefixes
+	}
+	return false
 }
 
 // Impairment is a problem that affects clients, even though all nodes may look healthy.
@@ -1112,7 +1207,10 @@ type ForeignServer struct {
 	FirstSeen *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=first_seen,json=firstSeen,proto3" json:"first_seen,omitempty"`
 	LastSeen  *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
 	// known is true if the server is listed under known-servers in the configuration.
-	Known         bool `protobuf:"varint,11,opt,name=known,proto3" json:"known,omitempty"`
+	Known bool `protobuf:"varint,11,opt,name=known,proto3" json:"known,omitempty"`
+	// stray is true if the node has seen a reply from the server, but heard and named add up to less than
+	// three. Such a server raises no alarm.
+	Stray         bool `protobuf:"varint,12,opt,name=stray,proto3" json:"stray,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1220,6 +1318,13 @@ func (x *ForeignServer) GetLastSeen() *timestamppb.Timestamp {
 func (x *ForeignServer) GetKnown() bool {
 	if x != nil {
 		return x.Known
+	}
+	return false
+}
+
+func (x *ForeignServer) GetStray() bool {
+	if x != nil {
+		return x.Stray
 	}
 	return false
 }
@@ -2497,7 +2602,7 @@ var File_admin_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdf\x03\n" +
+	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa0\x04\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12-\n" +
@@ -2515,9 +2620,11 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\radmin_address\x18\r \x01(\tR\fadminAddress\x12\x1c\n" +
 	"\taddresses\x18\x0e \x03(\tR\taddresses\x12\x12\n" +
 	"\x04self\x18\x0f \x01(\bR\x04self\x12\x1f\n" +
-	"\banswered\x18\x10 \x01(\x04H\x00R\banswered\x88\x01\x01B\v\n" +
-	"\t_answered\"\x12\n" +
-	"\x10GetStatusRequest\"\x8b\t\n" +
+	"\banswered\x18\x10 \x01(\x04H\x00R\banswered\x88\x01\x01\x12?\n" +
+	"\ftrouble_kind\x18\x11 \x01(\x0e2\x1c.port67.admin.v1.TroubleKindR\vtroubleKindB\v\n" +
+	"\t_answered\"/\n" +
+	"\x10GetStatusRequest\x12\x1b\n" +
+	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xde\t\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -2545,7 +2652,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\flevel_common\x18\x13 \x01(\rR\vlevelCommon\x12\x1c\n" +
 	"\texchanges\x18\x14 \x01(\x04R\texchanges\x12\x1a\n" +
 	"\brecovery\x18\x15 \x01(\tR\brecovery\x12F\n" +
-	"\x11recovery_end_time\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\x0frecoveryEndTime\x12\x18\n" +
+	"\x11recovery_end_time\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\x0frecoveryEndTime\x127\n" +
+	"\x15recovery_closed_pools\x18) \x01(\rH\x00R\x13recoveryClosedPools\x88\x01\x01\x12\x18\n" +
 	"\aanswers\x18\x17 \x01(\x04R\aanswers\x12:\n" +
 	"\vanswer_time\x18\x18 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"answerTime\x12=\n" +
@@ -2553,7 +2661,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\bunserved\x18\x1e \x03(\v2 .port67.admin.v1.ServedInterfaceR\bunserved\x12)\n" +
 	"\x10rebuild_commands\x18! \x03(\tR\x0frebuildCommands\x12\x19\n" +
 	"\bway_back\x18\x1f \x03(\tR\awayBack\x12K\n" +
-	"\x10unserved_clients\x18( \x03(\v2 .port67.admin.v1.UnservedClientsR\x0funservedClients\"\xeb\x02\n" +
+	"\x10unserved_clients\x18( \x03(\v2 .port67.admin.v1.UnservedClientsR\x0funservedClientsB\x18\n" +
+	"\x16_recovery_closed_pools\"\x87\x03\n" +
 	"\x0fUnservedClients\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\tR\aoutcome\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\tR\x04link\x12\x18\n" +
@@ -2567,7 +2676,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\flink_address\x18\n" +
 	" \x01(\tR\vlinkAddress\x12)\n" +
 	"\x10suggested_prefix\x18\v \x01(\tR\x0fsuggestedPrefix\x12\x16\n" +
-	"\x06server\x18\f \x01(\tR\x06server\"f\n" +
+	"\x06server\x18\f \x01(\tR\x06server\x12\x1a\n" +
+	"\bprefixes\x18\r \x01(\bR\bprefixes\"f\n" +
 	"\n" +
 	"Impairment\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
@@ -2588,7 +2698,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x19ListForeignServersRequest\"s\n" +
 	"\x1aListForeignServersResponse\x12\x1b\n" +
 	"\tnode_name\x18\x01 \x01(\tR\bnodeName\x128\n" +
-	"\aservers\x18\x02 \x03(\v2\x1e.port67.admin.v1.ForeignServerR\aservers\"\x88\x03\n" +
+	"\aservers\x18\x02 \x03(\v2\x1e.port67.admin.v1.ForeignServerR\aservers\"\x9e\x03\n" +
 	"\rForeignServer\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1c\n" +
 	"\tinterface\x18\x02 \x01(\tR\tinterface\x12\x16\n" +
@@ -2603,7 +2713,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"first_seen\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\tfirstSeen\x127\n" +
 	"\tlast_seen\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\blastSeen\x12\x14\n" +
-	"\x05known\x18\v \x01(\bR\x05known\"\x14\n" +
+	"\x05known\x18\v \x01(\bR\x05known\x12\x14\n" +
+	"\x05stray\x18\f \x01(\bR\x05stray\"\x14\n" +
 	"\x12ExamineNodeRequest\"\xde\x03\n" +
 	"\x13ExamineNodeResponse\x12\x1b\n" +
 	"\tnode_name\x18\x01 \x01(\tR\bnodeName\x12.\n" +
@@ -2685,7 +2796,12 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x15NODE_ROLE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10NODE_ROLE_LEADER\x10\x01\x12\x16\n" +
 	"\x12NODE_ROLE_FOLLOWER\x10\x02\x12\x15\n" +
-	"\x11NODE_ROLE_LEARNER\x10\x032\xeb\n" +
+	"\x11NODE_ROLE_LEARNER\x10\x03*\x83\x01\n" +
+	"\vTroubleKind\x12\x1c\n" +
+	"\x18TROUBLE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
+	"\x18TROUBLE_KIND_NOT_SERVING\x10\x01\x12\x18\n" +
+	"\x14TROUBLE_KIND_LAGGING\x10\x02\x12\x1e\n" +
+	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\xeb\n" +
 	"\n" +
 	"\x0eClusterService\x12R\n" +
 	"\tGetStatus\x12!.port67.admin.v1.GetStatusRequest\x1a\".port67.admin.v1.GetStatusResponse\x12R\n" +
@@ -2718,112 +2834,114 @@ func file_admin_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_admin_v1_cluster_proto_rawDescData
 }
 
-var file_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_admin_v1_cluster_proto_goTypes = []any{
 	(NodeRole)(0),                      // 0: port67.admin.v1.NodeRole
-	(*Node)(nil),                       // 1: port67.admin.v1.Node
-	(*GetStatusRequest)(nil),           // 2: port67.admin.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),          // 3: port67.admin.v1.GetStatusResponse
-	(*UnservedClients)(nil),            // 4: port67.admin.v1.UnservedClients
-	(*Impairment)(nil),                 // 5: port67.admin.v1.Impairment
-	(*ListNodesRequest)(nil),           // 6: port67.admin.v1.ListNodesRequest
-	(*ListNodesResponse)(nil),          // 7: port67.admin.v1.ListNodesResponse
-	(*GetNodeRequest)(nil),             // 8: port67.admin.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),            // 9: port67.admin.v1.GetNodeResponse
-	(*ListForeignServersRequest)(nil),  // 10: port67.admin.v1.ListForeignServersRequest
-	(*ListForeignServersResponse)(nil), // 11: port67.admin.v1.ListForeignServersResponse
-	(*ForeignServer)(nil),              // 12: port67.admin.v1.ForeignServer
-	(*ExamineNodeRequest)(nil),         // 13: port67.admin.v1.ExamineNodeRequest
-	(*ExamineNodeResponse)(nil),        // 14: port67.admin.v1.ExamineNodeResponse
-	(*CompareNodesRequest)(nil),        // 15: port67.admin.v1.CompareNodesRequest
-	(*CompareNodesResponse)(nil),       // 16: port67.admin.v1.CompareNodesResponse
-	(*GetTrafficRequest)(nil),          // 17: port67.admin.v1.GetTrafficRequest
-	(*GetTrafficResponse)(nil),         // 18: port67.admin.v1.GetTrafficResponse
-	(*Traffic)(nil),                    // 19: port67.admin.v1.Traffic
-	(*ServedInterface)(nil),            // 20: port67.admin.v1.ServedInterface
-	(*DrainNodeRequest)(nil),           // 21: port67.admin.v1.DrainNodeRequest
-	(*DrainNodeResponse)(nil),          // 22: port67.admin.v1.DrainNodeResponse
-	(*UndrainNodeRequest)(nil),         // 23: port67.admin.v1.UndrainNodeRequest
-	(*UndrainNodeResponse)(nil),        // 24: port67.admin.v1.UndrainNodeResponse
-	(*RemoveNodeRequest)(nil),          // 25: port67.admin.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 26: port67.admin.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 27: port67.admin.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 28: port67.admin.v1.TransferLeadershipResponse
-	(*CreateTokenRequest)(nil),         // 29: port67.admin.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),        // 30: port67.admin.v1.CreateTokenResponse
-	(*AdvanceTimeRequest)(nil),         // 31: port67.admin.v1.AdvanceTimeRequest
-	(*AdvanceTimeResponse)(nil),        // 32: port67.admin.v1.AdvanceTimeResponse
-	(*EndRecoveryRequest)(nil),         // 33: port67.admin.v1.EndRecoveryRequest
-	(*EndRecoveryResponse)(nil),        // 34: port67.admin.v1.EndRecoveryResponse
-	(*FinalizeUpgradeRequest)(nil),     // 35: port67.admin.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil),    // 36: port67.admin.v1.FinalizeUpgradeResponse
-	(*durationpb.Duration)(nil),        // 37: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 38: google.protobuf.Timestamp
+	(TroubleKind)(0),                   // 1: port67.admin.v1.TroubleKind
+	(*Node)(nil),                       // 2: port67.admin.v1.Node
+	(*GetStatusRequest)(nil),           // 3: port67.admin.v1.GetStatusRequest
+	(*GetStatusResponse)(nil),          // 4: port67.admin.v1.GetStatusResponse
+	(*UnservedClients)(nil),            // 5: port67.admin.v1.UnservedClients
+	(*Impairment)(nil),                 // 6: port67.admin.v1.Impairment
+	(*ListNodesRequest)(nil),           // 7: port67.admin.v1.ListNodesRequest
+	(*ListNodesResponse)(nil),          // 8: port67.admin.v1.ListNodesResponse
+	(*GetNodeRequest)(nil),             // 9: port67.admin.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),            // 10: port67.admin.v1.GetNodeResponse
+	(*ListForeignServersRequest)(nil),  // 11: port67.admin.v1.ListForeignServersRequest
+	(*ListForeignServersResponse)(nil), // 12: port67.admin.v1.ListForeignServersResponse
+	(*ForeignServer)(nil),              // 13: port67.admin.v1.ForeignServer
+	(*ExamineNodeRequest)(nil),         // 14: port67.admin.v1.ExamineNodeRequest
+	(*ExamineNodeResponse)(nil),        // 15: port67.admin.v1.ExamineNodeResponse
+	(*CompareNodesRequest)(nil),        // 16: port67.admin.v1.CompareNodesRequest
+	(*CompareNodesResponse)(nil),       // 17: port67.admin.v1.CompareNodesResponse
+	(*GetTrafficRequest)(nil),          // 18: port67.admin.v1.GetTrafficRequest
+	(*GetTrafficResponse)(nil),         // 19: port67.admin.v1.GetTrafficResponse
+	(*Traffic)(nil),                    // 20: port67.admin.v1.Traffic
+	(*ServedInterface)(nil),            // 21: port67.admin.v1.ServedInterface
+	(*DrainNodeRequest)(nil),           // 22: port67.admin.v1.DrainNodeRequest
+	(*DrainNodeResponse)(nil),          // 23: port67.admin.v1.DrainNodeResponse
+	(*UndrainNodeRequest)(nil),         // 24: port67.admin.v1.UndrainNodeRequest
+	(*UndrainNodeResponse)(nil),        // 25: port67.admin.v1.UndrainNodeResponse
+	(*RemoveNodeRequest)(nil),          // 26: port67.admin.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 27: port67.admin.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 28: port67.admin.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 29: port67.admin.v1.TransferLeadershipResponse
+	(*CreateTokenRequest)(nil),         // 30: port67.admin.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),        // 31: port67.admin.v1.CreateTokenResponse
+	(*AdvanceTimeRequest)(nil),         // 32: port67.admin.v1.AdvanceTimeRequest
+	(*AdvanceTimeResponse)(nil),        // 33: port67.admin.v1.AdvanceTimeResponse
+	(*EndRecoveryRequest)(nil),         // 34: port67.admin.v1.EndRecoveryRequest
+	(*EndRecoveryResponse)(nil),        // 35: port67.admin.v1.EndRecoveryResponse
+	(*FinalizeUpgradeRequest)(nil),     // 36: port67.admin.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil),    // 37: port67.admin.v1.FinalizeUpgradeResponse
+	(*durationpb.Duration)(nil),        // 38: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 39: google.protobuf.Timestamp
 }
 var file_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.Node.role:type_name -> port67.admin.v1.NodeRole
-	37, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
-	1,  // 2: port67.admin.v1.GetStatusResponse.nodes:type_name -> port67.admin.v1.Node
-	38, // 3: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
-	37, // 4: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
-	5,  // 5: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
-	20, // 6: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
-	4,  // 7: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	37, // 8: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
-	1,  // 9: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
-	1,  // 10: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
-	12, // 11: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	38, // 12: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	38, // 13: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	38, // 14: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
-	20, // 15: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	37, // 16: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	38, // 17: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
-	4,  // 18: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	19, // 19: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
-	1,  // 20: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	1,  // 21: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	1,  // 22: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
-	1,  // 23: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	37, // 24: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	38, // 25: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	37, // 26: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	2,  // 27: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	6,  // 28: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	8,  // 29: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	21, // 30: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	23, // 31: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	25, // 32: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	27, // 33: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	29, // 34: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	31, // 35: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	33, // 36: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	35, // 37: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	15, // 38: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	10, // 39: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	13, // 40: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	17, // 41: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	3,  // 42: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	7,  // 43: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	9,  // 44: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	22, // 45: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	24, // 46: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	26, // 47: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	28, // 48: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	30, // 49: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	32, // 50: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	34, // 51: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	36, // 52: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	16, // 53: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	11, // 54: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	14, // 55: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	18, // 56: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	42, // [42:57] is the sub-list for method output_type
-	27, // [27:42] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	38, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
+	1,  // 2: port67.admin.v1.Node.trouble_kind:type_name -> port67.admin.v1.TroubleKind
+	2,  // 3: port67.admin.v1.GetStatusResponse.nodes:type_name -> port67.admin.v1.Node
+	39, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
+	38, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
+	6,  // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
+	21, // 7: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
+	5,  // 8: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	38, // 9: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	2,  // 10: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
+	2,  // 11: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
+	13, // 12: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
+	39, // 13: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	39, // 14: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	39, // 15: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	21, // 16: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
+	38, // 17: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	39, // 18: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	5,  // 19: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	20, // 20: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
+	2,  // 21: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 22: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 23: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 24: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
+	38, // 25: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	39, // 26: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	38, // 27: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	3,  // 28: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	7,  // 29: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	9,  // 30: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	22, // 31: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	24, // 32: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	26, // 33: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	28, // 34: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	30, // 35: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	32, // 36: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	34, // 37: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	36, // 38: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	16, // 39: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	11, // 40: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	14, // 41: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	18, // 42: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	4,  // 43: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	8,  // 44: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	10, // 45: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	23, // 46: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	25, // 47: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	27, // 48: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	29, // 49: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	31, // 50: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	33, // 51: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	35, // 52: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	37, // 53: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	17, // 54: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	12, // 55: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	15, // 56: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	19, // 57: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	43, // [43:58] is the sub-list for method output_type
+	28, // [28:43] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }
@@ -2832,12 +2950,13 @@ func file_admin_v1_cluster_proto_init() {
 		return
 	}
 	file_admin_v1_cluster_proto_msgTypes[0].OneofWrappers = []any{}
+	file_admin_v1_cluster_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_cluster_proto_rawDesc), len(file_admin_v1_cluster_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,

@@ -152,7 +152,10 @@ type Device struct {
 	LastEvent *LeaseEvent `protobuf:"bytes,8,opt,name=last_event,json=lastEvent,proto3" json:"last_event,omitempty"`
 	// last_messages contains the device's last DHCPv4 message, and then its last DHCPv6 message, as far as any
 	// node remembers them.
-	LastMessages  []*LastMessage `protobuf:"bytes,9,rep,name=last_messages,json=lastMessages,proto3" json:"last_messages,omitempty"`
+	LastMessages []*LastMessage `protobuf:"bytes,9,rep,name=last_messages,json=lastMessages,proto3" json:"last_messages,omitempty"`
+	// advice says what to do about the device, in one paragraph per problem. It takes into account what the
+	// device would get now. It is empty if nothing needs to be done, and if the search finds several devices.
+	Advice        []string `protobuf:"bytes,10,rep,name=advice,proto3" json:"advice,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +249,13 @@ func (x *Device) GetLastEvent() *LeaseEvent {
 func (x *Device) GetLastMessages() []*LastMessage {
 	if x != nil {
 		return x.LastMessages
+	}
+	return nil
+}
+
+func (x *Device) GetAdvice() []string {
+	if x != nil {
+		return x.Advice
 	}
 	return nil
 }
@@ -378,7 +388,7 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x13FindDevicesResponse\x121\n" +
 	"\adevices\x18\x01 \x03(\v2\x17.port67.admin.v1.DeviceR\adevices\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12#\n" +
-	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\xfe\x02\n" +
+	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\x96\x03\n" +
 	"\x06Device\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\x12)\n" +
@@ -389,7 +399,9 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\freservations\x18\a \x03(\v2\x1c.port67.admin.v1.ReservationR\freservations\x12:\n" +
 	"\n" +
 	"last_event\x18\b \x01(\v2\x1b.port67.admin.v1.LeaseEventR\tlastEvent\x12A\n" +
-	"\rlast_messages\x18\t \x03(\v2\x1c.port67.admin.v1.LastMessageR\flastMessages\"O\n" +
+	"\rlast_messages\x18\t \x03(\v2\x1c.port67.admin.v1.LastMessageR\flastMessages\x12\x16\n" +
+	"\x06advice\x18\n" +
+	" \x03(\tR\x06advice\"O\n" +
 	"\x14WatchMessagesRequest\x12\x1a\n" +
 	"\bhardware\x18\x01 \x01(\tR\bhardware\x12\x1b\n" +
 	"\tclient_id\x18\x02 \x01(\tR\bclientId\"\x8a\x01\n" +

@@ -2133,6 +2133,94 @@ func (x *LastMessagesReply) GetMessages() []byte {
 	return nil
 }
 
+type AlarmsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmsRequest) Reset() {
+	*x = AlarmsRequest{}
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmsRequest) ProtoMessage() {}
+
+func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
+func (*AlarmsRequest) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+}
+
+type AlarmsReply struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Alarms          map[string]string      `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // texts by subject
+	UnservedClients [][]byte               `protobuf:"bytes,2,rep,name=unserved_clients,json=unservedClients,proto3" json:"unserved_clients,omitempty"`                                  // each is a port67.admin.v1.UnservedClients
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *AlarmsReply) Reset() {
+	*x = AlarmsReply{}
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmsReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmsReply) ProtoMessage() {}
+
+func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmsReply.ProtoReflect.Descriptor instead.
+func (*AlarmsReply) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *AlarmsReply) GetAlarms() map[string]string {
+	if x != nil {
+		return x.Alarms
+	}
+	return nil
+}
+
+func (x *AlarmsReply) GetUnservedClients() [][]byte {
+	if x != nil {
+		return x.UnservedClients
+	}
+	return nil
+}
+
 var File_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_peer_v1_peer_proto_rawDesc = "" +
@@ -2285,13 +2373,20 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x06client\x18\x01 \x01(\fR\x06client\x12\x1a\n" +
 	"\bhardware\x18\x02 \x01(\fR\bhardware\"/\n" +
 	"\x11LastMessagesReply\x12\x1a\n" +
-	"\bmessages\x18\x01 \x01(\fR\bmessages*\xb2\x01\n" +
+	"\bmessages\x18\x01 \x01(\fR\bmessages\"\x0f\n" +
+	"\rAlarmsRequest\"\xb4\x01\n" +
+	"\vAlarmsReply\x12?\n" +
+	"\x06alarms\x18\x01 \x03(\v2'.port67.peer.v1.AlarmsReply.AlarmsEntryR\x06alarms\x12)\n" +
+	"\x10unserved_clients\x18\x02 \x03(\fR\x0funservedClients\x1a9\n" +
+	"\vAlarmsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\xb2\x01\n" +
 	"\x0fForwardedStatus\x12 \n" +
 	"\x1cFORWARDED_STATUS_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aFORWARDED_STATUS_COMMITTED\x10\x01\x12\x1e\n" +
 	"\x1aFORWARDED_STATUS_NO_LEADER\x10\x02\x12\x1f\n" +
 	"\x1bFORWARDED_STATUS_OVERLOADED\x10\x03\x12\x1c\n" +
-	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\xcf\a\n" +
+	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\x95\b\n" +
 	"\x04Peer\x12O\n" +
 	"\x05Pulse\x12#.port67.peer.v1.HealthReportRequest\x1a!.port67.peer.v1.HealthReportReply\x12G\n" +
 	"\aForward\x12\x1e.port67.peer.v1.ForwardRequest\x1a\x1c.port67.peer.v1.ForwardReply\x12J\n" +
@@ -2305,7 +2400,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x06Recall\x12$.port67.peer.v1.HighWaterMarkRequest\x1a\".port67.peer.v1.HighWaterMarkReply\x12G\n" +
 	"\aReplace\x12\x1e.port67.peer.v1.ReplaceRequest\x1a\x1c.port67.peer.v1.ReplaceReply\x12G\n" +
 	"\aHistory\x12\x1e.port67.peer.v1.HistoryRequest\x1a\x1c.port67.peer.v1.HistoryReply\x12V\n" +
-	"\fLastMessages\x12#.port67.peer.v1.LastMessagesRequest\x1a!.port67.peer.v1.LastMessagesReply2I\n" +
+	"\fLastMessages\x12#.port67.peer.v1.LastMessagesRequest\x1a!.port67.peer.v1.LastMessagesReply\x12D\n" +
+	"\x06Alarms\x12\x1d.port67.peer.v1.AlarmsRequest\x1a\x1b.port67.peer.v1.AlarmsReply2I\n" +
 	"\aJoining\x12>\n" +
 	"\x04Join\x12\x1b.port67.peer.v1.JoinRequest\x1a\x19.port67.peer.v1.JoinReplyB\x1dZ\x1bport67/proto/peer/v1;peerv1b\x06proto3"
 
@@ -2322,7 +2418,7 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(ForwardedStatus)(0),         // 0: port67.peer.v1.ForwardedStatus
 	(*Member)(nil),               // 1: port67.peer.v1.Member
@@ -2359,6 +2455,9 @@ var file_peer_v1_peer_proto_goTypes = []any{
 	(*LastMessagesRequest)(nil),  // 32: port67.peer.v1.LastMessagesRequest
 	(*LeaseHolder)(nil),          // 33: port67.peer.v1.LeaseHolder
 	(*LastMessagesReply)(nil),    // 34: port67.peer.v1.LastMessagesReply
+	(*AlarmsRequest)(nil),        // 35: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),          // 36: port67.peer.v1.AlarmsReply
+	nil,                          // 37: port67.peer.v1.AlarmsReply.AlarmsEntry
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
@@ -2377,39 +2476,42 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	1,  // 13: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
 	31, // 14: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
 	33, // 15: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	2,  // 16: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	11, // 17: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	14, // 18: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	17, // 19: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	19, // 20: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	21, // 21: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	23, // 22: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	25, // 23: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	27, // 24: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	6,  // 25: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	8,  // 26: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	29, // 27: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	32, // 28: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	21, // 29: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	3,  // 30: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	12, // 31: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	16, // 32: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	18, // 33: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	20, // 34: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	22, // 35: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	24, // 36: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	26, // 37: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	28, // 38: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	7,  // 39: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	9,  // 40: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	30, // 41: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	34, // 42: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	22, // 43: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	30, // [30:44] is the sub-list for method output_type
-	16, // [16:30] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	37, // 16: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	2,  // 17: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	11, // 18: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	14, // 19: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	17, // 20: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	19, // 21: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	21, // 22: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	23, // 23: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	25, // 24: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	27, // 25: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	6,  // 26: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	8,  // 27: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	29, // 28: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	32, // 29: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	35, // 30: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	21, // 31: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 32: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	12, // 33: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	16, // 34: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	18, // 35: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	20, // 36: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	22, // 37: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	24, // 38: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	26, // 39: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	28, // 40: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	7,  // 41: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	9,  // 42: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	30, // 43: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	34, // 44: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	36, // 45: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	22, // 46: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	32, // [32:47] is the sub-list for method output_type
+	17, // [17:32] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -2426,7 +2528,7 @@ func file_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   34,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

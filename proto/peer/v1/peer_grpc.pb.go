@@ -34,6 +34,7 @@ const (
 	Peer_Replace_FullMethodName      = "/port67.peer.v1.Peer/Replace"
 	Peer_History_FullMethodName      = "/port67.peer.v1.Peer/History"
 	Peer_LastMessages_FullMethodName = "/port67.peer.v1.Peer/LastMessages"
+	Peer_Alarms_FullMethodName       = "/port67.peer.v1.Peer/Alarms"
 )
 
 // PeerClient is the client API for Peer service.
@@ -73,6 +74,8 @@ type PeerClient interface {
 	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (*HistoryReply, error)
 	// LastMessages returns the last messages that this node has received from certain clients.
 	LastMessages(ctx context.Context, in *LastMessagesRequest, opts ...grpc.CallOption) (*LastMessagesReply, error)
+	// Alarms returns the problems that only this node can see, such as clients that ask only this node.
+	Alarms(ctx context.Context, in *AlarmsRequest, opts ...grpc.CallOption) (*AlarmsReply, error)
 }
 
 type peerClient struct {
@@ -216,6 +219,16 @@ func (c *peerClient) LastMessages(ctx context.Context, in *LastMessagesRequest, 
 	return out, nil
 }
 
+func (c *peerClient) Alarms(ctx context.Context, in *AlarmsRequest, opts ...grpc.CallOption) (*AlarmsReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AlarmsReply)
+	err := c.cc.Invoke(ctx, Peer_Alarms_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeerServer is the server API for Peer service.
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
@@ -253,6 +266,8 @@ type PeerServer interface {
 	History(context.Context, *HistoryRequest) (*HistoryReply, error)
 	// LastMessages returns the last messages that this node has received from certain clients.
 	LastMessages(context.Context, *LastMessagesRequest) (*LastMessagesReply, error)
+	// Alarms returns the problems that only this node can see, such as clients that ask only this node.
+	Alarms(context.Context, *AlarmsRequest) (*AlarmsReply, error)
 	mustEmbedUnimplementedPeerServer()
 }
 
@@ -301,6 +316,9 @@ func (UnimplementedPeerServer) History(context.Context, *HistoryRequest) (*Histo
 }
 func (UnimplementedPeerServer) LastMessages(context.Context, *LastMessagesRequest) (*LastMessagesReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method LastMessages not implemented")
+}
+func (UnimplementedPeerServer) Alarms(context.Context, *AlarmsRequest) (*AlarmsReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Alarms not implemented")
 }
 func (UnimplementedPeerServer) mustEmbedUnimplementedPeerServer() {}
 func (UnimplementedPeerServer) testEmbeddedByValue()              {}
@@ -546,6 +564,24 @@ func _Peer_LastMessages_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_Alarms_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AlarmsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).Alarms(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_Alarms_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).Alarms(ctx, req.(*AlarmsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Peer_ServiceDesc is the grpc.ServiceDesc for Peer service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -600,6 +636,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "LastMessages",
 			Handler:    _Peer_LastMessages_Handler,
+		},
+		{
+			MethodName: "Alarms",
+			Handler:    _Peer_Alarms_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

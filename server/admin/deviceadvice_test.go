@@ -1,0 +1,76 @@
+package admin_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
+)
+
+// The advice names what the device has asked, and follows the configuration.
+func TestDevice_Advice(t *testing.T) {
+	s := newRelaySite(t)
+	site := strings.Replace(campus6, `"phone"'}]`, `"phone"'}, {name: toys, test: 'pkt.option(60) == "toy"'}]`, 1)
+	s.configure(site + "deny: [toys]\n")
+	s.Apply(admintest.Bind(admintest.Client(99, ""), "10.70.0.0/24", "10.70.0.10"))
+	api := adminv1.NewDeviceServiceClient(serveRemembering(t, s.Cluster))
+	check := func(n int, line, advice string) {
+		t.Helper()
+		resp, err := api.FindDevices(deadline(t), &adminv1.FindDevicesRequest{Search: fmt.Sprintf("02:67:00:00:00:%02x", n)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, summary := resp.GetDevices()[0], ""
+		for _, m := range d.GetLastMessages() {
+			summary = m.GetSummary()
+		}
+		if got := strings.Join(d.GetAdvice(), "\n"); !strings.HasSuffix(summary, line) || !strings.Contains(got, advice) ||
+			(got == "") != (advice == "") {
+			t.Errorf("device %d: got %q and %q, want %q and %q", n, summary, got, line, advice)
+		}
+	}
+	const discover, homes = "\x35\x01", "2001:db8:70::1"
+	other6 := option6(2, string(admintest.DUID(0x77)))
+	tests := []struct {
+		relay        string
+		kind         byte // 0: DHCPv4
+		options      []string
+		line, advice string
+		later        string // the advice after the remedies, if it changes
+	}{
+		{"10.70.0.1", 0, []string{discover}, "no free address", "Enlarge the pool", "The cause is gone: the device would get 10.70.0."},
+		{"10.71.0.1", 0, []string{discover}, "for this link", "relay agent 10.71.0.1, probably 10.71.0.0/24", "would be different"},
+		{"10.72.0.1", 0, []string{discover}, "this client", "The pool 10.72.0.10-10.72.0.19 is for phones", ""},
+		{"10.73.0.1", 0, []string{discover, "\x3ctoy"}, "by a class", "in the class toys", "The cause is gone"},
+		{"10.73.0.1", 0, []string{discover}, "not requested it", "the route from the nodes to 10.73.0.1", ""},
+		{"10.73.0.1", 0, []string{"\x35\x03", "\x32\xc0\xa8\x01\x64", "\x36\xc0\xa8\x01\x01"}, "192.168.1.1",
+			"Find the DHCP server 192.168.1.1", "192.168.1.1 is listed under known-servers"},
+		{homes, solicit, []string{iaTA}, "(IA_TA), which the cluster does not assign", "an ordinary address (IA_NA)", ""},
+		{homes, solicit, []string{iaPD}, "no prefix pool is open to this router", "add a prefix pool to 2001:db8:70::/64", ""},
+		{homes, request6, []string{iaNA, iaPD, serverID6(s.Cluster)}, " and no prefix", "add a prefix pool", ""},
+		{homes, request6, []string{iaNA, other6}, "with the DUID 00:03:00:01:02:67:00:00:00:77", "the hardware address 02:67:00:00:00:77.", ""},
+		{homes, request6, []string{iaNA, serverID6(s.Cluster)}, "", "", ""},
+	}
+	for n, tt := range tests {
+		var payload []byte
+		if tt.kind == 0 {
+			payload = admintest.Relayed(byte(n), tt.relay, tt.options...)
+		} else {
+			payload = relayed6(byte(n), tt.relay, tt.kind, 1, strings.Join(tt.options, ""))
+		}
+		s.Receive("n1", time.Now(), tt.relay, payload)
+		check(n, tt.line, tt.advice)
+	}
+	check(200, "", "Restart the device")
+	check(99, "", "")
+	s.configure(strings.Replace(site, "[10.70.0.10]", "[10.70.0.10-10.70.0.20]", 1) +
+		"  - {prefix: 10.71.0.0/24}\nknown-servers: [192.168.1.1]\n")
+	for n, tt := range tests {
+		if tt.later != "" {
+			check(n, tt.line, tt.later)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package admin_test
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"port67/internal/bubble"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin"
+	"port67/server/outcome"
+	"port67/storage"
+)
+
+// unlistening returns a Server for tests that make no calls over a network.
+func unlistening(t *testing.T, opt admin.Options) *admin.Server {
+	t.Helper()
+	s, err := admin.NewServer(opt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// The alarms of a node include those of the other nodes, which are asked only every ten seconds.
+func TestAlarms_OfOtherNodes(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newRelaySite(t)
+		for n := range byte(3) {
+			s.send(n, "10.71.0.1", outcome.UnknownLink)
+		}
+		follower := unlistening(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.server.UnservedClients})
+		var calls atomic.Int32
+		var failure error
+		leader := unlistening(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
+			if calls.Add(1); failure != nil {
+				return admin.NodeReport{}, failure
+			}
+			return follower.NodeReport(), nil
+		}}).Teller()
+		want := func(when string, after time.Duration, raised bool, rounds int32) {
+			t.Helper()
+			<-time.After(after)
+			alarms := leader.Alarms()
+			if strings.HasSuffix(alarms["link 10.71.0.1 (unknown_link)"], "no subnet contains 10.71.0.1") != raised || calls.Load() != 2*rounds {
+				t.Errorf("%s: %v after %d calls, want the alarm: %t, and %d calls", when, alarms, calls.Load(), raised, 2*rounds)
+			}
+		}
+		want("at once", 0, true, 1)
+		want("within ten seconds", 9*time.Second, true, 1)
+		failure = errors.New("timeout")
+		want("the nodes give no answer", time.Second, true, 2)
+		failure = nil
+		s.configure(campus + "  - {prefix: 10.71.0.0/24, pools: [10.71.0.10]}\n")
+		want("the subnet is added", time.Second, false, 3)
+	})
+}
+
+// A caller without the right to examine other nodes also gets their findings about clients.
+func TestListFindings_ClientsOfOtherNodes(t *testing.T) {
+	conn := serveWith(t, admin.Options{Cluster: sample(t), AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
+		return admin.NodeReport{UnservedClients: []*adminv1.UnservedClients{{Outcome: "unknown_link", Text: "asked in vain"}}}, nil
+	}})
+	resp, err := adminv1.NewDoctorServiceClient(conn).ListFindings(deadline(t), &adminv1.ListFindingsRequest{})
+	if err != nil || strings.Count(resp.String(), "in vain") != 1 {
+		t.Errorf("got %v, %v, want the finding of the other nodes once", resp, err)
+	}
+}
+
+// A stray reply of another server is a warning without an alarm.
+func TestAlarms_StrayReply(t *testing.T) {
+	for heard, want := range map[uint64]adminv1.Verdict{1: adminv1.Verdict_VERDICT_WARNING, 3: adminv1.Verdict_VERDICT_PROBLEM} {
+		opt := admin.Options{Cluster: sample(t), Foreign: func() []admin.ForeignServer {
+			return []admin.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: heard}}
+		}}
+		resp, err := adminv1.NewDoctorServiceClient(serveWith(t, opt)).ListFindings(deadline(t), &adminv1.ListFindingsRequest{Nodes: true})
+		_, raised := unlistening(t, opt).Teller().Alarms()["DHCP server 10.67.0.9"]
+		if got := found(resp, "the DHCP server 10.67.0.9").GetVerdict(); err != nil || got != want || raised != (heard > 1) {
+			t.Errorf("%d replies: got %v, %v and an alarm: %t, want %v", heard, got, err, raised, want)
+		}
+	}
+}
