@@ -3,10 +3,17 @@
 package lab
 
 import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"regexp"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -66,7 +73,12 @@ func TestUnserved_FourDevices(t *testing.T) {
 			chromedp.KeyEvent("\r"),
 			chromedp.WaitVisible(`//main//div[@class="problem"]/p[1]/strong[contains(text(), "`+line+`")]`))
 	}
+	b.see("Find the DHCP server 192.168.1.1")
 	b.picture("unserved-device")
+	b.do("find a silent device", chromedp.Evaluate[chromedp.Void](`location.hash = "#/device/02:67:00:00:00:77"`))
+	b.see("The location of the device is unknown")
+	b.do("open a lease", chromedp.Evaluate[chromedp.Void](`location.hash = "#/leases/10.70.0.10"`))
+	b.see("(cameras): got 10.70.0.10")
 
 	b.open("Doctor")
 	b.see("no subnet contains 10.99.0.1")
@@ -87,4 +99,47 @@ func TestUnserved_FourDevices(t *testing.T) {
 	b.choose("n3", "Remove")
 	b.press("Remove")
 	n1.sees("dhcpctl node list | grep -c '^n[0-9]'", `^2\n`)
+}
+
+// A real relay agent on a link without a subnet forwards only to a follower. The webhook, which the leader
+// calls, and doctor on the leader's machine still report the link.
+func TestUnserved_OnlyAFollowerIsAsked(t *testing.T) {
+	r := newBareRig(t, Options{Config: `event-receivers: [{name: chat, url: "http://10.67.0.60:8080/", format: text, events: [alarm]}]
+subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.0-10.67.1.99]}]
+`})
+	ctx := t.Context()
+	host, err := r.AddHost(ctx, "chat", LAN, "10.67.0.60/16")
+	r.must(err)
+	var port net.Listener
+	r.must(host.In(func() (err error) {
+		port, err = net.Listen("tcp", "10.67.0.60:8080")
+		return err
+	}))
+	var raised atomic.Bool
+	web := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
+		if body, _ := io.ReadAll(req.Body); bytes.Contains(body, []byte("no subnet contains 10.68.0.1")) {
+			raised.Store(true)
+		}
+	})}
+	go func() { _ = web.Serve(port) }() // Serve always returns an error after Close.
+	defer web.Close()
+	relay, err := r.StartRelay(ctx, r.Node(r.follower()).Addr)
+	r.must(err)
+	defer relay.Kill()
+	for range 3 {
+		h, err := r.AddHost(ctx, "", Far, "")
+		r.must(err)
+		c, err := r.StartClient(h, Udhcpc, 600)
+		r.must(err)
+		defer c.End()
+	}
+	leader, err := r.Leader(ctx)
+	r.must(err)
+	r.at(leader).sees("dhcpctl doctor", "ago through 10.68.0.1: no subnet contains 10.68.0.1")
+	r.must(Poll(ctx, "the alarm at the webhook", time.Minute, func(context.Context) error {
+		if !raised.Load() {
+			return errors.New("not received")
+		}
+		return nil
+	}))
 }

@@ -2,7 +2,7 @@
 import { all, follow, get, may, me, post, query } from "./api.js";
 import { el, facts, field, fill, many, problem, span, table, when, word } from "./dom.js";
 import { concerning, findingTable } from "./doctor.js";
-import { leaseActions, pageOf, past, statusOf } from "./leases.js";
+import { pageOf, past, rowMenu, statusOf } from "./leases.js";
 import { reservationTable, reserve } from "./reservations.js";
 import { pageOfSubnet, subnetTable, subnetsWith } from "./subnets.js";
 
@@ -88,59 +88,40 @@ async function pageOfDevice(body, d, missing, again, left) {
   fill(heard, messages(d, left));
   await Promise.all([
     concerning([placeOf(d, false), placeOf(d, true)]).then((list) => list.length && fill(trouble, el("h2", {}, "Problems that affect this device"), findingTable(list))),
-    forecast(d, asked, (r) => fill(answer, verdict(d, missing, r))),
+    forecast(d, asked),
     d.client || d.last_event || d.hardware_address ? past({ client: d.key }).then((h) => fill(history, h), (e) => fill(history, problem(e)))
       : fill(history, el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device.")),
   ]);
 }
 
 const isBound = (l) => l.status === "LEASE_STATUS_BOUND";
-const isDeclined = (l) => l.status === "LEASE_STATUS_DECLINED";
 
-const remedyOf = (x) => x.outcome_remedy !== "Nothing." && x.outcome_remedy;
 const endOf = (l) => (l.end_time ? when(l.end_time) : isBound(l) && l.permanent ? "never" : "");
 
-/**
- * verdict says what the device has last asked, and why it has an address or not. missing lists the nodes whose messages are unknown. r is the
- * explanation, if it has been loaded.
- */
-function verdict(d, missing, r) {
+/** verdict says what the device has last asked, whether it has an address, and what to do. missing lists the nodes whose messages are unknown. */
+function verdict(d, missing) {
   const bound = d.leases.filter(isBound);
-  const [heard] = d.last_messages;
+  const heard = d.last_messages.length > 0;
   const asked = d.last_messages.map((m) => el("p", {}, el("strong", {}, m.summary)));
   const gaps = missing.length > 0 && el("p", {}, `Messages that other nodes have received may be missing: ${missing.join("; ")}.`);
-  const declined = d.leases.filter(isDeclined);
+  const advice = d.advice.map((text) => el("p", {}, text));
   if (bound.length) {
-    const conflicts = declined.length > 0 && el("p.warn", {}, `It declined ${declined.map((l) => l.address).join(", ")}, because another host answered. ` +
-      "If the device keeps asking, it declines every address: look for a host with proxy ARP on its link.");
-    return el("div.done", {}, asked, el("p", {}, "It has ", bound.map((l, i) => [i ? "; " : "", el("span.mono", {}, l.address), l.end_time ? ` until ${when(l.end_time)}` : " permanently",
-      l.booked_time && `, and the address stays booked for it until ${when(l.booked_time)}`]), "."), conflicts, gaps);
+    return el(advice.length ? "div.problem" : "div.done", {}, asked, el("p", {}, "It has ", bound.map((l, i) => [i ? "; " : "", el("span.mono", {}, l.address),
+      l.end_time ? ` until ${when(l.end_time)}` : " permanently", l.booked_time && `, and the address stays booked for it until ${when(l.booked_time)}`]), "."), advice, gaps);
   }
-  const last = d.leases[0];
+  const last = d.leases.find((l) => l.status !== "LEASE_STATUS_DECLINED" && l.status !== "LEASE_STATUS_OFFERED");
   return el("div.problem", {}, asked,
     el("p", {}, el(heard ? "span" : "strong", {}, "It has no address. "),
-      declined.length ? `It declined ${declined.map((l) => l.address).join(", ")}, because another device uses it.`
-        : last ? `It had ${last.address}${last.end_time ? ` until ${when(last.end_time)}` : ""}.`
-          : d.last_event ? `The last event was at ${when(d.last_event.time)}.` : !heard && "This node knows of no lease for it."),
-    heard ? el("p", {}, advice(heard, r))
-      : el("p", {}, "No node remembers a message from it. Check below whether its messages arrive. If they do not, check its switch, VLAN and relay agent."),
-    gaps);
-}
-
-/** advice says what to do about the last message m of a device without an address. r is the explanation, if it has been loaded. */
-function advice(m, r) {
-  if (m.outcome === "offered") return "If it keeps asking, the offers probably do not reach it. Check the relay agent, and DHCP snooping on the switches.";
-  if (!r || m.outcome === "other_server") return remedyOf(m);
-  if (r.address) return `If it asked again now, it would get ${r.address}.`;
-  return [r.outcome !== m.outcome && `If it asked again now: ${r.outcome_meaning} `, remedyOf(r)];
+      last ? `It had ${last.address}${last.end_time ? ` until ${when(last.end_time)}` : ""}. ` : d.last_event && `The last event was at ${when(d.last_event.time)}. `,
+      !heard && "No node remembers a message from it."),
+    advice, gaps);
 }
 
 function leasesOf(d, again) {
   return table("Leases", ["Address", "Status", "Subnet", "=Lease ends", "-Booked until", ""], d.leases.map((l) => [
     el("a.mono", { href: pageOf(l.address) }, l.address), statusOf(l), l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet),
     el("span.tight", {}, endOf(l)), el("span.tight", {}, l.permanent ? "permanent" : when(l.booked_time)),
-    el("div.buttons", {}, leaseActions(l.address, l, l.reserved, again).filter(([title]) => title !== "Quarantine").map(([title, act]) =>
-      el(title === "Delete" ? "button.grave" : "button", { onclick: act, "aria-label": `${title} ${l.address}` }, title))),
+    rowMenu(l, again),
   ]), "No current or past lease of this device is known.");
 }
 
@@ -151,14 +132,14 @@ function placeOf(d, six) {
 }
 
 /** forecast explains what the device would get, for each IP version that it uses. */
-async function forecast(d, place, tell) {
+async function forecast(d, place) {
   const six = !lastMessage(d, false) && Boolean(d.duid) && (!d.hardware_address || d.leases.length + d.last_messages.length > 0 && d.leases.every((l) => l.address.includes(":")));
   const versions = [!six && "IPv4", d.duid && "IPv6"].filter(Boolean);
   if (!d.hardware_address && !d.duid && !d.client) {
     fill(place, el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device."));
     return;
   }
-  await Promise.all(versions.map(async (version, first) => {
+  await Promise.all(versions.map(async (version) => {
     const answer = el("div", {});
     const example = version === "IPv6" ? "2001:db8::/64" : "10.67.0.0/16";
     const heard = lastMessage(d, version === "IPv6"); // Without a subnet, the node repeats this message.
@@ -168,8 +149,9 @@ async function forecast(d, place, tell) {
       const request = messageOf(d, version, form.elements.link.value.trim());
       try {
         const r = await post("/v1/explain", request);
-        if (!first) tell(r);
-        fill(answer, summary(r, request));
+        const guessed = !heard && !request.link && !r.assumed;
+        fill(answer, guessed && el("p.warn", {}, `The location of the device is unknown, so this result is for the link of ${r.node}. If the device is elsewhere, enter its subnet.`),
+          summary(r, request));
       } catch (e) {
         fill(answer, problem(e));
       }

@@ -34,12 +34,15 @@ const findings = async (nodes) => (await get("/v1/findings", { nodes })).finding
 export const concerning = async (subnets) => (await findings()).filter((f) => f.verdict !== "VERDICT_OK" &&
   (f.subnets.length ? f.subnets.some((s) => subnets.includes(s)) : f.verdict === "VERDICT_PROBLEM"));
 
+/** capitalised begins a remedy with a capital letter, unless it begins with a command. */
+const capitalised = (remedy) => remedy.replace(/^(?!dhcpctl|port67d|systemctl|nft|ip |sysctl)[a-z]/, (c) => c.toUpperCase());
+
 /** findingTable lists findings with their remedies. */
 export const findingTable = (list, none) => table("Findings", ["Verdict", "Check", "Finding", "Remedy"], list.map((f) => {
   const verdict = word(f.verdict, "VERDICT_");
-  return [el("span", { class: colours[verdict] }, verdict), f.check,
+  return [el("span", { class: colours[verdict] }, verdict), el("span.tight", {}, f.check),
     [f.text, f.subnets.map((s) => [" ", el("a.mono", { href: pageOfSubnet(s) }, s)])],
-    f.remedy && [el("span.lines", {}, f.remedy), f.suggested_prefix && [" ", el("a", { href: newSubnet(f) }, `Add subnet ${f.suggested_prefix}…`)]]];
+    f.remedy && [el("span.lines", {}, capitalised(f.remedy)), f.suggested_prefix && [" ", el("a", { href: newSubnet(f) }, `Add subnet ${f.suggested_prefix}…`)]]];
 }), none);
 
 /** newSubnet returns the address of the form for the subnet that a finding suggests. DHCPv6 has no option for routers, and a relay agent may name a link by its network address. */

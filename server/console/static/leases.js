@@ -81,7 +81,7 @@ async function listTable({ order_by: order, ...wanted }, look, sorted) {
   return shown;
 }
 
-const rowMenu = (l, again) => leaseActions(l.address, l, l.reserved, again).length > 0 && menu(l.address, () => leaseActions(l.address, l, l.reserved, again));
+export const rowMenu = (l, again) => leaseActions(l.address, l, l.reserved, again).length > 0 && menu(l.address, () => leaseActions(l.address, l, l.reserved, again));
 
 /** pageOf returns the link to the page of an address, or of a delegated prefix such as 2001:db8:1000:ab00::/56. */
 export const pageOf = (address) => "#/leases/" + encodeURIComponent(address);
@@ -98,11 +98,11 @@ export async function lease(place, what) {
   const body = el("div", {});
   place.append(body);
   const show = async () => {
-    const [l, { reservations }, history] = await Promise.all([
-      known("/v1/leases/" + encodeURIComponent(what)).then((r) => r.lease).catch(unlessMissing),
+    const [{ lease: l, last_message: heard } = {}, { reservations }, history] = await Promise.all([
+      known("/v1/leases/" + encodeURIComponent(what)).catch(unlessMissing),
       known("/v1/reservations", { search: what }), past({ address: what })]);
     const r = reservations.find((r) => r.address === what || r.prefix === what);
-    fill(body, l || r ? factsOf(what, l, r) : el("p.faint", {}, "No client has had this address."), actions(l?.address ?? what, l, r, show), el("h2", {}, "History"), history);
+    fill(body, heard && el("p", {}, el("strong", {}, heard.summary)), l || r ? factsOf(what, l, r) : el("p.faint", {}, "No client has had this address."), actions(l?.address ?? what, l, r, show), el("h2", {}, "History"), history);
   };
   await show();
 }

@@ -33,7 +33,7 @@ async function subnetList(place, parameters) {
 export function totalsOf(list) {
   const [four, six] = [false, true].map((is6) => list.filter((s) => s.prefix.includes(":") === is6));
   const sum = (some, name) => count(some.reduce((n, s) => n + Number(s.usage[name]), 0));
-  return [four.length && `${sum(four, "used")} of ${sum(four, "size")} IPv4 addresses in use`, six.length && `${sum(six, "used")} IPv6 addresses in use`].filter(Boolean).join(", ");
+  return [four.length && `${sum(four, "used")} of ${sum(four, "size")} IPv4 addresses in use`, six.length && `${sum(six, "used")} in use for IPv6`].filter(Boolean).join(", ");
 }
 
 async function subnetPage(place, prefix) {
