@@ -22,6 +22,7 @@
 //	classes.go                the expressions of classes, compiled once for a configuration
 //	classes6.go               the parts of a DHCPv6 message that classes read
 //	probes.go                 probes for addresses that are already in use
+//	limits.go                 messages that are dropped because their senders send too much
 //	foreign.go                detection of foreign DHCP servers
 //	unserved.go               counters of the links whose clients get no address
 //	untaken.go                the count of offers that no client accepts

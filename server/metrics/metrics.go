@@ -155,8 +155,7 @@ func New(o Options) *Metrics {
 		m.zones.updates, m.zones.waiting, m.receivers.events, m.receivers.behind,
 		m.commitSeconds, m.batchCommands, m.fsyncSeconds, m.leaderChanges,
 		newCollector(o.Reader, o.Stats), newConflicts(o.Probes, o.Foreign), newInterfaces(o.Unserved),
-		newImpairments(o.Impairments), newUnservedLinks(o.UnservedClients),
-		buildInfo(o.Version),
+		newImpairments(o.Impairments), newUnservedLinks(o.UnservedClients), buildInfo(o.Version),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.untaken = o.Untaken
 	return m
