@@ -120,24 +120,6 @@ func (n *node) heardBy(from storage.NodeID, x answering.Exchange, heard bool) {
 	n.server.HeardBy(from, x, heard)
 }
 
-// Status returns the cluster status as this node sees it (admin.Cluster).
-func (a clusterAdapter) Status() admin.ClusterStatus {
-	s := a.Node.Status()
-	out := admin.ClusterStatus{
-		ClusterID: s.ClusterID, Self: s.Self, Leader: s.Leader, Term: s.Term, CommitIndex: s.CommitIndex,
-		AppliedIndex: s.AppliedIndex, Digest: s.Digest, Clock: s.Clock, Level: s.Level,
-		BucketEpoch: s.BucketEpoch, Revision: s.Revision, LossesBearable: s.LossesBearable,
-		CommitWait: s.CommitWait, Unapplied: s.Unapplied,
-	}
-	for _, m := range s.Members {
-		out.Members = append(out.Members, admin.MemberStatus{
-			Node: m.Node, Voter: m.Voter, Leader: m.Leader, Alive: m.Alive, LastSeen: m.LastSeen, Lag: m.Lag,
-			Buckets: m.Buckets, Trouble: m.Trouble, Answered: m.Answered,
-		})
-	}
-	return out
-}
-
 // foreignServers converts the list of other DHCP servers to its admin API form.
 func foreignServers(list []server.ForeignServer) []admin.ForeignServer {
 	var out []admin.ForeignServer
@@ -153,7 +135,7 @@ func foreignServers(list []server.ForeignServer) []admin.ForeignServer {
 
 // stats returns this node's cluster statistics for the metrics. It does not block.
 func (a clusterAdapter) stats() metrics.Stats {
-	s := statsOf(a.Node.Status(), time.Now())
+	s := statsOf(a.Status(), time.Now())
 	s.HistoryLost, s.LeaseQueries = a.HistoryLost(), a.Changes().Followers()
 	if cert, err := a.Certificate(nil); err == nil {
 		s.CertificateLeft = time.Until(cert.Leaf.NotAfter)

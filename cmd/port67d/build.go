@@ -412,7 +412,7 @@ func (a clusterAdapter) identity() (tls.Certificate, *x509.CertPool, error) {
 
 // trouble returns the reason why this node must not serve clients, or "" if it may.
 func (a clusterAdapter) trouble() string {
-	s := a.Node.Status()
+	s := a.Status()
 	for _, m := range s.Members {
 		if m.Node.ID == s.Self {
 			return m.Trouble

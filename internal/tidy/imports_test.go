@@ -52,6 +52,7 @@ var table = []row{
 	{"storage", pure, []string{"storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone"}, nil, ""},
 	{"storage/storagetest", machinery, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/history", pure, []string{"storage", "storage/lease"}, nil, ""},
+	{"storage/membership", pure, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/shortage", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
 		"storage/configfile", codec,
@@ -97,6 +98,7 @@ var table = []row{
 		[]string{
 			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
+			"storage/membership",
 		},
 		[]string{
 			"github.com/google/uuid", "github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
@@ -188,7 +190,7 @@ var table = []row{
 			"client", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
-			"storage/table", "storage/text", "storage/zone",
+			"storage/membership", "storage/table", "storage/text", "storage/zone",
 		},
 		[]string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC",
 	},

@@ -49,6 +49,7 @@ import (
 	"port67/storage/config"
 	"port67/storage/history"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 // Cluster is the interface of the replicated cluster that the services use. Errors come from package storage.
@@ -129,41 +130,7 @@ type Examination struct {
 }
 
 // ClusterStatus is the cluster as one node sees it.
-type ClusterStatus struct {
-	ClusterID    string
-	Self         storage.NodeID
-	Leader       storage.NodeID // empty: none known
-	Term         uint64
-	CommitIndex  uint64
-	AppliedIndex uint64
-	Digest       [32]byte // of the state at AppliedIndex
-	Clock        lease.Instant
-	Level        uint32
-	BucketEpoch  uint64
-	Revision     uint64
-	// LossesBearable is the number of additional voters that can fail without loss of the quorum, or -1 if the
-	// quorum is lost.
-	LossesBearable int
-	// CommitWait is the time for which requests at this node have waited without any commit.
-	CommitWait time.Duration
-	// Unapplied is the number of entries that were in the log when the node started, and that it has not
-	// applied yet.
-	Unapplied uint64
-	Members   []MemberStatus
-}
+type ClusterStatus = membership.Status
 
 // MemberStatus is one member as a node sees it.
-type MemberStatus struct {
-	Node     storage.Node
-	Voter    bool
-	Leader   bool
-	Alive    bool          // responded within the last 3 s
-	LastSeen time.Duration // time since the last contact; 0 for this node
-	Lag      uint64        // entries behind the leader; 0 if unknown
-	Buckets  int
-	// Answered is the number of leases that the member has granted or renewed in the last ten minutes; nil if
-	// unknown.
-	Answered *uint64
-	// Trouble is a readable reason why the member does not serve clients; empty if it serves them.
-	Trouble string
-}
+type MemberStatus = membership.Member

@@ -1,0 +1,58 @@
+// Package membership describes the cluster and its members as one node sees them. Package cluster produces
+// the description, and the admin API shows it. Neither package imports the other.
+//
+// This package is pure.
+package membership
+
+import (
+	"time"
+
+	"port67/storage"
+	"port67/storage/lease"
+)
+
+// Status is the cluster as one node sees it.
+type Status struct {
+	ClusterID    string
+	Self         storage.NodeID
+	Leader       storage.NodeID // empty: none known
+	Term         uint64
+	CommitIndex  uint64
+	AppliedIndex uint64
+	// Unapplied is the number of entries that were in the log when this node started, and that it has not
+	// applied yet. It applies them only when a leader confirms them.
+	Unapplied   uint64
+	Digest      [32]byte // of the state at AppliedIndex
+	Clock       lease.Instant
+	Level       uint32
+	BucketEpoch uint64
+	Revision    uint64
+	// LossesBearable is the number of further voters that can fail without loss of the quorum; -1: it is lost.
+	LossesBearable int
+	// CommitWait is the time for which a proposal of this node has been waiting without any commit.
+	CommitWait time.Duration
+	// SnapshotAt is the local time at which this node started its newest snapshot; zero: it has none yet.
+	SnapshotAt time.Time
+	// Disk is the free space of this node's data folder, as last read. It has the fields of disk.Space, because
+	// the admin API must not depend on package disk.
+	Disk struct {
+		Free, Total uint64
+		NoFiles     bool
+	}
+	Members []Member
+}
+
+// Member is one member as a node sees it.
+type Member struct {
+	Node     storage.Node
+	Voter    bool
+	Leader   bool
+	Alive    bool          // in contact within the last 3 s
+	LastSeen time.Duration // time since the last contact; 0 for this node
+	Lag      uint64        // entries behind the leader; 0 if unknown
+	Buckets  int
+	// Answered is the number of leases that the member granted or renewed in the last ten minutes; nil: unknown.
+	Answered *uint64
+	// Trouble describes why the member does not serve clients. It is empty if there is no problem.
+	Trouble string
+}
