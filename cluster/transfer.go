@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // Transfer hands leadership to id, or to the most up-to-date follower if id is empty.
@@ -101,17 +101,11 @@ func (l *leadership) transfer(id storage.NodeID) error {
 		return errNotLeader
 	}
 	all := l.transferTargets()
+	if why := membership.TransferRefusal(all, id); why != "" {
+		return errors.New(why)
+	}
 	if id == "" {
 		id = policy.NextLeader(all)
-	}
-	var unfit []string
-	for _, s := range all {
-		if why := s.Unfit(); why != "" && (id == "" || id == s.ID) {
-			unfit = append(unfit, fmt.Sprintf("node %s %s%s", l.members.Name(s.ID), why, l.silence(s)))
-		}
-	}
-	if id == "" || len(unfit) > 0 {
-		return errors.New(cmp.Or(strings.Join(unfit, ", "), "there is no other voter"))
 	}
 	addr, err := l.members.ServerAddr(raft.ServerID(id))
 	if err != nil {
@@ -127,13 +121,10 @@ func (l *leadership) transfer(id storage.NodeID) error {
 	return nil
 }
 
-// silence returns a phrase for an error text that says how long s has been silent, or "" if s answers.
-func (l *leadership) silence(s policy.Successor) string {
-	last := l.raft.transport.Contact(raft.ServerID(s.ID))
-	switch {
-	case s.Answers:
-		return ""
-	case last.IsZero():
+// silence returns a phrase for an error text that says how long the node id has been silent.
+func (l *leadership) silence(id storage.NodeID) string {
+	last := l.raft.transport.Contact(raft.ServerID(id))
+	if last.IsZero() {
 		return ", and has not answered since this node started"
 	}
 	return fmt.Sprintf(": last contact %v ago", time.Since(last).Round(100*time.Millisecond))
@@ -153,8 +144,9 @@ func (l *leadership) transferTargets() (all []policy.Successor) {
 		h, ack := l.health.Peer(id), l.raft.transport.LastAck(raft.ServerID(id))
 		node, _ := l.members.Get(id)
 		all = append(all, policy.Successor{
-			ID: id, Answers: ack.Began.After(asked), Behind: last - min(last, ack.Index), Trouble: h.Trouble,
-			Applied: h.Applied, DiskLow: h.DiskLow, Drained: node.Drained,
+			ID: id, Name: l.members.Name(id), Answers: ack.Began.After(asked), Silence: l.silence(id),
+			Behind: last - min(last, ack.Index), Trouble: h.Trouble, Applied: h.Applied, DiskLow: h.DiskLow,
+			Drained: node.Drained,
 		})
 	}
 	slices.SortFunc(all, func(a, b policy.Successor) int { return cmp.Compare(a.ID, b.ID) })

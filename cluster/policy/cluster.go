@@ -1,13 +1,12 @@
 package policy
 
 import (
-	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 // Timing holds a leader's time limits for the other members, in milliseconds.
@@ -130,40 +129,13 @@ func UpdatedRecord(old, reported storage.Node) (next storage.Node, changed bool)
 	return reported, changed && !old.Removed
 }
 
-// RemovalRefusal returns why a member must not lose its vote now, or "" if it may. A majority of the
-// remaining voters must be alive.
+// RemovalRefusal returns why a member must not lose its vote now, or "" if it may.
 func (c *Cluster) RemovalRefusal(id storage.NodeID) string {
-	left, alive := 0, 0
-	var leaving *Member
-	var failed []string
+	var all []membership.Member
 	for i := range c.Members {
 		m := &c.Members[i]
-		switch {
-		case !m.Voter:
-		case m.ID == id:
-			leaving = m
-		case m.Self || m.Silent < c.Timing.Contact:
-			left, alive = left+1, alive+1
-		default:
-			left++
-			failed = append(failed, m.title())
-		}
+		alive := m.Self || m.Silent < c.Timing.Contact
+		all = append(all, membership.Member{Node: m.Node, Voter: m.Voter, Alive: alive})
 	}
-	switch {
-	case leaving == nil || left > 0 && alive >= left/2+1:
-		return ""
-	case left == 0:
-		return leaving.title() + " is the last voter of the cluster; to shut down the cluster, stop this node"
-	}
-	return fmt.Sprintf("without %s, only %d of %d voters would be alive, which is not a majority; start or "+
-		"remove %s first",
-		leaving.title(), alive, left, strings.Join(failed, ", "))
-}
-
-// title returns the name of a member, or its ID if the name is not known.
-func (m *Member) title() string {
-	if m.Name != "" {
-		return m.Name
-	}
-	return string(m.ID)
+	return membership.RemovalRefusal(all, id)
 }

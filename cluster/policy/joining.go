@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 
 	"port67/storage"
@@ -53,7 +54,8 @@ func (c *Cluster) ReplacementRefusal(old, next storage.Node, clock lease.Instant
 	for i := range c.Members {
 		m := &c.Members[i]
 		if m.ID != old.ID && !m.Voter && (m.HasLog || !m.Removed) {
-			return fmt.Sprintf("node %s has no vote yet; nodes are replaced one at a time", m.title())
+			return fmt.Sprintf("node %s has no vote yet; nodes are replaced one at a time",
+				cmp.Or(m.Name, string(m.ID)))
 		}
 		if m.Name == old.Name && m.Was != "" && clock < m.Replaced.Add(storage.ReplaceWait) {
 			return fmt.Sprintf("node %s was replaced within the last hour; find out why it keeps losing data",

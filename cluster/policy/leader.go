@@ -1,41 +1,14 @@
 package policy
 
 import (
-	"fmt"
 	"slices"
 
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // Successor is a leader's view of another voter to which it may transfer leadership.
-type Successor struct {
-	ID storage.NodeID
-	// Answers is true if the node has just acknowledged the leader's log. Health reports are not enough,
-	// because a node whose disk hangs still reports that it is healthy.
-	Answers bool
-	Behind  uint64 // how many entries of the leader's log it has not acknowledged
-	Trouble string // why it does not serve clients; empty if it does
-	Applied uint64 // index of the last entry in its state
-	DiskLow bool   // too little free space for new bindings
-	Drained bool   // an operator has drained it
-}
-
-// behindMax is the maximum number of entries that a successor may be behind. During a transfer nothing is
-// committed until the successor has caught up.
-const behindMax = 128
-
-// Unfit returns why leadership must not be transferred to a node, or nothing if it may be (safety.md G15).
-func (s Successor) Unfit() string {
-	switch {
-	case !s.Answers:
-		return "does not answer"
-	case s.Trouble != "":
-		return "does not serve: " + s.Trouble
-	case s.Behind > behindMax:
-		return fmt.Sprintf("is %d log entries behind; wait until it has caught up", s.Behind)
-	}
-	return ""
-}
+type Successor = membership.Successor
 
 // NextLeader returns the node to which leadership should be transferred, or none if all are unfit. It
 // prefers nodes with free disk space, then nodes that are not drained, then the one that has applied most.

@@ -74,7 +74,7 @@ var table = []row{
 		[]string{"google.golang.org/protobuf/..."}, "the log is protobuf",
 	},
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
-	{"cluster/policy", pure, []string{"storage", "storage/lease"}, nil, ""},
+	{"cluster/policy", pure, []string{"storage", "storage/lease", "storage/membership"}, nil, ""},
 	{"cluster/trust", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
 	{"cluster/health", spine, []string{"cluster/policy", "storage"}, nil, ""},
 	{

@@ -1,13 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // refusalFunc returns why a change of the member id would be refused, or "". It judges by this node's view
@@ -49,31 +50,9 @@ func (s *clusters) dryRun(ctx context.Context, id storage.NodeID, refusal refusa
 	return nil
 }
 
-// removalRefusal requires that a majority of the remaining voters is alive.
+// removalRefusal requires a quorum without the member id, and a successor if the member is the leader.
 func removalRefusal(members []MemberStatus, id storage.NodeID) string {
-	var name string
-	var failed []string
-	left := 0
-	for i := range members {
-		switch m := &members[i]; {
-		case m.Node.ID == id && !m.Voter:
-			return ""
-		case m.Node.ID == id:
-			name = m.Node.Name
-		case m.Voter && !m.Alive:
-			left, failed = left+1, append(failed, m.Node.Name)
-		case m.Voter:
-			left++
-		}
-	}
-	switch alive := left - len(failed); {
-	case left == 0:
-		return name + " is the last voter of the cluster; to shut down the cluster, stop this node"
-	case alive <= left/2:
-		return fmt.Sprintf("without %s, only %d of %d voters would be alive, which is not a majority; start or "+
-			"remove %s first", name, alive, left, strings.Join(failed, ", "))
-	}
-	return handoverRefusal(members, id)
+	return cmp.Or(membership.RemovalRefusal(members, id), handoverRefusal(members, id))
 }
 
 // handoverRefusal requires a successor if the member id is the leader and there are other voters.
@@ -87,24 +66,23 @@ func handoverRefusal(members []MemberStatus, id storage.NodeID) string {
 
 // transferRefusal requires that the member id can lead. If id is empty, any follower is enough.
 func transferRefusal(members []MemberStatus, id storage.NodeID) string {
-	var unfit []string
+	const cannot = "leadership cannot be handed over: "
+	var others []membership.Successor
 	for i := range members {
 		switch m := &members[i]; {
-		case id != "" && m.Node.ID != id, id == "" && (m.Leader || !m.Voter):
-		case m.Leader:
+		case m.Node.ID == id && m.Leader:
 			return ""
-		case !m.Voter:
-			unfit = append(unfit, "node "+m.Node.Name+" is not a voter, so it cannot lead")
-		case !m.Alive:
-			unfit = append(unfit, "node "+m.Node.Name+" does not answer")
-		case m.Trouble != "":
-			unfit = append(unfit, "node "+m.Node.Name+" does not serve: "+m.Trouble)
-		default:
-			return ""
+		case m.Node.ID == id && !m.Voter:
+			return cannot + "node " + m.Node.Name + " is not a voter, so it cannot lead"
+		case m.Voter && !m.Leader:
+			others = append(others, membership.Successor{
+				ID: m.Node.ID, Name: m.Node.Name, Answers: m.Alive, Trouble: m.Trouble,
+			})
 		}
 	}
-	if len(unfit) == 0 {
-		return "there is no other voter"
+	why := membership.TransferRefusal(others, id)
+	if why == "" || len(others) == 0 {
+		return why
 	}
-	return "leadership cannot be handed over: " + strings.Join(unfit, ", ")
+	return cannot + why
 }
