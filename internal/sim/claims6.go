@@ -9,6 +9,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
 
+	"port67/internal/clients"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -119,58 +120,6 @@ func (j *judge) firmware(a, b lease.Key) bool {
 	})
 }
 
-// replyIA is one IA in an answer.
-type replyIA struct {
-	router bool
-	iaid   [4]byte
-	status iana.StatusCode
-	t1, t2 time.Duration
-	leases []replyLease
-}
-
-type replyLease struct {
-	unit             netip.Prefix
-	preferred, valid time.Duration
-}
-
-// living returns the units that the IA gets.
-func (t *replyIA) living() (out []netip.Prefix) {
-	for _, l := range t.leases {
-		if l.valid > 0 {
-			out = append(out, l.unit)
-		}
-	}
-	return out
-}
-
-// toldIn returns the IAs of an answer.
-func toldIn(m *dhcpv6.Message) (out []replyIA) {
-	code := func(s *dhcpv6.OptStatusCode) iana.StatusCode {
-		if s == nil {
-			return iana.StatusSuccess
-		}
-		return s.StatusCode
-	}
-	for _, o := range m.Options.IANA() {
-		t := replyIA{iaid: o.IaId, status: code(o.Options.Status()), t1: o.T1, t2: o.T2}
-		for _, l := range o.Options.Addresses() {
-			a, _ := netip.AddrFromSlice(l.IPv6Addr)
-			t.leases = append(t.leases, replyLease{netip.PrefixFrom(a, 128), l.PreferredLifetime, l.ValidLifetime})
-		}
-		out = append(out, t)
-	}
-	for _, o := range m.Options.IAPD() {
-		t := replyIA{router: true, iaid: o.IaId, status: code(o.Options.Status()), t1: o.T1, t2: o.T2}
-		for _, l := range o.Options.Prefixes() {
-			a, _ := netip.AddrFromSlice(l.Prefix.IP)
-			bits, _ := l.Prefix.Mask.Size()
-			t.leases = append(t.leases, replyLease{netip.PrefixFrom(a, bits), l.PreferredLifetime, l.ValidLifetime})
-		}
-		out = append(out, t)
-	}
-	return out
-}
-
 // answered checks an answer when it is sent, whether or not the client receives it.
 func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 	x := j.c.w.running.exchange
@@ -182,7 +131,7 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 		j.broken("L1: %s answers as %v, and the cluster is %v: who is bound by one node is not renewed by others",
 			n.id, d, j.duid)
 	}
-	told := toldIn(r)
+	told := clients.IAsOf(r)
 	j.onLink(n, m, r, told)
 	if r.MessageType == dhcpv6.MessageTypeAdvertise {
 		for i := range told {
@@ -208,38 +157,38 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 }
 
 // isBound6 reports whether t gives an IA of m exactly one unit, which is bound to m in the node's state.
-func isBound6(n *node, m *machine, t *replyIA) bool {
-	if len(t.living()) != 1 {
+func isBound6(n *node, m *machine, t *clients.IA) bool {
+	if len(t.Granted()) != 1 {
 		return false
 	}
-	l, _ := storage.ViewOf(n.state).Lease(t.living()[0].Addr())
-	k := (&ia{m: m, iaid: t.iaid, router: t.router}).key()
-	return l.Status == lease.Bound && has(&l, k, string(m.hw)) && unitOf(&l) == t.living()[0]
+	l, _ := storage.ViewOf(n.state).Lease(t.Granted()[0].Addr())
+	k := (&ia{m: m, iaid: t.ID, router: t.Router}).key()
+	return l.Status == lease.Bound && has(&l, k, string(m.hw)) && unitOf(&l) == t.Granted()[0]
 }
 
 // promised6 checks one IA of a REPLY. Each unit is committed to the IA for its whole lifetime (P2), and the
 // IA does not lose a unit that no other client can get yet (P13).
-func (j *judge) promised6(n *node, m *machine, t *replyIA, renews bool) {
+func (j *judge) promised6(n *node, m *machine, t *clients.IA, renews bool) {
 	x, v := j.c.w.running.exchange, storage.ViewOf(j.truth)
-	k := (&ia{m: m, iaid: t.iaid, router: t.router}).key()
-	for _, told := range t.leases {
-		l, _ := v.Lease(told.unit.Addr())
-		mine := l.Client == k && unitOf(&l) == told.unit
+	k := (&ia{m: m, iaid: t.ID, router: t.Router}).key()
+	for _, told := range t.Leases {
+		l, _ := v.Lease(told.Unit.Addr())
+		mine := l.Client == k && unitOf(&l) == told.Unit
 		switch left := j.left(n, x, &l); {
-		case told.valid == 0 && renews && mine && stillHeld(v, &l) && !j.moved6(x, m, &l) && m.isSeenIn(&l):
+		case told.Valid == 0 && renews && mine && stillHeld(v, &l) && !j.moved6(x, m, &l) && m.isSeenIn(&l):
 			j.broken("P13: %s tells m%d that %v is over, which nobody else can have before %d; it is %d", n.id, m.id,
-				told.unit, l.FreeFrom(), v.Clock())
-		case told.valid > 0 && !mine && (!m.renumbers && l.CHAddr != string(m.hw) || unitOf(&l) != told.unit):
-			j.broken("P2: %s tells m%d that it has %v, which is committed to %v", n.id, m.id, told.unit, l.Client)
-		case told.valid > 0 && told.valid > left+time.Second:
-			j.broken("P2: %s promises %v to m%d for %v, and it is booked for %v", n.id, told.unit, m.id, told.valid,
+				told.Unit, l.FreeFrom(), v.Clock())
+		case told.Valid > 0 && !mine && (!m.renumbers && l.CHAddr != string(m.hw) || unitOf(&l) != told.Unit):
+			j.broken("P2: %s tells m%d that it has %v, which is committed to %v", n.id, m.id, told.Unit, l.Client)
+		case told.Valid > 0 && told.Valid > left+time.Second:
+			j.broken("P2: %s promises %v to m%d for %v, and it is booked for %v", n.id, told.Unit, m.id, told.Valid,
 				left)
-		case told.valid > 0 && told.preferred > 0 && (t.t1 > t.t2 || t.t2 > told.preferred+time.Second):
-			j.broken("L1: %s has m%d renew after %v and %v, and %v is preferred for %v", n.id, m.id, t.t1, t.t2,
-				told.unit, told.preferred)
+		case told.Valid > 0 && told.Preferred > 0 && (t.T1 > t.T2 || t.T2 > told.Preferred+time.Second):
+			j.broken("L1: %s has m%d renew after %v and %v, and %v is preferred for %v", n.id, m.id, t.T1, t.T2,
+				told.Unit, told.Preferred)
 		}
 	}
-	if t.status != iana.StatusNoBinding || !renews {
+	if t.Status != iana.StatusNoBinding || !renews {
 		return
 	}
 	for _, l := range v.Held(k) {
@@ -256,10 +205,10 @@ const settled6 = 15 * time.Second
 
 // onLink checks that a machine gets NotOnLink only for units of another link (P13), because the machine then
 // gives up all its units.
-func (j *judge) onLink(n *node, m *machine, r *dhcpv6.Message, told []replyIA) {
+func (j *judge) onLink(n *node, m *machine, r *dhcpv6.Message, told []clients.IA) {
 	off := r.Options.Status() != nil && r.Options.Status().StatusCode == iana.StatusNotOnLink
 	for _, t := range told {
-		off = off || t.status == iana.StatusNotOnLink
+		off = off || t.Status == iana.StatusNotOnLink
 	}
 	behind := storage.ViewOf(n.state).Revision() != storage.ViewOf(j.truth).Revision()
 	if !off || r.TransactionID != m.xid || behind || j.c.w.now-max(j.edited, n.clocks.odd) < settled6 {
@@ -286,12 +235,12 @@ type offer6 struct {
 
 // advertised checks that a node does not offer overlapping units to two IAs (H). The exceptions are the same
 // as in offered.
-func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *replyIA) {
+func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *clients.IA) {
 	a, now := m.ia(t), j.c.w.now
-	if a == nil || r.TransactionID != m.xid || m.phase != selecting || len(t.living()) == 0 {
+	if a == nil || r.TransactionID != m.xid || m.phase != selecting || len(t.Granted()) == 0 {
 		return
 	}
-	unit := t.living()[0]
+	unit := t.Granted()[0]
 	l, _ := storage.ViewOf(n.state).Lease(unit.Addr())
 	j.offers6 = slices.DeleteFunc(j.offers6, func(o offer6) bool {
 		return o.life != o.node.life || now-o.at >= time.Duration(storage.OfferHold-1)*time.Second ||
@@ -320,12 +269,12 @@ type binding6 struct {
 }
 
 // once checks that a message gets one binding for each IA, however many nodes answer it (P12).
-func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *replyIA) {
-	if len(t.living()) == 0 || m.renumbers {
+func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *clients.IA) {
+	if len(t.Granted()) == 0 || m.renumbers {
 		return
 	}
-	k, v := (&ia{m: m, iaid: t.iaid, router: t.router}).key(), storage.ViewOf(j.truth)
-	got := binding6{r.TransactionID, t.living()[0], j.under[t.living()[0].Addr()]}
+	k, v := (&ia{m: m, iaid: t.ID, router: t.Router}).key(), storage.ViewOf(j.truth)
+	got := binding6{r.TransactionID, t.Granted()[0], j.under[t.Granted()[0].Addr()]}
 	before, again := j.once6[k]
 	first, _ := v.Lease(before.unit.Addr())
 	// A reserved unit may have become free just before a later copy of the message was answered.

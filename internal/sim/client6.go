@@ -9,6 +9,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
 
+	"port67/internal/clients"
 	"port67/storage/lease"
 )
 
@@ -189,14 +190,8 @@ func (m *machine) until() (last time.Duration) {
 
 // message returns a message of the machine.
 func (m *machine) message(t dhcpv6.MessageType) *dhcpv6.Message {
-	out := &dhcpv6.Message{MessageType: t, TransactionID: m.xid}
-	out.AddOption(dhcpv6.OptClientID(m.duid))
+	out := clients.NewMessage6(t, m.xid, m.duid, m.server)
 	out.AddOption(dhcpv6.OptElapsedTime(min(m.c.w.now-m.began, 600*time.Second)))
-	switch t {
-	case dhcpv6.MessageTypeRequest, dhcpv6.MessageTypeRenew, dhcpv6.MessageTypeRelease,
-		dhcpv6.MessageTypeDecline:
-		out.AddOption(dhcpv6.OptServerID(m.server))
-	}
 	return out
 }
 
@@ -221,20 +216,7 @@ func (a *ia) remembered() []netip.Prefix {
 
 // option returns the IA as an option that names units.
 func (a *ia) option(units ...netip.Prefix) dhcpv6.Option {
-	if !a.router {
-		out := &dhcpv6.OptIANA{IaId: a.iaid}
-		for _, u := range units {
-			out.Options.Add(&dhcpv6.OptIAAddress{IPv6Addr: u.Addr().AsSlice()})
-		}
-		return out
-	}
-	out := &dhcpv6.OptIAPD{IaId: a.iaid}
-	for _, u := range units {
-		out.Options.Add(&dhcpv6.OptIAPrefix{
-			Prefix: &net.IPNet{IP: u.Addr().AsSlice(), Mask: net.CIDRMask(u.Bits(), 128)},
-		})
-	}
-	return out
+	return clients.OptionIA(a.router, a.iaid, units...)
 }
 
 // emit sends a message to all nodes that serve the link. The message passes the machine's switch, if any, and
@@ -297,13 +279,13 @@ func (m *machine) hear(r *dhcpv6.Message) {
 	if r.TransactionID != m.xid || m.phase == off || m.phase == bound {
 		return
 	}
-	answers := toldIn(r)
+	answers := clients.IAsOf(r)
 	switch {
 	case r.MessageType == dhcpv6.MessageTypeAdvertise && m.phase == selecting:
 		some := false
 		for _, t := range answers {
 			if a := m.ia(&t); a != nil {
-				a.offered = t.living()
+				a.offered = t.Granted()
 				some = some || len(a.offered) > 0
 			}
 		}
@@ -325,9 +307,9 @@ func (m *machine) hear(r *dhcpv6.Message) {
 }
 
 // ia returns the machine's IA that t refers to, or nil if the machine no longer has that IAID.
-func (m *machine) ia(t *replyIA) *ia {
+func (m *machine) ia(t *clients.IA) *ia {
 	for _, a := range m.ias {
-		if a.router == t.router && a.iaid == t.iaid {
+		if a.router == t.Router && a.iaid == t.ID {
 			return a
 		}
 	}
@@ -335,7 +317,7 @@ func (m *machine) ia(t *replyIA) *ia {
 }
 
 // take accepts a REPLY. Lifetimes start when the REPLY arrives.
-func (m *machine) take(server dhcpv6.DUID, answers []replyIA) {
+func (m *machine) take(server dhcpv6.DUID, answers []clients.IA) {
 	now := m.c.w.now
 	span := func(told time.Duration) time.Duration { return scaled(told, -m.ppm) }
 	m.server, m.t1, m.t2 = server, forever, forever
@@ -345,32 +327,32 @@ func (m *machine) take(server dhcpv6.DUID, answers []replyIA) {
 		if a == nil {
 			continue
 		}
-		if t.status == iana.StatusNoBinding {
+		if t.Status == iana.StatusNoBinding {
 			a.forget()
 		}
-		if m.phase == requesting && len(a.offered) > 0 && !slices.Equal(a.offered, t.living()) {
+		if m.phase == requesting && len(a.offered) > 0 && !slices.Equal(a.offered, t.Granted()) {
 			m.c.judge.snubs++
-			if len(t.living()) == 0 {
+			if len(t.Granted()) == 0 {
 				m.c.judge.rebuffs++
 			}
-			m.c.w.note("m%-4d was offered %v and gets %v", m.id, a.offered, t.living())
+			m.c.w.note("m%-4d was offered %v and gets %v", m.id, a.offered, t.Granted())
 		}
-		for _, l := range t.leases {
-			a.has = slices.DeleteFunc(a.has, func(h heldLease) bool { return h.unit == l.unit })
-			if l.valid == 0 {
-				m.c.judge.gaveUp6(a, l.unit)
+		for _, l := range t.Leases {
+			a.has = slices.DeleteFunc(a.has, func(h heldLease) bool { return h.unit == l.Unit })
+			if l.Valid == 0 {
+				m.c.judge.gaveUp6(a, l.Unit)
 				continue
 			}
-			h := heldLease{l.unit, now + span(l.valid)}
-			if m.c.squatted(l.unit.Addr()) {
-				m.c.w.note("m%-4d finds %v in use", m.id, l.unit)
+			h := heldLease{l.Unit, now + span(l.Valid)}
+			if m.c.squatted(l.Unit.Addr()) {
+				m.c.w.note("m%-4d finds %v in use", m.id, l.Unit)
 				a.has, taken = append(a.has, h), true
 				continue
 			}
-			a.has, a.last = append(a.has, h), l.unit
-			m.c.w.note("m%-4d has %v for %v", m.id, l.unit, l.valid)
+			a.has, a.last = append(a.has, h), l.Unit
+			m.c.w.note("m%-4d has %v for %v", m.id, l.Unit, l.Valid)
 			m.c.judge.held6(a, h)
-			m.t1, m.t2 = min(m.t1, now+span(t.t1)), min(m.t2, now+span(t.t2))
+			m.t1, m.t2 = min(m.t1, now+span(t.T1)), min(m.t2, now+span(t.T2))
 		}
 	}
 	if taken {

@@ -53,6 +53,8 @@ var bans = []ban{
 	{"ops/load", "storage/...", notItself},
 	{"ops/chaos", "server/...", notItself},
 	{"ops/chaos", "storage/...", notItself},
+	{"internal/clients", "server/...", notItself},
+	{"internal/clients", "storage/...", notItself},
 	{"ops/bench", "server/...", notItself},
 	{"server/...", "github.com/insomniacslk/dhcp/dhcpv4", notItself},
 	{"storage/...", "github.com/insomniacslk/dhcp/dhcpv4", notItself},

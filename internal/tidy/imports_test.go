@@ -310,11 +310,11 @@ var table = []row{
 	{
 		"ops/conformance", machinery,
 		[]string{
-			"ops/lab", "server", "server/answering", "server/dhcp4", "server/explanation", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/lease",
+			"internal/ippacket", "ops/lab", "server", "server/answering", "server/dhcp4", "server/explanation", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/lease",
 			"storage/storagetest",
 		}, []string{"golang.org/x/sys/unix"}, "sends and receives frames, against the core and over the lab's network",
 	},
-	{"ops/conformance/table6", machinery, []string{"ops/conformance", "ops/lab", "server", "server/answering", "storage/config", "storage/configfile"}, []string{"github.com/insomniacslk/dhcp/...", "github.com/gopacket/gopacket/..."}, "the same for DHCPv6, with a different codec than the servers use"},
+	{"ops/conformance/table6", machinery, []string{"internal/clients", "ops/conformance", "ops/lab", "server", "server/answering", "storage/config", "storage/configfile"}, []string{"github.com/insomniacslk/dhcp/...", "github.com/gopacket/gopacket/..."}, "the same for DHCPv6, with a different codec than the servers use"},
 	{
 		"ops/takeover", machinery,
 		[]string{
@@ -341,17 +341,18 @@ var table = []row{
 		"measures in the lab; no product",
 	},
 	{
-		"ops/chaos", machinery, []string{"ops/lab", "ops/load", "proto/admin/v1"},
+		"ops/chaos", machinery, []string{"internal/clients", "ops/lab", "ops/load", "proto/admin/v1"},
 		[]string{"github.com/anishathalye/porcupine", "google.golang.org/...", "github.com/insomniacslk/dhcp/..."},
 		"checks that admin API results are linearizable; calls the admin API; sends client messages",
 	},
 	{
 		"internal/sim", machinery,
 		[]string{
-			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "server",
+			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",
 	},
+	{"internal/clients", machinery, nil, []string{"github.com/insomniacslk/dhcp/..."}, "a different codec than the servers use"},
 	{"internal/sim/play", machinery, []string{"internal/sim"}, nil, "make sim"},
 	{
 		"internal/book", machinery, nil, []string{"github.com/spf13/cobra", "mvdan.cc/sh/v3/syntax"},

@@ -49,11 +49,7 @@ func blindly(ctx context.Context, store func() error) (*testbed, error) {
 	if err != nil {
 		return nil, err
 	}
-	var conn *net.UDPConn
-	err = l.Node(1).In(func() error {
-		conn, err = net.ListenUDP("udp4", &net.UDPAddr{Port: 67})
-		return err
-	})
+	conn, _, err := l.Node(1).ListenUDP("udp4", &net.UDPAddr{Port: 67})
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
 
+	"port67/internal/clients"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -49,57 +49,22 @@ type fault6 struct {
 	text   string
 }
 
-// replyIA is the part of a REPLY for one client.
-type replyIA struct {
-	client    string
-	noBinding bool
-	leases    []lease6
-}
-
-type lease6 struct {
-	unit             netip.Prefix
-	preferred, valid time.Duration
-}
-
-// toldIn returns the part of a message for each IA of the machine with that DUID.
-func toldIn(m *dhcpv6.Message, duid dhcpv6.DUID) (out []replyIA) {
-	none := func(s *dhcpv6.OptStatusCode) bool { return s != nil && s.StatusCode == iana.StatusNoBinding }
-	for _, ia := range m.Options.IANA() {
-		t := replyIA{client: clientOf(duid, false, ia.IaId), noBinding: none(ia.Options.Status())}
-		for _, l := range ia.Options.Addresses() {
-			a, _ := netip.AddrFromSlice(l.IPv6Addr)
-			t.leases = append(t.leases, lease6{netip.PrefixFrom(a, 128), l.PreferredLifetime, l.ValidLifetime})
-		}
-		out = append(out, t)
-	}
-	for _, ia := range m.Options.IAPD() {
-		t := replyIA{client: clientOf(duid, true, ia.IaId), noBinding: none(ia.Options.Status())}
-		for _, l := range ia.Options.Prefixes() {
-			a, _ := netip.AddrFromSlice(l.Prefix.IP)
-			bits, _ := l.Prefix.Mask.Size()
-			t.leases = append(t.leases, lease6{netip.PrefixFrom(a, bits), l.PreferredLifetime, l.ValidLifetime})
-		}
-		out = append(out, t)
-	}
-	return out
-}
-
 // hear records a reply to a client. renews means that the client had asked to keep its leases.
-func (k *ledger6) hear(t replyIA, now time.Duration, renews bool) {
+func (k *ledger6) hear(client string, ia clients.IA, now time.Duration, renews bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if t.noBinding && renews {
-		for _, c := range k.of(t.client, now) {
+	if ia.Status == iana.StatusNoBinding && renews {
+		for _, c := range k.of(client, now) {
 			k.refuse(c, now, "is told that it has nothing")
 		}
 	}
-	for _, l := range t.leases {
-		if l.valid > 0 {
-			k.hold(claim6{t.client, l.unit, now, now + l.valid, l.preferred == 0})
+	for _, l := range ia.Leases {
+		if l.Valid > 0 {
+			k.hold(claim6{client, l.Unit, now, now + l.Valid, l.Preferred == 0})
 			continue
 		}
-		for _, c := range k.of(t.client, now) {
-			if c.unit != l.unit {
+		for _, c := range k.of(client, now) {
+			if c.unit != l.Unit {
 				continue
 			}
 			if renews {
@@ -108,7 +73,7 @@ func (k *ledger6) hear(t replyIA, now time.Duration, renews bool) {
 			k.end(c, now)
 		}
 	}
-	if slices.ContainsFunc(t.leases, func(l lease6) bool { return l.valid > 0 }) {
+	if len(ia.Granted()) > 0 {
 		k.replies++
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
+	"github.com/insomniacslk/dhcp/iana"
 
+	"port67/internal/clients"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -15,14 +17,15 @@ func TestLedger6(t *testing.T) {
 	const host, router, other = "duid:01/na:1", "duid:01/pd:1", "duid:02/pd:1"
 	told := func(client, unit string, at, valid time.Duration, renews bool) func(*ledger6) {
 		return func(k *ledger6) {
-			k.hear(replyIA{client: client, leases: []lease6{{netip.MustParsePrefix(unit), valid / 2, valid}}}, at, renews)
+			l := clients.Lease{Unit: netip.MustParsePrefix(unit), Preferred: valid / 2, Valid: valid}
+			k.hear(client, clients.IA{Leases: []clients.Lease{l}}, at, renews)
 		}
 	}
 	gives := func(client string, at time.Duration) func(*ledger6) {
 		return func(k *ledger6) { k.give(client, at) }
 	}
 	nothing := func(client string, at time.Duration, renews bool) func(*ledger6) {
-		return func(k *ledger6) { k.hear(replyIA{client: client, noBinding: true}, at, renews) }
+		return func(k *ledger6) { k.hear(client, clients.IA{Status: iana.StatusNoBinding}, at, renews) }
 	}
 	const long, short, beside = "2001:db8:7000::/56", "2001:db8:7000::/52", "2001:db8:7000:1000::/56"
 	for _, c := range []struct {
@@ -109,8 +112,8 @@ func TestLost6(t *testing.T) {
 	}
 }
 
-// toldIn returns the contents of the message.
-func TestToldIn(t *testing.T) {
+// A machine's message names the leases of each of its clients.
+func TestMachine6_Message(t *testing.T) {
 	m := &machine6{crowd: &crowd6{}, router: true}
 	m.reinstall()
 	m.server = m.duid
@@ -119,21 +122,18 @@ func TestToldIn(t *testing.T) {
 	for client, unit := range has {
 		names[client] = []netip.Prefix{netip.MustParsePrefix(unit)}
 	}
-	sent, err := m.message(dhcpv6.MessageTypeRenew, names)
+	read, err := clients.Parse6(m.message(dhcpv6.MessageTypeRenew, names).ToBytes())
 	if err != nil {
 		t.Fatal(err)
 	}
-	read, err := parse6(sent.ToBytes())
-	if err != nil {
-		t.Fatal(err)
-	}
-	told := toldIn(read, m.duid)
+	told := clients.IAsOf(read)
 	if len(told) != len(has) {
 		t.Fatalf("%d clients in %v, want %d", len(told), told, len(has))
 	}
 	for _, one := range told {
-		if len(one.leases) != 1 || one.leases[0].unit.String() != has[one.client] {
-			t.Errorf("%s: %v, want %s", one.client, one.leases, has[one.client])
+		client := clientOf(m.duid, one.Router, one.ID)
+		if len(one.Leases) != 1 || one.Leases[0].Unit.String() != has[client] {
+			t.Errorf("%s: %v, want %s", client, one.Leases, has[client])
 		}
 	}
 }

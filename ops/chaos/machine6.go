@@ -6,18 +6,19 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/netip"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
+
+	"port67/internal/clients"
 )
 
 // machine6 is a DHCPv6 host that requests an address, or a router that also requests a prefix.
 type machine6 struct {
 	crowd  *crowd6
-	way    *path6
+	way    *clients.Path6
 	router bool
 	stays  bool // keeps its leases permanently
 	dice   *rand.Rand
@@ -84,9 +85,10 @@ func (m *machine6) obtain(ctx context.Context) bool {
 		if offer := m.ask(ctx, never6, dhcpv6.MessageTypeSolicit, nil); offer != nil {
 			m.server = offer.Options.ServerID()
 			offered := map[string][]netip.Prefix{}
-			for _, t := range toldIn(offer, m.duid) {
-				for _, l := range t.leases {
-					offered[t.client] = append(offered[t.client], l.unit)
+			for _, ia := range clients.IAsOf(offer) {
+				client := clientOf(m.duid, ia.Router, ia.ID)
+				for _, l := range ia.Leases {
+					offered[client] = append(offered[client], l.Unit)
 				}
 			}
 			if len(offered) > 0 { // Otherwise it keeps soliciting (RFC 9915 §18.2.9).
@@ -227,46 +229,25 @@ func (m *machine6) take(reply *dhcpv6.Message, renews bool) {
 		return
 	}
 	m.server = reply.Options.ServerID()
-	for _, t := range toldIn(reply, m.duid) {
-		m.crowd.ledger.hear(t, m.crowd.now(), renews)
-	}
 	m.t1, m.t2 = hurry, 2*hurry
-	for _, ia := range reply.Options.IANA() {
-		if ia.T1 > 0 {
+	for _, ia := range clients.IAsOf(reply) {
+		m.crowd.ledger.hear(clientOf(m.duid, ia.Router, ia.ID), ia, m.crowd.now(), renews)
+		if !ia.Router && ia.T1 > 0 {
 			m.t1, m.t2 = ia.T1, ia.T2
 		}
 	}
 }
 
 // message returns a message that names the given addresses and prefixes for each client.
-func (m *machine6) message(kind dhcpv6.MessageType, names map[string][]netip.Prefix,
-) (*dhcpv6.Message, error) {
-	out, err := dhcpv6.NewMessage()
-	if err != nil {
-		return nil, err
-	}
-	out.MessageType = kind
-	out.AddOption(dhcpv6.OptClientID(m.duid))
-	switch kind {
-	case dhcpv6.MessageTypeRequest, dhcpv6.MessageTypeRenew, dhcpv6.MessageTypeRelease,
-		dhcpv6.MessageTypeDecline:
-		out.AddOption(dhcpv6.OptServerID(m.server))
-	}
-	address := &dhcpv6.OptIANA{IaId: iaid6}
-	for _, u := range names[clientOf(m.duid, false, iaid6)] {
-		address.Options.Add(&dhcpv6.OptIAAddress{IPv6Addr: u.Addr().AsSlice()})
-	}
-	out.AddOption(address)
+func (m *machine6) message(kind dhcpv6.MessageType, names map[string][]netip.Prefix) *dhcpv6.Message {
+	// Random IDs of 24 bits would collide, and a client would get the answer for another client.
+	n := m.crowd.lastXID.Add(1)
+	out := clients.NewMessage6(kind, dhcpv6.TransactionID{byte(n >> 16), byte(n >> 8), byte(n)}, m.duid, m.server)
+	out.AddOption(clients.OptionIA(false, iaid6, names[clientOf(m.duid, false, iaid6)]...))
 	if m.router {
-		prefix := &dhcpv6.OptIAPD{IaId: iaid6}
-		for _, u := range names[clientOf(m.duid, true, iaid6)] {
-			prefix.Options.Add(&dhcpv6.OptIAPrefix{
-				Prefix: &net.IPNet{IP: u.Addr().AsSlice(), Mask: net.CIDRMask(u.Bits(), 128)},
-			})
-		}
-		out.AddOption(prefix)
+		out.AddOption(clients.OptionIA(true, iaid6, names[clientOf(m.duid, true, iaid6)]...))
 	}
-	return out, nil
+	return out
 }
 
 // never6 is an unreachable time.
@@ -277,29 +258,20 @@ const never6 = time.Duration(1<<63 - 1)
 func (m *machine6) ask(ctx context.Context, end time.Duration, kind dhcpv6.MessageType,
 	names map[string][]netip.Prefix,
 ) *dhcpv6.Message {
-	out, err := m.message(kind, names)
-	if err != nil {
-		m.crowd.say("DHCPv6: %v", err)
-		return nil
-	}
-	answer, forget := m.crowd.await(out)
-	defer forget()
-	began := m.crowd.now()
-	for wait := time.Second; ctx.Err() == nil && m.crowd.now() < end; wait = min(2*wait, 8*time.Second) {
-		out.UpdateOption(dhcpv6.OptElapsedTime(m.crowd.now() - began))
-		if err := m.way.send(m.number, out); err != nil {
+	out, began := m.message(kind, names), m.crowd.now()
+	reply := m.crowd.inbox.Ask(ctx, out, func(tries int) time.Duration {
+		now := m.crowd.now()
+		if now >= end {
+			return 0
+		}
+		out.UpdateOption(dhcpv6.OptElapsedTime(now - began))
+		if err := m.way.Send(m.number, out); err != nil {
 			m.crowd.unsent.Add(1) // The message is treated as lost.
 		}
-		again := time.NewTimer(min(wait, end-m.crowd.now()))
-		select {
-		case reply := <-answer:
-			again.Stop()
-			m.crowd.answered.Add(1)
-			return reply
-		case <-ctx.Done():
-			again.Stop()
-		case <-again.C:
-		}
+		return min(time.Second<<min(tries, 3), end-now)
+	})
+	if reply != nil {
+		m.crowd.answered.Add(1)
 	}
-	return nil
+	return reply
 }

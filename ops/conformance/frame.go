@@ -1,8 +1,11 @@
 package conformance
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net/netip"
+
+	"port67/internal/ippacket"
 )
 
 const (
@@ -12,36 +15,18 @@ const (
 	ipLen     = 20
 	udpLen    = 8
 	protoUDP  = 17
-	ttl       = 64
 )
 
 // frame returns d as an Ethernet frame with its IPv4 and UDP headers.
 func (d *Draft) frame(src, dst [6]byte) []byte {
-	payload := d.payload()
-	b := make([]byte, etherLen+ipLen+udpLen, etherLen+ipLen+udpLen+len(payload))
-	copy(b, dst[:])
-	copy(b[6:], src[:])
-	binary.BigEndian.PutUint16(b[12:], etherIPv4)
-	h := b[etherLen:]
-	h[0], h[8], h[9] = 0x45, ttl, protoUDP
-	binary.BigEndian.PutUint16(h[2:], uint16(ipLen+udpLen+len(payload)))
-	copy(h[12:], d.Src.Addr().AsSlice())
-	copy(h[16:], d.Dst.Addr().AsSlice())
-	binary.BigEndian.PutUint16(h[10:], ^added(0, h[:ipLen]))
-	u := h[ipLen:]
-	binary.BigEndian.PutUint16(u, d.Src.Port())
-	binary.BigEndian.PutUint16(u[2:], d.Dst.Port())
-	binary.BigEndian.PutUint16(u[4:], uint16(udpLen+len(payload)))
-	b = append(b, payload...)
-	if d.Sum != SumNone {
-		sum := ^udpAdded(b[etherLen:])
-		if sum == 0 {
-			sum = 0xffff // 0 would mean that there is no checksum (RFC 768).
-		}
-		if d.Sum == SumWrong {
-			sum ^= 0x0101
-		}
-		binary.BigEndian.PutUint16(b[etherLen+ipLen+6:], sum)
+	b := binary.BigEndian.AppendUint16(append(dst[:], src[:]...), etherIPv4)
+	from := netip.AddrPortFrom(cmp.Or(d.Src.Addr(), nowhere), d.Src.Port()) // A client may have got no address.
+	b = ippacket.Append(b, from, d.Dst, d.payload())
+	switch sum := b[etherLen+ipLen+6:][:2]; d.Sum {
+	case SumNone:
+		clear(sum)
+	case SumWrong:
+		sum[0], sum[1] = sum[0]^1, sum[1]^1
 	}
 	return b
 }

@@ -5,29 +5,28 @@ package lab
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
+
+	"port67/internal/clients"
 )
 
 // crowd6 simulates routers that each request an address and a prefix, through a simulated relay agent on the
 // servers' link. It uses a different codec than the servers, and checks their replies.
 type crowd6 struct {
-	conn  *net.UDPConn
-	all   net.UDPAddr // multicast address of all servers on the link
+	relay clients.Path6
+	inbox clients.Inbox[*dhcpv6.Message]
 	start time.Time
 
 	mu       sync.Mutex
-	waiting  map[exchange6]chan *dhcpv6.Message
 	asked    map[int]uint16 // number of exchanges, by router
 	claims   map[netip.Prefix]claim6
 	bindings []time.Duration // times at which routers first got both leases
@@ -43,7 +42,7 @@ type exchange6 struct {
 	xid  dhcpv6.TransactionID
 }
 
-func exchangeOf(m *dhcpv6.Message) exchange6 {
+func exchangeOf(m *dhcpv6.Message) any {
 	return exchange6{fmt.Sprint(m.Options.ClientID()), m.TransactionID}
 }
 
@@ -63,30 +62,23 @@ func newCrowd6(t *testing.T, l *Lab) *crowd6 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &crowd6{
-		start: time.Now(), waiting: map[exchange6]chan *dhcpv6.Message{}, claims: map[netip.Prefix]claim6{},
-		since: map[int]time.Duration{}, asked: map[int]uint16{},
-	}
-	if err := host.In(func() error {
-		eth0, err := net.InterfaceByName("eth0")
-		if err != nil {
-			return err
-		}
-		c.all = net.UDPAddr{
-			IP: dhcpv6.AllDHCPRelayAgentsAndServers, Port: dhcpv6.DefaultServerPort, Zone: strconv.Itoa(eth0.Index),
-		}
-		c.conn, err = net.ListenUDP("udp6", &net.UDPAddr{Port: dhcpv6.DefaultServerPort})
-		return err
-	}); err != nil {
+	conn, zone, err := host.ListenUDP("udp6", &net.UDPAddr{Port: dhcpv6.DefaultServerPort})
+	if err != nil {
 		t.Fatal(err)
 	}
+	c := &crowd6{
+		relay: clients.Path6{Conn: conn, To: clients.AllServers6(zone), Link: netip.MustParseAddr("2001:db8:67::20")},
+		inbox: clients.Inbox[*dhcpv6.Message]{Parse: clients.Parse6, Exchange: exchangeOf},
+		start: time.Now(), claims: map[netip.Prefix]claim6{}, since: map[int]time.Duration{}, asked: map[int]uint16{},
+	}
+	c.inbox.Unreadable = func(err error) { c.fault("an answer that cannot be read: %v", err) }
 	return c
 }
 
 // run starts rate new routers per second until ctx is done, and returns when all routers have stopped.
 func (c *crowd6) run(ctx context.Context, rate int) {
 	var all sync.WaitGroup
-	all.Go(c.hear)
+	all.Go(func() { c.inbox.Receive(c.relay.Conn) })
 	var routers sync.WaitGroup
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
@@ -101,36 +93,8 @@ func (c *crowd6) run(ctx context.Context, rate int) {
 		}
 	}
 	routers.Wait()
-	_ = c.conn.Close() // Makes hear return.
+	_ = c.relay.Conn.Close() // Makes Receive return.
 	all.Wait()
-}
-
-// hear delivers each reply to the router that waits for it.
-func (c *crowd6) hear() {
-	b := make([]byte, 1<<16)
-	for {
-		n, err := c.conn.Read(b)
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-		var m *dhcpv6.Message
-		if err == nil {
-			var relayed dhcpv6.DHCPv6
-			if relayed, err = dhcpv6.FromBytes(b[:n]); err == nil {
-				m, err = relayed.GetInnerMessage()
-			}
-		}
-		c.mu.Lock()
-		if err != nil {
-			c.faults = append(c.faults, fmt.Sprintf("an answer that cannot be read: %v", err))
-		} else if to := c.waiting[exchangeOf(m)]; to != nil {
-			select {
-			case to <- m:
-			default: // The router already has a reply.
-			}
-		}
-		c.mu.Unlock()
-	}
 }
 
 // live simulates one router, which obtains its leases and renews them until ctx is done.
@@ -177,7 +141,7 @@ func leased6(m *dhcpv6.Message) (out []dhcpv6.Option) {
 // at doubling intervals (RFC 9915 §15). It returns the reply and the time of the last transmission. The reply
 // is nil if ctx is done.
 func (c *crowd6) ask(ctx context.Context, n int, kind dhcpv6.MessageType, options ...dhcpv6.Option,
-) (*dhcpv6.Message, time.Time) {
+) (reply *dhcpv6.Message, sent time.Time) {
 	mac := binary.BigEndian.AppendUint32([]byte{2, 0x67}, uint32(n))
 	m := &dhcpv6.Message{MessageType: kind}
 	m.AddOption(dhcpv6.OptClientID(&dhcpv6.DUIDLL{HWType: iana.HWTypeEthernet, LinkLayerAddr: mac}))
@@ -186,40 +150,20 @@ func (c *crowd6) ask(ctx context.Context, n int, kind dhcpv6.MessageType, option
 			m.AddOption(o)
 		}
 	}
-	answer := make(chan *dhcpv6.Message, 1)
 	c.mu.Lock()
 	c.asked[n]++ // All routers use the same transaction IDs, so a server that confuses them is noticed.
 	binary.BigEndian.PutUint16(m.TransactionID[1:], c.asked[n])
-	c.waiting[exchangeOf(m)] = answer
 	c.mu.Unlock()
-	defer func() {
-		c.mu.Lock()
-		delete(c.waiting, exchangeOf(m))
-		c.mu.Unlock()
-	}()
-	peer := net.IP{0xfe, 0x80, 8: 0, 9: 0x67, 10: 0, 11: 0xff, 12: 0xfe, 13: mac[3], 14: mac[4], 15: mac[5]}
 	began := time.Now()
-	for wait := time.Second; ; wait *= 2 {
-		sent := time.Now()
+	reply = c.inbox.Ask(ctx, m, func(tries int) time.Duration {
+		sent = time.Now()
 		m.UpdateOption(dhcpv6.OptElapsedTime(sent.Sub(began)))
-		relayed, err := dhcpv6.EncapsulateRelay(m, dhcpv6.MessageTypeRelayForward, net.ParseIP("2001:db8:67::20"), peer)
-		if err == nil {
-			_, err = c.conn.WriteToUDP(relayed.ToBytes(), &c.all)
-		}
-		if err != nil {
+		if err := c.relay.Send(uint32(n), m); err != nil {
 			c.fault("router %d cannot send: %v", n, err)
 		}
-		again := time.NewTimer(wait)
-		select {
-		case reply := <-answer:
-			again.Stop()
-			return reply, sent
-		case <-ctx.Done():
-			again.Stop()
-			return nil, sent
-		case <-again.C:
-		}
-	}
+		return time.Second << tries
+	})
+	return reply, sent
 }
 
 func (c *crowd6) fault(format string, args ...any) {
@@ -240,17 +184,9 @@ func (c *crowd6) first() []string {
 // exactly the leases that it held.
 func (c *crowd6) told(n int, m *dhcpv6.Message, sent time.Time, had int) bool {
 	granted := map[netip.Prefix]time.Duration{}
-	for _, ia := range m.Options.IANA() {
-		for _, a := range ia.Options.Addresses() {
-			addr, _ := netip.AddrFromSlice(a.IPv6Addr)
-			granted[netip.PrefixFrom(addr, 128)] = a.ValidLifetime
-		}
-	}
-	for _, ia := range m.Options.IAPD() {
-		for _, p := range ia.Options.Prefixes() {
-			addr, _ := netip.AddrFromSlice(p.Prefix.IP)
-			bits, _ := p.Prefix.Mask.Size()
-			granted[netip.PrefixFrom(addr, bits)] = p.ValidLifetime
+	for _, ia := range clients.IAsOf(m) {
+		for _, l := range ia.Leases {
+			granted[l.Unit] = l.Valid
 		}
 	}
 	c.mu.Lock()

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"port67/internal/clients"
 )
 
 // namedClients is the number of clients in TestDNSUpdates. The test checks the records of every client in the
@@ -169,12 +171,12 @@ type crowd4 struct {
 	conn  *net.UDPConn
 	nodes []net.Addr
 	self  net.IP
+	inbox clients.Inbox[*dhcpv4.DHCPv4]
 
-	mu      sync.Mutex
-	waiting map[dhcpv4.TransactionID]chan *dhcpv4.DHCPv4
-	names   map[int]string
-	addrs   map[int]netip.Addr
-	server  map[int]*dhcpv4.DHCPv4 // the last ACK
+	mu     sync.Mutex
+	names  map[int]string
+	addrs  map[int]netip.Addr
+	server map[int]*dhcpv4.DHCPv4 // the last ACK
 }
 
 func newCrowd4(t *testing.T, l *Lab) *crowd4 {
@@ -184,43 +186,22 @@ func newCrowd4(t *testing.T, l *Lab) *crowd4 {
 		t.Fatal(err)
 	}
 	c := &crowd4{
-		host: host, self: net.IPv4(10, 67, 0, 20), waiting: map[dhcpv4.TransactionID]chan *dhcpv4.DHCPv4{}, names: map[int]string{},
+		host: host, self: net.IPv4(10, 67, 0, 20), names: map[int]string{},
 		addrs: map[int]netip.Addr{}, server: map[int]*dhcpv4.DHCPv4{},
+		inbox: clients.Inbox[*dhcpv4.DHCPv4]{
+			Parse: dhcpv4.FromBytes, Exchange: func(m *dhcpv4.DHCPv4) any { return m.TransactionID },
+			Unreadable: func(error) {},
+		},
 	}
 	for _, n := range l.Nodes() {
 		c.nodes = append(c.nodes, &net.UDPAddr{IP: net.ParseIP(n.Addr), Port: 67})
 	}
-	if err := host.In(func() error {
-		c.conn, err = net.ListenUDP("udp4", &net.UDPAddr{IP: c.self, Port: 67})
-		return err
-	}); err != nil {
+	if c.conn, _, err = host.ListenUDP("udp4", &net.UDPAddr{IP: c.self, Port: 67}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.conn.Close() })
-	go c.hear()
+	go c.inbox.Receive(c.conn)
 	return c
-}
-
-// hear delivers each reply to the client that waits for it, until the socket is closed.
-func (c *crowd4) hear() {
-	b := make([]byte, 4096)
-	for {
-		n, err := c.conn.Read(b)
-		if err != nil {
-			return
-		}
-		m, err := dhcpv4.FromBytes(b[:n])
-		if err != nil {
-			continue
-		}
-		c.mu.Lock()
-		to := c.waiting[m.TransactionID]
-		c.mu.Unlock()
-		select {
-		case to <- m:
-		default: // No client is waiting, or another node replied first.
-		}
-	}
 }
 
 func hardware(n int) net.HardwareAddr { return net.HardwareAddr{2, 0x67, 0, 0, byte(n >> 8), byte(n)} }
@@ -233,29 +214,18 @@ func (c *crowd4) ask(ctx context.Context, n int, options ...dhcpv4.Modifier) (*d
 	if err != nil {
 		return nil, err
 	}
-	replies := make(chan *dhcpv4.DHCPv4, 1)
-	c.mu.Lock()
-	c.waiting[m.TransactionID] = replies
-	c.mu.Unlock()
-	defer func() {
-		c.mu.Lock()
-		delete(c.waiting, m.TransactionID)
-		c.mu.Unlock()
-	}()
-	for {
+	reply := c.inbox.Ask(ctx, m, func(int) time.Duration {
 		for _, to := range c.nodes {
-			if _, err := c.conn.WriteTo(m.ToBytes(), to); err != nil {
-				return nil, err
+			if _, err = c.conn.WriteTo(m.ToBytes(), to); err != nil {
+				return 0
 			}
 		}
-		select {
-		case r := <-replies:
-			return r, nil
-		case <-time.After(2 * time.Second):
-		case <-ctx.Done():
-			return nil, fmt.Errorf("client %d: no reply to a %s: %w", n, m.MessageType(), ctx.Err())
-		}
+		return 2 * time.Second
+	})
+	if reply == nil && err == nil {
+		err = fmt.Errorf("client %d: no reply to a %s: %w", n, m.MessageType(), ctx.Err())
 	}
+	return reply, err
 }
 
 // bind obtains an address for client n with the given host name. A client that has an address keeps it.

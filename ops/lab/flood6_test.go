@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
+
+	"port67/internal/clients"
 )
 
 // flood6Config has a subnet for each of two relay agents.
@@ -131,11 +133,7 @@ func hostile6(server dhcpv6.DUID) (out []hostileMessage, err error) {
 	for _, kind := range []dhcpv6.MessageType{
 		dhcpv6.MessageTypeSolicit, dhcpv6.MessageTypeRequest, dhcpv6.MessageTypeRenew, dhcpv6.MessageTypeRebind,
 	} {
-		m := &dhcpv6.Message{MessageType: kind, TransactionID: xid}
-		m.AddOption(dhcpv6.OptClientID(&dhcpv6.DUIDEN{EnterpriseNumber: 32473, EnterpriseIdentifier: mark}))
-		if kind == dhcpv6.MessageTypeRequest || kind == dhcpv6.MessageTypeRenew {
-			m.AddOption(dhcpv6.OptServerID(server))
-		}
+		m := clients.NewMessage6(kind, xid, &dhcpv6.DUIDEN{EnterpriseNumber: 32473, EnterpriseIdentifier: mark}, server)
 		m.AddOption(&dhcpv6.OptIANA{})
 		m.AddOption(&dhcpv6.OptIAPD{})
 		relayed, err := dhcpv6.EncapsulateRelay(m, dhcpv6.MessageTypeRelayForward, net.ParseIP("2001:db8:71::1"),
@@ -152,11 +150,8 @@ func hostile6(server dhcpv6.DUID) (out []hostileMessage, err error) {
 // flood6 sends messages from forged clients through a relay agent on their link. The clients' numbers start
 // at first.
 func flood6(ctx context.Context, from *Host, server dhcpv6.DUID, first int) error {
-	var conn *net.UDPConn
-	if err := from.In(func() (err error) {
-		conn, err = net.ListenUDP("udp6", &net.UDPAddr{Port: dhcpv6.DefaultServerPort})
-		return err
-	}); err != nil {
+	conn, _, err := from.ListenUDP("udp6", &net.UDPAddr{Port: dhcpv6.DefaultServerPort})
+	if err != nil {
 		return err
 	}
 	defer conn.Close()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -63,6 +64,20 @@ func (h *Host) Exec(ctx context.Context, name string, args ...string) (string, e
 		err = errors.Join(context.Cause(ctx), err)
 	}
 	return out, err
+}
+
+// ListenUDP opens a socket in the host's namespace. zone names eth0 in link-local addresses.
+func (h *Host) ListenUDP(network string, at *net.UDPAddr) (conn *net.UDPConn, zone string, err error) {
+	err = h.In(func() error {
+		eth0, err := net.InterfaceByName("eth0")
+		if err != nil {
+			return err
+		}
+		zone = strconv.Itoa(eth0.Index)
+		conn, err = net.ListenUDP(network, at)
+		return err
+	})
+	return conn, zone, err
 }
 
 // In calls f on an OS thread in the host's namespace. Sockets that f opens stay in the namespace and can be

@@ -1,11 +1,12 @@
 package table6
 
 import (
-	"encoding/binary"
 	"net"
 	"net/netip"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
+
+	"port67/internal/clients"
 )
 
 // The addresses of the test network, as configured in the folder network.
@@ -33,21 +34,13 @@ type Draft struct {
 
 // draft returns a message from the client to all servers on its link.
 func (m *Memory) draft(kind dhcpv6.MessageType) *Draft {
-	d := &Draft{
-		Message: &dhcpv6.Message{MessageType: kind}, Hardware: m.Hardware,
+	xid := dhcpv6.TransactionID{byte(m.xid >> 16), byte(m.xid >> 8), byte(m.xid)}
+	out := clients.NewMessage6(kind, xid, m.DUID, m.Server)
+	out.AddOption(dhcpv6.OptElapsedTime(0))
+	return &Draft{
+		Message: out, Whole: out, Hardware: m.Hardware,
 		Src: netip.AddrPortFrom(linkLocal(m.Hardware), clientPort), Dst: servers,
 	}
-	d.Whole = d.Message
-	binary.BigEndian.PutUint16(d.Message.TransactionID[1:], uint16(m.xid))
-	d.Message.TransactionID[0] = byte(m.xid >> 16)
-	d.Message.AddOption(dhcpv6.OptClientID(m.DUID))
-	switch kind {
-	case dhcpv6.MessageTypeRequest, dhcpv6.MessageTypeRenew, dhcpv6.MessageTypeRelease,
-		dhcpv6.MessageTypeDecline:
-		d.Message.AddOption(dhcpv6.OptServerID(m.Server))
-	}
-	d.Message.AddOption(dhcpv6.OptElapsedTime(0))
-	return d
 }
 
 // payload returns the UDP payload.
