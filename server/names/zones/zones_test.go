@@ -1,6 +1,7 @@
 package zones
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -263,12 +264,20 @@ func TestAnswer_OtherMessages(t *testing.T) {
 		"no question":    {pack(func(m *dnsmessage.Message) { m.Questions = nil }), dnsmessage.RCodeFormatError},
 		"another class":  {pack(func(m *dnsmessage.Message) { m.Questions[0].Class = 3 }), dnsmessage.RCodeRefused},
 		"cut off":        {pack(func(*dnsmessage.Message) {})[:20], dnsmessage.RCodeFormatError},
+		"no class":       {bytes.TrimSuffix(pack(func(*dnsmessage.Message) {}), []byte{0, 1}), dnsmessage.RCodeFormatError},
 		"EDNS version 1": {pack(withEDNS(1)), 0}, // The upper bits of the RCODE are in the option.
 	} {
 		var m dnsmessage.Message
 		if err := m.Unpack(Answer(v, tt.message, stranger, true)); err != nil || m.RCode != tt.want {
 			t.Errorf("%s: %v, %v, want %v", what, m.RCode, err, tt.want)
 		}
+	}
+	var m dnsmessage.Message
+	if err := m.Unpack(Answer(v, pack(func(m *dnsmessage.Message) {
+		withEDNS(0)(m)
+		m.Additionals[0].Body = &dnsmessage.OPTResource{Options: []dnsmessage.Option{{Code: 8, Data: []byte{9}}}}
+	}), stranger, true)); err != nil || len(m.Additionals) != 1 {
+		t.Errorf("a malformed EDNS option: %v, %v, want a reply with EDNS", m.Additionals, err)
 	}
 	for what, message := range map[string][]byte{
 		"a reply": pack(func(m *dnsmessage.Message) { m.Response = true }), "nothing": nil, "a few octets": {1, 2, 3},
