@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"os"
@@ -23,21 +22,9 @@ func serve(t *testing.T, authority *admintest.Authority, node tls.Certificate) (
 		t.Fatal(err)
 	}
 	socket = filepath.Join(t.TempDir(), "admin.sock")
-	s, err := admin.NewServer(admin.Options{
+	s := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0", Socket: socket,
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, authority.Pool(), nil },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
 	})
 	return socket, s.Addr().String()
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"io"
 	"net/netip"
 	"os"
@@ -26,20 +25,8 @@ func TestCapture(t *testing.T) {
 	}
 	messages, dir := new(tap.Tap), t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "out.pcapng")
-	server, err := admin.NewServer(admin.Options{
+	admintest.Serve(t, admin.Options{
 		Cluster: cluster, Socket: socket, Tap: messages, Explainer: cluster.Explainer(),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- server.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
 	})
 	octets := func(path string) string {
 		b, err := os.ReadFile(path)

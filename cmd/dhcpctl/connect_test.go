@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"io"
@@ -34,21 +33,9 @@ func serveNode(t *testing.T, authority *admintest.Authority, shown tls.Certifica
 	messages *tap.Tap,
 ) string {
 	t.Helper()
-	s, err := admin.NewServer(admin.Options{
+	s := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0", Tap: messages,
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return shown, authority.Pool(), nil },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
 	})
 	return s.Addr().String()
 }

@@ -53,20 +53,7 @@ func dialUnix(socket string) func(context.Context, string) (net.Conn, error) {
 // run runs a server until the test ends.
 func run(t testing.TB, opt admin.Options) *admin.Server {
 	t.Helper()
-	s, err := admin.NewServer(opt)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("Run: %v", err)
-		}
-	})
-	return s
+	return admintest.Serve(t, opt)
 }
 
 // dial returns a connection that is closed when the test ends.

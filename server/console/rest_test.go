@@ -41,24 +41,12 @@ func serveCluster(t testing.TB, cluster *admintest.Cluster) *node {
 	t.Helper()
 	n := &node{cluster: cluster, authority: admintest.NewAuthority(t)}
 	self := n.authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	s, err := admin.NewServer(admin.Options{
+	s := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0", Web: console.New, Explainer: cluster.Explainer(),
 		Exchanges: func() admin.Exchanges {
 			return admin.Exchanges{Ended: 9, Answered: 4, AnswerTime: 8 * time.Millisecond}
 		},
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, n.authority.Pool(), nil },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("Run: %v", err)
-		}
 	})
 	n.url = "https://" + s.Addr().String()
 	return n

@@ -1,7 +1,6 @@
 package keaapi_test
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -57,19 +56,7 @@ func serveBy(t *testing.T, scheme string) *node {
 		},
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, authority.Pool(), nil },
 	}
-	s, err := admin.NewServer(opt)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("Run: %v", err)
-		}
-	})
+	s := admintest.Serve(t, opt)
 	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}}
 	n.root, err = grpc.NewClient("unix:"+opt.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {

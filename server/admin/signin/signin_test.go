@@ -57,7 +57,7 @@ func serve(t *testing.T, p *provider) string {
 	}
 	authority := admintest.NewAuthority(t)
 	self := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	s, err := admin.NewServer(admin.Options{
+	s := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0", Web: console.New,
 		SignIn: signin.New(signin.Options{
 			Issuer: p.URL, ClientID: "port67", SecretFile: file, URL: site, Scopes: []string{"email"}, Person: "email",
@@ -66,18 +66,6 @@ func serve(t *testing.T, p *provider) string {
 			},
 		}),
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, authority.Pool(), nil },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("Run: %v", err)
-		}
 	})
 	return s.Addr().String()
 }
