@@ -242,7 +242,8 @@ func (m *machine6) take(reply *dhcpv6.Message, renews bool) {
 func (m *machine6) message(kind dhcpv6.MessageType, names map[string][]netip.Prefix) *dhcpv6.Message {
 	// Random IDs of 24 bits would collide, and a client would get the answer for another client.
 	n := m.crowd.lastXID.Add(1)
-	out := clients.NewMessage6(kind, dhcpv6.TransactionID{byte(n >> 16), byte(n >> 8), byte(n)}, m.duid, m.server)
+	xid := dhcpv6.TransactionID{byte(n >> 16), byte(n >> 8), byte(n)}
+	out := clients.NewMessage6(kind, xid, m.duid, m.server)
 	out.AddOption(clients.OptionIA(false, iaid6, names[clientOf(m.duid, false, iaid6)]...))
 	if m.router {
 		out.AddOption(clients.OptionIA(true, iaid6, names[clientOf(m.duid, true, iaid6)]...))

@@ -1,8 +1,8 @@
 // Package membership describes the cluster and its members as one node sees them. Package cluster produces
 // the description, and the admin API shows it. Neither package imports the other.
 //
-// refusal.go has the rules by which the leader refuses a change of the members. Dry runs of the admin API apply
-// the same rules to the status.
+// refusal.go has the rules by which the leader refuses a change of the members. Dry runs of the admin API
+// apply the same rules to the status.
 //
 // This package is pure.
 package membership
