@@ -52,6 +52,7 @@ var table = []row{
 	{"storage", pure, []string{"storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone"}, nil, ""},
 	{"storage/storagetest", machinery, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/history", pure, []string{"storage", "storage/lease"}, nil, ""},
+	{"storage/membership", pure, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/shortage", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
 		"storage/configfile", codec,
@@ -73,7 +74,7 @@ var table = []row{
 		[]string{"google.golang.org/protobuf/..."}, "the log is protobuf",
 	},
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
-	{"cluster/policy", pure, []string{"storage", "storage/lease"}, nil, ""},
+	{"cluster/policy", pure, []string{"storage", "storage/lease", "storage/membership"}, nil, ""},
 	{"cluster/trust", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
 	{"cluster/health", spine, []string{"cluster/policy", "storage"}, nil, ""},
 	{
@@ -97,6 +98,7 @@ var table = []row{
 		[]string{
 			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
+			"storage/membership",
 		},
 		[]string{
 			"github.com/google/uuid", "github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
@@ -188,7 +190,7 @@ var table = []row{
 			"client", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
-			"storage/table", "storage/text", "storage/zone",
+			"storage/membership", "storage/table", "storage/text", "storage/zone",
 		},
 		[]string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC",
 	},
@@ -308,11 +310,11 @@ var table = []row{
 	{
 		"ops/conformance", machinery,
 		[]string{
-			"ops/lab", "server", "server/answering", "server/dhcp4", "server/explanation", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/lease",
+			"internal/ippacket", "ops/lab", "server", "server/answering", "server/dhcp4", "server/explanation", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/lease",
 			"storage/storagetest",
 		}, []string{"golang.org/x/sys/unix"}, "sends and receives frames, against the core and over the lab's network",
 	},
-	{"ops/conformance/table6", machinery, []string{"ops/conformance", "ops/lab", "server", "server/answering", "storage/config", "storage/configfile"}, []string{"github.com/insomniacslk/dhcp/...", "github.com/gopacket/gopacket/..."}, "the same for DHCPv6, with a different codec than the servers use"},
+	{"ops/conformance/table6", machinery, []string{"internal/clients", "ops/conformance", "ops/lab", "server", "server/answering", "storage/config", "storage/configfile"}, []string{"github.com/insomniacslk/dhcp/...", "github.com/gopacket/gopacket/..."}, "the same for DHCPv6, with a different codec than the servers use"},
 	{
 		"ops/takeover", machinery,
 		[]string{
@@ -339,17 +341,18 @@ var table = []row{
 		"measures in the lab; no product",
 	},
 	{
-		"ops/chaos", machinery, []string{"ops/lab", "ops/load", "proto/admin/v1"},
+		"ops/chaos", machinery, []string{"internal/clients", "ops/lab", "ops/load", "proto/admin/v1"},
 		[]string{"github.com/anishathalye/porcupine", "google.golang.org/...", "github.com/insomniacslk/dhcp/..."},
 		"checks that admin API results are linearizable; calls the admin API; sends client messages",
 	},
 	{
 		"internal/sim", machinery,
 		[]string{
-			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "server",
+			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",
 	},
+	{"internal/clients", machinery, nil, []string{"github.com/insomniacslk/dhcp/..."}, "a different codec than the servers use"},
 	{"internal/sim/play", machinery, []string{"internal/sim"}, nil, "make sim"},
 	{
 		"internal/book", machinery, nil, []string{"github.com/spf13/cobra", "mvdan.cc/sh/v3/syntax"},
