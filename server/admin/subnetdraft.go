@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -27,14 +26,21 @@ func errByHand(what string) error {
 		"configuration text: change it in the text")
 }
 
-// DraftSubnet returns the current configuration text with a subnet added, changed or deleted.
-func (s *subnets) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetRequest,
-) (*adminv1.DraftSubnetResponse, error) {
-	prefix, err := parsePrefix("prefix", req.GetPrefix())
-	if err != nil {
-		return nil, err
-	}
-	lines, err := linesOf(prefix, req)
+// subnetDraft is the current configuration text, while a subnet or one of its pools is changed in it.
+type subnetDraft struct {
+	now     configState
+	source  string // the text with the changes so far
+	prefix  netip.Prefix
+	subnet  *config.Subnet // nil if the subnet is not configured
+	part    configfile.Part
+	pools   string            // the name of the request field that contains pools
+	options map[string]string // the request field options
+	known   settableOptions
+}
+
+// draft begins a draft of the subnet with that prefix. A subnet that is not configured would come last.
+func (s *subnets) draft(ctx context.Context, words string) (*subnetDraft, error) {
+	prefix, err := parsePrefix("prefix", words)
 	if err != nil {
 		return nil, err
 	}
@@ -42,273 +48,214 @@ func (s *subnets) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetReque
 	if err != nil {
 		return nil, err
 	}
-	at := -1
-	if now.config != nil {
-		at = indexOf(now.config, prefix)
+	all := cmp.Or(now.config, new(config.Config)).Subnets
+	d := &subnetDraft{
+		now: now, source: now.source, prefix: prefix, known: settableIn(now.config, prefix),
+		part: configfile.Part{Subnet: len(all), Pool: configfile.Whole},
 	}
-	if req.GetUpdateMask() != nil || req.GetDelete() {
-		if at < 0 {
-			return nil, errNotFound("subnet", prefix.String(), "not configured")
-		}
-		if req.GetDelete() {
-			return withoutSubnet(&now, at)
-		}
-		return s.changeSubnet(&now, at, prefix, req)
+	if i := slices.IndexFunc(all, func(s config.Subnet) bool { return s.Prefix == prefix }); i >= 0 {
+		d.subnet, d.part.Subnet = &all[i], i
 	}
-	if at >= 0 {
-		return nil, errField("prefix", "%s already exists: change it on its page", prefix)
-	}
-	sheet, ok := splitLines(now.source).addSubnet(lines)
-	if !ok {
-		return nil, errByHand("the list of subnets")
-	}
-	part := configfile.Part{Pool: configfile.Whole}
-	if now.config != nil {
-		part.Subnet = len(now.config.Subnets)
-	}
-	return newSubnetDraft(&now, prefix, part, "pools", req.GetOptions()).of(sheet.String())
+	return d, nil
 }
 
-// withoutSubnet returns the current text without a subnet.
-func withoutSubnet(now *configState, at int) (*adminv1.DraftSubnetResponse, error) {
-	prefix := now.config.Subnets[at].Prefix
-	for i := range now.config.SharedNetworks {
-		if n := &now.config.SharedNetworks[i]; slices.Contains(n.Subnets, prefix) {
-			return nil, errState("STATE", prefix.String(), fmt.Sprintf("subnet %s is in the shared network %s: "+
-				"first remove it from shared-networks in the configuration text", prefix, n.Name))
-		}
-	}
-	part := configfile.Part{Subnet: at, Pool: configfile.Whole}
-	source, ok := part.Remove(now.source)
+// edit replaces the text with the result of a method of configfile.Part. what names the edited part in errors.
+func (d *subnetDraft) edit(what string, f func(source string) (string, bool)) error {
+	source, ok := f(d.source)
 	if !ok {
-		return nil, errByHand("the list of subnets")
+		return errByHand(what)
 	}
-	return newSubnetDraft(now, prefix, part, "pools", nil).of(source)
+	d.source = source
+	return nil
 }
 
-// changeSubnet writes the fields that the request names into the text of the subnet.
-func (s *subnets) changeSubnet(now *configState, at int, prefix netip.Prefix, req *adminv1.DraftSubnetRequest,
+func (d *subnetDraft) set(what, key, value string) error {
+	return d.edit(what, func(source string) (string, bool) { return d.part.Set(source, key, value) })
+}
+
+func (d *subnetDraft) add(what, yaml string) error {
+	return d.edit(what, func(source string) (string, bool) { return d.part.Add(source, yaml) })
+}
+
+// DraftSubnet returns the current configuration text with a subnet added, changed or deleted.
+func (s *subnets) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetRequest,
 ) (*adminv1.DraftSubnetResponse, error) {
-	options := map[string]string{}
-	maps.Copy(options, req.GetOptions())
-	_, servers := optionKeys(prefix)
-	source, part := now.source, configfile.Part{Subnet: at, Pool: configfile.Whole}
-	for _, field := range req.GetUpdateMask().GetPaths() {
-		key, value := field, ""
-		switch field {
-		case "name":
-			value = configfile.Quoted(text.Trim(req.GetName()))
-		case "note":
-			value = configfile.Quoted(text.Trim(req.GetNote()))
-		case "relays":
-			value = configfile.List(req.GetRelays())
-		case "lease_time":
-			key, value = "lease.default", req.GetLeaseTime()
-		case "routers":
-			options["routers"] = configfile.List(req.GetRouters())
-			continue
-		case "dns_servers":
-			options[servers] = configfile.List(req.GetDnsServers())
-			continue
-		case "options":
-			continue
-		default:
-			return nil, errField("update_mask", "%q cannot be changed here: use one of name, note, relays, "+
-				"lease_time, routers, dns_servers, options", field)
-		}
-		updated, ok := part.Set(source, key, value)
-		if !ok {
-			return nil, errByHand("this subnet")
-		}
-		source = updated
-	}
-	if prefix.Addr().Is6() && options["routers"] == "" {
-		delete(options, "routers")
-	}
-	d := newSubnetDraft(now, prefix, part, "pools", req.GetOptions())
-	source, err := d.withOptions(source, options)
+	d, err := s.draft(ctx, req.GetPrefix())
 	if err != nil {
 		return nil, err
 	}
-	return d.checked(source)
+	d.pools, d.options = "pools", req.GetOptions()
+	switch adds := req.GetUpdateMask() == nil && !req.GetDelete(); {
+	case d.prefix.Addr().Is6() && len(req.GetRouters()) > 0:
+		err = errField("routers", "IPv6 clients learn their routers from router advertisements: leave it out")
+	case adds && d.subnet != nil:
+		err = errField("prefix", "%s already exists: change it on its page", d.prefix)
+	case adds:
+		err = d.addSubnet(req)
+	case d.subnet == nil:
+		err = errNotFound("subnet", d.prefix.String(), "not configured")
+	case req.GetDelete():
+		err = d.deleteSubnet()
+	default:
+		err = d.changeSubnet(req, req.GetUpdateMask().GetPaths())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return d.checked()
 }
+
+// addSubnet appends a subnet, with one line for each pool and option.
+func (d *subnetDraft) addSubnet(req *adminv1.DraftSubnetRequest) error {
+	yaml := "prefix: " + d.prefix.String()
+	if len(req.GetPools()) > 0 {
+		yaml += "\npools:"
+	}
+	for _, pool := range req.GetPools() {
+		yaml += "\n  - " + cmp.Or(configfile.Quoted(pool), `""`)
+	}
+	group, servers := optionKeys(d.prefix)
+	if len(req.GetRouters())+len(req.GetDnsServers()) > 0 {
+		yaml += "\n" + group + ":"
+	}
+	if len(req.GetRouters()) > 0 {
+		yaml += "\n  routers: " + configfile.List(req.GetRouters())
+	}
+	if len(req.GetDnsServers()) > 0 {
+		yaml += "\n  " + servers + ": " + configfile.List(req.GetDnsServers())
+	}
+	if err := d.add("the list of subnets", yaml); err != nil {
+		return err
+	}
+	return d.changeSubnet(req, []string{"name", "note", "relays", "lease_time"})
+}
+
+func (d *subnetDraft) deleteSubnet() error {
+	for i := range d.now.config.SharedNetworks {
+		if n := &d.now.config.SharedNetworks[i]; slices.Contains(n.Subnets, d.prefix) {
+			return errState("STATE", d.prefix.String(), fmt.Sprintf("subnet %s is in the shared network %s: "+
+				"first remove it from shared-networks in the configuration text", d.prefix, n.Name))
+		}
+	}
+	return d.edit("the list of subnets", d.part.Remove)
+}
+
+// changeSubnet writes the given fields and the options of the request into the text of the subnet.
+func (d *subnetDraft) changeSubnet(req *adminv1.DraftSubnetRequest, fields []string) (err error) {
+	options := map[string]string{}
+	maps.Copy(options, d.options)
+	_, servers := optionKeys(d.prefix)
+	for _, field := range fields {
+		switch field {
+		case "name":
+			err = d.set("this subnet", field, quoted(req.GetName()))
+		case "note":
+			err = d.set("this subnet", field, quoted(req.GetNote()))
+		case "relays":
+			err = d.set("this subnet", field, configfile.List(req.GetRelays()))
+		case "lease_time":
+			err = d.set("this subnet", "lease.default", quoted(req.GetLeaseTime()))
+		case "routers":
+			options["routers"] = configfile.List(req.GetRouters())
+		case "dns_servers":
+			options[servers] = configfile.List(req.GetDnsServers())
+		case "options":
+		default:
+			err = errField("update_mask", "%q cannot be changed here: use one of name, note, relays, "+
+				"lease_time, routers, dns_servers, options", field)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if d.prefix.Addr().Is6() && options["routers"] == "" {
+		delete(options, "routers")
+	}
+	return d.setOptions(options)
+}
+
+// quoted formats a field of a request as a YAML value.
+func quoted(field string) string { return configfile.Quoted(text.Trim(field)) }
 
 // DraftPool returns the current configuration text with a pool added, changed or deleted.
 func (s *subnets) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 ) (*adminv1.DraftPoolResponse, error) {
-	prefix, err := parsePrefix("prefix", req.GetPrefix())
+	d, err := s.draft(ctx, req.GetPrefix())
 	if err != nil {
 		return nil, err
 	}
+	d.pools, d.options = "range", req.GetOptions()
+	values := map[string]string{"name": quoted(req.GetName()), "note": quoted(req.GetNote())}
 	fields := req.GetUpdateMask().GetPaths()
 	if req.GetUpdateMask() == nil {
 		fields = []string{"range"}
 	}
-	if !req.GetDelete() && (req.GetPool() == "" || slices.Contains(fields, "range")) {
+	adds := req.GetPool() == "" && !req.GetDelete()
+	if adds || !req.GetDelete() && slices.Contains(fields, "range") {
 		updated, err := parseRange(text.Trim(req.GetRange()))
 		if err != nil {
 			return nil, errField("range", "%v", err)
 		}
-		req.Range = updated.String()
+		values["range"] = quoted(updated.String())
 	}
-	now, err := s.revisionNow(ctx, false)
-	if err != nil {
-		return nil, err
+	if d.subnet == nil {
+		return nil, errNotFound("subnet", d.prefix.String(), "not configured")
 	}
-	at := -1
-	if now.config != nil {
-		at = indexOf(now.config, prefix)
-	}
-	if at < 0 {
-		return nil, errNotFound("subnet", prefix.String(), "not configured")
-	}
-	var source string
-	part, options := configfile.Part{Subnet: at, Pool: len(now.config.Subnets[at].Pools)}, req.GetOptions()
-	if req.GetPool() != "" || req.GetDelete() {
-		if part.Pool, err = poolIndex(&now.config.Subnets[at], req.GetPool()); err != nil {
-			return nil, err
-		}
+	if adds {
+		d.part.Pool, fields = len(d.subnet.Pools), []string{"name", "note"}
+		err = d.add("the list of pools", values["range"])
+	} else {
+		err = d.choosePool(req.GetPool())
 	}
 	switch {
+	case err != nil:
 	case req.GetDelete():
-		var ok bool
-		if source, ok = part.Remove(now.source); !ok {
-			err = errByHand("the list of pools")
-		}
-		options = nil
-	case req.GetPool() == "":
-		source, err = withPool(&now, at, req)
+		err = d.edit("the list of pools", d.part.Remove)
+	case !adds && req.GetUpdateMask() == nil && values["name"]+values["note"] != "":
+		err = errField("update_mask", "missing: it must name the fields to change")
 	default:
-		source, err = withPoolChanged(now.source, part, req, fields)
+		err = d.changePool(values, fields)
 	}
 	if err != nil {
 		return nil, err
 	}
-	draft, err := newSubnetDraft(&now, prefix, part, "range", options).of(source)
+	draft, err := d.checked()
 	return &adminv1.DraftPoolResponse{Source: draft.GetSource(), Revision: draft.GetRevision()}, err
 }
 
-// withPool returns the current text with a new pool in a subnet.
-func withPool(now *configState, at int, req *adminv1.DraftPoolRequest) (string, error) {
-	sheet := splitLines(now.source)
-	subnet, keys, ok := sheet.subnet(at, len(now.config.Subnets))
-	if !ok {
-		return "", errByHand("this subnet")
-	}
-	pool := req.GetRange()
-	if about := aboutLines(req.GetName(), req.GetNote()); len(about) > 0 {
-		pool = "{range: " + pool + ", " + strings.Join(about, ", ") + "}"
-	}
-	if sheet, ok = sheet.addPool(subnet, keys, pool); !ok {
-		return "", errByHand("the list of pools")
-	}
-	return sheet.String(), nil
-}
-
-// poolIndex returns the position of the pool with the given range in its subnet.
-func poolIndex(s *config.Subnet, words string) (int, error) {
+// choosePool narrows the draft to the pool with the given range.
+func (d *subnetDraft) choosePool(words string) error {
 	if words == "" {
-		return 0, errField("pool", "missing: give the range of a pool")
+		return errField("pool", "missing: give the range of a pool")
 	}
 	wanted, err := parseRange(words)
-	pool := slices.IndexFunc(s.Pools, func(p config.Pool) bool { return p.Range == wanted })
-	if err != nil || pool < 0 {
-		return 0, errNotFound("pool", words, "no longer in "+s.Prefix.String()+": reload the page")
+	d.part.Pool = slices.IndexFunc(d.subnet.Pools, func(p config.Pool) bool { return p.Range == wanted })
+	if err != nil || d.part.Pool < 0 {
+		return errNotFound("pool", words, "no longer in "+d.prefix.String()+": reload the page")
 	}
-	return pool, nil
+	return nil
 }
 
-// withPoolChanged returns source with the given fields of a pool changed.
-func withPoolChanged(source string, part configfile.Part, req *adminv1.DraftPoolRequest, fields []string,
-) (string, error) {
-	values := map[string]string{
-		"range": req.GetRange(), "name": configfile.Quoted(text.Trim(req.GetName())),
-		"note": configfile.Quoted(text.Trim(req.GetNote())),
-	}
-	if req.GetUpdateMask() == nil && values["name"]+values["note"] != "" {
-		return "", errField("update_mask", "missing: it must name the fields to change")
-	}
+// changePool writes the given fields and the options of the request into the text of the pool.
+func (d *subnetDraft) changePool(values map[string]string, fields []string) error {
 	for _, field := range fields {
-		if field == "options" {
-			continue
-		}
-		value, known := values[field]
-		if !known {
-			return "", errField("update_mask", "%q cannot be changed here: use one of range, name, note, options",
-				field)
-		}
-		updated, ok := part.Set(source, field, value)
-		if !ok {
-			return "", errByHand("this pool")
-		}
-		source = updated
-	}
-	return source, nil
-}
-
-func indexOf(c *config.Config, prefix netip.Prefix) int {
-	return slices.IndexFunc(c.Subnets, func(s config.Subnet) bool { return s.Prefix == prefix })
-}
-
-// aboutLines returns the YAML lines for a name and a note.
-func aboutLines(name, note string) (lines []string) {
-	for _, v := range []struct{ key, value string }{{"name", name}, {"note", note}} {
-		if value := text.Trim(v.value); value != "" {
-			lines = append(lines, v.key+": "+configfile.Quoted(value))
-		}
-	}
-	return lines
-}
-
-// plain matches values that need no quoting in YAML.
-var plain = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z.:/ -]*$`)
-
-// linesOf returns the YAML lines of a new subnet, in the usual hand-written layout.
-func linesOf(prefix netip.Prefix, req *adminv1.DraftSubnetRequest) (lines []string, err error) {
-	check := func(field string, values ...string) {
-		for _, v := range values {
-			if err == nil && !plain.MatchString(v) {
-				err = errField(field, "%q: only letters, digits, dots, colons and hyphens are allowed", v)
+		if value, known := values[field]; known {
+			if err := d.set("this pool", field, value); err != nil {
+				return err
 			}
+		} else if field != "options" {
+			return errField("update_mask", "%q cannot be changed here: use one of range, name, note, options", field)
 		}
 	}
-	lines = append(lines, "- prefix: "+prefix.String())
-	for _, line := range aboutLines(req.GetName(), req.GetNote()) {
-		lines = append(lines, "  "+line)
+	return d.setOptions(d.options)
+}
+
+// parseRange parses the range of an IPv4 or IPv6 pool.
+func parseRange(words string) (config.AddrRange, error) {
+	if strings.Contains(words, ":") {
+		return config.ParseAddrRange6(words)
 	}
-	if relays := req.GetRelays(); len(relays) > 0 {
-		check("relays", relays...)
-		lines = append(lines, "  relays: ["+strings.Join(relays, ", ")+"]")
-	}
-	if span := req.GetLeaseTime(); span != "" {
-		check("lease_time", span)
-		lines = append(lines, "  lease: {default: "+span+"}")
-	}
-	if pools := req.GetPools(); len(pools) > 0 {
-		check("pools", pools...)
-		lines = append(lines, "  pools:")
-		for _, p := range pools {
-			lines = append(lines, "    - "+p)
-		}
-	}
-	group, servers := optionKeys(prefix)
-	var options []string
-	for _, o := range []struct {
-		field, name string
-		values      []string
-	}{{"routers", "routers", req.GetRouters()}, {"dns_servers", servers, req.GetDnsServers()}} {
-		if len(o.values) > 0 {
-			check(o.field, o.values...)
-			options = append(options, "    "+o.name+": [\""+strings.Join(o.values, "\", \"")+"\"]")
-		}
-	}
-	if prefix.Addr().Is6() && len(req.GetRouters()) > 0 {
-		return nil, errField("routers", "IPv6 clients learn their routers from router advertisements: leave it out")
-	}
-	if len(options) > 0 {
-		lines = append(append(lines, "  "+group+":"), options...)
-	}
-	return lines, err
+	return config.ParseAddrRange(words)
 }
 
 // optionKeys returns the configuration key for a subnet's options, and the name of the DNS server option.
@@ -319,44 +266,19 @@ func optionKeys(prefix netip.Prefix) (options, servers string) {
 	return "options", "domain-name-servers"
 }
 
-// subnetDraft is a requested change to a subnet, or to one of its pools.
-type subnetDraft struct {
-	now     *configState
-	prefix  netip.Prefix
-	part    configfile.Part
-	pools   string            // the name of the request field that contains pools
-	options map[string]string // the request field options
-	known   settableOptions
-}
-
-func newSubnetDraft(now *configState, prefix netip.Prefix, part configfile.Part, pools string,
-	options map[string]string,
-) *subnetDraft {
-	return &subnetDraft{now, prefix, part, pools, options, settableIn(now.config, prefix)}
-}
-
-// of writes the requested options into an edited text, and checks the result.
-func (d *subnetDraft) of(source string) (*adminv1.DraftSubnetResponse, error) {
-	source, err := d.withOptions(source, d.options)
-	if err != nil {
-		return nil, err
-	}
-	return d.checked(source)
-}
-
-// checked returns an edited text if it is valid and changes only the subnet.
-func (d *subnetDraft) checked(source string) (*adminv1.DraftSubnetResponse, error) {
-	now, prefix := d.now, d.prefix
-	c, problems := configfile.Decode("config", []byte(source), classify.Accept)
+// checked returns the edited text if it is valid and changes only the subnet.
+func (d *subnetDraft) checked() (*adminv1.DraftSubnetResponse, error) {
+	path := "subnet " + d.prefix.String()
+	c, problems := configfile.Decode("config", []byte(d.source), classify.Accept)
 	if len(problems) > 0 {
 		return nil, d.errFields(problems)
 	}
-	for _, change := range config.Diff(now.config, c, nil).Changes {
-		if path := "subnet " + prefix.String(); change.Path != path && !strings.HasPrefix(change.Path, path+",") {
-			return nil, errByHand("subnet " + prefix.String())
+	for _, change := range config.Diff(d.now.config, c, nil).Changes {
+		if change.Path != path && !strings.HasPrefix(change.Path, path+",") {
+			return nil, errByHand(path)
 		}
 	}
-	return &adminv1.DraftSubnetResponse{Source: source, Revision: now.revision}, nil
+	return &adminv1.DraftSubnetResponse{Source: d.source, Revision: d.now.revision}, nil
 }
 
 // fieldKeys maps the configuration keys of a subnet to the fields of a request.

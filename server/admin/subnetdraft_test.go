@@ -44,8 +44,8 @@ func TestDraftSubnet(t *testing.T) {
   pools:
     - 10.69.0.10-10.69.0.99
   options:
-    routers: ["10.69.0.1"]
-    domain-name-servers: ["10.67.0.53", "10.67.0.54"]
+    routers: [10.69.0.1]
+    domain-name-servers: [10.67.0.53, 10.67.0.54]
 `
 	indented := func(by string) string {
 		return by + strings.ReplaceAll(strings.TrimSuffix(lines, "\n"), "\n", "\n"+by) + "\n"
@@ -59,15 +59,24 @@ func TestDraftSubnet(t *testing.T) {
 		},
 		"the first":      {"lease: {max: 24h}\n", "lease: {max: 24h}\nsubnets:\n" + indented("  ")},
 		"the very first": {"", "subnets:\n" + indented("  ")},
+		"between document markers": {
+			"%YAML 1.2\n---\nsubnets:\n- prefix: 10.67.0.0/16\n...\n", "%YAML 1.2\n---\nsubnets:\n- prefix: 10.67.0.0/16\n" + lines + "...\n",
+		},
+		"in brackets": {
+			`{"subnets" : [{prefix: 10.67.0.0/16}]}`,
+			`{"subnets" : [{prefix: 10.67.0.0/16}, {prefix: 10.69.0.0/24, name: "Office: \"north\"", relays: [10.69.0.1], ` +
+				`lease: {default: 8h}, pools: [10.69.0.10-10.69.0.99], ` +
+				`options: {routers: [10.69.0.1], domain-name-servers: [10.67.0.53, 10.67.0.54]}}]}`,
+		},
 	} {
 		got, err := in(t, c.before).DraftSubnet(deadline(t), req)
 		if err != nil || got.GetSource() != c.after {
 			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, got.GetSource(), c.after)
 		}
 	}
-	_, err := in(t, "subnets: [{prefix: 10.67.0.0/16}]\n").DraftSubnet(deadline(t), req)
+	_, err := in(t, "subnets: [prefix: 10.67.0.0/16]\n").DraftSubnet(deadline(t), req)
 	if got := precondition(wantCode(t, err, codes.FailedPrecondition)); got != "TEXT" {
-		t.Errorf("a list in brackets: got %q, want TEXT", got)
+		t.Errorf("a mapping without braces: got %q, want TEXT", got)
 	}
 }
 

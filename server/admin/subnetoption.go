@@ -77,28 +77,17 @@ func (s settableOptions) names() (names []string) {
 // ListOptions returns the options that a subnet or a pool can set.
 func (s *subnets) ListOptions(ctx context.Context, req *adminv1.ListOptionsRequest,
 ) (*adminv1.ListOptionsResponse, error) {
-	prefix, err := parsePrefix("prefix", req.GetPrefix())
+	d, err := s.draft(ctx, req.GetPrefix())
+	if err == nil && d.subnet != nil && req.GetPool() != "" {
+		err = d.choosePool(req.GetPool())
+	}
 	if err != nil {
 		return nil, err
 	}
-	now, err := s.revisionNow(ctx, false)
-	if err != nil {
-		return nil, err
-	}
-	part := configfile.Part{Subnet: indexOf(cmp.Or(now.config, new(config.Config)), prefix)}
-	var values map[string]string
-	if part.Pool = configfile.Whole; part.Subnet >= 0 {
-		if req.GetPool() != "" {
-			if part.Pool, err = poolIndex(&now.config.Subnets[part.Subnet], req.GetPool()); err != nil {
-				return nil, err
-			}
-		}
-		group, _ := optionKeys(prefix)
-		values = part.Values(now.source, group)
-	}
-	known, byCode := settableIn(now.config, prefix), map[uint32]*adminv1.SettableOption{}
-	for _, name := range append(known.names(), slices.Sorted(maps.Keys(values))...) {
-		if o, _, err := known.find(name); err == nil {
+	group, _ := optionKeys(d.prefix)
+	values, byCode := d.part.Values(d.source, group), map[uint32]*adminv1.SettableOption{}
+	for _, name := range append(d.known.names(), slices.Sorted(maps.Keys(values))...) {
+		if o, _, err := d.known.find(name); err == nil {
 			o.Value, byCode[o.GetCode()] = values[name], o
 		}
 	}
@@ -109,15 +98,12 @@ func (s *subnets) ListOptions(ctx context.Context, req *adminv1.ListOptionsReque
 	return resp, nil
 }
 
-// withOptions returns source with the given options of the subnet or pool changed. An option that the text
-// lists under an alias or its code keeps that key.
-func (d *subnetDraft) withOptions(source string, options map[string]string) (string, error) {
-	if len(options) == 0 {
-		return source, nil
-	}
+// setOptions changes options of the subnet or pool. An option that the text lists under an alias or its code
+// keeps that key.
+func (d *subnetDraft) setOptions(options map[string]string) error {
 	group, _ := optionKeys(d.prefix)
 	keys := map[uint32]string{}
-	for key := range d.part.Values(source, group) {
+	for key := range d.part.Values(d.source, group) {
 		if o, _, err := d.known.find(key); err == nil {
 			keys[o.GetCode()] = key
 		}
@@ -126,18 +112,18 @@ func (d *subnetDraft) withOptions(source string, options map[string]string) (str
 		field := "options." + name
 		o, list, err := d.known.find(name)
 		if err != nil {
-			return "", errField(field, "%v", err)
+			return errField(field, "%v", err)
 		}
 		value, ok := optionValue(options[name], list)
 		if !ok {
-			return "", errField(field, "%q has unbalanced brackets or quotes: close them, or enclose the whole "+
+			return errField(field, "%q has unbalanced brackets or quotes: close them, or enclose the whole "+
 				"text in quotes", options[name])
 		}
-		if source, ok = d.part.Set(source, group+"."+cmp.Or(keys[o.GetCode()], o.GetName()), value); !ok {
-			return "", errByHand("option " + name)
+		if err := d.set("option "+name, group+"."+cmp.Or(keys[o.GetCode()], o.GetName()), value); err != nil {
+			return err
 		}
 	}
-	return source, nil
+	return nil
 }
 
 // optionValue converts an option's value from a request to YAML. It returns false if the value begins like

@@ -322,7 +322,7 @@ func TestEdit_AnyTextAnyEdit(t *testing.T) {
 		if !bytes.Equal(x, y) {
 			t.Fatalf("means something else:\n%s", got)
 		}
-		wantOthersUnchanged(t, e, text, got, updated)
+		wantOthersUnchanged(t, e, text, got)
 	})
 }
 
@@ -371,15 +371,14 @@ func anyEdit(t *rapid.T, c *config.Config) (*config.Config, Edit) {
 
 // wantOthersUnchanged fails if a line outside the edited reservation has changed, or if an unrelated comment
 // is gone.
-func wantOthersUnchanged(t *rapid.T, e Edit, before, after string, updated *config.Config) {
-	ed := &editor{Edit: e, text: before, old: updated}
-	_, list, ok := ed.find()
-	if !ok {
+func wantOthersUnchanged(t *rapid.T, e Edit, before, after string) {
+	ed := newEditor(before)
+	item, ok := ed.find(e.path())
+	if !ok && e.Kind != Add {
 		t.Fatalf("not understood:\n%s", before)
 	}
 	own, allowed := "", 1 // the line of the key, or the last one
 	if e.Kind != Add {
-		item := list.value.parts[e.Index]
 		from := ed.comment(lineBegin(before, item.from), 0, len(before))
 		own = before[from:ed.behind(item.value.to, column(before, item.from))]
 		allowed += strings.Count(own, "\n") + 1

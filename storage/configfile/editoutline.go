@@ -1,6 +1,9 @@
 package configfile
 
-import "strings"
+import (
+	"strconv"
+	"strings"
+)
 
 // piece is a YAML value and its extent in the text: from its first byte to just after its last byte, without
 // a trailing comment or line ending.
@@ -28,8 +31,11 @@ type part struct {
 	value piece
 }
 
-// get returns the index of the part of p with that key, or -1.
+// get returns the index of the part of p with that key, or -1. The keys of a list are its indexes.
 func (p *piece) get(key string) int {
+	if i, err := strconv.Atoi(key); err == nil && p.kind == aList && i < len(p.parts) {
+		return i
+	}
 	for i := range p.parts {
 		if p.parts[i].key == key {
 			return i
@@ -43,10 +49,20 @@ func (p *piece) get(key string) int {
 // cannot have (anchors, tags) or rarely has (explicit keys with a question mark).
 func outline(text string) (piece, bool) {
 	o := &outliner{s: text}
-	o.skip()
+	for o.skip(); o.at < len(o.s) && o.s[o.at] == '%'; o.skip() { // a directive
+		o.at = lineEnd(o.s, o.at) - 1
+		if o.s[o.at] != '\n' {
+			return piece{}, false
+		}
+	}
 	if strings.HasPrefix(o.s[o.at:], "---") && o.at == o.begin && o.blankAt(o.at+3) {
 		o.at += 3
 		o.skip()
+	}
+	for _, marker := range []string{"\n...", "\n---"} { // the end of the document
+		if i := strings.Index(o.s[o.at:], marker); i >= 0 && o.blankAt(o.at+i+len(marker)) {
+			o.s = o.s[:o.at+i+1]
+		}
 	}
 	if o.at == len(o.s) {
 		return piece{from: o.at, to: o.at}, true
@@ -313,6 +329,7 @@ func (o *outliner) flowKey(e *part) bool {
 			return false
 		}
 		e.key = o.s[o.at+1 : i-1]
+		i = len(o.s) - len(strings.TrimLeft(o.s[i:], " "))
 	} else {
 		for i < len(o.s) && strings.IndexByte(",[]{}\n", o.s[i]) < 0 && !(o.s[i] == ':' && o.blankAt(i+1)) {
 			i++

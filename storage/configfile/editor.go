@@ -1,0 +1,209 @@
+package configfile
+
+import (
+	"slices"
+	"strings"
+)
+
+// path leads from the top of a text to a value. Each step is a key, or the index of a list element in digits.
+type path []string
+
+func (p path) outer() path                { return p[:len(p)-1] }
+func (p path) last() string               { return p[len(p)-1] }
+func (p path) inner(steps ...string) path { return slices.Concat(p, steps) }
+
+// editor changes values of a YAML text and preserves all other bytes. It knows nothing about the meaning of
+// keys (design/configuration.md#editing-the-text). Its operations set, add, remove and replace return false if
+// the text has no such path, or if outline does not understand the text.
+type editor struct {
+	text     string
+	root     piece
+	outlined bool // root describes text
+}
+
+func newEditor(text string) *editor {
+	e := &editor{text: text}
+	if _, ok := e.find(nil); !ok {
+		e.text = PastedBlanks(text)
+	}
+	return e
+}
+
+// put replaces the text between from and to. Pieces that were found earlier stay valid only before from.
+func (e *editor) put(from, to int, with string) {
+	e.text, e.outlined = e.text[:from]+with+e.text[to:], false
+}
+
+// find returns the pair or element at a path.
+func (e *editor) find(at path) (part, bool) {
+	if !e.outlined {
+		if e.root, e.outlined = outline(e.text); !e.outlined {
+			return part{}, false
+		}
+	}
+	found := part{value: e.root}
+	for _, step := range at {
+		i := found.value.get(step)
+		if i < 0 {
+			return part{}, false
+		}
+		found = found.value.parts[i]
+	}
+	return found, true
+}
+
+// set gives a key a value, which is YAML on one line. An empty value removes the key. was is the old value in
+// the spelling of the new value, or "" to compare with the spelling in the text. order is as in insert.
+func (e *editor) set(at path, value, was string, order []string) bool {
+	owner, ok := e.find(at.outer())
+	p, exists := e.find(at)
+	switch v := &p.value; {
+	case !ok, owner.value.kind != aMapping && (owner.value.kind != aNothing || len(at) > 1):
+		return false
+	case value == "":
+		return !exists || e.remove(at)
+	case !exists:
+		e.insert(&owner.value, at.last(), value, order)
+	case v.kind == aList && value[0] == '[' && e.setElements(at, value, was):
+	case v.kind == aScalar || v.flow:
+		e.put(v.from, v.to, sameQuotes(e.text[v.from:v.to], value))
+	default:
+		e.put(p.after, v.to, " "+value)
+	}
+	return true
+}
+
+// setElements is set for a list. It appends and removes elements, so that the other elements keep their
+// comments. It returns false if that would give another order, because the order of servers has a meaning.
+func (e *editor) setElements(at path, value, was string) bool {
+	list, _ := e.find(at)
+	old, wanted := elements(was), elements(value)
+	if len(old) != len(list.value.parts) {
+		old = nil
+		for _, p := range list.value.parts {
+			old = append(old, quote(strings.Trim(e.text[p.value.from:p.value.to], `"'`)))
+		}
+	}
+	kept := slices.DeleteFunc(slices.Clone(old), func(s string) bool { return !slices.Contains(wanted, s) })
+	added := slices.DeleteFunc(slices.Clone(wanted), func(s string) bool { return slices.Contains(old, s) })
+	if len(old) == 0 || len(wanted) == 0 || !slices.Equal(append(kept, added...), wanted) {
+		return false
+	}
+	for _, element := range added {
+		e.add(at, element, nil)
+	}
+	for i, element := range slices.Backward(old) {
+		if !slices.Contains(wanted, element) {
+			list, _ = e.find(at)
+			list.after = list.value.from // A comment above the first element can be about the whole list.
+			e.drop(&list, i)
+		}
+	}
+	return true
+}
+
+// add appends an element, which is YAML in block style, to a list, in the style of the last element. It
+// creates a missing list; order is as in insert.
+func (e *editor) add(at path, element string, order []string) bool {
+	if _, exists := e.find(at); !exists && !e.set(at, "[]", "", order) {
+		return false
+	}
+	owner, _ := e.find(at.outer())
+	list, ok := e.find(at)
+	switch l := &list.value; {
+	case !ok:
+		return false
+	case l.flow && (len(l.parts) > 0 || strings.Contains(e.text[l.from:l.to], "\n")):
+		e.appendFlow(l, inBrackets(element))
+	case len(l.parts) > 0:
+		last := l.parts[len(l.parts)-1]
+		if last.value.flow {
+			element = inBrackets(element)
+		}
+		dash := column(e.text, last.from)
+		e.insertLines(e.behind(last.value.to, dash), dash, dashed(element))
+	case owner.value.flow:
+		e.put(list.after, l.to, " ["+inBrackets(element)+"]")
+	default:
+		e.insertLines(lineEnd(e.text, l.to), column(e.text, list.from)+e.step(), dashed(element))
+		e.put(list.after, l.to, "")
+	}
+	return true
+}
+
+// remove removes a pair, or an element with the comment above it. A list that becomes empty is kept.
+func (e *editor) remove(at path) bool {
+	owner, _ := e.find(at.outer())
+	i := owner.value.get(at.last())
+	if i >= 0 {
+		e.drop(&owner, i)
+	}
+	return i >= 0
+}
+
+// replace writes a list or mapping anew, in the style that it has. yaml is in block style.
+func (e *editor) replace(at path, yaml string) bool {
+	p, ok := e.find(at)
+	if p.value.flow {
+		yaml = inBrackets(yaml)
+	}
+	if ok {
+		e.put(p.value.from, p.value.to, e.indented(yaml, column(e.text, p.value.from)))
+	}
+	return ok
+}
+
+// dashed turns YAML in block style into an element of a block list.
+func dashed(yaml string) string { return "- " + strings.ReplaceAll(yaml, "\n", "\n  ") }
+
+// inBrackets converts YAML in block style to flow style.
+func inBrackets(yaml string) string {
+	p, _ := outline(yaml)
+	return p.oneLine(yaml, true)
+}
+
+// oneLine formats a value in flow style. inside is true if the value was in a block collection, where a
+// scalar needs no quotes around commas and brackets.
+func (p *piece) oneLine(text string, inside bool) string {
+	if p.kind != aList && p.kind != aMapping {
+		words := text[p.from:p.to]
+		if strings.Contains(words, "\n") {
+			words = strings.Join(strings.Fields(strings.TrimLeft(words, "|>+-")), " ")
+		}
+		if inside && strings.ContainsAny(words, ",[]{}") && words[0] != '"' && words[0] != '\'' {
+			return quote(words)
+		}
+		return words
+	}
+	parts := make([]string, len(p.parts))
+	for i, e := range p.parts {
+		if parts[i] = e.value.oneLine(text, !p.flow); p.kind == aMapping {
+			parts[i] = text[e.from:e.after] + " " + parts[i]
+		}
+	}
+	if p.kind == aMapping {
+		return "{" + strings.Join(parts, ", ") + "}"
+	}
+	return "[" + strings.Join(parts, ", ") + "]"
+}
+
+// elements returns the elements of a list on one line, or a single value as the only element.
+func elements(value string) []string {
+	p, _ := outline(value)
+	if p.kind == aScalar {
+		return []string{value}
+	}
+	out := make([]string, 0, len(p.parts))
+	for _, e := range p.parts {
+		out = append(out, value[e.value.from:e.value.to])
+	}
+	return out
+}
+
+// sameQuotes gives a new value the quotes of the old value, unless the new value needs its own.
+func sameQuotes(old, updated string) string {
+	if old[0] != '"' && old[0] != '\'' || strings.ContainsAny(updated, `"'[{\`) {
+		return updated
+	}
+	return old[:1] + updated + old[:1]
+}
