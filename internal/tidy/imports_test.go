@@ -249,7 +249,7 @@ var table = []row{
 		}, "calls the admin API, prompts for passwords, and parses configuration files to locate their errors",
 	},
 
-	{"storage/importer", codec, nil, nil, "the report of every importer"},
+	{"storage/importer", codec, []string{"storage/text"}, nil, "the report of every importer"},
 	{
 		"server/spreadsheet", codec,
 		[]string{"storage/importer", "proto/admin/v1", "storage/config", "storage/option", "storage/table"}, nil,

@@ -14,6 +14,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/text"
 )
 
 // attributedLen is the maximum number of bytes of earlier revisions that are parsed to find the authors of
@@ -74,8 +75,8 @@ func (p *configState) remembered(revision uint64) base {
 
 // sourceOf returns the text of a revision as its author wrote it.
 func sourceOf(h *storage.Revision) string {
-	text, _, _ := configfile.CutHeading(configfile.Legible(h.Source))
-	return text
+	source, _, _ := configfile.CutHeading(text.Legible(h.Source)) // Earlier releases stored any bytes.
+	return source
 }
 
 // overwrittenBy returns the changes since the base revision that a text's changes would undo. If the base is

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"port67/storage/option"
+	"port67/storage/option6"
 )
 
 // flatten returns all values that are set in c as a list of paths and values, with the keys and in file
@@ -131,22 +132,29 @@ func (f *flattener) settings(parent string, s *Settings) {
 	if len(s.BOOTP.Files) > 0 {
 		f.leaf(parent, "bootp.files", joined(s.BOOTP.Files, BootFile.words))
 	}
-	for _, o := range s.Options {
-		f.leaf(parent, "option "+f.definitions.Name(o.Code), ValueWords(f.definitions, o))
-	}
-	for _, o := range s.Guarded {
-		name := "option " + f.definitions.Name(o.Code) + " for " + strings.Join(o.Classes, ", ")
-		f.leaf(parent, name, ValueWords(f.definitions, o.Option))
-	}
-	if len(s.AlwaysSend) > 0 {
-		f.leaf(parent, "always-send", joined(s.AlwaysSend, f.definitions.Name))
-	}
-	if len(s.NeverSend) > 0 {
-		f.leaf(parent, "never-send", joined(s.NeverSend, f.definitions.Name))
-	}
-	f.options6(parent, s)
+	flattenOptions(f, parent, "", s.OptionValues(f.definitions), s.AlwaysSend, s.NeverSend, f.definitions.Name)
+	flattenOptions(f, parent, "6", s.OptionValues6(), s.AlwaysSend6, s.NeverSend6, option6.Name)
 	for i := range s.ByClass {
 		f.settings(f.leaf(parent, "for "+strings.Join(s.ByClass[i].Classes, ", "), ""), &s.ByClass[i].Settings)
+	}
+}
+
+// flattenOptions adds the options of one protocol, whose keys end in suffix.
+func flattenOptions[C any](f *flattener, parent, suffix string, values []OptionValue, always, never []C,
+	name func(C) string,
+) {
+	for _, o := range values {
+		what := "option" + suffix + " " + o.Name
+		if o.nth > 0 {
+			what += " for " + strings.Join(o.Classes, ", ")
+		}
+		f.leaf(parent, what, option.Words(o.Value()))
+	}
+	if len(always) > 0 {
+		f.leaf(parent, "always-send"+suffix, joined(always, name))
+	}
+	if len(never) > 0 {
+		f.leaf(parent, "never-send"+suffix, joined(never, name))
 	}
 }
 

@@ -286,8 +286,10 @@ type Tables struct {
 func Keys() Tables {
 	return Tables{
 		Settings: inheritedKeys, File: topKeys, Class: classKeys, SharedNetwork: networkKeys, Subnet: subnetKeys,
-		Pool: poolKeys, Reservation: reservationKeys, ByClass: byClassKeys, Guarded: guardedKeys,
-		Guarded6: guardedKeys6, Relay: relayKeys, Zone: zoneKeys, Receiver: receiverKeys,
+		Pool: poolKeys, Reservation: reservationKeys, ByClass: byClassKeys,
+		Guarded:  guardedKeys(func(o *GuardedOption) *[]string { return &o.Classes }),
+		Guarded6: guardedKeys(func(o *GuardedOption6) *[]string { return &o.Classes }),
+		Relay:    relayKeys, Zone: zoneKeys, Receiver: receiverKeys,
 		OptionDefinition: definitionKeys, OptionSpace: spaceKeys, Groups: groupKeys,
 	}
 }

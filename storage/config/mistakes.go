@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"port67/storage/option"
+	"port67/storage/option6"
 )
 
 // routers warns of routers that the clients of subnet p probably cannot use. A router in a subnet of another
@@ -70,7 +71,8 @@ type valueChecker struct {
 	oneHost bool
 }
 
-// suspectValues warns of servers whose addresses a pool can assign, and of characters from word processors.
+// suspectValues warns of servers that clients cannot rely on, of values that clients ignore, and of characters
+// from word processors. These values stay valid, because stored configurations may contain them.
 func (v *validator) suspectValues(withheld func(netip.Addr) bool) {
 	w, c := valueChecker{validator: v, withheld: withheld, pools: make(map[netip.Addr]*Pool)}, v.config
 	element := func(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
@@ -131,22 +133,11 @@ func (w *valueChecker) level(path string, s *Settings) {
 	w.server(path+".next-server", s.NextServer)
 	w.text(path+".server-name", s.ServerName)
 	w.text(path+".boot-file-name", s.BootFile)
-	for _, o := range s.Options {
-		w.option(path, o)
+	for _, o := range s.OptionValues(w.definitions) {
+		w.option(path, o.four)
 	}
-	for _, o := range s.Guarded {
-		w.option(path, o.Option)
-	}
-	for _, o := range s.Options6 {
-		data := slices.Concat(o.Data...)
-		switch o.Code {
-		case option6DNS:
-			w.servers(path+".options6.dns-servers", addressesIn(data, 16))
-		case option6SNTP:
-			w.servers(path+".options6.sntp-servers", addressesIn(data, 16))
-		default:
-			w.text(path+".options6", string(data))
-		}
+	for _, o := range s.OptionValues6() {
+		w.option6(path, &o)
 	}
 	for i := range s.ByClass {
 		w.level(path+".by-class["+strconv.Itoa(i)+"]", &s.ByClass[i].Settings)
@@ -168,6 +159,22 @@ func (w *valueChecker) option(path string, o Option) {
 			w.server(at, a)
 		}
 		w.text(at, string(o.Data))
+	}
+}
+
+// option6 checks the value of one DHCPv6 option.
+func (w *valueChecker) option6(path string, o *OptionValue) {
+	at := o.path(path + ".options6")
+	for _, data := range o.six.Data {
+		if why := option6.Ignored(o.Code, data); why != "" {
+			w.problem(at, "%s", why)
+			break
+		}
+	}
+	if data := slices.Concat(o.six.Data...); o.Code == option6DNS || o.Code == option6SNTP {
+		w.servers(at, addressesIn(data, 16))
+	} else {
+		w.text(path+".options6", string(data))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"port67/storage/option"
+	"port67/storage/option6"
 )
 
 // Definitions returns the standard options together with the options that c defines. Invalid definitions are
@@ -52,6 +53,78 @@ func (o *OptionDefinition) compiled() (option.Def, error) {
 // SortOptions sorts options by code, the canonical order for comparing and storing them.
 func SortOptions(options []Option) {
 	slices.SortStableFunc(options, func(a, b Option) int { return cmp.Compare(a.Code, b.Code) })
+}
+
+// SortOptions sorts the options of both protocols by code. The values of one option keep their order.
+func (s *Settings) SortOptions() {
+	SortOptions(s.Options)
+	slices.SortStableFunc(s.Guarded, func(a, b GuardedOption) int { return cmp.Compare(a.Code, b.Code) })
+	slices.SortStableFunc(s.Options6, func(a, b Option6) int { return cmp.Compare(a.Code, b.Code) })
+	slices.SortStableFunc(s.Guarded6, func(a, b GuardedOption6) int { return cmp.Compare(a.Code, b.Code) })
+}
+
+// OptionValue is one value that a level gives to an option of either protocol.
+type OptionValue struct {
+	Code    uint16
+	Name    string
+	Classes []string // empty if the value is for all clients
+
+	nth         int                 // counts the guarded values of the option from 1; 0 if not guarded
+	definitions *option.Definitions // nil for DHCPv6
+	four        Option
+	six         Option6
+}
+
+// OptionValues returns the values of the DHCPv4 options: first Options, then Guarded.
+func (s *Settings) OptionValues(d *option.Definitions) (out []OptionValue) {
+	of := func(o Option) OptionValue {
+		return OptionValue{Code: uint16(o.Code), Name: d.Name(o.Code), definitions: d, four: o}
+	}
+	for _, o := range s.Options {
+		out = append(out, of(o))
+	}
+	for _, o := range s.Guarded {
+		out = appendGuarded(out, of(o.Option), o.Classes)
+	}
+	return out
+}
+
+// OptionValues6 is OptionValues for DHCPv6.
+func (s *Settings) OptionValues6() (out []OptionValue) {
+	of := func(o Option6) OptionValue { return OptionValue{Code: o.Code, Name: option6.Name(o.Code), six: o} }
+	for _, o := range s.Options6 {
+		out = append(out, of(o))
+	}
+	for _, o := range s.Guarded6 {
+		out = appendGuarded(out, of(o.Option6), o.Classes)
+	}
+	return out
+}
+
+func appendGuarded(list []OptionValue, o OptionValue, classes []string) []OptionValue {
+	o.Classes, o.nth = classes, 1
+	if n := len(list); n > 0 && list[n-1].Code == o.Code {
+		o.nth += list[n-1].nth
+	}
+	return append(list, o)
+}
+
+// Value returns the value in the form of the configuration: text, a list or an option.Mapping.
+func (o *OptionValue) Value() any {
+	if d := o.definitions; d != nil {
+		return d.Value(d.ByCode(o.four.Code), o.four.Data, o.four.Space)
+	}
+	def := option6.ByCode(o.Code)
+	v, _ := def.Value(o.six.Data)
+	return v
+}
+
+// path returns the path of the value. options is the path of the mapping that contains the option.
+func (o *OptionValue) path(options string) string {
+	if o.nth == 0 {
+		return options + "." + o.Name
+	}
+	return options + "." + o.Name + "[" + strconv.Itoa(o.nth-1) + "]"
 }
 
 // OptionNonceCapable is the option with which clients and servers announce support for DHCPFORCERENEW with a
@@ -285,16 +358,18 @@ var spaceKeys = []Entry[OptionSpace]{
 	},
 }
 
-// guardedKeys are the keys of an option value for certain classes.
-var guardedKeys = []Entry[GuardedOption]{
-	{
-		Key:   Key{Name: "value", Text: "The value of the option. Required."},
-		field: field[GuardedOption]{Kind: "value of the option", Said: func(*GuardedOption) bool { return true }},
-	},
-	{
-		Key: Key{Name: "classes", Text: "Classes whose clients get the value. Write `not-` before a class " +
-			"to exclude its clients. If you omit this key from the last value in a list, that value " +
-			"applies to all other clients."},
-		field: list(classNames, func(o *GuardedOption) *[]string { return &o.Classes }),
-	},
+// guardedKeys returns the keys of an option value for certain classes.
+func guardedKeys[G any](classes func(*G) *[]string) []Entry[G] {
+	return []Entry[G]{
+		{
+			Key:   Key{Name: "value", Text: "The value of the option. Required."},
+			field: field[G]{Kind: "value of the option", Said: func(*G) bool { return true }},
+		},
+		{
+			Key: Key{Name: "classes", Text: "Classes whose clients get the value. Write `not-` before a class " +
+				"to exclude its clients. If you omit this key from the last value in a list, that value " +
+				"applies to all other clients."},
+			field: list(classNames, classes),
+		},
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"port67/storage/option"
 	"port67/storage/option6"
@@ -21,18 +20,6 @@ type Option6 struct {
 type GuardedOption6 struct {
 	Option6
 	Classes []string `json:"classes"`
-}
-
-// guardedKeys6 are the keys of a DHCPv6 option value for certain classes.
-var guardedKeys6 = []Entry[GuardedOption6]{
-	{
-		Key:   Key{Name: "value", Text: "The value of the option. Required."},
-		field: field[GuardedOption6]{Kind: "value of the option", Said: func(*GuardedOption6) bool { return true }},
-	},
-	{
-		Key:   Key{Name: "classes", Text: "Classes whose clients get the value, as in `options`."},
-		field: list(classNames, func(o *GuardedOption6) *[]string { return &o.Classes }),
-	},
 }
 
 // Unicast is the policy for messages that clients send to a node's own address.
@@ -76,9 +63,8 @@ func (o *EffectiveOptions6) Option(code uint16) ([][]byte, bool) {
 
 // Words returns the name of a DHCPv6 option, and its value on one line in the syntax of the configuration.
 func (o Option6) Words() (name, value string) {
-	def := option6.ByCode(o.Code)
-	v, _ := def.Value(o.Data)
-	return option6.Name(o.Code), option.Words(v)
+	v := OptionValue{Code: o.Code, six: o}
+	return option6.Name(o.Code), option.Words(v.Value())
 }
 
 // copied returns a copy that may be changed.
@@ -149,38 +135,6 @@ func (o *EffectiveOptions6) forClasses(classes []string) *EffectiveOptions6 {
 	return out
 }
 
-// options6 checks the DHCPv6 options of a level.
-func (v *validator) options6(path string, s *Settings) {
-	total, nth := 0, 0
-	for i, o := range s.Options6 {
-		at := path + ".options6." + option6.Name(o.Code)
-		if i > 0 && s.Options6[i-1].Code >= o.Code {
-			v.problem(at, "option %d is listed twice or out of order: list each option once, by ascending code",
-				o.Code)
-		}
-		total += v.option6(at, o)
-	}
-	for i, o := range s.Guarded6 {
-		if nth++; i == 0 || s.Guarded6[i-1].Code != o.Code {
-			nth = 0
-		}
-		at := path + ".options6." + option6.Name(o.Code) + "[" + strconv.Itoa(nth) + "]"
-		if i > 0 && s.Guarded6[i-1].Code > o.Code {
-			v.problem(at, "option %d is out of order: list options by ascending code", o.Code)
-		}
-		if len(o.Classes) == 0 {
-			v.problem(at, "no classes: list the classes that get the value, or write the value without classes")
-		}
-		v.guard(at+".classes", o.Classes)
-		total += v.option6(at, o.Option6)
-	}
-	if total > levelOctetsMax {
-		v.problem(path+".options6", "%d octets in total: at most %d at one level", total, levelOctetsMax)
-	}
-	v.codes6(path+".always-send6", s.AlwaysSend6, nil)
-	v.codes6(path+".never-send6", s.NeverSend6, s.AlwaysSend6)
-}
-
 // option6 checks one option and returns the length of its value in octets.
 func (v *validator) option6(at string, o Option6) (octets int) {
 	for _, data := range o.Data {
@@ -200,73 +154,6 @@ func (v *validator) option6(at string, o Option6) (octets int) {
 	return octets
 }
 
-// ignoredOptions6 warns of DHCPv6 option values that clients do not use as they are. These values stay valid,
-// because stored configurations may contain them.
-func (v *validator) ignoredOptions6() {
-	c := v.config
-	at := func(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
-	v.ignoredAt("", &c.Settings)
-	for i := range c.Classes {
-		v.ignoredAt(at("classes", i), &c.Classes[i].Settings)
-	}
-	for i := range c.SharedNetworks {
-		v.ignoredAt(at("shared-networks", i), &c.SharedNetworks[i].Settings)
-	}
-	for i := range c.Reservations {
-		v.ignoredAt(at("reservations", i), &c.Reservations[i].Settings)
-	}
-	for i := range c.Subnets {
-		s, path := &c.Subnets[i], at("subnets", i)
-		v.ignoredAt(path, &s.Settings)
-		for j := range s.Pools {
-			v.ignoredAt(at(path+".pools", j), &s.Pools[j].Settings)
-		}
-		for j := range s.Reservations {
-			v.ignoredAt(at(path+".reservations", j), &s.Reservations[j].Settings)
-		}
-	}
-}
-
-// ignoredAt is ignoredOptions6 for one level.
-func (v *validator) ignoredAt(path string, s *Settings) {
-	look := func(o Option6, index string) {
-		for _, data := range o.Data {
-			if why := option6.Ignored(o.Code, data); why != "" {
-				v.problem(path+".options6."+option6.Name(o.Code)+index, "%s", why)
-			}
-		}
-	}
-	for _, o := range s.Options6 {
-		look(o, "")
-	}
-	nth := 0
-	for i, o := range s.Guarded6 {
-		if nth++; i == 0 || s.Guarded6[i-1].Code != o.Code {
-			nth = 0
-		}
-		look(o.Option6, "["+strconv.Itoa(nth)+"]")
-	}
-	for i := range s.ByClass {
-		v.ignoredAt(path+".by-class["+strconv.Itoa(i)+"]", &s.ByClass[i].Settings)
-	}
-}
-
-// codes6 checks a list of options, none of which may be in other.
-func (v *validator) codes6(path string, codes, other []uint16) {
-	for i, code := range codes {
-		at := path + "[" + strconv.Itoa(i) + "]"
-		if why := option6.Refused(code); why != "" {
-			v.problem(at, "option %d %s", code, why)
-		}
-		if slices.Contains(codes[:i], code) {
-			v.problem(at, "option %s is listed twice: remove one", option6.Name(code))
-		}
-		if slices.Contains(other, code) {
-			v.problem(at, "option %s is also in always-send6: remove one", option6.Name(code))
-		}
-	}
-}
-
 // serverDUIDs checks the DUIDs of the servers that this cluster replaces.
 func (v *validator) serverDUIDs() {
 	list := v.config.ServerDUIDs
@@ -281,26 +168,5 @@ func (v *validator) serverDUIDs() {
 		if slices.ContainsFunc(list[:i], func(o []byte) bool { return string(o) == string(d) }) {
 			v.problem(at, "is listed twice: remove one")
 		}
-	}
-}
-
-// options6 adds the DHCPv6 options of a level.
-func (f *flattener) options6(parent string, s *Settings) {
-	value := func(o Option6) string {
-		def := option6.ByCode(o.Code)
-		v, _ := def.Value(o.Data)
-		return option.Words(v)
-	}
-	for _, o := range s.Options6 {
-		f.leaf(parent, "option6 "+option6.Name(o.Code), value(o))
-	}
-	for _, o := range s.Guarded6 {
-		f.leaf(parent, "option6 "+option6.Name(o.Code)+" for "+strings.Join(o.Classes, ", "), value(o.Option6))
-	}
-	if len(s.AlwaysSend6) > 0 {
-		f.leaf(parent, "always-send6", joined(s.AlwaysSend6, option6.Name))
-	}
-	if len(s.NeverSend6) > 0 {
-		f.leaf(parent, "never-send6", joined(s.NeverSend6, option6.Name))
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"port67/storage/lease"
 	"port67/storage/option"
+	"port67/storage/option6"
 )
 
 // Problem is one error in a Config, with a path such as subnets[0].pools[1].range.
@@ -124,23 +125,26 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 	v.layout(path, &s.Layout, inner.Layout)
 	v.bootp(path+".bootp", &s.BOOTP)
 	v.identity(path+".identity", &s.Identity)
-	v.options(path, s, outer)
+	v.options(path+".options", s.OptionValues(v.definitions), outer)
 	if _, ok := inner.Option(optionV6OnlyPreferred); s.IPv6Only != nil && *s.IPv6Only && !ok {
 		v.problem(path+".ipv6-only", "requires the option v6-only-preferred at this level or above: set the "+
 			"option, because it tells clients to do without IPv4 (RFC 8925 §3.1)")
 	}
-	v.codes(path+".always-send", s.AlwaysSend, false)
+	checkCodes(v, path+".always-send", s.AlwaysSend, nil, v.definitions.Name, RefusedOption)
 	if i := slices.Index(s.AlwaysSend, optionV6OnlyPreferred); i >= 0 {
 		v.problem(path+".always-send["+strconv.Itoa(i)+"]", "v6-only-preferred may be sent only to clients that "+
 			"request it (RFC 8925 §3.3): remove it")
 	}
-	v.codes(path+".never-send", s.NeverSend, true)
+	checkCodes(v, path+".never-send", s.NeverSend, nil, v.definitions.Name,
+		func(code uint8) string { return Unsendable(code, true) })
 	for _, code := range s.NeverSend {
 		if slices.Contains(s.AlwaysSend, code) {
 			v.problem(path+".never-send", "option %s is also in always-send: remove one", v.definitions.Name(code))
 		}
 	}
-	v.options6(path, s)
+	v.options(path+".options6", s.OptionValues6(), outer)
+	checkCodes(v, path+".always-send6", s.AlwaysSend6, nil, option6.Name, option6.Refused)
+	checkCodes(v, path+".never-send6", s.NeverSend6, s.AlwaysSend6, option6.Name, option6.Refused)
 	v.byClass(path, s, inner)
 	return inner
 }

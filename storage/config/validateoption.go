@@ -11,36 +11,31 @@ import (
 	"port67/storage/option"
 )
 
-// options checks the options of one level, which inherits from outer.
-func (v *validator) options(path string, s *Settings, outer *Effective) {
+// options checks the options of one protocol in the mapping at path. Their level inherits from outer.
+func (v *validator) options(path string, values []OptionValue, outer *Effective) {
 	total := 0
-	for i, o := range s.Options {
-		at := path + ".options." + v.definitions.Name(o.Code)
-		if i > 0 && s.Options[i-1].Code >= o.Code {
+	for i, o := range values {
+		at := o.path(path)
+		switch {
+		case i == 0:
+		case o.nth == 0 && values[i-1].Code >= o.Code:
 			v.problem(at, "option %d is listed twice or out of order: list each option once, by ascending code",
 				o.Code)
-		}
-		total += v.option(at, o, outer)
-	}
-	nth := 0 // of the values of one option
-	for i, o := range s.Guarded {
-		if i > 0 && s.Guarded[i-1].Code == o.Code {
-			nth++
-		} else {
-			nth = 0
-		}
-		at := path + ".options." + v.definitions.Name(o.Code) + "[" + strconv.Itoa(nth) + "]"
-		if i > 0 && s.Guarded[i-1].Code > o.Code {
+		case values[i-1].nth > 0 && values[i-1].Code > o.Code:
 			v.problem(at, "option %d is out of order: list options by ascending code", o.Code)
 		}
-		if len(o.Classes) == 0 {
+		if o.nth > 0 && len(o.Classes) == 0 {
 			v.problem(at, "no classes: list the classes that get the value, or write the value without classes")
 		}
 		v.guard(at+".classes", o.Classes)
-		total += v.option(at, o.Option, outer)
+		if o.definitions != nil {
+			total += v.option(at, o.four, outer)
+		} else {
+			total += v.option6(at, o.six)
+		}
 	}
 	if total > levelOctetsMax {
-		v.problem(path+".options", "%d octets in total: at most %d at one level", total, levelOctetsMax)
+		v.problem(path, "%d octets in total: at most %d at one level", total, levelOctetsMax)
 	}
 }
 
@@ -99,14 +94,18 @@ func (e *Effective) composed(code uint8) (Option, bool) {
 	return e.Options[i], true
 }
 
-func (v *validator) codes(path string, codes []uint8, never bool) {
+// checkCodes checks a list of options of either protocol, such as always-send. No option may be in always6.
+func checkCodes[C comparable](v *validator, path string, codes, always6 []C, name, refused func(C) string) {
 	for i, code := range codes {
 		at := path + "[" + strconv.Itoa(i) + "]"
-		if why := Unsendable(code, never); why != "" {
-			v.problem(at, "option %d %s", code, why)
+		if why := refused(code); why != "" {
+			v.problem(at, "option %v %s", code, why)
 		}
 		if slices.Contains(codes[:i], code) {
-			v.problem(at, "option %s is listed twice: remove one", v.definitions.Name(code))
+			v.problem(at, "option %s is listed twice: remove one", name(code))
+		}
+		if slices.Contains(always6, code) {
+			v.problem(at, "option %s is also in always-send6: remove one", name(code))
 		}
 	}
 }

@@ -24,7 +24,6 @@ func (c *Config) WarningsExcept(withheld func(netip.Addr) bool) []Problem {
 	v.agents()
 	v.uselessZones(c)
 	v.exposedReceivers(c)
-	v.ignoredOptions6()
 	v.sameKeaNumbers()
 	v.prefixes = nil // everywhere sorts them again.
 	v.problems = v.everywhere(func(p netip.Prefix, levels []pathSettings) {

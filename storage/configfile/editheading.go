@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 )
 
 // Origin is the revision that a text's heading names as its base.
@@ -75,25 +74,6 @@ func parseHeading(line string) (Origin, bool) {
 		}
 	}
 	return of, true
-}
-
-// Legible converts a stored text to UTF-8. Earlier releases accepted comments in other character sets; their
-// bytes are read as Latin-1.
-func Legible(text string) string {
-	text = strings.TrimPrefix(text, "\ufeff")
-	if utf8.ValidString(text) {
-		return text
-	}
-	var b strings.Builder
-	for i, r := range text {
-		if r == utf8.RuneError {
-			if _, size := utf8.DecodeRuneInString(text[i:]); size == 1 {
-				r = rune(text[i])
-			}
-		}
-		b.WriteRune(r)
-	}
-	return b.String()
 }
 
 // ImportedBegins is the start of texts that were converted from another server's configuration. Such a text

@@ -73,8 +73,6 @@ func (w *writer) block(name string, keys func()) {
 	w.indent -= 2
 }
 
-func (w *writer) optionName(code uint8) string { return quote(w.definitions.Name(code)) }
-
 func flow[T any](items []T, format func(T) string) string {
 	words := make([]string, 0, len(items))
 	for _, v := range items {

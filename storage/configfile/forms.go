@@ -60,25 +60,15 @@ var (
 // settings.
 func keysOfSettings() []key[config.Settings] {
 	byClass := new(form[config.ClassSettings])
-	codes := func(at func(*config.Settings) *[]uint8, never bool) key[config.Settings] {
-		return key[config.Settings]{
-			take: func(d *decoder, path string, n ast.Node, s *config.Settings) { d.codes(path, n, at(s), never) },
-			text: func(w *writer, s *config.Settings) string {
-				if len(*at(s)) == 0 {
-					return ""
-				}
-				return flow(*at(s), w.optionName)
-			},
-		}
-	}
 	keys := keysOf(tables.Settings, map[string]key[config.Settings]{
-		"bootp.files":  {take: (*decoder).bootFiles, text: bootFilesText},
-		"options":      {take: (*decoder).options, write: (*writer).options},
-		"always-send":  codes(func(s *config.Settings) *[]uint8 { return &s.AlwaysSend }, false),
-		"never-send":   codes(func(s *config.Settings) *[]uint8 { return &s.NeverSend }, true),
-		"options6":     {take: (*decoder).options6, write: (*writer).options6},
-		"always-send6": codes6(func(s *config.Settings) *[]uint16 { return &s.AlwaysSend6 }),
-		"never-send6":  codes6(func(s *config.Settings) *[]uint16 { return &s.NeverSend6 }),
+		"bootp.files": {take: (*decoder).bootFiles, text: bootFilesText},
+		"options":     {take: dhcp4.read, write: dhcp4.write},
+		"always-send": dhcp4.codes(func(s *config.Settings) *[]uint8 { return &s.AlwaysSend }, config.RefusedOption),
+		"never-send": dhcp4.codes(func(s *config.Settings) *[]uint8 { return &s.NeverSend },
+			func(code uint8) string { return config.Unsendable(code, true) }),
+		"options6":     {take: dhcp6.read, write: dhcp6.write},
+		"always-send6": dhcp6.codes(func(s *config.Settings) *[]uint16 { return &s.AlwaysSend6 }, nil),
+		"never-send6":  dhcp6.codes(func(s *config.Settings) *[]uint16 { return &s.NeverSend6 }, nil),
 		"by-class":     mappingsOf(func(s *config.Settings) *[]config.ClassSettings { return &s.ByClass }, byClass),
 	}, nil)
 	*byClass = *formOf(keysOf(tables.ByClass, nil, keys)...)

@@ -11,112 +11,140 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/option"
+	"port67/storage/option6"
 )
 
-// options reads options by name or code. Their order in the file is irrelevant.
-func (d *decoder) options(path string, n ast.Node, s *config.Settings) {
-	pairs, ok := d.pairs(path, n)
-	if !ok {
-		return
-	}
-	first := make(map[uint8]int)
-	for _, p := range pairs {
-		at := positionOf(p.Key.GetToken())
-		def, err := d.definitions.Find(keyText(p))
+// protocol holds the differences between the options of DHCPv4 and DHCPv6. DHCPv6 ignores the definitions.
+type protocol[C uint8 | uint16] struct {
+	find    func(d *option.Definitions, name string) (C, error)
+	name    func(d *option.Definitions, code C) string
+	refused func(code C) string
+	// add encodes a value and adds it to s. classes is nil if the value is for all clients.
+	add    func(d *option.Definitions, s *config.Settings, code C, v any, classes []string) error
+	values func(s *config.Settings, d *option.Definitions) []config.OptionValue
+}
+
+var dhcp4 = protocol[uint8]{
+	find: func(d *option.Definitions, name string) (uint8, error) {
+		def, err := d.Find(name)
+		return def.Code, err
+	},
+	name: (*option.Definitions).Name, refused: config.RefusedOption, values: (*config.Settings).OptionValues,
+	add: func(d *option.Definitions, s *config.Settings, code uint8, v any, classes []string) error {
+		data, space, err := d.Encode(d.ByCode(code), v)
+		if o := (config.Option{Code: code, Data: data, Space: space}); err == nil && classes == nil {
+			s.Options = append(s.Options, o)
+		} else if err == nil {
+			s.Guarded = append(s.Guarded, config.GuardedOption{Option: o, Classes: classes})
+		}
+		return err
+	},
+}
+
+var dhcp6 = protocol[uint16]{
+	find: func(_ *option.Definitions, name string) (uint16, error) {
+		def, err := option6.Find(name)
+		return def.Code, err
+	},
+	name:    func(_ *option.Definitions, code uint16) string { return option6.Name(code) },
+	refused: option6.Refused,
+	values:  func(s *config.Settings, _ *option.Definitions) []config.OptionValue { return s.OptionValues6() },
+	add: func(_ *option.Definitions, s *config.Settings, code uint16, v any, classes []string) error {
+		def := option6.ByCode(code)
+		data, err := def.Encode(v)
+		if o := (config.Option6{Code: code, Data: data}); err == nil && classes == nil {
+			s.Options6 = append(s.Options6, o)
+		} else if err == nil {
+			s.Guarded6 = append(s.Guarded6, config.GuardedOption6{Option6: o, Classes: classes})
+		}
+		return err
+	},
+}
+
+// read reads options by name or code. Their order in the file is irrelevant.
+func (p protocol[C]) read(d *decoder, path string, n ast.Node, s *config.Settings) {
+	pairs, _ := d.pairs(path, n)
+	first := make(map[C]int)
+	for _, pair := range pairs {
+		at := positionOf(pair.Key.GetToken())
+		code, err := p.find(d.definitions, keyText(pair))
 		if err != nil {
 			d.report(at, path, "%v", err)
 			continue
 		}
-		here := path + "." + d.definitions.Name(def.Code)
-		if line, taken := first[def.Code]; taken {
-			d.report(at, here, "option %d is listed twice: first in line %d", def.Code, line)
+		here := path + "." + p.name(d.definitions, code)
+		if line, taken := first[code]; taken {
+			d.report(at, here, "option %d is listed twice: first in line %d", code, line)
 			continue
 		}
-		first[def.Code] = at.line
-		if why := config.RefusedOption(def.Code); why != "" {
-			d.report(at, here, "option %d %s", def.Code, why)
+		first[code] = at.line
+		if why := p.refused(code); why != "" {
+			d.report(at, here, "option %d %s", code, why)
 			continue
 		}
-		d.at[here] = startOf(p.Value)
-		if alternatives, ok := byClass(p.Value); ok {
-			d.optionByClass(here, def, alternatives, s)
-			continue
-		}
-		if o, ok := d.option(here, def, p.Value); ok {
-			s.Options = append(s.Options, o)
-		}
+		d.at[here] = startOf(pair.Value)
+		d.alternatives(here, pair.Value, func(path string, n ast.Node, classes []string) bool {
+			v, ok := d.optionValue(path, n)
+			if !ok {
+				return false
+			}
+			err := p.add(d.definitions, s, code, v, classes)
+			if err != nil {
+				d.report(startOf(n), path, "%v", err)
+			}
+			return err == nil
+		})
 	}
-	config.SortOptions(s.Options)
-	slices.SortStableFunc(s.Guarded, func(a, b config.GuardedOption) int { return cmp.Compare(a.Code, b.Code) })
+	s.SortOptions()
 }
 
-// guardedForm is the form of an option value with its classes. The option's code must be set before reading.
+// guardedForm is the form of an option value with its classes. It reads only the classes.
 var guardedForm = formOf(keysOf(tables.Guarded, map[string]key[config.GuardedOption]{
-	"value": {take: func(d *decoder, path string, n ast.Node, o *config.GuardedOption) {
-		read, ok := d.option(path, d.definitions.ByCode(o.Code), n)
-		if o.Option = read; !ok {
-			o.Code = 0
-		}
-	}},
+	"value": {take: func(*decoder, string, ast.Node, *config.GuardedOption) {}},
 }, nil)...)
 
-// option reads the value of an option.
-func (d *decoder) option(path string, def option.Def, n ast.Node) (config.Option, bool) {
-	v, ok := d.optionValue(path, n)
-	if !ok {
-		return config.Option{}, false
-	}
-	data, space, err := d.definitions.Encode(def, v)
-	if err != nil {
-		d.report(startOf(n), path, "%v", err)
-	}
-	return config.Option{Code: def.Code, Data: data, Space: space}, err == nil
-}
-
-// byClass returns the values of an option that depend on the client's classes: one {value: …, classes: …}, or
-// a list of them. It is false for a value that all clients get.
-func byClass(n ast.Node) ([]ast.Node, bool) {
+// alternatives calls read for each value of one option. n is a value for all clients, one {value: …, classes:
+// …}, or a list of such mappings. The first value whose classes match applies. The last value may omit
+// classes, and then applies to all other clients.
+func (d *decoder) alternatives(path string, n ast.Node, read func(string, ast.Node, []string) bool) {
 	nodes := []ast.Node{n}
 	if list, ok := n.(*ast.SequenceNode); ok {
 		nodes = list.Values
 	}
-	for _, n := range nodes {
-		var pairs []*ast.MappingValueNode
-		switch n := n.(type) {
-		case *ast.MappingNode:
-			pairs = n.Values
-		case *ast.MappingValueNode:
-			pairs = append(pairs, n)
-		}
-		if !slices.ContainsFunc(pairs, func(p *ast.MappingValueNode) bool { return keyText(p) == "value" }) {
-			return nil, false
-		}
+	if len(nodes) == 0 || slices.ContainsFunc(nodes, func(n ast.Node) bool { return guardedValue(n) == nil }) {
+		read(path, n, nil)
+		return
 	}
-	return nodes, len(nodes) > 0
-}
-
-// optionByClass reads the values of one option for several classes. The first value whose classes match
-// applies. The last value may omit classes, and then applies to all other clients.
-func (d *decoder) optionByClass(path string, def option.Def, alternatives []ast.Node,
-	s *config.Settings,
-) {
-	for i, n := range alternatives {
+	for i, n := range nodes {
 		here := path + "[" + strconv.Itoa(i) + "]"
 		d.at[here] = startOf(n)
-		o := config.GuardedOption{Option: config.Option{Code: def.Code}}
+		var o config.GuardedOption
 		mapping(d, here, n, &o, guardedForm)
-		_, guarded := d.at[here+".classes"]
-		switch {
-		case o.Code == 0: // Its value could not be read.
-		case guarded:
-			s.Guarded = append(s.Guarded, o)
-		case i == len(alternatives)-1:
-			s.Options = append(s.Options, o.Option)
-		default:
+		if _, guarded := d.at[here+".classes"]; guarded && o.Classes == nil {
+			o.Classes = []string{} // Validate reports the empty list.
+		}
+		if read(here+".value", guardedValue(n), o.Classes) && o.Classes == nil && i < len(nodes)-1 {
 			d.report(startOf(n), here, "no classes: this value matches all clients and hides the values after it; "+
 				"put it last")
 		}
 	}
+}
+
+// guardedValue returns the value in {value: …, classes: …}, or nil if n is not such a mapping.
+func guardedValue(n ast.Node) ast.Node {
+	var pairs []*ast.MappingValueNode
+	switch n := n.(type) {
+	case *ast.MappingNode:
+		pairs = n.Values
+	case *ast.MappingValueNode:
+		pairs = append(pairs, n)
+	}
+	for _, p := range pairs {
+		if keyText(p) == "value" {
+			return p.Value
+		}
+	}
+	return nil
 }
 
 // optionValue returns a value in the form that Encode accepts: text, a list, or a mapping of these.
@@ -151,55 +179,59 @@ func (d *decoder) optionValue(path string, n ast.Node) (any, bool) {
 	return d.text(path, n)
 }
 
-// codes reads a list of options by name or code. Their order is irrelevant.
-func (d *decoder) codes(path string, n ast.Node, to *[]uint8, never bool) {
-	d.values(path, n, func(s string) error {
-		def, err := d.definitions.Find(strings.TrimSpace(s))
-		if err != nil {
-			return err
-		}
-		if why := config.Unsendable(def.Code, never); why != "" {
-			return fmt.Errorf("option %d %s", def.Code, why)
-		}
-		*to = append(*to, def.Code)
-		return nil
-	}, func() {})
-	slices.Sort(*to)
+// codes returns the key for a list of options by name or code. Their order is irrelevant. refused may be nil.
+func (p protocol[C]) codes(at func(*config.Settings) *[]C, refused func(C) string) key[config.Settings] {
+	return key[config.Settings]{
+		take: func(d *decoder, path string, n ast.Node, s *config.Settings) {
+			d.values(path, n, func(name string) error {
+				code, err := p.find(d.definitions, strings.TrimSpace(name))
+				if err != nil {
+					return err
+				}
+				if refused != nil && refused(code) != "" {
+					return fmt.Errorf("option %d %s", code, refused(code))
+				}
+				*at(s) = append(*at(s), code)
+				return nil
+			}, func() {})
+			slices.Sort(*at(s))
+		},
+		text: func(w *writer, s *config.Settings) string {
+			if len(*at(s)) == 0 {
+				return ""
+			}
+			return flow(*at(s), func(code C) string { return quote(p.name(w.definitions, code)) })
+		},
+	}
 }
 
-func (w *writer) options(name string, s *config.Settings) {
-	if len(s.Options) == 0 && len(s.Guarded) == 0 {
+// write writes one key per option. The value for all clients comes after the values for classes.
+func (p protocol[C]) write(w *writer, name string, s *config.Settings) {
+	values := p.values(s, w.definitions)
+	if len(values) == 0 {
 		return
 	}
-	w.block(name, func() { w.optionsByCode(s.Options, s.Guarded) })
-}
-
-// optionsByCode writes the unguarded and guarded options, with one key per option.
-func (w *writer) optionsByCode(plain []config.Option, guarded []config.GuardedOption) {
-	for len(plain) > 0 || len(guarded) > 0 {
-		if len(guarded) == 0 || len(plain) > 0 && plain[0].Code < guarded[0].Code {
-			w.pair(w.optionName(plain[0].Code), w.optionValue(plain[0]))
-			plain = plain[1:]
-			continue
-		}
-		code := guarded[0].Code
+	slices.SortStableFunc(values, func(a, b config.OptionValue) int {
+		return cmp.Or(cmp.Compare(a.Code, b.Code), min(len(b.Classes), 1)-min(len(a.Classes), 1))
+	})
+	w.block(name, func() {
 		var list []string
-		for len(guarded) > 0 && guarded[0].Code == code {
-			list = append(list, "{value: "+w.optionValue(guarded[0].Option)+", classes: "+
-				flow(guarded[0].Classes, quote)+"}")
-			guarded = guarded[1:]
+		for i, o := range values {
+			text, last := valueText(o.Value()), i+1 == len(values) || values[i+1].Code != o.Code
+			switch {
+			case len(o.Classes) > 0:
+				list = append(list, "{value: "+text+", classes: "+flow(o.Classes, quote)+"}")
+			case len(list) > 0:
+				list = append(list, "{value: "+text+"}")
+			default:
+				w.pair(quote(o.Name), text)
+			}
+			if last && len(list) > 0 {
+				w.pair(quote(o.Name), "["+strings.Join(list, ", ")+"]")
+				list = nil
+			}
 		}
-		if len(plain) > 0 && plain[0].Code == code {
-			list = append(list, "{value: "+w.optionValue(plain[0])+"}")
-			plain = plain[1:]
-		}
-		w.pair(w.optionName(code), "["+strings.Join(list, ", ")+"]")
-	}
-}
-
-// optionValue returns the value of an option as YAML.
-func (w *writer) optionValue(o config.Option) string {
-	return valueText(w.definitions.Value(w.definitions.ByCode(o.Code), o.Data, o.Space))
+	})
 }
 
 // valueText returns the value of an option in flow style.

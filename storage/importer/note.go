@@ -4,14 +4,15 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"port67/storage/text"
 )
 
 // Note saves a name or description from the source file as a comment for the generated configuration. line is
 // the configuration line without its indentation, such as "prefix: 10.67.0.0/16". Empty words are skipped.
 func (r *Report) Note(line string, words ...string) {
 	words = slices.DeleteFunc(append([]string{r.notes[line]}, words...), func(w string) bool { return w == "" })
-	note := readable(strings.Join(words, ": "))
+	note := text.Legible(strings.Join(words, ": "))
 	note = strings.Join(strings.FieldsFunc(note, unicode.IsControl), " ")
 	if note == "" {
 		return
@@ -43,23 +44,6 @@ func (r *Report) Annotate(yaml string) string {
 			b.WriteString("  # " + note)
 		}
 		b.WriteString("\n")
-	}
-	return b.String()
-}
-
-// readable returns s as valid UTF-8, for people to read. Other bytes are shown as Latin-1.
-func readable(s string) string {
-	if utf8.ValidString(s) {
-		return s
-	}
-	var b strings.Builder
-	for s != "" {
-		r, size := utf8.DecodeRuneInString(s)
-		if size == 1 {
-			r = rune(s[0])
-		}
-		b.WriteRune(r)
-		s = s[size:]
 	}
 	return b.String()
 }

@@ -3,6 +3,8 @@ package importer
 import (
 	"slices"
 	"strconv"
+
+	"port67/storage/text"
 )
 
 // Place is the position of an element in a source file, and the element's name in the report. The zero Place
@@ -37,7 +39,7 @@ type Value struct {
 }
 
 // NewText returns a string value.
-func NewText(at Place, text string) *Value { return &Value{Place: at, Form: Text, Text: text} }
+func NewText(at Place, s string) *Value { return &Value{Place: at, Form: Text, Text: s} }
 
 // NewNumber returns a numeric value.
 func NewNumber(at Place, n uint64) *Value {
@@ -80,6 +82,6 @@ func (v *Value) Add(key string, item *Value) {
 func (r *Report) Say(at Place, v Verdict, why, todo string) {
 	r.Entries = append(r.Entries, Entry{
 		File: at.File, Line: at.Line, Column: at.Column, Verdict: v,
-		Element: readable(at.Element), Why: readable(why), Todo: readable(todo),
+		Element: text.Legible(at.Element), Why: text.Legible(why), Todo: text.Legible(todo),
 	})
 }

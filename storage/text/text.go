@@ -99,6 +99,25 @@ func Lenient(file []byte) string {
 	return unixLines(s)
 }
 
+// Legible returns s as UTF-8 without a byte-order mark, by reading all other bytes as Latin-1. Use it only for
+// text that people read, such as comments, because the encoding is a guess.
+func Legible(s string) string {
+	s = strings.TrimPrefix(s, "\ufeff")
+	if utf8.ValidString(s) {
+		return s
+	}
+	var b strings.Builder
+	for s != "" {
+		r, size := utf8.DecodeRuneInString(s)
+		if size == 1 {
+			r = rune(s[0])
+		}
+		b.WriteRune(r)
+		s = s[size:]
+	}
+	return b.String()
+}
+
 // unixLines returns s with Unix line ends.
 func unixLines(s string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(s, "\r\n", "\n"), "\r", "\n")

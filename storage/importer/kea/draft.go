@@ -1,7 +1,6 @@
 package kea
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -383,9 +382,7 @@ func (r *reservation) config() config.Reservation {
 func (s *settings) config() config.Settings {
 	out := s.Settings
 	out.Options = slices.Clone(s.Options)
-	config.SortOptions(out.Options)
 	out.Options6 = slices.Clone(s.Options6)
-	slices.SortFunc(out.Options6, func(a, b config.Option6) int { return cmp.Compare(a.Code, b.Code) })
 	for _, g := range s.guarded {
 		if g.six != nil {
 			out.Guarded6 = append(out.Guarded6, config.GuardedOption6{Option6: *g.six, Classes: g.Classes})
@@ -393,12 +390,7 @@ func (s *settings) config() config.Settings {
 		}
 		out.Guarded = append(out.Guarded, g.GuardedOption)
 	}
-	slices.SortStableFunc(out.Guarded, func(a, b config.GuardedOption) int {
-		return cmp.Compare(a.Code, b.Code)
-	})
-	slices.SortStableFunc(out.Guarded6, func(a, b config.GuardedOption6) int {
-		return cmp.Compare(a.Code, b.Code)
-	})
+	out.SortOptions()
 	for _, c := range s.byClass {
 		out.ByClass = append(out.ByClass, config.ClassSettings{Classes: c.classes, Settings: c.settings.config()})
 	}

@@ -213,8 +213,7 @@ func (t *translator) suboptionAlone6(s *settings, d *optionEntry, data []optionE
 func (r *remover) setting6(s *settings, key, rest string, p config.Problem) bool {
 	switch key {
 	case "options6":
-		r.option6(s, rest, p)
-		return true
+		return r.option(s, ofDHCPv6, rest, p)
 	case "always-send6":
 		s.AlwaysSend6 = nil
 	case "never-send6":
@@ -228,38 +227,4 @@ func (r *remover) setting6(s *settings, key, rest string, p config.Problem) bool
 	}
 	r.leave(s, key, p)
 	return true
-}
-
-// option6 removes the DHCPv6 option that path names from s, or all options if they are too large together.
-func (r *remover) option6(s *settings, path string, p config.Problem) {
-	name, tail, nested := strings.Cut(path, "[")
-	about := func(code uint16) bool { return path == "" || option6.Name(code) == name }
-	if nested {
-		number, _, _ := strings.Cut(tail, "]")
-		nth, _ := strconv.Atoi(number)
-		for i := range s.guarded {
-			g := &s.guarded[i]
-			if g.six == nil || !about(g.six.Code) {
-				continue
-			}
-			if nth--; nth < 0 {
-				r.t.omit(g.at, p.Text, "")
-				g.gone, r.inside[s] = true, true
-				return
-			}
-		}
-		return
-	}
-	for _, o := range slices.Clone(s.Options6) {
-		if about(o.Code) {
-			s.drop(func(id optionID) bool { return id == id6(o.Code) })
-			r.leave(s, id6(o.Code).key(), p)
-		}
-	}
-	for i := range s.guarded {
-		if g := &s.guarded[i]; path == "" && g.six != nil {
-			r.t.omit(g.at, p.Text, "")
-			g.gone, r.inside[s] = true, true
-		}
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"port67/storage/config"
 	"port67/storage/importer/kea/expression"
 	"port67/storage/option"
+	"port67/storage/option6"
 )
 
 // roundsMax is the maximum number of rounds in which single settings are removed. After that, the whole
@@ -315,7 +316,7 @@ func (r *remover) setting(s *settings, path string, p config.Problem) bool {
 	case "min-secs":
 		s.MinSecs = nil
 	case "options":
-		return r.option(s, rest, p)
+		return r.option(s, 0, rest, p)
 	case "by-class":
 		return r.byClass(s, first.index, rest, p)
 	default:
@@ -365,63 +366,46 @@ func (r *remover) code(list *[]uint8, i int) string {
 
 func optionKey(code uint8) string { return id4(code).key() }
 
-// option removes the option that path names, or all options if they are too large together. An option whose
-// sub-options are invalid is kept as octets.
-func (r *remover) option(s *settings, path string, p config.Problem) bool {
-	about := func(code uint8) bool {
-		rest, ok := strings.CutPrefix(path, r.definitions.Name(code))
-		return path == "" || ok && (rest == "" || rest[0] == '[' || rest[0] == '.')
+// option removes the option that path names, or all options if they are too large together. protocol is
+// ofDHCPv6 or 0. An option whose sub-options are invalid is kept as octets.
+func (r *remover) option(s *settings, protocol optionID, path string, p config.Problem) bool {
+	about := func(id optionID) bool {
+		name := option6.Name(uint16(id))
+		if protocol != ofDHCPv6 {
+			name = r.definitions.Name(uint8(id))
+		}
+		rest, ok := strings.CutPrefix(path, name)
+		return id&ofDHCPv6 == protocol && (path == "" || ok && (rest == "" || rest[0] == '[' || rest[0] == '.'))
 	}
+	_, index, guarded := strings.Cut(path, "[")
+	index, _, _ = strings.Cut(index, "]")
+	nth, _ := strconv.Atoi(index)
 	for i := range s.Options {
-		if o := &s.Options[i]; about(o.Code) && o.Space != "" && path != "" && !strings.Contains(path, "[") {
+		if o := &s.Options[i]; about(id4(o.Code)) && o.Space != "" && path != "" && !guarded {
 			o.Space = ""
 			r.t.remarkOn(s.at[optionKey(o.Code)], p.Path, "converted to octets: "+p.Text)
 			return true
 		}
 	}
-	if strings.Contains(path, "[") {
-		return r.guardedOption(s, path, about, p)
-	}
-	for _, o := range slices.Clone(s.Options) {
-		if about(o.Code) {
-			s.Options = slices.DeleteFunc(s.Options, func(k config.Option) bool { return k.Code == o.Code })
-			r.leave(s, optionKey(o.Code), p)
+	for _, o := range s.plain() {
+		if about(o.id()) && !guarded {
+			s.drop(func(id optionID) bool { return id == o.id() })
+			r.leave(s, o.id().key(), p)
 		}
-	}
-	if path == "" {
-		for _, g := range s.guarded {
-			r.t.omit(g.at, p.Text, "")
-		}
-		s.guarded = nil
-	}
-	return true
-}
-
-// guardedOption removes one class-specific value of an option: NAME[I].
-func (r *remover) guardedOption(s *settings, path string, about func(uint8) bool, p config.Problem) bool {
-	name, tail, _ := strings.Cut(path, "[")
-	number, _, _ := strings.Cut(tail, "]")
-	nth, err := strconv.Atoi(number)
-	if err != nil {
-		r.t.leftIn(r.draft.root, p.Path, p.Text)
-		return true
 	}
 	for i := range s.guarded {
-		if !about(s.guarded[i].Code) || r.definitions.Name(s.guarded[i].Code) != name {
+		g := &s.guarded[i]
+		if !about(g.id()) {
 			continue
 		}
-		if nth--; nth >= 0 {
-			continue
-		}
-		if g := &s.guarded[i]; g.Space != "" {
+		if named := guarded && nth == 0; named && g.Space != "" {
 			g.Space = ""
 			r.t.remarkOn(g.at, p.Path, "converted to octets: "+p.Text)
-			return true
+		} else if named || path == "" {
+			r.t.omit(g.at, p.Text, "")
+			g.gone, r.inside[s] = true, true
 		}
-		r.t.omit(s.guarded[i].at, p.Text, "")
-		s.guarded[i].gone = true
-		r.inside[s] = true
-		return true
+		nth--
 	}
 	return true
 }
