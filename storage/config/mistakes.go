@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"iter"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -16,10 +17,7 @@ import (
 // link is a contradiction, and so is the broadcast address.
 func (v *validator) routers(p netip.Prefix, levels []pathSettings) {
 	at, o := v.effectiveOption(levels, optionRouters)
-	_, mask := v.effectiveOption(levels, optionSubnetMask)
-	s := v.subnetOf(p.Addr())
-	isolated := p.IsSingleIP() || bytes.Equal(mask.Data, broadcast.AsSlice())
-	if isolated || s == nil || len(s.Pools)+len(s.Reservations) == 0 && !strings.HasPrefix(at, "subnets[") {
+	if !v.needsOnLink(p, levels, at) {
 		return
 	}
 	_, routes := v.effectiveOption(levels, optionRoutes)
@@ -35,22 +33,56 @@ func (v *validator) routers(p netip.Prefix, levels []pathSettings) {
 	}
 }
 
+// gateways warns of classless routes whose gateways the clients of subnet p probably cannot reach.
+func (v *validator) gateways(p netip.Prefix, levels []pathSettings) {
+	for _, code := range []uint8{optionRoutes, optionMSRoutes} {
+		at, o := v.effectiveOption(levels, code)
+		for to, via := range routesIn(o.Data) {
+			if !via.IsUnspecified() && !p.Contains(via) && !routesOnLink(o.Data, via) && v.needsOnLink(p, levels, at) {
+				v.problem(at, "the gateway of %s via %s lies outside %s, so most clients there cannot use this route: "+
+					"use a gateway in the subnet, or add %s/32 via 0.0.0.0 before the route if the gateway is on the link",
+					to, via, p, via)
+			}
+		}
+	}
+}
+
+// needsOnLink reports whether the routers in the option at that path have to lie in subnet p. They do not if
+// a /32 mask isolates the clients, or if the subnet only inherits the option and has no clients.
+func (v *validator) needsOnLink(p netip.Prefix, levels []pathSettings, at string) bool {
+	_, mask := v.effectiveOption(levels, optionSubnetMask)
+	s := v.subnetOf(p.Addr())
+	isolated := p.IsSingleIP() || bytes.Equal(mask.Data, broadcast.AsSlice())
+	return !isolated && s != nil && (len(s.Pools)+len(s.Reservations) > 0 || strings.HasPrefix(at, "subnets["))
+}
+
 // routesOnLink reports whether classless routes tell clients that a is on their link (RFC 3442, "Local Subnet
 // Routes").
 func routesOnLink(routes []byte, a netip.Addr) bool {
-	for len(routes) > 0 {
-		n := 1 + (int(routes[0])+7)/8
-		if n > 5 || n+4 > len(routes) {
-			break
-		}
-		var to [4]byte
-		copy(to[:], routes[1:n])
-		if netip.PrefixFrom(netip.AddrFrom4(to), int(routes[0])).Contains(a) && [4]byte(routes[n:]) == [4]byte{} {
+	for to, via := range routesIn(routes) {
+		if to.Contains(a) && via.IsUnspecified() {
 			return true
 		}
-		routes = routes[n+4:]
 	}
 	return false
+}
+
+// routesIn yields the destination and the gateway of each classless route, up to the first malformed route.
+func routesIn(data []byte) iter.Seq2[netip.Prefix, netip.Addr] {
+	return func(yield func(netip.Prefix, netip.Addr) bool) {
+		for len(data) > 0 {
+			n := 1 + (int(data[0])+7)/8
+			if n > 5 || n+4 > len(data) {
+				return
+			}
+			var to [4]byte
+			copy(to[:], data[1:n])
+			if !yield(netip.PrefixFrom(netip.AddrFrom4(to), int(data[0])), netip.AddrFrom4([4]byte(data[n:]))) {
+				return
+			}
+			data = data[n+4:]
+		}
+	}
 }
 
 // addressesIn returns the addresses in data, each of which has size octets.
@@ -144,8 +176,11 @@ func (w *valueChecker) level(path string, s *Settings) {
 	}
 }
 
-// optionTFTPServer is the name of the TFTP server, which is often an address (RFC 2132 §9.4).
-const optionTFTPServer = 66
+// The DNS servers, and the name of the TFTP server, which is often an address (RFC 2132 §3.8, §9.4).
+const (
+	optionDNS        = 6
+	optionTFTPServer = 66
+)
 
 // option checks the value of one DHCPv4 option.
 func (w *valueChecker) option(path string, o Option) {
@@ -153,7 +188,7 @@ func (w *valueChecker) option(path string, o Option) {
 	switch {
 	case o.Code == optionSubnetMask || o.Code == optionBroadcast:
 	case len(fields) == 1 && fields[0].Kind == option.Address:
-		w.servers(at, addressesIn(o.Data, 4))
+		w.servers(at, addressesIn(o.Data, 4), o.Code == optionRouters || o.Code == optionDNS)
 	default:
 		if a, err := netip.ParseAddr(string(o.Data)); err == nil && o.Code == optionTFTPServer {
 			w.server(at, a)
@@ -172,16 +207,29 @@ func (w *valueChecker) option6(path string, o *OptionValue) {
 		}
 	}
 	if data := slices.Concat(o.six.Data...); o.Code == option6DNS || o.Code == option6SNTP {
-		w.servers(at, addressesIn(data, 16))
+		w.servers(at, addressesIn(data, 16), o.Code == option6DNS)
 	} else {
 		w.text(path+".options6", string(data))
 	}
 }
 
-func (w *valueChecker) servers(at string, list []netip.Addr) {
+// servers checks a list of addresses. needed is false if the option may give 0.0.0.0 a meaning of its own.
+func (w *valueChecker) servers(at string, list []netip.Addr, needed bool) {
 	for _, a := range list {
+		if needed && a.IsUnspecified() {
+			w.problem(at, "%s is not the address of a host, and clients receive it unchanged: use the real address, "+
+				"or remove it; to withhold an inherited option, list the option in %s", a, neverSend(a))
+		}
 		w.server(at, a)
 	}
+}
+
+// neverSend returns the key never-send for the IP version of a.
+func neverSend(a netip.Addr) string {
+	if a.Is6() {
+		return "never-send6"
+	}
+	return "never-send"
 }
 
 // server checks the address of a host that clients depend on. a may be invalid.

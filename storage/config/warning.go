@@ -30,6 +30,8 @@ func (c *Config) WarningsExcept(withheld func(netip.Addr) bool) []Problem {
 		v.routes(p, levels)
 		v.routers(p, levels)
 	})
+	other := c.linkValidator() // everywhere keeps one problem per option, which may be its default route.
+	v.problems = append(v.problems, other.everywhere(other.gateways)...)
 	v.suspectValues(withheld) // A list of servers can have several mistakes, but everywhere keeps only one.
 	return v.problems
 }

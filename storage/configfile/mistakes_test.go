@@ -21,6 +21,16 @@ func TestWarnings_PlausibleMistakes(t *testing.T) {
 		"options: {routers: 10.50.0.1, subnet-mask: 255.255.255.255}": "",
 		"options: {routers: 10.50.0.1, classless-static-route: [10.50.0.1/32 via 0.0.0.0, 0.0.0.0/0 via 10.50.0.1]}": "",
 
+		"options: {routers: 0.0.0.0}":                          "options.routers: 0.0.0.0 is not the address of a host",
+		"options: {domain-name-servers: [10.5.0.53, 0.0.0.0]}": "domain-name-servers: 0.0.0.0 is not the address of a host",
+		"name: a\noptions6: {dns-servers: '::'}":               "list the option in never-send6",
+		"next-server: 0.0.0.0":                                 "",
+
+		"options: {classless-static-route: [10.8.0.0/16 via 10.5.0.1, 10.9.0.0/16 via 10.50.0.1]}":     "classless-static-route: the gateway of 10.9.0.0/16 via 10.50.0.1 lies outside 10.5.0.0/24",
+		"name: a\noptions: {249: [10.9.0.0/16 via 10.50.0.1]}":                                         "the gateway of 10.9.0.0/16 via 10.50.0.1 lies outside",
+		"options: {classless-static-route: [10.9.0.0/16 via 0.0.0.0]}":                                 "",
+		"options: {classless-static-route: [10.9.0.0/16 via 10.50.0.1], subnet-mask: 255.255.255.255}": "",
+
 		"options: {domain-name-servers: [10.5.0.53, 10.5.0.153]}":                                         "domain-name-servers: 10.5.0.153 lies in the pool 10.5.0.100-10.5.0.199",
 		"options: {ntp-servers: 10.5.0.123}\n  exclude: [10.5.0.123]":                                     "",
 		"options: {tftp-server-name: 10.5.0.169}":                                                         "10.5.0.169 lies in the pool",
@@ -46,6 +56,15 @@ func TestWarnings_PlausibleMistakes(t *testing.T) {
 		if want == "" && len(got) > 0 || want != "" && (len(got) != 1 || !strings.Contains(got[0].String(), want)) {
 			t.Errorf("%s: got %v, want %q", rest, got, want)
 		}
+	}
+}
+
+// The warning about a missing default route does not hide the warning about a gateway.
+func TestWarnings_GatewayAndDefaultRoute(t *testing.T) {
+	c := decode(t, "subnets: [{prefix: 10.5.0.0/24, options: {routers: 10.5.0.1, 121: [10.9.0.0/16 via 10.50.0.1]}}]")
+	got := c.Warnings()
+	if len(got) != 2 || !strings.HasPrefix(got[0].Text, "no default route") || !strings.HasPrefix(got[1].Text, "the gateway") {
+		t.Errorf("got %v, want both warnings", got)
 	}
 }
 
