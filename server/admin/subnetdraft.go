@@ -59,7 +59,7 @@ func (s *subnets) draft(ctx context.Context, words string) (*subnetDraft, error)
 	return d, nil
 }
 
-// edit replaces the text with the result of a method of configfile.Part. what names the edited part in errors.
+// edit replaces the text with the result of a method of configfile.Part. what names the part in errors.
 func (d *subnetDraft) edit(what string, f func(source string) (string, bool)) error {
 	source, ok := f(d.source)
 	if !ok {

@@ -103,8 +103,8 @@ type valueChecker struct {
 	oneHost bool
 }
 
-// suspectValues warns of servers that clients cannot rely on, of values that clients ignore, and of characters
-// from word processors. These values stay valid, because stored configurations may contain them.
+// suspectValues warns of servers that clients cannot rely on, of values that clients ignore, and of
+// characters from word processors. These values stay valid, because stored configurations may have them.
 func (v *validator) suspectValues(withheld func(netip.Addr) bool) {
 	w, c := valueChecker{validator: v, withheld: withheld, pools: make(map[netip.Addr]*Pool)}, v.config
 	element := func(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }

@@ -115,6 +115,35 @@ func TestEdit_PastedBlanks(t *testing.T) {
 	}
 }
 
+// The same holds if all lines are indented with no-break spaces, so that they look like keys at the top.
+func TestEdit_OnlyPastedBlanks(t *testing.T) {
+	text := "subnets:\n\u00a0\u00a0- prefix: 10.67.0.0/16 # a\n"
+	want := "subnets:\n  - prefix: 10.67.0.0/16 # a\n    reservations:\n      - " + printer + "\n        address: 10.67.0.9\n"
+	if got := edited(t, text, Add, 0, addPrinter); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+// If the smallest change is not enough, the reservation or its list is written anew, and the rest is preserved.
+func TestEdit_WrittenAnew(t *testing.T) {
+	const head, tail = "subnets: # a\n- prefix: 10.67.0.0/16\n  reservations:\n  # b\n", "t1: 40% # c\n"
+	const one, two = "  - hardware: 02:67:00:00:00:01 # d\n", "  - " + printer + "\n    hostname: x\n"
+	const options = "    options:\n      interface-mtu: 1400\n"
+	for name, c := range map[string]struct {
+		edit Edit
+		want string
+	}{
+		"the reservation": {Edit{0, 1, Change}, one + two + options},
+		"the list":        {Edit{0, 0, Delete}, two + options},
+	} {
+		text, want := head+one+two+tail, head+c.want+tail
+		got, err := c.edit.Rewrite(text, decode(t, text), decode(t, want))
+		if err != nil || got != want {
+			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, got, want)
+		}
+	}
+}
+
 const twoHosts = `subnets:
   - prefix: 10.67.0.0/16
     reservations:

@@ -13,21 +13,16 @@ func (p path) last() string               { return p[len(p)-1] }
 func (p path) inner(steps ...string) path { return slices.Concat(p, steps) }
 
 // editor changes values of a YAML text and preserves all other bytes. It knows nothing about the meaning of
-// keys (design/configuration.md#editing-the-text). Its operations set, add, remove and replace return false if
-// the text has no such path, or if outline does not understand the text.
+// keys (design/configuration.md#editing-the-text). Its operations set, add, remove and replace return false
+// if the text has no such path, or if outline does not understand the text.
 type editor struct {
 	text     string
 	root     piece
 	outlined bool // root describes text
 }
 
-func newEditor(text string) *editor {
-	e := &editor{text: text}
-	if _, ok := e.find(nil); !ok {
-		e.text = PastedBlanks(text)
-	}
-	return e
-}
+// newEditor returns an editor of text. Like Decode, the editor treats pasted no-break spaces as spaces.
+func newEditor(text string) *editor { return &editor{text: PastedBlanks(text)} }
 
 // put replaces the text between from and to. Pieces that were found earlier stay valid only before from.
 func (e *editor) put(from, to int, with string) {

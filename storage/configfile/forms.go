@@ -63,7 +63,8 @@ func keysOfSettings() []key[config.Settings] {
 	keys := keysOf(tables.Settings, map[string]key[config.Settings]{
 		"bootp.files": {take: (*decoder).bootFiles, text: bootFilesText},
 		"options":     {take: dhcp4.read, write: dhcp4.write},
-		"always-send": dhcp4.codes(func(s *config.Settings) *[]uint8 { return &s.AlwaysSend }, config.RefusedOption),
+		"always-send": dhcp4.codes(func(s *config.Settings) *[]uint8 { return &s.AlwaysSend },
+			config.RefusedOption),
 		"never-send": dhcp4.codes(func(s *config.Settings) *[]uint8 { return &s.NeverSend },
 			func(code uint8) string { return config.Unsendable(code, true) }),
 		"options6":     {take: dhcp6.read, write: dhcp6.write},

@@ -99,8 +99,8 @@ func Lenient(file []byte) string {
 	return unixLines(s)
 }
 
-// Legible returns s as UTF-8 without a byte-order mark, by reading all other bytes as Latin-1. Use it only for
-// text that people read, such as comments, because the encoding is a guess.
+// Legible returns s as UTF-8 without a byte-order mark, by reading all other bytes as Latin-1. Use it only
+// for text that people read, such as comments, because the encoding is a guess.
 func Legible(s string) string {
 	s = strings.TrimPrefix(s, "\ufeff")
 	if utf8.ValidString(s) {
