@@ -12,7 +12,7 @@
 //	lease.go history.go importlease.go renew.go  leases: current state, history, import, forced renewal
 //	leaseorder.go leaseend.go         sorted lists of leases with totals; the end of a lease
 //	subnet.go usage.go forecast.go    subnets, their usage history, and usage forecasts
-//	subnetdraft.go subnetedit.go      edits to subnets and pools in the configuration text
+//	subnetdraft.go                    edits to subnets and pools in the configuration text
 //	subnetoption.go                   the DHCP options of those edits
 //	reservation.go reservationkey.go  reservations, and the keys that identify them
 //	record.go recordwords.go          reservations outside the configuration file; their audit subjects
