@@ -64,7 +64,7 @@ func MinLevel(c Command) uint32 {
 	case LeadZones, NoteRecords, PutZoneKey, DeleteZoneKey, RetryNames:
 		return zonesLevel
 	case ChangeReservations:
-		return reservationsLevel
+		return c.level()
 	case NoteReceivers, PutReceiverKey, DeleteReceiverKey, ResumeReceiver:
 		return receiversLevel
 	case EndRecovery:

@@ -27,6 +27,16 @@ type ChangeReservations struct {
 
 func (ChangeReservations) command() {}
 
+// level returns the feature level at which all members can read the records of c.
+func (c ChangeReservations) level() uint32 {
+	level, r := reservationsLevel, new(config.Reservation)
+	for i := range c.Changes {
+		r.Spec = c.Changes[i].Record.Spec
+		level = max(level, r.Level())
+	}
+	return level
+}
+
 // ReservationChange creates, changes or deletes one reservation outside the configuration.
 type ReservationChange struct {
 	// Record is the new content. Its Number identifies the record to change or delete, and is 0 for a new
@@ -107,7 +117,7 @@ func (s *State) reassignedBy(changes []ReservationChange, records []reservation.
 	for i := range records {
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)
-		same := had && before.Address == n.Address && config.FromRecord(&before).SameClient(config.FromRecord(n))
+		same := had && before.Address == n.Address && before.SameClient(&n.Spec)
 		if !same && !changes[i].Delete {
 			out = append(out, n.Address)
 		}

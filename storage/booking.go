@@ -205,14 +205,6 @@ type renewalQuery struct {
 	upper  lease.Instant
 }
 
-// transferable reports whether the log can give the address of l, in sub, to another client before R without
-// an operator: after a RELEASE with early-reuse, from firmware to the system that it boots, or to the next
-// device at a place with one-device. An outdated copy of such a lease does not prove who has the address.
-func transferable(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	r, reserved := sub.ReservationAt(l.Addr)
-	return sub.EarlyReuse || l.Firmware || reserved && r.OneDevice
-}
-
 // RestOfBooking returns the result that a node may give client c, which boots on link, while the log is
 // unavailable: the lease that is bound to c, with Told = min(L, B − upper), where upper and L are as in
 // Renewal. If named is valid, only that address is considered. ok is false if no time may be given, or less

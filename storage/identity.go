@@ -220,6 +220,14 @@ func (c *linkClient) mayTakeOver(l *lease.Lease) bool {
 		i.Match == config.MatchHardwareToo && c.key.IsHardware() != l.Client.IsHardware()
 }
 
+// transferable reports whether the log can give the address of l, in sub, to another client before R without
+// an operator: after a RELEASE with early-reuse, from firmware to the system that it boots, or to the next
+// device at a place with one-device. An outdated copy of such a lease does not prove who has the address.
+func transferable(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	r, reserved := sub.ReservationAt(l.Addr)
+	return sub.EarlyReuse || l.Firmware || reserved && r.OneDevice
+}
+
 // selectsOffer reports whether the client selects l, a mere offer to the same machine under another Key. An
 // offer books nothing, and a REQUEST may have a different identifier than the DISCOVER
 // (design/clients.md#missing-identifiers).

@@ -63,16 +63,8 @@ func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Re
 
 // asRecord converts r to a record, with the number, name, note and labels of from.
 func asRecord(in scope, r *config.Reservation, from *adminv1.Reservation) reservation.Record {
-	one := func(values [][]byte) string {
-		if len(values) == 0 {
-			return ""
-		}
-		return string(values[0])
-	}
 	out := reservation.Record{
-		Number: from.GetNumber(), Subnet: in.prefix, Address: r.Address, Hardware: r.Hardware, ClientID: r.ClientID,
-		DUID: r.DUID, OneDevice: r.OneDevice, Hostname: r.Hostname, Name: from.GetName(), Note: from.GetNote(),
-		Place: reservation.Place{Circuit: one(r.CircuitID), Remote: one(r.RemoteID), Relay: one(r.RelayID)},
+		Number: from.GetNumber(), Subnet: in.prefix, Spec: r.Spec, Name: from.GetName(), Note: from.GetNote(),
 	}
 	for _, key := range slices.Sorted(maps.Keys(from.GetLabels())) {
 		out.Labels = append(out.Labels, reservation.Label{Key: key, Value: from.GetLabels()[key]})
@@ -89,16 +81,11 @@ func (b backend) recorded(r *reservation.Record) *adminv1.Reservation {
 
 // undated converts a record for the API, without its timestamps.
 func undated(r *reservation.Record) *adminv1.Reservation {
-	value := func(v string) []string {
-		if v == "" {
-			return nil
-		}
-		return []string{hex.EncodeToString([]byte(v))}
-	}
+	value := func(v [][]byte) []string { return each(v, hex.EncodeToString) }
 	out := &adminv1.Reservation{
 		Subnet: r.Subnet.String(), Hostname: r.Hostname, Hardware: each(r.Hardware, config.FormatHardware),
 		ClientId:  append(each(r.ClientID, hex.EncodeToString), each(r.DUID, duidWords)...),
-		CircuitId: value(r.Place.Circuit), RemoteId: value(r.Place.Remote), RelayId: value(r.Place.Relay),
+		CircuitId: value(r.CircuitID), RemoteId: value(r.RemoteID), RelayId: value(r.RelayID),
 		OneDevice: r.OneDevice, Number: r.Number, Name: r.Name, Note: r.Note,
 		CreatedBy: r.Created.By, ChangedBy: r.Changed.By, RecordRevision: r.Revision,
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -97,8 +98,8 @@ func (s search) inRecord(r *reservation.Record) bool {
 	for _, b := range r.DUID {
 		known = hex.AppendEncode(append(known, " "+duidPrefix...), b)
 	}
-	for _, v := range [...]string{r.Place.Circuit, r.Place.Remote, r.Place.Relay} {
-		known = hex.AppendEncode(append(known, ' '), []byte(v))
+	for _, v := range slices.Concat(r.CircuitID, r.RemoteID, r.RelayID) {
+		known = hex.AppendEncode(append(known, ' '), v)
 	}
 	return s.in(string(known))
 }

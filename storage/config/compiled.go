@@ -140,7 +140,7 @@ type CompiledReservation struct {
 	Effective *Effective
 
 	layer  layer // its own settings
-	places []relayIdentity
+	places []reservation.RelayIdentity
 }
 
 // Compile resolves inheritance in c and builds the indexes, or returns the problems of c. It retains c, so

@@ -10,6 +10,7 @@ import (
 
 	"port67/storage/lease"
 	"port67/storage/option"
+	"port67/storage/reservation"
 )
 
 // Identifier is a kind of identifier by which reservations are matched to clients.
@@ -44,7 +45,7 @@ type step struct {
 type ClientIdentity struct {
 	steps         []step
 	key, hardware lease.Key
-	place         relayIdentity
+	place         reservation.RelayIdentity
 	classes       []string
 }
 
@@ -64,9 +65,9 @@ func (c *Compiled) Shown(key, hardware lease.Key, relayInfo string, classes []st
 	}
 	id := ClientIdentity{steps: c.steps, key: key, hardware: hardware, classes: classes}
 	if c.ReservesPlaces() && relayInfo != "" {
-		id.place.circuit, _ = lease.RelayOption(relayInfo, lease.SubOptionCircuitID)
-		id.place.remote, _ = lease.RelayOption(relayInfo, lease.SubOptionRemoteID)
-		id.place.relay, _ = lease.RelayOption(relayInfo, lease.SubOptionRelayID)
+		id.place.Circuit, _ = lease.RelayOption(relayInfo, lease.SubOptionCircuitID)
+		id.place.Remote, _ = lease.RelayOption(relayInfo, lease.SubOptionRemoteID)
+		id.place.Relay, _ = lease.RelayOption(relayInfo, lease.SubOptionRelayID)
 	}
 	return id
 }
@@ -108,7 +109,7 @@ func (c *Compiled) ReservesClass(name string) bool { return c.reserved[name] }
 type reservationIndex struct {
 	byKey   map[lease.Key]*CompiledReservation
 	byDUID  map[string]*CompiledReservation
-	byPlace map[relayIdentity]*CompiledReservation
+	byPlace map[reservation.RelayIdentity]*CompiledReservation
 	byClass map[string]*CompiledReservation
 }
 
@@ -117,7 +118,7 @@ func (x *reservationIndex) add(r *CompiledReservation) {
 	if x.byKey == nil {
 		x.byKey = make(map[lease.Key]*CompiledReservation)
 		x.byDUID = make(map[string]*CompiledReservation)
-		x.byPlace = make(map[relayIdentity]*CompiledReservation)
+		x.byPlace = make(map[reservation.RelayIdentity]*CompiledReservation)
 		x.byClass = make(map[string]*CompiledReservation)
 	}
 	for _, k := range r.Keys {
@@ -159,7 +160,7 @@ func (x *reservationIndex) find(s step, id *ClientIdentity) *CompiledReservation
 		}
 		return x.byKey[id.hardware]
 	default:
-		if p, ok := id.place.only(s.place); ok {
+		if p, ok := s.place.of(id.place); ok {
 			return x.byPlace[p]
 		}
 	}
@@ -225,8 +226,8 @@ func (s *CompiledSubnet) DeviceFor(id *ClientIdentity) (*CompiledReservation, bo
 
 // Shows reports whether id matches the place or one of the classes of r. It is false if r is for a device.
 func (r *CompiledReservation) Shows(id *ClientIdentity) bool {
-	return r.ClassOf(id) != "" || slices.ContainsFunc(r.places, func(p relayIdentity) bool {
-		shown, ok := id.place.only(p.kinds())
+	return r.ClassOf(id) != "" || slices.ContainsFunc(r.places, func(p reservation.RelayIdentity) bool {
+		shown, ok := placeKinds(p.Kinds()).of(id.place)
 		return ok && shown == p
 	})
 }
@@ -326,8 +327,8 @@ func (r *CompiledReservation) KnownBy(id *ClientIdentity) string {
 		return "class " + c
 	}
 	for _, p := range r.places {
-		if shown, ok := id.place.only(p.kinds()); ok && shown == p {
-			return p.words()
+		if shown, ok := placeKinds(p.Kinds()).of(id.place); ok && shown == p {
+			return placeWords(p)
 		}
 	}
 	for _, k := range []lease.Key{id.key, id.hardware} {
@@ -349,11 +350,7 @@ func keyWords(k lease.Key) string {
 	return "client-id " + hex.EncodeToString(k.Identifier())
 }
 
-// relayIdentity holds the option 82 values that identify where a client is connected. An empty value is
-// absent or not used for matching.
-type relayIdentity struct{ circuit, remote, relay string }
-
-// placeKinds is a set of the kinds of identifiers that make up a place.
+// placeKinds is a set of the kinds of identifiers that make up a place, as in RelayIdentity.Kinds.
 type placeKinds uint8
 
 const (
@@ -362,41 +359,27 @@ const (
 	withRelay
 )
 
-// only returns p reduced to the values in kinds, and false if any of these values is missing.
-func (p relayIdentity) only(kinds placeKinds) (relayIdentity, bool) {
+// of returns p reduced to the values in kinds, and false if any of these values is missing.
+func (kinds placeKinds) of(p reservation.RelayIdentity) (reservation.RelayIdentity, bool) {
 	if kinds&withCircuit == 0 {
-		p.circuit = ""
+		p.Circuit = ""
 	}
 	if kinds&withRemote == 0 {
-		p.remote = ""
+		p.Remote = ""
 	}
 	if kinds&withRelay == 0 {
-		p.relay = ""
+		p.Relay = ""
 	}
-	return p, p.kinds() == kinds
+	return p, placeKinds(p.Kinds()) == kinds
 }
 
-func (p relayIdentity) kinds() placeKinds {
-	var k placeKinds
-	if p.circuit != "" {
-		k |= withCircuit
-	}
-	if p.remote != "" {
-		k |= withRemote
-	}
-	if p.relay != "" {
-		k |= withRelay
-	}
-	return k
-}
-
-// words describes p for messages.
-func (p relayIdentity) words() string {
+// placeWords describes p for messages.
+func placeWords(p reservation.RelayIdentity) string {
 	var words []string
 	for _, f := range []struct {
 		kind  Identifier
 		value string
-	}{{ByCircuitID, p.circuit}, {ByRemoteID, p.remote}, {ByRelayID, p.relay}} {
+	}{{ByCircuitID, p.Circuit}, {ByRemoteID, p.Remote}, {ByRelayID, p.Relay}} {
 		if f.value != "" {
 			words = append(words, string(f.kind)+" "+hex.EncodeToString([]byte(f.value)))
 		}

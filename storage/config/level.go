@@ -39,6 +39,17 @@ func (c *Config) Level() (level uint32, why string) {
 	return n.level, n.why
 }
 
+// Level returns the feature level that a member needs to read the keys of r, without its settings.
+func (r *Reservation) Level() uint32 {
+	level := uint32(1)
+	for i := range reservationKeys {
+		if k := &reservationKeys[i]; k.Since > level && k.Said(r) {
+			level = k.Since
+		}
+	}
+	return level
+}
+
 // requirement is a required feature level and the feature that requires it.
 type requirement struct {
 	level uint32

@@ -74,15 +74,6 @@ func (n *names) addDevice(r *Reservation, domain string) {
 	}
 }
 
-// DeviceKeys returns the Keys of r, followed by the keys of its DUIDs.
-func (r *Reservation) DeviceKeys() []lease.Key {
-	keys := r.Keys()
-	for _, duid := range r.DUID {
-		keys = append(keys, lease.DUIDKey(duid))
-	}
-	return keys
-}
-
 // compileNames collects the domains of the subnets and the reserved names in them.
 func (c *Compiled) compileNames() {
 	for i, s := range c.bySubnet {
@@ -178,7 +169,7 @@ func (c *Compiled) DevicesCalled(label string) []lease.Key {
 	out := slices.Clip(c.names.called[label])
 	if c.hasRecords() {
 		for _, r := range c.records.Called(label) {
-			out = append(out, FromRecord(&r).DeviceKeys()...)
+			out = append(out, r.DeviceKeys()...)
 		}
 	}
 	return out

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -45,29 +44,19 @@ func (s *CompiledSubnet) recordAt(a netip.Addr) *CompiledReservation {
 }
 
 // FromRecord converts r to a reservation of the configuration.
-func FromRecord(r *reservation.Record) *Reservation {
-	one := func(v string) [][]byte {
-		if v == "" {
-			return nil
-		}
-		return [][]byte{[]byte(v)}
-	}
-	return &Reservation{
-		Hardware: r.Hardware, ClientID: r.ClientID, DUID: r.DUID, Address: r.Address, Hostname: r.Hostname,
-		CircuitID: one(r.Place.Circuit), RemoteID: one(r.Place.Remote), RelayID: one(r.Place.Relay),
-		OneDevice: r.OneDevice,
-	}
-}
+//
+// Deprecated: Use r.Spec.
+func FromRecord(r *reservation.Record) *Reservation { return &Reservation{Spec: r.Spec} }
 
 // recorded compiles a record as if it were a reservation in s.
 func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
-	own := FromRecord(r)
+	own := &Reservation{Spec: r.Spec}
 	if s.byAddr[r.Address] != nil {
 		own.Address = netip.Addr{} // The configuration has since reserved it for another client.
 	}
 	return &CompiledReservation{
 		Reservation: own, Record: r.Number, Subnet: s, Keys: own.Keys(), Effective: s.Effective, layer: noSettings,
-		places: own.places(),
+		places: own.RelayIdentities(),
 	}
 }
 
@@ -113,8 +102,8 @@ func (id *ClientIdentity) identities(s step) (out []string) {
 		}
 		out = slices.Compact(out)
 	default:
-		if p, ok := id.place.only(s.place); ok {
-			out = append(out, reservation.Place{Circuit: p.circuit, Remote: p.remote, Relay: p.relay}.Identity())
+		if p, ok := s.place.of(id.place); ok {
+			out = append(out, p.Identity())
 		}
 	}
 	return out
@@ -132,15 +121,14 @@ func (c *Compiled) stepsWithRecords() []step {
 
 // ReservedBesides returns the reservation in the configuration that matches a client of r on l, or nil.
 func (l *Link) ReservedBesides(r *reservation.Record) *CompiledReservation {
-	of := FromRecord(r)
-	keys, places := of.Keys(), of.places()
+	keys, places := r.Keys(), r.RelayIdentities()
 	for _, s := range l.Subnets {
 		for _, k := range keys {
 			if o := s.index.byKey[k]; o != nil {
 				return o
 			}
 		}
-		for _, d := range of.DUID {
+		for _, d := range r.DUID {
 			if o := s.index.byDUID[string(d)]; o != nil {
 				return o
 			}
@@ -179,10 +167,7 @@ func (r *CompiledReservation) Is(o *CompiledReservation) bool {
 }
 
 // SameClient reports whether r and o are for the same device, or for the same place.
-func (r *Reservation) SameClient(o *Reservation) bool {
-	return slices.Equal(r.Keys(), o.Keys()) && slices.EqualFunc(r.DUID, o.DUID, bytes.Equal) &&
-		slices.Equal(r.places(), o.places()) && r.OneDevice == o.OneDevice
-}
+func (r *Reservation) SameClient(o *Reservation) bool { return r.Spec.SameClient(&o.Spec) }
 
 // Reassigned returns, in no particular order, the addresses (for prefixes, the first address) whose
 // reservation differs between c and old or exists in only one of them. A record applies to an address that

@@ -7,43 +7,17 @@ import (
 	"strings"
 
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
-// Reservation is an address or settings reserved for a client. It matches clients in one of three ways
-// (design/clients.md#reservations):
-//
-//	a device   Hardware, ClientID and DUID: a client matches if it sends any of them, and all of them are
-//	           one client
-//	a place    CircuitID, RemoteID and RelayID: option 82 must match each field that is set; if a field has
-//	           several values, one of them must match
-//	a class    Class: the clients of any of these classes, or of these values of templates
-//
-// Each device at a place or in a class is a separate client. It gets the address once no earlier device can
-// use the address any more.
+// Reservation is a reservation in the configuration, which can also have settings.
 type Reservation struct {
-	Hardware  [][]byte   `json:"hardware,omitempty"`   // htype 1
-	ClientID  [][]byte   `json:"client_id,omitempty"`  // option 61, type octet included
-	DUID      [][]byte   `json:"duid,omitempty"`       // in a ClientID, after any IAID (RFC 4361 §6.1)
-	CircuitID [][]byte   `json:"circuit_id,omitempty"` // RFC 3046 §3.1
-	RemoteID  [][]byte   `json:"remote_id,omitempty"`  // RFC 3046 §3.2
-	RelayID   [][]byte   `json:"relay_id,omitempty"`   // RFC 6925 §4
-	Class     []string   `json:"class,omitempty"`
-	Address   netip.Addr `json:"address,omitzero"`
-	// Prefix is delegated to the client, if it is a router (RFC 9915 §6.3).
-	Prefix   netip.Prefix `json:"prefix,omitzero"`
-	Hostname string       `json:"hostname,omitempty"`
-	// Hostnames replaces Hostname for a device with several names, such as a laptop that uses a different
-	// name when it is docked. The list has one name for each entry of Hardware, followed by one for each
-	// entry of ClientID.
-	Hostnames []string `json:"hostnames,omitempty"`
-	// RARP enables answers to RARP requests for Hardware (RFC 903).
-	RARP bool `json:"rarp,omitempty"`
-	// OneDevice is true if only one device is ever connected at the place, so that a new device gets the
-	// address of its predecessor at once.
-	OneDevice bool `json:"one_device,omitempty"`
+	reservation.Spec
 	Settings
 }
 
+// reservationKeys is the table of the fields of reservation.Spec. Besides the file, it drives the API and all
+// its clients (design/configuration.md#fields-of-a-reservation).
 var reservationKeys = []Entry[Reservation]{
 	{
 		Key: Key{Name: "hardware", Text: "The Ethernet address of the device, as in `02:67:00:00:00:01`. " +
@@ -147,7 +121,8 @@ func (c *Compiled) compileReservation(r *Reservation, s *CompiledSubnet, outer *
 ) *CompiledReservation {
 	own := layerOf(&r.Settings)
 	out := &CompiledReservation{
-		Reservation: r, Subnet: s, Keys: r.Keys(), Effective: outer.with(own), layer: own, places: r.places(),
+		Reservation: r, Subnet: s, Keys: r.Keys(), Effective: outer.with(own), layer: own,
+		places: r.RelayIdentities(),
 	}
 	for _, one := range r.steps() {
 		if !slices.Contains(c.used, one) {
@@ -167,47 +142,6 @@ func (c *Compiled) compileReservation(r *Reservation, s *CompiledSubnet, outer *
 	return out
 }
 
-// Keys returns the Keys of the device that r is for, hardware addresses first. All of them are one client.
-func (r *Reservation) Keys() []lease.Key {
-	var keys []lease.Key
-	for _, hw := range r.Hardware {
-		keys = append(keys, lease.HardwareKey(htypeEthernet, hw))
-	}
-	for _, id := range r.ClientID {
-		keys = append(keys, lease.ClientIDKey(id))
-	}
-	return keys
-}
-
-// places returns the places that r is for: every combination of its circuit-ids, remote-ids and relay-ids.
-func (r *Reservation) places() []relayIdentity {
-	if r.placeKinds() == 0 {
-		return nil
-	}
-	out := []relayIdentity{{}}
-	for _, f := range []struct {
-		values [][]byte
-		set    func(*relayIdentity, string)
-	}{
-		{r.CircuitID, func(p *relayIdentity, v string) { p.circuit = v }},
-		{r.RemoteID, func(p *relayIdentity, v string) { p.remote = v }},
-		{r.RelayID, func(p *relayIdentity, v string) { p.relay = v }},
-	} {
-		if len(f.values) == 0 {
-			continue
-		}
-		var next []relayIdentity
-		for _, p := range out {
-			for _, v := range f.values {
-				f.set(&p, string(v))
-				next = append(next, p)
-			}
-		}
-		out = next
-	}
-	return out
-}
-
 // Names describes the identifiers of r, each of which matches a client on its own. The values that make up a
 // place form one identifier.
 func (r *Reservation) Names() []string {
@@ -218,8 +152,8 @@ func (r *Reservation) Names() []string {
 	for _, d := range r.DUID {
 		out = append(out, "duid "+hex.EncodeToString(d))
 	}
-	for _, p := range r.places() {
-		out = append(out, p.words())
+	for _, p := range r.RelayIdentities() {
+		out = append(out, placeWords(p))
 	}
 	for _, name := range r.Class {
 		out = append(out, "class "+name)
@@ -279,5 +213,4 @@ func (c *Compiled) addRARP(r *CompiledReservation) {
 	}
 }
 
-// htypeEthernet is the hardware type of the addresses in reservations (RFC 1700, ARP parameters).
-const htypeEthernet = 1
+const htypeEthernet = reservation.HardwareType

@@ -27,7 +27,7 @@ type Book struct {
 	found   *btree.BTreeG[indexEntry]
 	placed  *btree.BTreeG[Cursor]
 	taken   lease.Ledger // the reserved addresses
-	places  [8]int       // number of records by Place.Kinds
+	places  [8]int       // number of records by RelayIdentity.Kinds
 	sum     [4]uint64    // sum of the digests of all records, in four lanes
 	Given
 }
@@ -129,7 +129,7 @@ func (b *Book) Put(r Record) {
 	if r.Address.IsValid() {
 		b.taken.Set(r.Address, true)
 	}
-	b.places[r.Place.Kinds()]++
+	b.places[r.place().Kinds()]++
 	b.size.Add(1)
 }
 
@@ -154,7 +154,7 @@ func (b *Book) remove(number uint64) {
 	if r.Address.IsValid() {
 		b.taken.Set(r.Address, false)
 	}
-	b.places[r.Place.Kinds()]--
+	b.places[r.place().Kinds()]--
 	b.size.Add(-1)
 }
 

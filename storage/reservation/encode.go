@@ -11,31 +11,55 @@ import (
 // errDamaged means that the data is not a valid record.
 var errDamaged = errors.New("reservation: damaged")
 
+// storedAlways is the number of fields that every encoded record has. Later fields are left out at the end if
+// they are unset, so that a further field does not change the encoding of existing records.
+const storedAlways = 19
+
+// single is a list with at most one value. It is encoded as that value.
+type single [][]byte
+
 // Append appends the canonical encoding of r, which Parse reads. Snapshots and digests use this encoding.
 func (r *Record) Append(b []byte) []byte {
-	b = binary.AppendUvarint(binary.AppendUvarint(b, r.Number), r.Revision)
-	b = append(appendText(b, r.Subnet.Addr().AsSlice()), byte(r.Subnet.Bits()))
-	b = appendText(b, r.Address.AsSlice())
-	for _, list := range [...][][]byte{r.Hardware, r.ClientID, r.DUID} {
-		b = binary.AppendUvarint(b, uint64(len(list)))
-		for _, v := range list {
-			b = appendText(b, v)
+	end := 0
+	for i, field := range r.stored() {
+		start := len(b)
+		if b = appendField(b, field); i < storedAlways || b[start] != 0 {
+			end = len(b)
 		}
 	}
-	one := byte(0)
-	if r.OneDevice {
-		one = 1
-	}
-	b = append(b, one)
-	for _, t := range [...]string{
-		r.Place.Circuit, r.Place.Remote, r.Place.Relay, r.Hostname, r.Name, r.Note, r.Created.By, r.Changed.By,
-	} {
-		b = appendText(b, t)
-	}
-	b = binary.AppendVarint(binary.AppendVarint(b, int64(r.Created.At)), int64(r.Changed.At))
-	b = binary.AppendUvarint(b, uint64(len(r.Labels)))
-	for _, l := range r.Labels {
-		b = appendText(appendText(b, l.Key), l.Value)
+	return b[:end]
+}
+
+// appendField appends one field of Record.stored. The first byte is 0 only if the field is unset.
+func appendField(b []byte, field any) []byte {
+	switch v := field.(type) {
+	case *uint64:
+		return binary.AppendUvarint(b, *v)
+	case *lease.Instant:
+		return binary.AppendVarint(b, int64(*v))
+	case *bool:
+		if *v {
+			return append(b, 1)
+		}
+		return append(b, 0)
+	case *string:
+		return appendText(b, *v)
+	case *single:
+		return appendText(b, orEmpty(*v)[0])
+	case *netip.Addr:
+		return appendText(b, v.AsSlice())
+	case *netip.Prefix:
+		return append(appendText(b, v.Addr().AsSlice()), byte(v.Bits()))
+	case *[][]byte:
+		b = binary.AppendUvarint(b, uint64(len(*v)))
+		for _, value := range *v {
+			b = appendText(b, value)
+		}
+	case *[]Label:
+		b = binary.AppendUvarint(b, uint64(len(*v)))
+		for _, l := range *v {
+			b = appendText(appendText(b, l.Key), l.Value)
+		}
 	}
 	return b
 }
@@ -46,25 +70,11 @@ func appendText[T ~string | ~[]byte](b []byte, text T) []byte {
 
 // Parse reads what Append wrote.
 func Parse[T ~string | ~[]byte](octets T) (r Record, err error) {
-	p := parser{rest: []byte(octets)}
-	r.Number, r.Revision = p.uvarint(), p.uvarint()
-	r.Subnet = netip.PrefixFrom(p.addr(), int(p.octet()))
-	r.Address = p.addr()
-	for _, list := range [...]*[][]byte{&r.Hardware, &r.ClientID, &r.DUID} {
-		for range p.count() {
-			*list = append(*list, p.take(p.uvarint()))
+	p := parser{rest: []byte(octets), all: string(octets)}
+	for i, field := range r.stored() {
+		if i < storedAlways || len(p.rest) > 0 {
+			p.field(field)
 		}
-	}
-	r.OneDevice = p.octet() == 1
-	for _, t := range [...]*string{
-		&r.Place.Circuit, &r.Place.Remote, &r.Place.Relay, &r.Hostname, &r.Name, &r.Note, &r.Created.By,
-		&r.Changed.By,
-	} {
-		*t = string(p.take(p.uvarint()))
-	}
-	r.Created.At, r.Changed.At = lease.Instant(p.varint()), lease.Instant(p.varint())
-	for range p.count() {
-		r.Labels = append(r.Labels, Label{string(p.take(p.uvarint())), string(p.take(p.uvarint()))})
 	}
 	if p.bad || len(p.rest) > 0 {
 		return Record{}, errDamaged
@@ -75,7 +85,44 @@ func Parse[T ~string | ~[]byte](octets T) (r Record, err error) {
 // parser reads the parts of a record. After the first error it returns zeros.
 type parser struct {
 	rest []byte
+	all  string // the whole record; texts are parts of it, so that they need no memory of their own
 	bad  bool
+}
+
+// field reads what appendField wrote.
+func (p *parser) field(field any) {
+	switch v := field.(type) {
+	case *uint64:
+		*v = p.uvarint()
+	case *lease.Instant:
+		*v = lease.Instant(p.varint())
+	case *bool:
+		*v = p.octet() == 1
+	case *string:
+		*v = p.text()
+	case *single:
+		if value := p.take(p.uvarint()); len(value) > 0 {
+			*v = single{value}
+		}
+	case *netip.Addr:
+		*v = p.addr()
+	case *netip.Prefix:
+		*v = netip.PrefixFrom(p.addr(), int(p.octet()))
+	case *[][]byte:
+		for range p.count() {
+			*v = append(*v, p.take(p.uvarint()))
+		}
+	case *[]Label:
+		for range p.count() {
+			*v = append(*v, Label{p.text(), p.text()})
+		}
+	}
+}
+
+func (p *parser) text() string {
+	n := len(p.take(p.uvarint()))
+	end := len(p.all) - len(p.rest)
+	return p.all[end-n : end]
 }
 
 func (p *parser) take(n uint64) []byte {

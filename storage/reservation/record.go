@@ -1,16 +1,18 @@
-// Package reservation holds the reservations that are stored outside the configuration. They are records of
-// the replicated state and are changed individually, so thousands can be added and removed without rewriting
-// the configuration.
+// Package reservation defines the fields of a reservation, and holds the reservations that are stored outside
+// the configuration. These are records of the replicated state and are changed individually, so thousands can
+// be added and removed without rewriting the configuration.
 //
-//	record.go  one reservation and its validation
-//	book.go    all reservations, indexed by address and by client
-//	diff.go    the differences between two books
-//	encode.go  the encoding of a record, for snapshots and digests
+//	record.go    the fields of a reservation and of a record; their stored order; validation
+//	identity.go  the clients that a reservation is for
+//	book.go      all records, indexed by address and by client
+//	diff.go      the differences between two books
+//	encode.go    the encoding of a record, for the log, snapshots and digests
 //
 // This package is pure.
 package reservation
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -20,22 +22,47 @@ import (
 	"port67/storage/lease"
 )
 
+// Spec holds the fields that reservations in the configuration and records share. Each field has an entry in
+// config.Keys. A reservation matches clients in one of three ways (design/clients.md#reservations):
+//
+//	a device   Hardware, ClientID and DUID: a client matches if it sends any of them, and all of them are
+//	           one client
+//	a place    CircuitID, RemoteID and RelayID: option 82 must match each field that is set; if a field has
+//	           several values, one of them must match
+//	a class    Class: the clients of any of these classes, or of these values of templates
+//
+// Each device at a place or in a class is a separate client. It gets the address once no earlier device can
+// use the address any more.
+type Spec struct {
+	Hardware  [][]byte   `json:"hardware,omitempty"`   // htype 1
+	ClientID  [][]byte   `json:"client_id,omitempty"`  // option 61, type octet included
+	DUID      [][]byte   `json:"duid,omitempty"`       // in a ClientID, after any IAID (RFC 4361 §6.1)
+	CircuitID [][]byte   `json:"circuit_id,omitempty"` // RFC 3046 §3.1
+	RemoteID  [][]byte   `json:"remote_id,omitempty"`  // RFC 3046 §3.2
+	RelayID   [][]byte   `json:"relay_id,omitempty"`   // RFC 6925 §4
+	Class     []string   `json:"class,omitempty"`
+	Address   netip.Addr `json:"address,omitzero"`
+	// Prefix is delegated to the client, if it is a router (RFC 9915 §6.3).
+	Prefix   netip.Prefix `json:"prefix,omitzero"`
+	Hostname string       `json:"hostname,omitempty"`
+	// Hostnames replaces Hostname for a device with several names, such as a laptop that uses a different
+	// name when it is docked. The list has one name for each entry of Hardware, followed by one for each
+	// entry of ClientID.
+	Hostnames []string `json:"hostnames,omitempty"`
+	// RARP enables answers to RARP requests for Hardware (RFC 903).
+	RARP bool `json:"rarp,omitempty"`
+	// OneDevice is true if only one device is ever connected at the place, so that a new device gets the
+	// address of its predecessor at once.
+	OneDevice bool `json:"one_device,omitempty"`
+}
+
 // Record reserves an address or a name for a device, or for any device at a place.
 type Record struct {
 	// Number is assigned by the log, and is never reused.
 	Number uint64
 	Subnet netip.Prefix // the record applies on this subnet's link
-	// Address is zero if only the name is reserved.
-	Address netip.Addr
-
-	// Any of these identifies the device, as in config.Reservation.
-	Hardware [][]byte
-	ClientID [][]byte
-	DUID     [][]byte
-	Place    Place // alternative to a device: any client at this place
-
-	OneDevice bool   // as in config.Reservation
-	Hostname  string // sent to the client
+	// Spec has no Class, Prefix, Hostnames or RARP here, and at most one value for each part of a place.
+	Spec
 
 	Name   string // Name, Note and Labels are only for people
 	Note   string
@@ -47,8 +74,15 @@ type Record struct {
 	Revision uint64
 }
 
-// Place is a client's location as reported by a relay agent. Empty values are ignored.
-type Place struct{ Circuit, Remote, Relay string }
+// stored returns the fields of r in the order of their encoding. A further field goes to the end, after the
+// first storedAlways fields.
+func (r *Record) stored() [storedAlways]any {
+	return [...]any{
+		&r.Number, &r.Revision, &r.Subnet, &r.Address, &r.Hardware, &r.ClientID, &r.DUID, &r.OneDevice,
+		(*single)(&r.CircuitID), (*single)(&r.RemoteID), (*single)(&r.RelayID), &r.Hostname, &r.Name, &r.Note,
+		&r.Created.By, &r.Changed.By, &r.Created.At, &r.Changed.At, &r.Labels,
+	}
+}
 
 // Label is a key and a value that an operator has chosen, such as rack=b12.
 type Label struct{ Key, Value string }
@@ -89,37 +123,23 @@ const (
 	FieldLabels    Field = "labels"
 )
 
-// KnownBy returns the first field that identifies the client of r. If there is none, it returns FieldHardware
-// as the field to fill in, because most clients are identified by their hardware address.
-func (r *Record) KnownBy() Field {
-	switch {
-	case len(r.Hardware) > 0:
-		return FieldHardware
-	case len(r.ClientID)+len(r.DUID) > 0:
-		return FieldClientID
-	case r.Place.Circuit != "":
-		return FieldCircuitID
-	case r.Place.Remote != "":
-		return FieldRemoteID
-	case r.Place.Relay != "":
-		return FieldRelayID
-	}
-	return FieldHardware
-}
-
 // Wrong validates r on its own. It returns the problem with its remedy, and the field concerned. why is empty
 // if r is valid.
 func (r *Record) Wrong() (why string, field Field) {
 	device := len(r.Hardware)+len(r.ClientID)+len(r.DUID) > 0
+	places := max(len(r.CircuitID), len(r.RemoteID), len(r.RelayID))
 	switch {
 	case !r.Subnet.IsValid() || r.Subnet != r.Subnet.Masked():
 		return "the subnet is missing: specify the prefix of a configured subnet", FieldSubnet
 	case r.Address.IsValid() && !r.Subnet.Contains(r.Address):
 		return fmt.Sprintf("%v is outside %v", r.Address, r.Subnet), FieldAddress
-	case !device && r.Place == Place{}:
+	case len(r.Class)+len(r.Hostnames) > 0 || r.Prefix.IsValid() || r.RARP || places > 1:
+		return "a class, a prefix, rarp, several host names and several places are supported only in the " +
+			"configuration file: add the reservation there", ""
+	case !device && places == 0:
 		return "no identifier: specify hardware, client-id or duid, or circuit-id, " +
 			"remote-id or relay-id", FieldClient
-	case device && r.Place != Place{}:
+	case device && places > 0:
 		return "a reservation is either for a device (hardware, client-id, duid) or for a place (circuit-id, " +
 			"remote-id, relay-id): create two reservations", FieldClient
 	case !r.Address.IsValid() && r.Hostname == "":
@@ -157,10 +177,11 @@ func (r *Record) wrongValues() (string, Field) {
 			}
 		}
 	}
+	p := r.place()
 	for _, v := range []struct {
 		field Field
 		value string
-	}{{FieldCircuitID, r.Place.Circuit}, {FieldRemoteID, r.Place.Remote}, {FieldRelayID, r.Place.Relay}} {
+	}{{FieldCircuitID, p.Circuit}, {FieldRemoteID, p.Remote}, {FieldRelayID, p.Relay}} {
 		if len(v.value) > valueMax {
 			return fmt.Sprintf("a relay agent value can have at most %d octets", valueMax), v.field
 		}
@@ -202,50 +223,8 @@ const whyNoText = "the text is not valid UTF-8, or contains a NUL character"
 
 func isText(words string) bool { return utf8.ValidString(words) && !strings.ContainsRune(words, 0) }
 
-// Identities returns the identities of r's clients. Each identity alone is enough to find r.
-func (r *Record) Identities() (out []string) {
-	if r.Place != (Place{}) {
-		return []string{r.Place.Identity()}
-	}
-	for _, b := range r.Hardware {
-		out = append(out, HardwareIdentity(b))
-	}
-	for _, b := range r.ClientID {
-		out = append(out, ClientIDIdentity(b))
-	}
-	for _, b := range r.DUID {
-		out = append(out, DUIDIdentity(b))
-	}
-	return out
-}
-
-// An identity is the key by which Book finds the records of a client.
-
-// HardwareIdentity returns the identity for an Ethernet address.
-func HardwareIdentity[T ~string | ~[]byte](b T) string { return "h" + string(b) }
-
-// ClientIDIdentity returns the identity for a client identifier.
-func ClientIDIdentity[T ~string | ~[]byte](b T) string { return "c" + string(b) }
-
-// DUIDIdentity returns the identity for a DUID.
-func DUIDIdentity[T ~string | ~[]byte](b T) string { return "u" + string(b) }
-
-// Identity returns the identity for a place.
-func (p Place) Identity() string {
-	var room [64]byte
-	b := append(room[:0], '@')
-	for _, v := range [...]string{p.Circuit, p.Remote, p.Relay} {
-		b = append(append(b, byte(len(v))), v...)
-	}
-	return string(b)
-}
-
-// Kinds returns a bit mask of the values that are set in p.
-func (p Place) Kinds() (kinds uint8) {
-	for i, v := range [...]string{p.Circuit, p.Remote, p.Relay} {
-		if v != "" {
-			kinds |= 1 << i
-		}
-	}
-	return kinds
+// SameClient reports whether s and o are for the same device, or for the same place.
+func (s *Spec) SameClient(o *Spec) bool {
+	return slices.Equal(s.Keys(), o.Keys()) && slices.EqualFunc(s.DUID, o.DUID, bytes.Equal) &&
+		slices.Equal(s.RelayIdentities(), o.RelayIdentities()) && s.OneDevice == o.OneDevice
 }
