@@ -57,11 +57,12 @@ func (s *leases) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest,
 		return nil, err
 	}
 	filter.statuses = req.GetStatuses()
-	return s.page(ctx, &filter, s.seek(ctx, &filter, from), size)
+	return s.page(ctx, &filter, s.reservationNames(), s.seek(ctx, &filter, from), size)
 }
 
 // page collects the first size leases of all that match the filter.
-func (s *leases) page(ctx context.Context, filter *leaseFilter, all iter.Seq[lease.Lease], size int,
+func (s *leases) page(ctx context.Context, filter *leaseFilter, names reservationNames,
+	all iter.Seq[lease.Lease], size int,
 ) (*adminv1.ListLeasesResponse, error) {
 	var conf *config.Compiled
 	var now lease.Instant
@@ -69,7 +70,6 @@ func (s *leases) page(ctx context.Context, filter *leaseFilter, all iter.Seq[lea
 	now = s.estimateClock(now)
 	resp := &adminv1.ListLeasesResponse{}
 	var last netip.Addr
-	names := s.reservationNames()
 	for l := range all {
 		out := s.leaseOf(&l, conf, now)
 		out.ReservationName = names.of(&l)

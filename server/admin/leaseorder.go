@@ -225,13 +225,13 @@ func (s *leases) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest,
 		if next.key = key(l); field != "end_time" {
 			ranking.add(&next)
 		} else if batch = append(batch, next); len(batch) == pageSizeMax {
-			s.rankByEnd(ctx, ranking, batch)
+			s.rankByEnd(ctx, names, ranking, batch)
 			batch = batch[:0]
 		}
 	}
-	s.rankByEnd(ctx, ranking, batch)
+	s.rankByEnd(ctx, names, ranking, batch)
 	ranking.trim()
-	resp, err := s.converted(ctx, ranking.first)
+	resp, err := s.converted(ctx, names, ranking.first)
 	if err != nil {
 		return nil, err
 	}
@@ -243,8 +243,9 @@ func (s *leases) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest,
 }
 
 // converted returns the given leases as one page. It fails only if ctx has ended.
-func (s *leases) converted(ctx context.Context, list []sortedLease) (*adminv1.ListLeasesResponse, error) {
-	return s.page(ctx, &leaseFilter{}, func(yield func(lease.Lease) bool) {
+func (s *leases) converted(ctx context.Context, names reservationNames, list []sortedLease,
+) (*adminv1.ListLeasesResponse, error) {
+	return s.page(ctx, &leaseFilter{}, names, func(yield func(lease.Lease) bool) {
 		for i := range list {
 			if !yield(list[i].lease) {
 				return
@@ -255,8 +256,8 @@ func (s *leases) converted(ctx context.Context, list []sortedLease) (*adminv1.Li
 
 // rankByEnd adds leases to a ranking by the end_time that a page shows. The state alone does not have that
 // time, because most renewals are not in the log.
-func (s *leases) rankByEnd(ctx context.Context, r *leaseRanking, batch []sortedLease) {
-	page, _ := s.converted(ctx, batch) // The caller notices that ctx has ended.
+func (s *leases) rankByEnd(ctx context.Context, names reservationNames, r *leaseRanking, batch []sortedLease) {
+	page, _ := s.converted(ctx, names, batch) // The caller notices that ctx has ended.
 	for i, l := range page.GetLeases() {
 		batch[i].key = instantKey(lease.Instant(l.GetEndTime().GetSeconds()))
 		r.add(&batch[i])
