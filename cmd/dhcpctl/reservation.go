@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,8 +11,8 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/server/spreadsheet"
-	"port67/storage/config"
 )
 
 const (
@@ -60,76 +59,43 @@ func (e *edit) revision(c *cobra.Command) *uint64 {
 	return &e.expected
 }
 
-// reservationFields holds the flags that describe a reservation.
-type reservationFields struct {
-	subnet, address, prefix, hostname       string
-	hardware, clientID, circuitID, remoteID []string
-	relayID, class                          []string
-	rarp, oneDevice                         bool
-	name, note                              string
-	labels                                  map[string]string
-}
-
-// flags adds the flags of a reservation.
-func (r *reservationFields) flags(f *pflag.FlagSet) {
+// reservationFlags adds a flag for each field of a reservation. The flags write to r.
+func reservationFlags(flags *pflag.FlagSet, r *adminv1.Reservation) {
 	const repeatable = "; may be repeated"
-	f.StringVar(&r.subnet, "subnet", "",
+	hints := map[string]string{
+		"address": "; next lets the cluster choose a free address", "prefix": "; requires --subnet",
+		"client_id": "; or duid:DUID", "class": "; CLASS or TEMPLATE:VALUE",
+		"rarp": "; --rarp=false turns this off",
+	}
+	flags.StringVar(&r.Subnet, "subnet", "",
 		"subnet of the reservation, or global; required if neither --address nor KEY determines it")
-	f.StringVar(&r.address, "address", "", flagHelp("address")+"; next lets the cluster choose a free address")
-	f.StringVar(&r.name, "name", "", "descriptive name of the device")
-	f.StringVar(&r.note, "note", "", "free-text note")
-	f.StringToStringVar(&r.labels, "label", nil, "label, as in rack=b12; may be repeated")
-	f.StringVar(&r.prefix, "prefix", "", flagHelp("prefix")+"; requires --subnet")
-	f.StringArrayVar(&r.hardware, "hardware", nil, flagHelp("hardware")+repeatable)
-	f.StringArrayVar(&r.clientID, "client-id", nil, flagHelp("client-id")+"; or duid:DUID"+repeatable)
-	f.StringArrayVar(&r.circuitID, "circuit-id", nil, flagHelp("circuit-id")+repeatable)
-	f.StringArrayVar(&r.remoteID, "remote-id", nil, flagHelp("remote-id")+repeatable)
-	f.StringArrayVar(&r.relayID, "relay-id", nil, flagHelp("relay-id")+repeatable)
-	f.StringArrayVar(&r.class, "class", nil, flagHelp("class")+"; CLASS or TEMPLATE:VALUE"+repeatable)
-	f.BoolVar(&r.oneDevice, "one-device", false, flagHelp("one-device"))
-	f.StringVar(&r.hostname, "hostname", "", flagHelp("hostname"))
-	f.BoolVar(&r.rarp, "rarp", false, flagHelp("rarp")+"; --rarp=false turns this off")
-}
-
-// flagHelp returns the help for the flag that sets a key of a reservation: the first sentence of the key's
-// description in the configuration reference.
-func flagHelp(name string) string {
-	keys := config.Keys().Reservation
-	key := keys[slices.IndexFunc(keys, func(e config.Entry[config.Reservation]) bool { return e.Name == name })]
-	text, _, _ := strings.Cut(strings.TrimSuffix(key.Text, "."), ". ")
-	return strings.ToLower(text[:1]) + strings.ReplaceAll(text[1:], "`", "")
-}
-
-// reservationFlags lists the flags for the fields of a reservation that can be changed, named after the API
-// fields. The list is constant.
-var reservationFlags = [...]string{
-	"address", "prefix", "hardware", "client-id", "circuit-id", "remote-id", "relay-id", "class", "hostname",
-	"rarp",
-	"one-device", "name", "note", "label",
-}
-
-// message returns the reservation that the flags describe.
-func (r *reservationFields) message() *adminv1.Reservation {
-	given := func(values []string) []string {
-		return slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == "" })
-	}
-	return &adminv1.Reservation{
-		Subnet: r.subnet, Address: r.address, Prefix: r.prefix, Hostname: r.hostname,
-		Rarp: r.rarp, OneDevice: r.oneDevice, Name: r.name, Note: r.note, Labels: r.labels,
-		Hardware: given(r.hardware), ClientId: given(r.clientID), CircuitId: given(r.circuitID),
-		RemoteId: given(r.remoteID), RelayId: given(r.relayID), Class: given(r.class),
-	}
-}
-
-// changed returns the proto names of the fields whose flags were given.
-func (*reservationFields) changed(c *cobra.Command) []string {
-	var paths []string
-	for _, flag := range reservationFlags {
-		if c.Flags().Changed(flag) {
-			paths = append(paths, strings.ReplaceAll(strings.Replace(flag, "label", "labels", 1), "-", "_"))
+	for _, f := range reservationapi.Fields() {
+		help := strings.ToLower(f.Help[:1]) + strings.ReplaceAll(f.Help[1:], "`", "") + hints[f.Name]
+		switch v := f.In(r).(type) {
+		case *string:
+			flags.StringVar(v, flagOf(f), "", help)
+		case *bool:
+			flags.BoolVar(v, flagOf(f), false, help)
+		case *[]string:
+			flags.StringArrayVar(v, flagOf(f), nil, help+repeatable)
+		case *map[string]string:
+			flags.StringToStringVar(v, flagOf(f), nil, help+repeatable)
 		}
 	}
-	return paths
+}
+
+// flagOf returns the name of the flag for a field.
+func flagOf(f reservationapi.Field) string {
+	return strings.NewReplacer("_", "-", "labels", "label").Replace(f.Name)
+}
+
+// dropEmpty removes the empty values from the lists of r, because an empty flag clears a list.
+func dropEmpty(r *adminv1.Reservation) {
+	for _, f := range reservationapi.Fields() {
+		if list, ok := f.In(r).(*[]string); ok {
+			*list = slices.DeleteFunc(*list, func(v string) bool { return v == "" })
+		}
+	}
 }
 
 // reservationList returns the command that lists reservations.
@@ -183,24 +149,17 @@ func (t *tool) reservationTable(rs []*adminv1.Reservation, wide bool) error {
 	table := columns{names: []string{
 		"ADDRESS", "CLIENT", "HOSTNAME", "SUBNET", "+NAME", "+NOTE", "+LABELS", "+OPTIONS",
 	}}
+	labels := reservationapi.Named("labels")
 	for _, r := range rs {
 		var options []string
 		for _, o := range r.GetOptions() {
 			options = append(options, nameOr(o.GetName(), fmt.Sprint(o.GetCode()))+"="+o.GetValue())
 		}
 		table.add(orNone(reservedWords(r)), strings.Join(identifiersOf(r), ", "), orNone(r.GetHostname()),
-			r.GetSubnet(), orNone(r.GetName()), orNone(r.GetNote()), orNone(joinWords(labelsOf(r))),
+			r.GetSubnet(), orNone(r.GetName()), orNone(r.GetNote()), orNone(joinWords(labels.Values(r))),
 			orNone(joinWords(options)))
 	}
 	return table.print(t.out, wide)
-}
-
-// labelsOf returns the labels of a reservation in order, as in rack=b12.
-func labelsOf(r *adminv1.Reservation) (out []string) {
-	for _, key := range slices.Sorted(maps.Keys(r.GetLabels())) {
-		out = append(out, key+"="+r.GetLabels()[key])
-	}
-	return out
 }
 
 // reservationName describes a reservation in a message.
@@ -243,7 +202,7 @@ func identifiersOf(r *adminv1.Reservation) []string {
 
 // reservationAdd returns the command that adds a reservation.
 func (t *tool) reservationAdd() *cobra.Command {
-	var r reservationFields
+	r := &adminv1.Reservation{}
 	var e edit
 	c := &cobra.Command{
 		Use:   "add",
@@ -265,36 +224,43 @@ file.`,
 			"  dhcpctl reservation add --address 2001:db8:67::100 --client-id duid:00030001026700000001",
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if len(identifiersOf(r.message())) == 0 {
+			if dropEmpty(r); len(identifiersOf(r)) == 0 {
 				return usagef(c, "%s: --hardware, --client-id, --circuit-id, --remote-id, --relay-id or "+
 					"--class is required", c.CommandPath())
 			}
-			return t.addReservation(c, &e, r.message())
+			return t.addReservation(c, &e, r)
 		},
 	}
-	r.flags(c.Flags())
+	reservationFlags(c.Flags(), r)
 	e.flags(c.Flags())
 	return t.changes(c)
 }
 
 // addReservation adds a reservation and prints the result.
 func (t *tool) addReservation(c *cobra.Command, e *edit, r *adminv1.Reservation) error {
-	choose := r.GetAddress() == nextAddress || r.GetAddress()+r.GetPrefix()+r.GetHostname() == "" &&
-		!c.Flags().Changed("address") && len(r.GetClass()) == 0 && r.GetSubnet() != "" &&
-		r.GetSubnet() != "global" && e.comment == "" && e.revision(c) == nil
-	if choose {
-		r.Address = ""
+	req := &adminv1.CreateReservationRequest{
+		Reservation: r, Comment: e.comment, ExpectedRevision: e.revision(c), ValidateOnly: t.dryRun,
+	}
+	if r.GetAddress() == nextAddress {
+		r.Address, req.ChooseAddress = "", true
+	} else if r.GetAddress()+r.GetHostname() == "" && r.GetSubnet() != "" && !c.Flags().Changed("address") {
+		req.ChooseAddress = true
+		if reservationapi.WhyInFile(req, reservationapi.RecordsLevel) != "" {
+			req.ChooseAddress = false // The cluster chooses addresses only for records.
+		}
 	}
 	resp, err := call(t, c, waitEdit, adminv1.NewReservationServiceClient,
-		adminv1.ReservationServiceClient.CreateReservation, &adminv1.CreateReservationRequest{
-			Reservation: r, Comment: e.comment, ExpectedRevision: e.revision(c), ValidateOnly: t.dryRun,
-			ChooseAddress: choose,
-		})
+		adminv1.ReservationServiceClient.CreateReservation, req)
 	if err != nil {
 		return err
 	}
-	return t.report(resp, "reservation %s added%s", reservationName(resp.GetReservation()),
-		e.revisionWords(c, resp.GetReservation(), resp.GetRevision()))
+	words := e.revisionWords(c, resp.GetReservation(), resp.GetRevision())
+	if why := resp.GetFileReason(); t.dryRun && why != "" {
+		words += "\nThe reservation goes into the configuration file, because " + why + "."
+	} else if t.dryRun && resp.GetReservation().GetNumber() != 0 {
+		words += "\nThe reservation is stored outside the configuration file, because nothing requires the file."
+	}
+	return t.report(resp, "reservation %s added%s", reservationName(resp.GetReservation()), words)
 }
 
 // nextAddress is the value of --address that lets the cluster choose the address.
@@ -315,7 +281,7 @@ identifier, or a value preceded by duid:, circuit-id:, remote-id:, relay-id: or 
 
 // reservationUpdate returns the command that changes a reservation.
 func (t *tool) reservationUpdate() *cobra.Command {
-	var r reservationFields
+	r := &adminv1.Reservation{}
 	var e edit
 	c := &cobra.Command{
 		Use:   "update KEY",
@@ -327,14 +293,20 @@ value clears a field.
 		Example: "  dhcpctl reservation update 10.67.0.100 --hardware 02:67:00:00:00:02",
 		Args:    exactly("KEY"),
 		RunE: func(c *cobra.Command, args []string) error {
-			paths := r.changed(c)
+			var paths, flags []string
+			for _, f := range reservationapi.Fields() {
+				if flags = append(flags, flagOf(f)); c.Flags().Changed(flagOf(f)) {
+					paths = append(paths, f.Name)
+				}
+			}
 			if len(paths) == 0 {
 				return usagef(c, "%s: nothing to change: give at least one of --%s", c.CommandPath(),
-					strings.Join(reservationFlags[:], ", --"))
+					strings.Join(flags, ", --"))
 			}
+			dropEmpty(r)
 			resp, err := call(t, c, waitEdit, adminv1.NewReservationServiceClient,
 				adminv1.ReservationServiceClient.UpdateReservation, &adminv1.UpdateReservationRequest{
-					Key: args[0], Subnet: r.subnet, Reservation: r.message(),
+					Key: args[0], Subnet: r.GetSubnet(), Reservation: r,
 					UpdateMask: &fieldmaskpb.FieldMask{Paths: paths},
 					Comment:    e.comment, ExpectedRevision: e.revision(c), ValidateOnly: t.dryRun,
 				})
@@ -345,7 +317,7 @@ value clears a field.
 				e.revisionWords(c, resp.GetReservation(), resp.GetRevision()))
 		},
 	}
-	r.flags(c.Flags())
+	reservationFlags(c.Flags(), r)
 	e.flags(c.Flags())
 	return t.changes(c)
 }

@@ -185,7 +185,7 @@ var table = []row{
 	{
 		"server/admin", shell,
 		[]string{
-			"client", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
+			"client", "server/reservationapi", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
 			"storage/table", "storage/text", "storage/zone",
@@ -198,7 +198,7 @@ var table = []row{
 	},
 	{"server/admin/inprocess", shell, nil, []string{"google.golang.org/..."}, "gRPC without a network"},
 	{
-		"server/console", shell, []string{"proto/admin/v1", "proto/admin/v1/rest", "server/admin"},
+		"server/console", shell, []string{"proto/admin/v1", "proto/admin/v1/rest", "server/admin", "server/reservationapi"},
 		[]string{"github.com/grpc-ecosystem/grpc-gateway/v2/runtime", "google.golang.org/..."}, "REST",
 	},
 	{
@@ -239,7 +239,7 @@ var table = []row{
 		"cmd/dhcpctl", shell,
 		[]string{
 			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
-			"server/classify", "server/findings", "server/spreadsheet",
+			"server/classify", "server/findings", "server/reservationapi", "server/spreadsheet",
 			"storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",
 		},
@@ -251,8 +251,12 @@ var table = []row{
 
 	{"storage/importer", codec, nil, nil, "the report of every importer"},
 	{
+		"server/reservationapi", codec, []string{"proto/admin/v1", "storage/config", "storage/reservation"}, nil,
+		"reflect finds a field by its name",
+	},
+	{
 		"server/spreadsheet", codec,
-		[]string{"storage/importer", "proto/admin/v1", "storage/config", "storage/option", "storage/table"}, nil,
+		[]string{"storage/importer", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/option", "storage/reservation", "storage/table"}, nil,
 		"tables of devices",
 	},
 	{
@@ -328,7 +332,7 @@ var table = []row{
 		"builds the image and validates the manifests, with the modules in .ci/deploy.mod",
 	},
 	{
-		"ops/terraform", shell, []string{"client", "client/contexts", "proto/admin/v1", "storage/config", "storage/text"},
+		"ops/terraform", shell, []string{"client", "client/contexts", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/text"},
 		[]string{"github.com/hashicorp/terraform-plugin-framework/...", "google.golang.org/genproto/googleapis/rpc/errdetails", "google.golang.org/grpc/..."},
 		"a program for users of Terraform; a module of its own, so that its libraries are not the product's",
 	},

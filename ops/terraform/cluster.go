@@ -120,7 +120,7 @@ func inWords(err error) (summary, detail string) {
 }
 
 // report adds a diagnostic for a failed call, at the attribute of m that the cluster names as the cause.
-func report(to *diag.Diagnostics, m *reservation, err error) {
+func report(to *diag.Diagnostics, m reservation, err error) {
 	summary, detail := inWords(err)
 	at := m.attribute(err)
 	if at == "" {
@@ -135,14 +135,14 @@ func report(to *diag.Diagnostics, m *reservation, err error) {
 
 // attribute returns the attribute of m that a refusal refers to, such as changes[0].reservation.labels, or ""
 // if it refers to none.
-func (m *reservation) attribute(err error) string {
+func (m reservation) attribute(err error) string {
 	for _, d := range status.Convert(err).Details() {
 		bad, ok := d.(*errdetails.BadRequest)
 		if !ok || len(bad.GetFieldViolations()) == 0 {
 			continue
 		}
 		_, name, _ := strings.Cut(bad.GetFieldViolations()[0].GetField(), "reservation.")
-		if name == "client_id" && meaning(m.ClientID, plain) == "" { // The API lists DUIDs in this field, too.
+		if name == "client_id" && meaning(m["client_id"], plain) == "" { // The API lists DUIDs in this field, too.
 			name = "duid"
 		}
 		return name

@@ -70,10 +70,6 @@ func shown(description string) schema.StringAttribute {
 	return schema.StringAttribute{Computed: true, Description: description}
 }
 
-func shownSet(description string) schema.SetAttribute {
-	return schema.SetAttribute{Computed: true, ElementType: types.StringType, Description: description}
-}
-
 func shownMap(description string) schema.MapAttribute {
 	return schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: description}
 }
@@ -144,27 +140,28 @@ func findSubnet() datasource.DataSource {
 }
 
 func findReservation() datasource.DataSource {
-	return &lookup[reservation]{
-		name: "reservation", key: "address",
+	all := map[string]schema.Attribute{
+		"id": shown("The number of the reservation; 0 if it is in the configuration file."),
+	}
+	for _, a := range attributes {
+		switch a.value(&adminv1.Reservation{}).(type) {
+		case types.Bool:
+			all[a.name] = schema.BoolAttribute{Computed: true, Description: a.found}
+		case types.Map:
+			all[a.name] = shownMap(a.found)
+		case types.Set:
+			all[a.name] = schema.SetAttribute{Computed: true, ElementType: types.StringType, Description: a.found}
+		default:
+			all[a.name] = shown(a.found)
+		}
+	}
+	all["address"] = wanted(spellAddress, "The reserved address.")
+	return &lookup[types.Object]{
+		name: "reservation", key: "address", attributes: all,
 		description: "An existing reservation, inside or outside the configuration file.",
-		attributes: map[string]schema.Attribute{
-			"address":    wanted(spellAddress, "The reserved address."),
-			"id":         shown("The number of the reservation; 0 if it is in the configuration file."),
-			"subnet":     shown("The prefix of its subnet, or global."),
-			"hardware":   shownSet("Ethernet addresses of the device."),
-			"client_id":  shownSet("Client identifiers of the device, in hex digits."),
-			"duid":       shownSet("DUIDs of the device, in hex digits."),
-			"circuit_id": shown("The relay agent's circuit ID, in hex digits."),
-			"remote_id":  shown("The relay agent's remote ID."),
-			"relay_id":   shown("The relay agent's relay ID."),
-			"one_device": schema.BoolAttribute{Computed: true, Description: "The port has only one device."},
-			"hostname":   shown("The host name that is sent to the client."),
-			"name":       shown("A display name."),
-			"note":       shown("A free-text note."),
-			"labels":     shownMap("Labels, as keys and values."),
-		},
-		look: func(ctx context.Context, c *cluster, m *reservation) error {
-			address, err := spellAddress(m.Address.ValueString())
+		look: func(ctx context.Context, c *cluster, m *types.Object) error {
+			written := reservation(m.Attributes())
+			address, err := spellAddress(written.text("address"))
 			if err != nil {
 				return err
 			}
@@ -176,8 +173,8 @@ func findReservation() datasource.DataSource {
 				return err
 			}
 			now := fromAPI(found)
-			now.Address = m.Address
-			*m = now
+			now["address"] = written["address"]
+			*m = now.object(ctx)
 			return nil
 		},
 	}

@@ -1,107 +1,176 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage/config"
 )
 
-// reservation holds the attributes of port67_reservation.
-type reservation struct {
-	ID        types.String `tfsdk:"id"` // the number of the reservation
-	Subnet    types.String `tfsdk:"subnet"`
-	Address   types.String `tfsdk:"address"`
-	Hardware  types.Set    `tfsdk:"hardware"`
-	ClientID  types.Set    `tfsdk:"client_id"`
-	DUID      types.Set    `tfsdk:"duid"`
-	CircuitID types.String `tfsdk:"circuit_id"`
-	RemoteID  types.String `tfsdk:"remote_id"`
-	RelayID   types.String `tfsdk:"relay_id"`
-	OneDevice types.Bool   `tfsdk:"one_device"`
-	Hostname  types.String `tfsdk:"hostname"`
-	Name      types.String `tfsdk:"name"`
-	Note      types.String `tfsdk:"note"`
-	Labels    types.Map    `tfsdk:"labels"`
+// attribute is an attribute of port67_reservation, other than its id.
+type attribute struct {
+	reservationapi.Field
+	name            string // differs from Field.Name for duid, which the API lists in client_id
+	spell           spelling
+	resource, found string // the descriptions in the resource and in the data source
 }
 
-// duidPrefix marks a DUID in the API's list of client identifiers.
-const duidPrefix = "duid:"
-
-// fromAPI returns the attributes of a reservation. Empty fields become null.
-func fromAPI(r *adminv1.Reservation) reservation {
-	var ids, duids []string
-	for _, id := range r.GetClientId() {
-		if duid, ok := strings.CutPrefix(id, duidPrefix); ok {
-			duids = append(duids, duid)
-		} else {
-			ids = append(ids, id)
+// attributes has an attribute for each field that a record can have. It is read-only.
+var attributes = func() (out []attribute) {
+	relay := spellHex(config.ParseRelayValue)
+	spellings := map[string]spelling{
+		"subnet": spellPrefix, "address": spellAddress, "hardware": spellHardware,
+		"client_id": spellHex(config.ParseClientID), "duid": spellHex(config.ParseDUID),
+		"circuit_id": relay, "remote_id": relay, "relay_id": relay,
+	}
+	resource := map[string]string{
+		"subnet":     "The prefix of a configured subnet. Default: that of the address.",
+		"address":    "The reserved address. Default: the cluster chooses a free address.",
+		"hardware":   "Ethernet addresses of the device.",
+		"client_id":  "Client identifiers: hex digits, or text:NAME.",
+		"duid":       "DUIDs of the device, in hex digits.",
+		"circuit_id": "The relay agent's circuit ID: hex digits, or text:NAME.",
+		"remote_id":  "The relay agent's remote ID.",
+		"relay_id":   "The relay agent's relay ID.",
+		"one_device": "The port has only one device, so a new device gets the address at once.",
+		"hostname":   "The host name that is sent to the client.",
+		"name":       "A display name.",
+		"note":       "A free-text note.",
+		"labels":     "Labels, as keys and values.",
+	}
+	found := map[string]string{
+		"subnet":     "The prefix of its subnet, or global.",
+		"client_id":  "Client identifiers of the device, in hex digits.",
+		"circuit_id": "The relay agent's circuit ID, in hex digits.",
+		"one_device": "The port has only one device.",
+	}
+	add := func(name string, f reservationapi.Field) {
+		text, spell := cmp.Or(resource[name], f.Help+"."), spellings[name]
+		if spell == nil {
+			spell = plain
+		}
+		out = append(out, attribute{f, name, spell, text, cmp.Or(found[name], text)})
+	}
+	for _, f := range reservationapi.Columns() {
+		if !f.FileOnly {
+			add(f.Name, f)
+		}
+		if f.Name == "client_id" {
+			add("duid", f)
 		}
 	}
-	labels := types.MapNull(types.StringType)
-	if len(r.GetLabels()) > 0 {
-		labels = mapOf(r.GetLabels())
-	}
-	out := reservation{
-		ID: types.StringValue(strconv.FormatUint(r.GetNumber(), 10)), Subnet: optional(r.GetSubnet()),
-		Address: optional(r.GetAddress()), Hardware: setOf(r.GetHardware()), ClientID: setOf(ids),
-		DUID:      setOf(duids),
-		CircuitID: first(r.GetCircuitId()), RemoteID: first(r.GetRemoteId()), RelayID: first(r.GetRelayId()),
-		Hostname: optional(r.GetHostname()), Name: optional(r.GetName()), Note: optional(r.GetNote()),
-		Labels: labels,
-	}
-	if r.GetOneDevice() {
-		out.OneDevice = types.BoolValue(true)
-	}
 	return out
+}()
+
+// value returns the attribute's value in r. An empty field becomes null.
+func (a *attribute) value(r *adminv1.Reservation) attr.Value {
+	var values []string
+	for _, v := range a.Values(r) {
+		if duid, is := strings.CutPrefix(v, reservationapi.DUIDMark); a.Name != "client_id" {
+			values = append(values, v)
+		} else if is == (a.name == "duid") {
+			values = append(values, duid)
+		}
+	}
+	switch _, isList := a.In(r).(*[]string); {
+	case a.Kind == reservationapi.Switch && len(values) == 0:
+		return types.BoolNull()
+	case a.Kind == reservationapi.Switch:
+		return types.BoolValue(true)
+	case a.Kind == reservationapi.Labels && len(values) == 0:
+		return types.MapNull(types.StringType)
+	case a.Kind == reservationapi.Labels:
+		return mapOf(r.GetLabels())
+	case isList && !a.Single:
+		return setOf(values)
+	case len(values) == 0:
+		return types.StringNull()
+	}
+	return types.StringValue(values[0])
+}
+
+// reservation holds the attributes of port67_reservation by name. id is the number of the reservation.
+type reservation map[string]attr.Value
+
+// read returns the reservation in a configuration, a plan or a state.
+func read(ctx context.Context, get func(context.Context, any) diag.Diagnostics, to *diag.Diagnostics,
+) reservation {
+	var o types.Object
+	to.Append(get(ctx, &o)...)
+	return o.Attributes()
+}
+
+// object converts m for a plan or a state.
+func (m reservation) object(ctx context.Context) types.Object {
+	kinds := make(map[string]attr.Type)
+	for name, v := range m {
+		kinds[name] = v.Type(ctx)
+	}
+	return types.ObjectValueMust(kinds, m)
+}
+
+// text returns a string attribute, or "" if it is null or unknown.
+func (m reservation) text(name string) string {
+	s, _ := m[name].(types.String)
+	return s.ValueString()
+}
+
+// fromAPI returns the attributes of a reservation.
+func fromAPI(r *adminv1.Reservation) reservation {
+	m := reservation{"id": types.StringValue(strconv.FormatUint(r.GetNumber(), 10))}
+	for _, a := range attributes {
+		m[a.name] = a.value(r)
+	}
+	return m
 }
 
 // toAPI converts m to a message of the API. An unknown address is omitted.
-func (m *reservation) toAPI() *adminv1.Reservation {
-	r := &adminv1.Reservation{
-		Number: m.number(), Subnet: m.Subnet.ValueString(), Address: m.Address.ValueString(),
-		Hardware: texts(m.Hardware.Elements()), ClientId: texts(m.ClientID.Elements()),
-		CircuitId: list(m.CircuitID), RemoteId: list(m.RemoteID), RelayId: list(m.RelayID),
-		OneDevice: m.OneDevice.ValueBool(),
-		Hostname:  m.Hostname.ValueString(), Name: m.Name.ValueString(), Note: m.Note.ValueString(),
-		Labels: make(map[string]string),
-	}
-	for _, duid := range texts(m.DUID.Elements()) {
-		r.ClientId = append(r.ClientId, duidPrefix+duid)
-	}
-	for key, v := range m.Labels.Elements() {
-		if s, ok := v.(types.String); ok {
-			r.Labels[key] = s.ValueString()
+func (m reservation) toAPI() *adminv1.Reservation {
+	r := &adminv1.Reservation{Number: m.number(), Labels: make(map[string]string)}
+	for _, a := range attributes {
+		switch v := m[a.name].(type) {
+		case types.Set:
+			for _, value := range texts(v.Elements()) {
+				if a.name == "duid" {
+					value = reservationapi.DUIDMark + value
+				}
+				a.Set(r, append(a.Values(r), value)...)
+			}
+		case types.Map:
+			for key, value := range v.Elements() {
+				if s, ok := value.(types.String); ok {
+					r.Labels[key] = s.ValueString()
+				}
+			}
+		default:
+			if value := meaning(v, plain); value != "" {
+				a.Set(r, value)
+			}
 		}
 	}
 	return r
 }
 
 // number returns the number of the reservation, or 0 if it does not exist yet.
-func (m *reservation) number() uint64 {
-	n, _ := strconv.ParseUint(m.ID.ValueString(), 10, 64) // It was written by fromAPI.
+func (m reservation) number() uint64 {
+	n, _ := strconv.ParseUint(m.text("id"), 10, 64) // It was written by fromAPI.
 	return n
 }
 
-// keep preserves the spelling in before for each attribute whose meaning has not changed.
-func (m *reservation) keep(before *reservation, plan bool) {
-	keep(&m.Subnet, before.Subnet, spellPrefix, plan)
-	keep(&m.Address, before.Address, spellAddress, plan)
-	keep(&m.Hardware, before.Hardware, spellHardware, plan)
-	keep(&m.ClientID, before.ClientID, spellHex(config.ParseClientID), plan)
-	keep(&m.DUID, before.DUID, spellHex(config.ParseDUID), plan)
-	keep(&m.CircuitID, before.CircuitID, spellHex(config.ParseRelayValue), plan)
-	keep(&m.RemoteID, before.RemoteID, spellHex(config.ParseRelayValue), plan)
-	keep(&m.RelayID, before.RelayID, spellHex(config.ParseRelayValue), plan)
-	keep(&m.OneDevice, before.OneDevice, plain, plan)
-	keep(&m.Hostname, before.Hostname, plain, plan)
-	keep(&m.Name, before.Name, plain, plan)
-	keep(&m.Note, before.Note, plain, plan)
-	keep(&m.Labels, before.Labels, plain, plan)
+// keep preserves the spelling in before for each attribute whose meaning has not changed, and returns m.
+func (m reservation) keep(before reservation, plan bool) reservation {
+	for _, a := range attributes {
+		m[a.name] = keep(m[a.name], before[a.name], a.spell, plan)
+	}
+	return m
 }
 
 func optional(s string) types.String {
@@ -109,20 +178,6 @@ func optional(s string) types.String {
 		return types.StringNull()
 	}
 	return types.StringValue(s)
-}
-
-func first(values []string) types.String {
-	if len(values) == 0 {
-		return types.StringNull()
-	}
-	return types.StringValue(values[0])
-}
-
-func list(v types.String) []string {
-	if v.ValueString() == "" {
-		return nil
-	}
-	return []string{v.ValueString()}
 }
 
 func setOf(values []string) types.Set {
@@ -145,16 +200,10 @@ func mapOf(values map[string]string) types.Map {
 }
 
 // identifiedBy returns the attribute that identifies the client.
-func (m *reservation) identifiedBy() string {
-	for _, by := range []struct {
-		name  string
-		value attr.Value
-	}{
-		{"hardware", m.Hardware}, {"client_id", m.ClientID}, {"duid", m.DUID}, {"circuit_id", m.CircuitID},
-		{"remote_id", m.RemoteID}, {"relay_id", m.RelayID},
-	} {
-		if unknown(by.value) || meaning(by.value, plain) != "" {
-			return by.name
+func (m reservation) identifiedBy() string {
+	for _, a := range attributes {
+		if v := m[a.name]; a.Client && v != nil && (unknown(v) || meaning(v, plain) != "") {
+			return a.name
 		}
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strconv"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -14,7 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/storage/config"
+	"port67/server/reservationapi"
 )
 
 // reservations is the resource port67_reservation: a reservation that is stored outside the configuration.
@@ -39,45 +40,31 @@ func (r *reservations) Configure(_ context.Context, req resource.ConfigureReques
 
 // Schema implements resource.Resource.
 func (*reservations) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
-	text := func(s spelling, description string) schema.StringAttribute {
-		return schema.StringAttribute{Optional: true, Description: description, Validators: []validator.String{s}}
-	}
-	set := func(s spelling, description string) schema.SetAttribute {
-		return schema.SetAttribute{
-			Optional: true, ElementType: types.StringType, Description: description, Validators: []validator.Set{s},
+	all := map[string]schema.Attribute{"id": schema.StringAttribute{
+		Computed: true, Description: "The permanent number of the reservation.",
+		PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
+	}}
+	for _, a := range attributes {
+		switch a.value(&adminv1.Reservation{}).(type) {
+		case types.Bool:
+			all[a.name] = schema.BoolAttribute{Optional: true, Description: a.resource}
+		case types.Map:
+			all[a.name] = schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: a.resource}
+		case types.Set:
+			all[a.name] = schema.SetAttribute{
+				Optional: true, ElementType: types.StringType, Description: a.resource,
+				Validators: []validator.Set{a.spell},
+			}
+		default: // The cluster can choose the address and the subnet.
+			all[a.name] = schema.StringAttribute{
+				Optional: true, Computed: a.Kind == reservationapi.Address, Description: a.resource,
+				Validators: []validator.String{a.spell},
+			}
 		}
 	}
-	chosen := func(s spelling, description string) schema.StringAttribute {
-		a := text(s, description)
-		a.Computed = true
-		return a
-	}
-	relay := spellHex(config.ParseRelayValue)
 	resp.Schema = schema.Schema{
 		Description: "Reserves an address for a device, or for any device on a port of a relay agent.",
-		Attributes: map[string]schema.Attribute{
-			"id": schema.StringAttribute{
-				Computed: true, Description: "The permanent number of the reservation.",
-				PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
-			},
-			"subnet":     chosen(spellPrefix, "The prefix of a configured subnet. Default: that of the address."),
-			"address":    chosen(spellAddress, "The reserved address. Default: the cluster chooses a free address."),
-			"hardware":   set(spellHardware, "Ethernet addresses of the device."),
-			"client_id":  set(spellHex(config.ParseClientID), "Client identifiers: hex digits, or text:NAME."),
-			"duid":       set(spellHex(config.ParseDUID), "DUIDs of the device, in hex digits."),
-			"circuit_id": text(relay, "The relay agent's circuit ID: hex digits, or text:NAME."),
-			"remote_id":  text(relay, "The relay agent's remote ID."),
-			"relay_id":   text(relay, "The relay agent's relay ID."),
-			"one_device": schema.BoolAttribute{
-				Optional: true, Description: "The port has only one device, so a new device gets the address at once.",
-			},
-			"hostname": text(plain, "The host name that is sent to the client."),
-			"name":     text(plain, "A display name."),
-			"note":     text(plain, "A free-text note."),
-			"labels": schema.MapAttribute{
-				Optional: true, ElementType: types.StringType, Description: "Labels, as keys and values.",
-			},
-		},
+		Attributes:  all,
 	}
 }
 
@@ -85,15 +72,15 @@ func (*reservations) Schema(_ context.Context, _ resource.SchemaRequest, resp *r
 func (*reservations) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest,
 	resp *resource.ValidateConfigResponse,
 ) {
-	var m reservation
-	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
+	m := read(ctx, req.Config.Get, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	if m.identifiedBy() == "" {
 		resp.Diagnostics.AddError("Missing client identifier",
 			"Set hardware, client_id or duid for a device, or circuit_id, remote_id or relay_id for a port.")
 	}
-	if !m.Address.IsUnknown() && !m.Subnet.IsUnknown() && m.Address.ValueString()+m.Subnet.ValueString() == "" {
+	if !m["address"].IsUnknown() && !m["subnet"].IsUnknown() && m.text("address")+m.text("subnet") == "" {
 		resp.Diagnostics.AddAttributeError(path.Root("address"), "Missing address or subnet",
 			"Set address, or set subnet to let the cluster choose a free address in it.")
 	}
@@ -106,45 +93,42 @@ func (*reservations) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequ
 	if req.Plan.Raw.IsNull() || req.State.Raw.IsNull() {
 		return
 	}
-	var written, plan, state reservation
-	resp.Diagnostics.Append(req.Config.Get(ctx, &written)...)
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	written := read(ctx, req.Config.Get, &resp.Diagnostics)
+	plan := read(ctx, req.Plan.Get, &resp.Diagnostics)
+	state := read(ctx, req.State.Get, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	plan.keep(&state, true)
-	same := func(a, b types.String, s spelling) bool { return !a.IsUnknown() && meaning(a, s) == meaning(b, s) }
-	if written.Subnet.IsNull() && same(written.Address, state.Address, spellAddress) {
-		plan.Subnet = state.Subnet
+	plan.keep(state, true)
+	same := func(a, b attr.Value, s spelling) bool { return !a.IsUnknown() && meaning(a, s) == meaning(b, s) }
+	if written["subnet"].IsNull() && same(written["address"], state["address"], spellAddress) {
+		plan["subnet"] = state["subnet"]
 	}
-	if written.Address.IsNull() {
-		plan.Address = types.StringUnknown()
-		if same(plan.Subnet, state.Subnet, spellPrefix) && !state.Address.IsNull() {
-			plan.Address = state.Address
+	if written["address"].IsNull() {
+		plan["address"] = types.StringUnknown()
+		if same(plan["subnet"], state["subnet"], spellPrefix) && !state["address"].IsNull() {
+			plan["address"] = state["address"]
 		}
 	}
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan.object(ctx))...)
 }
 
 // Create implements resource.Resource.
 func (r *reservations) Create(ctx context.Context, req resource.CreateRequest,
 	resp *resource.CreateResponse,
 ) {
-	var plan reservation
-	if resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...); resp.Diagnostics.HasError() {
+	plan := read(ctx, req.Plan.Get, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	made, err := r.change(ctx, &adminv1.ReservationChange{
-		Reservation: plan.toAPI(), ChooseAddress: plan.Address.ValueString() == "",
+		Reservation: plan.toAPI(), ChooseAddress: plan.text("address") == "",
 	})
 	if err != nil {
-		report(&resp.Diagnostics, &plan, err)
+		report(&resp.Diagnostics, plan, err)
 		return
 	}
-	now := fromAPI(made)
-	now.keep(&plan, false)
-	resp.Diagnostics.Append(resp.State.Set(ctx, &now)...)
+	resp.Diagnostics.Append(resp.State.Set(ctx, fromAPI(made).keep(plan, false).object(ctx))...)
 	resp.Diagnostics.Append(resp.Private.SetKey(ctx, revisionKey, revision(made))...)
 }
 
@@ -163,22 +147,20 @@ func seen(value []byte) (revision uint64) {
 
 // Read implements resource.Resource.
 func (r *reservations) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	var state reservation
-	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
+	state := read(ctx, req.State.Get, &resp.Diagnostics)
+	if resp.Diagnostics.HasError() {
 		return
 	}
 	found, err := r.find(ctx, numbered(state.number()))
 	if err != nil {
-		report(&resp.Diagnostics, &state, err)
+		report(&resp.Diagnostics, state, err)
 		return
 	}
 	if found == nil {
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	now := fromAPI(found)
-	now.keep(&state, false)
-	resp.Diagnostics.Append(resp.State.Set(ctx, &now)...)
+	resp.Diagnostics.Append(resp.State.Set(ctx, fromAPI(found).keep(state, false).object(ctx))...)
 	resp.Diagnostics.Append(resp.Private.SetKey(ctx, revisionKey, revision(found))...)
 }
 
@@ -186,8 +168,7 @@ func (r *reservations) Read(ctx context.Context, req resource.ReadRequest, resp 
 func (r *reservations) Update(ctx context.Context, req resource.UpdateRequest,
 	resp *resource.UpdateResponse,
 ) {
-	var plan reservation
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	plan := read(ctx, req.Plan.Get, &resp.Diagnostics)
 	before, diags := req.Private.GetKey(ctx, revisionKey)
 	if resp.Diagnostics.Append(diags...); resp.Diagnostics.HasError() {
 		return
@@ -198,12 +179,10 @@ func (r *reservations) Update(ctx context.Context, req resource.UpdateRequest,
 		Reservation: wanted, ChooseAddress: wanted.GetAddress() == "",
 	})
 	if err != nil {
-		report(&resp.Diagnostics, &plan, err)
+		report(&resp.Diagnostics, plan, err)
 		return
 	}
-	now := fromAPI(made)
-	now.keep(&plan, false)
-	resp.Diagnostics.Append(resp.State.Set(ctx, &now)...)
+	resp.Diagnostics.Append(resp.State.Set(ctx, fromAPI(made).keep(plan, false).object(ctx))...)
 	resp.Diagnostics.Append(resp.Private.SetKey(ctx, revisionKey, revision(made))...)
 }
 
@@ -211,8 +190,7 @@ func (r *reservations) Update(ctx context.Context, req resource.UpdateRequest,
 func (r *reservations) Delete(ctx context.Context, req resource.DeleteRequest,
 	resp *resource.DeleteResponse,
 ) {
-	var state reservation
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	state := read(ctx, req.State.Get, &resp.Diagnostics)
 	before, diags := req.Private.GetKey(ctx, revisionKey)
 	if resp.Diagnostics.Append(diags...); resp.Diagnostics.HasError() {
 		return
@@ -224,7 +202,7 @@ func (r *reservations) Delete(ctx context.Context, req resource.DeleteRequest,
 		return
 	}
 	if left, unread := r.find(ctx, numbered(state.number())); left != nil || unread != nil {
-		report(&resp.Diagnostics, &state, err)
+		report(&resp.Diagnostics, state, err)
 	}
 }
 
@@ -239,7 +217,7 @@ func (r *reservations) ImportState(ctx context.Context, req resource.ImportState
 	})
 	switch {
 	case err != nil:
-		report(&resp.Diagnostics, &reservation{}, err)
+		report(&resp.Diagnostics, reservation{}, err)
 	case found == nil:
 		resp.Diagnostics.AddError("There is no reservation of "+req.ID,
 			"Use the reserved address, such as 10.67.0.12. To list all reservations: dhcpctl reservation list")
@@ -247,7 +225,6 @@ func (r *reservations) ImportState(ctx context.Context, req resource.ImportState
 		resp.Diagnostics.AddError(req.ID+" is reserved in the configuration file",
 			"Terraform cannot manage that file. Remove the reservation from it, then create it with Terraform.")
 	default:
-		now := fromAPI(found)
-		resp.Diagnostics.Append(resp.State.Set(ctx, &now)...)
+		resp.Diagnostics.Append(resp.State.Set(ctx, fromAPI(found).object(ctx))...)
 	}
 }

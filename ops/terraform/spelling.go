@@ -128,14 +128,14 @@ func meaning(v attr.Value, s spelling) string {
 	return strings.Join(words, "\n")
 }
 
-// keep preserves the previous spelling of a value whose meaning has not changed. In a plan, Terraform does
-// not allow this if one of the two values is null.
-func keep[V attr.Value](now *V, before V, s spelling, plan bool) {
-	switch {
-	case before.IsUnknown(), before.IsNull(), plan && (*now).IsNull():
-	case !unknown(*now) && !unknown(before) && meaning(*now, s) == meaning(before, s):
-		*now = before
+// keep returns before if it has the same meaning as now, otherwise now. In a plan, Terraform does not allow
+// this if one of the two values is null.
+func keep(now, before attr.Value, s spelling, plan bool) attr.Value {
+	if before.IsNull() || plan && now.IsNull() || unknown(now) || unknown(before) ||
+		meaning(now, s) != meaning(before, s) {
+		return now
 	}
+	return before
 }
 
 // unknown reports whether v, or a part of it, depends on resources that do not exist yet.

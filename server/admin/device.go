@@ -87,8 +87,8 @@ type deviceQuery struct {
 	words    string // in lower case
 	unit     unit   // zero if the text is not an address
 	client   clientSelector
-	clientID lease.Key                      // the text as a client identifier without a prefix
-	reserved func(*config.Reservation) bool // nil if the text is not a reservation key
+	clientID lease.Key                    // the text as a client identifier without a prefix
+	reserved func(*reservation.Spec) bool // nil if the text is not a reservation key
 	part     search
 }
 
@@ -181,8 +181,9 @@ func (s *devices) findLeases(ctx context.Context, w *deviceQuery) (found matchSe
 // scopedReservation is a reservation with its scope.
 type scopedReservation struct {
 	scope       scope
-	reservation *config.Reservation
+	reservation *reservation.Spec
 	record      *reservation.Record // nil if the reservation is in the configuration file
+	inFile      *config.Reservation // nil for a record
 }
 
 // apiReservation converts p for the API.
@@ -190,7 +191,7 @@ func (s *devices) apiReservation(c *config.Config, p scopedReservation) *adminv1
 	if p.record != nil {
 		return s.recorded(p.record)
 	}
-	return reservationOf(c, p.scope, p.reservation)
+	return reservationOf(c, p.scope, p.inFile)
 }
 
 // allReservations returns all reservations, both from the configuration file and from records.
@@ -201,7 +202,7 @@ func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] 
 		}
 		for _, l := range (scope{}).lists(now.config) {
 			for i := range *l.list {
-				if !yield(scopedReservation{l.scope, &(*l.list)[i], nil}) {
+				if r := &(*l.list)[i]; !yield(scopedReservation{l.scope, &r.Spec, nil, r}) {
 					return
 				}
 			}
@@ -209,7 +210,7 @@ func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] 
 		var book *reservation.Book
 		s.cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
 		for r := range book.From(reservation.Cursor{}) {
-			if !yield(scopedReservation{scope{prefix: r.Subnet}, config.FromRecord(&r), &r}) {
+			if !yield(scopedReservation{scope{prefix: r.Subnet}, &r.Spec, &r, nil}) {
 				return
 			}
 		}
@@ -224,9 +225,9 @@ func (s *devices) findReservations(now *configState, w *deviceQuery) (found matc
 			p.record != nil && strings.EqualFold(w.words, p.record.Name)
 		found.take(p, is, func() bool {
 			if p.record != nil {
-				return w.part.in(wordsOf(undated(p.record))...)
+				return w.part.inReservation(p.record)
 			}
-			return w.part.in(wordsOf(reservationOf(now.config, p.scope, r))...)
+			return w.part.inReservation(&reservation.Record{Spec: *r})
 		})
 	}
 	return found
@@ -263,7 +264,7 @@ func leaseIdentifiers(l *lease.Lease) (traits []deviceIdentifier) {
 }
 
 // reservationIdentifiers returns the device identifiers in a reservation.
-func reservationIdentifiers(r *config.Reservation) (traits []deviceIdentifier) {
+func reservationIdentifiers(r *reservation.Spec) (traits []deviceIdentifier) {
 	for _, hw := range r.Hardware {
 		traits = append(traits, deviceIdentifier{byHardware, string(hw)})
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/server/spreadsheet"
 	"port67/storage"
 	"port67/storage/config"
@@ -51,15 +52,12 @@ func (s *reservations) ImportReservations(ctx context.Context, req *adminv1.Impo
 	if _, err := parseScope("subnet", req.GetSubnet()); err != nil {
 		return nil, err
 	}
-	now, err := s.revisionNow(ctx, false)
+	now, err := s.configInForce(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if now.config == nil {
-		return nil, errState("STATE", "config", "no configuration yet: apply one")
-	}
 	level := uint32(0)
-	if s.cluster.Read(func(v storage.View) { level = v.Level() }); level < 3 {
+	if s.cluster.Read(func(v storage.View) { level = v.Level() }); level < reservationapi.RecordsLevel {
 		return nil, errState("LEVEL", "cluster", "importing reservations needs feature level 3, and the cluster "+
 			fmt.Sprintf("is at %d: see dhcpctl cluster upgrade", level))
 	}
@@ -91,7 +89,7 @@ func (s *reservations) changeInSteps(ctx context.Context, p *sheetPlan) error {
 	todo := p.todo()
 	for first := 0; first < len(todo); first += storage.ReservationChangesMax {
 		step := todo[first:min(first+storage.ReservationChangesMax, len(todo))]
-		made, _, err := s.changeRecords(ctx, changesOf(step), false)
+		made, _, err := s.changeRecords(ctx, changesOf(step), "", false)
 		if err != nil {
 			if first == 0 {
 				return err
@@ -172,7 +170,7 @@ func (p *sheetPlan) judge() {
 			continue
 		}
 		for i := range planned {
-			now := undated(&planned[i])
+			now := reservationapi.Message(&planned[i])
 			if todo[i].old == nil {
 				now.Number = 0 // The number is assigned when the record is created.
 			}
@@ -216,14 +214,12 @@ func (p *sheetPlan) refuseDoubles() {
 
 // columnOf returns the name of the column from which a row got a field, or "" if there is none.
 func (p *sheetPlan) columnOf(field reservation.Field, r *sheetRow) string {
-	var names []string
+	names := []string{string(field)} // Columns use the field names of the API.
 	switch field {
 	case reservation.FieldSubnet:
 		names = []string{"subnet", "address"}
 	case reservation.FieldClient:
 		names = []string{"hardware", "client_id", "circuit_id", "remote_id", "relay_id"}
-	default: // Columns use the field names of the API.
-		names = []string{string(field)}
 	}
 	for _, name := range names {
 		for _, c := range p.Columns {

@@ -15,8 +15,9 @@
 //	subnetdraft.go subnetedit.go      edits to subnets and pools in the configuration text
 //	subnetoption.go                   the DHCP options of those edits
 //	reservation.go reservationkey.go  reservations, and the keys that identify them
+//	reservationfield.go               parsing and searching the fields of a reservation
 //	record.go recordwords.go          reservations outside the configuration file; their audit subjects
-//	recordlist.go recordguard.go      listing and searching those reservations; expected revisions
+//	recordlist.go recordguard.go      listing those reservations; expected revisions
 //	importsheet.go sheetrow.go        import of reservations from a spreadsheet
 //	name.go zone.go                   DNS names; zones on DNS servers, and their keys
 //	config.go overwrite.go            the configuration; protection of other users' changes

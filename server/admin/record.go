@@ -2,10 +2,8 @@ package admin
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
 	"iter"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,6 +11,7 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/reservation"
@@ -25,79 +24,38 @@ import (
 // problemsMax is the maximum number of problems that one call reports.
 const problemsMax = 1000
 
-// fitsRecord reports whether r, in the given scope, can be stored as a record.
-func fitsRecord(in scope, r *config.Reservation) bool {
-	return !in.global && len(r.Class) == 0 && !r.Prefix.IsValid() && !r.RARP && len(r.Hostnames) == 0 &&
-		max(len(r.CircuitID), len(r.RemoteID), len(r.RelayID)) <= 1
-}
-
 // recordFrom converts a reservation from the API to a record. If the reservation names no subnet, the subnet
 // of its address is used.
 func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Record, err error) {
-	var made config.Reservation
-	for _, field := range changeable {
-		if err := takeField(&made, from, field); err != nil {
-			return r, err
-		}
+	if r, err = parseReservation(from); err != nil {
+		return r, err
 	}
 	in, err := parseScope("reservation.subnet", from.GetSubnet())
 	if err != nil {
 		return r, err
 	}
 	if in == (scope{}) {
-		sub, ok := c.SubnetOf(made.Address)
+		sub, ok := c.SubnetOf(r.Address)
 		switch {
-		case !made.Address.IsValid():
+		case !r.Address.IsValid():
 			return r, errField("reservation.subnet", "missing: a reservation without an address must name its subnet")
 		case !ok:
-			return r, errField("reservation.address", "%s is in no configured subnet", made.Address)
+			return r, errField("reservation.address", "%s is in no configured subnet", r.Address)
 		}
 		in.prefix = sub.Home().Prefix
 	}
-	if !fitsRecord(in, &made) {
-		return r, errField("reservation", "a class, a prefix, rarp, several places and the subnet global are "+
-			"supported only in the configuration file: add the reservation there")
+	if why := reservationapi.WhyNoRecord(from); why != "" {
+		return r, errField("reservation", "the reservation belongs in the configuration file, because %s: add "+
+			"it there", why)
 	}
-	return asRecord(in, &made, from), nil
-}
-
-// asRecord converts r to a record, with the number, name, note and labels of from.
-func asRecord(in scope, r *config.Reservation, from *adminv1.Reservation) reservation.Record {
-	out := reservation.Record{
-		Number: from.GetNumber(), Subnet: in.prefix, Spec: r.Spec, Name: from.GetName(), Note: from.GetNote(),
-	}
-	for _, key := range slices.Sorted(maps.Keys(from.GetLabels())) {
-		out.Labels = append(out.Labels, reservation.Label{Key: key, Value: from.GetLabels()[key]})
-	}
-	return out
+	r.Subnet = in.prefix
+	return r, nil
 }
 
 // recorded converts a record for the API. It must not be called while the state is locked: see backend.wall.
 func (b backend) recorded(r *reservation.Record) *adminv1.Reservation {
-	out := undated(r)
+	out := reservationapi.Message(r)
 	out.CreateTime, out.ChangeTime = b.wall(r.Created.At), b.wall(r.Changed.At)
-	return out
-}
-
-// undated converts a record for the API, without its timestamps.
-func undated(r *reservation.Record) *adminv1.Reservation {
-	value := func(v [][]byte) []string { return each(v, hex.EncodeToString) }
-	out := &adminv1.Reservation{
-		Subnet: r.Subnet.String(), Hostname: r.Hostname, Hardware: each(r.Hardware, config.FormatHardware),
-		ClientId:  append(each(r.ClientID, hex.EncodeToString), each(r.DUID, duidWords)...),
-		CircuitId: value(r.CircuitID), RemoteId: value(r.RemoteID), RelayId: value(r.RelayID),
-		OneDevice: r.OneDevice, Number: r.Number, Name: r.Name, Note: r.Note,
-		CreatedBy: r.Created.By, ChangedBy: r.Changed.By, RecordRevision: r.Revision,
-	}
-	if r.Address.IsValid() {
-		out.Address = r.Address.String()
-	}
-	for _, l := range r.Labels {
-		if out.Labels == nil {
-			out.Labels = make(map[string]string)
-		}
-		out.Labels[l.Key] = l.Value
-	}
 	return out
 }
 
@@ -105,6 +63,15 @@ func undated(r *reservation.Record) *adminv1.Reservation {
 func (b backend) records(ctx context.Context, stale bool) (book *reservation.Book, err error) {
 	err = b.read(ctx, stale, func(v storage.View) { book = v.Reservations().Copy() })
 	return book, err
+}
+
+// configInForce returns the current revision, or an error if there is no configuration.
+func (b backend) configInForce(ctx context.Context) (configState, error) {
+	now, err := b.revisionNow(ctx, false)
+	if err == nil && now.config == nil {
+		err = errState("STATE", "config", "no configuration yet: apply one")
+	}
+	return now, err
 }
 
 // plannedAtOnce is the number of record changes that are validated per lock of the state. They take about a
@@ -122,15 +89,8 @@ func (b backend) plan(changes []storage.ReservationChange, most int,
 }
 
 // changeRecords applies changes to records. With validateOnly it returns all problems. Otherwise it returns
-// the first problem as an error.
+// the first problem as an error. The comment is for the audit trail.
 func (s *reservations) changeRecords(ctx context.Context, changes []storage.ReservationChange,
-	validateOnly bool,
-) ([]*adminv1.Reservation, []storage.ReservationProblem, error) {
-	return s.changeCommented(ctx, changes, "", validateOnly)
-}
-
-// changeCommented is changeRecords with a comment for the audit trail.
-func (s *reservations) changeCommented(ctx context.Context, changes []storage.ReservationChange,
 	comment string, validateOnly bool,
 ) ([]*adminv1.Reservation, []storage.ReservationProblem, error) {
 	book, err := s.records(ctx, false)
@@ -220,12 +180,9 @@ func (s *reservations) ChangeReservations(ctx context.Context, req *adminv1.Chan
 	if n := len(req.GetChanges()); n == 0 || n > storage.ReservationChangesMax {
 		return nil, errField("changes", "%d changes: send 1 to %d per call", n, storage.ReservationChangesMax)
 	}
-	now, err := s.revisionNow(ctx, false)
+	now, err := s.configInForce(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if now.config == nil {
-		return nil, errState("STATE", "config", "no configuration yet: apply one")
 	}
 	resp := &adminv1.ChangeReservationsResponse{}
 	changes := make([]storage.ReservationChange, 0, len(req.GetChanges()))
@@ -248,7 +205,7 @@ func (s *reservations) ChangeReservations(ctx context.Context, req *adminv1.Chan
 	if len(resp.GetProblems()) > 0 {
 		return resp, nil
 	}
-	made, problems, err := s.changeRecords(ctx, changes, req.GetValidateOnly())
+	made, problems, err := s.changeRecords(ctx, changes, "", req.GetValidateOnly())
 	if err != nil {
 		return nil, err
 	}
@@ -289,7 +246,7 @@ func (s *reservations) findRecord(ctx context.Context, key, in string) (found re
 		return found, false, err
 	}
 	for r := range candidates(book, key) {
-		if only.prefix.IsValid() && r.Subnet != only.prefix || !match(config.FromRecord(&r)) {
+		if only.prefix.IsValid() && r.Subnet != only.prefix || !match(&r.Spec) {
 			continue
 		}
 		if ok {
@@ -321,27 +278,16 @@ func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 func (s *reservations) updateRecord(ctx context.Context, old reservation.Record,
 	req *adminv1.UpdateReservationRequest,
 ) (*adminv1.Reservation, uint64, error) {
-	from, words, r := req.GetReservation(), s.recorded(&old), config.FromRecord(&old)
-	for _, field := range req.GetUpdateMask().GetPaths() {
-		switch field {
-		case "name":
-			words.Name = from.GetName()
-		case "note":
-			words.Note = from.GetNote()
-		case "labels":
-			words.Labels = from.GetLabels()
-		default:
-			if err := takeField(r, from, field); err != nil {
-				return nil, 0, err
-			}
-		}
+	change := storage.ReservationChange{Record: old, Expected: req.GetReservation().GetRecordRevision()}
+	r := &change.Record
+	r.Created, r.Changed, r.Revision = reservation.Stamp{}, reservation.Stamp{}, 0 // Apply sets them.
+	if err := setMasked(r, req, true); err != nil {
+		return nil, 0, err
 	}
-	in := scope{prefix: old.Subnet}
-	if !fitsRecord(in, r) {
-		return nil, 0, errField("update_mask", "a class, a prefix, rarp and several places are supported only in "+
-			"the configuration file: delete the reservation, and add it there")
+	if why := reservationapi.WhyNoRecord(reservationapi.Message(r)); why != "" {
+		return nil, 0, errField("update_mask", "the reservation belongs in the configuration file, because %s: "+
+			"delete the reservation, and add it there", why)
 	}
-	change := storage.ReservationChange{Record: asRecord(in, r, words), Expected: from.GetRecordRevision()}
 	return s.changeGuarded(ctx, &old, change,
 		recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
 }
@@ -350,7 +296,7 @@ func (s *reservations) updateRecord(ctx context.Context, old reservation.Record,
 func (s *reservations) changeRecord(ctx context.Context, change storage.ReservationChange, comment string,
 	validateOnly bool,
 ) (*adminv1.Reservation, error) {
-	made, problems, err := s.changeCommented(ctx, []storage.ReservationChange{change}, comment, validateOnly)
+	made, problems, err := s.changeRecords(ctx, []storage.ReservationChange{change}, comment, validateOnly)
 	switch {
 	case err != nil:
 		return nil, err
@@ -360,55 +306,20 @@ func (s *reservations) changeRecord(ctx context.Context, change storage.Reservat
 	return made[0], nil
 }
 
-// createRecord stores the requested reservation as a record, if possible. A request with a comment or an
-// expected revision is meant for the configuration file. Records need feature level 3.
+// createRecord stores r, the parsed reservation of req, as a new record.
 func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateReservationRequest,
-	made *config.Reservation,
-) (resp *adminv1.CreateReservationResponse, done bool, err error) {
-	level, choose := uint32(0), req.GetChooseAddress() && !made.Address.IsValid()
-	s.cluster.Read(func(v storage.View) { level = v.Level() })
-	speaks := req.ExpectedRevision != nil || req.GetComment() != ""
-	if speaks || level < 3 || !made.Address.IsValid() && made.Hostname == "" && !choose {
-		if choose {
-			return nil, true, errField("choose_address", "needs feature level 3, and cannot be combined with a "+
-				"comment or an expected revision")
-		}
-		err = checkRecordOnlyFields(req)
-		return nil, err != nil, err
-	}
-	now, err := s.revisionNow(ctx, false)
-	if err != nil || now.config == nil {
-		return nil, err != nil, err
-	}
-	in, err := listFor(now.config, req.GetReservation().GetSubnet(), made.Address)
-	if err == nil && !fitsRecord(in.scope, made) {
-		if choose {
-			return nil, true, errField("choose_address", "this reservation is stored in the configuration file, "+
-				"where the cluster cannot choose an address: give the address")
-		}
-		err = checkRecordOnlyFields(req)
-		return nil, err != nil, err
-	}
+	r reservation.Record,
+) (*adminv1.CreateReservationResponse, error) {
+	now, err := s.configInForce(ctx)
 	if err != nil {
-		return nil, true, err
+		return nil, err
 	}
-	change := storage.ReservationChange{Record: asRecord(in.scope, made, req.GetReservation()), Choose: choose}
-	change.Record.Number = 0
-	r, err := s.changeRecord(ctx, change, "", req.GetValidateOnly())
+	in, err := listFor(now.config, req.GetReservation().GetSubnet(), r.Address)
 	if err != nil {
-		return nil, true, err
+		return nil, err
 	}
-	return &adminv1.CreateReservationResponse{Reservation: r, Revision: now.revision}, true, nil
-}
-
-// checkRecordOnlyFields refuses a reservation for the configuration file if it has fields that only records
-// support.
-func checkRecordOnlyFields(req *adminv1.CreateReservationRequest) error {
-	r := req.GetReservation()
-	if r.GetName()+r.GetNote() == "" && len(r.GetLabels()) == 0 {
-		return nil
-	}
-	return errField("reservation", "name, note and labels need a reservation for a device or a place, feature "+
-		"level 3, and a request without a comment or an expected revision: otherwise write a comment in the "+
-		"configuration file")
+	r.Number, r.Subnet = 0, in.scope.prefix
+	change := storage.ReservationChange{Record: r, Choose: req.GetChooseAddress() && !r.Address.IsValid()}
+	made, err := s.changeRecord(ctx, change, "", req.GetValidateOnly())
+	return &adminv1.CreateReservationResponse{Reservation: made, Revision: now.revision}, err
 }

@@ -2,15 +2,12 @@ package admin
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/storage/config"
 	"port67/storage/reservation"
 )
 
@@ -55,11 +52,12 @@ func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservat
 	if err != nil {
 		return nil, err
 	}
-	for r := range book.From(from) {
+	var r reservation.Record // One variable for all records, because it is on the heap.
+	for r = range book.From(from) {
 		if only.global || only.prefix.IsValid() && !only.prefix.Contains(r.Spot().Addr) {
 			break
 		}
-		if only.prefix.IsValid() && r.Subnet != only.prefix || !search.inRecord(&r) {
+		if only.prefix.IsValid() && r.Subnet != only.prefix || !search.inReservation(&r) {
 			continue
 		}
 		if len(page) >= n {
@@ -71,35 +69,4 @@ func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservat
 	}
 	resp.Reservations = page
 	return resp, nil
-}
-
-// inRecord reports whether r, as the API shows it, matches the search. There may be very many records, so
-// identifiers are formatted only if the search text could match one.
-func (s search) inRecord(r *reservation.Record) bool {
-	if len(s) == 0 || s.in(r.Hostname, r.Name, r.Note) {
-		return true
-	}
-	for _, l := range r.Labels {
-		if s.in(l.Key + "=" + l.Value) {
-			return true
-		}
-	}
-	if strings.Trim(s[0], "0123456789abcdef.:- /iu") != "" {
-		return false
-	}
-	var room [256]byte
-	known := r.Address.AppendTo(room[:0])
-	for _, b := range r.Hardware {
-		known = append(append(known, ' '), config.FormatHardware(b)...)
-	}
-	for _, b := range r.ClientID {
-		known = hex.AppendEncode(append(known, ' '), b)
-	}
-	for _, b := range r.DUID {
-		known = hex.AppendEncode(append(known, " "+duidPrefix...), b)
-	}
-	for _, v := range slices.Concat(r.CircuitID, r.RemoteID, r.RelayID) {
-		known = hex.AppendEncode(append(known, ' '), v)
-	}
-	return s.in(string(known))
 }

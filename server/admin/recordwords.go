@@ -3,11 +3,11 @@ package admin
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/reservation"
 )
@@ -66,7 +66,7 @@ func recordsSubject(book *reservation.Book, changes []storage.ReservationChange)
 
 // displayName returns a readable name for a reservation.
 func displayName(r *reservation.Record) string {
-	return cmp.Or(r.Hostname, r.Name, clientWords(undated(r)), "nobody")
+	return cmp.Or(r.Hostname, r.Name, clientWords(reservationapi.Message(r)), "nobody")
 }
 
 // shortened truncates a name to namedLen bytes.
@@ -92,7 +92,7 @@ func recordSubject(book *reservation.Book, c *storage.ReservationChange) string 
 	if !had || c.Delete {
 		return words
 	}
-	return words + ": " + cmp.Or(strings.Join(differing(undated(r), undated(&c.Record)), ", "), "as it was")
+	return words + ": " + cmp.Or(strings.Join(differing(reservationapi.Message(r), reservationapi.Message(&c.Record)), ", "), "as it was")
 }
 
 // clientWords returns the client identifiers of a reservation as text.
@@ -101,23 +101,28 @@ func clientWords(r *adminv1.Reservation) string {
 		r.GetRelayId()), " ")
 }
 
-// differing describes each field that differs, as in "hostname printer-4 instead of printer-3".
+// differing describes each field that differs, as in "hostname printer-4 instead of printer-3". All
+// identifiers count as the field client.
 func differing(was, is *adminv1.Reservation) (out []string) {
-	labels := func(r *adminv1.Reservation) string {
-		var list []string
-		for _, key := range slices.Sorted(maps.Keys(r.GetLabels())) {
-			list = append(list, key+"="+r.GetLabels()[key])
+	names := []string{"address", "client", "hostname", "name", "labels", "note"}
+	for _, f := range reservationapi.Fields() {
+		if !f.Client && !slices.Contains(names, f.Name) {
+			names = append(names, f.Name)
 		}
-		return strings.Join(list, " ")
 	}
-	for _, f := range []struct{ name, was, is string }{
-		{"address", was.GetAddress(), is.GetAddress()}, {"client", clientWords(was), clientWords(is)},
-		{"hostname", was.GetHostname(), is.GetHostname()}, {"name", was.GetName(), is.GetName()},
-		{"labels", labels(was), labels(is)}, {"note", was.GetNote(), is.GetNote()},
-		{"one_device", fmt.Sprint(was.GetOneDevice()), fmt.Sprint(is.GetOneDevice())},
-	} {
-		if f.was != f.is {
-			out = append(out, fmt.Sprintf("%s %s instead of %s", f.name, cmp.Or(f.is, "none"), cmp.Or(f.was, "none")))
+	for _, name := range names {
+		f := reservationapi.Named(name)
+		words := func(r *adminv1.Reservation) string {
+			switch {
+			case name == "client":
+				return clientWords(r)
+			case f.Kind == reservationapi.Switch:
+				return fmt.Sprint(len(f.Values(r)) > 0)
+			}
+			return strings.Join(f.Values(r), " ")
+		}
+		if was, is := words(was), words(is); was != is {
+			out = append(out, fmt.Sprintf("%s %s instead of %s", name, cmp.Or(is, "none"), cmp.Or(was, "none")))
 		}
 	}
 	return out

@@ -3,18 +3,16 @@ package admin
 import (
 	"bytes"
 	"context"
-	"encoding/hex"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/reservation"
-	"port67/storage/text"
 )
 
 // reservations implements ReservationService.
@@ -46,15 +44,16 @@ func (s *reservations) ListReservations(ctx context.Context, req *adminv1.ListRe
 	if from, ok := recordsFrom(req.GetPageToken()); ok {
 		return s.recordsPage(ctx, nil, req, from, now.revision)
 	}
-	var all []configReservation
+	var all []configured
+	var searched reservation.Record
 	for _, l := range only.lists(now.config) {
 		for _, r := range reservationsByAddress(*l.list) {
-			if len(search) == 0 || search.in(wordsOf(reservationOf(now.config, l.scope, r))...) {
-				all = append(all, configReservation{l.scope, r})
+			if searched.Spec = r.Spec; search.inReservation(&searched) {
+				all = append(all, configured{l.scope, r})
 			}
 		}
 	}
-	some, next, err := pageOf(all, req.GetPageToken(), req.GetPageSize(), configReservation.key)
+	some, next, err := pageOf(all, req.GetPageToken(), req.GetPageSize(), configured.key)
 	if err != nil {
 		return nil, err
 	}
@@ -80,8 +79,8 @@ func subnetsByPrefix(c *config.Config) []*config.Subnet {
 	return subs
 }
 
-// global replaces the subnet for reservations that belong to no subnet.
-const global = "global"
+// Words of the API for the subnet of a global reservation, and before a DUID.
+const global, duidPrefix = reservationapi.Global, reservationapi.DUIDMark
 
 // scope is the location of reservations: one subnet, or the global list. The zero scope includes all
 // locations.
@@ -109,14 +108,14 @@ func parseScope(field, text string) (scope, error) {
 	return scope{prefix: p}, err
 }
 
-// list points to the reservations of one scope, so that they can be changed in place.
-type list struct {
+// reservationList points to the reservations of one scope, so that they can be changed in place.
+type reservationList struct {
 	scope scope
 	list  *[]config.Reservation
 }
 
 // edit returns the edit of the configuration text for reservation i of the list.
-func (l list) edit(c *config.Config, i int, kind configfile.EditKind) configfile.Edit {
+func (l reservationList) edit(c *config.Config, i int, kind configfile.EditKind) configfile.Edit {
 	e := configfile.Edit{Subnet: configfile.Global, Index: i, Kind: kind}
 	if !l.scope.global {
 		e.Subnet = slices.IndexFunc(c.Subnets, func(s config.Subnet) bool { return s.Prefix == l.scope.prefix })
@@ -125,15 +124,15 @@ func (l list) edit(c *config.Config, i int, kind configfile.EditKind) configfile
 }
 
 // lists returns the reservation lists of c in scope s, sorted by prefix, with the global list last.
-func (s scope) lists(c *config.Config) []list {
-	var out []list
+func (s scope) lists(c *config.Config) []reservationList {
+	var out []reservationList
 	for _, sub := range subnetsByPrefix(c) {
 		if s == (scope{}) || s.prefix == sub.Prefix {
-			out = append(out, list{scope{prefix: sub.Prefix}, &sub.Reservations})
+			out = append(out, reservationList{scope{prefix: sub.Prefix}, &sub.Reservations})
 		}
 	}
 	if s == (scope{}) || s.global {
-		out = append(out, list{scope{global: true}, &c.Reservations})
+		out = append(out, reservationList{scope{global: true}, &c.Reservations})
 	}
 	return out
 }
@@ -148,24 +147,14 @@ func reservationsByAddress(all []config.Reservation) []*config.Reservation {
 	return rs
 }
 
-// wordsOf returns the searchable texts of a reservation.
-func wordsOf(r *adminv1.Reservation) []string {
-	out := slices.Concat([]string{r.GetAddress(), r.GetPrefix(), r.GetHostname(), r.GetName(), r.GetNote()},
-		r.GetHardware(), r.GetClientId(), r.GetCircuitId(), r.GetRemoteId(), r.GetRelayId(), r.GetClass())
-	for key, value := range r.GetLabels() { //tidy:sorted searched in any order
-		out = append(out, key+"="+value)
-	}
-	return out
-}
-
-// configReservation is a reservation in the configuration file, with its scope.
-type configReservation struct {
+// configured is a reservation in the configuration file, with its scope.
+type configured struct {
 	in          scope
 	reservation *config.Reservation
 }
 
 // key returns a text that identifies the reservation within the configuration.
-func (p configReservation) key() string {
+func (p configured) key() string {
 	r := p.reservation
 	b := r.Prefix.AppendTo(r.Address.AppendTo(p.in.prefix.AppendTo(nil)))
 	for _, values := range [...][][]byte{r.Hardware, r.ClientID, r.DUID, r.CircuitID, r.RemoteID, r.RelayID} {
@@ -174,55 +163,15 @@ func (p configReservation) key() string {
 	return string(b) + strings.Join(r.Class, " ")
 }
 
-// reservationOf converts a reservation for the API.
+// reservationOf converts a reservation in the configuration file for the API.
 func reservationOf(c *config.Config, in scope, r *config.Reservation) *adminv1.Reservation {
-	out := &adminv1.Reservation{
-		Subnet: in.String(), Hostname: r.Hostname, Rarp: r.RARP, Options: optionsOf(c, r.Options),
-		Hardware:  each(r.Hardware, config.FormatHardware),
-		ClientId:  append(each(r.ClientID, hex.EncodeToString), each(r.DUID, duidWords)...),
-		CircuitId: each(r.CircuitID, hex.EncodeToString), RemoteId: each(r.RemoteID, hex.EncodeToString),
-		RelayId: each(r.RelayID, hex.EncodeToString), Class: slices.Clone(r.Class), OneDevice: r.OneDevice,
-	}
-	if r.Address.IsValid() {
-		out.Address = r.Address.String()
-	}
-	if r.Prefix.IsValid() {
-		out.Prefix = r.Prefix.String()
-	}
+	out := reservationapi.Message(&reservation.Record{Spec: r.Spec})
+	out.Subnet, out.Options = in.String(), optionsOf(c, r.Options)
 	return out
 }
 
-// duidPrefix marks a DUID in API fields that hold client identifiers.
-const duidPrefix = "duid:"
-
-func duidWords(duid []byte) string { return duidPrefix + hex.EncodeToString(duid) }
-
-// takeClientIDs copies client identifiers, some of which may be DUIDs.
-func takeClientIDs(to *config.Reservation, values []string) (err error) {
-	var ids, duids []string
-	for _, v := range values {
-		if duid, ok := strings.CutPrefix(text.Trim(v), duidPrefix); ok {
-			duids = append(duids, duid)
-		} else {
-			ids = append(ids, v)
-		}
-	}
-	if to.DUID, err = parseEach("client_id", duids, config.ParseDUID); err == nil {
-		to.ClientID, err = parseEach("client_id", ids, config.ParseClientID)
-	}
-	return err
-}
-
-func each(values [][]byte, format func([]byte) string) []string {
-	var out []string
-	for _, v := range values {
-		out = append(out, format(v))
-	}
-	return out
-}
-
-// CreateReservation creates a record. It adds the reservation to the configuration file instead if a record
-// cannot express it, or if the request has a comment or an expected revision.
+// CreateReservation creates a record, or adds the reservation to the configuration file if WhyInFile gives a
+// reason.
 func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.CreateReservationRequest,
 ) (*adminv1.CreateReservationResponse, error) {
 	want := req.GetReservation()
@@ -232,20 +181,29 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 	if len(want.GetOptions()) > 0 {
 		return nil, errField("reservation.options", "options can be set only in the configuration file")
 	}
-	var made config.Reservation
-	for _, field := range changeable {
-		if err := takeField(&made, want, field); err != nil {
-			return nil, err
-		}
+	record, err := parseReservation(want)
+	if err != nil {
+		return nil, err
 	}
+	made := config.Reservation{Spec: record.Spec}
 	if len(made.Names()) == 0 {
 		return nil, errField("reservation", "no identifier: give hardware or client_id, or circuit_id, remote_id "+
 			"and relay_id, or class")
 	}
-	if resp, done, err := s.createRecord(ctx, req, &made); done {
-		return resp, err
+	var level uint32
+	s.cluster.Read(func(v storage.View) { level = v.Level() })
+	why := reservationapi.WhyInFile(req, level)
+	switch {
+	case why == "":
+		return s.createRecord(ctx, req, record)
+	case req.GetChooseAddress() && !made.Address.IsValid():
+		return nil, errField("choose_address", "the reservation goes into the configuration file, because %s. "+
+			"The cluster cannot choose an address there: give the address", why)
+	case record.Name+record.Note != "" || len(record.Labels) > 0:
+		return nil, errField("reservation", "the reservation goes into the configuration file, because %s. "+
+			"The file has no name, note and labels: write a comment in the file instead", why)
 	}
-	resp := &adminv1.CreateReservationResponse{}
+	resp := &adminv1.CreateReservationResponse{FileReason: why}
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		func(c *config.Config) (configfile.Edit, error) {
 			in, err := listFor(c, want.GetSubnet(), made.Address)
@@ -259,18 +217,14 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 			resp.Reservation = reservationOf(c, in.scope, &made)
 			return in.edit(c, len(*in.list)-1, configfile.Add), nil
 		})
-	if err != nil {
-		return nil, err
-	}
 	resp.Revision = revision
-	return resp, nil
+	return resp, err
 }
 
 // UpdateReservation changes the fields of a reservation that the update mask names.
 func (s *reservations) UpdateReservation(ctx context.Context, req *adminv1.UpdateReservationRequest,
 ) (*adminv1.UpdateReservationResponse, error) {
-	paths := req.GetUpdateMask().GetPaths()
-	if len(paths) == 0 {
+	if len(req.GetUpdateMask().GetPaths()) == 0 {
 		return nil, errField("update_mask", "empty: it must name the fields to change")
 	}
 	resp := &adminv1.UpdateReservationResponse{}
@@ -282,21 +236,18 @@ func (s *reservations) UpdateReservation(ctx context.Context, req *adminv1.Updat
 		return resp, err
 	}
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
-		one(ctx, req, configfile.Change, func(c *config.Config, in list, i int) error {
+		one(ctx, req, configfile.Change, func(c *config.Config, in reservationList, i int) error {
 			r := &(*in.list)[i]
-			for _, field := range paths {
-				if err := takeField(r, req.GetReservation(), field); err != nil {
-					return err
-				}
+			changed := reservation.Record{Spec: r.Spec}
+			if err := setMasked(&changed, req, false); err != nil {
+				return err
 			}
+			r.Spec = changed.Spec
 			resp.Reservation = reservationOf(c, in.scope, r)
 			return nil
 		}))
-	if err != nil {
-		return nil, err
-	}
 	resp.Revision = revision
-	return resp, nil
+	return resp, err
 }
 
 // DeleteReservation deletes a record, or a reservation in the configuration file.
@@ -313,16 +264,13 @@ func (s *reservations) DeleteReservation(ctx context.Context, req *adminv1.Delet
 		return resp, err
 	}
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
-		one(ctx, req, configfile.Delete, func(c *config.Config, in list, i int) error {
+		one(ctx, req, configfile.Delete, func(c *config.Config, in reservationList, i int) error {
 			resp.Reservation = reservationOf(c, in.scope, &(*in.list)[i])
 			*in.list = slices.Delete(*in.list, i, i+1)
 			return nil
 		}))
-	if err != nil {
-		return nil, err
-	}
 	resp.Revision = revision
-	return resp, nil
+	return resp, err
 }
 
 // one returns an edit of the reservation that a request names, if the caller may change it.
@@ -330,7 +278,7 @@ func one(ctx context.Context, req interface {
 	GetKey() string
 	GetSubnet() string
 },
-	kind configfile.EditKind, f func(c *config.Config, in list, i int) error,
+	kind configfile.EditKind, f func(c *config.Config, in reservationList, i int) error,
 ) func(*config.Config) (configfile.Edit, error) {
 	return func(c *config.Config) (configfile.Edit, error) {
 		in, i, err := findReservation(c, req.GetKey(), req.GetSubnet())
@@ -376,124 +324,55 @@ func (b backend) edit(ctx context.Context, expected *uint64, comment string, val
 	})
 }
 
-// changeable lists the fields of a reservation that the API can change. It is read-only.
-var changeable = [...]string{
-	"address", "prefix", "hardware", "client_id", "circuit_id", "remote_id", "relay_id", "class", "hostname",
-	"rarp",
-	"one_device",
-}
-
-// takeField copies one field of the API's reservation. An empty value unsets the field.
-func takeField(to *config.Reservation, from *adminv1.Reservation, field string) (err error) {
-	switch field {
-	case "address":
-		to.Address = netip.Addr{}
-		if from.GetAddress() != "" {
-			to.Address, err = parseAddr("reservation.address", from.GetAddress())
-		}
-	case "prefix":
-		to.Prefix = netip.Prefix{}
-		if from.GetPrefix() != "" {
-			to.Prefix, err = parsePrefix("reservation.prefix", from.GetPrefix())
-		}
-	case "hardware":
-		to.Hardware, err = parseEach(field, from.GetHardware(), func(text string) ([]byte, error) {
-			b, ok := parseHardware(text)
-			if !ok {
-				return nil, fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", text)
-			}
-			return b, nil
-		})
-	case "client_id":
-		err = takeClientIDs(to, from.GetClientId())
-	case "circuit_id":
-		to.CircuitID, err = parseEach(field, from.GetCircuitId(), config.ParseRelayValue)
-	case "remote_id":
-		to.RemoteID, err = parseEach(field, from.GetRemoteId(), config.ParseRelayValue)
-	case "relay_id":
-		to.RelayID, err = parseEach(field, from.GetRelayId(), config.ParseRelayValue)
-	case "class":
-		to.Class = slices.Clone(from.GetClass())
-	case "hostname":
-		to.Hostname = from.GetHostname()
-	case "rarp":
-		to.RARP = from.GetRarp()
-	case "one_device":
-		to.OneDevice = from.GetOneDevice()
-	default:
-		return errField("update_mask", "%q cannot be changed here: use one of %s", field,
-			strings.Join(changeable[:], ", "))
-	}
-	return err
-}
-
-// parseEach reads the values of one kind of identifier.
-func parseEach(field string, texts []string, parse func(string) ([]byte, error)) ([][]byte, error) {
-	var out [][]byte
-	for _, text := range texts {
-		b, err := parse(text)
-		if err != nil {
-			return nil, errField("reservation."+field, "%v", err)
-		}
-		out = append(out, b)
-	}
-	return out, nil
-}
-
 // listFor returns the list for a new reservation, chosen by the named subnet or else by the address.
-func listFor(c *config.Config, in string, a netip.Addr) (list, error) {
+func listFor(c *config.Config, in string, a netip.Addr) (none reservationList, err error) {
 	if in == "" && !a.IsValid() {
-		return list{}, errField("reservation.subnet", "missing: a reservation without an address must name its "+
+		return none, errField("reservation.subnet", "missing: a reservation without an address must name its "+
 			"subnet, or global")
 	}
 	want, err := parseScope("reservation.subnet", in)
 	if err != nil {
-		return list{}, err
+		return none, err
 	}
 	if in == "" {
 		i := slices.IndexFunc(c.Subnets, func(s config.Subnet) bool { return s.Prefix.Contains(a) })
 		if i < 0 {
-			return list{}, errField("reservation.address", "%s is in no configured subnet", a)
+			return none, errField("reservation.address", "%s is in no configured subnet", a)
 		}
 		want.prefix = c.Subnets[i].Prefix
 	}
 	found := want.lists(c)
 	if len(found) == 0 {
-		return list{}, errNotFound("subnet", in, "not configured: add it to the configuration first")
+		return none, errNotFound("subnet", in, "not configured: add it to the configuration first")
 	}
 	return found[0], nil
 }
 
 // findReservation finds the only reservation that matches key, in all scopes or in the given scope.
-func findReservation(c *config.Config, key, in string) (list, int, error) {
+func findReservation(c *config.Config, key, in string) (found reservationList, index int, err error) {
 	match, err := matchReservation(key)
 	if err != nil {
-		return list{}, 0, err
+		return found, 0, err
 	}
 	only, err := parseScope("subnet", in)
 	if err != nil {
-		return list{}, 0, err
+		return found, 0, err
 	}
-	var found list
-	index := 0
 	for _, l := range only.lists(c) {
 		for j := range *l.list {
-			if !match(&(*l.list)[j]) {
-				continue
+			switch {
+			case !match(&(*l.list)[j].Spec):
+			case found.list == nil:
+				found, index = l, j
+			case found.list == l.list:
+				return l, 0, errField("key", "%s is in several reservations of %s: name one by its address", key, l.scope)
+			default:
+				return l, 0, errField("subnet", "missing: %s is reserved in both %s and %s", key, found.scope, l.scope)
 			}
-			if found.list == l.list {
-				return list{}, 0, errField("key", "%s is in several reservations of %s: name one by its address", key,
-					l.scope)
-			}
-			if found.list != nil {
-				return list{}, 0, errField("subnet", "missing: %s is reserved in both %s and %s", key, found.scope,
-					l.scope)
-			}
-			found, index = l, j
 		}
 	}
 	if found.list == nil {
-		return list{}, 0, errNotFound("reservation", key, "no such reservation")
+		return found, 0, errNotFound("reservation", key, "no such reservation")
 	}
 	return found, index, nil
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -8,9 +9,9 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage/config"
 	"port67/storage/table"
 )
@@ -83,7 +84,7 @@ func (p *sheetPlan) compare(r *sheetRow) {
 	}
 	before, after := &adminv1.Reservation{}, proto.CloneOf(said)
 	if r.old != nil {
-		before = undated(r.old)
+		before = reservationapi.Message(r.old)
 		after = p.merged(before, r)
 	}
 	record, err := recordFrom(p.conf, after)
@@ -142,31 +143,26 @@ func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reser
 	clients := clientsOf(said)
 	isNamed := func(client string) bool { return slices.Contains(clients, client) }
 	if len(clients) > 0 && !slices.ContainsFunc(clientsOf(old), isNamed) {
-		// The address goes to another device, so remove all identifiers of the old device.
-		out.Hardware, out.ClientId, out.Class, out.OneDevice = nil, nil, nil, false
-		out.CircuitId, out.RemoteId, out.RelayId = nil, nil, nil
+		// The address goes to another device, so remove the identifiers and switches of the old device.
+		for _, f := range reservationapi.Fields() {
+			if f.Client || f.Kind == reservationapi.Switch {
+				f.Set(out)
+			}
+		}
 	}
-	from, to := said.ProtoReflect(), out.ProtoReflect()
 	for _, name := range r.input.Fields {
-		fd := from.Descriptor().Fields().ByName(protoreflect.Name(name))
-		switch name {
-		case "labels":
+		switch f := reservationapi.Named(name); {
+		case name == "subnet":
+		case f.Kind == reservationapi.Labels:
 			p.mergeLabels(out, said)
-		case "address", "subnet":
-			if from.Has(fd) { // An empty cell keeps the address that was already chosen.
-				to.Set(fd, from.Get(fd))
+		case name == "address": // An empty cell keeps the address that was already chosen.
+			out.Address = cmp.Or(said.GetAddress(), out.GetAddress())
+		case f.Kind == reservationapi.Text:
+			if to, from := f.In(out).(*string), f.In(said).(*string); table.Cell(*to) != *from {
+				*to = *from
 			}
-		case "hostname", "name", "note":
-			if table.Cell(to.Get(fd).String()) != from.Get(fd).String() {
-				to.Set(fd, from.Get(fd))
-			}
-		default:
-			if len(clients) == 0 {
-				continue // The row applies to whichever client has the address.
-			}
-			if to.Clear(fd); from.Has(fd) {
-				to.Set(fd, from.Get(fd))
-			}
+		case len(clients) > 0: // Otherwise the row applies to whichever client has the address.
+			f.Set(out, f.Values(said)...)
 		}
 	}
 	if said.GetSubnet() != "" {
@@ -206,38 +202,20 @@ func clientsOf(r *adminv1.Reservation) []string {
 	return reservedNames(only)
 }
 
-// fieldChanges returns the fields that differ between two reservations.
+// fieldChanges returns the fields that differ between two reservations, in the order of the API's message.
+// Values are sorted, because their order does not matter.
 func fieldChanges(before, after *adminv1.Reservation) (out []*adminv1.FieldChange) {
-	fields := before.ProtoReflect().Descriptor().Fields()
-	for i := range fields.Len() {
-		fd := fields.Get(i)
-		if was, is := fieldWords(before, fd), fieldWords(after, fd); was != is {
-			out = append(out, &adminv1.FieldChange{Field: string(fd.Name()), Before: was, After: is})
+	for i := range changeOrder {
+		f := &changeOrder[i]
+		words := func(r *adminv1.Reservation) string {
+			return strings.Join(slices.Sorted(slices.Values(f.Values(r))), ", ")
+		}
+		if was, is := words(before), words(after); was != is {
+			out = append(out, &adminv1.FieldChange{Field: f.Name, Before: was, After: is})
 		}
 	}
 	return out
 }
 
-// fieldWords formats a field of a reservation, or returns "" if it is not set. Values are sorted, because
-// their order does not matter.
-func fieldWords(r *adminv1.Reservation, fd protoreflect.FieldDescriptor) string {
-	m := r.ProtoReflect()
-	var words []string
-	switch v := m.Get(fd); {
-	case !m.Has(fd):
-	case fd.IsMap():
-		for key, value := range v.Map().Range {
-			words = append(words, key.String()+"="+value.String())
-		}
-	case fd.IsList():
-		for i := range v.List().Len() {
-			words = append(words, v.List().Get(i).String())
-		}
-	case fd.Kind() == protoreflect.BoolKind:
-		return "yes"
-	case fd.Kind() == protoreflect.StringKind:
-		return v.String()
-	}
-	slices.Sort(words)
-	return strings.Join(words, ", ")
-}
+// changeOrder has the columns in the order of the API's message. It is read-only.
+var changeOrder = slices.SortedFunc(slices.Values(reservationapi.Columns()), reservationapi.ByMessage)

@@ -6,12 +6,15 @@ package console
 
 import (
 	"embed"
+	"encoding/json"
+	"fmt"
 	"io/fs"
 	"net/http"
 
 	"google.golang.org/grpc"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 )
 
 //go:embed static
@@ -36,11 +39,19 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", rest)
 	mux.HandleFunc("GET /openapi.json", openAPI)
+	mux.HandleFunc("GET /reservationfields.js", reservationFields)
 	mux.HandleFunc("POST /session", s.begin)
 	mux.HandleFunc("DELETE /session", s.end)
 	mux.Handle("GET /live", live{adminv1.NewClusterServiceClient(api)})
 	mux.Handle("/", http.FileServerFS(pages))
 	return guarded(mux), nil
+}
+
+// reservationFields serves the fields of a reservation as a JavaScript module.
+func reservationFields(w http.ResponseWriter, _ *http.Request) {
+	list, _ := json.Marshal(reservationapi.Columns()) // Strings and booleans cannot fail.
+	w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
+	fmt.Fprintf(w, "export const columns = %s;\n", list)
 }
 
 // guarded adds the security headers to every response. It also disables caching, because the pages change

@@ -23,9 +23,10 @@ import (
 
 // node answers the commands for the sample cluster on its own port.
 type node struct {
-	url    string
-	client *http.Client
-	root   *grpc.ClientConn // admin API over the local socket
+	url     string
+	client  *http.Client
+	root    *grpc.ClientConn // admin API over the local socket
+	cluster *admintest.Cluster
 }
 
 // serve returns a node; its client has the certificate of an administrator.
@@ -70,7 +71,7 @@ func serveBy(t *testing.T, scheme string) *node {
 			t.Errorf("Run: %v", err)
 		}
 	})
-	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}}
+	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}, cluster: cluster}
 	n.root, err = grpc.NewClient("unix:"+opt.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)

@@ -364,7 +364,7 @@ func (s *server) addReservation(ctx context.Context, q *query) (answer, error) {
 	}
 	r.Subnet = in
 	_, err = s.reservations.CreateReservation(ctx, &adminv1.CreateReservationRequest{
-		Reservation: r, Comment: "reservation-add",
+		Reservation: r, Comment: "reservation-add", // design/configuration.md#record-or-file
 	})
 	return answer{Text: hostAdded}, err
 }

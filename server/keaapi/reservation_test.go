@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
 )
 
 // words returns an answer as JSON.
@@ -136,5 +137,28 @@ func TestReservations_SettingsOfTheirOwn(t *testing.T) {
 	got = n.ask(t, "dhcp4", "reservation-del", `{`+subnet+`,"ip-address":"10.67.0.102"}`)
 	if got.Result != 0 {
 		t.Errorf("deleted: got %v", got)
+	}
+}
+
+// These answers depend on new hosts being in the configuration file, also at feature levels with records
+// (design/configuration.md#record-or-file).
+func TestReservations_AddedToTheFile(t *testing.T) {
+	n := serve(t)
+	for _, name := range []string{"n1", "n2", "n3"} {
+		for range storage.Level - 1 {
+			n.cluster.Upgrade(name)
+		}
+	}
+	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
+	const door = `"hw-address":"02:67:00:00:00:02"`
+	for _, c := range []struct{ command, host, want string }{
+		{"reservation-add", door + `,"ip-address":"10.67.0.102"`, "Host added."},
+		{"reservation-add", `"hw-address":"02:67:00:00:00:03","ip-address":"10.67.0.102","boot-file-name":"x"`, "only once"},
+		{"reservation-update", door, "Host updated."},
+	} {
+		got := n.ask(t, "dhcp4", c.command, `{"reservation":{"subnet-id":172195840,`+c.host+`}}`)
+		if !strings.Contains(got.Text, c.want) {
+			t.Errorf("%s %s: got %q, want %q", c.command, c.host, got.Text, c.want)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage/config"
 	"port67/storage/importer"
 	"port67/storage/option"
@@ -41,14 +42,6 @@ func (r *Row) take(c *Column, cell string) (err error) {
 		return r.takeClient(cell)
 	case fieldDUID:
 		to.ClientId, err = add(to.ClientId, cell, duidOf)
-	case fieldCircuitID:
-		to.CircuitId, err = add(to.CircuitId, cell, relayValueOf)
-	case fieldRemoteID:
-		to.RemoteId, err = add(to.RemoteId, cell, relayValueOf)
-	case fieldRelayID:
-		to.RelayId, err = add(to.RelayId, cell, relayValueOf)
-	case fieldClass:
-		to.Class = strings.Split(cell, "\n")
 	case fieldHostname:
 		to.Hostname = cell
 		if why := config.WhyNoHostname(cell); why != "" {
@@ -56,19 +49,30 @@ func (r *Row) take(c *Column, cell string) (err error) {
 		}
 	case fieldWindowsName:
 		r.windowsName(cell)
-	case fieldRARP:
-		to.Rarp, err = truthOf(cell)
-	case fieldOneDevice:
-		to.OneDevice, err = truthOf(cell)
-	case fieldName:
-		to.Name = cell
-	case fieldNote:
-		to.Note = cell
 	case fieldLabels:
 		if to.Labels == nil {
 			to.Labels = make(map[string]string)
 		}
 		to.Labels[c.Label] = cell
+	default:
+		return takeByKind(to, reservationapi.Named(c.Field), cell)
+	}
+	return err
+}
+
+// takeByKind stores the value of a cell in a field that needs no special treatment.
+func takeByKind(to *adminv1.Reservation, f reservationapi.Field, cell string) (err error) {
+	switch v := f.In(to).(type) {
+	case *string:
+		*v = cell
+	case *bool:
+		*v, err = truthOf(cell)
+	case *[]string:
+		if f.Kind == reservationapi.Octets {
+			*v, err = add(*v, cell, relayValueOf)
+		} else {
+			*v = strings.Split(cell, "\n")
+		}
 	}
 	return err
 }
@@ -185,7 +189,7 @@ func duidOf(word string) (string, error) {
 	return duidMark + hex.EncodeToString(b), err
 }
 
-const duidMark = "duid:"
+const duidMark = reservationapi.DUIDMark
 
 func relayValueOf(word string) (string, error) {
 	b, err := config.ParseRelayValue(word)

@@ -4,26 +4,22 @@ import (
 	"strings"
 	"unicode"
 
+	"port67/server/reservationapi"
 	"port67/storage/table"
 )
 
-// The fields of a reservation, by their names in the API.
+// The fields of a reservation that need special treatment, by their names in the API.
 const (
-	fieldAddress   = "address"
-	fieldPrefix    = "prefix"
-	fieldSubnet    = "subnet"
-	fieldHardware  = "hardware"
-	fieldClientID  = "client_id"
-	fieldCircuitID = "circuit_id"
-	fieldRemoteID  = "remote_id"
-	fieldRelayID   = "relay_id"
-	fieldClass     = "class"
-	fieldHostname  = "hostname"
-	fieldRARP      = "rarp"
-	fieldOneDevice = "one_device"
-	fieldName      = "name"
-	fieldNote      = "note"
-	fieldLabels    = "labels"
+	fieldAddress  = "address"
+	fieldPrefix   = "prefix"
+	fieldSubnet   = "subnet"
+	fieldHardware = "hardware"
+	fieldClientID = "client_id"
+	fieldClass    = "class"
+	fieldHostname = "hostname"
+	fieldName     = "name"
+	fieldNote     = "note"
+	fieldLabels   = "labels"
 
 	// These kinds exist only in tables.
 	fieldDUID   = "duid"   // a client_id
@@ -40,8 +36,6 @@ func kindOf(heading string) string {
 		"fixedip", "staticip", "hostaddr", "ipadresse", "clientipadresse", "adresseip",
 		"direcciónip", "indirizzoip":
 		return fieldAddress
-	case "delegatedprefix":
-		return fieldPrefix
 	case "subnet", "scope", "scopeid", "network", "cidr", "networkaddress", "parentprefix", "subnetprefix",
 		"prefix", "subnetz", "netz", "netzwerk", "bereich", "bereichsid", "sousréseau":
 		return fieldSubnet
@@ -54,18 +48,8 @@ func kindOf(heading string) string {
 		return fieldClientID
 	case "duid", "clientduid", "dhcpduid", "dhcpv6duid":
 		return fieldDUID
-	case "circuitid", "agentcircuitid":
-		return fieldCircuitID
-	case "remoteid", "agentremoteid":
-		return fieldRemoteID
-	case "relayid":
-		return fieldRelayID
-	case "clientclass":
-		return fieldClass
-	case "rarp":
-		return fieldRARP
-	case "onedevice":
-		return fieldOneDevice
+	case "agentcircuitid", "agentremoteid":
+		return kindOf(strings.TrimPrefix(heading, "agent"))
 	case "hostname", "host", "fqdn", "dnsname", "dns", "computername", "computer", "clientname", "ddnshostname",
 		"rechnername", "nomdhôte", "nombredehost", "nomehost":
 		return fieldHostname
@@ -77,6 +61,11 @@ func kindOf(heading string) string {
 		return fieldNote
 	case "reservation", "reservations", "reservierung", "reservierungen":
 		return fieldListed
+	}
+	for _, f := range reservationapi.Fields() {
+		if f.Kind != reservationapi.Labels && plainHeading(f.Heading) == heading {
+			return f.Name
+		}
 	}
 	return ""
 }
@@ -117,13 +106,7 @@ func plainHeading(cell string) string {
 }
 
 // isClient reports whether cells of this kind identify the client of a reservation.
-func isClient(kind string) bool {
-	switch kind {
-	case fieldHardware, fieldClientID, fieldDUID, fieldCircuitID, fieldRemoteID, fieldRelayID, fieldClass:
-		return true
-	}
-	return false
-}
+func isClient(kind string) bool { return kind == fieldDUID || reservationapi.Named(kind).Client }
 
 // several reports whether a table can have several columns of this kind, for example one per interface.
 func several(kind string) bool { return isClient(kind) && kind != fieldClass }

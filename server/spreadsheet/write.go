@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage/table"
 )
 
@@ -19,7 +20,16 @@ type outputColumn struct {
 
 // Write writes reservations as a table from which Read restores them, except for their options.
 func Write(w io.Writer, all []*adminv1.Reservation) error {
-	columns := writtenColumns()
+	var columns []outputColumn
+	always := []string{
+		fieldAddress, fieldHostname, fieldHardware, fieldClientID, fieldSubnet, fieldName, fieldNote,
+	}
+	for _, f := range reservationapi.Columns() {
+		if f.Kind != reservationapi.Labels {
+			cell := func(r *adminv1.Reservation) string { return cellOf(f.Kind, f.Values(r)) }
+			columns = append(columns, outputColumn{f.Heading, slices.Contains(always, f.Name), cell})
+		}
+	}
 	labels := make(map[string]bool)
 	for _, r := range all {
 		for key := range r.GetLabels() { //tidy:sorted the result is a set
@@ -44,40 +54,18 @@ func Write(w io.Writer, all []*adminv1.Reservation) error {
 	return table.Write(w, rows)
 }
 
-// writtenColumns returns the standard columns. Octets get the prefix hex:, because a spreadsheet would treat
-// a value with only digits as a number and lose some of them.
-func writtenColumns() []outputColumn {
-	type reservation = *adminv1.Reservation
-	octets := func(values []string) string {
-		var out []string
-		for _, v := range values {
-			if !strings.HasPrefix(v, duidMark) {
-				v = "hex:" + v
-			}
-			out = append(out, v)
+// cellOf joins the values of a field. Octets get the prefix hex:, because a spreadsheet would treat a value
+// with only digits as a number and lose some of them.
+func cellOf(kind reservationapi.Kind, values []string) string {
+	if kind == reservationapi.Names {
+		return strings.Join(values, "\n")
+	}
+	var out []string
+	for _, v := range values {
+		if kind == reservationapi.Octets && !strings.HasPrefix(v, duidMark) {
+			v = "hex:" + v
 		}
-		return strings.Join(out, " ")
+		out = append(out, v)
 	}
-	truth := func(t bool) string {
-		if t {
-			return "yes"
-		}
-		return ""
-	}
-	return []outputColumn{
-		{fieldAddress, true, reservation.GetAddress},
-		{"delegated_prefix", false, reservation.GetPrefix},
-		{fieldHostname, true, reservation.GetHostname},
-		{fieldHardware, true, func(r reservation) string { return strings.Join(r.GetHardware(), " ") }},
-		{fieldClientID, true, func(r reservation) string { return octets(r.GetClientId()) }},
-		{fieldCircuitID, false, func(r reservation) string { return octets(r.GetCircuitId()) }},
-		{fieldRemoteID, false, func(r reservation) string { return octets(r.GetRemoteId()) }},
-		{fieldRelayID, false, func(r reservation) string { return octets(r.GetRelayId()) }},
-		{"client_class", false, func(r reservation) string { return strings.Join(r.GetClass(), "\n") }},
-		{fieldOneDevice, false, func(r reservation) string { return truth(r.GetOneDevice()) }},
-		{fieldRARP, false, func(r reservation) string { return truth(r.GetRarp()) }},
-		{fieldSubnet, true, reservation.GetSubnet},
-		{fieldName, true, reservation.GetName},
-		{fieldNote, true, reservation.GetNote},
-	}
+	return strings.Join(out, " ")
 }

@@ -533,9 +533,12 @@ func (x *CreateReservationRequest) GetChooseAddress() bool {
 }
 
 type CreateReservationResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Reservation   *Reservation           `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
-	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Reservation *Reservation           `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
+	Revision    uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// file_reason says why the reservation is in the configuration file, such as "the request has a comment".
+	// It is empty for a record.
+	FileReason    string `protobuf:"bytes,3,opt,name=file_reason,json=fileReason,proto3" json:"file_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -582,6 +585,13 @@ func (x *CreateReservationResponse) GetRevision() uint64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *CreateReservationResponse) GetFileReason() string {
+	if x != nil {
+		return x.FileReason
+	}
+	return ""
 }
 
 type UpdateReservationRequest struct {
@@ -1613,10 +1623,12 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\acomment\x18\x03 \x01(\tR\acomment\x12#\n" +
 	"\rvalidate_only\x18\x04 \x01(\bR\fvalidateOnly\x12%\n" +
 	"\x0echoose_address\x18\x05 \x01(\bR\rchooseAddressB\x14\n" +
-	"\x12_expected_revision\"w\n" +
+	"\x12_expected_revision\"\x98\x01\n" +
 	"\x19CreateReservationResponse\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\"\xc8\x02\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1f\n" +
+	"\vfile_reason\x18\x03 \x01(\tR\n" +
+	"fileReason\"\xc8\x02\n" +
 	"\x18UpdateReservationRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12>\n" +

@@ -2,6 +2,7 @@
 import { get, may, patch, post, query, remove, wrong } from "./api.js";
 import { ask, el, field, fill, lines, listed, revocable, table } from "./dom.js";
 import { menu } from "./menu.js";
+import { columns } from "./reservationfields.js"; // The node generates this module.
 import { importTable } from "./reservationtable.js";
 import { allSubnets, begin, search, subnetChoice } from "./search.js";
 
@@ -19,13 +20,13 @@ export async function reservations(place, _, parameters, left) {
   });
 }
 
+/** cells formats a value for a spreadsheet, by the kind of its field. */
+const cells = { switch: (on) => (on ? "yes" : ""), names: (list) => list.join("\n"), hardware: (list) => list.join(" "),
+  octets: (list) => list.map((id) => (id.startsWith("duid:") ? id : "hex:" + id)).join(" ") };
+
 /** csv returns the columns that server/spreadsheet writes, so that an export can be edited and imported again. */
 const csv = (list) => ({
-  address: (r) => r.address, delegated_prefix: (r) => r.prefix, hostname: (r) => r.hostname, hardware: (r) => r.hardware.join(" "),
-  ...Object.fromEntries(["client_id", "circuit_id", "remote_id", "relay_id"].map((name) =>
-    [name, (r) => r[name].map((id) => (id.startsWith("duid:") ? id : "hex:" + id)).join(" ")])),
-  client_class: (r) => r.class.join("\n"), one_device: (r) => (r.one_device ? "yes" : ""), rarp: (r) => (r.rarp ? "yes" : ""),
-  subnet: (r) => r.subnet, name: (r) => r.name, note: (r) => r.note,
+  ...Object.fromEntries(columns.filter((c) => c.kind !== "labels").map((c) => [c.heading, (r) => (cells[c.kind] ?? String)(r[c.name])])),
   ...Object.fromEntries(list.flatMap((r) => Object.keys(r.labels)).sort().map((key) => ["label:" + key, (r) => r.labels[key]])),
 });
 
@@ -67,6 +68,9 @@ async function seen(r) {
     : "without a name"}. ` : "It was deleted, or has another address. ") + "Cancel, reload the page, and check it first.");
 }
 
+/** furtherTexts lists the text fields for which the form has no place of its own. */
+const furtherTexts = columns.filter((c) => c.kind === "text" && !["hostname", "name", "note"].includes(c.name)).map((c) => c.name);
+
 const fieldsOf = (r) => el("div.fields", {},
   r.subnet && el("input", { type: "hidden", name: "subnet", value: r.subnet }),
   field("address", { value: r.address, required: !r.subnet || Boolean(r.address) }, "Address"),
@@ -74,6 +78,7 @@ const fieldsOf = (r) => el("div.fields", {},
   field("hostname", { value: r.hostname }, "Host name"),
   field("hardware", { value: r.hardware?.join(", "), placeholder: "02:67:00:00:00:01" }, "Hardware address"),
   field("client_id", { value: r.client_id?.join(", ") }, "Client ID, or duid: and a DUID"),
+  furtherTexts.map((name) => field(name, { value: r[name] }, name[0].toUpperCase() + name.slice(1).replaceAll("_", " "))),
   r.number !== "0" && [ // A reservation in the configuration file has comments instead of these fields.
     field("name", { value: r.name, placeholder: "Printer, second floor" }, "Display name"),
     field("labels", { value: labelsOf(r), placeholder: "rack=b12, owner=ada" }, "Labels"), el("div.whole", {}, lines("note", r.note, "Note"))]);
@@ -92,12 +97,12 @@ function labeled(text) {
   return labels;
 }
 
-const bodyOf = ({ subnet, address, prefix, hostname, hardware, client_id: id, name, note, labels }) => ({ ...(subnet && { subnet }), address, prefix, hostname,
+const bodyOf = ({ subnet, address, prefix, hostname, hardware, client_id: id, name, note, labels, ...rest }) => ({ ...(subnet && { subnet }), address, prefix, hostname,
+  ...Object.fromEntries(furtherTexts.map((key) => [key, rest[key]])),
   hardware: listed(hardware), client_id: listed(id), ...(name != null && { name, note, labels: labeled(labels) }) });
 
 /** restored returns the fields that are needed to undo a change or a deletion. */
-const restored = ({ address, hostname, hardware, client_id, circuit_id, remote_id, relay_id, one_device, name, note, labels }) =>
-  ({ address, hostname, hardware, client_id, circuit_id, remote_id, relay_id, one_device, name, note, labels });
+const restored = (r) => Object.fromEntries(columns.filter((c) => !c.file_only && c.name !== "subnet").map((c) => [c.name, r[c.name]]));
 
 /** freeAddress returns the address that the cluster would choose now for a new reservation in a subnet. It changes nothing. */
 async function freeAddress(subnet) {

@@ -1,0 +1,142 @@
+package admin
+
+import (
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
+	"port67/storage/config"
+	"port67/storage/reservation"
+	"port67/storage/text"
+)
+
+// parseReservation reads the number and all fields of a reservation from the API, except its subnet.
+func parseReservation(from *adminv1.Reservation) (r reservation.Record, err error) {
+	r.Number = from.GetNumber()
+	for _, f := range reservationapi.Fields() {
+		if err := setField(&r, from, &f); err != nil {
+			return r, err
+		}
+	}
+	return r, nil
+}
+
+// setMasked copies the fields that the update mask of req names. isRecord is false for a reservation in the
+// configuration file.
+func setMasked(to *reservation.Record, req *adminv1.UpdateReservationRequest, isRecord bool) error {
+	var names []string
+	for _, f := range reservationapi.Fields() {
+		if isRecord || !f.RecordOnly {
+			names = append(names, f.Name)
+		}
+	}
+	for _, name := range req.GetUpdateMask().GetPaths() {
+		if !slices.Contains(names, name) {
+			return errField("update_mask", "%q cannot be changed here: use one of %s", name,
+				strings.Join(names, ", "))
+		}
+		f := reservationapi.Named(name)
+		if err := setField(to, req.GetReservation(), &f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setField copies one field of the API's reservation. An empty value unsets the field.
+func setField(to *reservation.Record, from *adminv1.Reservation, f *reservationapi.Field) (err error) {
+	values, name := f.Values(from), "reservation."+f.Name
+	switch v := f.InRecord(to).(type) {
+	case *string:
+		*v = strings.Join(values, "")
+	case *bool:
+		*v = len(values) > 0
+	case *[]string:
+		*v = slices.Clone(values)
+	case *netip.Addr:
+		if *v = (netip.Addr{}); len(values) > 0 {
+			*v, err = parseAddr(name, values[0])
+		}
+	case *netip.Prefix:
+		if *v = (netip.Prefix{}); len(values) > 0 {
+			*v, err = parsePrefix(name, values[0])
+		}
+	case *[]reservation.Label:
+		*v = nil
+		for _, key := range slices.Sorted(maps.Keys(from.GetLabels())) {
+			*v = append(*v, reservation.Label{Key: key, Value: from.GetLabels()[key]})
+		}
+	case *[][]byte:
+		if *v = nil; v == &to.ClientID {
+			to.DUID = nil
+		}
+		for _, value := range values {
+			if err := addIdentifier(&to.Spec, v, value); err != nil {
+				return errField(name, "%v", err)
+			}
+		}
+	}
+	return err
+}
+
+// addIdentifier parses a value for list, which is a field of s.
+func addIdentifier(s *reservation.Spec, list *[][]byte, value string) (err error) {
+	var b []byte
+	switch duid, isDUID := strings.CutPrefix(text.Trim(value), duidPrefix); {
+	case list == &s.Hardware:
+		var ok bool
+		if b, ok = parseHardware(value); !ok {
+			err = fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", value)
+		}
+	case list == &s.ClientID && isDUID:
+		list = &s.DUID
+		b, err = config.ParseDUID(duid)
+	case list == &s.ClientID:
+		b, err = config.ParseClientID(value)
+	default:
+		b, err = config.ParseRelayValue(value)
+	}
+	*list = append(*list, b)
+	return err
+}
+
+// inReservation reports whether r, as the API shows it, matches the search. There may be very many records,
+// so identifiers are formatted only if the search text could match one.
+func (s search) inReservation(r *reservation.Record) bool {
+	if len(s) == 0 || s.in(r.Class...) {
+		return true
+	}
+	fields := reservationapi.Fields()
+	for i := range fields {
+		if f := &fields[i]; f.Kind == reservationapi.Text && s.in(*f.InRecord(r).(*string)) {
+			return true
+		}
+	}
+	for _, l := range r.Labels {
+		if s.in(l.Key + "=" + l.Value) {
+			return true
+		}
+	}
+	if strings.Trim(s[0], "0123456789abcdef.:- /iu") != "" {
+		return false
+	}
+	var room [256]byte
+	known := r.Prefix.AppendTo(append(r.Address.AppendTo(room[:0]), ' '))
+	for _, b := range r.Hardware {
+		known = append(append(known, ' '), config.FormatHardware(b)...)
+	}
+	for _, b := range r.DUID {
+		known = hex.AppendEncode(append(known, " "+duidPrefix...), b)
+	}
+	for _, values := range [...][][]byte{r.ClientID, r.CircuitID, r.RemoteID, r.RelayID} {
+		for _, b := range values {
+			known = hex.AppendEncode(append(known, ' '), b)
+		}
+	}
+	return s.in(string(known))
+}

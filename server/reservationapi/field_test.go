@@ -1,0 +1,79 @@
+package reservationapi
+
+import (
+	"net/netip"
+	"reflect"
+	"slices"
+	"testing"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/storage/reservation"
+)
+
+// Each field reaches the API. A record either stores the field, or the field is marked and refused.
+func TestFields_StoredOrRefused(t *testing.T) {
+	for _, f := range Fields() {
+		r := reservation.Record{Subnet: netip.MustParsePrefix("10.67.0.0/16")}
+		want := []string{"x"}
+		switch v := f.InRecord(&r).(type) {
+		case *string:
+			*v = "x"
+		case *[]string:
+			*v = want
+		case *bool:
+			*v, want = true, []string{"yes"}
+		case *netip.Addr:
+			*v, want = netip.MustParseAddr("10.67.0.5"), []string{"10.67.0.5"}
+		case *netip.Prefix:
+			*v, want = netip.MustParsePrefix("2001:db8::/56"), []string{"2001:db8::/56"}
+		case *[][]byte:
+			*v, want = [][]byte{{0x67}}, []string{"67"}
+		case *[]reservation.Label:
+			*v, want = []reservation.Label{{Key: "rack", Value: "b12"}}, []string{"rack=b12"}
+		default:
+			t.Fatalf("%s has the type %T, which Kind does not know", f.Name, v)
+		}
+		if got := f.Values(Message(&r)); !slices.Equal(got, want) {
+			t.Errorf("%s is %q in the API, want %q", f.Name, got, want)
+		}
+		back, err := reservation.Parse(r.Append(nil))
+		if stored := err == nil && reflect.DeepEqual(back, r); stored == f.FileOnly {
+			t.Errorf("%s: stored in a record is %v, and so is FileOnly: see Record.stored", f.Name, stored)
+		}
+		if why, field := r.Wrong(); (why != "" && field == "") != f.FileOnly {
+			t.Errorf("%s: FileOnly is %v, but Wrong returns %q", f.Name, f.FileOnly, why)
+		}
+	}
+}
+
+func TestWhyInFile(t *testing.T) {
+	type request = adminv1.CreateReservationRequest
+	two := []string{"01", "02"}
+	for i, c := range []struct {
+		level  uint32
+		change func(*request, *adminv1.Reservation)
+		want   string
+	}{
+		{3, func(*request, *adminv1.Reservation) {}, ""},
+		{2, func(*request, *adminv1.Reservation) {}, "the feature level is below 3"},
+		{3, func(q *request, _ *adminv1.Reservation) { q.Comment = "why" }, "the request has a comment"},
+		{3, func(q *request, _ *adminv1.Reservation) { q.ExpectedRevision = new(uint64) }, "the request expects a revision"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.Subnet = Global }, "only the file supports the subnet global"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.Class = two }, "only the file supports class"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.Prefix = "2001:db8::/56" }, "only the file supports prefix"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.Rarp = true }, "only the file supports rarp"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.CircuitId = two }, "only the file supports several values of circuit_id"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.RemoteId = two }, "only the file supports several values of remote_id"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.RelayId = two }, "only the file supports several values of relay_id"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.RelayId, r.ClientId = two[:1], two }, ""},
+		{3, func(_ *request, r *adminv1.Reservation) { r.Address = "" }, "it has neither an address nor a host name"},
+		{3, func(_ *request, r *adminv1.Reservation) { r.Address, r.Hostname = "", "printer" }, ""},
+		{3, func(q *request, r *adminv1.Reservation) { r.Address, q.ChooseAddress = "", true }, ""},
+	} {
+		req := &request{Reservation: &adminv1.Reservation{Address: "10.67.0.5"}}
+		c.change(req, req.GetReservation())
+		if got := WhyInFile(req, c.level); got != c.want {
+			t.Errorf("case %d: got %q, want %q", i, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package reservationapi
+
+import adminv1 "port67/proto/admin/v1"
+
+const (
+	// Global replaces the subnet for reservations that belong to no subnet.
+	Global = "global"
+	// RecordsLevel is the first feature level with records.
+	RecordsLevel = 3
+)
+
+// WhyInFile returns why a cluster at that feature level writes a new reservation to the configuration file,
+// as a clause that can follow "because". It returns "" if the reservation becomes a record
+// (design/configuration.md#record-or-file).
+func WhyInFile(req *adminv1.CreateReservationRequest, level uint32) string {
+	m := req.GetReservation()
+	switch why := WhyNoRecord(m); {
+	case why != "":
+		return why
+	case req.GetComment() != "":
+		return "the request has a comment"
+	case req.ExpectedRevision != nil:
+		return "the request expects a revision"
+	case m.GetAddress() == "" && m.GetHostname() == "" && !req.GetChooseAddress():
+		return "it has neither an address nor a host name"
+	case level < RecordsLevel:
+		return "the feature level is below 3"
+	}
+	return ""
+}
+
+// WhyNoRecord is the part of WhyInFile that depends only on the fields of m, for calls that never write to
+// the file.
+func WhyNoRecord(m *adminv1.Reservation) string {
+	if m.GetSubnet() == Global {
+		return "only the file supports the subnet global"
+	}
+	for i := range fields {
+		switch f := &fields[i]; {
+		case f.FileOnly && len(f.Values(m)) > 0:
+			return "only the file supports " + f.Name
+		case f.Single && len(f.Values(m)) > 1:
+			return "only the file supports several values of " + f.Name
+		}
+	}
+	return ""
+}
