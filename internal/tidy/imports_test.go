@@ -17,6 +17,7 @@ const (
 	spine     kind = "This package is a spine."           // connects pure packages to ports; no goroutines, sockets or files
 	shell     kind = "This package is a shell."           // does I/O; makes no decisions about addresses
 	machinery kind = "This package is test machinery."    // unrestricted; not imported by the product
+	former    kind = "Deprecated: Use"                    // an import path of an earlier release, with aliases only
 	generated kind = "generated from the files in proto/" // has no handwritten package comment
 )
 
@@ -286,6 +287,14 @@ var table = []row{
 		"the same for Windows",
 	},
 
+	{"ops/importer", former, []string{"storage/importer"}, nil, ""},
+	{"ops/importer/kea", former, []string{"storage/importer/kea"}, nil, ""},
+	{"ops/importer/kea/expression", former, []string{"storage/importer/kea/expression"}, nil, ""},
+	{"ops/importer/isc", former, []string{"storage/importer/isc"}, nil, ""},
+	{"ops/importer/dnsmasq", former, []string{"storage/importer/dnsmasq"}, nil, ""},
+	{"ops/importer/microsoft", former, []string{"storage/importer/microsoft"}, nil, ""},
+	{"ops/importer/spreadsheet", former, []string{"server/spreadsheet"}, nil, ""},
+
 	{
 		"ops/doctor", shell, []string{"proto/admin/v1", "server/findings", "server/listen/holder"},
 		[]string{"golang.org/x/net/...", "golang.org/x/sys/unix"}, "pings, and the state of the clock",
@@ -402,7 +411,7 @@ func TestImports_ArchitectureIsTheTable(t *testing.T) {
 	}
 	words := map[kind]string{pure: "pure", codec: "codec", spine: "spine", shell: "shell", machinery: "tests"}
 	for _, row := range table {
-		if row.kind == generated {
+		if row.kind == generated || row.kind == former {
 			continue
 		}
 		line := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(row.dir) + ` +` + words[row.kind] + ` +\S`)
@@ -466,8 +475,12 @@ func TestImports_KindIsTheLastSentence(t *testing.T) {
 				comment = strings.Join(strings.Fields(f.ast.Doc.Text()), " ")
 			}
 		}
-		if !strings.HasSuffix(comment, string(row.kind)) {
-			t.Errorf("%s: the package comment does not end with %q", row.dir, row.kind)
+		want := string(row.kind)
+		if row.kind == former {
+			want += " " + module + "/" + row.ours[0] + "."
+		}
+		if !strings.HasSuffix(comment, want) {
+			t.Errorf("%s: the package comment does not end with %q", row.dir, want)
 		}
 	}
 }
