@@ -45,10 +45,9 @@ func (s *reservations) ListReservations(ctx context.Context, req *adminv1.ListRe
 		return s.recordsPage(ctx, nil, req, from, now.revision)
 	}
 	var all []configured
-	var searched reservation.Record
 	for _, l := range only.lists(now.config) {
 		for _, r := range reservationsByAddress(*l.list) {
-			if searched.Spec = r.Spec; search.inReservation(&searched) {
+			if len(search) == 0 || search.inReservation(&reservation.Record{Spec: r.Spec}) {
 				all = append(all, configured{l.scope, r})
 			}
 		}

@@ -105,25 +105,26 @@ func addIdentifier(s *reservation.Spec, list *[][]byte, value string) (err error
 	return err
 }
 
+// textFields are the fields of a reservation that hold free text. The list is read-only.
+var textFields = slices.DeleteFunc(slices.Clone(reservationapi.Fields()), func(f reservationapi.Field) bool {
+	return f.Kind != reservationapi.Text
+})
+
 // inReservation reports whether r, as the API shows it, matches the search. There may be very many records,
 // so identifiers are formatted only if the search text could match one.
 func (s search) inReservation(r *reservation.Record) bool {
-	if len(s) == 0 || s.in(r.Class...) {
+	if len(s) == 0 {
 		return true
 	}
-	fields := reservationapi.Fields()
-	for i := range fields {
-		if f := &fields[i]; f.Kind == reservationapi.Text && s.in(*f.InRecord(r).(*string)) {
-			return true
-		}
+	texts := append(make([]string, 0, 8), r.Class...)
+	for i := range textFields {
+		texts = append(texts, *textFields[i].InRecord(r).(*string))
 	}
 	for _, l := range r.Labels {
-		if s.in(l.Key + "=" + l.Value) {
-			return true
-		}
+		texts = append(texts, l.Key+"="+l.Value)
 	}
-	if strings.Trim(s[0], "0123456789abcdef.:- /iu") != "" {
-		return false
+	if found := s.in(texts...); found || strings.Trim(s[0], "0123456789abcdef.:- /iu") != "" {
+		return found
 	}
 	var room [256]byte
 	known := r.Prefix.AppendTo(append(r.Address.AppendTo(room[:0]), ' '))
