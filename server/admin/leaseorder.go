@@ -256,7 +256,9 @@ func (s *leases) converted(ctx context.Context, names reservationNames, list []s
 
 // rankByEnd adds leases to a ranking by the end_time that a page shows. The state alone does not have that
 // time, because most renewals are not in the log.
-func (s *leases) rankByEnd(ctx context.Context, names reservationNames, r *leaseRanking, batch []sortedLease) {
+func (s *leases) rankByEnd(ctx context.Context, names reservationNames, r *leaseRanking,
+	batch []sortedLease,
+) {
 	page, _ := s.converted(ctx, names, batch) // The caller notices that ctx has ended.
 	for i, l := range page.GetLeases() {
 		batch[i].key = instantKey(lease.Instant(l.GetEndTime().GetSeconds()))

@@ -92,7 +92,8 @@ func recordSubject(book *reservation.Book, c *storage.ReservationChange) string 
 	if !had || c.Delete {
 		return words
 	}
-	return words + ": " + cmp.Or(strings.Join(differing(reservationapi.Message(r), reservationapi.Message(&c.Record)), ", "), "as it was")
+	changes := differing(reservationapi.Message(r), reservationapi.Message(&c.Record))
+	return words + ": " + cmp.Or(strings.Join(changes, ", "), "as it was")
 }
 
 // clientWords returns the client identifiers of a reservation as text.

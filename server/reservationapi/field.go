@@ -1,5 +1,5 @@
-// Package reservationapi describes reservations as the admin API has them. The API, dhcpctl, spreadsheets, the
-// console and the Terraform provider get their lists of fields here
+// Package reservationapi describes reservations as the admin API has them. The API, dhcpctl, spreadsheets,
+// the console and the Terraform provider get their lists of fields here
 // (design/configuration.md#fields-of-a-reservation).
 //
 //	field.go    the fields, derived from the keys of the configuration
