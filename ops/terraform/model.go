@@ -100,8 +100,9 @@ func (a *attribute) value(r *adminv1.Reservation) attr.Value {
 // reservation holds the attributes of port67_reservation by name. id is the number of the reservation.
 type reservation map[string]attr.Value
 
-// read returns the reservation in a configuration, a plan or a state.
-func read(ctx context.Context, get func(context.Context, any) diag.Diagnostics, to *diag.Diagnostics,
+// reservationIn returns the reservation in a configuration, a plan or a state.
+func reservationIn(ctx context.Context, get func(context.Context, any) diag.Diagnostics,
+	to *diag.Diagnostics,
 ) reservation {
 	var o types.Object
 	to.Append(get(ctx, &o)...)

@@ -72,7 +72,7 @@ func (*reservations) Schema(_ context.Context, _ resource.SchemaRequest, resp *r
 func (*reservations) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest,
 	resp *resource.ValidateConfigResponse,
 ) {
-	m := read(ctx, req.Config.Get, &resp.Diagnostics)
+	m := reservationIn(ctx, req.Config.Get, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -93,9 +93,9 @@ func (*reservations) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequ
 	if req.Plan.Raw.IsNull() || req.State.Raw.IsNull() {
 		return
 	}
-	written := read(ctx, req.Config.Get, &resp.Diagnostics)
-	plan := read(ctx, req.Plan.Get, &resp.Diagnostics)
-	state := read(ctx, req.State.Get, &resp.Diagnostics)
+	written := reservationIn(ctx, req.Config.Get, &resp.Diagnostics)
+	plan := reservationIn(ctx, req.Plan.Get, &resp.Diagnostics)
+	state := reservationIn(ctx, req.State.Get, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -117,7 +117,7 @@ func (*reservations) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequ
 func (r *reservations) Create(ctx context.Context, req resource.CreateRequest,
 	resp *resource.CreateResponse,
 ) {
-	plan := read(ctx, req.Plan.Get, &resp.Diagnostics)
+	plan := reservationIn(ctx, req.Plan.Get, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -147,7 +147,7 @@ func seen(value []byte) (revision uint64) {
 
 // Read implements resource.Resource.
 func (r *reservations) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	state := read(ctx, req.State.Get, &resp.Diagnostics)
+	state := reservationIn(ctx, req.State.Get, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -168,7 +168,7 @@ func (r *reservations) Read(ctx context.Context, req resource.ReadRequest, resp 
 func (r *reservations) Update(ctx context.Context, req resource.UpdateRequest,
 	resp *resource.UpdateResponse,
 ) {
-	plan := read(ctx, req.Plan.Get, &resp.Diagnostics)
+	plan := reservationIn(ctx, req.Plan.Get, &resp.Diagnostics)
 	before, diags := req.Private.GetKey(ctx, revisionKey)
 	if resp.Diagnostics.Append(diags...); resp.Diagnostics.HasError() {
 		return
@@ -190,7 +190,7 @@ func (r *reservations) Update(ctx context.Context, req resource.UpdateRequest,
 func (r *reservations) Delete(ctx context.Context, req resource.DeleteRequest,
 	resp *resource.DeleteResponse,
 ) {
-	state := read(ctx, req.State.Get, &resp.Diagnostics)
+	state := reservationIn(ctx, req.State.Get, &resp.Diagnostics)
 	before, diags := req.Private.GetKey(ctx, revisionKey)
 	if resp.Diagnostics.Append(diags...); resp.Diagnostics.HasError() {
 		return
