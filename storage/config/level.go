@@ -42,8 +42,8 @@ func (c *Config) Level() (level uint32, why string) {
 // Level returns the feature level that a member needs to read the keys of r, without its settings.
 func (r *Reservation) Level() uint32 {
 	level := uint32(1)
-	for i := range reservationKeys {
-		if k := &reservationKeys[i]; k.Since > level && k.Said(r) {
+	for _, k := range reservationKeys {
+		if k.Since > level && k.Said(r) {
 			level = k.Since
 		}
 	}
