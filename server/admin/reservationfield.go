@@ -116,28 +116,38 @@ func (s search) inReservation(r *reservation.Record) bool {
 	if len(s) == 0 {
 		return true
 	}
-	texts := append(make([]string, 0, 8), r.Class...)
+	var room [256]byte
+	all := room[:0] // Each text ends with a NUL, which no text contains.
 	for i := range textFields {
-		texts = append(texts, *textFields[i].InRecord(r).(*string))
+		all = append(append(all, *textFields[i].InRecord(r).(*string)...), 0)
+	}
+	for _, name := range r.Class {
+		all = append(append(all, name...), 0)
 	}
 	for _, l := range r.Labels {
-		texts = append(texts, l.Key+"="+l.Value)
+		all = append(append(append(append(all, l.Key...), '='), l.Value...), 0)
 	}
-	if found := s.in(texts...); found || strings.Trim(s[0], "0123456789abcdef.:- /iu") != "" {
-		return found
+	if !strings.ContainsFunc(s[0], func(c rune) bool { return c > 'f' && c != 'i' && c != 'u' }) {
+		all = appendIdentifiers(all, &r.Spec)
 	}
-	var room [256]byte
-	known := r.Prefix.AppendTo(append(r.Address.AppendTo(room[:0]), ' '))
-	for _, b := range r.Hardware {
-		known = append(append(known, ' '), config.FormatHardware(b)...)
+	lower := strings.ToLower(string(all))
+	return slices.ContainsFunc(s, func(words string) bool { return strings.Contains(lower, words) })
+}
+
+// appendIdentifiers appends the address, the prefix and the identifiers of s. Their only letters are hex
+// digits and those of duidPrefix.
+func appendIdentifiers(to []byte, s *reservation.Spec) []byte {
+	to = s.Prefix.AppendTo(append(s.Address.AppendTo(to), 0))
+	for _, b := range s.Hardware {
+		to = append(append(to, 0), config.FormatHardware(b)...)
 	}
-	for _, b := range r.DUID {
-		known = hex.AppendEncode(append(known, " "+duidPrefix...), b)
+	for _, b := range s.DUID {
+		to = hex.AppendEncode(append(append(to, 0), duidPrefix...), b)
 	}
-	for _, values := range [...][][]byte{r.ClientID, r.CircuitID, r.RemoteID, r.RelayID} {
+	for _, values := range [...][][]byte{s.ClientID, s.CircuitID, s.RemoteID, s.RelayID} {
 		for _, b := range values {
-			known = hex.AppendEncode(append(known, ' '), b)
+			to = hex.AppendEncode(append(to, 0), b)
 		}
 	}
-	return s.in(string(known))
+	return to
 }
