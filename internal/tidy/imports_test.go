@@ -17,6 +17,7 @@ const (
 	spine     kind = "This package is a spine."           // connects pure packages to ports; no goroutines, sockets or files
 	shell     kind = "This package is a shell."           // does I/O; makes no decisions about addresses
 	machinery kind = "This package is test machinery."    // unrestricted; not imported by the product
+	former    kind = "Deprecated: Use"                    // an import path of an earlier release, with aliases only
 	generated kind = "generated from the files in proto/" // has no handwritten package comment
 )
 
@@ -187,7 +188,7 @@ var table = []row{
 	{
 		"server/admin", shell,
 		[]string{
-			"client", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
+			"client", "server/reservationapi", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
 			"storage/membership", "storage/table", "storage/text", "storage/zone",
@@ -200,7 +201,7 @@ var table = []row{
 	},
 	{"server/admin/inprocess", shell, nil, []string{"google.golang.org/..."}, "gRPC without a network"},
 	{
-		"server/console", shell, []string{"proto/admin/v1", "proto/admin/v1/rest", "server/admin"},
+		"server/console", shell, []string{"proto/admin/v1", "proto/admin/v1/rest", "server/admin", "server/reservationapi"},
 		[]string{"github.com/grpc-ecosystem/grpc-gateway/v2/runtime", "google.golang.org/..."}, "REST",
 	},
 	{
@@ -241,7 +242,7 @@ var table = []row{
 		"cmd/dhcpctl", shell,
 		[]string{
 			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
-			"server/classify", "server/findings", "server/spreadsheet",
+			"server/classify", "server/findings", "server/reservationapi", "server/spreadsheet",
 			"storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",
 		},
@@ -253,8 +254,12 @@ var table = []row{
 
 	{"storage/importer", codec, []string{"storage/text"}, nil, "the report of every importer"},
 	{
+		"server/reservationapi", codec, []string{"proto/admin/v1", "storage/config", "storage/reservation"}, nil,
+		"reflect finds a field by its name",
+	},
+	{
 		"server/spreadsheet", codec,
-		[]string{"storage/importer", "proto/admin/v1", "storage/config", "storage/option", "storage/table"}, nil,
+		[]string{"storage/importer", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/option", "storage/reservation", "storage/table"}, nil,
 		"tables of devices",
 	},
 	{
@@ -283,6 +288,14 @@ var table = []row{
 		[]string{"storage/importer", "storage/importer/kea", "storage/config", "storage/option", "storage/text"}, nil,
 		"the same for Windows",
 	},
+
+	{"ops/importer", former, []string{"storage/importer"}, nil, ""},
+	{"ops/importer/kea", former, []string{"storage/importer/kea"}, nil, ""},
+	{"ops/importer/kea/expression", former, []string{"storage/importer/kea/expression"}, nil, ""},
+	{"ops/importer/isc", former, []string{"storage/importer/isc"}, nil, ""},
+	{"ops/importer/dnsmasq", former, []string{"storage/importer/dnsmasq"}, nil, ""},
+	{"ops/importer/microsoft", former, []string{"storage/importer/microsoft"}, nil, ""},
+	{"ops/importer/spreadsheet", former, []string{"server/spreadsheet"}, nil, ""},
 
 	{
 		"ops/doctor", shell, []string{"proto/admin/v1", "server/findings", "server/listen/holder"},
@@ -330,7 +343,7 @@ var table = []row{
 		"builds the image and validates the manifests, with the modules in .ci/deploy.mod",
 	},
 	{
-		"ops/terraform", shell, []string{"client", "client/contexts", "proto/admin/v1", "storage/config", "storage/text"},
+		"ops/terraform", shell, []string{"client", "client/contexts", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/text"},
 		[]string{"github.com/hashicorp/terraform-plugin-framework/...", "google.golang.org/genproto/googleapis/rpc/errdetails", "google.golang.org/grpc/..."},
 		"a program for users of Terraform; a module of its own, so that its libraries are not the product's",
 	},
@@ -402,7 +415,7 @@ func TestImports_ArchitectureIsTheTable(t *testing.T) {
 	}
 	words := map[kind]string{pure: "pure", codec: "codec", spine: "spine", shell: "shell", machinery: "tests"}
 	for _, row := range table {
-		if row.kind == generated {
+		if row.kind == generated || row.kind == former {
 			continue
 		}
 		line := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(row.dir) + ` +` + words[row.kind] + ` +\S`)
@@ -466,8 +479,12 @@ func TestImports_KindIsTheLastSentence(t *testing.T) {
 				comment = strings.Join(strings.Fields(f.ast.Doc.Text()), " ")
 			}
 		}
-		if !strings.HasSuffix(comment, string(row.kind)) {
-			t.Errorf("%s: the package comment does not end with %q", row.dir, row.kind)
+		want := string(row.kind)
+		if row.kind == former {
+			want += " " + module + "/" + row.ours[0] + "."
+		}
+		if !strings.HasSuffix(comment, want) {
+			t.Errorf("%s: the package comment does not end with %q", row.dir, want)
 		}
 	}
 }

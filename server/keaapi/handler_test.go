@@ -22,9 +22,10 @@ import (
 
 // node answers the commands for the sample cluster on its own port.
 type node struct {
-	url    string
-	client *http.Client
-	root   *grpc.ClientConn // admin API over the local socket
+	url     string
+	client  *http.Client
+	root    *grpc.ClientConn // admin API over the local socket
+	cluster *admintest.Cluster
 }
 
 // serve returns a node; its client has the certificate of an administrator.
@@ -57,7 +58,7 @@ func serveBy(t *testing.T, scheme string) *node {
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, authority.Pool(), nil },
 	}
 	s := admintest.Serve(t, opt)
-	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}}
+	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}, cluster: cluster}
 	n.root, err = grpc.NewClient("unix:"+opt.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
