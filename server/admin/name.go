@@ -221,7 +221,8 @@ func troubleOf(v storage.View, r *zone.Record, forward bool) (why, remedy string
 		return "the DNS server refuses this name, probably because it contains an underscore",
 			"replace the underscore with a hyphen, or allow such names in the zone (BIND: check-names warn)" + retry
 	case r.Refused == zone.Denied:
-		return "the DNS server does not allow the key to update this name", "allow it on the DNS server" + retry
+		return "the DNS server refuses this name, or fails to update it",
+			"allow the key to update the name, or see the log of the DNS server" + retry
 	case r.Refused == zone.Taken:
 		return "another client has this name, according to the DHCID record in the zone",
 			"give one of them another name, or set conflict: newest for the zone" + retry

@@ -15,6 +15,9 @@ type Trouble struct {
 // Refused is the Result if a server does not allow the key to write a name, or any name in the zone.
 const Refused = "refused"
 
+// ServerFailure is the Result of SERVFAIL, which can also concern either one name or the whole zone.
+const ServerFailure = "servfail"
+
 // Error returns the Text.
 func (t *Trouble) Error() string { return t.Text }
 
@@ -60,8 +63,8 @@ func refusal(to Target, code int, signature uint16) *Trouble {
 			"or use another server; if it only lacks support for DHCID records, as Active Directory does, "+
 			"set dhcid: off", server, to.Zone)
 	case dns.RcodeServerFailure:
-		return trouble("servfail", "%s cannot write %s: see the log of that server; often it has no write "+
-			"permission for the folder of the zone file", server, to.Zone)
+		return trouble(ServerFailure, "%s cannot write %s: see the log of that server; often it has no "+
+			"write permission for the folder of the zone file", server, to.Zone)
 	case dns.RcodeFormatError:
 		return trouble("formerr", "%s does not understand updates for %s: upgrade that server, or set "+
 			"dhcid: off", server, to.Zone)

@@ -21,6 +21,10 @@ var errDeposed = errors.New("another node has taken over the DNS updates")
 // zone.
 const refusedMost = 3
 
+// doubtMost is the number of failing names up to which SERVFAIL may be caused by the names instead of the
+// zone.
+const doubtMost = 8
+
 // batch is a group of names in one zone that are written together, with the result.
 type batch struct {
 	*Writer
@@ -36,6 +40,8 @@ type batch struct {
 	works   []*work
 	taken   int   // number of updates that the server has accepted
 	denied  int   // number of names that the server has refused individually
+	changed bool  // the server has applied an update
+	failure error // the server's last SERVFAIL for a single name
 	err     error // why the batch ended early; a client.Trouble if the zone is the cause
 }
 
@@ -109,7 +115,7 @@ func (b *batch) read(v storage.View) {
 
 // write advances all names as far as one server allows.
 func (b *batch) write(ctx context.Context) error {
-	b.denied = 0
+	b.denied, b.changed, b.failure = 0, false, nil
 	for _, w := range b.works {
 		w.denied = false
 	}
@@ -129,8 +135,10 @@ func (b *batch) write(ctx context.Context) error {
 				open = append(open, w)
 			}
 		}
-		if len(open) == 0 {
+		if len(open) == 0 && b.changed {
 			return nil
+		} else if len(open) == 0 {
+			return b.failure
 		}
 		if err := b.advance(ctx, to, open); err != nil {
 			return err
@@ -144,12 +152,16 @@ func (b *batch) write(ctx context.Context) error {
 // ask sends the queries for all names whose next step is a query.
 func (b *batch) ask(ctx context.Context, to client.Target) error {
 	for _, w := range b.works {
-		if types := w.course.Questions(); len(types) > 0 {
+		if types := w.course.Questions(); len(types) > 0 && !w.denied {
 			answer, err := b.opt.Updater.Query(ctx, to, w.change.Name, types)
+			if err == nil {
+				w.course = w.course.After(answer)
+			} else if is(err, client.ServerFailure) {
+				err = b.setAside(w, err)
+			}
 			if err != nil {
 				return err
 			}
-			w.course = w.course.After(answer)
 		}
 	}
 	return nil
@@ -163,29 +175,48 @@ func (b *batch) advance(ctx context.Context, to client.Target, all []*work) erro
 		m.Join(w.course.Update())
 	}
 	code, err := b.opt.Updater.Update(ctx, to, m)
-	var trouble *client.Trouble
-	refused := errors.As(err, &trouble) && trouble.Result == client.Refused
+	refused, failed := is(err, client.Refused), is(err, client.ServerFailure)
 	switch {
-	case err != nil && !refused:
+	case err != nil && !refused && !failed:
 		return err
-	case len(all) > 1 && (refused || code != dnsupdate.NoError):
+	case len(all) > 1 && (err != nil || code != dnsupdate.NoError):
 		if err := b.advance(ctx, to, all[:len(all)/2]); err != nil {
 			return err
 		}
 		return b.advance(ctx, to, all[len(all)/2:])
+	case failed:
+		return b.setAside(all[0], err)
 	case refused:
 		if b.denied++; b.denied == 1 && b.taken == 0 {
 			b.probe(ctx, to)
 		}
-		if b.taken == 0 && (b.denied == refusedMost || b.denied == len(b.works)) {
+		if b.taken == 0 && (b.denied >= refusedMost || b.denied == len(b.works)) {
 			return err
 		}
 		all[0].denied = true
 		return nil
 	}
 	b.taken += len(all)
+	b.changed = b.changed || code == dnsupdate.NoError
 	for _, w := range all {
 		w.course = w.course.After(dnsupdate.Answer{Code: code})
+	}
+	return nil
+}
+
+// is reports whether err is a client.Trouble with the given result.
+func is(err error, result string) bool {
+	var t *client.Trouble
+	return errors.As(err, &t) && t.Result == result
+}
+
+// setAside continues the batch without w, for which the server has answered SERVFAIL. It returns err if too
+// many names have failed. Only an applied update proves that the zone works. A probe does not, because a
+// server that cannot write its files still accepts an update that changes nothing.
+func (b *batch) setAside(w *work, err error) error {
+	w.denied, b.failure = true, err
+	if b.denied++; !b.changed && b.denied > doubtMost {
+		return err
 	}
 	return nil
 }
@@ -266,7 +297,7 @@ func (b *batch) note(ctx context.Context, change func(*work, *zone.Record), trou
 			if change(w, &after); after != before {
 				c.Records = append(c.Records, after)
 			}
-			if !w.course.Done() {
+			if !w.course.Done() && !w.denied {
 				c.Records = append(c.Records, w.replaced(v)...)
 			}
 		}

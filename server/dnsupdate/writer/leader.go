@@ -191,7 +191,7 @@ func (l *leader) room() bool {
 func (l *leader) start(ctx context.Context) {
 	for name, q := range l.queues {
 		l.reportWaiting(name, len(q.waiting)+q.running)
-		if q.running > 0 || len(q.waiting) == 0 || time.Now().Before(q.again) {
+		if !q.due(time.Now()) {
 			continue
 		}
 		addrs := q.take(l.busy)
@@ -220,7 +220,7 @@ func (l *leader) reportWaiting(zone string, count int) {
 // finishBatch processes a finished batch. It returns false if another node leads.
 func (l *leader) finishBatch(b *batch) bool {
 	q := l.queues[b.zone]
-	q.running, q.server = 0, b.server
+	q.running, q.server, q.doubtful = 0, b.server, is(b.err, client.ServerFailure)
 	for _, a := range b.addrs {
 		delete(l.busy, a)
 	}
@@ -244,6 +244,8 @@ func (l *leader) finishBatch(b *batch) bool {
 			}
 		}
 	})
+	arrived := q.arrived
 	l.look(again)
+	q.arrived = arrived
 	return true
 }

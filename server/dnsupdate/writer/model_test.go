@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -44,6 +45,8 @@ type world struct {
 	down   string         // a zone whose server does not answer
 	closed string         // a zone whose server refuses all updates
 	bad    string         // the server refuses to add records whose name contains this text
+	result string         // the Result of these refusals; client.Refused if empty
+	unread string         // the server fails to answer queries for this name
 	sent   map[string]int // number of received messages, by zone
 	notes  int
 }
@@ -170,9 +173,10 @@ func (w *world) Update(_ context.Context, to client.Target, m dnsupdate.Message)
 	down := w.down == to.Zone
 	bad := func(r dnsupdate.RR) bool { return r.Class == dnsupdate.ClassIN && strings.Contains(r.Name, w.bad) }
 	refused := w.closed == to.Zone || w.bad != "" && slices.ContainsFunc(m.Changes, bad)
+	result := cmp.Or(w.result, client.Refused)
 	w.mu.Unlock()
 	if refused {
-		return 0, &client.Trouble{Result: client.Refused, Text: "refused"}
+		return 0, &client.Trouble{Result: result, Text: "refused"}
 	}
 	if down {
 		return 0, &client.Trouble{Result: "silent", Text: "no answer"}
@@ -185,6 +189,9 @@ func (w *world) Update(_ context.Context, to client.Target, m dnsupdate.Message)
 }
 
 func (w *world) Query(_ context.Context, to client.Target, name string, types []dnsupdate.Type) (a dnsupdate.Answer, err error) {
+	if name == w.unread {
+		return a, &client.Trouble{Result: client.ServerFailure, Text: "cannot read"}
+	}
 	for _, t := range types {
 		a.Found = append(a.Found, w.zone(to.Zone).Query(name, t)...)
 	}

@@ -26,6 +26,8 @@ type queue struct {
 	server   int // index of the server that answered last
 	failures int // consecutive failures
 	again    time.Time
+	doubtful bool // the last failure may have been caused by its names instead of the zone
+	arrived  bool // an address was added that the last batch did not contain
 }
 
 func newQueue() *queue { return &queue{has: make(map[netip.Addr]bool), size: batchMost} }
@@ -36,14 +38,26 @@ func (q *queue) add(a netip.Addr) {
 	case len(q.waiting) >= queueMost:
 		q.missed = true
 	default:
-		q.has[a] = true
+		q.has[a], q.arrived = true, true
 		q.waiting = append(q.waiting, a)
 	}
+}
+
+// inDoubt reports whether so few names have failed that the zone may work for other names.
+func (q *queue) inDoubt() bool { return q.doubtful && len(q.waiting) <= doubtMost }
+
+// due reports whether the next batch may start. While the queue is in doubt, a new name does not wait for the
+// retry.
+func (q *queue) due(now time.Time) bool {
+	return q.running == 0 && len(q.waiting) > 0 && (!now.Before(q.again) || q.arrived && q.inDoubt())
 }
 
 // take removes and returns the addresses for the next batch. It skips addresses that are in another zone's
 // batch.
 func (q *queue) take(busy map[netip.Addr]bool) (out []netip.Addr) {
+	if q.inDoubt() {
+		q.size = doubtMost // One written name shows that the others fail for their own reasons.
+	}
 	var kept []netip.Addr
 	for i, a := range q.waiting {
 		if len(out) == q.size {
@@ -57,7 +71,7 @@ func (q *queue) take(busy map[netip.Addr]bool) (out []netip.Addr) {
 		delete(q.has, a)
 		out = append(out, a)
 	}
-	q.waiting = kept
+	q.waiting, q.arrived = kept, len(kept) > 0
 	return out
 }
 

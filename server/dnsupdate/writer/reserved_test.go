@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -8,7 +9,9 @@ import (
 	"time"
 
 	"port67/internal/bubble"
+	"port67/server/dnsupdate/client"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/reservation"
 	"port67/storage/zone"
@@ -99,5 +102,60 @@ func TestWriter_OneRefusedName(t *testing.T) {
 				t.Errorf("troubles %v, want the refusal of the zone", got)
 			}
 		})
+	})
+}
+
+// A name for which the server answers SERVFAIL, to updates or to queries, delays no name that comes later.
+func TestWriter_OneFailingName(t *testing.T) {
+	for _, byQuery := range []bool{false, true} {
+		bubble.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1, func(c *config.Config) { long(c); c.Zones[0].DHCID = new(!byQuery) })
+			if byQuery {
+				w.unread = "odd.example.org"
+			} else {
+				w.bad, w.result = "odd", client.ServerFailure
+			}
+			defer w.run(1)()
+			w.reserve(0, "10.67.0.30", "odd")
+			<-time.After(10 * time.Minute)
+			w.apply(storage.Bind{
+				Client: storage.Client{Key: lease.ClientIDKey([]byte("new")), Hostname: "new"},
+				Addr:   netip.MustParseAddr("10.67.1.1"), Mode: storage.Selecting,
+			})
+			w.soon("new.example.org 10.67.1.1")
+			w.Read(func(v storage.View) {
+				r := v.ZoneRecordsNamed("odd.example.org")
+				if len(v.ZoneTroubles()) > 0 || len(r) != 1 || r[0].Refused != zone.Denied {
+					t.Fatalf("troubles %v and records %v, want only the name refused", v.ZoneTroubles(), r)
+				}
+				if byQuery && r[0].Forward != zone.Absent {
+					t.Errorf("%v: the cluster claims a name that it could not look up", r[0])
+				}
+			})
+		})
+	}
+}
+
+// A server that cannot write its journal fails for all real changes, but accepts an update that changes
+// nothing. That is a problem of the zone, and the server is not asked once for each name.
+func TestWriter_AllNamesFail(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, long)
+		w.bad, w.result = "example.org", client.ServerFailure
+		defer w.run(1)()
+		for n := range 200 {
+			w.bind(n, fmt.Sprint("client-", n))
+			<-time.After(time.Second)
+		}
+		w.Read(func(v storage.View) {
+			if got, sent := v.ZoneTroubles(), w.sent[forwardZone]; len(got) != 1 || sent > 200 {
+				t.Errorf("troubles %v after %d messages, want that of the zone after at most 200", got, sent)
+			}
+			w.bad = ""
+		})
+		<-time.After(retryLast + 10*time.Second)
+		if got := len(w.zone(forwardZone).Lines()); got != 400 {
+			t.Errorf("%d records after the repair, want 200 addresses, each with a DHCID", got)
+		}
 	})
 }

@@ -37,7 +37,7 @@ func (w *work) markUnmanaged(r *zone.Record) { *r = w.record }
 // markStarted updates the note of a record before the first update is sent. From then on it is uncertain
 // whether the record is in the zone.
 func (w *work) markStarted(r *zone.Record) {
-	if w.course.Done() {
+	if w.course.Done() || w.denied {
 		return
 	}
 	if w.change.Action == dnsupdate.AddForward {
