@@ -9,6 +9,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -98,8 +99,8 @@ func TestCheck_NoticesEveryChange(t *testing.T) {
 		b[i] ^= 0x20
 	}
 	for n := range b {
-		if _, err := checked(b[:n]); err == nil {
-			t.Errorf("%d of %d octets were enough", n, len(b))
+		if _, err := checked(b[:n]); err == nil || !strings.Contains(err.Error(), "copy the file again") {
+			t.Errorf("%d of %d octets: got %v, want a refusal with the remedy", n, len(b), err)
 		}
 	}
 	if _, err := checked(append(b, 0)); err == nil {

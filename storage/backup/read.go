@@ -49,7 +49,8 @@ func (m *meter) Write(b []byte) (int, error) {
 // readManifest returns the unverified manifest of a backup, and its end offset.
 func readManifest(from io.ReaderAt, size int64) (m Manifest, end int64, err error) {
 	head := make([]byte, len(header)+4)
-	if _, err := from.ReadAt(head, 0); err != nil || string(head[:len(header)]) != header {
+	n, err := from.ReadAt(head, 0)
+	if !strings.HasPrefix(header, string(head[:min(n, len(header))])) || err != nil && !errors.Is(err, io.EOF) {
 		return m, 0, errors.New("not a Port67 backup, or made by a later release")
 	}
 	length := int64(binary.BigEndian.Uint32(head[len(header):]))
@@ -108,9 +109,11 @@ func check(from io.ReaderAt, size int64, m *meter) (*Archive, error) {
 }
 
 var (
-	errCutOff  = errors.New("cut off: the end of the backup is missing")
-	errAltered = errors.New("altered or cut off: its signature is wrong")
+	errCutOff  = errors.New("cut off: the end of the backup is missing" + damagedRemedy)
+	errAltered = errors.New("altered or cut off: its signature is wrong" + damagedRemedy)
 )
+
+const damagedRemedy = "; copy the file again from its source, in binary mode, or use an earlier backup"
 
 func open(path string, m *meter) (*Archive, *os.File, error) {
 	f, err := os.Open(path)
