@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/hostname"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -124,7 +125,8 @@ func takeLeaseOf(l *adminv1.ImportedLease) (storage.TakeLease, error) {
 	if htype, octets, ok := c.Client.Key.Hardware(); ok {
 		c.Client.HType, c.Client.CHAddr = htype, string(octets)
 	}
-	c.Client.Hostname, c.Client.RelayInfo = l.GetHostname(), string(l.GetRelayAgentInfo())
+	// Other servers store the name as the client sent it, and the name becomes a DNS name here.
+	c.Client.Hostname, c.Client.RelayInfo = hostname.Clean(l.GetHostname()), string(l.GetRelayAgentInfo())
 	return c, nil
 }
 

@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -91,5 +92,21 @@ func TestImportLeases_Refused(t *testing.T) {
 	resp, err := bare.ImportLeases(deadline(t), &adminv1.ImportLeasesRequest{Leases: many[:1], ValidateOnly: true})
 	if err != nil || resp.GetResults()[0].GetTaken() {
 		t.Errorf("without a configuration: %v, %v", resp, err)
+	}
+}
+
+// An imported lease gets the name that its client would get here.
+func TestImportLeases_HostNames(t *testing.T) {
+	client := adminv1.NewLeaseServiceClient(serve(t, sample(t)))
+	for i, c := range [][2]string{{"=1+1", "1-1"}, {"Anna's phone", "Annas-phone"}, {"tv.example.org", "tv.example.org"}} {
+		l := imported(fmt.Sprint("10.67.1.6", i), fmt.Sprint("hw:1:02:67:00:00:01:1", i))
+		l.Hostname = c[0]
+		if _, err := client.ImportLeases(deadline(t), &adminv1.ImportLeasesRequest{Leases: []*adminv1.ImportedLease{l}}); err != nil {
+			t.Fatal(err)
+		}
+		got, err := client.GetLease(deadline(t), &adminv1.GetLeaseRequest{Address: l.GetAddress()})
+		if err != nil || got.GetLease().GetHostname() != c[1] {
+			t.Errorf("%q: got %v, %v, want the name %s", c[0], got, err, c[1])
+		}
 	}
 }
