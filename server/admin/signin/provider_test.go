@@ -29,6 +29,10 @@ type provider struct {
 	// say, if set, modifies ada's claims. back, if set, modifies the parameters of the redirect to the node.
 	say  func(claims map[string]any)
 	back func(url.Values)
+	// claim is the claim that selects the account.
+	claim string
+	// info, if set, is the answer of the UserInfo endpoint.
+	info map[string]any
 	// asked holds the parameters of the last authorization request.
 	asked url.Values
 }
@@ -39,7 +43,7 @@ func newProvider(t *testing.T) *provider {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &provider{key: key}
+	p := &provider{key: key, claim: "groups"}
 	metadata := &oidctest.Server{
 		PublicKeys: []oidctest.PublicKey{{PublicKey: key.Public(), KeyID: "k", Algorithm: oidc.ES256}},
 		Algorithms: []string{oidc.ES256},
@@ -48,6 +52,20 @@ func newProvider(t *testing.T) *provider {
 	mux.Handle("/", metadata)
 	mux.HandleFunc("GET /auth", p.auth)
 	mux.HandleFunc("POST /token", p.token)
+	mux.HandleFunc("GET /userinfo", func(w http.ResponseWriter, r *http.Request) {
+		if p.info == nil || r.Header.Get("Authorization") != "Bearer x" {
+			http.Error(w, "no", http.StatusUnauthorized)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(p.info)
+	})
+	mux.HandleFunc("GET /.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(map[string]any{
+			"issuer": p.URL, "authorization_endpoint": p.URL + "/auth", "token_endpoint": p.URL + "/token",
+			"jwks_uri": p.URL + "/keys", "userinfo_endpoint": p.URL + "/userinfo",
+			"id_token_signing_alg_values_supported": []string{oidc.ES256},
+		})
+	})
 	p.Server = httptest.NewServer(mux)
 	t.Cleanup(p.Close)
 	metadata.SetIssuer(p.URL)

@@ -299,7 +299,24 @@ func (p *Provider) exchange(ctx context.Context, code string, b pendingSignIn) (
 	case named && party != p.opt.ClientID, !named && len(token.Audience) > 1:
 		return nil, unproven(fmt.Errorf("issued to %v, for %q", party, token.Audience))
 	}
+	// An email address is only valid together with the token's email_verified.
+	if claims[p.opt.Claim] == nil && p.opt.Claim != "email" {
+		claims[p.opt.Claim] = p.userInfoClaim(ctx, provider, answer, token.Subject)
+	}
 	return claims, nil
+}
+
+// userInfoClaim returns the claim that selects the account from the UserInfo endpoint, where some providers
+// put long lists instead of in the token. It returns nil unless the provider answers about the subject of the
+// token (OpenID Connect Core 1.0, 5.3.2).
+func (p *Provider) userInfoClaim(ctx context.Context, at *oidc.Provider, t *oauth2.Token, subject string,
+) any {
+	info, err := at.UserInfo(ctx, oauth2.StaticTokenSource(t))
+	var claims map[string]any
+	if err != nil || info.Subject != subject || info.Claims(&claims) != nil {
+		return nil
+	}
+	return claims[p.opt.Claim]
 }
 
 // accountFor returns the user's name for the audit trail, and the account that the user may use.
@@ -315,8 +332,13 @@ func (p *Provider) accountFor(claims map[string]any) (person, account string, er
 	if i < 0 && leftOut(claims, p.opt.Claim) {
 		return "", "", forbidden("%s left the claim %s out of the token for %s, as Entra ID does for people in "+
 			"more than 200 groups: ask an administrator to make the provider send only the groups that are "+
-			"assigned to this application, or to use app roles with sign-in.claim: roles",
-			p.host(), p.opt.Claim, names[0])
+			"assigned to this application, or to assign you an app role, set sign-in.claim: roles, and list the "+
+			"role in sign-in.accounts", p.host(), p.opt.Claim, names[0])
+	}
+	if len(values) == 0 {
+		return "", "", forbidden("%s may not use this cluster: %s sent no claim %s; ask an administrator to "+
+			"assign you a group or role, and to check sign-in.claim and sign-in.scopes",
+			names[0], p.host(), p.opt.Claim)
 	}
 	if i < 0 {
 		return "", "", forbidden("%s may not use this cluster: no account is assigned to the values that %s sent "+

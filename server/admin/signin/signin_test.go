@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -61,7 +62,7 @@ func serve(t *testing.T, p *provider) string {
 		Cluster: cluster, Listen: "127.0.0.1:0", Web: console.New,
 		SignIn: signin.New(signin.Options{
 			Issuer: p.URL, ClientID: "port67", SecretFile: file, URL: site, Scopes: []string{"email"}, Person: "email",
-			Claim: "groups", Grants: []signin.Grant{
+			Claim: p.claim, Grants: []signin.Grant{
 				{Value: "chiefs", Account: "former"}, {Value: "netops", Account: "operators"}, {Value: "ghosts", Account: "nobody"},
 			},
 		}),
@@ -176,6 +177,31 @@ func TestSignIn(t *testing.T) {
 	} {
 		if !strings.Contains(b.cookies[name], want) {
 			t.Errorf("cookie %s is set by %q, want %q", name, b.cookies[name], want)
+		}
+	}
+}
+
+// Ada has too many groups for a token. She signs in by the groups at the UserInfo endpoint, or by an app role.
+func TestSignIn_ManyGroups(t *testing.T) {
+	groups := append(slices.Repeat([]string{"staff"}, 500), "netops")
+	for name, c := range map[string]struct {
+		claim string
+		info  map[string]any
+		want  string
+	}{
+		"at UserInfo":            {"groups", map[string]any{"sub": "4711", "groups": groups}, "<title>Port67</title>"},
+		"those of somebody else": {"groups", map[string]any{"sub": "4712", "groups": groups}, "sign-in.claim: roles"},
+		"nowhere":                {"groups", map[string]any{"sub": "4711"}, "sign-in.claim: roles"},
+		"as the message advises": {"roles", nil, "<title>Port67</title>"},
+	} {
+		p := newProvider(t)
+		p.info, p.claim, p.say = c.info, c.claim, func(claims map[string]any) {
+			claims["groups"], claims["_claim_names"] = nil, map[string]string{"groups": "src1"}
+			claims["_claim_sources"] = map[string]any{"src1": map[string]string{"endpoint": p.URL + "/unused"}}
+			claims["roles"] = []string{"netops"}
+		}
+		if code, text := newBrowser(t, serve(t, p)).ask(t, "GET", "/sign-in", ""); !strings.Contains(text, c.want) {
+			t.Errorf("%s: got %d %s, want %q", name, code, text, c.want)
 		}
 	}
 }
