@@ -242,3 +242,49 @@ by-class:
 		t.Errorf("iPXE is told to boot %q", got)
 	}
 }
+
+func TestServe6_V6_081_StatusOfEachIA(t *testing.T) {
+	s := newSite6(t, floor6)
+	got, server := s.bind(1, na(1))
+	for _, want := range []iana.StatusCode{iana.StatusSuccess, iana.StatusNoBinding} { // V6-082: the second time
+		r := s.say(message(dhcpv6.MessageTypeRelease, 1, server, na(1, got...)))
+		if r == nil || r.Options.Status().StatusCode != iana.StatusSuccess || r.Options.OneIANA() == nil ||
+			r.Options.OneIANA().Options.Status() == nil || r.Options.OneIANA().Options.Status().StatusCode != want {
+			t.Errorf("got %v, want Success, and %v in the IA", r.Summary(), want)
+		}
+	}
+	if r := s.say(message(dhcpv6.MessageTypeRelease, 1, server)); r == nil || r.Options.Status() == nil {
+		t.Errorf("a RELEASE without an IA: got %v, want Success", r)
+	}
+}
+
+func TestServe6_V6_107_VendorOptions(t *testing.T) {
+	const vendors = "options6: {vendor-opts: {7: {1: hex:0a}, 8: {1: hex:0b}, 9: {1: hex:0c}}, "
+	text := strings.Replace(floor6, "options6: {", vendors, 1)
+	own := &dhcpv6.OptVendorOpts{EnterpriseNumber: 8}
+	class := &dhcpv6.OptVendorClass{EnterpriseNumber: 9, Data: [][]byte{[]byte("modem")}}
+	for name, c := range map[string]struct {
+		more string
+		sent []dhcpv6.Option
+		want []uint32
+	}{
+		"requested":             {"", []dhcpv6.Option{own, asks(dhcpv6.OptionVendorOpts)}, []uint32{7, 8, 9}},
+		"only a class":          {"", []dhcpv6.Option{class}, nil},
+		"its own and a class":   {"", []dhcpv6.Option{own, class}, []uint32{8, 9}},
+		"always":                {"always-send6: [vendor-opts]", []dhcpv6.Option{class}, []uint32{7, 8, 9}},
+		"always, with its own":  {"always-send6: [vendor-opts]", []dhcpv6.Option{own}, []uint32{8}},
+		"never, despite of own": {"never-send6: [vendor-opts]", []dhcpv6.Option{own}, nil},
+	} {
+		m := message(dhcpv6.MessageTypeSolicit, 1, na(1))
+		for _, o := range c.sent {
+			m.UpdateOption(o)
+		}
+		var got []uint32
+		for _, o := range newSite6(t, c.more+text).say(m).Options.VendorOpts() {
+			got = append(got, o.EnterpriseNumber)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got the options of the enterprises %v, want %v", name, got, c.want)
+		}
+	}
+}

@@ -150,4 +150,23 @@ the rules on those subjects.
 
 To repeat the tests, run "make conformance" as root on Debian 12. That command also writes this page.
 "make test" runs the same tables against the protocol code, and "make lab" runs them against port67d.
+
+## Differences from forge
+
+ISC's test suite forge expects the answers of Kea. Port67 answers differently on purpose in these cases:
+
+| forge expects | Port67 | reason |
+| --- | --- | --- |
+| the preference option in a REPLY, and on request | only in an ADVERTISE | RFC 8415 §21.7, appendix B |
+| NoBinding for a whole RELEASE | NoBinding only in the IA | RFC 9915 §18.3.7 |
+| one option 125 for each enterprise | one option with all enterprises | equivalent, RFC 3925 §4 |
+| the DHCPv6 vendor options of all matching classes | those of the first class | a level replaces an option |
+| an address is free when its lease or a short quarantine ends | free after its booking | [safety.md](safety.md) |
+| a late renewal gets the whole lease time | the rest of its booking | [safety.md](safety.md) |
+| a lifetime of 0 for a replaced address | a preferred lifetime of 0 | V6-061 |
+| one free address is advertised to several IAs | to one IA | V6-035 |
+| a refusal for a client on an unknown link | silence | V6-036 |
+| an interface-id alone selects a link | an address selects the link | V6-021 |
+| prefixes are delegated from the /64 of a link | the pool is refused | hosts use these addresses |
+| no answer to a unicast SOLICIT | an answer, with "unicast: answer" | V6-002 |
 `

@@ -4,6 +4,7 @@ import (
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage"
+	"port67/storage/lease"
 )
 
 // confirm decides whether a client that may have moved can keep using its addresses (RFC 9915 §18.3.3). The
@@ -54,10 +55,21 @@ func (c *chooser) leave() Decision {
 				Heard: heard, Knew: knew,
 			})
 		}
+		a.released = c.query.Type == Release && c.released(&a)
 		d.IAs = append(d.IAs, a)
 	}
-	if len(d.IAs) == 0 {
+	if len(d.IAs) == 0 && c.query.Type == Decline {
 		return noAnswer(outcome.NothingAsked)
 	}
 	return d
+}
+
+// released reports whether all leases that the IA names are already released (V6-082).
+func (c *chooser) released(a *Answer) bool {
+	for _, named := range a.ia.Leases[:min(len(a.ia.Leases), namedMost)] {
+		if l, ok := c.view.Lease(named.Addr); !ok || l.Status != lease.Released {
+			return false
+		}
+	}
+	return true
 }

@@ -19,6 +19,7 @@ const (
 	optElapsed      = 8
 	optRapidCommit  = 14
 	optVendorClass  = 16
+	optVendor       = 17
 	optInterfaceID  = 18
 	optRefreshTime  = 32
 	optRemoteID     = 37  // RFC 4649
@@ -49,6 +50,7 @@ func (d *Decision) options(m *ReplyResult, e *config.Effective) []Option {
 	for ; len(list) >= 2; list = list[2:] {
 		b.value(binary.BigEndian.Uint16(list))
 	}
+	b.vendors()
 	if e.Options6 != nil {
 		for _, code := range e.Options6.AlwaysSend {
 			b.value(code)
@@ -105,6 +107,26 @@ func (b *builder) value(code uint16) {
 	for _, data := range values {
 		b.list = append(b.list, Option{code, data})
 	}
+}
+
+// vendors answers a client that sends vendor options without requesting any: the client gets the options of
+// the enterprises that it names (V6-107).
+func (b *builder) vendors() {
+	if _, sent := b.d.query.Option(optVendor); !sent {
+		return
+	}
+	from := len(b.list)
+	b.value(optVendor)
+	named := slices.DeleteFunc(b.list[from:], func(o Option) bool { return !b.d.query.namesEnterprise(o.Data) })
+	b.list = b.list[:from+len(named)]
+}
+
+// namesEnterprise reports whether the client sends a vendor class or vendor options with the enterprise
+// number at the start of value.
+func (q *Query) namesEnterprise(value []byte) bool {
+	return len(value) >= 4 && slices.ContainsFunc(q.Options, func(o Option) bool {
+		return (o.Code == optVendor || o.Code == optVendorClass) && bytes.HasPrefix(o.Data, value[:4])
+	})
 }
 
 // supplied appends the ERP domain from the relay agent nearest to the client that supplies one, unless the

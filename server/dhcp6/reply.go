@@ -292,17 +292,19 @@ func (d *Decision) left(out *ReplyResult, r *storage.Result) {
 	for i := range d.IAs {
 		a := &d.IAs[i]
 		told := a.Told(r)
+		ia := ReplyIA{Kind: a.ia.Kind, IAID: a.ia.IAID, Status: Status{NoBinding, textNoBinding}}
 		switch {
 		case slices.ContainsFunc(told, func(r storage.Result) bool { return r.Refusal == storage.Granted }):
 			if out.Outcome = outcome.Released; d.query.Type == Decline {
 				out.Outcome = outcome.Declined
 			}
+			if !a.released {
+				ia.Status = out.Status
+			}
 		case slices.ContainsFunc(told, func(r storage.Result) bool { return r.Refusal == storage.RateLimited }):
 			out.Outcome = outcome.TooManyDeclines
-		default:
-			out.IAs = append(out.IAs, ReplyIA{
-				Kind: a.ia.Kind, IAID: a.ia.IAID, Status: Status{NoBinding, textNoBinding},
-			})
+			continue
 		}
+		out.IAs = append(out.IAs, ia)
 	}
 }

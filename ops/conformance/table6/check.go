@@ -152,6 +152,17 @@ func (i IA) status(want iana.StatusCode) Check {
 	})
 }
 
+// done expects the reply to a RELEASE or DECLINE to omit the IA, or to contain it with only Success. RFC 9915
+// §18.3.7 requires only the IAs without a lease.
+func (i IA) done() Check {
+	return see(func(r *Reply, _ *Memory) string {
+		if t, ok := r.find(i); ok && (t.Status != iana.StatusSuccess || len(t.leases()) > 0) {
+			return fmt.Sprintf("%v: %s", i, t.what())
+		}
+		return ""
+	})
+}
+
 // absent expects the reply not to contain the IA.
 func (i IA) absent() Check {
 	return see(func(r *Reply, _ *Memory) string {

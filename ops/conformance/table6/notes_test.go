@@ -58,7 +58,7 @@ var notes = map[string]string{
 	"V6-071": "RFC 9915 §18.3.5: the address is returned with lifetimes of 0.",
 	"V6-073": "RFC 9915 §18.3.5 requires an answer only if the server knows that the address is wrong " +
 		"for this link. Another server may have leased the address.",
-	"V6-081 RELEASE: Success": "RFC 9915 §18.3.7: the reply lists only IAs without a lease.",
+	"V6-081 RELEASE: Success": "RFC 9915 §18.3.7: the server confirms a RELEASE with Success.",
 	"V6-081": "RFC 9915 leaves the choice to the server. A returning client is easier to recognize if it " +
 		"keeps its old address.",
 	"V6-082": "RFC 9915 §18.3.7: NoBinding is in the IA, and the message as a whole succeeds.",

@@ -12,17 +12,17 @@ import (
 // leaving tests RELEASE and DECLINE (rows V6-081 to V6-085).
 func leaving() []Vector {
 	return []Vector{
-		vector("V6-081", "RELEASE: Success", bound(asking(na1.ask(), pd1.ask())), release(again).want(reply(), na1.absent(), pd1.absent())),
+		vector("V6-081", "RELEASE: Success", bound(asking(na1.ask(), pd1.ask())), release(again).want(reply(), na1.done(), pd1.done())),
 		vector("V6-081", "RELEASE, then SOLICIT: the same address", bound(asking(na1.ask())), release(again).want(reply()),
 			solicit(na1.ask()).want(advertise(), na1.gets(na1.had))),
 		vector("V6-082", "RELEASE of an unknown lease: NoBinding in the IA, Success for the message", release(na1.ask(own(0))).
 			want(reply(), na1.status(iana.StatusNoBinding))),
 		vector("V6-082", "RELEASE of two IAs, one unknown: NoBinding in that one", bound(asking(na1.ask())),
-			release(again, na2.ask(own(1))).want(reply(), na1.absent(), na2.status(iana.StatusNoBinding))),
+			release(again, na2.ask(own(1))).want(reply(), na1.done(), na2.status(iana.StatusNoBinding))),
 		vector("V6-083", "RELEASE of another client's address: that client keeps it", bound(asking(na1.ask())),
 			release(na1.ask(of(0, na1.had))).client(1).want(reply(), na1.status(iana.StatusNoBinding)),
 			solicit(na1.ask(of(0, na1.had))).client(2).want(advertise(), na1.getsNot(of(0, na1.had)))),
-		vector("V6-084", "DECLINE: Success, and no client gets the address", bound(asking(na1.ask())), decline(again).want(reply(), na1.absent()),
+		vector("V6-084", "DECLINE: Success, and no client gets the address", bound(asking(na1.ask())), decline(again).want(reply(), na1.done()),
 			solicit(na1.ask(na1.had)).want(advertise(), na1.in(lan), na1.getsNot(na1.had)),
 			solicit(na1.ask(of(0, na1.had))).client(1).want(advertise(), na1.in(lan))),
 		vector("V6-084", "DECLINE of another client's address: NoBinding, and that client keeps it", bound(asking(na1.ask())),
