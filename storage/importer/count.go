@@ -88,6 +88,17 @@ func (r *Report) addCounts(by *Report) {
 	}
 }
 
+// withoutGenerated returns the counts of r without the classes that the report of the source file does not
+// count. An importer generates such classes for conditions.
+func (r *Report) withoutGenerated(source *Report) *Report {
+	out := Report{had: r.had}
+	out.had[Class] = make(map[sourcePosition]bool)
+	for at := range source.had[Class] { //tidy:sorted the result is a set
+		out.had[Class][at] = r.had[Class][at]
+	}
+	return &out
+}
+
 // Came returns the number of imported elements of kind k, and the total number of elements of that kind.
 func (r *Report) Came(k Kind) (came, of int) {
 	for _, yes := range r.had[k] { //tidy:sorted the order does not affect a sum

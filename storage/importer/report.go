@@ -139,7 +139,7 @@ func (r *Report) Join(by *Report, server string, order map[string]int) Report {
 	})
 	var out Report
 	out.addCounts(r)
-	out.addCounts(by)
+	out.addCounts(by.withoutGenerated(r))
 	out.notes = r.notes
 	for _, e := range all {
 		n := len(out.Entries)

@@ -11,14 +11,15 @@ import (
 // host is a dhcp-host, or a line of /etc/ethers.
 type host struct {
 	importer.Place
-	macs    []string
-	id      []byte
-	set     []string
-	only    condition
-	address netip.Addr
-	name    string
-	seconds uint32
-	ignored bool
+	macs       []string
+	id         []byte
+	set        []string
+	only       condition
+	address    netip.Addr
+	addresses6 []string // without their brackets
+	name       string
+	seconds    uint32
+	ignored    bool
 
 	idIsText bool
 }
@@ -32,9 +33,7 @@ func (t *translator) host(l *line) {
 	}
 	for _, w := range list {
 		if strings.HasPrefix(w, "[") {
-			at := l.Place
-			at.Element = "IPv6 address " + bare(w) + " of " + l.key
-			t.Say(at, importer.Omitted, forIPv6, doIPv6)
+			h.addresses6 = append(h.addresses6, strings.Trim(bare(w), "[]"))
 		} else if err := h.word(w); err != nil {
 			t.Lose(importer.Reservation, l.Place, err.Error(), "correct the line; dnsmasq would also reject it")
 			return
@@ -94,6 +93,8 @@ func (t *translator) reservations() {
 			}
 		}
 		switch {
+		case !h.address.IsValid() && len(h.addresses6) > 0 && !h.ignored:
+			continue // dnsmasq applies the host only on the links of its addresses.
 		case h.address.IsValid() && in == nil:
 			t.Lose(importer.Reservation, h.Place, h.address.String()+" is not in the network of any dhcp-range",
 				"add a range, for example dhcp-range="+h.address.String()+",static")

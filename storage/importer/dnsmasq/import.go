@@ -55,7 +55,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	}
 	t.ignored()
 	t.unused()
-	in := kea.Translate(t.out, checks...)
+	in := kea.TranslateBoth(kea.ForeignConfig{DHCPv4: t.out, DHCPv6: t.dhcpv6(), ServerDUIDs: t.duids}, checks...)
 	if in.TooLarge != nil {
 		return nil, in.TooLarge
 	}
@@ -74,19 +74,22 @@ type translator struct {
 	lines []line
 	out   *importer.Value
 
-	subnets []*subnet
-	hosts   []*host
-	opts    []*opt
-	boots   []*opt
-	setters []tagRule
-	denied  []ignoreRule
-	listens []netip.Addr
-	folders bool // a line includes a folder of configuration files
-	dns     bool // dnsmasq also serves DNS
-	ping    bool
-	byMAC   bool
-	drops   bool           // at least one host is ignored
-	settled map[uint8]bool // the options that have a global value for all clients
+	subnets  []*subnet
+	subnets6 []*subnet
+	opts6    []*opt6
+	duids    [][]byte
+	hosts    []*host
+	opts     []*opt
+	boots    []*opt
+	setters  []tagRule
+	denied   []ignoreRule
+	listens  []netip.Addr
+	folders  bool // a line includes a folder of configuration files
+	dns      bool // dnsmasq also serves DNS
+	ping     bool
+	byMAC    bool
+	drops    bool           // at least one host is ignored
+	settled  map[uint8]bool // the options that have a global value for all clients
 
 	authoritative, sequential bool
 
@@ -134,6 +137,8 @@ func (t *translator) line(l *line) {
 		t.host(l)
 	case "dhcp-option", "dhcp-option-force":
 		t.option(l)
+	case "dhcp-duid":
+		t.duid(l)
 	case "dhcp-boot":
 		t.dhcpBoot(l)
 	case "dhcp-vendorclass", "dhcp-userclass", "dhcp-circuitid", "dhcp-remoteid", "dhcp-subscrid":
@@ -170,7 +175,7 @@ func (t *translator) setting(l *line) {
 		t.domainName(l)
 	case "listen-address":
 		for _, w := range words(bare(l.value)) {
-			if a, err := netip.ParseAddr(w); err == nil && a.Is4() {
+			if a, err := netip.ParseAddr(w); err == nil {
 				t.listens = append(t.listens, a)
 			}
 		}
@@ -226,7 +231,7 @@ func (t *translator) ignored() {
 	var at importer.Place
 	for _, d := range t.denied {
 		if t.ofRanges(d.when) {
-			t.Lose(importer.Class, d.Place, "the condition depends on the tag of a range",
+			t.Say(d.Place, importer.Omitted, "the condition depends on the tag of a range",
 				"restrict the pool to classes")
 			continue
 		}

@@ -22,20 +22,14 @@ const oldest = 1e9
 // lease times instead of end times, the leases are assumed to start at now. It returns a *kea.SyntaxError if
 // the input is not a lease file.
 func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
-	found, ipv6, clockless := false, false, kea.Lease{}
+	found, read, clockless := false, leaseOf, kea.Lease{}
 	for i, l := range strings.Split(text.Lenient(src), "\n") {
 		f := strings.Fields(l)
 		if len(f) == 0 {
 			continue
 		}
 		if f[0] == "duid" {
-			ipv6 = true // The rest of the file is for DHCPv6.
-			continue
-		}
-		if ipv6 {
-			left := kea.Lease{File: name, Line: i + 1}
-			left.Addr, _ = netip.ParseAddr(f[min(2, len(f)-1)]) // The report can do without the address.
-			to.Leave(left, errors.New("DHCPv6 leases of dnsmasq are not converted"))
+			read, found = lease6Of, true // The rest of the file is for DHCPv6.
 			continue
 		}
 		end, err := strconv.ParseInt(f[0], 10, 64)
@@ -50,10 +44,11 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 		}
 		found = true
 		lease := kea.Lease{File: name, Line: i + 1}
-		if err := leaseOf(&lease, end, now, f); err != nil {
+		if err := read(&lease, f); err != nil {
 			to.Leave(lease, err)
 			continue
 		}
+		nameAndEnd(&lease, f[3], end, now)
 		to.Add(lease)
 		if end > 0 && end < oldest && clockless.Line == 0 {
 			clockless = lease
@@ -68,8 +63,8 @@ func ReadLeases(name string, src []byte, now int64, to *kea.Leases) error {
 	return nil
 }
 
-// leaseOf reads one lease: end, hardware address, address, name, identifier.
-func leaseOf(l *kea.Lease, end, now int64, f []string) error {
+// leaseOf reads the address and the client from: end, hardware address, address, name, identifier.
+func leaseOf(l *kea.Lease, f []string) error {
 	a, err := netip.ParseAddr(f[2])
 	if err != nil || !a.Is4() {
 		return fmt.Errorf("%.40q is not an IPv4 address", f[2])
@@ -91,17 +86,42 @@ func leaseOf(l *kea.Lease, end, now int64, f []string) error {
 	if l.Key() == "" {
 		return errors.New("the lease has neither a hardware address nor a client identifier")
 	}
-	if f[3] != "*" {
-		l.Hostname, _ = importer.Hostname(f[3])
+	return nil
+}
+
+// lease6Of reads the address and the client from: end, IAID, address, name, DUID.
+func lease6Of(l *kea.Lease, f []string) error {
+	a, ok := address6(f[2])
+	if !ok {
+		return fmt.Errorf("%.40q is not an IPv6 address", f[2])
+	}
+	l.Addr = a
+	iaid, err := strconv.ParseInt(f[1], 10, 64) // Older releases write the IAID with a sign.
+	switch {
+	case strings.HasPrefix(f[1], "T"):
+		return errors.New("temporary addresses (IA_TA) are not supported: hosts generate their own")
+	case err != nil || iaid < math.MinInt32 || iaid > math.MaxUint32:
+		return fmt.Errorf("%.40q is not an IAID", f[1])
+	}
+	l.IAID = uint32(iaid)
+	if l.DUID, ok = colonHex(f[len(f)-1]); !ok || len(l.DUID) < 3 || len(l.DUID) > 130 {
+		return fmt.Errorf("%.60q is not a DUID", f[len(f)-1])
+	}
+	return nil
+}
+
+// nameAndEnd sets the host name and the times of a lease.
+func nameAndEnd(l *kea.Lease, name string, end, now int64) {
+	if name != "*" {
+		l.Hostname, _ = importer.Hostname(name)
 	}
 	switch {
 	case end == 0:
 		l.Lifetime, l.Expire = math.MaxUint32, now+math.MaxUint32
-		return nil
+		return
 	case end < oldest:
 		end += now
 	}
 	// The file does not contain the lease time. Assume the default of one hour, or the remaining time if longer.
 	l.Expire, l.Lifetime = end, uint32(min(max(usualSeconds, end-now), math.MaxUint32-1))
-	return nil
 }

@@ -13,12 +13,12 @@ import (
 
 // option reads a dhcp-option.
 func (t *translator) option(l *line) {
-	o, err := t.optionOf(l, false)
-	switch {
-	case err != nil && strings.Contains(err.Error(), "DHCPv6"):
-		t.Say(l.Place, importer.Omitted, forIPv6, doIPv6)
+	if strings.Contains(l.value, "option6:") {
+		t.option6(l)
 		return
-	case err != nil:
+	}
+	o, err := t.optionOf(l, false)
+	if err != nil {
 		t.Lose(importer.Option, l.Place, err.Error(), "correct the line, or set the option by hand")
 		return
 	}
@@ -100,7 +100,7 @@ func (t *translator) value(level *importer.Value, o *opt, guard string, own neti
 		t.Say(o.Place, importer.Imported, "the option is not sent", "") // An empty value suppresses the option.
 		return
 	}
-	v := optionValue(o.Place, o.holder(), octets)
+	v := optionValue(o.Place, uint16(o.holder()), octets)
 	if o.force {
 		v.Set("always-send", importer.NewTruth(o.Place, true))
 	}
@@ -110,7 +110,7 @@ func (t *translator) value(level *importer.Value, o *opt, guard string, own neti
 	level.Add("option-data", v)
 }
 
-func optionValue(at importer.Place, code uint8, octets []byte) *importer.Value {
+func optionValue(at importer.Place, code uint16, octets []byte) *importer.Value {
 	v := &importer.Value{Place: at, Form: importer.Object}
 	v.Set("code", importer.NewNumber(at, uint64(code)))
 	v.Set("csv-format", importer.NewTruth(at, false))

@@ -48,7 +48,7 @@ func (t *translator) dhcpRange(l *line) {
 	first, err := netip.ParseAddr(list[0])
 	switch {
 	case err == nil && first.Is6(), strings.HasPrefix(list[0], "::"):
-		t.Say(l.Place, importer.Omitted, forIPv6, doIPv6)
+		t.range6(s, list)
 		return
 	case err != nil || len(list) < 2:
 		t.Lose(importer.Range, l.Place, "this is not a range of addresses",
@@ -150,7 +150,7 @@ func (t *translator) subnet(s *subnet) {
 		tags = nil
 	}
 	settled := t.options(v, tags, own, true)
-	t.addDefaultOptions(v, s, own, settled)
+	t.addDefaultOptions(v, s, settled)
 	if t.bootsInSubnets() {
 		t.boot(v, tagsOf(s.ranges[0]), own)
 	}
@@ -224,24 +224,25 @@ func tagsOf(r *span) []string {
 }
 
 // addDefaultOptions adds dnsmasq's default options, which name dnsmasq as the router and the DNS server.
-func (t *translator) addDefaultOptions(v *importer.Value, s *subnet, own netip.Addr, settled map[uint8]bool) {
-	for _, k := range []struct {
-		code uint8
-		name string
-		does bool
-	}{{3, "router", true}, {6, "DNS server", t.dns}} {
-		if !k.does || settled[k.code] || t.settled[k.code] {
-			continue
-		}
-		at := s.Place
-		at.Element = "subnet " + s.prefix.String()
-		if !own.IsValid() {
-			t.Say(at, importer.Omitted, "by default dnsmasq announces itself as the "+k.name+", but its address "+
-				"is not in the configuration", "set the option, or run the import on the dnsmasq host with --local")
-			continue
-		}
-		t.Say(at, importer.Changed, "by default dnsmasq announces itself as the "+k.name+": "+own.String(),
-			"change the address if another host takes over this role")
-		v.Add("option-data", optionValue(s.Place, k.code, own.AsSlice()))
+func (t *translator) addDefaultOptions(v *importer.Value, s *subnet, settled map[uint8]bool) {
+	if !settled[3] && !t.settled[3] {
+		t.addOwnAddress(v, s, 3, "router")
 	}
+	if t.dns && !settled[6] && !t.settled[6] {
+		t.addOwnAddress(v, s, 6, "DNS server")
+	}
+}
+
+// addOwnAddress adds an option that names dnsmasq in a role.
+func (t *translator) addOwnAddress(v *importer.Value, s *subnet, code uint16, role string) {
+	at, own := s.Place, t.own(s)
+	at.Element = "subnet " + s.prefix.String()
+	if !own.IsValid() {
+		t.Say(at, importer.Omitted, "by default dnsmasq announces itself as the "+role+", but its address "+
+			"is not in the configuration", "set the option, or run the import on the dnsmasq host with --local")
+		return
+	}
+	t.Say(at, importer.Changed, "by default dnsmasq announces itself as the "+role+": "+own.String(),
+		"change the address if another host takes over this role")
+	v.Add("option-data", optionValue(s.Place, code, own.AsSlice()))
 }

@@ -15,20 +15,23 @@ type reason struct {
 }
 
 const (
-	doIPv6  = "configure DHCPv6 by hand (docs/operations/ipv6.md); nodes send no router advertisements"
-	forIPv6 = "DHCPv6 and router advertisement settings of dnsmasq are not converted"
+	noAdvertisements = "nodes send no router advertisements"
+	doAdvertisements = "let the router send them, with the managed flag where the cluster assigns addresses " +
+		"(docs/operations/ipv6.md)"
 	unknown = "the importer does not know this setting"
 )
 
 var reasons = []reason{
 	{
 		settings: "bind-dynamic bind-interfaces log-dhcp quiet-dhcp log-async log-debug keep-in-foreground " +
-			"no-daemon leasefile-ro dhcp-no-override dhcp-scriptuser script-arp script-on-renewal",
+			"no-daemon leasefile-ro dhcp-no-override dhcp-scriptuser script-arp script-on-renewal " +
+			"quiet-ra quiet-dhcp6",
 		verdict: importer.Imported,
 	},
 	{"dhcp-leasefile dhcp-lease", importer.Imported, "import the leases with --leases", ""},
 	{
-		"interface except-interface no-dhcp-interface no-dhcpv4-interface bridge-interface listen-address",
+		"interface except-interface no-dhcp-interface no-dhcpv4-interface no-dhcpv6-interface " +
+			"bridge-interface listen-address",
 		importer.Omitted, "interfaces are configured on each node",
 		"list them in node.yaml, for example interfaces: [eth0]",
 	},
@@ -62,7 +65,7 @@ var reasons = []reason{
 		"PXE menus are not supported",
 		"use iPXE to show a menu: see docs/operations/netboot.md",
 	},
-	{"enable-ra ra-param quiet-ra dhcp-duid quiet-dhcp6 no-dhcpv6-interface", importer.Omitted, forIPv6, doIPv6},
+	{"enable-ra ra-param", importer.Omitted, noAdvertisements, doAdvertisements},
 	{
 		"enable-tftp quiet-tftp tftp-lowercase tftp-max tftp-mtu tftp-no-blocksize tftp-no-fail tftp-port-range " +
 			"tftp-root tftp-secure tftp-single-port tftp-unique-root",

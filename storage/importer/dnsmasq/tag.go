@@ -172,8 +172,8 @@ func (t *translator) byClient(l *line) {
 			"correct the line; dnsmasq would also reject it")
 		return
 	case len(list) > 2:
-		t.Say(l.Place, importer.Omitted, "this form applies only to DHCPv6, which is not converted from dnsmasq",
-			"")
+		t.Say(l.Place, importer.Omitted, "tags of DHCPv6 clients are not converted",
+			"write a class by hand")
 		return
 	case l.key == "dhcp-vendorclass":
 		s.test = contains("option[60].hex", value)

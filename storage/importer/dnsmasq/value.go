@@ -170,13 +170,10 @@ func (o *opt) read(value string, as optionDef, match bool) error {
 			o.octets = []byte{0}
 		}
 		for _, name := range words(value) {
-			for _, label := range strings.Split(strings.Trim(bare(name), "."), ".") {
-				if len(label) == 0 || len(label) > 63 {
-					return fmt.Errorf("%.60q is not a domain name", bare(name))
-				}
-				o.octets = append(append(o.octets, byte(len(label))), label...)
+			var err error
+			if o.octets, err = appendName(o.octets, bare(name)); err != nil {
+				return err
 			}
-			o.octets = append(o.octets, 0)
 		}
 	default:
 		o.octets, o.isText = []byte(bare(value)), true
@@ -185,6 +182,17 @@ func (o *opt) read(value string, as optionDef, match bool) error {
 		return errors.New("the value is longer than 255 octets")
 	}
 	return nil
+}
+
+// appendName appends a domain name without compression.
+func appendName(b []byte, name string) ([]byte, error) {
+	for _, label := range strings.Split(strings.Trim(name, "."), ".") {
+		if len(label) == 0 || len(label) > 63 {
+			return nil, fmt.Errorf("%.60q is not a domain name", name)
+		}
+		b = append(append(b, byte(len(label))), label...)
+	}
+	return append(b, 0), nil
 }
 
 // number parses a number. Its size is set by a suffix letter, or else by the option, or else by the value.

@@ -38,6 +38,7 @@ func (t *translator) makeClasses(root *scope) {
 		t.names[t.className(c.at.word(1).text)] = true
 	}
 	for _, c := range t.classes {
+		t.Had(importer.Class, c.at.Place, false) // A successful import overrides this.
 		if r, ok := t.rule(c); ok {
 			t.class(c, r, outside)
 		}

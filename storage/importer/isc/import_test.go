@@ -259,3 +259,17 @@ func TestImport_LimitOfManySubclasses(t *testing.T) {
 		t.Errorf("got %d classes, of which the last is %+v; want a few, and a template for the listed", len(all), c)
 	}
 }
+
+// The heading counts the classes of the file, not those that are generated for conditions.
+func TestImport_HeadingCountsDeclaredClasses(t *testing.T) {
+	out, err := isc.Import("dhcpd.conf", []byte(`class "phones" { match if exists user-class; }
+		class "odd" { match if gethostname() = "a"; }
+		subnet 192.0.2.0 netmask 255.255.255.0 { if exists host-name { filename "menu"; } }
+		host a { hardware ethernet 02:67:00:00:00:03; deny booting; }`), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := out.Report.Heading(); !strings.Contains(got, " 1 of 2 classes") || len(out.Config.Classes) != 3 {
+		t.Errorf("%q for %d classes, want 1 of 2 classes, and 2 generated ones", got, len(out.Config.Classes))
+	}
+}

@@ -190,3 +190,20 @@ func codesIn(data []byte) string {
 	}
 	return string(codes)
 }
+
+// namesEnterprise reports whether d is an option 125 whose value is only an enterprise number. Kea sends such
+// an option for each enterprise.
+func (d *optionEntry) namesEnterprise() bool {
+	return d.in == dhcp4Space && d.code == 125 && len(d.octets) == 4
+}
+
+// addEnterprise adds the enterprise that d names, with its sub-options, to an option 125.
+func (t *translator) addEnterprise(to *config.Option, d *optionEntry, data []optionEntry) {
+	o := t.composed(d, data)
+	if to.Space != option.Enterprises || o.Space != to.Space {
+		t.omit(d.at, "option 125 already has a different value at this level", "set the option by hand, using hex:…")
+		return
+	}
+	to.Data, _ = option.Merge(o.Space, to.Data, o.Data)
+	t.taken(d.at)
+}

@@ -25,6 +25,8 @@ const (
 	dhcp6Space  = "dhcp6"
 	vendorSpace = "vendor-encapsulated-options-space"
 	agentSpace  = "dhcp-agent-options-space"
+	// cableLabsSpace is the space of option 122.
+	cableLabsSpace = "cablelabs-client-conf"
 	// enterprisePrefix plus an enterprise number names the space of that enterprise's sub-options in option 125.
 	enterprisePrefix = "vendor-"
 )
@@ -84,12 +86,42 @@ func standardForm(def option.Def) optionForm {
 	switch def.Code {
 	case 43:
 		f.encapsulates = vendorSpace
+	case 122:
+		f.encapsulates = cableLabsSpace
 	case 124:
 		f.fields = []string{"uint32", "binary"}
 	case 159:
 		f.fields = []string{"uint8", "psid"}
 	}
 	return f
+}
+
+// cableLabsOptions holds the options that Kea defines in cableLabsSpace (RFC 3495 §4, RFC 3594, RFC 3634).
+var cableLabsOptions = []definedOption{
+	{optionRef{cableLabsSpace, 1}, optionForm{name: "tsp-primary-server", fields: []string{"ipv4-address"}}},
+	{optionRef{cableLabsSpace, 2}, optionForm{name: "tsp-secondary-server", fields: []string{"ipv4-address"}}},
+	{optionRef{cableLabsSpace, 4}, optionForm{name: "tsp-as-parameters", fields: backoffFields}},
+	{optionRef{cableLabsSpace, 5}, optionForm{name: "tsp-ap-parameters", fields: backoffFields}},
+	{optionRef{cableLabsSpace, 6}, optionForm{name: "tsp-realm", fields: []string{"fqdn"}}},
+	{optionRef{cableLabsSpace, 7}, optionForm{name: "tsp-use-tgt", fields: []string{"boolean"}}},
+	{optionRef{cableLabsSpace, 8}, optionForm{name: "tsp-provisioning-timer", fields: []string{"uint8"}}},
+	{optionRef{cableLabsSpace, 9}, optionForm{name: "tsp-sct", fields: []string{"uint16"}}},
+	{
+		optionRef{cableLabsSpace, 10},
+		optionForm{name: "kdc-server", fields: []string{"ipv4-address"}, array: true},
+	},
+}
+
+var backoffFields = []string{"uint32", "uint32", "uint32"}
+
+// cableLabsSub looks up one of cableLabsOptions, by name or code.
+func cableLabsSub(in, name string, code *uint32) (definedOption, bool) {
+	for _, o := range cableLabsOptions {
+		if in == cableLabsSpace && (code == nil && o.optionForm.name == name || code != nil && o.code == *code) {
+			return o, true
+		}
+	}
+	return definedOption{}, false
 }
 
 // csvFields splits a value at its commas.

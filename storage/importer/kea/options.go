@@ -79,7 +79,7 @@ func (t *translator) lastOfEach(data []optionEntry) []optionEntry {
 		}
 	}
 	return slices.DeleteFunc(data, func(d optionEntry) bool {
-		if t.ipv6 && d.in == dhcp6Space && d.code == optionVendor6 {
+		if t.ipv6 && d.in == dhcp6Space && d.code == optionVendor6 || !t.ipv6 && d.namesEnterprise() {
 			return false // The option occurs once per enterprise.
 		}
 		again := len(d.classes) == 0 && last[optionRef{d.in, d.code}] != d.at
@@ -99,7 +99,10 @@ func (t *translator) setOption(s *settings, d *optionEntry, data []optionEntry) 
 		return
 	}
 	same := func(o config.Option) bool { return o.Code == code }
-	if slices.ContainsFunc(s.Options, same) {
+	if i := slices.IndexFunc(s.Options, same); i >= 0 && d.namesEnterprise() && len(d.classes) == 0 {
+		t.addEnterprise(&s.Options[i], d, data)
+		return
+	} else if i >= 0 {
 		t.omit(d.at, "the option is already set for all clients further up, and that value was used",
 			"remove one of the entries")
 		return
@@ -130,14 +133,16 @@ func (t *translator) composed(d *optionEntry, data []optionEntry) config.Option 
 		number := strconv.FormatUint(uint64(binary.BigEndian.Uint32(value)), 10)
 		inner = t.suboptions(enterprisePrefix+number, data, 0)
 		v = option.Mapping{{Name: number, Value: inner.mapping()}}
-		value = append(value, byte(len(inner.octets())))
+		if value = append(value, byte(len(inner.octets()))); len(inner) == 0 {
+			v[0].Value = option.Raw(nil)
+		}
 	case len(value) > 0 || len(inner) == 0:
 	case code == 43 && t.ourSpace(d.form.encapsulates) != "":
 		v = option.Mapping{{Name: t.ourSpace(d.form.encapsulates), Value: inner.mapping()}}
 	case def.Type.Space != "":
 		v = inner.mapping()
 	}
-	if len(inner) > 0 && v != nil {
+	if v != nil {
 		if octets, in, err := t.definitions.Encode(def, v); err == nil {
 			return config.Option{Code: code, Data: octets, Space: in}
 		}
@@ -418,6 +423,9 @@ func (t *translator) whichOption(n *node) (optionEntry, bool) {
 	} else if standard, ok := t.standardSub(d.in, name, code); ok {
 		d.code, d.form = uint32(standard.Code), standardForm(standard)
 		return d, true
+	} else if found, ok := cableLabsSub(d.in, name, code); ok {
+		d.code, d.form = found.code, found.optionForm
+		return d, true
 	}
 	switch {
 	case d.in != t.space() && codeAt == nil:
@@ -432,6 +440,8 @@ func (t *translator) whichOption(n *node) (optionEntry, bool) {
 	word := name
 	if codeAt != nil {
 		word = strconv.Itoa(int(*code))
+	} else if name == cableLabsSpace {
+		word = "122" // Kea has the same name for the option and its space.
 	}
 	if t.ipv6 {
 		def, err := option6.Find(word)

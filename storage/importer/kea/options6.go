@@ -209,6 +209,48 @@ func (t *translator) suboptionAlone6(s *settings, d *optionEntry, data []optionE
 	s.note(id6(optionVendor6).key(), d.at)
 }
 
+// inheritVendorOptions copies the global enterprise sub-options to each level that sets others. Kea looks up
+// each sub-option separately, but here a level replaces the whole option 17.
+func (t *translator) inheritVendorOptions() {
+	vendor := func(o config.Option6) bool { return o.Code == optionVendor6 }
+	global := slices.IndexFunc(t.draft.Options6, vendor)
+	for _, s := range t.draft.levels() {
+		i := slices.IndexFunc(s.Options6, vendor)
+		if global < 0 || i < 0 || s == &t.draft.settings {
+			continue
+		}
+		for _, outer := range t.draft.Options6[global].Data {
+			own := s.Options6[i].Data
+			same := func(v []byte) bool { return len(v) >= 4 && bytes.HasPrefix(outer, v[:4]) }
+			if k := slices.IndexFunc(own, same); k >= 0 {
+				own[k] = withMissing(own[k], outer)
+			} else {
+				s.add6(optionVendor6, outer)
+			}
+		}
+	}
+}
+
+// withMissing returns the vendor option own, with the sub-options that only outer has.
+func withMissing(own, outer []byte) []byte {
+	var all suboptions
+	for _, b := range [][]byte{own[4:], outer[4:]} {
+		before := len(all)
+		for len(b) > 0 {
+			if len(b) < 4 || len(b) < 4+int(binary.BigEndian.Uint16(b[2:])) {
+				return own // The value does not consist of sub-options.
+			}
+			code, end := binary.BigEndian.Uint16(b), 4+int(binary.BigEndian.Uint16(b[2:]))
+			if !slices.ContainsFunc(all[:before], func(o suboption) bool { return o.code == code }) {
+				all = append(all, suboption{code, b[4:end], true})
+			}
+			b = b[end:]
+		}
+	}
+	slices.SortStableFunc(all, func(a, b suboption) int { return int(a.code) - int(b.code) })
+	return slices.Concat(own[:4], all.octets())
+}
+
 // setting6 removes a setting from s if key names a setting that is specific to DHCPv6.
 func (r *remover) setting6(s *settings, key, rest string, p config.Problem) bool {
 	switch key {

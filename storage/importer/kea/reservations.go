@@ -61,7 +61,7 @@ func (t *translator) reservation(n *node, suffix string) *reservation {
 		return nil
 	}
 	if wrong != "" {
-		t.omit(firstOf(n, "duid", "circuit-id", "flex-id", "hw-address", "client-id"), wrong, todo)
+		t.omit(firstOf(n, "duid", "circuit-id", "flex-id", "hw-address", "client-id", "remote-id"), wrong, todo)
 	}
 	if t.ipv6 {
 		t.promised6(n, r)
@@ -89,6 +89,10 @@ func (t *translator) reservation(n *node, suffix string) *reservation {
 	return r
 }
 
+// eitherDeviceOrPlace is the reason for a host of another server that has identifiers of both kinds.
+const eitherDeviceOrPlace = "a reservation is for either a device or a switch port here, so this " +
+	"identifier was left out"
+
 // identify adds an identifier to r. If that is not possible, it returns the reason and the remedy.
 func (t *translator) identify(r *reservation, key string, by config.Identifier, text string,
 ) (why, todo string) {
@@ -99,6 +103,11 @@ func (t *translator) identify(r *reservation, key string, by config.Identifier, 
 	case !slices.Contains(t.draft.lookedFor, key):
 		return "Kea ignores " + key + " because it is not listed in host-reservation-identifiers", ""
 	case len(r.circuitID) > 0 && by == config.ByRemoteID: // Both identify the client's location.
+	case t.classesFirst && len(r.hardware)+len(r.clientID)+len(r.duid) > 0 &&
+		(by == config.ByCircuitID || by == config.ByRemoteID):
+		return eitherDeviceOrPlace, "to reserve for the port instead, remove the device's identifier"
+	case t.classesFirst && len(r.circuitID) > 0:
+		return eitherDeviceOrPlace, "to reserve for the device instead, remove the port's identifier"
 	case r.kinds() != nil && (by == config.ByCircuitID || by == config.ByClass || r.circuitID != nil):
 		return "the reservation has more than one identifier, which Kea would reject", "keep only one identifier"
 	}

@@ -59,6 +59,7 @@ func (t *translator) root(file, obj *node) {
 			"known prefix: add subnets: [{prefix: …}] for each link")
 	}
 	if !t.classesFirst {
+		t.inheritVendorOptions()
 		t.demoteClassOptions()
 		t.flattenSuboptions()
 	}

@@ -242,6 +242,8 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []poli
 		}
 		return ranges
 	}
+	_, shared := t.byTest[test]
+	t.Had(importer.Class, p.Place, shared) // A successful import of a new class overrides this.
 	name := t.class(p.Place, p.get("Name").text, test)
 	for i := range ranges {
 		ranges[i].class = name

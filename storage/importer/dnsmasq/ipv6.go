@@ -1,0 +1,245 @@
+package dnsmasq
+
+import (
+	"encoding/binary"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"port67/storage/importer"
+)
+
+// usualSeconds6 is dnsmasq's default lease time for DHCPv6.
+const usualSeconds6 = 86400
+
+// address6 parses an IPv6 address, with or without brackets.
+func address6(s string) (netip.Addr, bool) {
+	a, err := netip.ParseAddr(strings.Trim(s, "[]"))
+	return a, err == nil && a.Is6() && !a.Is4In6() && a.Zone() == ""
+}
+
+// range6 reads an IPv6 range after its tags: the first and last address, modes, prefix length, lease time.
+func (t *translator) range6(s *span, list []string) {
+	first, ok := address6(list[0])
+	s.first, s.last, s.seconds, s.static = first, first, usualSeconds6, true
+	bits, serves, advertises, constructed := 64, false, false, false
+	for _, w := range list[1:] {
+		last, isAddress := address6(w)
+		number, isTime := spanOf(w)
+		switch {
+		case isAddress:
+			s.last, s.static, serves = last, false, true
+		case w == "static", w == "ra-stateless":
+			serves, advertises = true, advertises || w != "static"
+		case w == "slaac", w == "off-link", strings.HasPrefix(w, "ra-"):
+			advertises = true
+		case strings.HasPrefix(w, "constructor:"):
+			constructed = true
+		case w == "deprecated":
+			t.Lose(importer.Range, s.Place, "the range is deprecated, so its clients get addresses of other ranges", "")
+			return
+		case isTime && number <= 128 && strconv.Itoa(int(number)) == w:
+			bits = int(number)
+		case isTime:
+			s.seconds = max(number, leastSeconds)
+		default:
+			ok = false
+		}
+	}
+	if s.last.Less(s.first) {
+		s.first, s.last = s.last, s.first
+	}
+	prefix := netip.PrefixFrom(s.first, bits).Masked()
+	switch {
+	case ok && !serves:
+		t.Say(s.Place, importer.Omitted, "the range is only for router advertisements, and "+noAdvertisements,
+			doAdvertisements)
+	case !ok || !prefix.Contains(s.last):
+		t.Lose(importer.Range, s.Place, "this is not a range of addresses in one prefix",
+			"correct the line; dnsmasq would also reject it")
+	case constructed || prefix.Addr().IsUnspecified():
+		t.Lose(importer.Range, s.Place, "the prefix comes from an interface, so it is not in the file",
+			"write the range with whole addresses and without constructor, and import the file again")
+	case len(s.only) > 0:
+		t.Lose(importer.Range, s.Place, "tags of DHCPv6 clients are not converted",
+			"add the pool by hand, and restrict it to a class")
+	default:
+		t.place6(s, prefix, advertises)
+	}
+}
+
+// place6 adds a range to its subnet.
+func (t *translator) place6(s *span, prefix netip.Prefix, advertises bool) {
+	if advertises {
+		t.Say(s.Place, importer.Omitted, "DHCPv6 was imported, but "+noAdvertisements, doAdvertisements)
+	}
+	if i := slices.IndexFunc(t.subnets6, func(k *subnet) bool { return k.prefix == prefix }); i >= 0 {
+		t.subnets6[i].ranges = append(t.subnets6[i].ranges, s)
+		return
+	}
+	t.subnets6 = append(t.subnets6, &subnet{Place: s.Place, prefix: prefix, ranges: []*span{s}})
+}
+
+// duid reads dhcp-duid, which holds the parts of a DUID-EN (RFC 9915 §11.3).
+func (t *translator) duid(l *line) {
+	number, id, _ := strings.Cut(bare(l.value), ",")
+	enterprise, err := strconv.ParseUint(strings.TrimSpace(number), 10, 32)
+	octets, ok := colonHex(strings.TrimSpace(id))
+	if err != nil || !ok || len(octets) > 124 {
+		t.Say(l.Place, importer.Omitted, "the line needs an enterprise number and octets", "correct the line")
+		return
+	}
+	t.duids = [][]byte{append(binary.BigEndian.AppendUint32([]byte{0, 2}, uint32(enterprise)), octets...)}
+	t.Say(l.Place, importer.Changed, "converted to server-duids", "")
+}
+
+// dhcpv6 returns the DHCPv6 configuration in Kea's format, or nil if no range serves DHCPv6.
+func (t *translator) dhcpv6() *importer.Value {
+	for _, h := range t.hosts {
+		t.host6(h)
+	}
+	defer t.unused6()
+	if len(t.subnets6) == 0 {
+		return nil
+	}
+	whole := importer.Place{}
+	out := &importer.Value{Place: t.out.Place, Form: importer.Object}
+	t.lifetime6(out, whole, usualSeconds6)
+	out.Set("rapid-commit", importer.NewTruth(whole, true))
+	if global := t.out.Get("reservations-global"); global != nil {
+		out.Set("reservations-global", global) // Hosts without an address are known on every link.
+	}
+	if t.authoritative {
+		out.Add("option-data", optionValue(whole, 7, []byte{255}))
+	}
+	for _, s := range t.subnets6 {
+		out.Add("subnet6", t.subnet6(s))
+	}
+	if len(t.duids) == 0 {
+		at := t.subnets6[0].Place
+		at.Element = "server DUID"
+		t.Say(at, importer.Omitted, "dnsmasq generated the DUID that renewing DHCPv6 clients use",
+			"copy the DUID from the duid line of the lease file to server-duids")
+	}
+	return out
+}
+
+// lifetime6 sets the lease time of a level. In dnsmasq, addresses are preferred for as long as they are valid.
+func (t *translator) lifetime6(obj *importer.Value, at importer.Place, seconds uint32) {
+	t.lifetime(obj, at, seconds)
+	obj.Set("preferred-lifetime", importer.NewNumber(at, uint64(seconds)))
+}
+
+// subnet6 translates an IPv6 subnet with its ranges.
+func (t *translator) subnet6(s *subnet) *importer.Value {
+	v := &importer.Value{Place: s.Place, Form: importer.Object}
+	v.Set("subnet", importer.NewText(s.Place, s.prefix.String()))
+	t.lifetime6(v, s.Place, s.ranges[0].seconds)
+	t.options6(v, s)
+	for _, r := range s.ranges {
+		if r.static {
+			continue
+		}
+		for _, part := range (importer.Span{First: r.first, Last: r.last}).Without(s.nobodys) {
+			pool := &importer.Value{Place: r.Place, Form: importer.Object}
+			pool.Set("pool", importer.NewText(r.Place, part.First.String()+" - "+part.Last.String()))
+			if r.seconds != s.ranges[0].seconds {
+				t.lifetime6(pool, r.Place, r.seconds)
+			}
+			v.Add("pools", pool)
+		}
+	}
+	for _, h := range s.hosts {
+		v.Add("reservations", h)
+	}
+	return v
+}
+
+// host6 reserves the IPv6 addresses of a host. An address without a prefix applies in every subnet.
+func (t *translator) host6(h *host) {
+	reserved := make(map[*subnet]bool)
+	for _, text := range h.addresses6 {
+		at := h.Place
+		at.Element = "IPv6 address [" + text + "] of " + h.Element
+		p, err := netip.ParsePrefix(text)
+		if a, ok := address6(text); ok {
+			p, err = a.Prefix(128)
+		}
+		placed := false
+		for _, s := range t.subnets6 {
+			if addresses := inSubnet(p, s.prefix); err == nil && s.prefix.Contains(addresses.First) {
+				t.reserve6(h, at, s, addresses, reserved[s])
+				placed, reserved[s] = true, true
+			}
+		}
+		if !placed {
+			t.Lose(importer.Reservation, at, "the address is not in the network of any imported dhcp-range",
+				"add a range with whole addresses, for example dhcp-range=2001:db8:67::,static")
+		}
+	}
+}
+
+// inSubnet returns the addresses of p. If their upper half is zero, it is replaced with that of the subnet.
+func inSubnet(p, subnet netip.Prefix) importer.Span {
+	if !p.Addr().Is6() {
+		return importer.Span{}
+	}
+	first, upper := p.Masked().Addr().As16(), subnet.Addr().As16()
+	if [8]byte(first[:8]) == [8]byte{} {
+		copy(first[:8], upper[:8])
+	}
+	last := first
+	for bit := p.Bits(); bit < 128; bit++ {
+		last[bit/8] |= 0x80 >> (bit % 8)
+	}
+	return importer.Span{First: netip.AddrFrom16(first), Last: netip.AddrFrom16(last)}
+}
+
+// reserve6 reserves the first of the addresses for a host, unless the host already has one in the subnet. No
+// client gets the other addresses.
+func (t *translator) reserve6(h *host, at importer.Place, s *subnet, addresses importer.Span, has bool) {
+	ids := h.identifiers6()
+	if len(ids) == 0 || len(h.only) > 0 {
+		t.Lose(importer.Reservation, at, "the host is identified by its name, a wildcard or a tag",
+			"reserve by DUID or hardware address")
+		s.nobodys = append(s.nobodys, addresses)
+		return
+	}
+	if has || addresses.First != addresses.Last {
+		t.Say(at, importer.Omitted, "a reservation can have only one address here, so no client gets the others", "")
+		rest := addresses
+		if !has {
+			rest.First = rest.First.Next()
+		}
+		if s.nobodys = append(s.nobodys, rest); has {
+			return
+		}
+	}
+	for _, id := range ids {
+		v := &importer.Value{Place: h.Place, Form: importer.Object}
+		v.Set(id[0], importer.NewText(h.Place, id[1]))
+		v.Add("ip-addresses", importer.NewText(at, addresses.First.String()))
+		if h.name != "" {
+			v.Set("hostname", importer.NewText(h.Place, h.name))
+		}
+		if h.seconds != 0 {
+			t.lifetime6(v, h.Place, h.seconds)
+		}
+		s.hosts = append(s.hosts, v)
+	}
+}
+
+// identifiers6 returns the keys and values by which a DHCPv6 client is recognized as the host.
+func (h *host) identifiers6() (out [][2]string) {
+	if len(h.id) > 0 && !h.idIsText {
+		out = append(out, [2]string{"duid", fmt.Sprintf("0x%x", h.id)})
+	}
+	for _, mac := range h.macs {
+		if !strings.Contains(mac, "*") {
+			out = append(out, [2]string{"hw-address", strings.TrimPrefix(mac, "01-")})
+		}
+	}
+	return out
+}

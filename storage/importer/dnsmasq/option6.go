@@ -1,0 +1,169 @@
+package dnsmasq
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"port67/storage/importer"
+)
+
+// optionNames6 holds the names that can follow option6:.
+var optionNames6 = map[string]uint16{
+	"vendor-opts": 17, "sip-server-domain": 21, "sip-server": 22, "dns-server": optionDNS6, "domain-search": 24,
+	"nis-server": 27, "nis+-server": 28, "nis-domain": 29, "nis+-domain": 30, "sntp-server": 31,
+	"information-refresh-time": 32, "posix-timezone": 41, "tzdb-timezone": 42, "ntp-server": optionNTP6,
+	"bootfile-url": 59, "bootfile-param": 60,
+}
+
+const (
+	optionDNS6 = 23
+	optionNTP6 = 56
+)
+
+// opt6 is a dhcp-option for DHCPv6.
+type opt6 struct {
+	line
+	when  condition
+	code  uint16
+	value string
+	used  bool // the option applies in at least one subnet
+}
+
+// option6 reads a dhcp-option for DHCPv6.
+func (t *translator) option6(l *line) {
+	o := &opt6{line: *l}
+	var list []string
+	o.when, list = conditionOf(words(l.value))
+	o.when = slices.DeleteFunc(o.when, func(tag string) bool { return tag == "dhcpv6" }) // Every client has it.
+	name, plain := "", false
+	if len(list) > 0 {
+		name, plain = strings.CutPrefix(list[0], "option6:")
+	}
+	number, err := strconv.ParseUint(name, 10, 16)
+	if o.code = optionNames6[name]; err == nil {
+		o.code = uint16(number)
+	}
+	switch {
+	case !plain:
+		t.Lose(importer.Option, l.Place, "encapsulated DHCPv6 options are not converted", "set options6 by hand")
+	case o.code == 0:
+		t.Lose(importer.Option, l.Place, "dnsmasq has no option "+list[0], "correct the line")
+	default:
+		o.value = strings.Join(list[1:], ",")
+		t.opts6 = append(t.opts6, o)
+	}
+}
+
+// options6 adds the options of a subnet. As in dnsmasq, lines with the tag of the range come before lines
+// without tags, and later lines before earlier ones.
+func (t *translator) options6(v *importer.Value, s *subnet) {
+	settled := make(map[uint16]bool)
+	for _, tagged := range []bool{true, false} {
+		for _, o := range slices.Backward(t.opts6) {
+			if len(o.when) > 0 != tagged || settled[o.code] || !s.sets(o.when) {
+				continue
+			}
+			settled[o.code], o.used = true, true
+			octets, err := o.octets(t.own(s))
+			switch {
+			case err != nil:
+				t.Lose(importer.Option, o.Place, err.Error(), "correct the line, or set options6 by hand")
+			case len(octets) == 0:
+				t.Say(o.Place, importer.Imported, "the option is not sent", "")
+			default:
+				value := optionValue(o.Place, o.code, octets)
+				if o.key == "dhcp-option-force" {
+					value.Set("always-send", importer.NewTruth(o.Place, true))
+				}
+				v.Add("option-data", value)
+			}
+		}
+	}
+	if t.dns && !settled[optionDNS6] {
+		t.addOwnAddress(v, s, optionDNS6, "DNS server")
+	}
+}
+
+// sets reports whether all ranges of the subnet set the tags.
+func (s *subnet) sets(tags condition) bool {
+	return !slices.ContainsFunc(tags, func(tag string) bool {
+		return slices.ContainsFunc(s.ranges, func(r *span) bool { return r.set != tag })
+	})
+}
+
+// unused6 reports the DHCPv6 options that apply in no subnet.
+func (t *translator) unused6() {
+	for _, o := range t.opts6 {
+		switch {
+		case o.used:
+		case len(o.when) > 0:
+			t.Lose(importer.Option, o.Place, "for DHCPv6, only tags that all ranges of a subnet set are converted",
+				"set options6 in a class or a pool")
+		default:
+			t.Lose(importer.Option, o.Place,
+				"no client gets this value: other lines override it, or no DHCPv6 range was imported", "")
+		}
+	}
+}
+
+// octets encodes the value as dnsmasq does. own is dnsmasq's address in the subnet.
+func (o *opt6) octets(own netip.Addr) (out []byte, err error) {
+	switch {
+	case o.value == "":
+	case o.code == 32 && isTime.MatchString(o.value):
+		seconds, _ := spanOf(o.value)
+		out = binary.BigEndian.AppendUint32(nil, seconds)
+	case isOctets.MatchString(o.value):
+		out, _ = colonHex(o.value)
+	case isNumber.MatchString(o.value):
+		var number opt
+		number.number(o.value, 0)
+		out = number.octets
+	case slices.Contains([]uint16{21, 22, 23, 24, 27, 28, 29, 30, 31, 56, 60}, o.code), o.value[0] == '[':
+		for _, w := range words(o.value) {
+			if out, err = o.appendItem(out, bare(w), own); err != nil {
+				return nil, err
+			}
+		}
+	default:
+		out = []byte(bare(o.value))
+	}
+	return out, nil
+}
+
+// appendItem appends one item of a list: an address, a domain name, or a boot parameter.
+func (o *opt6) appendItem(b []byte, w string, own netip.Addr) ([]byte, error) {
+	counted := func(b, item []byte) []byte {
+		return append(binary.BigEndian.AppendUint16(b, uint16(len(item))), item...)
+	}
+	if o.code == 60 {
+		return counted(b, []byte(w)), nil
+	}
+	a, isAddress := address6(w)
+	if slices.Contains([]string{"::", "fd00::", "fe80::"}, a.String()) {
+		if w, a = a.String(), own; !own.IsValid() || w == "fe80::" || w == "fd00::" && !own.IsPrivate() {
+			return nil, errors.New("[" + w + "] means an address of dnsmasq that is not in the configuration")
+		}
+	}
+	item, kind := a.AsSlice(), byte(1) // The kinds of time sources are in RFC 5908 §4.
+	var err error
+	switch {
+	case isAddress && a.IsMulticast():
+		kind = 2
+	case isAddress:
+	case slices.Contains([]uint16{21, 24, 29, 30, optionNTP6}, o.code):
+		item, err = appendName(nil, w)
+		kind = 3
+	default:
+		err = fmt.Errorf("%.60q is not an IPv6 address", w)
+	}
+	if o.code == optionNTP6 {
+		return counted(append(b, 0, kind), item), err
+	}
+	return append(b, item...), err
+}
