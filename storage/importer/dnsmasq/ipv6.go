@@ -23,16 +23,16 @@ func address6(s string) (netip.Addr, bool) {
 // range6 reads an IPv6 range after its tags: the first and last address, modes, prefix length, lease time.
 func (t *translator) range6(s *span, list []string) {
 	first, ok := address6(list[0])
-	s.first, s.last, s.seconds, s.static = first, first, usualSeconds6, true
+	s.first, s.last, s.seconds = first, first, usualSeconds6
 	bits, serves, advertises, constructed := 64, false, false, false
 	for _, w := range list[1:] {
 		last, isAddress := address6(w)
 		number, isTime := spanOf(w)
 		switch {
 		case isAddress:
-			s.last, s.static, serves = last, false, true
+			s.last, serves = last, true
 		case w == "static", w == "ra-stateless":
-			serves, advertises = true, advertises || w != "static"
+			s.static, serves, advertises = true, true, advertises || w != "static"
 		case w == "slaac", w == "off-link", strings.HasPrefix(w, "ra-"):
 			advertises = true
 		case strings.HasPrefix(w, "constructor:"):
