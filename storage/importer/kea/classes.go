@@ -167,7 +167,7 @@ func (t *translator) testOf(s *expression.Translator, n *node, k *class) error {
 	case at != nil && src != "":
 		k.test, wrong = s.Test(src)
 	case isVendor:
-		k.test = vendorClassTest(vendor)
+		k.test = t.vendorClassTestOf(n, vendor)
 	case builtIn[k.kea] != "":
 		k.test = builtIn[k.kea]
 	case strings.HasPrefix(k.kea, spawnPrefix):
@@ -259,6 +259,19 @@ const (
 // DHCPv6.
 func vendorClassTest(vendor string) string {
 	return `pkt.raw("vendor-class-identifier") == ` + expression.BytesLiteral(vendor)
+}
+
+// vendorClassTestOf is vendorClassTest for the class n. A DHCPv6 client can send one vendor class for each
+// enterprise, so the test also checks those of the enterprises whose options the class sets.
+func (t *translator) vendorClassTestOf(n *node, vendor string) string {
+	tests := []string{vendorClassTest(vendor)}
+	for _, o := range itemsOf(n, "option-data") {
+		if enterprise, ok := enterpriseOf(textOf(o, "space")); ok && t.ipv6 {
+			tests = appendOnce(tests,
+				fmt.Sprintf("pkt6.vendor_class(%d) == %s", enterprise, expression.BytesLiteral(vendor)))
+		}
+	}
+	return strings.Join(tests, " || ")
 }
 
 // speaker returns an expression translator for this file.
