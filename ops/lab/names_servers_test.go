@@ -20,7 +20,8 @@ type nameServer struct {
 	config     string   // as in command; NODES(…) is repeated for each node
 }
 
-// nameServers returns secondary servers and resolvers, configured as docs/operations/names.md describes.
+// nameServers returns secondary servers and resolvers, configured as docs/operations/names.md describes. The
+// resolvers have a trust anchor for the domain above, and Unbound protects against rebinding.
 func nameServers() []nameServer {
 	return []nameServer{
 		{"bind", "10.67.0.51", []string{"named", "-g", "-c", "DIR/conf"}, `options { directory "DIR"; pid-file none; listen-on { 10.67.0.51; }; listen-on-v6 { none; };
@@ -85,7 +86,12 @@ zone:
   pidfile: ""
   interface: 10.67.0.54
   access-control: 10.0.0.0/8 allow
-  module-config: "iterator"
+  module-config: "validator iterator"
+  trust-anchor: "example.org. DS 1 13 2 6767676767676767676767676767676767676767676767676767676767676767"
+  private-address: 10.0.0.0/8
+  domain-insecure: dhcp.example.org
+  domain-insecure: 67.10.in-addr.arpa
+  private-domain: dhcp.example.org
   local-zone: 67.10.in-addr.arpa transparent
 stub-zone:
   name: dhcp.example.org
@@ -95,7 +101,9 @@ NODES(  stub-addr: %s
 NODES(  stub-addr: %s
 )`},
 		{"static-stub", "10.67.0.55", []string{"named", "-g", "-c", "DIR/conf"}, `options { directory "DIR"; pid-file none; listen-on { 10.67.0.55; }; listen-on-v6 { none; };
-	recursion yes; allow-recursion { any; }; dnssec-validation no; session-keyfile "DIR/session"; };
+	recursion yes; allow-recursion { any; }; dnssec-validation yes; session-keyfile "DIR/session";
+	validate-except { dhcp.example.org; 67.10.in-addr.arpa; }; };
+trust-anchors { example.org. static-ds 1 13 2 "6767676767676767676767676767676767676767676767676767676767676767"; };
 controls { };
 zone "dhcp.example.org" { type static-stub; server-addresses { NODES(%s;) }; forwarders { }; };
 zone "67.10.in-addr.arpa" { type static-stub; server-addresses { NODES(%s;) }; forwarders { }; };

@@ -35,3 +35,12 @@ func TestDecode_UnknownKey(t *testing.T) {
 		}
 	}
 }
+
+// The error for a duration of zero says what to write instead.
+func TestDecode_ZeroDuration(t *testing.T) {
+	_, problems := Decode("dhcp.yaml", []byte("booking: {pause: 0s}"))
+	const want = "must not be zero: use at least 1s, or omit the key to get the default"
+	if len(problems) != 1 || !strings.HasSuffix(problems[0].Text, want) {
+		t.Errorf("got %v, want %q", problems, want)
+	}
+}

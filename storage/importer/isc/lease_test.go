@@ -2,6 +2,7 @@ package isc_test
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"strings"
 	"testing"
@@ -333,4 +334,24 @@ func FuzzReadLeases(f *testing.F) {
 			}
 		}
 	})
+}
+
+// readFunc is an io.Reader.
+type readFunc func([]byte) (int, error)
+
+func (f readFunc) Read(b []byte) (int, error) { return f(b) }
+
+// A lease file is converted while it is read, so that memory does not grow with superseded records.
+func TestReadLeasesFrom_Streams(t *testing.T) {
+	const record = "lease 192.0.2.1 {\n  ends never;\n  binding state active;\n  hardware ethernet 02:67:00:00:00:01;\n}\n"
+	const records = 10_000
+	to, file, behind := new(kea.Leases), strings.NewReader(strings.Repeat(record, records)), 0
+	converted := func() int { return (to.Get(netip.MustParseAddr("192.0.2.1"), 0).Line + 4) / 5 }
+	err := isc.ReadLeasesFrom("f", readFunc(func(b []byte) (int, error) {
+		behind = max(behind, records-file.Len()/len(record)-converted())
+		return file.Read(b)
+	}), to)
+	if err != nil || converted() != records || behind > records/5 {
+		t.Errorf("%v: %d records, of which up to %d were read but not converted", err, converted(), behind)
+	}
 }
