@@ -245,6 +245,9 @@ func appendKeaName(d *option.Definitions, b []byte, kind, s string) ([]byte, err
 	}
 	if kind == "route" { // 10.229.0.128/25 - 10.229.0.1
 		prefix, router, _ := strings.Cut(s, " - ")
+		if p, err := netip.ParsePrefix(strings.TrimSpace(prefix)); err == nil {
+			prefix = p.Masked().String() // Kea accepts bits outside the mask.
+		}
 		s = strings.TrimSpace(prefix) + " via " + strings.TrimSpace(router)
 	}
 	octets, _, err := d.Encode(option.Def{Type: option.Type{Fields: []option.Field{{Kind: k}}}}, s)
