@@ -161,7 +161,7 @@ ISC's test suite forge expects the answers of Kea. Port67 answers differently on
 | NoBinding for a whole RELEASE | NoBinding only in the IA | RFC 9915 §18.3.7 |
 | one option 125 for each enterprise | one option with all enterprises | equivalent, RFC 3925 §4 |
 | the DHCPv6 vendor options of all matching classes | those of the first class | a level replaces an option |
-| an address is free when its lease or a short quarantine ends | free after its booking | [safety.md](safety.md) |
+| an address is free when its lease or quarantine ends | free after its booking | [safety.md](safety.md) |
 | a late renewal gets the whole lease time | the rest of its booking | [safety.md](safety.md) |
 | a lifetime of 0 for a replaced address | a preferred lifetime of 0 | V6-061 |
 | one free address is advertised to several IAs | to one IA | V6-035 |

@@ -55,7 +55,8 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	}
 	t.ignored()
 	t.unused()
-	in := kea.TranslateBoth(kea.ForeignConfig{DHCPv4: t.out, DHCPv6: t.dhcpv6(), ServerDUIDs: t.duids}, checks...)
+	both := kea.ForeignConfig{DHCPv4: t.out, DHCPv6: t.dhcpv6(), ServerDUIDs: t.duids}
+	in := kea.TranslateBoth(both, checks...)
 	if in.TooLarge != nil {
 		return nil, in.TooLarge
 	}

@@ -38,7 +38,8 @@ func (t *translator) range6(s *span, list []string) {
 		case strings.HasPrefix(w, "constructor:"):
 			constructed = true
 		case w == "deprecated":
-			t.Lose(importer.Range, s.Place, "the range is deprecated, so its clients get addresses of other ranges", "")
+			t.Lose(importer.Range, s.Place,
+				"the range is deprecated, so its clients get addresses of other ranges", "")
 			return
 		case isTime && number <= 128 && strconv.Itoa(int(number)) == w:
 			bits = int(number)
@@ -126,7 +127,7 @@ func (t *translator) dhcpv6() *importer.Value {
 	return out
 }
 
-// lifetime6 sets the lease time of a level. In dnsmasq, addresses are preferred for as long as they are valid.
+// lifetime6 sets the lease time of a level. In dnsmasq, addresses are preferred while they are valid.
 func (t *translator) lifetime6(obj *importer.Value, at importer.Place, seconds uint32) {
 	t.lifetime(obj, at, seconds)
 	obj.Set("preferred-lifetime", importer.NewNumber(at, uint64(seconds)))
@@ -208,7 +209,8 @@ func (t *translator) reserve6(h *host, at importer.Place, s *subnet, addresses i
 		return
 	}
 	if has || addresses.First != addresses.Last {
-		t.Say(at, importer.Omitted, "a reservation can have only one address here, so no client gets the others", "")
+		t.Say(at, importer.Omitted,
+			"a reservation can have only one address here, so no client gets the others", "")
 		rest := addresses
 		if !has {
 			rest.First = rest.First.Next()

@@ -201,7 +201,8 @@ func (d *optionEntry) namesEnterprise() bool {
 func (t *translator) addEnterprise(to *config.Option, d *optionEntry, data []optionEntry) {
 	o := t.composed(d, data)
 	if to.Space != option.Enterprises || o.Space != to.Space {
-		t.omit(d.at, "option 125 already has a different value at this level", "set the option by hand, using hex:…")
+		t.omit(d.at, "option 125 already has a different value at this level",
+			"set the option by hand, using hex:…")
 		return
 	}
 	to.Data, _ = option.Merge(o.Space, to.Data, o.Data)
