@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
+
+	"port67/internal/privilege"
 )
 
 // goTest describes a call of go test.
@@ -29,7 +30,7 @@ func (g goTest) run(ctx context.Context, log io.Writer) []result {
 	// Many tests wait for clocks and disks, so four packages run at a time. The linter includes go vet.
 	argv := slices.Concat([]string{"go", "test", "-json", "-count=1", "-vet=off", "-p=4", "-timeout=15m"},
 		g.flags, g.filter, g.packages)
-	if os.Geteuid() == 0 { // Only root can give the tests their normal priority back.
+	if privilege.Held() { // Only a privileged process can give the tests their normal priority back.
 		argv = computing(slices.Insert(argv, 2, "-exec=nice -n -10 env -u GOGC")...)
 	}
 	cmd := command(ctx, argv...)
