@@ -22,6 +22,7 @@ const (
 	exitRefused     = 1
 	exitUsage       = 2
 	exitUnreachable = 3
+	exitDifferences = 4
 )
 
 // usageError is an error in the command line.

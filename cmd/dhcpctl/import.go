@@ -55,6 +55,10 @@ type importJob struct {
 	beside             []string // configuration files of the old server's other daemons
 	leases             []string
 	apply, strict, all bool
+	duids              []string // files with the DUID of the old server
+	resolve, local     bool
+	// at is the time at which lease files are read, if that is not the present.
+	at time.Time
 
 	report  importer.Report
 	made    *config.Config // the converted configuration
@@ -63,10 +67,17 @@ type importJob struct {
 	takes   uint64         // number of leases that were imported, or would be
 }
 
-// importKea returns the command that imports from Kea.
-func (t *tool) importKea() *cobra.Command {
-	var duids []string
-	k := importJob{server: "Kea", command: "kea", readLeases: readMemfile}
+// now returns the time at which lease files are read, in seconds since 1970.
+func (k *importJob) now() int64 {
+	if k.at.IsZero() {
+		return time.Now().Unix()
+	}
+	return k.at.Unix()
+}
+
+// keaJob returns an import from Kea.
+func keaJob() *importJob {
+	k := &importJob{server: "Kea", command: "kea", readLeases: readMemfile}
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		from := kea.Sources{Files: []kea.File{{Name: name, Text: src}}, Open: os.ReadFile}
 		for _, file := range k.beside {
@@ -76,7 +87,7 @@ func (t *tool) importKea() *cobra.Command {
 			}
 			from.Files = append(from.Files, kea.File{Name: file, Text: other})
 		}
-		for _, file := range duids {
+		for _, file := range k.duids {
 			duid, err := os.ReadFile(file)
 			if err != nil {
 				return nil, err
@@ -85,7 +96,13 @@ func (t *tool) importKea() *cobra.Command {
 		}
 		return kea.ImportFrom(from, classify.Accept)
 	}
-	c := t.importCommand(&k, &cobra.Command{
+	return k
+}
+
+// importKea returns the command that imports from Kea.
+func (t *tool) importKea() *cobra.Command {
+	k := keaJob()
+	c := t.importCommand(k, &cobra.Command{
 		Use:   "kea [FILE] [FILE] [FILE]",
 		Short: "Import from Kea",
 		Long: `Convert a Kea configuration. FILE is the configuration file of kea-dhcp4 or kea-dhcp6.
@@ -113,16 +130,14 @@ until they rebind.`,
     --server-duid /var/lib/kea/kea-dhcp6-serverid`,
 	})
 	c.Args = between(0, "FILE", "FILE", "FILE")
-	c.Flags().StringArrayVar(&duids, "server-duid", nil, "import the DUID of kea-dhcp6 from this file, "+
+	c.Flags().StringArrayVar(&k.duids, "server-duid", nil, "import the DUID of kea-dhcp6 from this file, "+
 		kea.ServerDUIDFile+"; for a failover pair give the flag twice, with the file of each server")
 	return c
 }
 
-// importISC returns the command that imports from ISC dhcpd.
-func (t *tool) importISC() *cobra.Command {
-	resolve := false
-	var duids []string
-	k := importJob{server: "ISC dhcpd", command: "isc", readLeases: readISCLeases}
+// iscJob returns an import from ISC dhcpd.
+func iscJob() *importJob {
+	k := &importJob{server: "ISC dhcpd", command: "isc", readLeases: readISCLeases}
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		from := isc.Sources{
 			Files: []kea.File{{Name: name, Text: src}}, Open: os.ReadFile, Leases: make(map[string][]byte),
@@ -134,10 +149,10 @@ func (t *tool) importISC() *cobra.Command {
 			}
 			from.Files = append(from.Files, kea.File{Name: file, Text: other})
 		}
-		if resolve {
+		if k.resolve {
 			from.Lookup = lookup
 		}
-		for _, file := range duids {
+		for _, file := range k.duids {
 			kept, err := os.ReadFile(file)
 			if err != nil {
 				return nil, err
@@ -153,7 +168,13 @@ func (t *tool) importISC() *cobra.Command {
 		}
 		return isc.ImportFrom(from, classify.Accept)
 	}
-	c := t.importCommand(&k, &cobra.Command{
+	return k
+}
+
+// importISC returns the command that imports from ISC dhcpd.
+func (t *tool) importISC() *cobra.Command {
+	k := iscJob()
+	c := t.importCommand(k, &cobra.Command{
 		Use:   "isc [FILE] [FILE]",
 		Short: "Import from ISC dhcpd",
 		Long: `Convert an ISC dhcpd configuration. FILE is the configuration file of dhcpd. If a second
@@ -183,8 +204,8 @@ until they rebind.`,
   dhcpctl import isc --leases /var/lib/dhcp/dhcpd.leases`,
 	})
 	c.Args = between(0, "FILE", "FILE")
-	c.Flags().StringArrayVar(&duids, "server-duid", nil, "import the DUID of dhcpd -6 from its lease file")
-	c.Flags().BoolVar(&resolve, "resolve", false, "look up host names that are used instead of addresses")
+	c.Flags().StringArrayVar(&k.duids, "server-duid", nil, "import the DUID of dhcpd -6 from its lease file")
+	c.Flags().BoolVar(&k.resolve, "resolve", false, "look up host names that are used instead of addresses")
 	return c
 }
 
@@ -210,18 +231,25 @@ func lookup(name string) ([]netip.Addr, error) {
 	return slices.Compact(found), err
 }
 
-// importMicrosoft returns the command that imports from a Windows DHCP server.
-func (t *tool) importMicrosoft() *cobra.Command {
-	k := importJob{
+// microsoftJob returns an import from a Windows DHCP server.
+func microsoftJob() *importJob {
+	k := new(importJob)
+	*k = importJob{
 		server: "Windows", command: "microsoft",
 		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
-			return microsoft.ReadLeases(name, src, time.Now().Unix(), to)
+			return microsoft.ReadLeases(name, src, k.now(), to)
 		}),
 		translate: func(name string, src []byte) (*kea.Imported, error) {
 			return microsoft.Import(name, src, classify.Accept)
 		},
 	}
-	c := t.importCommand(&k, &cobra.Command{
+	return k
+}
+
+// importMicrosoft returns the command that imports from a Windows DHCP server.
+func (t *tool) importMicrosoft() *cobra.Command {
+	k := microsoftJob()
+	c := t.importCommand(k, &cobra.Command{
 		Use:   "microsoft [FILE]",
 		Short: "Import from Windows DHCP Server",
 		Long: `Convert the configuration of a Windows DHCP server. FILE is the export that you create
@@ -249,17 +277,17 @@ with --apply. You can repeat the import.`,
 	return c
 }
 
-// importDnsmasq returns the command that imports from dnsmasq.
-func (t *tool) importDnsmasq() *cobra.Command {
-	local := false
-	k := importJob{
+// dnsmasqJob returns an import from dnsmasq.
+func dnsmasqJob() *importJob {
+	k := new(importJob)
+	*k = importJob{
 		server: "dnsmasq", command: "dnsmasq",
 		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
-			return dnsmasq.ReadLeases(name, src, time.Now().Unix(), to)
+			return dnsmasq.ReadLeases(name, src, k.now(), to)
 		}),
 		translate: func(name string, src []byte) (*kea.Imported, error) {
 			from := dnsmasq.Sources{Open: os.ReadFile, List: filesIn}
-			if local {
+			if k.local {
 				addrs, err := net.InterfaceAddrs()
 				if err != nil {
 					return nil, err
@@ -271,7 +299,13 @@ func (t *tool) importDnsmasq() *cobra.Command {
 			return dnsmasq.Import(name, src, from, classify.Accept)
 		},
 	}
-	c := t.importCommand(&k, &cobra.Command{
+	return k
+}
+
+// importDnsmasq returns the command that imports from dnsmasq.
+func (t *tool) importDnsmasq() *cobra.Command {
+	k := dnsmasqJob()
+	c := t.importCommand(k, &cobra.Command{
 		Use:   "dnsmasq [FILE]",
 		Short: "Import from dnsmasq",
 		Long: `Convert a dnsmasq configuration. FILE is the configuration file of dnsmasq; the files
@@ -294,7 +328,7 @@ import.`,
   dhcpctl import dnsmasq /etc/dnsmasq.conf --local --apply --leases /var/lib/misc/dnsmasq.leases
   dhcpctl import dnsmasq --leases /var/lib/misc/dnsmasq.leases`,
 	})
-	c.Flags().BoolVar(&local, "local", false,
+	c.Flags().BoolVar(&k.local, "local", false,
 		"read addresses and netmasks from this host, which must be the dnsmasq host")
 	return c
 }

@@ -105,7 +105,7 @@ If a client gets no address, run dhcpctl device with its name or hardware addres
 For problems of the whole cluster, run dhcpctl doctor.
 
 Exit codes: 0 success; 1 refused or failed; 2 wrong usage; 3 no quorum, or no node can
-be reached.`,
+be reached; 4 dhcpctl rehearse found differences.`,
 		Example: `  dhcpctl doctor
   dhcpctl cluster status
   dhcpctl lease list --subnet 10.67.0.0/16 --status bound
@@ -140,7 +140,7 @@ be reached.`,
 	root.AddCommand(t.captureCommand(), t.backupNoun(), t.userNoun(), t.auditNoun(), t.nameNoun(), t.zoneNoun(),
 		t.receiverNoun())
 	root.AddCommand(t.probeCommand(), t.loadCommand(), t.doctorCommand(), t.topCommand(), t.eventsCommand(),
-		t.checkNoun(), t.consoleCommand(), t.deviceCommand())
+		t.checkNoun(), t.consoleCommand(), t.deviceCommand(), t.rehearseCommand())
 	t.complete(root)
 	return root
 }

@@ -91,13 +91,8 @@ func (k *importJob) read(leases *kea.Leases) error {
 			return err
 		}
 	}
-	for i, name := range k.leases {
-		if i > 0 {
-			leases.Another(time.Now().Unix())
-		}
-		if err := k.readLeases(name, leases); err != nil {
-			return err
-		}
+	if err := k.readLeaseFiles(leases); err != nil {
+		return err
 	}
 	k.report.Add(&leases.Report)
 	for _, e := range leases.Report.Entries {
@@ -110,6 +105,19 @@ func (k *importJob) read(leases *kea.Leases) error {
 			"file is ahead of this host's clock, so the leases would expire too early or too late; correct this "+
 			"host's clock",
 			strings.Join(k.leases, ", "), shortSpan(ahead.Truncate(time.Second)))
+	}
+	return nil
+}
+
+// readLeaseFiles reads the leases of all servers.
+func (k *importJob) readLeaseFiles(leases *kea.Leases) error {
+	for i, name := range k.leases {
+		if i > 0 {
+			leases.Another(k.now())
+		}
+		if err := k.readLeases(name, leases); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -58,6 +58,13 @@ var bans = []ban{
 	{"storage/...", "github.com/insomniacslk/dhcp/dhcpv4", notItself},
 }
 
+// passages lists the packages through which a package may reach what it must not import otherwise. A rehearsal
+// has to run the real server without a node.
+var passages = map[string][]string{"cmd/dhcpctl": {"ops/migration", "server/rehearsal"}}
+
+// reachable lists the packages that may be reached through a passage. All other bans also hold behind a passage.
+var reachable = []string{"server", "server/dhcp4", "server/wire4", "server/rarp"}
+
 func TestImports_BansHold(t *testing.T) {
 	r := load(t)
 	direct := make(map[string][]string)
@@ -101,7 +108,7 @@ func wayTo(from, to string, direct, libraries map[string][]string) []string {
 			if covered(next, []string{to}) && !covered(from, []string{to}) {
 				return append(way, next)
 			}
-			if !seen[next] {
+			if !seen[next] && !(slices.Contains(passages[from], next) && slices.Contains(reachable, to)) {
 				seen[next] = true
 				queue = append(queue, append(slices.Clone(way), next))
 			}

@@ -162,6 +162,13 @@ var table = []row{
 		}, nil,
 		"keeps tables under a mutex; time is a port",
 	},
+	{
+		"server/rehearsal", spine,
+		[]string{
+			"server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4",
+			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
+		}, nil, "",
+	},
 	{"server/clock", shell, nil, nil, "the real clock behind the spine's ports"},
 	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each capture; starts no goroutines and never blocks"},
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
@@ -240,6 +247,7 @@ var table = []row{
 		[]string{
 			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
 			"server/classify", "server/findings", "server/spreadsheet",
+			"ops/migration", "server/rehearsal",
 			"storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",
 		},
@@ -287,8 +295,16 @@ var table = []row{
 		[]string{"golang.org/x/net/...", "golang.org/x/sys/unix"}, "pings, and the state of the clock",
 	},
 	{
-		"ops/capture", codec, []string{"internal/ippacket", "proto/admin/v1"}, nil,
+		"ops/capture", codec, []string{"internal/ippacket", "internal/recent", "proto/admin/v1"}, nil,
 		"capture files, and the headers of the packets in them",
+	},
+	{
+		"ops/migration", spine,
+		[]string{
+			"ops/capture", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/rehearsal", "server/wire4",
+			"server/wire6", "storage", "storage/config", "storage/importer", "storage/importer/kea", "storage/lease", "storage/option",
+			"storage/text",
+		}, nil, "",
 	},
 	{
 		"ops/load", shell, []string{"internal/ippacket"},

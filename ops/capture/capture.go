@@ -1,5 +1,5 @@
 // Package capture writes the DHCP messages that nodes have received and sent to a pcapng file, for Wireshark
-// and similar tools.
+// and similar tools. It also reads the DHCP messages of pcap and pcapng files.
 //
 // A node sees UDP datagrams, not frames. So the IP and UDP headers in the file are rebuilt from the addresses
 // and ports, with checksums. Other information about a message is stored in packet comments.

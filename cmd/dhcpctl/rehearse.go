@@ -1,0 +1,264 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"port67/ops/capture"
+	"port67/ops/migration"
+	"port67/server/classify"
+	"port67/server/rehearsal"
+	"port67/storage/config"
+	"port67/storage/configfile"
+	"port67/storage/importer/kea"
+	"port67/storage/text"
+)
+
+// rehearseJob holds the inputs of one rehearsal.
+type rehearseJob struct {
+	from, leases, captures, servers []string
+	config                          string
+	resolve, local                  bool
+
+	files      []*os.File
+	readers    []*capture.Reader
+	size, read int64 // of the captures, in bytes; size is negative if it is unknown
+}
+
+// rehearseCommand returns the command that forecasts a migration.
+func (t *tool) rehearseCommand() *cobra.Command {
+	var j rehearseJob
+	c := &cobra.Command{
+		Use:   "rehearse [CAPTURE...]",
+		Short: "Show which clients would notice a migration",
+		Long: `Show which clients would get another address, other settings or no answer after a
+migration from Kea, ISC dhcpd, dnsmasq or Windows. The command needs no cluster and no
+root, and sends nothing.
+
+It imports the old server's files, plays the clients' messages of the capture, and
+compares each answer with the old server's answer. Differences are grouped by cause,
+each with an example, the place in the old configuration, and the remedy. -o wide also
+lists the clients of each group, and the harmless differences.
+
+Record the capture on the old server, for at least half a lease time:
+
+  ` + strings.Replace(capture.Command, " 'udp", " \\\n    'udp", 1) + `
+
+Without a capture, only the addresses of the leases and reservations are checked.
+
+Exit codes: 0 no client would notice; 4 some clients would notice; 1 and 2 as usual.`,
+		Example: `  dhcpctl rehearse --from dhcpd.conf --leases dhcpd.leases --capture day.pcap
+  dhcpctl rehearse --from dhcpd.conf --leases dhcpd.leases --config dhcp.yaml --capture day.pcap*
+  dhcpctl rehearse --from kea-dhcp4.conf --leases kea-leases4.csv`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(c *cobra.Command, args []string) error {
+			j.captures = append(j.captures, args...)
+			return t.rehearse(c, &j)
+		},
+	}
+	f := c.Flags()
+	f.StringArrayVar(&j.from, "from", nil, "configuration file of the old server; for IPv4 and IPv6 give the "+
+		"flag twice")
+	f.StringArrayVar(&j.leases, "leases", nil, "lease file of the old server; may be repeated")
+	f.StringArrayVar(&j.captures, "capture", nil, "pcap or pcapng file, also with gzip, or - for standard "+
+		"input; may be repeated")
+	f.StringVar(&j.config, "config", "", "rehearse this Port67 configuration instead of the imported one")
+	f.StringArrayVar(&j.servers, "old-server", nil, "address of an old server, if it is not recognized "+
+		"correctly; may be repeated")
+	f.BoolVar(&j.resolve, "resolve", false, "ISC dhcpd: look up host names that are used instead of addresses")
+	f.BoolVar(&j.local, "local", false, "dnsmasq: read addresses and netmasks from this host")
+	return c
+}
+
+// rehearse runs the rehearsal, and prints the report.
+func (t *tool) rehearse(c *cobra.Command, j *rehearseJob) error {
+	if len(j.from) == 0 {
+		return usagef(c, "%s: --from is required: name the old server's configuration file", c.CommandPath())
+	}
+	o := migration.Options{Now: time.Now()}
+	for _, s := range j.servers {
+		a, err := netip.ParseAddr(s)
+		if err != nil {
+			return usagef(c, "--old-server: %q is not an IP address: use the form 10.67.0.2", s)
+		}
+		o.Servers = append(o.Servers, a.WithZone(""))
+	}
+	k, err := j.importJob()
+	if err != nil {
+		return err
+	}
+	defer j.close()
+	all, first, err := j.open(t.in)
+	if err != nil {
+		return err
+	}
+	if first != nil {
+		k.at = first.Time
+	}
+	var leases kea.Leases
+	if err := k.readLeaseFiles(&leases); err != nil {
+		return err
+	}
+	o.Imported, o.Leases, o.TellsRemainder = k.made, leases.All(), k.command == "isc"
+	if o.Config, err = j.edited(); err != nil {
+		return err
+	}
+	move, err := migration.New(o)
+	if err != nil {
+		return err
+	}
+	if err := t.playCapture(j, move, all, first); err != nil {
+		return err
+	}
+	result, err := move.Finish()
+	if errors.Is(err, migration.ErrNothingCompared) {
+		if len(result.Others) > 0 {
+			return fmt.Errorf("%w: the answers are from %s, with addresses that are not in %s: check --from, or "+
+				"name the server with --old-server", err, joinWords(result.Others), k.config)
+		}
+		return fmt.Errorf("%w: record both directions on the old server with %s", err, capture.Command)
+	}
+	if err != nil {
+		return err
+	}
+	return t.reportRehearsal(j, k, result, &leases.Report)
+}
+
+// importJob recognizes the old server, and converts its configuration.
+func (j *rehearseJob) importJob() (*importJob, error) {
+	b, err := os.ReadFile(j.from[0])
+	if err != nil {
+		return nil, err
+	}
+	_, command := configfile.Foreign(text.Lenient(b))
+	jobs := []*importJob{keaJob(), iscJob(), microsoftJob(), dnsmasqJob()}
+	i := slices.IndexFunc(jobs, func(k *importJob) bool { return slices.Contains(strings.Fields(command), k.command) })
+	if i < 0 && strings.Contains(string(b), "subnet6 ") {
+		i = 1
+	}
+	if i < 0 {
+		return nil, fmt.Errorf("%s is not a configuration of Kea, ISC dhcpd, dnsmasq or Windows: give the old "+
+			"server's file with --from, and a Port67 configuration with --config", j.from[0])
+	}
+	k := jobs[i]
+	if len(j.from) > 1 && i > 1 {
+		return nil, fmt.Errorf("%s: %s has only one configuration file: give --from once", j.from[1], k.server)
+	}
+	k.config, k.beside, k.leases, k.resolve, k.local = j.from[0], j.from[1:], j.leases, j.resolve, j.local
+	if err := k.readConfig(); err != nil {
+		return nil, err
+	}
+	if j.config != "" {
+		return k, nil
+	}
+	return k, k.nothing
+}
+
+// edited returns the configuration of --config, or nil.
+func (j *rehearseJob) edited() (*config.Config, error) {
+	if j.config == "" {
+		return nil, nil
+	}
+	b, err := os.ReadFile(j.config)
+	if err != nil {
+		return nil, err
+	}
+	c, problems := configfile.Decode(j.config, b, classify.Accept)
+	var all []error
+	for _, p := range problems {
+		all = append(all, errors.New(p.String()))
+	}
+	return c, errors.Join(all...)
+}
+
+// countingReader adds the number of bytes that were read to a sum.
+type countingReader struct {
+	io.Reader
+	sum *int64
+}
+
+// Read implements io.Reader.
+func (r countingReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	*r.sum += int64(n)
+	return n, err
+}
+
+// open opens the captures, and returns them with their first message. Both are nil if there is no capture.
+func (j *rehearseJob) open(stdin io.Reader) (*capture.Merged, *capture.Datagram, error) {
+	if len(j.captures) == 0 {
+		return nil, nil, nil
+	}
+	known := true
+	for _, name := range j.captures {
+		from := stdin
+		if name == "-" {
+			name, known = "standard input", false
+		} else {
+			f, err := os.Open(name)
+			if err != nil {
+				return nil, nil, err
+			}
+			j.files, from = append(j.files, f), f
+			info, err := f.Stat()
+			if known = known && err == nil && info.Mode().IsRegular(); known {
+				j.size += info.Size()
+			}
+		}
+		r, err := capture.NewReader(name, countingReader{from, &j.read})
+		if err != nil {
+			return nil, nil, err
+		}
+		j.readers = append(j.readers, r)
+	}
+	if !known {
+		j.size = -1
+	}
+	all, err := capture.Merge(j.readers)
+	if err != nil {
+		return nil, nil, err
+	}
+	first, err := all.Next()
+	if errors.Is(err, io.EOF) {
+		err = fmt.Errorf("%s: the capture has no DHCP message: record it on the old server with %s",
+			joinWords(j.captures), capture.Command)
+	}
+	return all, first, err
+}
+
+func (j *rehearseJob) close() {
+	for _, f := range j.files {
+		_ = f.Close() // It was only read.
+	}
+}
+
+// playCapture adds d and the following messages to the rehearsal.
+func (t *tool) playCapture(j *rehearseJob, move *migration.Move, all *capture.Merged, d *capture.Datagram) error {
+	line := t.line()
+	defer line.End()
+	for n := 0; d != nil; n++ {
+		if n%5000 == 0 {
+			if words := rehearsal.Counted(n, "message", "messages"); j.size < 0 {
+				line.Text(words)
+			} else {
+				line.Bar(j.read, j.size, words)
+			}
+		}
+		err := move.Add(d)
+		if err == nil {
+			d, err = all.Next()
+		}
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,166 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"port67/ops/capture"
+	"port67/ops/migration"
+	"port67/server/rehearsal"
+	"port67/storage/importer"
+)
+
+// groupsShown is the maximum number of groups that are printed without -o wide.
+const groupsShown = 20
+
+// finding is a group of differences, with its place in the old server's files.
+type finding struct {
+	*rehearsal.Group
+	place migration.Place
+}
+
+// reportRehearsal prints the result. It returns an error with the exit code if clients would notice the move.
+func (t *tool) reportRehearsal(j *rehearseJob, k *importJob, r *migration.Result, leases *importer.Report) error {
+	noticed, harmless := r.Groups()
+	findings := make([]finding, len(noticed))
+	if len(noticed) > 0 {
+		sources := migration.ReadSources(&k.report, os.ReadFile)
+		for i, g := range noticed {
+			findings[i] = finding{g, sources.Find(g)}
+		}
+	}
+	notes := rehearsalNotes(j, k, r, leases)
+	err := t.showFields(rehearsalFields(r, findings, harmless, notes), func(wide bool) error {
+		fmt.Fprintln(t.out, r.Headline())
+		for i := range findings {
+			if i == groupsShown && !wide {
+				fmt.Fprintf(t.out, "\n-o wide shows %s.\n", rehearsal.Counted(len(findings)-i, "more group", "more groups"))
+				break
+			}
+			fmt.Fprintf(t.out, "\n%s\n", findings[i].Title())
+			if err := findings[i].pairs(wide).print(t.out); err != nil {
+				return err
+			}
+		}
+		if wide && len(harmless) > 0 {
+			fmt.Fprintln(t.out, "\nHarmless differences:")
+			for _, g := range harmless {
+				fmt.Fprintf(t.out, "  %s, %s: %s\n", g.What, clientCount(len(g.Clients)), g.Harmless)
+			}
+		}
+		_, err := fmt.Fprintf(t.out, "\n%s\n", strings.Join(notes, "\n"))
+		return err
+	})
+	if err == nil && len(findings) > 0 {
+		return &doneError{exitDifferences}
+	}
+	return err
+}
+
+func clientCount(n int) string { return rehearsal.Counted(n, "client", "clients") }
+
+// where returns the place as file:line, or "".
+func (f *finding) where() string {
+	if f.place.Line == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s:%d", f.place.File, f.place.Line)
+}
+
+// omission returns why the import has left out the line, or "".
+func (f *finding) omission() string {
+	if e := f.place.Omitted; e != nil {
+		return e.Element + " was not imported: " + e.Reason()
+	}
+	return ""
+}
+
+// pairs returns the lines below the title.
+func (f *finding) pairs(wide bool) *pairs {
+	var p pairs
+	p.add("  example", fmt.Sprintf("%s: %s before, %s after", f.Example, cmp.Or(f.Before, "none"),
+		cmp.Or(f.After, "none")))
+	p.add("  cause", f.Why)
+	if f.place.Line > 0 {
+		p.add("  place", fmt.Sprintf("%s: %.100s", f.where(), f.place.Text))
+	}
+	p.add("  import", f.omission())
+	p.add("  remedy", f.Remedy)
+	if wide {
+		p.add("  clients", strings.Join(f.Clients, " "))
+	}
+	return &p
+}
+
+// rehearsalNotes returns sentences on what the forecast is based on, and what it leaves out.
+func rehearsalNotes(j *rehearseJob, k *importJob, r *migration.Result, leases *importer.Report) []string {
+	notes := []string{"Without a capture, only addresses are compared. Add --capture to compare settings too."}
+	if r.Messages > 0 {
+		notes[0] = fmt.Sprintf("Compared %s of %s (%s), from %s in %s.",
+			rehearsal.Counted(r.Compared, "answer", "answers"), k.server, joinWords(r.Servers),
+			rehearsal.Counted(r.Messages, "message", "messages"), shortSpan(r.Last.Sub(r.First).Round(time.Second)))
+	}
+	note := func(n int, one, many, rest string) {
+		if n > 0 {
+			notes = append(notes, rehearsal.Counted(n, one, many)+rest)
+		}
+	}
+	note(len(r.Others), "other server was", "other servers were", " ignored: "+joinWords(r.Others)+".")
+	note(r.Unanswered, "client is", "clients are", " not counted, because the capture has no answer of the "+
+		"old server for them.")
+	note(r.Absent, "client with a lease or reservation is", "clients with a lease or reservation are",
+		" not in the capture: the address stays, and the settings are not compared.")
+	note(r.Unjudged, "lease or reservation is", "leases or reservations are", " not checked, because the "+
+		"address depends on a class or a relay agent, and no message of the client is known.")
+	if j.config == "" {
+		note(k.report.Count(importer.Omitted), "element of the configuration was", "elements of the "+
+			"configuration were", fmt.Sprintf(" not imported: see dhcpctl import %s.", k.command))
+	}
+	note(leases.Count(importer.Omitted), "lease", "leases", " could not be read.")
+	for _, c := range j.readers {
+		if c.CutOff {
+			notes = append(notes, c.Name+" ends inside a packet. The packets before the end were used.")
+		}
+		note(c.Fragmented, "message", "messages", " in "+c.Name+" had missing fragments: record the capture with "+
+			capture.Command)
+	}
+	return notes
+}
+
+// rehearsalFields returns the result for JSON and YAML output.
+func rehearsalFields(r *migration.Result, findings []finding, harmless []*rehearsal.Group, notes []string,
+) []field {
+	list := func(words []string) []any {
+		out := make([]any, len(words))
+		for i, w := range words {
+			out[i] = scalar(w)
+		}
+		return out
+	}
+	groups, quiet := []any{}, []any{}
+	for i := range findings {
+		f := &findings[i]
+		groups = append(groups, []field{
+			{"title", scalar(f.Title())}, {"what", scalar(f.What)}, {"cause", scalar(f.Keyword)},
+			{"reason", scalar(f.Why)}, {"remedy", scalar(f.Remedy)}, {"place", scalar(f.where())},
+			{"import", scalar(f.omission())}, {"example", scalar(f.Example)}, {"before", scalar(f.Before)},
+			{"after", scalar(f.After)}, {"clients", list(f.Clients)},
+		})
+	}
+	for _, g := range harmless {
+		quiet = append(quiet, []field{
+			{"what", scalar(g.What)}, {"reason", scalar(g.Harmless)}, {"client_count", scalar(len(g.Clients))},
+		})
+	}
+	all, unchanged := r.Clients()
+	return []field{
+		{"summary", scalar(r.Headline())}, {"client_count", scalar(all)}, {"unchanged_count", scalar(unchanged)},
+		{"unanswered_count", scalar(r.Unanswered)}, {"absent_count", scalar(r.Absent)},
+		{"unchecked_count", scalar(r.Unjudged)}, {"message_count", scalar(r.Messages)},
+		{"compared_count", scalar(r.Compared)}, {"old_servers", list(r.Servers)}, {"other_servers", list(r.Others)},
+		{"differences", groups}, {"harmless", quiet}, {"notes", list(notes)},
+	}
+}

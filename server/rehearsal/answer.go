@@ -1,0 +1,278 @@
+package rehearsal
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"port67/server/dhcp4"
+	"port67/server/dhcp6"
+	"port67/server/outcome"
+	"port67/server/wire4"
+	"port67/server/wire6"
+	"port67/storage/config"
+	"port67/storage/lease"
+	"port67/storage/option"
+	"port67/storage/option6"
+)
+
+// Kind is the meaning of an answer for the client, in either protocol.
+type Kind uint8
+
+// The kinds of answer.
+const (
+	Silence     Kind = iota
+	Offer            // OFFER or ADVERTISE with an address
+	Grant            // ACK, BOOTREPLY or REPLY with an address
+	Refusal          // NAK, or a DHCPv6 answer without the requested addresses
+	Information      // settings without an address
+)
+
+// String returns the kind in words.
+func (k Kind) String() string {
+	return [...]string{"no answer", "an offer", "a lease", "a refusal", "settings only"}[k]
+}
+
+// Lease is an address or a delegated prefix in an answer.
+type Lease struct {
+	Addr netip.Addr
+	Bits uint8  // the length of a delegated prefix; 0 for an address
+	IAID uint32 // DHCPv6 only
+}
+
+// String returns the address, or the prefix with its length.
+func (l Lease) String() string { return lease.UnitWords(l.Addr, l.Bits) }
+
+// Option is an option of an answer. A DHCPv6 option can occur several times.
+type Option struct {
+	Code uint16
+	Data []byte
+}
+
+// Answer is what a client learns from a reply, whichever server sent the reply and however it is laid out.
+// The zero Answer is silence.
+type Answer struct {
+	Kind   Kind
+	IPv6   bool
+	Leases []Lease
+	// LeaseTime is the shortest valid lifetime of the leases. It is infinite for BOOTP.
+	LeaseTime lease.Seconds
+	// BootFile and ServerName come from the header, or else from options 67 and 66.
+	BootFile, ServerName string
+	NextServer           netip.Addr // invalid if there is none
+	// Options are sorted by code. Options that only serve the protocol, such as T1 and T2, are left out.
+	Options []Option
+
+	// XID, Client and Server identify the exchange, and are not compared. Client is the hardware address or the
+	// DUID, and Server is the server identifier, both in raw octets.
+	XID            uint32
+	Client, Server string
+	// Outcome is set only in the answers of a Stage.
+	Outcome outcome.Outcome
+
+	query []byte // the client's message; set only in the answers of a Stage
+}
+
+// HasAddress reports whether a offers or grants an address or a prefix.
+func (a *Answer) HasAddress() bool { return len(a.Leases) > 0 }
+
+// ErrNoAnswer means that a datagram is not a server's answer to a client.
+var ErrNoAnswer = errors.New("not an answer to a client")
+
+// ParseAnswer reads the UDP payload of a reply. The Answer keeps no reference to b.
+func ParseAnswer(b []byte, ipv6 bool) (Answer, error) {
+	if ipv6 {
+		return parseAnswer6(b)
+	}
+	q, err := wire4.ParseReply(b)
+	if err != nil {
+		return Answer{}, err
+	}
+	id, _ := q.Options.Get(optServer)
+	a := Answer{Kind: Information, XID: q.XID, Client: string(q.Hardware()), Server: string(id)}
+	switch {
+	case q.Type == dhcp4.NAK:
+		a.Kind = Refusal
+		return a, nil
+	case q.Type != dhcp4.OfferMsg && q.Type != dhcp4.ACK && q.Type != 0:
+		return Answer{}, ErrNoAnswer
+	case !q.YIAddr.IsUnspecified():
+		a.Kind, a.Leases, a.LeaseTime = Grant, []Lease{{Addr: q.YIAddr}}, lease.Infinite
+		if q.Type == dhcp4.OfferMsg {
+			a.Kind = Offer
+		}
+		if t, _ := q.Options.Get(51); len(t) == 4 {
+			a.LeaseTime = lease.Seconds(binary.BigEndian.Uint32(t))
+		}
+	}
+	if !q.SIAddr.IsUnspecified() {
+		a.NextServer = q.SIAddr
+	}
+	a.BootFile, a.ServerName = string(q.File), string(q.SName)
+	a.Options = make([]Option, 0, len(q.Options.All()))
+	for _, o := range q.Options.All() {
+		a.add4(o)
+	}
+	slices.SortFunc(a.Options, byCode)
+	return a, nil
+}
+
+func byCode(a, b Option) int {
+	return cmp.Or(cmp.Compare(a.Code, b.Code), bytes.Compare(a.Data, b.Data))
+}
+
+// add4 adds a DHCPv4 option in its neutral form.
+func (a *Answer) add4(o dhcp4.Option) {
+	switch o.Code {
+	case 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 61, 80, 82, 90, 97, 118, 145:
+		return
+	case 12, 14, 15, 17, 18, 40, 60, 64, 66, 67, 252: // Some servers end a text with a NUL.
+		o.Data = bytes.TrimRight(o.Data, "\x00")
+	}
+	switch {
+	case o.Code == 66 && (a.ServerName == "" || a.ServerName == string(o.Data)):
+		a.ServerName = string(o.Data)
+	case o.Code == 67 && (a.BootFile == "" || a.BootFile == string(o.Data)):
+		a.BootFile = string(o.Data)
+	default:
+		a.Options = append(a.Options, Option{uint16(o.Code), o.Data})
+	}
+}
+
+// parseAnswer6 reads a DHCPv6 reply, which may be inside relay messages.
+func parseAnswer6(b []byte) (Answer, error) {
+	for len(b) >= relayHeader6 && dhcp6.MessageType(b[0]) == dhcp6.RelayReply {
+		code, data, rest, ok := cut6(b[relayHeader6:])
+		for ok && code != opt6Relayed {
+			code, data, rest, ok = cut6(rest)
+		}
+		b = data
+	}
+	q, err := wire6.Parse(b)
+	if err != nil {
+		return Answer{}, err
+	}
+	if q.Type != dhcp6.Advertise && q.Type != dhcp6.Reply {
+		return Answer{}, ErrNoAnswer
+	}
+	a := Answer{Kind: Information, IPv6: true, XID: q.XID, Client: string(q.ClientID), Server: string(q.ServerID)}
+	for _, ia := range q.IAs {
+		for _, l := range ia.Leases {
+			if t := lease.Seconds(l.Valid); t > 0 {
+				a.Leases, a.LeaseTime = append(a.Leases, Lease{l.Addr, l.Bits, ia.IAID}), min(cmp.Or(a.LeaseTime, t), t)
+			}
+		}
+	}
+	slices.SortFunc(a.Leases, func(a, b Lease) int { return a.Addr.Compare(b.Addr) })
+	status, _ := q.Option(opt6Status)
+	switch {
+	case a.HasAddress() && q.Type == dhcp6.Advertise:
+		a.Kind = Offer
+	case a.HasAddress():
+		a.Kind = Grant
+	case len(q.IAs) > 0 || q.Type == dhcp6.Advertise || len(status) >= 2 && status[0]|status[1] != 0:
+		a.Kind = Refusal
+		return a, nil
+	}
+	for _, o := range q.Options {
+		switch o.Code {
+		case 7, 8, 11, 12, opt6Status, opt6Rapid, 20:
+		default:
+			a.Options = append(a.Options, Option{o.Code, o.Data})
+		}
+	}
+	slices.SortFunc(a.Options, byCode)
+	return a, nil
+}
+
+// The names of the settings that are not options. Options have their names in the configuration.
+const (
+	WhatAnswer     = "answer"
+	WhatAddress    = "address"
+	WhatLeaseTime  = "lease"
+	WhatBootFile   = "boot-file-name"
+	WhatNextServer = "next-server"
+	WhatServerName = "server-name"
+)
+
+// Setting is a part of an answer, with its name and value as in the configuration.
+type Setting struct{ Name, Value string }
+
+// Settings returns all parts of a that are set, in readable form. d names the DHCPv4 options.
+func (a *Answer) Settings(d *option.Definitions) []Setting {
+	var out []Setting
+	for _, name := range []string{WhatAddress, WhatLeaseTime, WhatBootFile, WhatNextServer, WhatServerName} {
+		if v := a.field(name); v != "" {
+			out = append(out, Setting{name, v})
+		}
+	}
+	for rest := a.Options; len(rest) > 0; {
+		code := rest[0].Code
+		var same []Option
+		same, rest = take(rest, code)
+		out = append(out, Setting{optionName(d, a.IPv6, code), optionValue(d, a.IPv6, same)})
+	}
+	return out
+}
+
+// field returns a setting that is not an option, or "" if it is not set.
+func (a *Answer) field(name string) string {
+	switch {
+	case name == WhatAddress:
+		words := make([]string, len(a.Leases))
+		for i, l := range a.Leases {
+			words[i] = l.String()
+		}
+		return strings.Join(words, ", ")
+	case name == WhatLeaseTime && a.HasAddress():
+		return config.FormatSeconds(a.LeaseTime)
+	case name == WhatBootFile:
+		return a.BootFile
+	case name == WhatServerName:
+		return a.ServerName
+	case name == WhatNextServer && a.NextServer.IsValid():
+		return a.NextServer.String()
+	}
+	return ""
+}
+
+// take splits the options with a code off the start of a list.
+func take(list []Option, code uint16) (same, rest []Option) {
+	n := 0
+	for n < len(list) && list[n].Code == code {
+		n++
+	}
+	return list[:n], list[n:]
+}
+
+func optionName(d *option.Definitions, ipv6 bool, code uint16) string {
+	if ipv6 {
+		return option6.Name(code)
+	}
+	return d.Name(uint8(code))
+}
+
+// optionValue returns the value of all instances of one option, or "" if there are none.
+func optionValue(d *option.Definitions, ipv6 bool, same []Option) string {
+	if len(same) == 0 {
+		return ""
+	}
+	if !ipv6 {
+		// Decode also accepts other encodings of a value, such as uncompressed domain names.
+		if v, err := d.Decode(d.ByCode(uint8(same[0].Code)), same[0].Data); err == nil {
+			return cmp.Or(option.Words(v), `""`)
+		}
+		return option.Raw(same[0].Data)
+	}
+	data := make([][]byte, len(same))
+	for i, o := range same {
+		data[i] = o.Data
+	}
+	def := option6.ByCode(same[0].Code)
+	v, _ := def.Value(data)
+	return cmp.Or(option.Words(v), `""`)
+}

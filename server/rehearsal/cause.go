@@ -1,0 +1,266 @@
+package rehearsal
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"port67/server/explanation"
+	"port67/server/outcome"
+	"port67/server/wire4"
+	"port67/server/wire6"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// Cause is the reason for a difference.
+type Cause struct {
+	// Keyword is one of the Cause constants, or the keyword of an outcome.
+	Keyword     string
+	Why, Remedy string
+	// Subnet is the subnet of the client's address, if there is one. Class is the class that the client would
+	// need, if that is the cause.
+	Subnet netip.Prefix
+	Class  string
+}
+
+// The keywords of causes that are not outcomes.
+const (
+	CauseOutsidePools  = "outside_pools"      // the address is in no pool and is not reserved
+	CauseClassMismatch = "class_mismatch"     // a class would provide the address or the value
+	CauseReservedOther = "reserved_for_other" // the address is reserved for another client
+	CauseReserved      = "reserved"           // the client has a reservation for another address
+	CauseHeld          = "held_by_other"      // the address is leased under another identity
+	CauseServed        = "served"             // a client that had no answer or no address gets one
+	CauseNotSet        = "not_set"            // no setting applies to the client
+	CauseOtherValue    = "other_value"        // the configuration has another value
+)
+
+// Observation is a message with the answer that it got before, and the answer of the Stage.
+type Observation struct {
+	Client        string // the name under which the client is counted and shown
+	Message       *Message
+	Before, After *Answer
+}
+
+// explain runs the message again without any effect, and returns the client's classes as well. It is slow, so
+// it runs once for each group of differences.
+func (s *Stage) explain(m *Message) (*explanation.Explanation, []string) {
+	if m.IsIPv6() {
+		x := s.server.Explain6(context.Background(), s.datagram(m))
+		return &x.Explanation, x.Decision.Classes
+	}
+	x := s.server.Explain4(context.Background(), s.datagram(m))
+	return x, x.Trace.Decision.Classes
+}
+
+// lost returns the first address of the earlier answer that the later answer does not have.
+func (o *Observation) lost() netip.Addr {
+	for _, l := range o.Before.Leases {
+		if !slices.Contains(o.After.Leases, l) {
+			return l.Addr
+		}
+	}
+	return netip.Addr{}
+}
+
+// subnetOf returns the subnet of the first address of a, or nil.
+func (s *Stage) subnetOf(a *Answer) *config.CompiledSubnet {
+	if !a.HasAddress() {
+		return nil
+	}
+	sub, _ := s.View().Config().SubnetOf(a.Leases[0].Addr)
+	return sub
+}
+
+// addressCause returns why the client does not get its address, or any address. It only looks up the state,
+// so that it can run for every client. Clients with equal causes form a group.
+func (s *Stage) addressCause(o *Observation) Cause {
+	a, ended := o.lost(), o.After.Outcome
+	sub, known := s.View().Config().SubnetOf(a)
+	var c Cause
+	if known {
+		c.Subnet = sub.Home().Prefix
+	}
+	switch {
+	case o.Before.Kind == Silence || o.Before.Kind == Refusal || !a.IsValid() && o.After.HasAddress():
+		if to := s.subnetOf(o.After); to != nil {
+			c.Subnet = to.Home().Prefix
+		}
+		c.Keyword, c.Why = CauseServed, "The configuration admits the client, and an address is free."
+		c.Remedy = "If the client must not be served, restrict the pools to classes, or list its class under deny."
+	case o.After.Kind == Silence && !ended.LacksAddress() && ended != outcome.DeniedOffLink, !a.IsValid():
+		c.Keyword, c.Why, c.Remedy = ended.String(), ended.Meaning(), ended.Remedy()
+	case !known:
+		c.Keyword, c.Why = outcome.UnknownLink.String(), "The client's address is in no subnet."
+		c.Remedy = "Add the subnet to the configuration."
+	default:
+		s.entitlementCause(&c, o, sub, a)
+	}
+	return c
+}
+
+// entitlementCause fills in why the client cannot have address a of sub.
+func (s *Stage) entitlementCause(c *Cause, o *Observation, sub *config.CompiledSubnet, a netip.Addr) {
+	_, reserved := sub.ReservationAt(a)
+	pool, pooled := sub.PoolOf(a)
+	guard := sub.Classes
+	if pooled {
+		guard = slices.Concat(pool.Classes, guard)
+	}
+	moved := false
+	if to := s.subnetOf(o.After); to != nil {
+		_, moved = to.ReservationAt(o.After.Leases[0].Addr)
+	}
+	switch {
+	case moved:
+		c.Keyword, c.Why = CauseReserved, "The client has a reservation for another address."
+		c.Remedy = "If the client must keep its address, correct the reservation."
+	case reserved:
+		c.Keyword, c.Why = CauseReservedOther, "The address is reserved, and the reservation does not match the client."
+		c.Remedy = "If the reservation is meant for this client, correct its identifier."
+	case !pooled:
+		c.Keyword = CauseOutsidePools
+		c.Why = fmt.Sprintf("The address is in no pool of subnet %v, and is not reserved.", c.Subnet)
+		c.Remedy = "Enlarge the pool so that it contains the address, or reserve the address for the client."
+	case len(guard) > 0 && !s.heldByOther(o, a):
+		c.Keyword, c.Class = CauseClassMismatch, strings.TrimPrefix(guard[0], "not-")
+		c.Why = fmt.Sprintf("Pool %v is only for the classes %s, and the client does not qualify.", pool.Range,
+			strings.Join(guard, ", "))
+		c.Remedy = "Correct the test of the class, or the classes of the pool."
+	case !o.After.HasAddress():
+		c.Keyword, c.Why, c.Remedy = o.After.Outcome.String(), o.After.Outcome.Meaning(), o.After.Outcome.Remedy()
+	case s.heldByOther(o, a):
+		c.Keyword, c.Why = CauseHeld, "The address is leased under another client identifier."
+		c.Remedy = "If one device uses several identifiers, set identity.match for its subnet."
+	default:
+		c.Keyword, c.Why = CauseOtherValue, "The configuration gives the client another address."
+		c.Remedy = "Check the classes of the shared network, and the periods of the subnet and its pools."
+	}
+}
+
+// heldByOther reports whether address a is booked for a client other than the sender of the message.
+func (s *Stage) heldByOther(o *Observation, a netip.Addr) bool {
+	l, ok := s.View().Lease(a)
+	return ok && l.FreeFrom() > s.View().Clock() && !l.Client.Is(senderOf(o.Message))
+}
+
+// detail adds to an address cause what only an explanation knows.
+func (s *Stage) detail(c *Cause, o *Observation) {
+	x, classes := s.explain(o.Message)
+	switch {
+	case c.Keyword == CauseClassMismatch:
+		c.Why += inClasses(classes)
+	case o.After.HasAddress():
+	case c.Keyword == x.Outcome.String():
+		c.Why, c.Remedy = sentence(x.Reason()), sentence(x.Remedy())
+	case x.Outcome.LacksAddress() || o.After.Outcome.LacksAddress():
+		c.Why += " The pools are too small to provide another address. " + sentence(x.Reason())
+	}
+}
+
+// inClasses returns a sentence that lists the classes of the example client.
+func inClasses(classes []string) string {
+	return " The example is in these classes: " + cmp.Or(strings.Join(classes, ", "), "none") + "."
+}
+
+// sentence returns s with a capital letter and a full stop.
+func sentence(s string) string {
+	if s == "" {
+		return ""
+	}
+	return strings.ToUpper(s[:1]) + strings.TrimSuffix(s[1:], ".") + "."
+}
+
+// settingCause returns why a setting differs.
+func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
+	x, classes := s.explain(o.Message)
+	c := Cause{
+		Keyword: CauseOtherValue, Why: "The configuration has another value.",
+		Remedy: fmt.Sprintf("To keep the value, set %s to %s.", d.What, d.Before),
+	}
+	sub := cmp.Or(s.subnetOf(o.After), x.Trace.Subnet)
+	if sub != nil {
+		c.Subnet = sub.Home().Prefix
+	}
+	var line explanation.OptionLine
+	if d.code != 0 && !o.After.IPv6 {
+		for _, l := range x.Options() {
+			if uint16(l.Code) == d.code {
+				line = l
+			}
+		}
+	}
+	switch c.Class = s.classWith(o, d, x, classes); {
+	case c.Class != "":
+		c.Keyword = CauseClassMismatch
+		c.Why = fmt.Sprintf("Class %s has the old value, but its test does not match the client.", c.Class) +
+			inClasses(classes)
+		c.Remedy = "Correct the test of the class."
+	case d.After == "" && line.Value != "" && !line.Sent:
+		c.Keyword, c.Why = CauseNotSet, "The option is not sent: "+line.Why+"."
+		c.Remedy = "If the client needs the option, list it under always-send and not under never-send."
+	case d.After == "":
+		c.Keyword, c.Why = CauseNotSet, "The configuration does not set "+d.What+" for the client."
+	case line.From != "":
+		c.Why = "The value comes from " + line.From + "."
+	}
+	if d.Before == "" && c.Class == "" {
+		c.Remedy = "If the client must not get " + d.What + ", remove the setting or restrict it to a class."
+	}
+	return c
+}
+
+// classWith returns a class that the client is not in, and in which it would get the old value. It returns ""
+// if there is no such class.
+func (s *Stage) classWith(o *Observation, d *Difference, x *explanation.Explanation, classes []string) string {
+	conf, g := s.View().Config(), x.Trace.Granted
+	if g.Subnet == nil || d.Before == "" {
+		return ""
+	}
+	has := func(e *config.Effective) bool {
+		switch d.What {
+		case WhatLeaseTime:
+			return e.LeaseTime(0) == o.Before.LeaseTime
+		case WhatBootFile:
+			data, _ := e.Option(67)
+			return e.BootFile == d.Before || string(data) == d.Before
+		case WhatServerName:
+			data, _ := e.Option(66)
+			return e.ServerName == d.Before || string(data) == d.Before
+		case WhatNextServer:
+			return e.NextServer == o.Before.NextServer
+		}
+		data, ok := e.Option(uint8(d.code))
+		return ok && optionValue(conf.Config.Definitions(), false, []Option{{d.code, data}}) == d.Before
+	}
+	if has(conf.EffectiveFor(g.Subnet, g.Pool, g.Reservation, classes)) {
+		return ""
+	}
+	for _, name := range conf.Named {
+		with := []string{classes[0]}
+		for _, n := range conf.Named { // A client's classes are in this order.
+			if n == name || slices.Contains(classes, n) {
+				with = append(with, n)
+			}
+		}
+		if has(conf.EffectiveFor(g.Subnet, g.Pool, g.Reservation, with)) {
+			return name
+		}
+	}
+	return ""
+}
+
+// senderOf returns the key of the sender of m, or "" if m is malformed.
+func senderOf(m *Message) lease.Key {
+	if m.IsIPv6() {
+		q, _ := wire6.Parse(m.Payload)
+		return lease.DUIDKey(q.ClientID)
+	}
+	q, _ := wire4.Parse(m.Payload)
+	key, _ := q.ClientKey()
+	return key
+}

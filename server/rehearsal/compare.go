@@ -1,0 +1,190 @@
+package rehearsal
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"port67/server/dhcp4"
+	"port67/server/wire4"
+	"port67/storage/option"
+)
+
+// Difference is one part in which two answers to the same client differ.
+type Difference struct {
+	// What is one of the What constants, or the name of an option.
+	What string
+	// Before and After are the readable values. A value is empty if the answer does not have the part.
+	Before, After string
+	// Harmless is the reason why no client notices the difference. If it is set, the values are left out.
+	Harmless string
+
+	code uint16 // of an option
+}
+
+// Compare returns the differences between two answers to the same message. d names the DHCPv4 options.
+//
+// If one answer has no address or no content, that is the only difference. An offer and a grant of the same
+// address are equal, and the lease time of an offer is not compared, because only the grant counts. More
+// differences are recognized as harmless if after comes from a Stage, because the client's message is then
+// known.
+func Compare(before, after *Answer, d *option.Definitions) []Difference {
+	switch {
+	case before.Kind == after.Kind && (before.Kind == Silence || before.Kind == Refusal):
+		return nil
+	case before.Kind == Silence && after.Kind == Refusal, before.Kind == Refusal && after.Kind == Silence:
+		return []Difference{{What: WhatAnswer, Harmless: "the client gets no address either way"}}
+	case before.Kind == Silence || after.Kind == Silence,
+		before.Kind != after.Kind && !before.HasAddress() && !after.HasAddress():
+		return []Difference{{What: WhatAnswer, Before: before.content(), After: after.content()}}
+	case before.HasAddress() != after.HasAddress():
+		return []Difference{{What: WhatAddress, Before: before.field(WhatAddress), After: after.field(WhatAddress)}}
+	}
+	c := comparison{before: before, after: after, definitions: d}
+	c.field(WhatAddress, !slices.Equal(before.Leases, after.Leases), "")
+	if before.Kind == Grant && after.Kind == Grant {
+		// ISC dhcpd counts from the start of the second, and its leases end in 2038 at the latest.
+		a, b := min(before.LeaseTime, 1<<28), min(after.LeaseTime, 1<<28)
+		c.field(WhatLeaseTime, max(a, b)-min(a, b) > 1, "")
+	}
+	c.field(WhatBootFile, before.BootFile != after.BootFile, "")
+	c.field(WhatNextServer, before.NextServer != after.NextServer, c.harmlessNextServer())
+	if before.ServerName != after.ServerName {
+		c.field(WhatServerName, true, c.harmlessServerName())
+	}
+	for a, b := before.Options, after.Options; len(a)+len(b) > 0; {
+		code := firstCode(a, b)
+		var was, is []Option
+		was, a = take(a, code)
+		is, b = take(b, code)
+		c.option(code, was, is)
+	}
+	return c.found
+}
+
+// content returns the addresses of a, or else its kind. It is empty for silence.
+func (a *Answer) content() string {
+	if a.Kind == Silence || a.HasAddress() {
+		return a.field(WhatAddress)
+	}
+	return a.Kind.String()
+}
+
+// firstCode returns the lowest code of two sorted lists, of which one may be empty.
+func firstCode(a, b []Option) uint16 {
+	if len(a) == 0 || len(b) > 0 && b[0].Code < a[0].Code {
+		return b[0].Code
+	}
+	return a[0].Code
+}
+
+// comparison collects the differences between two answers.
+type comparison struct {
+	before, after *Answer
+	definitions   *option.Definitions
+	found         []Difference
+	query         *dhcp4.Query // the client's message, once it was needed
+}
+
+func (c *comparison) field(what string, differs bool, harmless string) {
+	switch {
+	case !differs:
+	case harmless != "":
+		c.found = append(c.found, Difference{What: what, Harmless: harmless})
+	default:
+		c.found = append(c.found, Difference{What: what, Before: c.before.field(what), After: c.after.field(what)})
+	}
+}
+
+func (c *comparison) harmlessNextServer() string {
+	b, a := c.before, c.after
+	if b.BootFile == "" && a.BootFile == "" && !a.NextServer.IsValid() &&
+		string(b.NextServer.AsSlice()) == b.Server {
+		return "the old server names itself, but there is no boot file"
+	}
+	return ""
+}
+
+func (c *comparison) harmlessServerName() string {
+	derived := func(a *Answer) bool { return a.ServerName == "" || a.ServerName == a.field(WhatNextServer) }
+	if derived(c.before) && derived(c.after) {
+		return "option 66 repeats the next server"
+	}
+	return ""
+}
+
+// option compares the instances of one option.
+func (c *comparison) option(code uint16, was, is []Option) {
+	if slices.EqualFunc(was, is, func(a, b Option) bool { return bytes.Equal(a.Data, b.Data) }) {
+		return
+	}
+	ipv6 := c.after.IPv6
+	d := Difference{What: optionName(c.definitions, ipv6, code), code: code}
+	switch {
+	case ipv6 && code == 39, !ipv6 && code == 81:
+		d.Harmless = "the option only reports DNS updates"
+	case ipv6:
+	case len(was) == 0:
+		d.Harmless = harmlessAddition(code)
+	case len(is) == 0:
+		d.Harmless = c.harmlessOmission(code, was[0].Data)
+	default:
+		d.Harmless = harmlessChange(code, was[0].Data, is[0].Data)
+	}
+	if d.Harmless == "" {
+		d.Before, d.After = optionValue(c.definitions, ipv6, was), optionValue(c.definitions, ipv6, is)
+		if d.Before == d.After {
+			return
+		}
+	}
+	c.found = append(c.found, d)
+}
+
+// harmlessAddition returns why no client notices an additional DHCPv4 option, or "".
+func harmlessAddition(code uint16) string {
+	switch code {
+	case 1, 28:
+		return "the value follows from the subnet"
+	case 249:
+		return "the option repeats the routes of option 121"
+	}
+	return ""
+}
+
+// harmlessChange returns why no client notices another value of a DHCPv4 option, or "".
+func harmlessChange(code uint16, was, is []byte) string {
+	switch {
+	case (code == 121 || code == 249) && len(is) == len(was)+5 && bytes.HasPrefix(is, was) && is[len(was)] == 0:
+		return "the default route is added, because clients with these routes ignore the option routers"
+	case code == 43 && bytes.Equal(bytes.TrimSuffix(was, []byte{255}), bytes.TrimSuffix(is, []byte{255})):
+		return "only the end marker differs"
+	case (code == 12 || code == 15) && bytes.EqualFold(was, is):
+		return "only the case of the letters differs"
+	}
+	return ""
+}
+
+// harmlessOmission returns why the client does not miss a DHCPv4 option, or "".
+func (c *comparison) harmlessOmission(code uint16, was []byte) string {
+	if c.query == nil {
+		c.query = new(dhcp4.Query)
+		_ = wire4.ParseInto(c.query, c.after.query) // Without a message, the query stays empty.
+	}
+	if c.query.Size == 0 {
+		return ""
+	}
+	sent, _ := c.query.Options.Get(uint8(code))
+	label := func(b []byte) string { s, _, _ := strings.Cut(string(b), "."); return strings.Trim(s, "\x00") }
+	wanted, listed := c.query.Wanted()
+	switch {
+	case code == 12 && (strings.EqualFold(label(was), label(sent)) ||
+		strings.EqualFold(label(was), label([]byte(c.query.Hostname())))),
+		code == 60 && bytes.Equal(was, sent):
+		return "the old server repeats the value that the client sent"
+	case slices.Contains(wanted, uint8(code)):
+	case !listed && c.query.Type != 0, slices.Contains([]uint16{3, 6, 12, 15, 28}, code):
+		// Other options count even so, because boot loaders read options that the firmware did not request.
+		return "the client does not ask for the option"
+	}
+	return ""
+}

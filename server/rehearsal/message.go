@@ -1,0 +1,215 @@
+package rehearsal
+
+import (
+	"encoding/binary"
+	"net/netip"
+	"slices"
+	"time"
+
+	"port67/server/answering"
+	"port67/server/dhcp4"
+	"port67/server/dhcp6"
+	"port67/server/wire4"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// Message is a client's message, and how it arrives.
+type Message struct {
+	Time    time.Time // the zero Time leaves the clock as it is
+	Payload []byte
+	// Ingress needs at least Src and Dst. For a client without a relay agent, use Stage.Attach.
+	Ingress answering.Ingress
+	// Server is the server identifier in the message, in raw octets, if the Stage stands in for that server.
+	// If it is empty, a message that names a foreign server gets no answer.
+	Server string
+}
+
+// IsIPv6 reports whether m is a DHCPv6 message.
+func (m *Message) IsIPv6() bool { return m.Ingress.Dst.Is6() }
+
+// Attach makes m arrive on an interface on the link of address a. If a is in no subnet, the link is unknown.
+func (s *Stage) Attach(m *Message, a netip.Addr) {
+	in, own := &m.Ingress, netip.PrefixFrom(a, a.BitLen())
+	in.IfIndex, in.MTU = 1, 1500
+	if sub, ok := s.View().Config().SubnetOf(a); ok {
+		sub = sub.Home()
+		own = netip.PrefixFrom(sub.Prefix.Addr().Next(), sub.Prefix.Bits())
+		if !own.Masked().Contains(sub.Prefix.Addr()) {
+			own = sub.Prefix
+		}
+		if len(sub.Interfaces) > 0 {
+			in.Interface = sub.Interfaces[0]
+		}
+	}
+	if a.Is4() {
+		in.Local, in.Prefixes = own.Addr(), []netip.Prefix{own}
+	} else {
+		in.Prefixes6 = []netip.Prefix{own}
+	}
+}
+
+// Client describes a client of which no message is known.
+type Client struct {
+	// Key is the client's identity. For DHCPv6 it is the key of an IA.
+	Key       lease.Key
+	Hardware  []byte // an Ethernet address; may be empty
+	RelayInfo []byte // option 82; may be empty
+}
+
+// Codes of options, and offsets in a DHCPv4 message (RFC 2131 §2, RFC 9915 §21).
+const (
+	optAsked, optType, optServer, optClientID, optRapid, optRelayInfo = 50, 53, 54, 61, 80, 82
+	opt6Client, opt6Server, opt6Relayed, opt6Status, opt6Rapid        = 1, 2, 9, 13, 14
+
+	secsAt, flagsAt, giaddrAt, chaddrAt, cookieAt, optionsAt = 8, 10, 24, 28, 236, 240
+	relayHeader6                                             = 34
+)
+
+// FirstMessage returns the DISCOVER or SOLICIT with which c asks for address a, on the link of a.
+func (s *Stage) FirstMessage(c Client, a netip.Addr) Message {
+	if a.Is4() {
+		q := dhcp4.Query{HType: 1, HLen: uint8(min(len(c.Hardware), 16)), Cookie: true}
+		copy(q.CHAddr[:], c.Hardware)
+		if id := c.Key.Identifier(); len(id) > 0 && !c.Key.IsHardware() {
+			q.Options.Append(optClientID, id)
+		}
+		return s.discover(&q, c.RelayInfo, a)
+	}
+	kind := dhcp6.IANA
+	if c.Key.IsForPrefixes() {
+		kind = dhcp6.IAPD
+	}
+	iaid, _ := c.Key.IAID()
+	b := append6([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6Client, []byte(c.Key.DUID()))
+	b = append6(b, uint16(kind), append(binary.BigEndian.AppendUint32(nil, iaid), make([]byte, 8)...))
+	m := Message{Payload: b, Ingress: answering.Ingress{
+		Src: netip.MustParseAddrPort("[fe80::1]:546"), Dst: netip.MustParseAddr("ff02::1:2"),
+		Hardware: string(c.Hardware),
+	}}
+	s.Attach(&m, a)
+	return m
+}
+
+// StartOver returns the DISCOVER or SOLICIT that the sender of m sends after it has lost address a. A BOOTP
+// request stays as it is.
+func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
+	out := Message{Payload: m.Payload, Ingress: m.Ingress}
+	if m.IsIPv6() {
+		out.Payload = rewrite6(m.Payload, dhcp6.Solicit, nil)
+		return out
+	}
+	q, err := wire4.Parse(m.Payload)
+	if err != nil || q.Type == 0 {
+		return out
+	}
+	info, _ := q.Options.Get(optRelayInfo)
+	if q.Relayed() || q.CIAddr.IsUnspecified() {
+		out.Payload = encodeDiscover(&q, info, a)
+		return out
+	}
+	if l, ok := s.View().Lease(a); ok && len(info) == 0 { // A renewal bypasses the relay agent.
+		info = []byte(l.RelayInfo)
+	}
+	return s.discover(&q, info, a)
+}
+
+// discover returns the DISCOVER of the client q on the link of a. It has a relay agent only if info needs one.
+func (s *Stage) discover(q *dhcp4.Query, info []byte, a netip.Addr) Message {
+	m := Message{Ingress: answering.Ingress{
+		Src: netip.AddrPortFrom(netip.IPv4Unspecified(), 68), Dst: netip.AddrFrom4([4]byte{255, 255, 255, 255}),
+	}}
+	s.Attach(&m, a)
+	if q.GIAddr = netip.IPv4Unspecified(); len(info) > 0 {
+		q.GIAddr = relayOf(s.View().Config(), m.Ingress.Local)
+		m.Ingress.Src = netip.AddrPortFrom(q.GIAddr, 67)
+	}
+	m.Payload = encodeDiscover(q, info, a)
+	return m
+}
+
+// relayOf returns a relay agent that may serve the subnet of a.
+func relayOf(c *config.Compiled, a netip.Addr) netip.Addr {
+	if sub, ok := c.SubnetOf(a); ok && len(sub.Relays) > 0 {
+		return sub.Relays[0]
+	}
+	return a
+}
+
+// encodeDiscover returns a DISCOVER for address a, with the header and the other options of q. The client has
+// been trying for long, so that min-secs does not delay the answer.
+func encodeDiscover(q *dhcp4.Query, info []byte, a netip.Addr) []byte {
+	b := make([]byte, optionsAt, 2*optionsAt)
+	b[0], b[1], b[2], b[3] = 1, q.HType, q.HLen, q.Hops
+	binary.BigEndian.PutUint32(b[4:], q.XID+1)
+	binary.BigEndian.PutUint16(b[secsAt:], 0xffff)
+	binary.BigEndian.PutUint16(b[flagsAt:], q.Flags)
+	copy(b[giaddrAt:], q.GIAddr.AsSlice())
+	copy(b[chaddrAt:], q.CHAddr[:])
+	copy(b[cookieAt:], []byte{99, 130, 83, 99})
+	b = append4(append4(b, optType, []byte{byte(dhcp4.Discover)}), optAsked, a.AsSlice())
+	for _, o := range q.Options.All() {
+		if !slices.Contains([]uint8{optAsked, optType, optServer, optRapid, optRelayInfo}, o.Code) {
+			b = append4(b, o.Code, o.Data)
+		}
+	}
+	if len(info) > 0 {
+		b = append4(b, optRelayInfo, info)
+	}
+	return append(b, 255)
+}
+
+// append4 appends a DHCPv4 option, in several parts if it is long (RFC 3396 §5).
+func append4(b []byte, code uint8, data []byte) []byte {
+	for ; len(data) > 255; data = data[255:] {
+		b = append(append(b, code, 255), data[:255]...)
+	}
+	return append(append(b, code, byte(len(data))), data...)
+}
+
+// append6 appends a DHCPv6 option.
+func append6(b []byte, code uint16, data []byte) []byte {
+	b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, code), uint16(len(data)))
+	return append(b, data...)
+}
+
+// cut6 splits the first option off b. It returns false if b has no whole option.
+func cut6(b []byte) (code uint16, data, rest []byte, ok bool) {
+	if len(b) < 4 {
+		return 0, nil, nil, false
+	}
+	end := 4 + int(binary.BigEndian.Uint16(b[2:]))
+	if end > len(b) {
+		return 0, nil, nil, false
+	}
+	return binary.BigEndian.Uint16(b), b[4:end], b[end:], true
+}
+
+// rewrite6 returns a copy of a client's message, inside its relay messages, that names another server, or no
+// server if serverID is nil. Unless t is 0, the copy has type t and asks for no rapid commit.
+func rewrite6(b []byte, t dhcp6.MessageType, serverID []byte) []byte {
+	header, relay := 4, len(b) > 0 && dhcp6.MessageType(b[0]) == dhcp6.RelayForward
+	if relay {
+		header = relayHeader6
+	}
+	if len(b) < header {
+		return b
+	}
+	out := append(make([]byte, 0, len(b)+len(serverID)), b[:header]...)
+	if !relay && t != 0 {
+		out[0] = byte(t)
+	}
+	for code, data, rest, ok := cut6(b[header:]); ok; code, data, rest, ok = cut6(rest) {
+		switch {
+		case relay && code == opt6Relayed:
+			data = rewrite6(data, t, serverID)
+		case relay:
+		case code == opt6Server && serverID == nil, code == opt6Rapid && t != 0:
+			continue
+		case code == opt6Server:
+			data = serverID
+		}
+		out = append6(out, code, data)
+	}
+	return out
+}
