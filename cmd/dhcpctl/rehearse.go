@@ -140,7 +140,7 @@ func (j *rehearseJob) importJob() (*importJob, error) {
 	}
 	_, command := configfile.Foreign(text.Lenient(b))
 	jobs := []*importJob{keaJob(), iscJob(), microsoftJob(), dnsmasqJob()}
-	i := slices.IndexFunc(jobs, func(k *importJob) bool { return slices.Contains(strings.Fields(command), k.command) })
+	i := slices.IndexFunc(jobs, func(k *importJob) bool { return strings.Contains(command, " "+k.command+" ") })
 	if i < 0 && strings.Contains(string(b), "subnet6 ") {
 		i = 1
 	}
@@ -241,7 +241,8 @@ func (j *rehearseJob) close() {
 }
 
 // playCapture adds d and the following messages to the rehearsal.
-func (t *tool) playCapture(j *rehearseJob, move *migration.Move, all *capture.Merged, d *capture.Datagram) error {
+func (t *tool) playCapture(j *rehearseJob, move *migration.Move, all *capture.Merged, d *capture.Datagram,
+) error {
 	line := t.line()
 	defer line.End()
 	for n := 0; d != nil; n++ {

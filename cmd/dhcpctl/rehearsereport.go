@@ -23,7 +23,8 @@ type finding struct {
 }
 
 // reportRehearsal prints the result. It returns an error with the exit code if clients would notice the move.
-func (t *tool) reportRehearsal(j *rehearseJob, k *importJob, r *migration.Result, leases *importer.Report) error {
+func (t *tool) reportRehearsal(j *rehearseJob, k *importJob, r *migration.Result, leases *importer.Report,
+) error {
 	noticed, harmless := r.Groups()
 	findings := make([]finding, len(noticed))
 	if len(noticed) > 0 {
@@ -37,7 +38,8 @@ func (t *tool) reportRehearsal(j *rehearseJob, k *importJob, r *migration.Result
 		fmt.Fprintln(t.out, r.Headline())
 		for i := range findings {
 			if i == groupsShown && !wide {
-				fmt.Fprintf(t.out, "\n-o wide shows %s.\n", rehearsal.Counted(len(findings)-i, "more group", "more groups"))
+				fmt.Fprintf(t.out, "\n-o wide shows %s.\n",
+					rehearsal.Counted(len(findings)-i, "more group", "more groups"))
 				break
 			}
 			fmt.Fprintf(t.out, "\n%s\n", findings[i].Title())

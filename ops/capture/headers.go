@@ -78,8 +78,8 @@ type piece struct {
 	short  bool // data is shorter than the header says
 }
 
-// network decodes an IP packet into r.current, and reports whether that is a whole DHCP message. short is true
-// if the packet is part of a DHCP message, but ends too early.
+// network decodes an IP packet into r.current, and reports whether that is a whole DHCP message. short is
+// true if the packet is part of a DHCP message, but ends too early.
 func (r *Reader) network(b []byte) (found, short bool) {
 	p, ok := pieceOf(b)
 	if !ok || p.offset == 0 && (len(p.data) < 4 || !isDHCP(number16(p.data), number16(p.data[2:]))) {

@@ -256,8 +256,8 @@ func (r *Reader) packet(source uint32, stamp uint64, b []byte, length uint32) (b
 	return found, nil
 }
 
-// Merged reads several captures as one, in the order of time. So the files may be rotated parts of one capture
-// in any order, or simultaneous captures of two servers.
+// Merged reads several captures as one, in the order of time. So the files may be rotated parts of one
+// capture in any order, or simultaneous captures of two servers.
 type Merged struct {
 	waiting []*Reader // sorted by the time of their current datagram
 	taken   bool      // the current datagram of the first reader was returned

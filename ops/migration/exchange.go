@@ -50,12 +50,13 @@ type segment struct {
 // exchange is a client's message, with the answers of all servers.
 type exchange struct {
 	rehearsal.Message
-	key     exchangeKey
-	sender  storage.Client // the key is set only for DHCPv4
-	named   netip.Addr     // the address that the client requests or uses; may be invalid
-	chosen  string         // the server identifier in the message
-	segment segment
-	relayed bool
+	key      exchangeKey
+	sender   storage.Client // the key is set only for DHCPv4
+	named    netip.Addr     // the address that the client requests or uses; may be invalid
+	chosen   string         // the server identifier in the message
+	segment  segment
+	relayed  bool
+	firmware bool // the sender boots over the network
 	// seeks is set if the client looks for a server, and leaves if it releases or declines an address.
 	seeks, leaves bool
 	answers       []rehearsal.Answer
@@ -119,6 +120,8 @@ func (w *window) read4(e *exchange, b []byte) bool {
 	e.sender = storage.Client{Key: key, HType: q.HType, CHAddr: string(q.Hardware()), RelayInfo: string(info)}
 	e.key = exchangeKey{clientKey{id: e.sender.CHAddr}, q.XID, uint8(q.Type)}
 	e.relayed, e.seeks = q.Relayed(), q.Type == dhcp4.Discover || q.Type == 0
+	vendor, _ := q.Options.Get(60)
+	e.firmware = bytes.HasPrefix(vendor, []byte("PXEClient")) || bytes.HasPrefix(vendor, []byte("HTTPClient"))
 	e.leaves = q.Type == dhcp4.Release || q.Type == dhcp4.Decline
 	if asked, _ := q.Options.Get(50); len(asked) == 4 {
 		e.named = netip.AddrFrom4([4]byte(asked))
@@ -198,8 +201,8 @@ type knownServer struct {
 	answers    bool // the capture has an answer of the server
 }
 
-// server returns the server with an identifier, or nil if there are too many. src is the source of its answer,
-// or invalid.
+// server returns the server with an identifier, or nil if there are too many. src is the source of its
+// answer, or invalid.
 func (m *Move) server(id string, ipv6 bool, src netip.Addr) *knownServer {
 	s := m.servers[id]
 	if s != nil && (s.answers || !src.IsValid()) || s == nil && len(m.servers) >= tableMax {

@@ -22,6 +22,7 @@ type client struct {
 	// server gives it an address.
 	compared, served bool
 	filed            bool // the client was played from the old server's files
+	boots            bool // the client has sent a message from its boot firmware
 	// ignored is the last DISCOVER or SOLICIT that got no address from an old server.
 	ignored *played
 	// lost holds the last exchanges in which the client did not get the old server's address.
@@ -184,16 +185,17 @@ func (m *Move) linkOf(a netip.Addr) *config.Link {
 // compare plays a message that an old server has answered with an address or with settings.
 func (m *Move) compare(c *client, p *played) {
 	c.compared, c.served = true, c.served || p.before.HasAddress()
+	c.boots = c.boots || p.firmware
 	m.result.Compared++
 	if p.before.Kind == rehearsal.Grant {
-		m.follow(p)
+		m.follow(p, c.boots)
 	}
 	p.after = m.stage.Play(&p.Message)
 	o := rehearsal.Observation{Client: c.name, Message: &p.Message, Before: &p.before, After: &p.after}
 	if m.Observe != nil {
 		m.Observe(&o)
 	}
-	same := slices.Equal(p.before.Leases, p.after.Leases)
+	same := slices.Equal(p.before.Leases, p.after.Leases) && !p.after.RunsOut.IsValid()
 	switch {
 	case p.before.Kind == rehearsal.Offer && p.after.HasAddress() && !same:
 		// Any free address will do. The REQUEST shows whether the client may have the old server's choice.
@@ -231,7 +233,8 @@ func (m *Move) heldBack(p *played) bool {
 // another identifier stays, because the client will return there. An offer does not supersede a lease.
 func (m *Move) forget(c *client, p *played) []*played {
 	return slices.DeleteFunc(c.lost, func(l *played) bool {
-		return l.sender.Key == p.sender.Key && m.linkOf(l.before.Leases[0].Addr) == m.linkOf(p.before.Leases[0].Addr) &&
+		return l.sender.Key == p.sender.Key &&
+			m.linkOf(l.before.Leases[0].Addr) == m.linkOf(p.before.Leases[0].Addr) &&
 			(p.before.Kind == rehearsal.Grant || l.before.Kind == rehearsal.Offer)
 	})
 }
@@ -269,8 +272,8 @@ func (m *Move) deferLeaseTime(c *client, p *played, found []rehearsal.Difference
 }
 
 // judgeLeaseTime reports a client that never had the Stage's lease time. ISC dhcpd tells the remainder during
-// the first quarter of a lease (dhcp-cache-threshold). Such a time is recognized because it is odd, or because
-// other clients of the subnet get the full time.
+// the first quarter of a lease (dhcp-cache-threshold). Such a time is recognized because it is odd, or
+// because other clients of the subnet get the full time.
 func (m *Move) judgeLeaseTime(c *client) {
 	p := c.shorter
 	if p == nil {
@@ -298,8 +301,9 @@ func (m *Move) startOver(c *client) {
 		if p.before.Kind == rehearsal.Offer && after.HasAddress() {
 			continue // The client never had the address that the old server offered.
 		}
-		m.result.Add(m.stage, &rehearsal.Observation{Client: c.name, Message: &first, Before: &p.before, After: &after},
-			rehearsal.Compare(&p.before, &after, m.definitions))
+		m.result.Add(m.stage, &rehearsal.Observation{
+			Client: c.name, Message: &first, Before: &p.before, After: &after,
+		}, rehearsal.Compare(&p.before, &after, m.definitions))
 	}
 }
 

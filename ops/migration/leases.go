@@ -33,7 +33,7 @@ func (m *Move) takeFromFile(l *kea.Lease, current bool) {
 		c.Client.HType, c.Client.CHAddr = 1, string(l.CHAddr)
 	}
 	if current && c.Left > 0 && !l.Ended && !l.Declined {
-		m.give(&c)
+		m.give(&c, false)
 	} else {
 		m.stage.Apply(c)
 	}
@@ -42,14 +42,16 @@ func (m *Move) takeFromFile(l *kea.Lease, current bool) {
 	}
 }
 
-// give makes a client the holder of an address, as importing the old server's leases would. It leaves a running
-// lease of the same hardware address alone, because the Stage has to decide whether that is the same client.
-func (m *Move) give(c *storage.TakeLease) {
+// give makes a client the holder of an address, as importing the old server's leases would. It leaves a
+// running lease of the same hardware address alone, because the Stage has to decide whether that is the same
+// client. The exception is a device that boots over the network: its firmware may have any address.
+func (m *Move) give(c *storage.TakeLease, boots bool) {
 	v := m.stage.View()
 	if l, ok := v.Lease(c.Addr); ok {
 		running := l.Status == lease.Bound && l.Remaining(v.Clock()) > 0
+		sibling := !boots && c.Addr.Is4() && l.Has(c.Client.HType, c.Client.CHAddr)
 		switch {
-		case running && (l.Client == c.Client.Key || c.Addr.Is4() && l.Has(c.Client.HType, c.Client.CHAddr)):
+		case running && (l.Client == c.Client.Key || sibling):
 			return
 		case l.Client != c.Client.Key || l.Status != lease.Bound:
 			m.stage.Apply(storage.DeleteLease{Addr: l.Addr, Bits: l.Bits, Force: true})
@@ -58,9 +60,10 @@ func (m *Move) give(c *storage.TakeLease) {
 	m.stage.Apply(*c)
 }
 
-// follow gives the client the leases that the old server has granted, in place of its other leases on the link.
-// So the Stage is always asked the same question: if the leases were imported now, what would the client get?
-func (m *Move) follow(p *played) {
+// follow gives the client the leases that the old server has granted, in place of its other leases on the
+// link. So the Stage is always asked the same question: if the leases were imported now, what would the
+// client get?
+func (m *Move) follow(p *played, boots bool) {
 	for _, l := range p.before.Leases {
 		c := storage.TakeLease{
 			Client: p.sender, Addr: l.Addr, Bits: l.Bits, Left: p.before.LeaseTime, Told: p.before.LeaseTime,
@@ -72,16 +75,19 @@ func (m *Move) follow(p *played) {
 			c.Client.Key = lease.AddressesKey(l.IAID, []byte(p.key.id))
 		}
 		for _, held := range m.stage.View().Held(c.Client.Key) {
-			granted := slices.ContainsFunc(p.before.Leases, func(l rehearsal.Lease) bool { return l.Addr == held.Addr })
+			granted := slices.ContainsFunc(p.before.Leases, func(l rehearsal.Lease) bool {
+				return l.Addr == held.Addr
+			})
 			if !granted && held.Status != lease.Declined && m.linkOf(held.Addr) == m.linkOf(l.Addr) {
 				m.stage.Apply(storage.DeleteLease{Addr: held.Addr, Bits: held.Bits, Force: true})
 			}
 		}
-		m.give(&c)
+		m.give(&c, boots)
 	}
 }
 
-// playFiles plays the clients that have a running lease or a reservation, unless the capture has their answers.
+// playFiles plays the clients that have a running lease or a reservation, unless the capture has their
+// answers.
 func (m *Move) playFiles() {
 	now, done := m.stage.Now().Unix(), make(map[netip.Addr]bool)
 	for i := range m.Leases {
@@ -102,7 +108,8 @@ func (m *Move) playFiles() {
 	for _, list := range lists {
 		for i := range list {
 			r := &list[i]
-			for _, l := range []rehearsal.Lease{{Addr: r.Address}, {Addr: r.Prefix.Addr(), Bits: uint8(r.Prefix.Bits())}} {
+			prefix := rehearsal.Lease{Addr: r.Prefix.Addr(), Bits: uint8(r.Prefix.Bits())}
+			for _, l := range []rehearsal.Lease{{Addr: r.Address}, prefix} {
 				held, has := m.stage.View().Lease(l.Addr)
 				if l.Addr.IsValid() && !done[l.Addr] && (!has || held.StatusAt(m.stage.View().Clock()) != lease.Bound) {
 					m.playReservation(r, l)
@@ -169,8 +176,9 @@ func (m *Move) playClient(who rehearsal.Client, l rehearsal.Lease) {
 	case len(found) > 0 && m.dependsOnMessage(l.Addr):
 		m.result.Unjudged++
 	case len(found) > 0 || m.result.AddressesOnly:
-		m.result.Add(m.stage, &rehearsal.Observation{Client: c.name, Message: &first, Before: &before, After: &after},
-			found)
+		m.result.Add(m.stage, &rehearsal.Observation{
+			Client: c.name, Message: &first, Before: &before, After: &after,
+		}, found)
 	case !again:
 		m.result.Absent++
 	}

@@ -72,7 +72,7 @@ func (s *Sources) Find(g *rehearsal.Group) Place {
 		value = words[0]
 	}
 	if g.Subnet.IsValid() {
-		subnet = s.search(0, func(w []string) bool {
+		subnet = s.search(-1, func(w []string) bool {
 			return slices.Contains(w, g.Subnet.String()) || slices.Contains(w, g.Subnet.Addr().String())
 		})
 	}
@@ -97,12 +97,12 @@ func (s *Sources) Find(g *rehearsal.Group) Place {
 		tests = append(tests, has(value), func(w []string) bool { return spans(w, a, g.Subnet) })
 	}
 	for _, test := range tests {
-		if i := s.search(max(subnet, 0), test); i >= 0 {
-			return s.place(i)
+		if i := s.search(subnet, test); i >= 0 {
+			return s.place(i, g.What)
 		}
 	}
 	if subnet >= 0 {
-		return s.place(subnet)
+		return s.place(subnet, g.What)
 	}
 	return Place{}
 }
@@ -132,31 +132,51 @@ func spans(words []string, a netip.Addr, subnet netip.Prefix) bool {
 	return false
 }
 
-// search returns the index of the first line from start on that passes the test, or else of the first such
-// line before start, or -1.
-func (s *Sources) search(start int, test func([]string) bool) int {
-	for n := range s.lines {
-		if i := (start + n) % len(s.lines); test(s.lines[i].words) {
+// search returns the index of a line that passes the test, or -1. If subnet is the index of a subnet's line,
+// it prefers the lines up to the next subnet, and then the lines of the same file.
+func (s *Sources) search(subnet int, test func([]string) bool) int {
+	passes := func(l sourceLine) bool { return test(l.words) }
+	if subnet >= 0 {
+		file := s.lines[subnet].File
+		for i := subnet; i < len(s.lines) && s.lines[i].File == file; i++ {
+			if i > subnet && slices.ContainsFunc(s.lines[i].words, beginsSubnet) {
+				break
+			}
+			if passes(s.lines[i]) {
+				return i
+			}
+		}
+		if i := slices.IndexFunc(s.lines, func(l sourceLine) bool { return l.File == file && passes(l) }); i >= 0 {
 			return i
 		}
 	}
-	return -1
+	return slices.IndexFunc(s.lines, passes)
 }
 
-// place returns line i with the import's entry. The report does not list the parts of an omitted element, so
-// the entry of a line without entries is the last one before it.
-func (s *Sources) place(i int) Place {
+func beginsSubnet(word string) bool {
+	return word == "subnet" || word == "subnet6" || word == "scopeid"
+}
+
+// place returns line i with the import's entry about the setting what. The report does not list the parts of
+// an omitted element, so the entries of a line without entries are those of the last line before it.
+func (s *Sources) place(i int, what string) Place {
 	p := s.lines[i].Place
-	var last *importer.Entry
+	var last []*importer.Entry
 	for j := range s.report.Entries {
-		e := &s.report.Entries[j]
-		if e.File == p.File && e.Line <= p.Line &&
-			(last == nil || e.Line > last.Line || e.Line == last.Line && last.Verdict != importer.Omitted) {
-			last = e
+		switch e := &s.report.Entries[j]; {
+		case e.File != p.File || e.Line > p.Line:
+		case len(last) == 0 || e.Line > last[0].Line:
+			last = append(last[:0], e)
+		case e.Line == last[0].Line:
+			last = append(last, e)
 		}
 	}
-	if last != nil && last.Verdict == importer.Omitted {
-		p.Omitted = last
+	mixed := slices.ContainsFunc(last, func(e *importer.Entry) bool { return e.Verdict != importer.Omitted })
+	for _, e := range last {
+		if e.Verdict == importer.Omitted && (!mixed || strings.Contains(e.Element, what)) {
+			p.Omitted = e
+			break
+		}
 	}
 	return p
 }

@@ -53,7 +53,7 @@ type Option struct {
 	Data []byte
 }
 
-// Answer is what a client learns from a reply, whichever server sent the reply and however it is laid out.
+// Answer holds the content of a reply, whichever server sent the reply and however it is laid out.
 // The zero Answer is silence.
 type Answer struct {
 	Kind   Kind
@@ -73,6 +73,9 @@ type Answer struct {
 	Client, Server string
 	// Outcome is set only in the answers of a Stage.
 	Outcome outcome.Outcome
+	// RunsOut is an address of the answer that the client gets only for the rest of its booking, because it is
+	// no longer entitled to the address. Stage.StartOver shows what the client gets afterwards.
+	RunsOut netip.Addr
 
 	query []byte // the client's message; set only in the answers of a Stage
 }
@@ -159,7 +162,9 @@ func parseAnswer6(b []byte) (Answer, error) {
 	if q.Type != dhcp6.Advertise && q.Type != dhcp6.Reply {
 		return Answer{}, ErrNoAnswer
 	}
-	a := Answer{Kind: Information, IPv6: true, XID: q.XID, Client: string(q.ClientID), Server: string(q.ServerID)}
+	a := Answer{
+		Kind: Information, IPv6: true, XID: q.XID, Client: string(q.ClientID), Server: string(q.ServerID),
+	}
 	for _, ia := range q.IAs {
 		for _, l := range ia.Leases {
 			if t := lease.Seconds(l.Valid); t > 0 {

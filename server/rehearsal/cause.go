@@ -64,7 +64,7 @@ func (o *Observation) lost() netip.Addr {
 			return l.Addr
 		}
 	}
-	return netip.Addr{}
+	return o.After.RunsOut
 }
 
 // subnetOf returns the subnet of the first address of a, or nil.
@@ -112,7 +112,7 @@ func (s *Stage) entitlementCause(c *Cause, o *Observation, sub *config.CompiledS
 		guard = slices.Concat(pool.Classes, guard)
 	}
 	moved := false
-	if to := s.subnetOf(o.After); to != nil {
+	if to := s.subnetOf(o.After); to != nil && !o.After.RunsOut.IsValid() {
 		_, moved = to.ReservationAt(o.After.Leases[0].Addr)
 	}
 	switch {
@@ -120,7 +120,8 @@ func (s *Stage) entitlementCause(c *Cause, o *Observation, sub *config.CompiledS
 		c.Keyword, c.Why = CauseReserved, "The client has a reservation for another address."
 		c.Remedy = "If the client must keep its address, correct the reservation."
 	case reserved:
-		c.Keyword, c.Why = CauseReservedOther, "The address is reserved, and the reservation does not match the client."
+		c.Keyword = CauseReservedOther
+		c.Why = "The address is reserved, and the reservation does not match the client."
 		c.Remedy = "If the reservation is meant for this client, correct its identifier."
 	case !pooled:
 		c.Keyword = CauseOutsidePools
@@ -158,7 +159,7 @@ func (s *Stage) detail(c *Cause, o *Observation) {
 	case c.Keyword == x.Outcome.String():
 		c.Why, c.Remedy = sentence(x.Reason()), sentence(x.Remedy())
 	case x.Outcome.LacksAddress() || o.After.Outcome.LacksAddress():
-		c.Why += " The pools are too small to provide another address. " + sentence(x.Reason())
+		c.Why += " The pools are too small to provide another address."
 	}
 }
 
@@ -216,7 +217,8 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 
 // classWith returns a class that the client is not in, and in which it would get the old value. It returns ""
 // if there is no such class.
-func (s *Stage) classWith(o *Observation, d *Difference, x *explanation.Explanation, classes []string) string {
+func (s *Stage) classWith(o *Observation, d *Difference, x *explanation.Explanation, classes []string,
+) string {
 	conf, g := s.View().Config(), x.Trace.Granted
 	if g.Subnet == nil || d.Before == "" {
 		return ""

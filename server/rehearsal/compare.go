@@ -42,7 +42,12 @@ func Compare(before, after *Answer, d *option.Definitions) []Difference {
 	}
 	c := comparison{before: before, after: after, definitions: d}
 	c.field(WhatAddress, !slices.Equal(before.Leases, after.Leases), "")
-	if before.Kind == Grant && after.Kind == Grant {
+	if len(c.found) == 0 && after.RunsOut.IsValid() && !before.RunsOut.IsValid() {
+		c.found = append(c.found, Difference{
+			What: WhatAddress, Before: before.field(WhatAddress), After: "another address when the lease ends",
+		})
+	}
+	if before.Kind == Grant && after.Kind == Grant && !after.RunsOut.IsValid() {
 		// ISC dhcpd counts from the start of the second, and its leases end in 2038 at the latest.
 		a, b := min(before.LeaseTime, 1<<28), min(after.LeaseTime, 1<<28)
 		c.field(WhatLeaseTime, max(a, b)-min(a, b) > 1, "")

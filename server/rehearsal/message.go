@@ -114,7 +114,8 @@ func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
 	return s.discover(&q, info, a)
 }
 
-// discover returns the DISCOVER of the client q on the link of a. It has a relay agent only if info needs one.
+// discover returns the DISCOVER of the client q on the link of a. It has a relay agent only if info needs
+// one.
 func (s *Stage) discover(q *dhcp4.Query, info []byte, a netip.Addr) Message {
 	m := Message{Ingress: answering.Ingress{
 		Src: netip.AddrPortFrom(netip.IPv4Unspecified(), 68), Dst: netip.AddrFrom4([4]byte{255, 255, 255, 255}),

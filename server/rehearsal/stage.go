@@ -117,7 +117,7 @@ func (s *Stage) Advance(t time.Time) {
 func (s *Stage) Play(m *Message) Answer {
 	s.Advance(m.Time)
 	p, in := s.ports, s.datagram(m)
-	p.reply, p.extends = nil, p.extends[:0]
+	p.reply, p.extends, p.runsOut = nil, p.extends[:0], netip.Addr{}
 	var o outcome.Outcome
 	if m.IsIPv6() {
 		o = s.server.Serve6(context.Background(), in)
@@ -131,7 +131,7 @@ func (s *Stage) Play(m *Message) Answer {
 	if p.reply != nil {
 		a, _ = ParseAnswer(p.reply, m.IsIPv6()) // The server's own replies are well-formed.
 	}
-	a.Outcome, a.query = o, m.Payload
+	a.Outcome, a.RunsOut, a.query = o, p.runsOut, m.Payload
 	return a
 }
 
@@ -156,6 +156,7 @@ type ports struct {
 	at, origin lease.Instant // cluster time at now, and at began
 	now, began time.Time
 	reply      []byte
+	runsOut    netip.Addr
 	extends    []storage.Extend // are applied after the reply, as in a cluster
 }
 
@@ -169,7 +170,32 @@ func (p *ports) Read(f func(storage.View)) { f(storage.ViewOf(p.state)) }
 
 // Propose implements server.Proposer.
 func (p *ports) Propose(_ context.Context, c storage.Command) (storage.Result, error) {
-	return p.apply(c), nil
+	r := p.apply(c)
+	p.noteRunsOut(c, &r)
+	return r, nil
+}
+
+// noteRunsOut records an address that c has granted to its holder, although the holder would not be offered
+// the address any more (safety.md P5).
+func (p *ports) noteRunsOut(c storage.Command, r *storage.Result) {
+	if batch, ok := c.(storage.Batch); ok {
+		for i := range r.Parts {
+			p.noteRunsOut(batch.Commands[i], &r.Parts[i])
+		}
+	}
+	b, binds := c.(storage.Bind)
+	v, l := storage.ViewOf(p.state), &r.Lease
+	sub, known := v.Config().SubnetOf(l.Addr)
+	if !binds || !known || r.Refusal != storage.Granted {
+		return
+	}
+	if pool, ok := sub.PoolOf(l.Addr); ok && sub.Open(b.Client.Classes) && pool.Open(b.Client.Classes) {
+		return
+	}
+	b.Client.RelayInfo = l.RelayInfo // A renewal bypasses the relay agent.
+	if a, _, _ := v.SuitableIA(b.Client, sub.Link.Name, l.Addr, l.Bits, nil, nil); a != l.Addr {
+		p.runsOut = l.Addr
+	}
 }
 
 // Extend implements server.Proposer.

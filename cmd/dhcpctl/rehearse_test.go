@@ -1,0 +1,65 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The captures in testdata/rehearse show perfdhcp's clients with ISC dhcpd and with Kea, as tcpdump wrote them.
+func TestRehearse_RealServers(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir("testdata/rehearse")
+	dhcpctl := func(line string) (string, string, int) {
+		var out, errs bytes.Buffer
+		code := run(strings.Fields(line), terminal{out: &out, err: &errs, getenv: func(string) string { return "" }})
+		return out.String(), errs.String(), code
+	}
+	edited := func(source string, edits ...string) string {
+		text, _, _ := dhcpctl("import " + source)
+		name := filepath.Join(dir, source[:3]+".yaml")
+		if err := os.WriteFile(name, []byte(strings.NewReplacer(edits...).Replace(text)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return " --config " + name
+	}
+	const isc, kea = "--from dhcpd.conf --capture dhcpd.pcap.gz", "--from kea4.conf --from kea6.conf kea.pcap.gz"
+	for _, c := range []struct {
+		args string
+		code int
+		want []string
+	}{
+		{isc, 0, []string{"120 clients: 120 keep their address and settings.\n\nCompared 632 answers of ISC dhcpd"}},
+		{kea + " -o json", 0, []string{`"unchanged_count": 150`, `"differences": []`}},
+		{
+			isc + edited("isc dhcpd.conf", "2.1-10.67.2.250", "2.21-10.67.2.130", "PXEClient", "PXE-Client",
+				"  domain-name: example.org\n", ""),
+			exitDifferences,
+			[]string{
+				"9 clients get no answer", "The pools are too small", "11 clients get another address",
+				"dhcpd.conf:8: range", "20 clients get no boot file", "Class pxe-2 has the old value",
+				"dhcpd.conf:5: class", "111 clients get no option domain-name", "dhcpd.conf:4: option domain-name",
+			},
+		},
+		{
+			kea + edited("kea kea4.conf kea6.conf", "1::100/120", "1::200/120", "db8::53", "db8::54"),
+			exitDifferences,
+			[]string{"150 clients: 100 keep their address and settings, 50 get another address.", "kea6.conf:4: "},
+		},
+		{"--from dhcpd.conf", 0, []string{"1 client: 1 keeps its address."}},
+		{isc + " --old-server 10.67.0.9", exitRefused, []string{"the answers are from 10.67.0.2"}},
+		{"--from dhcpd.conf kea4.conf", exitRefused, []string{"kea4.conf is not a pcap or pcapng file"}},
+		{"--from kea.pcap.gz", exitRefused, []string{"is not a configuration of Kea"}},
+		{"", exitUsage, []string{"--from is required"}},
+	} {
+		out, errs, code := dhcpctl("rehearse " + c.args)
+		for _, want := range c.want {
+			if code != c.code || !strings.Contains(out+errs, want) {
+				t.Errorf("%s: got exit code %d and\n%s%s\nwant %d and %q", c.args, code, out, errs, c.code, want)
+				break
+			}
+		}
+	}
+}
