@@ -19,6 +19,9 @@ type Plan struct {
 	RebootAfter time.Duration
 	// Silent means that the client is switched off after its ACK, so its lease expires.
 	Silent bool
+	// Hurries means that the client repeats a renewal as soon as any other message, and not only after half of
+	// the remaining time.
+	Hurries bool
 	Habits
 }
 
@@ -68,6 +71,7 @@ type client struct {
 	until     time.Duration // end of the lease as the client counts it
 	rebooted  bool
 	cut       bool
+	restarts  bool // the client loses power at its next wake
 	flickered bool
 	declined  []declinedAddr
 
@@ -104,6 +108,11 @@ const (
 
 // wake is called when the time due is reached.
 func (c *client) wake(now time.Duration, w world) {
+	if c.restarts {
+		c.restarts = false
+		w.dropped(c, now, lossReboot)
+		c.state = idle
+	}
 	switch c.state {
 	case idle:
 		c.begin(now, w, selecting)
@@ -225,6 +234,9 @@ func (c *client) patience(now time.Duration, w world) time.Duration {
 	wait := min(4*time.Second<<min(c.tries-1, 4), 64*time.Second) + w.jitter()
 	switch c.state {
 	case renewing:
+		if c.plan.Hurries {
+			return max(0, min(wait, c.t2-now))
+		}
 		return max(0, min(max(wait, (c.t2-now)/2), c.t2-now))
 	case rebinding:
 		return max(0, min(max(wait, (c.until-now)/2), c.until-now))

@@ -95,6 +95,14 @@ func (f *fleet) renew(now time.Duration, g *group, rate int) {
 	}
 }
 
+// restart is like renew, but the clients lose power and send a DISCOVER.
+func (f *fleet) restart(now time.Duration, g *group, rate int) {
+	for _, c := range g.clients {
+		c.restarts = c.holds(now)
+	}
+	f.renew(now, g, rate)
+}
+
 // next returns the time at which step next has work to do.
 func (f *fleet) next() time.Duration {
 	if len(f.agenda) == 0 {
@@ -167,6 +175,7 @@ func (f *fleet) drain() []outgoing {
 // send is part of world.
 func (f *fleet) send(c *client, r request, unicast bool) {
 	r.identifier, r.hostname = c.shown(r.kind), c.plan.Hostname
+	r.vendor, r.params = c.plan.Vendor, c.plan.Asks
 	c.group.tally.sent(r)
 	p := outgoing{relay: c.relay, hw: c.hw}
 	if unicast && f.unicast && c.server.IsValid() {

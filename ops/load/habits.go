@@ -30,6 +30,10 @@ type Habits struct {
 	Identity Identity
 	// Hostname is the name that the client sends in option 12. If it is empty, the client sends no name.
 	Hostname string
+	// Vendor is the vendor class that the client sends in option 60. If it is empty, the client sends none.
+	Vendor string
+	// Asks is the client's request list (option 55). The default is the mask, routers, name servers and domain.
+	Asks []byte
 	// Declines is the number of assigned addresses that the client finds in use. It declines each of them,
 	// and starts again after ten seconds (RFC 2131 §3.1 step 5).
 	Declines int

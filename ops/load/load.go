@@ -19,6 +19,8 @@ type Options struct {
 	// Send replaces all sockets: it gets each message of a client, and Load.Deliver passes the replies back.
 	// For a broadcast, from and to are invalid. Send must not block. Relays and Interface must be empty.
 	Send func(from, to netip.Addr, payload []byte) error
+	// Heard, if it is not nil, is called with each datagram from a server, after the client has received it.
+	Heard func(payload []byte)
 	// NoUnicast makes clients renew as they rebind, by broadcast or through their relay agent. Otherwise they
 	// send from their own addresses, which the machine must treat as local.
 	NoUnicast bool
@@ -170,6 +172,9 @@ func (l *Load) hear(d datagram) {
 	out := l.fleet.heard(l.Now(), d.from, d.payload)
 	l.mu.Unlock()
 	l.send(out)
+	if l.opts.Heard != nil {
+		l.opts.Heard(d.payload)
+	}
 }
 
 // send sends the messages. A message that the kernel refuses is lost, as on a network, and is counted in
@@ -205,6 +210,15 @@ func (c *Crowd) Renew(rate int) {
 	l := c.load
 	l.mu.Lock()
 	l.fleet.renew(l.Now(), c.group, rate)
+	l.mu.Unlock()
+	l.wake()
+}
+
+// Restart is like Renew, but the clients lose power, forget their addresses and send a DISCOVER.
+func (c *Crowd) Restart(rate int) {
+	l := c.load
+	l.mu.Lock()
+	l.fleet.restart(l.Now(), c.group, rate)
 	l.mu.Unlock()
 	l.wake()
 }

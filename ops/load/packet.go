@@ -22,6 +22,7 @@ type request struct {
 	server     netip.Addr // option 54
 	identifier []byte     // option 61; none if empty
 	hostname   string     // option 12; none if empty
+	vendor     string     // option 60; none if empty
 	broadcast  bool       // the client can receive only broadcasts
 	params     []byte     // option 55; paramsUsual if empty
 }
@@ -51,6 +52,9 @@ func (r *request) encode(giaddr netip.Addr, circuit string) []byte {
 	if r.kind != dhcpv4.MessageTypeRelease && r.kind != dhcpv4.MessageTypeDecline {
 		if r.hostname != "" {
 			m.UpdateOption(dhcpv4.OptHostName(r.hostname))
+		}
+		if r.vendor != "" {
+			m.UpdateOption(dhcpv4.OptClassIdentifier(r.vendor))
 		}
 		params := r.params
 		if len(params) == 0 {

@@ -38,7 +38,7 @@ type template struct {
 
 // encode returns the same octets as r.encode.
 func (q *fastCodec) encode(r *request, giaddr netip.Addr, circuit string) []byte {
-	if len(r.params) > 0 || r.hostname != "" {
+	if len(r.params) > 0 || r.hostname != "" || r.vendor != "" {
 		return r.encode(giaddr, circuit)
 	}
 	f := form{
