@@ -64,6 +64,8 @@ type Answer struct {
 	// BootFile and ServerName come from the header, or else from options 67 and 66.
 	BootFile, ServerName string
 	NextServer           netip.Addr // invalid if there is none
+	// Temporary is the first temporary address of a DHCPv6 answer (IA_TA). Only other servers assign one.
+	Temporary netip.Addr
 	// Options are sorted by code. Options that only serve the protocol, such as T1 and T2, are left out.
 	Options []Option
 
@@ -174,12 +176,15 @@ func parseAnswer6(b []byte) (Answer, error) {
 	}
 	slices.SortFunc(a.Leases, func(a, b Lease) int { return a.Addr.Compare(b.Addr) })
 	status, _ := q.Option(opt6Status)
+	var asked bool
+	a.Temporary, asked = temporaryOf(b[4:])
 	switch {
 	case a.HasAddress() && q.Type == dhcp6.Advertise:
 		a.Kind = Offer
 	case a.HasAddress():
 		a.Kind = Grant
-	case len(q.IAs) > 0 || q.Type == dhcp6.Advertise || len(status) >= 2 && status[0]|status[1] != 0:
+	case len(q.IAs) > 0 || asked && !a.Temporary.IsValid() || q.Type == dhcp6.Advertise ||
+		len(status) >= 2 && status[0]|status[1] != 0:
 		a.Kind = Refusal
 		return a, nil
 	}
@@ -194,6 +199,33 @@ func parseAnswer6(b []byte) (Answer, error) {
 	return a, nil
 }
 
+// temporaryOf returns the first temporary address in the options b, and whether b has an IA_TA. The server's
+// parser skips this obsolete option (V6-012).
+func temporaryOf(b []byte) (_ netip.Addr, found bool) {
+	for code, ia, rest, ok := cut6(b); ok; code, ia, rest, ok = cut6(rest) {
+		if code != opt6Temporary || len(ia) < 4 {
+			continue
+		}
+		found = true
+		for code, l, rest, ok := cut6(ia[4:]); ok; code, l, rest, ok = cut6(rest) {
+			if code == opt6Address && len(l) >= 24 && binary.BigEndian.Uint32(l[20:]) > 0 {
+				return netip.AddrFrom16([16]byte(l)), true
+			}
+		}
+	}
+	return netip.Addr{}, found
+}
+
+// option returns the first instance of an option, or nil.
+func (a *Answer) option(code uint16) []byte {
+	for _, o := range a.Options {
+		if o.Code == code {
+			return o.Data
+		}
+	}
+	return nil
+}
+
 // The names of the settings that are not options. Options have their names in the configuration.
 const (
 	WhatAnswer     = "answer"
@@ -202,6 +234,7 @@ const (
 	WhatBootFile   = "boot-file-name"
 	WhatNextServer = "next-server"
 	WhatServerName = "server-name"
+	WhatTemporary  = "temporary-address"
 )
 
 // Setting is a part of an answer, with its name and value as in the configuration.
@@ -241,6 +274,8 @@ func (a *Answer) field(name string) string {
 		return a.ServerName
 	case name == WhatNextServer && a.NextServer.IsValid():
 		return a.NextServer.String()
+	case name == WhatTemporary && a.Temporary.IsValid():
+		return a.Temporary.String()
 	}
 	return ""
 }

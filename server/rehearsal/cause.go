@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -37,6 +38,7 @@ const (
 	CauseServed        = "served"             // a client that had no answer or no address gets one
 	CauseNotSet        = "not_set"            // no setting applies to the client
 	CauseOtherValue    = "other_value"        // the configuration has another value
+	CauseUnsupported   = "unsupported"        // no configuration gives the old answer
 )
 
 // Observation is a message with the answer that it got before, and the answer of the Stage.
@@ -178,6 +180,12 @@ func sentence(s string) string {
 
 // settingCause returns why a setting differs.
 func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
+	if d.What == WhatTemporary {
+		return Cause{
+			Keyword: CauseUnsupported, Why: "Port67 assigns no temporary addresses, because IA_TA is obsolete.",
+			Remedy: "Configure the client to request an ordinary address, or to generate its temporary addresses.",
+		}
+	}
 	x, classes := s.explain(o.Message)
 	c := Cause{
 		Keyword: CauseOtherValue, Why: "The configuration has another value.",
@@ -196,6 +204,9 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 		}
 	}
 	switch c.Class = s.classWith(o, d, x, classes); {
+	case gainsDefaultRoute(o, d.code, x.Trace.Effective):
+		c.Why, c.Class = "Port67 adds a default route, because clients with these routes ignore routers.", ""
+		c.Remedy = "If the client must not get a default route, set add-default-to-121 to off."
 	case c.Class != "":
 		c.Keyword = CauseClassMismatch
 		c.Why = fmt.Sprintf("Class %s has the old value, but its test does not match the client.", c.Class) +
@@ -213,6 +224,14 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 		c.Remedy = "If the client must not get " + d.What + ", remove the setting or restrict it to a class."
 	}
 	return c
+}
+
+// gainsDefaultRoute reports whether an option with routes differs only by the default route that the server
+// adds to the configured routes.
+func gainsDefaultRoute(o *Observation, code uint16, e *config.Effective) bool {
+	was, is := o.Before.option(code), o.After.option(code)
+	return (code == 121 || code == 249) && !o.After.IPv6 && e != nil && e.Layout.AddDefaultTo121 && len(was) > 0 &&
+		len(is) == len(was)+5 && bytes.HasPrefix(is, was) && is[len(was)] == 0
 }
 
 // classWith returns a class that the client is not in, and in which it would get the old value. It returns ""

@@ -32,8 +32,10 @@ func Compare(before, after *Answer, d *option.Definitions) []Difference {
 	switch {
 	case before.Kind == after.Kind && (before.Kind == Silence || before.Kind == Refusal):
 		return nil
-	case before.Kind == Silence && after.Kind == Refusal, before.Kind == Refusal && after.Kind == Silence:
+	case before.Kind == Silence && after.Kind == Refusal, before.Kind == Refusal && !after.HasAddress():
 		return []Difference{{What: WhatAnswer, Harmless: "the client gets no address either way"}}
+	case before.Temporary.IsValid() && !before.HasAddress():
+		return []Difference{{What: WhatTemporary, Before: before.field(WhatTemporary)}}
 	case before.Kind == Silence || after.Kind == Silence,
 		before.Kind != after.Kind && !before.HasAddress() && !after.HasAddress():
 		return []Difference{{What: WhatAnswer, Before: before.content(), After: after.content()}}
@@ -52,6 +54,7 @@ func Compare(before, after *Answer, d *option.Definitions) []Difference {
 		a, b := min(before.LeaseTime, 1<<28), min(after.LeaseTime, 1<<28)
 		c.field(WhatLeaseTime, max(a, b)-min(a, b) > 1, "")
 	}
+	c.field(WhatTemporary, before.Temporary != after.Temporary, "")
 	c.field(WhatBootFile, before.BootFile != after.BootFile, "")
 	c.field(WhatNextServer, before.NextServer != after.NextServer, c.harmlessNextServer())
 	if before.ServerName != after.ServerName {
@@ -130,7 +133,7 @@ func (c *comparison) option(code uint16, was, is []Option) {
 		d.Harmless = "the option only reports DNS updates"
 	case ipv6:
 	case len(was) == 0:
-		d.Harmless = harmlessAddition(code)
+		d.Harmless = c.harmlessAddition(code)
 	case len(is) == 0:
 		d.Harmless = c.harmlessOmission(code, was[0].Data)
 	default:
@@ -146,11 +149,11 @@ func (c *comparison) option(code uint16, was, is []Option) {
 }
 
 // harmlessAddition returns why no client notices an additional DHCPv4 option, or "".
-func harmlessAddition(code uint16) string {
-	switch code {
-	case 1, 28:
+func (c *comparison) harmlessAddition(code uint16) string {
+	switch {
+	case code == 1, code == 28:
 		return "the value follows from the subnet"
-	case 249:
+	case code == 249 && c.before.option(121) != nil:
 		return "the option repeats the routes of option 121"
 	}
 	return ""
@@ -159,8 +162,6 @@ func harmlessAddition(code uint16) string {
 // harmlessChange returns why no client notices another value of a DHCPv4 option, or "".
 func harmlessChange(code uint16, was, is []byte) string {
 	switch {
-	case (code == 121 || code == 249) && len(is) == len(was)+5 && bytes.HasPrefix(is, was) && is[len(was)] == 0:
-		return "the default route is added, because clients with these routes ignore the option routers"
 	case code == 43 && bytes.Equal(bytes.TrimSuffix(was, []byte{255}), bytes.TrimSuffix(is, []byte{255})):
 		return "only the end marker differs"
 	case (code == 12 || code == 15) && bytes.EqualFold(was, is):
@@ -187,8 +188,9 @@ func (c *comparison) harmlessOmission(code uint16, was []byte) string {
 		code == 60 && bytes.Equal(was, sent):
 		return "the old server repeats the value that the client sent"
 	case slices.Contains(wanted, uint8(code)):
-	case !listed && c.query.Type != 0, slices.Contains([]uint16{3, 6, 12, 15, 28}, code):
-		// Other options count even so, because boot loaders read options that the firmware did not request.
+	case code == 28, listed && slices.Contains([]uint16{3, 6, 12, 15}, code):
+		// Other options count even so, because boot loaders read options that the firmware did not request. A
+		// client without a request list may use any option.
 		return "the client does not ask for the option"
 	}
 	return ""

@@ -61,6 +61,7 @@ type Client struct {
 const (
 	optAsked, optType, optServer, optClientID, optRapid, optRelayInfo = 50, 53, 54, 61, 80, 82
 	opt6Client, opt6Server, opt6Relayed, opt6Status, opt6Rapid        = 1, 2, 9, 13, 14
+	opt6Temporary, opt6Address                                        = 4, 5
 
 	secsAt, flagsAt, giaddrAt, chaddrAt, cookieAt, optionsAt = 8, 10, 24, 28, 236, 240
 	relayHeader6                                             = 34

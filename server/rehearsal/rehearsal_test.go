@@ -3,6 +3,7 @@ package rehearsal
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -63,14 +64,12 @@ func TestStage_AChangedConfigurationOnTheSameState(t *testing.T) {
 
 func TestCompare_Options(t *testing.T) {
 	s := stageOf(t, nil)
-	route := "\x08\x0a\x0a\x43\x00\x01"
 	for _, c := range []struct {
 		code                uint16
 		before, after, want string
 	}{
 		{28, "", "\x0a\x43\x00\xff", "harmless"},
 		{42, "", "\x0a\x43\x00\x01", "ntp-servers >10.67.0.1"},
-		{121, route, route + "\x00\x0a\x43\x00\x01", "harmless"},
 		{119, "\x01a\x03org\x00\x01b\x03org\x00", "\x01a\x03org\x00\x01b\xc0\x02", ""},
 		{15, "example.org", "", "domain-name example.org>"},
 	} {
@@ -88,6 +87,67 @@ func TestCompare_Options(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("option %d: got %q, want %q", c.code, got, c.want)
+		}
+	}
+}
+
+// findings returns the differences that the sender of m notices between before and the Stage's answer.
+func findings(s *Stage, m *Message, before *Answer) string {
+	var tally Tally
+	after := s.Play(m)
+	tally.Add(s, &Observation{Client: "a", Message: m, Before: before, After: &after},
+		Compare(before, &after, s.View().Config().Config.Definitions()))
+	noticed, _ := tally.Groups()
+	var lines []string
+	for _, g := range noticed {
+		lines = append(lines, g.Title()+": "+g.Remedy)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestCompare_OptionsThatAClientWouldMissOrGain(t *testing.T) {
+	const (
+		dns    = "domain-name-servers: [10.67.0.53]}"
+		ntp    = "ntp-servers: [10.67.0.123], " + dns
+		routes = "classless-static-route: [10.0.0.0/8 via 10.67.0.9], " + dns
+	)
+	for _, c := range []struct{ asks, before, after, want string }{
+		{"", ntp + "\nalways-send: [ntp-servers]", ntp, "1 client gets no option ntp-servers: If the client needs " +
+			"the option, list it under always-send and not under never-send."},
+		{"", dns, "}", "1 client gets no DNS server: To keep the value, set domain-name-servers to 10.67.0.53."},
+		{"\x01", dns + "\nalways-send: [routers]", dns, ""},
+		{"\x79", routes + "\nadd-default-to-121: off", routes, "1 client gets another value of option " +
+			"classless-static-route: If the client must not get a default route, set add-default-to-121 to off."},
+	} {
+		old, hardware := stageOf(t, nil, dns, c.before), []byte{2, 0x67, 0, 0, 0, 1}
+		m := old.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
+			netip.MustParseAddr("10.67.0.12"))
+		if c.asks != "" {
+			m.Payload = append(append4(m.Payload[:len(m.Payload)-1], 55, []byte(c.asks)), 255)
+		}
+		before := old.Play(&m)
+		if got := findings(stageOf(t, nil, dns, c.after), &m, &before); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.before, got, c.want)
+		}
+	}
+}
+
+func TestCompare_TemporaryAddresses(t *testing.T) {
+	s, a := stageOf(t, nil, "subnets:", "subnets:\n  - {prefix: 2001:db8::/64}"), netip.MustParseAddr("2001:db8::7")
+	iaid, duid := []byte{0, 0, 0, 1}, []byte{0, 3, 0, 1, 2, 0x67, 0, 0, 0, 1}
+	message := func(kind byte, ia []byte) []byte {
+		b := append6(append6([]byte{kind, 0, 0, 1}, opt6Client, duid), opt6Server, s.View().ServerDUID())
+		return append6(b, opt6Temporary, slices.Concat(iaid, ia))
+	}
+	m := s.FirstMessage(Client{Key: lease.AddressesKey(1, duid)}, a)
+	m.Payload = message(3, nil)
+	for want, ia := range map[string][]byte{
+		"":                                   append6(nil, opt6Status, []byte{0, 2}), // The old server had no address either.
+		"1 client gets no temporary address": append6(nil, opt6Address, slices.Concat(a.AsSlice(), iaid, iaid)),
+	} {
+		before, err := ParseAnswer(message(7, ia), true)
+		if got, _, _ := strings.Cut(findings(s, &m, &before), ":"); got != want || err != nil {
+			t.Errorf("got %q and %v, want %q", got, err, want)
 		}
 	}
 }

@@ -68,6 +68,8 @@ func (t *Tally) group(s *Stage, o *Observation, d *Difference) *Group {
 		cause = s.addressCause(o)
 		key = groupKey{what: d.phrase(), before: cause.Subnet.String(), why: cause.Why}
 	case d.Harmless != "":
+	case d.What == WhatTemporary:
+		key.before = ""
 	case t.groups[key] == nil && t.variants[d.What] >= variantsMax:
 		key = groupKey{what: d.What, why: d.phrase()}
 	}
@@ -160,6 +162,8 @@ func (d *Difference) phrase() string {
 		noun = "next server"
 	case WhatServerName:
 		noun = "boot server name"
+	case WhatTemporary:
+		noun = "temporary address"
 	case "routers":
 		noun = "router"
 	case "domain-name-servers", "dns-servers":
