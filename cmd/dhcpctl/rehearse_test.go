@@ -8,7 +8,9 @@ import (
 	"testing"
 )
 
-// The captures in testdata/rehearse show perfdhcp's clients with ISC dhcpd and with Kea, as tcpdump wrote them.
+// The captures in testdata/rehearse show clients of ISC dhcpd, Kea and dnsmasq, as tcpdump wrote them. In
+// dhcpd6.pcap.gz, the clients are on the link, behind one relay agent, and behind two. windows.xml describes the
+// network of kea4.conf.
 func TestRehearse_RealServers(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir("testdata/rehearse")
@@ -19,7 +21,7 @@ func TestRehearse_RealServers(t *testing.T) {
 	}
 	edited := func(source string, edits ...string) string {
 		text, _, _ := dhcpctl("import " + source)
-		name := filepath.Join(dir, source[:3]+".yaml")
+		name := filepath.Join(dir, strings.Fields(source)[1]+".yaml")
 		if err := os.WriteFile(name, []byte(strings.NewReplacer(edits...).Replace(text)), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -47,6 +49,23 @@ func TestRehearse_RealServers(t *testing.T) {
 			kea + edited("kea kea4.conf kea6.conf", "1::100/120", "1::200/120", "db8::53", "db8::54"),
 			exitDifferences,
 			[]string{"150 clients: 100 keep their address and settings, 50 get another address.", "kea6.conf:4: "},
+		},
+		{"--from dhcpd6.conf dhcpd6.pcap.gz", 0, []string{"6 clients: 6 keep their address and settings."}},
+		{
+			"--from dhcpd6.conf dhcpd6.pcap.gz" + edited("isc dhcpd6.conf", "68::100/", "68::200/"), exitDifferences,
+			[]string{"6 clients: 2 keep their address and settings, 4 get another address.", "dhcpd6.conf:8: range6"},
+		},
+		{
+			"--from dnsmasq.conf --leases dnsmasq.leases dnsmasq.pcap.gz", exitDifferences,
+			[]string{"10 clients: 8 keep their address and settings, 2 get no next server.", "dnsmasq.conf:10: dhcp-boot"},
+		},
+		{
+			"--from windows.xml --leases windows.xml kea.pcap.gz", 0,
+			[]string{"100 clients: 100 keep their address and settings.", "1 client with a lease or reservation is not"},
+		},
+		{
+			"--from windows.xml kea.pcap.gz" + edited("microsoft windows.xml", "0.53", "0.54"), exitDifferences,
+			[]string{"100 get another DNS server", "windows.xml:5: <OptionValue>"},
 		},
 		{"--from dhcpd.conf", 0, []string{"1 client: 1 keeps its address."}},
 		{isc + " --old-server 10.67.0.9", exitRefused, []string{"the answers are from 10.67.0.2"}},

@@ -89,9 +89,9 @@ func (m *Move) pair(d *capture.Datagram) {
 		}
 		return
 	}
+	// The copy of an unanswered message is an exchange of its own, so that it waits as long for its answer.
 	first := m.open[e.key]
-	again := first != nil && first.named == e.named
-	if again && (len(first.answers) > 0 || first.relayed && !e.relayed) {
+	if first != nil && first.named == e.named && (len(first.answers) > 0 || first.relayed && !e.relayed) {
 		return
 	}
 	e.Message = rehearsal.Message{
@@ -99,11 +99,6 @@ func (m *Move) pair(d *capture.Datagram) {
 	}
 	if ipv6 {
 		e.Ingress.Hardware = string(d.Frame)
-	}
-	if again { // The server answers the latest copy, whose secs field is highest.
-		e.Time = first.Time
-		*first = e
-		return
 	}
 	kept := e
 	m.open[e.key], m.queue = &kept, append(m.queue, &kept)

@@ -85,7 +85,10 @@ func New(o Options) (*Move, error) {
 	if imported == nil {
 		return nil, fmt.Errorf("the imported configuration is not valid: %v", problems)
 	}
-	o.Config = cmp.Or(o.Config, o.Imported)
+	// A local renewal tells the rest of the booking, which varies from one renewal to the next. A committed
+	// renewal tells the configured lease time, which can be compared.
+	committed := *cmp.Or(o.Config, o.Imported)
+	committed.Renewals, o.Config = config.RenewalsCommitted, &committed
 	slices.SortStableFunc(o.Leases, func(a, b kea.Lease) int { return cmp.Compare(a.Heard(), b.Heard()) })
 	m := &Move{
 		Options: o, imported: imported, definitions: o.Config.Definitions(), pending: o.Leases,

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"port67/ops/capture"
+	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/importer/kea"
 )
@@ -196,6 +197,16 @@ func TestMove_PartnersThirdServersAndRetransmissions(t *testing.T) {
 	}
 }
 
+func TestMove_LateAnswerToARetransmission(t *testing.T) {
+	s := newSite(t, nil)
+	s.send(request, 1, "10.67.1.1")
+	s.now = s.now.Add(4 * time.Second)
+	s.send(request, 1, "10.67.1.1")
+	s.now = s.now.Add(2 * time.Second)
+	s.send(ack, 1, "10.67.1.1")
+	s.want("1 client: 1 keeps its address and settings.")
+}
+
 func TestMove_PoolTooSmall(t *testing.T) {
 	s := newSite(t, nil, "10.67.1.1-10.67.1.4", "10.67.1.3-10.67.1.5")
 	s.boot(1, "10.67.1.1")
@@ -266,6 +277,17 @@ func TestMove_LeaseTimes(t *testing.T) {
 	s.want("3 clients: 2 keep their address and settings, 1 gets another lease time.", "1 other_value lease 30m>1h")
 }
 
+// A node answers a renewal with the rest of the booking, which is short in a full pool. That is no difference.
+func TestMove_RenewalsInAFullPool(t *testing.T) {
+	s := newSite(t, nil)
+	for n := 1; n <= 4; n++ {
+		s.boot(n, fmt.Sprint("10.67.1.", n))
+	}
+	s.pass(25 * time.Minute)
+	s.renew(4, "10.67.1.4")
+	s.want("4 clients: 4 keep their address and settings.")
+}
+
 func TestMove_Identities(t *testing.T) {
 	s := newSite(t, []kea.Lease{leaseOf(2, "10.67.1.2", -5)})
 	for range 2 { // Firmware and system share an address.
@@ -325,12 +347,17 @@ func heap() int {
 
 func TestMove_MemoryDoesNotGrowWithTheCapture(t *testing.T) {
 	s := newSite(t, nil)
-	s.day(100, 2_000)
+	s.day(100, 6_000)
+	// A state keeps the digests of its last 65,536 log entries, in a ring of 2.6 MB that is allocated on demand.
+	for range 1 << 16 {
+		s.stage.Apply(storage.Tick{})
+	}
 	before := heap()
-	s.day(100, 10_000)
-	// The bounded tables of the state are still filling. A message that stayed in memory would take 300 bytes.
-	if grown := heap() - before; grown > 8_000*64 {
-		t.Errorf("8,000 more messages took %d bytes", grown)
+	s.day(100, 26_000)
+	if grown := heap() - before; grown >= 20_000 {
+		t.Errorf("20,000 more messages took %d bytes, want less than one byte per message", grown)
+	} else {
+		t.Logf("20,000 more messages took %d bytes", grown)
 	}
 	s.want("100 clients: 100 keep their address and settings.")
 }

@@ -73,7 +73,11 @@ func (s *Sources) Find(g *rehearsal.Group) Place {
 	}
 	if g.Subnet.IsValid() {
 		subnet = s.search(-1, func(w []string) bool {
-			return slices.Contains(w, g.Subnet.String()) || slices.Contains(w, g.Subnet.Addr().String())
+			return slices.Contains(w, g.Subnet.String()) || slices.Contains(w, g.Subnet.Addr().String()) ||
+				slices.Contains(w, "dhcp-range") && slices.ContainsFunc(w, func(word string) bool { // dnsmasq
+					a, _ := netip.ParseAddr(word)
+					return g.Subnet.Contains(a)
+				})
 		})
 	}
 	has := func(all ...string) func([]string) bool {
@@ -93,6 +97,12 @@ func (s *Sources) Find(g *rehearsal.Group) Place {
 		tests = append(tests, has("default-lease-time"), has("valid-lifetime"), has("leaseduration"))
 	case g.What != rehearsal.WhatAddress && g.What != rehearsal.WhatAnswer:
 		tests = append(tests, has(g.What, value), s.omitted(g.What), has(value), has(g.What))
+		switch g.What {
+		case rehearsal.WhatNextServer: // dnsmasq names itself if this line names no server.
+			tests = append(tests, has("dhcp-boot"))
+		case rehearsal.WhatBootFile: // The names in ISC dhcpd, which can compute the value.
+			tests = append(tests, s.omitted("filename"), s.omitted("bootfile-name"))
+		}
 	case err == nil && g.Keyword != rehearsal.CauseServed:
 		tests = append(tests, has(value), func(w []string) bool { return spans(w, a, g.Subnet) })
 	}
