@@ -210,6 +210,20 @@ func options() []Vector {
 			discover().want(offer(), every(1, 3, 6, 15, optLease, optServer))),
 			Note: "Boot ROMs need these options even if they request none. RFC 2131 §4.3.1 leaves the choice to " +
 				"the server."},
+		{Rows: "V4-061", Asks: "no request list: no further options", Steps: then(discover().want(offer(), none(121))),
+			Note: "RFC 2131 §4.3.1 leaves the choice to the server. Clients without a list are usually small, and " +
+				"all options together may not fit. To send further options, list them under always-send. " +
+				"dhcpctl rehearse names the clients that would lose an option."},
+		{Rows: "V4-060", Asks: "routers, name servers, domain and broadcast address not asked for: not sent",
+			Steps: then(discover(list(1, optNTP)).want(offer(), none(3, 6, 15, 28))),
+			Note: "RFC 2131 §4.3.1 allows options that the client has not requested. We send them only if they are " +
+				"listed under always-send, because the client has said which options it uses."},
+		{Rows: "V4-060", Asks: "broadcast address asked for, but not configured: derived from the subnet",
+			Steps: then(discover(list(1, 28)).want(offer(), valueAddr(28, "10.67.255.255"))),
+			Note: "A client that gets no broadcast address derives the same value from the mask."},
+		{Rows: "V4-060", Asks: "the client's own host name: not repeated", Steps: then(
+			discover(list(1, optHostname), text(optHostname, "laptop")).want(offer(), none(optHostname))),
+			Note: "The client already has the name. We send option 12 only if a name is configured."},
 		{Rows: "V4-062", Asks: "mask not asked for: sent", Steps: then(discover(list(6)).want(offer(), every(1)),
 			selecting(list(6)).want(ack(), every(1)))},
 		{Rows: "V4-063", Asks: "an option that is always sent: present although not requested", Steps: then(
@@ -224,6 +238,11 @@ func options() []Vector {
 			discover(by("10.76.0.1"), hardware(2, 0x67, 0xff, 0, 0x76, 1), list(optDomain, optNTP)).want(offer(),
 				yours(is("10.76.0.50")), valueText(optDomain, "host.example.org"), valueAddr(optNTP, "10.76.0.42")))},
 		{Rows: "V4-066", Asks: "3 and 121 asked for: both", Steps: then(discover(list(121, 3)).want(offer(), every(3, 121)))},
+		{Rows: "V4-066", Asks: "121 configured without a default route: the route is added", Steps: then(
+			discover(list(121, 3)).want(offer(), value(121, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
+			Note: "RFC 3442: a client that receives option 121 MUST ignore option 3, so the clients of the other " +
+				"servers have no default route. add-default-to-121: off gives the same result. dhcpctl rehearse " +
+				"names the clients that would gain the route."},
 		{Rows: "V4-066", Asks: "249 asked for: the routes of option 121, and a default route", Steps: then(discover(list(249)).want(offer(),
 			value(249, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
 			Note: "Old versions of Windows request option 249 instead of 121. With the other servers you must configure the " +

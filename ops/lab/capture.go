@@ -35,8 +35,8 @@ func (l *Lab) CaptureLink(ctx context.Context, link Link) (*Capture, error) {
 func (l *Lab) startCapture(ctx context.Context, space, ifname, file string) (*Capture, error) {
 	h := &Host{Name: space, Space: space, lab: l}
 	// In promiscuous mode, a bridge interface also receives the frames that the bridge forwards between its
-	// ports.
-	cmd := h.Command(context.WithoutCancel(ctx), "dumpcap", "-q", "-i", ifname, "-w", file,
+	// ports. The buffer of 16 MB holds the messages of some thousand clients while dumpcap waits for a processor.
+	cmd := h.Command(context.WithoutCancel(ctx), "dumpcap", "-q", "-B", "16", "-i", ifname, "-w", file,
 		"-f", "udp port 67 or udp port 68 or udp port 546 or udp port 547 or rarp")
 	var said syncBuffer
 	cmd.Stderr = &said

@@ -196,9 +196,10 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 		c.Subnet = sub.Home().Prefix
 	}
 	var line explanation.OptionLine
-	if d.code != 0 && !o.After.IPv6 {
+	code := cmp.Or(d.code, map[string]uint16{WhatServerName: 66, WhatBootFile: 67}[d.What])
+	if !o.After.IPv6 && (d.code != 0 || code != 0 && d.After == "") {
 		for _, l := range x.Options() {
-			if uint16(l.Code) == d.code {
+			if uint16(l.Code) == code {
 				line = l
 			}
 		}

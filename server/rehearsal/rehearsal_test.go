@@ -109,12 +109,15 @@ func TestCompare_OptionsThatAClientWouldMissOrGain(t *testing.T) {
 	const (
 		dns    = "domain-name-servers: [10.67.0.53]}"
 		ntp    = "ntp-servers: [10.67.0.123], " + dns
+		tftp   = "tftp-server-name: boot.example.org, " + dns
 		routes = "classless-static-route: [10.0.0.0/8 via 10.67.0.9], " + dns
 	)
 	for _, c := range []struct{ asks, before, after, want string }{
 		{"", ntp + "\nalways-send: [ntp-servers]", ntp, "1 client gets no option ntp-servers: If the client needs " +
 			"the option, list it under always-send and not under never-send."},
 		{"", dns, "}", "1 client gets no DNS server: To keep the value, set domain-name-servers to 10.67.0.53."},
+		{"", tftp + "\nalways-send: [tftp-server-name]", tftp, "1 client gets no boot server name: If the client " +
+			"needs the option, list it under always-send and not under never-send."},
 		{"\x01", dns + "\nalways-send: [routers]", dns, ""},
 		{"\x79", routes + "\nadd-default-to-121: off", routes, "1 client gets another value of option " +
 			"classless-static-route: If the client must not get a default route, set add-default-to-121 to off."},
