@@ -17,6 +17,7 @@ const (
 	spine     kind = "This package is a spine."           // connects pure packages to ports; no goroutines, sockets or files
 	shell     kind = "This package is a shell."           // does I/O; makes no decisions about addresses
 	machinery kind = "This package is test machinery."    // unrestricted; not imported by the product
+	former    kind = "Deprecated: Use"                    // an import path of an earlier release, with aliases only
 	generated kind = "generated from the files in proto/" // has no handwritten package comment
 )
 
@@ -52,6 +53,7 @@ var table = []row{
 	{"storage", pure, []string{"storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone"}, nil, ""},
 	{"storage/storagetest", machinery, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/history", pure, []string{"storage", "storage/lease"}, nil, ""},
+	{"storage/membership", pure, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/shortage", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
 		"storage/configfile", codec,
@@ -73,7 +75,7 @@ var table = []row{
 		[]string{"google.golang.org/protobuf/..."}, "the log is protobuf",
 	},
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
-	{"cluster/policy", pure, []string{"storage", "storage/lease"}, nil, ""},
+	{"cluster/policy", pure, []string{"storage", "storage/lease", "storage/membership"}, nil, ""},
 	{"cluster/trust", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
 	{"cluster/health", spine, []string{"cluster/policy", "storage"}, nil, ""},
 	{
@@ -97,6 +99,7 @@ var table = []row{
 		[]string{
 			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
+			"storage/membership",
 		},
 		[]string{
 			"github.com/google/uuid", "github.com/hashicorp/raft", "github.com/hashicorp/go-hclog",
@@ -192,10 +195,10 @@ var table = []row{
 	{
 		"server/admin", shell,
 		[]string{
-			"client", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
+			"client", "server/reservationapi", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
-			"storage/table", "storage/text", "storage/zone",
+			"storage/membership", "storage/table", "storage/text", "storage/zone",
 		},
 		[]string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC",
 	},
@@ -205,7 +208,7 @@ var table = []row{
 	},
 	{"server/admin/inprocess", shell, nil, []string{"google.golang.org/..."}, "gRPC without a network"},
 	{
-		"server/console", shell, []string{"proto/admin/v1", "proto/admin/v1/rest", "server/admin"},
+		"server/console", shell, []string{"proto/admin/v1", "proto/admin/v1/rest", "server/admin", "server/reservationapi"},
 		[]string{"github.com/grpc-ecosystem/grpc-gateway/v2/runtime", "google.golang.org/..."}, "REST",
 	},
 	{
@@ -246,7 +249,7 @@ var table = []row{
 		"cmd/dhcpctl", shell,
 		[]string{
 			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
-			"server/classify", "server/findings", "server/spreadsheet",
+			"server/classify", "server/findings", "server/reservationapi", "server/spreadsheet",
 			"ops/migration", "server/rehearsal",
 			"storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",
@@ -257,10 +260,14 @@ var table = []row{
 		}, "calls the admin API, prompts for passwords, and parses configuration files to locate their errors",
 	},
 
-	{"storage/importer", codec, nil, nil, "the report of every importer"},
+	{"storage/importer", codec, []string{"storage/text"}, nil, "the report of every importer"},
+	{
+		"server/reservationapi", codec, []string{"proto/admin/v1", "storage/config", "storage/reservation"}, nil,
+		"reflect finds a field by its name",
+	},
 	{
 		"server/spreadsheet", codec,
-		[]string{"storage/importer", "proto/admin/v1", "storage/config", "storage/option", "storage/table"}, nil,
+		[]string{"storage/importer", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/option", "storage/reservation", "storage/table"}, nil,
 		"tables of devices",
 	},
 	{
@@ -289,6 +296,14 @@ var table = []row{
 		[]string{"storage/importer", "storage/importer/kea", "storage/config", "storage/option", "storage/text"}, nil,
 		"the same for Windows",
 	},
+
+	{"ops/importer", former, []string{"storage/importer"}, nil, ""},
+	{"ops/importer/kea", former, []string{"storage/importer/kea"}, nil, ""},
+	{"ops/importer/kea/expression", former, []string{"storage/importer/kea/expression"}, nil, ""},
+	{"ops/importer/isc", former, []string{"storage/importer/isc"}, nil, ""},
+	{"ops/importer/dnsmasq", former, []string{"storage/importer/dnsmasq"}, nil, ""},
+	{"ops/importer/microsoft", former, []string{"storage/importer/microsoft"}, nil, ""},
+	{"ops/importer/spreadsheet", former, []string{"server/spreadsheet"}, nil, ""},
 
 	{
 		"ops/doctor", shell, []string{"proto/admin/v1", "server/findings", "server/listen/holder"},
@@ -324,11 +339,11 @@ var table = []row{
 	{
 		"ops/conformance", machinery,
 		[]string{
-			"ops/lab", "server", "server/answering", "server/dhcp4", "server/explanation", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/lease",
+			"internal/ippacket", "ops/lab", "server", "server/answering", "server/dhcp4", "server/explanation", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/lease",
 			"storage/storagetest",
 		}, []string{"golang.org/x/sys/unix"}, "sends and receives frames, against the core and over the lab's network",
 	},
-	{"ops/conformance/table6", machinery, []string{"ops/conformance", "ops/lab", "server", "server/answering", "storage/config", "storage/configfile"}, []string{"github.com/insomniacslk/dhcp/...", "github.com/gopacket/gopacket/..."}, "the same for DHCPv6, with a different codec than the servers use"},
+	{"ops/conformance/table6", machinery, []string{"internal/clients", "ops/conformance", "ops/lab", "server", "server/answering", "storage/config", "storage/configfile"}, []string{"github.com/insomniacslk/dhcp/...", "github.com/gopacket/gopacket/..."}, "the same for DHCPv6, with a different codec than the servers use"},
 	{
 		"ops/takeover", machinery,
 		[]string{
@@ -344,7 +359,7 @@ var table = []row{
 		"builds the image and validates the manifests, with the modules in .ci/deploy.mod",
 	},
 	{
-		"ops/terraform", shell, []string{"client", "client/contexts", "proto/admin/v1", "storage/config", "storage/text"},
+		"ops/terraform", shell, []string{"client", "client/contexts", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/text"},
 		[]string{"github.com/hashicorp/terraform-plugin-framework/...", "google.golang.org/genproto/googleapis/rpc/errdetails", "google.golang.org/grpc/..."},
 		"a program for users of Terraform; a module of its own, so that its libraries are not the product's",
 	},
@@ -355,17 +370,18 @@ var table = []row{
 		"measures in the lab; no product",
 	},
 	{
-		"ops/chaos", machinery, []string{"ops/lab", "ops/load", "proto/admin/v1"},
+		"ops/chaos", machinery, []string{"internal/clients", "ops/lab", "ops/load", "proto/admin/v1"},
 		[]string{"github.com/anishathalye/porcupine", "google.golang.org/...", "github.com/insomniacslk/dhcp/..."},
 		"checks that admin API results are linearizable; calls the admin API; sends client messages",
 	},
 	{
 		"internal/sim", machinery,
 		[]string{
-			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "server",
+			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",
 	},
+	{"internal/clients", machinery, nil, []string{"github.com/insomniacslk/dhcp/..."}, "a different codec than the servers use"},
 	{"internal/sim/play", machinery, []string{"internal/sim"}, nil, "make sim"},
 	{
 		"internal/book", machinery, nil, []string{"github.com/spf13/cobra", "mvdan.cc/sh/v3/syntax"},
@@ -382,7 +398,8 @@ var table = []row{
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "the time of each last warning, under a mutex"},
 	{"internal/mutants", machinery, []string{"internal/sim"}, nil, ""},
 	{"internal/inputs", machinery, nil, nil, ""},
-	{"internal/suite", machinery, nil, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
+	{"internal/privilege", machinery, nil, []string{"golang.org/x/sys/unix"}, "reads the capabilities of the process"},
+	{"internal/suite", machinery, []string{"internal/privilege"}, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
 	{"internal/bubble", machinery, nil, nil, ""},
 	{"internal/tidy", machinery, nil, nil, ""},
 }
@@ -414,7 +431,7 @@ func TestImports_ArchitectureIsTheTable(t *testing.T) {
 	}
 	words := map[kind]string{pure: "pure", codec: "codec", spine: "spine", shell: "shell", machinery: "tests"}
 	for _, row := range table {
-		if row.kind == generated {
+		if row.kind == generated || row.kind == former {
 			continue
 		}
 		line := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(row.dir) + ` +` + words[row.kind] + ` +\S`)
@@ -478,8 +495,12 @@ func TestImports_KindIsTheLastSentence(t *testing.T) {
 				comment = strings.Join(strings.Fields(f.ast.Doc.Text()), " ")
 			}
 		}
-		if !strings.HasSuffix(comment, string(row.kind)) {
-			t.Errorf("%s: the package comment does not end with %q", row.dir, row.kind)
+		want := string(row.kind)
+		if row.kind == former {
+			want += " " + module + "/" + row.ours[0] + "."
+		}
+		if !strings.HasSuffix(comment, want) {
+			t.Errorf("%s: the package comment does not end with %q", row.dir, want)
 		}
 	}
 }

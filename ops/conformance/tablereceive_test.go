@@ -135,7 +135,7 @@ func parsing() []Vector {
 		{Rows: "V4-016", Asks: "option 53 of no octet: silence", Steps: then(
 			discover(kind(0), opt(optType)).silent()),
 			Note: "RFC 2132 §9.6: option 53 has length 1. A server that treats the message as a BOOTREQUEST " +
-				"gives an address without end."},
+				"assigns an address permanently."},
 	}
 }
 

@@ -1,7 +1,6 @@
 package keaapi_test
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -23,9 +22,10 @@ import (
 
 // node answers the commands for the sample cluster on its own port.
 type node struct {
-	url    string
-	client *http.Client
-	root   *grpc.ClientConn // admin API over the local socket
+	url     string
+	client  *http.Client
+	root    *grpc.ClientConn // admin API over the local socket
+	cluster *admintest.Cluster
 }
 
 // serve returns a node; its client has the certificate of an administrator.
@@ -57,20 +57,8 @@ func serveBy(t *testing.T, scheme string) *node {
 		},
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, authority.Pool(), nil },
 	}
-	s, err := admin.NewServer(opt)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- s.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("Run: %v", err)
-		}
-	})
-	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}}
+	s := admintest.Serve(t, opt)
+	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}, cluster: cluster}
 	n.root, err = grpc.NewClient("unix:"+opt.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)

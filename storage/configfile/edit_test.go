@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"port67/storage/config"
+	"port67/storage/reservation"
 )
 
 // clone returns a copy that can be changed.
@@ -115,6 +116,35 @@ func TestEdit_PastedBlanks(t *testing.T) {
 	}
 }
 
+// The same holds if all lines are indented with no-break spaces, so that they look like keys at the top.
+func TestEdit_OnlyPastedBlanks(t *testing.T) {
+	text := "subnets:\n\u00a0\u00a0- prefix: 10.67.0.0/16 # a\n"
+	want := "subnets:\n  - prefix: 10.67.0.0/16 # a\n    reservations:\n      - " + printer + "\n        address: 10.67.0.9\n"
+	if got := edited(t, text, Add, 0, addPrinter); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+// If the smallest change is not enough, the reservation or its list is written anew, and the rest is preserved.
+func TestEdit_WrittenAnew(t *testing.T) {
+	const head, tail = "subnets: # a\n- prefix: 10.67.0.0/16\n  reservations:\n  # b\n", "t1: 40% # c\n"
+	const one, two = "  - hardware: 02:67:00:00:00:01 # d\n", "  - " + printer + "\n    hostname: x\n"
+	const options = "    options:\n      interface-mtu: 1400\n"
+	for name, c := range map[string]struct {
+		edit Edit
+		want string
+	}{
+		"the reservation": {Edit{0, 1, Change}, one + two + options},
+		"the list":        {Edit{0, 0, Delete}, two + options},
+	} {
+		text, want := head+one+two+tail, head+c.want+tail
+		got, err := c.edit.Rewrite(text, decode(t, text), decode(t, want))
+		if err != nil || got != want {
+			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, got, want)
+		}
+	}
+}
+
 const twoHosts = `subnets:
   - prefix: 10.67.0.0/16
     reservations:
@@ -187,7 +217,7 @@ func TestEdit_Delete(t *testing.T) {
 func TestEdit_NeverMeansSomethingElse(t *testing.T) {
 	old := decode(t, "t1: 40%\nsubnets: [{prefix: 10.67.0.0/16}]\n")
 	updated := clone(t, old)
-	updated.Reservations = []config.Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}}}
+	updated.Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}}}}
 	got, err := Edit{Subnet: Global, Kind: Add}.Rewrite("t1: 30%\nsubnets: [{prefix: 10.67.0.0/16}]\n", old, updated)
 	want, _ := Encode(updated)
 	if err != nil || got != string(want) {
@@ -322,7 +352,7 @@ func TestEdit_AnyTextAnyEdit(t *testing.T) {
 		if !bytes.Equal(x, y) {
 			t.Fatalf("means something else:\n%s", got)
 		}
-		wantOthersUnchanged(t, e, text, got, updated)
+		wantOthersUnchanged(t, e, text, got)
 	})
 }
 
@@ -343,7 +373,7 @@ func anyEdit(t *rapid.T, c *config.Config) (*config.Config, Edit) {
 		e.Kind = Add
 	}
 	if e.Kind == Add {
-		r := config.Reservation{Hardware: [][]byte{{6, 7, 6, 7, 6, 7}}, Hostname: "new"}
+		r := config.Reservation{Spec: reservation.Spec{Hardware: [][]byte{{6, 7, 6, 7, 6, 7}}, Hostname: "new"}}
 		if rapid.Bool().Draw(t, "with settings") {
 			r.Settings = anySettings(t)
 		}
@@ -371,15 +401,14 @@ func anyEdit(t *rapid.T, c *config.Config) (*config.Config, Edit) {
 
 // wantOthersUnchanged fails if a line outside the edited reservation has changed, or if an unrelated comment
 // is gone.
-func wantOthersUnchanged(t *rapid.T, e Edit, before, after string, updated *config.Config) {
-	ed := &editor{Edit: e, text: before, old: updated}
-	_, list, ok := ed.find()
-	if !ok {
+func wantOthersUnchanged(t *rapid.T, e Edit, before, after string) {
+	ed := newEditor(before)
+	item, ok := ed.find(e.path())
+	if !ok && e.Kind != Add {
 		t.Fatalf("not understood:\n%s", before)
 	}
 	own, allowed := "", 1 // the line of the key, or the last one
 	if e.Kind != Add {
-		item := list.value.parts[e.Index]
 		from := ed.comment(lineBegin(before, item.from), 0, len(before))
 		own = before[from:ed.behind(item.value.to, column(before, item.from))]
 		allowed += strings.Count(own, "\n") + 1
