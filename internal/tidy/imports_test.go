@@ -165,13 +165,7 @@ var table = []row{
 		}, nil,
 		"keeps tables under a mutex; time is a port",
 	},
-	{
-		"server/rehearsal", spine,
-		[]string{
-			"server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4",
-			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
-		}, nil, "",
-	},
+	{"server/rehearsal", spine, []string{"server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4", "server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6"}, nil, ""},
 	{"server/clock", shell, nil, nil, "the real clock behind the spine's ports"},
 	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each capture; starts no goroutines and never blocks"},
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
@@ -313,14 +307,7 @@ var table = []row{
 		"ops/capture", codec, []string{"internal/ippacket", "internal/recent", "proto/admin/v1"}, nil,
 		"capture files, and the headers of the packets in them",
 	},
-	{
-		"ops/migration", spine,
-		[]string{
-			"ops/capture", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/rehearsal", "server/wire4",
-			"server/wire6", "storage", "storage/config", "storage/importer", "storage/importer/kea", "storage/lease", "storage/option",
-			"storage/text",
-		}, nil, "",
-	},
+	{"ops/migration", spine, []string{"ops/capture", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/rehearsal", "server/wire4", "server/wire6", "storage", "storage/config", "storage/importer", "storage/importer/kea", "storage/lease", "storage/option", "storage/text"}, nil, ""},
 	{
 		"ops/load", shell, []string{"internal/ippacket"},
 		[]string{"github.com/mdlayher/packet", "golang.org/x/net/...", "golang.org/x/sys/unix", "github.com/insomniacslk/dhcp/..."},

@@ -231,8 +231,8 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 // adds to the configured routes.
 func gainsDefaultRoute(o *Observation, code uint16, e *config.Effective) bool {
 	was, is := o.Before.option(code), o.After.option(code)
-	return (code == 121 || code == 249) && !o.After.IPv6 && e != nil && e.Layout.AddDefaultTo121 && len(was) > 0 &&
-		len(is) == len(was)+5 && bytes.HasPrefix(is, was) && is[len(was)] == 0
+	return (code == 121 || code == 249) && !o.After.IPv6 && e != nil && e.Layout.AddDefaultTo121 &&
+		len(was) > 0 && len(is) == len(was)+5 && bytes.HasPrefix(is, was) && is[len(was)] == 0
 }
 
 // classWith returns a class that the client is not in, and in which it would get the old value. It returns ""
