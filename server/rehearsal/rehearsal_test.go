@@ -1,0 +1,156 @@
+package rehearsal
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"port67/storage"
+	"port67/storage/configfile"
+	"port67/storage/lease"
+)
+
+const siteYAML = `
+lease: {default: 1h}
+options: {routers: [10.67.0.1], domain-name-servers: [10.67.0.53]}
+subnets:
+  - {prefix: 10.67.0.0/24, boot-file-name: a.0, pools: [{range: 10.67.0.10-10.67.0.19}]}
+`
+
+func stageOf(t *testing.T, state *storage.State, edits ...string) *Stage {
+	t.Helper()
+	c, problems := configfile.Decode("dhcp.yaml", []byte(strings.NewReplacer(edits...).Replace(siteYAML)))
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	s, err := NewStage(c, time.Unix(1_800_000_000, 0))
+	if state != nil {
+		s, err = StageOn(state, c, s.Now())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestStage_AChangedConfigurationOnTheSameState(t *testing.T) {
+	old := stageOf(t, nil)
+	a, hardware := netip.MustParseAddr("10.67.0.12"), []byte{2, 0x67, 0, 0, 0, 1}
+	m := old.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware}, a)
+	before, d := old.Play(&m), old.View().Config().Config.Definitions()
+	want := "[{address 10.67.0.12} {lease 1h} {boot-file-name a.0} {subnet-mask 255.255.255.0} " +
+		"{routers 10.67.0.1} {domain-name-servers 10.67.0.53}]"
+	if got := fmt.Sprint(before.Settings(d)); got != want {
+		t.Errorf("got %s\nwant %s", got, want)
+	}
+	s := stageOf(t, old.ports.state, "0.53", "0.54")
+	after := s.Play(&m)
+	var tally Tally
+	for n := range 4812 {
+		o := Observation{Client: fmt.Sprint(n), Message: &m, Before: &after, After: &after}
+		if n < 2 {
+			o.Before = &before
+		}
+		tally.Add(s, &o, Compare(o.Before, o.After, d))
+	}
+	want = "4,812 clients: 4,810 keep their address and settings, 2 get another DNS server."
+	if groups, _ := tally.Groups(); tally.Headline() != want || groups[0].Why != "The value comes from global." {
+		t.Errorf("got %s %+v\nwant %s", tally.Headline(), groups[0], want)
+	}
+}
+
+func TestCompare_Options(t *testing.T) {
+	s := stageOf(t, nil)
+	for _, c := range []struct {
+		code                uint16
+		before, after, want string
+	}{
+		{28, "", "\x0a\x43\x00\xff", "harmless"},
+		{42, "", "\x0a\x43\x00\x01", "ntp-servers >10.67.0.1"},
+		{119, "\x01a\x03org\x00\x01b\x03org\x00", "\x01a\x03org\x00\x01b\xc0\x02", ""},
+		{15, "example.org", "", "domain-name example.org>"},
+	} {
+		with := func(data string) *Answer {
+			if data == "" {
+				return &Answer{Kind: Information}
+			}
+			return &Answer{Kind: Information, Options: []Option{{c.code, []byte(data)}}}
+		}
+		got := ""
+		for _, d := range Compare(with(c.before), with(c.after), s.View().Config().Config.Definitions()) {
+			if got = d.What + " " + d.Before + ">" + d.After; d.Harmless != "" {
+				got = "harmless"
+			}
+		}
+		if got != c.want {
+			t.Errorf("option %d: got %q, want %q", c.code, got, c.want)
+		}
+	}
+}
+
+// findings returns the differences that the sender of m notices between before and the Stage's answer.
+func findings(s *Stage, m *Message, before *Answer) string {
+	var tally Tally
+	after := s.Play(m)
+	tally.Add(s, &Observation{Client: "a", Message: m, Before: before, After: &after},
+		Compare(before, &after, s.View().Config().Config.Definitions()))
+	noticed, _ := tally.Groups()
+	var lines []string
+	for _, g := range noticed {
+		lines = append(lines, g.Title()+": "+g.Remedy)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestCompare_OptionsThatAClientWouldMissOrGain(t *testing.T) {
+	const (
+		dns    = "domain-name-servers: [10.67.0.53]}"
+		ntp    = "ntp-servers: [10.67.0.123], " + dns
+		tftp   = "tftp-server-name: boot.example.org, " + dns
+		routes = "classless-static-route: [10.0.0.0/8 via 10.67.0.9], " + dns
+	)
+	for _, c := range []struct{ asks, before, after, want string }{
+		{"", ntp + "\nalways-send: [ntp-servers]", ntp, "1 client gets no option ntp-servers: If the client needs " +
+			"the option, list it under always-send and not under never-send."},
+		{"", dns, "}", "1 client gets no DNS server: To keep the value, set domain-name-servers to 10.67.0.53."},
+		{"", tftp + "\nalways-send: [tftp-server-name]", tftp, "1 client gets no boot server name: If the client " +
+			"needs the option, list it under always-send and not under never-send."},
+		{"\x01", dns + "\nalways-send: [routers]", dns, ""},
+		{"\x79", routes + "\nadd-default-to-121: off", routes, "1 client gets another value of option " +
+			"classless-static-route: If the client must not get a default route, set add-default-to-121 to off."},
+	} {
+		old, hardware := stageOf(t, nil, dns, c.before), []byte{2, 0x67, 0, 0, 0, 1}
+		m := old.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
+			netip.MustParseAddr("10.67.0.12"))
+		if c.asks != "" {
+			m.Payload = append(append4(m.Payload[:len(m.Payload)-1], 55, []byte(c.asks)), 255)
+		}
+		before := old.Play(&m)
+		if got := findings(stageOf(t, nil, dns, c.after), &m, &before); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.before, got, c.want)
+		}
+	}
+}
+
+func TestCompare_TemporaryAddresses(t *testing.T) {
+	s, a := stageOf(t, nil, "subnets:", "subnets:\n  - {prefix: 2001:db8::/64}"), netip.MustParseAddr("2001:db8::7")
+	iaid, duid := []byte{0, 0, 0, 1}, []byte{0, 3, 0, 1, 2, 0x67, 0, 0, 0, 1}
+	message := func(kind byte, ia []byte) []byte {
+		b := append6(append6([]byte{kind, 0, 0, 1}, opt6Client, duid), opt6Server, s.View().ServerDUID())
+		return append6(b, opt6Temporary, slices.Concat(iaid, ia))
+	}
+	m := s.FirstMessage(Client{Key: lease.AddressesKey(1, duid)}, a)
+	m.Payload = message(3, nil)
+	for want, ia := range map[string][]byte{
+		"":                                   append6(nil, opt6Status, []byte{0, 2}), // The old server had no address either.
+		"1 client gets no temporary address": append6(nil, opt6Address, slices.Concat(a.AsSlice(), iaid, iaid)),
+	} {
+		before, err := ParseAnswer(message(7, ia), true)
+		if got, _, _ := strings.Cut(findings(s, &m, &before), ":"); got != want || err != nil {
+			t.Errorf("got %q and %v, want %q", got, err, want)
+		}
+	}
+}
