@@ -27,6 +27,7 @@ type rehearseJob struct {
 	from, leases, captures, servers []string
 	config                          string
 	resolve, local                  bool
+	expect                          expectationFile
 
 	files      []*os.File
 	readers    []*capture.Reader
@@ -75,6 +76,8 @@ Exit codes: 0 no client would notice; 4 some clients would notice; 1 and 2 as us
 		"correctly; may be repeated")
 	f.BoolVar(&j.resolve, "resolve", false, "ISC dhcpd: look up host names that are used instead of addresses")
 	f.BoolVar(&j.local, "local", false, "dnsmasq: read addresses and netmasks from this host")
+	f.StringVar(&j.expect.name, "write-expectations", "", "write the old server's answers to this new file, "+
+		"for port67d check --expect")
 	return c
 }
 
@@ -111,6 +114,9 @@ func (t *tool) rehearse(c *cobra.Command, j *rehearseJob) error {
 	if o.Config, err = j.edited(); err != nil {
 		return err
 	}
+	if err := j.expect.observe(&o); err != nil {
+		return err
+	}
 	move, err := migration.New(o)
 	if err != nil {
 		return err
@@ -127,6 +133,9 @@ func (t *tool) rehearse(c *cobra.Command, j *rehearseJob) error {
 		return fmt.Errorf("%w: record both directions on the old server with %s", err, capture.Command)
 	}
 	if err != nil {
+		return err
+	}
+	if err := j.expect.write(t.err, result, o.Now); err != nil {
 		return err
 	}
 	return t.reportRehearsal(j, k, result, &leases.Report)

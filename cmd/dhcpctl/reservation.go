@@ -134,6 +134,7 @@ func (*reservationFields) changed(c *cobra.Command) []string {
 
 // reservationList returns the command that lists reservations.
 func (t *tool) reservationList() *cobra.Command {
+	var outside bool
 	var subnet, search string
 	c := &cobra.Command{
 		Use:   "list",
@@ -162,6 +163,9 @@ import csv can read back.`,
 					break
 				}
 			}
+			all.Reservations = slices.DeleteFunc(all.Reservations, func(r *adminv1.Reservation) bool {
+				return outside && r.GetNumber() == 0
+			})
 			if t.format == formatCSV {
 				return spreadsheet.Write(t.out, all.GetReservations())
 			}
@@ -171,6 +175,7 @@ import csv can read back.`,
 	c.Flags().StringVar(&subnet, "subnet", "",
 		"only reservations in this subnet; global: those that belong to no subnet")
 	c.Flags().StringVar(&search, "search", "", "only reservations that contain this text")
+	c.Flags().BoolVar(&outside, "outside-file", false, "only reservations outside the configuration file")
 	return t.reads(tabular(c))
 }
 

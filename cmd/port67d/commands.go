@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -271,21 +272,28 @@ func newLogger(s nodeSettings, w io.Writer) *slog.Logger {
 
 func checkCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "check [--node FILE] [--config FILE] [--kea FILE]", Args: noArguments,
+		Use: "check [--node FILE] [--config FILE] [--expect FILE] [--kea FILE]", Args: noArguments,
 		Short: "Check a node file and a configuration",
 		Long: `Check a node file and a configuration, and show every problem, with its line and column
 where possible. Nothing is changed, and the node need not be running. The exit code is 1
-if there is a problem.`,
-		Example: "  port67d check --config dhcp.yaml",
+if there is a problem.
+
+With --expect, also test that clients get what a file of expectations says, and show
+each difference as a diff. The exit code is 4 if the files are valid, but an expectation
+does not hold.`,
+		Example: "  port67d check --config dhcp.yaml\n  port67d check --expect expect.yaml",
 	}
-	settings := nodeFlags(cmd)
+	settings, expect := nodeFlags(cmd), expectFlags(cmd)
 	file := cmd.Flags().String("config", "", "configuration to check")
 	foreign := cmd.Flags().String("kea", "", "check whether this Kea configuration file can be imported")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var wrong []error
 		var served []net.Interface // empty without a node file
 		out := cmd.OutOrStdout()
-		// With only --config or --kea, the node file is checked only if it exists.
+		if err := expect.complete(cmd, file); err != nil {
+			return err
+		}
+		// With only --config, --expect or --kea, the node file is checked only if it exists.
 		node := cmd.Flags().Lookup("node")
 		_, statErr := os.Stat(node.Value.String())
 		if *file+*foreign == "" || node.Changed || statErr == nil {
@@ -302,7 +310,7 @@ if there is a problem.`,
 			}
 		}
 		if *file != "" {
-			source, _, err := readConfig(*file)
+			source, conf, err := readConfig(*file)
 			if wrong = append(wrong, err); err == nil {
 				_, warnings := configfile.Decode(*file, []byte(source), func(c *config.Config) []config.Problem {
 					return append(c.Warnings(), interfaceWarnings(c, served)...)
@@ -311,12 +319,13 @@ if there is a problem.`,
 					fmt.Fprintf(out, "warning: %v\n", w)
 				}
 				fmt.Fprintf(out, "%s: good\n", *file)
+				wrong = append(wrong, expect.check(out, *file, conf))
 			}
 		}
 		if *foreign != "" {
 			wrong = append(wrong, checkKea(out, *foreign))
 		}
-		return errors.Join(wrong...)
+		return cmp.Or(errors.Join(wrong...), expect.unmet)
 	}
 	return cmd
 }

@@ -23,6 +23,7 @@ const (
 	exitRefused = 1
 	exitUsage   = 2
 	exitRemoved = 3 // a restart would not help
+	exitUnmet   = 4 // check: an expectation does not hold
 )
 
 func main() {
@@ -59,6 +60,8 @@ func statusOf(err error) int {
 		return exitUsage
 	case errors.Is(err, cluster.ErrRemoved):
 		return exitRemoved
+	case errors.As(err, new(unmetError)):
+		return exitUnmet
 	}
 	return exitRefused
 }

@@ -60,7 +60,7 @@ var bans = []ban{
 
 // passages lists the packages through which a package may reach what it must not import otherwise. A rehearsal
 // has to run the real server without a node.
-var passages = map[string][]string{"cmd/dhcpctl": {"ops/migration", "server/rehearsal"}}
+var passages = map[string][]string{"cmd/dhcpctl": {"ops/migration", "server/expectation", "server/rehearsal"}}
 
 // reachable lists the packages that may be reached through a passage. All other bans also hold behind a passage.
 var reachable = []string{"server", "server/dhcp4", "server/wire4", "server/rarp"}

@@ -169,6 +169,13 @@ var table = []row{
 			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
 		}, nil, "",
 	},
+	{
+		"server/expectation", spine,
+		[]string{
+			"server/dhcp4", "server/dhcp6", "server/hostname", "server/rehearsal", "server/wire4", "server/wire6", "storage",
+			"storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/option6",
+		}, nil, "",
+	},
 	{"server/clock", shell, nil, nil, "the real clock behind the spine's ports"},
 	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each capture; starts no goroutines and never blocks"},
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
@@ -246,7 +253,7 @@ var table = []row{
 		"cmd/dhcpctl", shell,
 		[]string{
 			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
-			"server/classify", "server/findings", "server/spreadsheet",
+			"server/classify", "server/expectation", "server/findings", "server/spreadsheet",
 			"ops/migration", "server/rehearsal",
 			"storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",

@@ -5,6 +5,7 @@
 //
 //	stage.go    the private node, and its ports
 //	message.go  messages, and how a client starts over
+//	described.go  the message of a described client, and its answer
 //	answer.go   the neutral form of an answer
 //	compare.go  the differences between two answers, and which of them are harmless
 //	cause.go    why a difference occurs, and the remedy

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
+
+	"port67/storage/option"
 )
 
 // pairs returns the pairs of a mapping in file order. A key whose contents are all commented out has no
@@ -176,3 +178,64 @@ func (d *decoder) values(path string, n ast.Node, read func(string) error, skip 
 		}
 	})
 }
+
+// Node is a part of a YAML file that is not a configuration, but has the same syntax.
+type Node struct {
+	// Key is set for the children of a mapping. Line and Column are then the position of the key.
+	Key          string
+	Line, Column int
+	// Value is text, a list ([]any) or an option.Mapping, as option.Definitions.Encode accepts them.
+	Value    any
+	Children []*Node // of a list or a mapping
+}
+
+// ReadNodes reads a YAML file with the encodings and the restrictions of a configuration. The value of an
+// empty file, and of a key without a value, is the empty text.
+func ReadNodes(name string, src []byte) (*Node, []Problem) {
+	text, problems := Text(name, src)
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	d, top := &decoder{name: name}, &Node{Line: 1, Column: 1, Value: ""}
+	if root, ok := d.parse(text); ok && root != nil {
+		top = d.node(root)
+	}
+	return top, d.problems
+}
+
+// node converts n, and reports keys that occur twice.
+func (d *decoder) node(n ast.Node) *Node {
+	at := startOf(n)
+	out := &Node{Line: at.line, Column: at.column}
+	switch n := n.(type) {
+	case *ast.SequenceNode:
+		items := make([]any, len(n.Values))
+		for i, v := range n.Values {
+			out.Children = append(out.Children, d.node(v))
+			items[i] = out.Children[i].Value
+		}
+		out.Value = items
+	case *ast.MappingNode, *ast.MappingValueNode:
+		pairs, _ := d.pairs("", n)
+		m, first := option.Mapping{}, make(map[string]int)
+		for _, p := range pairs {
+			c, at := d.node(p.Value), positionOf(p.Key.GetToken())
+			c.Key, c.Line, c.Column = keyText(p), at.line, at.column
+			if line, taken := first[c.Key]; taken {
+				d.report(at, c.Key, "the key is listed twice, first in line %d: remove one of them", line)
+			}
+			first[c.Key] = at.line
+			out.Children, m = append(out.Children, c), append(m, option.Pair{Name: c.Key, Value: c.Value})
+		}
+		out.Value = m
+	default:
+		s, ok := scalarText(n)
+		if out.Value = s; !ok {
+			d.wrong("", n, "a value, a list or a mapping")
+		}
+	}
+	return out
+}
+
+// FormatValue returns a value such as that of a Node as YAML on one line.
+func FormatValue(v any) string { return valueText(v) }

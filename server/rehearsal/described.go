@@ -1,0 +1,147 @@
+package rehearsal
+
+import (
+	"context"
+	"encoding/binary"
+	"net/netip"
+	"slices"
+
+	"port67/server/dhcp4"
+	"port67/server/dhcp6"
+	"port67/server/explanation"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// Description is the first message of a client, in either protocol, without the client's link.
+type Description struct {
+	// Inform is set if the client asks only for settings, and BOOTP if it does not use DHCP.
+	Inform, BOOTP bool
+	Hardware      []byte
+	DUID          []byte
+	IAID          uint32
+	Delegation    bool // the client also asks for a prefix
+	// Options are the client's own options, without those of the exchange.
+	Options []Option
+	// Asked is the address or prefix that the client would like to have. With Inform, the client has it.
+	Asked Lease
+	// The message is relayed if any of these fields is set, or if the subnet lists relay agents.
+	Relay                        netip.Addr
+	CircuitID, RemoteID, RelayID []byte
+}
+
+// MessageOf returns the message that the described client sends on the link of sub.
+func (s *Stage) MessageOf(d *Description, sub *config.CompiledSubnet) Message {
+	a, relay := sub.Prefix.Addr(), d.Relay
+	if !relay.IsValid() && len(d.CircuitID)+len(d.RemoteID)+len(d.RelayID)+len(sub.Relays) > 0 {
+		relay = relayOf(s.View().Config(), a.Next())
+	}
+	m := s.FirstMessage(Client{Hardware: d.Hardware}, a)
+	port := uint16(67)
+	if a.Is4() {
+		m.Payload = d.encode4(relay, m.Ingress.Local.Next())
+	} else {
+		m.Payload, port = d.encode6(relay), 547
+	}
+	if relay.IsValid() {
+		m.Ingress.Src = netip.AddrPortFrom(relay, port)
+	}
+	return m
+}
+
+// encode4 returns the DHCPv4 message. own is the address of a client that informs, unless d has one.
+func (d *Description) encode4(relay, own netip.Addr) []byte {
+	q := dhcp4.Query{HType: 1, HLen: uint8(min(len(d.Hardware), 16)), GIAddr: relay}
+	copy(q.CHAddr[:], d.Hardware)
+	if relay.IsValid() {
+		q.Hops = 1
+	}
+	for _, o := range d.Options {
+		q.Options.Append(uint8(o.Code), o.Data)
+	}
+	var info []byte
+	for i, data := range [][]byte{d.CircuitID, d.RemoteID, d.RelayID} {
+		if len(data) > 0 {
+			info = append4(info, []uint8{lease.SubOptionCircuitID, lease.SubOptionRemoteID, 12}[i], data)
+		}
+	}
+	if d.Asked.Addr.IsValid() {
+		own = d.Asked.Addr
+	}
+	// A DISCOVER begins with its type and the requested address.
+	const ciaddrAt, askedAt, othersAt = 12, optionsAt + 3, optionsAt + 9
+	b := encodeDiscover(&q, info, own)
+	switch {
+	case d.BOOTP:
+		return slices.Delete(b, optionsAt, othersAt)
+	case d.Inform:
+		b[askedAt-1] = byte(dhcp4.Inform)
+		copy(b[ciaddrAt:], own.AsSlice())
+	case d.Asked.Addr.IsValid():
+		return b
+	}
+	return slices.Delete(b, askedAt, othersAt)
+}
+
+// encode6 returns the DHCPv6 message (RFC 9915 §8, §9, §21).
+func (d *Description) encode6(relay netip.Addr) []byte {
+	b := append6([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6Client, d.DUID)
+	ia := func() []byte { return append(binary.BigEndian.AppendUint32(nil, d.IAID), make([]byte, 8)...) }
+	addresses, prefixes, lifetimes := ia(), ia(), make([]byte, 8)
+	if a := d.Asked.Addr.AsSlice(); d.Asked.Bits > 0 {
+		prefixes = append6(prefixes, 26, slices.Concat(lifetimes, []byte{d.Asked.Bits}, a))
+	} else if a != nil {
+		addresses = append6(addresses, 5, slices.Concat(a, lifetimes))
+	}
+	if d.Inform {
+		b[0] = byte(dhcp6.InformationRequest)
+	} else if b = append6(b, uint16(dhcp6.IANA), addresses); d.Delegation {
+		b = append6(b, uint16(dhcp6.IAPD), prefixes)
+	}
+	for _, o := range d.Options {
+		b = append6(b, o.Code, o.Data)
+	}
+	if !relay.IsValid() {
+		return b
+	}
+	out := slices.Concat([]byte{byte(dhcp6.RelayForward), 0}, relay.AsSlice(),
+		netip.MustParseAddr("fe80::1").AsSlice())
+	for _, o := range []struct {
+		code         uint16
+		before, data []byte
+	}{{79, []byte{0, 1}, d.Hardware}, {18, nil, d.CircuitID}, {37, make([]byte, 4), d.RemoteID}, {53, nil, d.RelayID}} {
+		if len(o.data) > 0 {
+			out = append6(out, o.code, append(o.before, o.data...))
+		}
+	}
+	return append6(out, opt6Relayed, b)
+}
+
+// Trial is the answer that a message would get, with its reasons.
+type Trial struct {
+	Answer
+	Classes     []string
+	Reservation *config.CompiledReservation // nil if the client has none on its link
+	// Explanation gives the reason for the outcome.
+	Explanation *explanation.Explanation
+}
+
+// Try returns the answer that m would get now. Unlike Play it changes nothing, not even the open offers.
+func (s *Stage) Try(m *Message) Trial {
+	var t Trial
+	if m.IsIPv6() {
+		x := s.server.Explain6(context.Background(), s.datagram(m))
+		t.Explanation, t.Classes = &x.Explanation, x.Decision.Classes
+		if x.Decision.Link() != nil {
+			t.Reservation, _ = x.Decision.Reservation()
+		}
+	} else {
+		x := s.server.Explain4(context.Background(), s.datagram(m))
+		t.Explanation, t.Classes, t.Reservation = x, x.Trace.Decision.Classes, x.Trace.Reservation
+	}
+	if t.Explanation.Payload != nil {
+		t.Answer, _ = ParseAnswer(t.Explanation.Payload, m.IsIPv6()) // The server's own replies are well-formed.
+	}
+	t.IPv6, t.Outcome = m.IsIPv6(), t.Explanation.Outcome
+	return t
+}
