@@ -117,6 +117,9 @@ func reason(v *value, t *rehearsal.Trial) string {
 	if v == nil {
 		return classes
 	}
+	if v.idle != "" {
+		return "Class " + v.idle + " has no effect in the configuration, so no client is in the class."
+	}
 	if v.unreserved(t) {
 		return "The client has no reservation on the link. " + classes
 	}

@@ -37,6 +37,7 @@ type value struct {
 	never   bool
 	version version
 	code    uint16 // of the option that carries the value, or 0
+	idle    string // a class of the value that has no effect, so that the server does not run its test
 	// items are the elements of the value in a canonical form, and ranges those of an address or a prefix. Both
 	// are empty for none and any.
 	items  []string
@@ -110,10 +111,15 @@ func (v *value) readItem(c *config.Compiled, s string) (string, error) {
 		}
 		return a.String(), err
 	case keyClasses:
-		if valid := classNames(c); !slices.Contains(valid, s) {
-			return "", fmt.Errorf("class %s does not exist or has no effect in the configuration%s: use one of %s",
-				s, option.Suggest(s, valid), strings.Join(valid[:min(len(valid), 20)], ", "))
+		valid := classNames(c)
+		if slices.Contains(valid, s) {
+			break
 		}
+		if !slices.ContainsFunc(c.Config.Classes, func(class config.Class) bool { return class.Name == s }) {
+			return "", fmt.Errorf("the configuration does not use class %s%s: use one of %s", s,
+				option.Suggest(s, valid), strings.Join(valid[:min(len(valid), 20)], ", "))
+		}
+		v.idle = s
 	case rehearsal.WhatAnswer:
 		return "", fmt.Errorf("%q is not valid: use %s or %s", s, none, anything)
 	}
@@ -194,6 +200,8 @@ func itemsOf(d *option.Definitions, v version, code uint16, decoded any) (items 
 func (v *value) pointless(c *client) string {
 	absent := v.never != (v.value == none) // v holds if the answer lacks the value
 	switch {
+	case v.never && v.idle != "":
+		return "class " + v.idle + " has no effect in the configuration: remove the class from the list"
 	case v.group == "" && (v.key == keyPrefix || v.key == keyLength) && !c.Delegation:
 		return "the client asks for no prefix: add delegation: on to the client"
 	case v.group == "" && c.Inform && (v.key == rehearsal.WhatAddress || v.key == rehearsal.WhatLeaseTime):

@@ -66,7 +66,7 @@ func (t *Traffic) Write(tally *rehearsal.Tally, now time.Time) (*Written, error)
 		}
 		return len(k.gets) == 0
 	})
-	kinds = append(kinds, w.absent(kinds)...)
+	kinds = append(merged(kinds), w.absent(kinds)...)
 	slices.SortStableFunc(kinds, func(a, b *kind) int {
 		return cmp.Or(a.subnet.Addr().Compare(b.subnet.Addr()), a.reserved().Compare(b.reserved()),
 			len(a.classes)-len(b.classes), slices.Compare(a.classes, b.classes))
@@ -88,6 +88,25 @@ func (t *Traffic) Write(tally *rehearsal.Tally, now time.Time) (*Written, error)
 	}
 	out.Text = b.String()
 	return &out, nil
+}
+
+// merged returns the kinds without those that say nothing beyond another kind with the same description.
+func merged(kinds []*kind) (out []*kind) {
+	kinds = slices.Clone(kinds)
+	slices.SortStableFunc(kinds, func(a, b *kind) int { return len(b.gets) - len(a.gets) })
+	alike := make(map[string][]*kind)
+	for _, k := range kinds {
+		id := fmt.Sprint(k.subnet, k.client)
+		i := slices.IndexFunc(alike[id], func(o *kind) bool {
+			return !slices.ContainsFunc(k.gets, func(e entry) bool { return !slices.ContainsFunc(o.gets, e.equal) })
+		})
+		if i < 0 {
+			alike[id], out = append(alike[id], k), append(out, k)
+		} else {
+			alike[id][i].samples = append(alike[id][i].samples, k.samples...)
+		}
+	}
+	return out
 }
 
 func (e entry) equal(o entry) bool {
@@ -230,7 +249,7 @@ func (w *writer) notices(k *kind, key string) bool {
 func (w *writer) complete(k *kind) {
 	example, addresses := k.samples[0], len(k.gets)
 	candidates := w.candidates(k)
-	// The judge is the first configuration that serves the example. It has to confirm each value.
+	// The rehearsed configuration confirms the values or, if it does not serve the example, the old one.
 	judge := w.stages[0]
 	if !example.served {
 		judge = w.stages[len(w.stages)-1]
