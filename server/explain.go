@@ -34,6 +34,7 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explana
 	double := New(Options{
 		Self: s.self, Cluster: s.cluster, Reader: s.reader, Proposer: r, Timekeeper: s.time, Notifier: r,
 		Sender: r, Observer: r, Clock: r, Logger: slog.New(slog.DiscardHandler),
+		MessagesMax: 1, WatchedMax: 1, // Tables for many messages would take most of the time.
 	})
 	double.trace, double.classes, double.offers = &x.Trace, s.classes, s.offers.Copy()
 	double.balancer = s.balancer

@@ -26,6 +26,7 @@ func (s *Server) Explain6(ctx context.Context, in Datagram) *explanation.OfIPv6 
 	double := New(Options{
 		Self: s.self, Cluster: s.cluster, Reader: s.reader, Proposer: r, Timekeeper: s.time, Notifier: r,
 		Sender: r, Sender6: r, Observer: r, Clock: r, Logger: slog.New(slog.DiscardHandler),
+		MessagesMax: 1, WatchedMax: 1, // Tables for many messages would take most of the time.
 	})
 	double.classes, double.offers = s.classes, s.offers.Copy()
 	key := dhcp6.Machine(&x.Query)

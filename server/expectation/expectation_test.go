@@ -127,7 +127,7 @@ func TestCheck(t *testing.T) {
 		{`link: every, never: {options: {}}`, "options: expected options with their values"},
 		{`gets: {lease: 1h}`, "the link is missing"},
 		{`link: ofice, gets: {lease: 1h}`, "ofice is not in the configuration (did you mean office?)"},
-		{`link: every, gest: {lease: 1h}`, `unknown key "gest" (did you mean gets?)`},
+		{`link: every, get: {lease: 1h}`, `unknown key "get" (did you mean gets?)`},
 		{`link: every, hardware: x, gets: {lease: 1h}`, "it belongs under client"},
 		{`link: every, gets: {routers: 10.67.0.1}`, "belongs under options"},
 		{`link: every, gets: {lease: 1h, lease: 2h}`, "listed twice"},
