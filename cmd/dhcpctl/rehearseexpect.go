@@ -48,7 +48,7 @@ func (f *expectationFile) write(log io.Writer, r *migration.Result, now time.Tim
 		return err
 	}
 	if w.Devices+w.Kinds == 0 {
-		return fmt.Errorf("%s was not written, because no answer and no reservation is known: add --capture", f.name)
+		return fmt.Errorf("%s was not written, because no answer or reservation is known: add --capture", f.name)
 	}
 	out, err := os.OpenFile(f.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {

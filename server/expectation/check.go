@@ -200,7 +200,7 @@ func WriteDiff(w io.Writer, configuration string, all []*Difference) {
 		if more := len(d.Links) - linksShown; more > 0 {
 			links += " and " + rehearsal.Counted(more, "more link", "more links")
 		}
-		fmt.Fprintf(w, "@@ %s:%d: %s, on %s @@\n-%s\n+%s\n %s\n", d.File, d.Line, cmp.Or(d.Name, "the client"), links,
-			d.Want, d.Got, d.Why)
+		fmt.Fprintf(w, "@@ %s:%d: %s, on %s @@\n-%s\n+%s\n %s\n", d.File, d.Line, cmp.Or(d.Name, "the client"),
+			links, d.Want, d.Got, d.Why)
 	}
 }

@@ -263,7 +263,7 @@ func subnetsNamed(c *config.Compiled, name string) (out []*config.CompiledSubnet
 	}
 	prefix, _ := netip.ParsePrefix(name)
 	for _, s := range c.Subnets() {
-		if name == everyLink || s.Prefix == prefix || s.Link.Name == name ||
+		if strings.EqualFold(name, everyLink) || s.Prefix == prefix || s.Link.Name == name ||
 			s.Link.Twin != nil && s.Link.Twin.Name == name && !prefix.IsValid() {
 			out = append(out, s)
 		}

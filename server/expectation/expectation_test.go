@@ -121,7 +121,10 @@ func TestCheck(t *testing.T) {
 		{router + `gets: {length: 56}`, "+length: 60"},
 		{router + `never: {prefix: "2001:db8:8000:505::/64"}`, "+prefix: 2001:db8:8000:500::/56"},
 
+		{`client: {vendor-class: PXEClient, arch: 7}, link: Every, never: {boot-file-name: Any}`, "+boot-file-name: shim.efi"},
+
 		// Mistakes.
+		{`link: every, never: {boot-file-name: [a, any]}`, "cannot be part of a list"},
 		{`link: every`, "e:2:5: the expectation tests nothing: add gets or never"},
 		{`link: every, gets: {}`, "gets: the key tests nothing"},
 		{`link: every, never: {options: {}}`, "options: expected options with their values"},

@@ -42,7 +42,8 @@ type sample struct {
 	sampleKey
 	message rehearsal.Message
 	answer  rehearsal.Answer
-	// rank is higher for exchanges that tell more. A renewal bypasses the relay agent, and an offer is not final.
+	// rank is higher for exchanges that tell more. A renewal bypasses the relay agent, and an offer is not
+	// final.
 	rank int
 	// served is set if the rehearsed configuration gives the client the same kind of answer.
 	served bool
@@ -209,7 +210,9 @@ func describe4(d *option.Definitions, q *dhcp4.Query) (out []entry) {
 	if q.Type == 0 {
 		out = append(out, entry{key: "message", value: "bootp"})
 	}
-	texts := map[uint8]string{optHostname: "hostname", optVendorClass: "vendor-class", optUserClass: "user-class"}
+	texts := map[uint8]string{
+		optHostname: "hostname", optVendorClass: "vendor-class", optUserClass: "user-class",
+	}
 	var others []entry
 	for _, o := range q.Options.All() {
 		switch {
@@ -282,6 +285,6 @@ func (s *sample) settings(d *option.Definitions) (out []entry) {
 		}
 	}
 	return slices.DeleteFunc(out, func(e entry) bool {
-		return e.value == none || e.value == anything // The file would read these texts as words.
+		return keyword(e.value) != "" // The file would read these texts as words.
 	})
 }

@@ -46,6 +46,9 @@ type value struct {
 
 // newValue validates e.
 func newValue(c *config.Compiled, d *option.Definitions, e entry) (v *value, err error) {
+	if w := keyword(e.value); w != "" && (e.key != keyClasses || e.group != "") {
+		e.value = w
+	}
 	v = &value{entry: e}
 	switch {
 	case e.group != "":
@@ -64,17 +67,31 @@ func newValue(c *config.Compiled, d *option.Definitions, e entry) (v *value, err
 	if err != nil {
 		return nil, err
 	}
-	if len(list) == 1 && (list[0] == none || list[0] == anything) && e.key != keyClasses {
-		v.value = list[0]
+	if e.value == none || e.value == anything {
+		if e.key == keyClasses {
+			return nil, errors.New("every client is in the class known or unknown: name a class")
+		}
 		return v, nil
 	}
 	for _, s := range list {
+		if keyword(s) != "" {
+			return nil, fmt.Errorf("%s cannot be part of a list: remove the word, or the other values", s)
+		}
 		if s, err = v.readItem(c, s); err != nil {
 			return nil, err
 		}
 		v.items = append(v.items, s)
 	}
 	return v, nil
+}
+
+// keyword returns none or anything if v is that word in any case, alone or as a list, and otherwise "".
+func keyword(v any) string {
+	s, _ := word(v)
+	if s = strings.ToLower(s); s != none && s != anything {
+		return ""
+	}
+	return s
 }
 
 // readItem returns the canonical form of one element of a value that is not an option.
@@ -217,7 +234,8 @@ func (v *value) pointless(c *client) string {
 func (v *value) found(d *option.Definitions, t *rehearsal.Trial) (any, []string) {
 	key := v.key
 	if v.group != "" {
-		same := slices.DeleteFunc(slices.Clone(t.Options), func(o rehearsal.Option) bool { return o.Code != v.code })
+		other := func(o rehearsal.Option) bool { return o.Code != v.code }
+		same := slices.DeleteFunc(slices.Clone(t.Options), other)
 		if len(same) > 0 {
 			decoded := decodeOption(d, v.version, same)
 			return decoded, itemsOf(d, v.version, v.code, decoded)
@@ -226,7 +244,9 @@ func (v *value) found(d *option.Definitions, t *rehearsal.Trial) (any, []string)
 			return nil, nil
 		}
 		// An Answer has these options in the fields of the header.
-		key = map[uint16]string{optBootFile: rehearsal.WhatBootFile, optServerName: rehearsal.WhatServerName}[v.code]
+		key = map[uint16]string{
+			optBootFile: rehearsal.WhatBootFile, optServerName: rehearsal.WhatServerName,
+		}[v.code]
 	}
 	items := slices.DeleteFunc(partOf(key, t), func(s string) bool { return s == "" })
 	switch len(items) {

@@ -72,23 +72,35 @@ func (t *Traffic) Write(tally *rehearsal.Tally, now time.Time) (*Written, error)
 			len(a.classes)-len(b.classes), slices.Compare(a.classes, b.classes))
 	})
 	var b strings.Builder
-	b.WriteString("# What clients must get. Test a configuration with: port67d check --expect FILE\nexpectations:\n")
-	complete := make(map[string][]entry) // the values of the first device, by subnet and classes
+	b.WriteString("# What clients must get. Test it with: port67d check --expect FILE\nexpectations:\n")
+	first := make(map[string][]entry) // the first value of each key among devices, by subnet and classes
 	for _, k := range kinds {
-		if id := fmt.Sprint(k.subnet, k.classes); !k.device {
-			out.Kinds++
-		} else if out.Devices++; len(complete[id]) <= 1 {
-			complete[id] = k.gets
-		} else {
-			k.gets = slices.DeleteFunc(k.gets, func(e entry) bool {
-				return e.key != rehearsal.WhatAddress && e.key != keyPrefix && slices.ContainsFunc(complete[id], e.equal)
-			})
+		if id := fmt.Sprint(k.subnet, k.classes); k.device {
+			out.Devices, first[id] = out.Devices+1, k.shorten(first[id])
 		}
 		k.write(&b)
 	}
-	out.Text = b.String()
+	out.Text, out.Kinds = b.String(), len(kinds)-out.Devices
 	return &out, nil
 }
+
+// shorten removes the values of a device that earlier devices have listed, but never its first value. It
+// returns earlier with the keys that k lists for the first time.
+func (k *kind) shorten(earlier []entry) []entry {
+	kept := k.gets[:1:1]
+	for _, e := range k.gets[1:] {
+		if e.key == keyPrefix || !slices.ContainsFunc(earlier, e.equal) {
+			kept = append(kept, e)
+		}
+		if !slices.ContainsFunc(earlier, e.sameKey) {
+			earlier = append(earlier, e)
+		}
+	}
+	k.gets = kept
+	return earlier
+}
+
+func (e entry) sameKey(o entry) bool { return e.group == o.group && e.key == o.key }
 
 // merged returns the kinds without those that say nothing beyond another kind with the same description.
 func merged(kinds []*kind) (out []*kind) {
@@ -110,7 +122,7 @@ func merged(kinds []*kind) (out []*kind) {
 }
 
 func (e entry) equal(o entry) bool {
-	return e.group == o.group && e.key == o.key && option.Words(e.value) == option.Words(o.value)
+	return e.sameKey(o) && option.Words(e.value) == option.Words(o.value)
 }
 
 // reserved returns the address of a device, or the zero Addr.
@@ -161,7 +173,8 @@ func (w *writer) treatment(k *kind, s *sample, described []entry) string {
 	for _, stage := range w.stages {
 		trials, _ := w.try(stage, s.subnet, pinned(described, s), nil)
 		t, valid := &trials[0], classNames(stage.View().Config())
-		classes := slices.DeleteFunc(slices.Clone(t.Classes), func(c string) bool { return !slices.Contains(valid, c) })
+		ofTemplate := func(c string) bool { return !slices.Contains(valid, c) }
+		classes := slices.DeleteFunc(slices.Clone(t.Classes), ofTemplate)
 		if fmt.Fprint(&id, classes, answered(t)); len(classes) >= len(k.classes) {
 			k.classes = classes
 		}
@@ -265,17 +278,16 @@ func (w *writer) complete(k *kind) {
 	}
 	unlisted := slices.DeleteFunc(slices.Clone(k.client), func(e entry) bool { return e.key == "request" })
 	same := w.treatment(k, example, k.client)
-	if w.treatment(&kind{}, example, unlisted) == same &&
-		len(confirmed(pinned(unlisted, example), candidates)) >= len(confirmed(pinned(k.client, example), candidates)) {
-		k.client = unlisted // The client then requests the options of all samples.
-	}
 	good := confirmed(pinned(k.client, example), candidates)
+	more := confirmed(pinned(unlisted, example), candidates)
+	if len(more) >= len(good) && w.treatment(&kind{}, example, unlisted) == same {
+		k.client, good = unlisted, more // The client then requests the options of all samples.
+	}
 	_, valid := w.try(w.stages[0], k.subnet, k.client, candidates)
 	k.gets = nil
 	for _, v := range valid {
-		rival := func(e entry) bool { return e.group == v.group && e.key == v.key }
-		if !slices.ContainsFunc(k.gets, rival) && (slices.ContainsFunc(good, v.equal) ||
-			!slices.ContainsFunc(good, rival) && w.notices(k, v.key)) {
+		if !slices.ContainsFunc(k.gets, v.sameKey) && (slices.ContainsFunc(good, v.equal) ||
+			!slices.ContainsFunc(good, v.sameKey) && w.notices(k, v.key)) {
 			k.gets = append(k.gets, v.entry)
 		}
 	}
@@ -296,8 +308,8 @@ func (w *writer) complete(k *kind) {
 	}
 }
 
-// needs reports whether a key must stay in the description, whatever the configurations answer. If they do not
-// reproduce the old server's answer, the keys that classes usually test must stay.
+// needs reports whether a key must stay in the description, whatever the configurations answer. If they do
+// not reproduce the old server's answer, the keys that classes usually test must stay.
 func (k *kind) needs(e entry, differs bool) bool {
 	switch e.key {
 	case "message", "delegation":
@@ -314,7 +326,9 @@ func (k *kind) needs(e entry, differs bool) bool {
 // time first. Values that follow from the subnet or from the client's own name are left out.
 func (w *writer) candidates(k *kind) []entry {
 	out, samples := slices.Clone(k.gets), slices.Clone(k.samples)
-	slices.SortStableFunc(samples, func(a, b *sample) int { return cmp.Compare(b.answer.LeaseTime, a.answer.LeaseTime) })
+	slices.SortStableFunc(samples, func(a, b *sample) int {
+		return cmp.Compare(b.answer.LeaseTime, a.answer.LeaseTime)
+	})
 	seen := make(map[string]bool)
 	for _, s := range samples {
 		for _, e := range s.settings(w.definitions) {

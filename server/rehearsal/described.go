@@ -109,7 +109,10 @@ func (d *Description) encode6(relay netip.Addr) []byte {
 	for _, o := range []struct {
 		code         uint16
 		before, data []byte
-	}{{79, []byte{0, 1}, d.Hardware}, {18, nil, d.CircuitID}, {37, make([]byte, 4), d.RemoteID}, {53, nil, d.RelayID}} {
+	}{
+		{79, []byte{0, 1}, d.Hardware}, {18, nil, d.CircuitID}, {37, make([]byte, 4), d.RemoteID},
+		{53, nil, d.RelayID},
+	} {
 		if len(o.data) > 0 {
 			out = append6(out, o.code, append(o.before, o.data...))
 		}
