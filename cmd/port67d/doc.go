@@ -20,10 +20,11 @@
 //	devconsole.go               the link to the console that port67d dev prints
 //	kea.go                      Kea's command API, for programs written for Kea
 //	foreign.go                  port67d check, for a Kea configuration
+//	expect.go                   port67d check, for a file of expectations
 //	faults.go nofaults.go       fault injection for tests, enabled by a build tag (design/testing.md)
 //
 // Exit status: 0 done, or stopped after draining; 1 refused or failed, with the reason on standard error; 2
-// wrong usage; 3 this node was removed from its cluster.
+// wrong usage; 3 this node was removed from its cluster; 4 an expectation does not hold.
 //
 // This package is a shell.
 package main

@@ -19,6 +19,7 @@
 //	record.go recordwords.go          reservations outside the configuration file; their audit subjects
 //	recordlist.go recordguard.go      listing those reservations; expected revisions
 //	importsheet.go sheetrow.go        import of reservations from a spreadsheet
+//	tablerecords.go                   the same for a private state, without a cluster
 //	name.go zone.go                   DNS names; zones on DNS servers, and their keys
 //	config.go overwrite.go            the configuration; protection of other users' changes
 //	revisionwords.go auditwords.go    descriptions of each revision's changes, and of audit records
