@@ -100,6 +100,7 @@ func dropEmpty(r *adminv1.Reservation) {
 
 // reservationList returns the command that lists reservations.
 func (t *tool) reservationList() *cobra.Command {
+	var outside bool
 	var subnet, search string
 	c := &cobra.Command{
 		Use:   "list",
@@ -128,6 +129,9 @@ import csv can read back.`,
 					break
 				}
 			}
+			all.Reservations = slices.DeleteFunc(all.Reservations, func(r *adminv1.Reservation) bool {
+				return outside && r.GetNumber() == 0
+			})
 			if t.format == formatCSV {
 				return spreadsheet.Write(t.out, all.GetReservations())
 			}
@@ -137,6 +141,7 @@ import csv can read back.`,
 	c.Flags().StringVar(&subnet, "subnet", "",
 		"only reservations in this subnet; global: those that belong to no subnet")
 	c.Flags().StringVar(&search, "search", "", "only reservations that contain this text")
+	c.Flags().BoolVar(&outside, "outside-file", false, "only reservations outside the configuration file")
 	return t.reads(tabular(c))
 }
 

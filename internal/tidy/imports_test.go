@@ -165,7 +165,20 @@ var table = []row{
 		}, nil,
 		"keeps tables under a mutex; time is a port",
 	},
-	{"server/rehearsal", spine, []string{"server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4", "server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6"}, nil, ""},
+	{
+		"server/rehearsal", spine,
+		[]string{
+			"server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4",
+			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
+		}, nil, "",
+	},
+	{
+		"server/expectation", spine,
+		[]string{
+			"server/dhcp4", "server/dhcp6", "server/hostname", "server/rehearsal", "server/wire4", "server/wire6", "storage",
+			"storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/option6",
+		}, nil, "",
+	},
 	{"server/clock", shell, nil, nil, "the real clock behind the spine's ports"},
 	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each capture; starts no goroutines and never blocks"},
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
@@ -247,6 +260,7 @@ var table = []row{
 			"ops/migration", "server/rehearsal",
 			"storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",
+			"server/expectation",
 		},
 		[]string{
 			"github.com/goccy/go-yaml", "github.com/jedib0t/go-pretty/v6/...", "github.com/spf13/cobra/...",
