@@ -109,3 +109,6 @@ func (r *dryRun) Limited(outcome.Limit) {}
 
 // Omitted implements Observer.
 func (r *dryRun) Omitted(int) {}
+
+// WithdrawOffer ends this node's hold on address a, so that a rehearsal can offer a to the next client.
+func (s *Server) WithdrawOffer(a netip.Addr) { s.offers.Withdraw(a) }

@@ -169,7 +169,10 @@ func (t *tool) configDiff() *cobra.Command {
 		Short: "Show what a file would change",
 		Long: `Show the effects of applying the file: the settings that it would change, the changes by
 other people that it would undo, and the leases that it would strand. The client of a
-stranded lease cannot keep its address.`,
+stranded lease cannot keep its address.
+
+The node also plays the last message of every known client against the file, and shows
+which clients would get another address, other settings or no address, and why.`,
 		Example: "  dhcpctl config diff dhcp.yaml",
 		Args:    exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -177,7 +180,7 @@ stranded lease cannot keep its address.`,
 			if err != nil {
 				return err
 			}
-			d, err := t.diff(c, &adminv1.DiffConfigRequest{Source: source, Name: sourceName(args[0])})
+			d, err := t.diff(c, &adminv1.DiffConfigRequest{Source: source, Name: sourceName(args[0]), Rehearse: true})
 			if err != nil {
 				return err
 			}
@@ -198,8 +201,15 @@ func (t *tool) diffForPeople(w io.Writer, d *adminv1.DiffConfigResponse) error {
 		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 	overwrittenForPeople(w, d)
+	strandedForPeople(w, d)
+	affectedForPeople(w, d.GetRehearsal())
+	return nil
+}
+
+// strandedForPeople prints the leases whose clients cannot keep their addresses.
+func strandedForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 	if d.GetStrandedCount() == 0 {
-		return nil
+		return
 	}
 	fmt.Fprintf(w, "\n%s would be stranded:\n", count(d.GetStrandedCount(), "lease"))
 	for i, s := range d.GetStranded() {
@@ -210,7 +220,6 @@ func (t *tool) diffForPeople(w io.Writer, d *adminv1.DiffConfigResponse) error {
 		fmt.Fprintf(w, "  %s of %s, booked until %s: %s\n", s.GetLease().GetAddress(), leaseOwner(s.GetLease()),
 			leaseUntil(s.GetLease()), s.GetReason())
 	}
-	return nil
 }
 
 // overwrittenForPeople prints the changes by other people that the new configuration would undo.
@@ -300,7 +309,9 @@ by others with a warning, unless you add --protect or the file names its revisio
 
 To find changes by others, dhcpctl compares the file with the revision that config show
 has named in the file's first line. Without that line, dhcpctl uses the revision given
-with --expect-revision, or else the most similar revision.`,
+with --expect-revision, or else the most similar revision.
+
+With --dry-run, dhcpctl also shows which clients would notice the change.`,
 		Example: `  dhcpctl config apply dhcp.yaml --comment 'pool for floor 3'
   dhcpctl config apply dhcp.yaml --dry-run`,
 		Args: exactly("FILE"),
@@ -426,6 +437,7 @@ func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) err
 func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigRequest,
 	change func(expected *uint64) (revisionResponse, error), what string,
 ) error {
+	diff.Rehearse = t.dryRun && (t.format == "table" || t.format == "wide") // Other formats omit the diff.
 	d, err := t.diff(c, diff)
 	if err != nil {
 		return err

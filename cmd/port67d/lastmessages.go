@@ -156,10 +156,18 @@ func (l *lastMessages) write() error {
 	return err
 }
 
+// lastMessagesPage is the approximate size in bytes of one page of all messages. Pages are small, so that they
+// do not delay other calls between the nodes.
+const lastMessagesPage = 1 << 20
+
 // answer answers another node's question (cluster.Options).
 func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessagesReply {
 	if l.store == nil {
 		return &peerv1.LastMessagesReply{}
+	}
+	if in.Page != nil {
+		found, next := l.store.Page(in.GetPage(), lastMessagesPage)
+		return &peerv1.LastMessagesReply{Messages: lastseen.Encode(found, time.Now()), NextPage: &next}
 	}
 	q := lastseen.Query{Renewals: in.GetRenewals(), Words: in.GetWords()}
 	q.Address, _ = netip.AddrFromSlice(in.GetAddress())
@@ -181,6 +189,9 @@ func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessag
 // errRemembersNone is the result of asking a node whose table is switched off.
 var errRemembersNone = errors.New("has history.clients: off in its node file")
 
+// errEarlierRelease is the result of asking a node that does not understand the question.
+var errEarlierRelease = errors.New("runs an earlier release")
+
 // ask returns the messages that one node remembers (admin.LastMessages).
 func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Query,
 ) ([]lastseen.Message, error) {
@@ -200,18 +211,39 @@ func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Q
 	for _, client := range q.Clients {
 		in.Clients = append(in.Clients, []byte(client))
 	}
+	if q.All {
+		in.Page = new(uint32)
+	}
+	var all []lastseen.Message
+	for {
+		found, next, err := l.askPeer(ctx, id, in)
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, found...); next <= in.GetPage() {
+			return all, nil
+		}
+		in.Page = &next
+	}
+}
+
+// askPeer sends one request to another node. It returns the messages, and the position of the next page.
+func (l *lastMessages) askPeer(ctx context.Context, id storage.NodeID, in *peerv1.LastMessagesRequest,
+) ([]lastseen.Message, uint32, error) {
 	reply, err := l.cluster.AskLastMessages(ctx, id, in)
 	switch {
 	case status.Code(err) == codes.Unimplemented:
-		return nil, errors.New("runs an earlier release")
+		return nil, 0, errEarlierRelease
 	case err != nil:
-		return nil, errors.New("does not answer")
+		return nil, 0, errors.New("does not answer")
 	case len(reply.GetMessages()) == 0:
-		return nil, errRemembersNone
+		return nil, 0, errRemembersNone
+	case in.Page != nil && reply.NextPage == nil:
+		return nil, 0, errEarlierRelease
 	}
 	found, err := lastseen.Decode(reply.GetMessages(), time.Now())
 	if err != nil {
-		return nil, errors.New("runs a later release")
+		return nil, 0, errors.New("runs a later release")
 	}
-	return found, nil
+	return found, reply.GetNextPage(), nil
 }

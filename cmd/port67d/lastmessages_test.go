@@ -73,3 +73,29 @@ func TestLastMessages_SurviveARestartAndReachOtherNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestLastMessages_AllArriveInPages(t *testing.T) {
+	peers := messagePeers{}
+	for _, id := range []storage.NodeID{"self", "other"} {
+		peers[id] = newLastMessages(nodeSettings{Data: t.TempDir(), LastMessages: 10_000}, slog.New(slog.DiscardHandler))
+		peers[id].open(peers)
+	}
+	const clients = 8000
+	for n := range clients {
+		payload := admintest.Relayed(9, "10.70.0.1", "\x35\x01")
+		payload[32], payload[33] = byte(n>>8), byte(n)
+		q, _ := wire4.Parse(payload)
+		peers["other"].store.Record(lastseen.ClientOf4(&q), &lastseen.Message{Outcome: outcome.Exhausted, Payload: payload})
+	}
+	if first := peers["other"].answer(&peerv1.LastMessagesRequest{Page: new(uint32)}); first.GetNextPage() == 0 {
+		t.Error("all messages are on one page")
+	}
+	got, err := peers["self"].ask(t.Context(), "other", &lastseen.Query{All: true})
+	distinct := map[string]bool{}
+	for i := range got {
+		distinct[string(got[i].Payload)] = true
+	}
+	if err != nil || len(got) != clients || len(distinct) != clients {
+		t.Errorf("%d messages of %d clients, %v; want %d", len(got), len(distinct), err, clients)
+	}
+}

@@ -169,6 +169,13 @@ var table = []row{
 			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
 		}, nil, "",
 	},
+	{
+		"server/rehearsal/change", spine,
+		[]string{
+			"server/answering", "server/dhcp4", "server/dhcp6", "server/lastseen", "server/outcome", "server/rehearsal", "storage",
+			"storage/config", "storage/lease", "storage/option",
+		}, nil, "",
+	},
 	{"server/clock", shell, nil, nil, "the real clock behind the spine's ports"},
 	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each capture; starts no goroutines and never blocks"},
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
@@ -196,6 +203,7 @@ var table = []row{
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
 			"storage/table", "storage/text", "storage/zone",
+			"server/rehearsal", "server/rehearsal/change",
 		},
 		[]string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC",
 	},

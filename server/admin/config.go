@@ -31,6 +31,9 @@ const (
 type configs struct {
 	adminv1.UnimplementedConfigServiceServer
 	backend
+	explainer Explainer // may be nil
+	// rehearsing is a semaphore that allows one rehearsal at a time.
+	rehearsing chan struct{}
 }
 
 // newConfig is a configuration about to be proposed.
@@ -345,6 +348,9 @@ func (s *configs) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	}
 	resp := diffOf(s.backend, now, changes)
 	resp.Warnings = s.warningsOf(now.config, next.config, req)
+	if req.GetRehearse() && len(changes.Changes) > 0 {
+		resp.Rehearsal = s.rehearse(ctx, next.config)
+	}
 	if r := req.GetRollbackRevision(); r != 0 {
 		resp.BaseRevision = r
 		resp.Overwritten = othersSince(changes.Changes, &now, base{revision: r, config: next.config}, authorOf(ctx))

@@ -20,6 +20,7 @@ type LastMessages func(context.Context, storage.NodeID, *lastseen.Query) ([]last
 
 // The maximum times for which a node waits for the last messages of another node.
 const (
+	allTimeout    = 5 * time.Second
 	searchTimeout = time.Second
 	lookupTimeout = 250 * time.Millisecond
 )
@@ -40,6 +41,8 @@ func (b backend) askNodes(ctx context.Context, q *lastseen.Query) (found []*last
 	timeout := searchTimeout
 	if len(q.Holders) > 0 {
 		timeout = lookupTimeout
+	} else if q.All {
+		timeout = allTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -62,7 +65,7 @@ func (b backend) askNodes(ctx context.Context, q *lastseen.Query) (found []*last
 		}
 		for j := range lists[i] {
 			m := &lastMessage{Message: lists[i][j], node: n.Name, own: n.ID == st.Self}
-			if !q.Renewals {
+			if !q.Renewals && !q.All {
 				m.Details = m.Message.Details()
 			}
 			found = append(found, m)

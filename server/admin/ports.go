@@ -27,6 +27,7 @@
 //	quorum.go                         descriptions of the quorum
 //	impairments.go                    problems that affect clients although all nodes look healthy
 //	unserved.go                       links whose clients get no address: texts and alarms
+//	configrehearsal.go                the clients that would notice a change of the configuration
 //	configwarnings.go                 plausible mistakes in a change of the configuration
 //	event.go eventwords.go watch.go   streams of events, leases and captured messages
 //	receiver.go teller.go             event receivers, and the events that are sent to them

@@ -121,6 +121,8 @@ type Server struct {
 	alarms    alarms
 	uses      *usageHistory
 	logins    logins
+	// rehearsing is a semaphore that allows one rehearsal at a time.
+	rehearsing chan struct{}
 }
 
 // NewServer opens the listeners; Run serves them. An error names the listener and the remedy, and leaves
@@ -143,8 +145,8 @@ func NewServer(opt Options) (*Server, error) {
 	}
 	s := &Server{
 		opt: opt, group: -1, health: health.NewServer(), watches: make(chan struct{}, watchesMax),
-		followers: make(chan struct{}, subscribersMax),
-		uses:      newUsageHistory(time.Now), logins: newLogins(time.Now, opt.Denied),
+		followers: make(chan struct{}, subscribersMax), rehearsing: make(chan struct{}, 1),
+		uses: newUsageHistory(time.Now), logins: newLogins(time.Now, opt.Denied),
 	}
 	if opt.Socket != "" {
 		if err := s.openSocket(); err != nil {
@@ -333,7 +335,9 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterSubnetServiceServer(g, networks)
 	adminv1.RegisterReservationServiceServer(g, &reservations{backend: b})
 	adminv1.RegisterExplainServiceServer(g, &explanations{backend: b, explainer: s.opt.Explainer})
-	adminv1.RegisterConfigServiceServer(g, &configs{backend: b})
+	adminv1.RegisterConfigServiceServer(g, &configs{
+		backend: b, explainer: s.opt.Explainer, rehearsing: s.rehearsing,
+	})
 	members := &clusters{
 		backend: b, foreign: s.opt.Foreign, exchanges: s.opt.Exchanges, examine: s.opt.Examine,
 		traffic: s.opt.Traffic, unservedClients: s.opt.UnservedClients,

@@ -128,6 +128,15 @@ func (t *Offers) Drop(c Client, x answering.Exchange) {
 	t.forgetRemote(remoteName(x))
 }
 
+// Withdraw removes this node's offer of address a, if there is one.
+func (t *Offers) Withdraw(a netip.Addr) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c, ok := t.byAddr[a]; ok {
+		t.forget(c)
+	}
+}
+
 // Settle records the committed result r for an address that c was offered or asked for. The address stays on
 // hold until this node's state shows the result. Otherwise it would look free while the state lags, and be
 // offered to another client, which would then get a NAK. A declined address is held without a client.

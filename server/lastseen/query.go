@@ -1,6 +1,7 @@
 package lastseen
 
 import (
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -15,6 +16,8 @@ const foundMax = 500
 // Query selects messages. If Holders is set, the messages are looked up. Otherwise all messages are searched
 // for those that match any other field.
 type Query struct {
+	// All selects every message. The other fields are then ignored.
+	All bool
 	// Holders are the clients of leases.
 	Holders []Holder
 	// Renewals limits the messages of Holders to renewals that may be missing from the log, and omits their
@@ -54,6 +57,10 @@ func (s *Store) Find(q *Query) (found []Message) {
 	if s == nil {
 		return nil
 	}
+	if q.All {
+		found, _ = s.Page(0, math.MaxInt)
+		return found
+	}
 	if len(q.Holders) > 0 {
 		return s.lookUp(q)
 	}
@@ -75,6 +82,21 @@ func (s *Store) Find(q *Query) (found []Message) {
 		}
 	}
 	return newest(found)
+}
+
+// Page returns copies of about size bytes of messages, and the position of the next page, or 0 after the last
+// page. The first page is at position 0. As with All, a client that sends meanwhile may be missed, or returned
+// twice.
+func (s *Store) Page(position uint32, size int) (found []Message, next uint32) {
+	for i, m := range s.from(int32(min(max(position, firstSlot), math.MaxInt32-1))) {
+		if size <= 0 {
+			return found, uint32(i)
+		}
+		size -= envelopeLen + len(m.Payload) + len(m.Interface) + len(m.Link)
+		found = append(found, *m)
+		found[len(found)-1].Payload = slices.Clone(m.Payload)
+	}
+	return found, 0
 }
 
 // newest returns the newest foundMax messages, newest first.

@@ -263,13 +263,20 @@ func (s *Store) get(c Client, m *Message) bool {
 // returned twice.
 func (s *Store) All() iter.Seq[*Message] {
 	return func(yield func(*Message) bool) {
+		s.from(firstSlot)(func(_ int32, m *Message) bool { return yield(m) })
+	}
+}
+
+// from is All for the messages that begin in slot first or later. It also returns the slot of each message.
+func (s *Store) from(first int32) iter.Seq2[int32, *Message] {
+	return func(yield func(int32, *Message) bool) {
 		var m Message
-		for i, more := int32(firstSlot), s != nil; more; i++ {
+		for i, more := first, s != nil; more; i++ {
 			s.mu.Lock()
 			more = i < s.fresh
 			found := more && s.read(i, &m)
 			s.mu.Unlock()
-			if found && !yield(&m) {
+			if found && !yield(i, &m) {
 				return
 			}
 		}

@@ -91,6 +91,19 @@ func (s *Stage) ForgetOffers() {
 	})
 }
 
+// Withdraw withdraws the open offers of some addresses or prefixes.
+func (s *Stage) Withdraw(offered []Lease) {
+	for _, l := range offered {
+		s.server.WithdrawOffer(l.Addr)
+	}
+}
+
+// Classes returns the classes of the sender of m. It has no effect, and is much slower than Play.
+func (s *Stage) Classes(m *Message) []string {
+	_, classes := s.explain(m)
+	return classes
+}
+
 // View returns the private state.
 func (s *Stage) View() storage.View { return storage.ViewOf(s.ports.state) }
 

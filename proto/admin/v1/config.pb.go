@@ -320,6 +320,331 @@ func (x *StrandedLease) GetReason() string {
 	return ""
 }
 
+// Rehearsal compares the answers to the last message of each known client under the current configuration and
+// under another configuration. A device counts as one client for DHCPv4, and as one client for DHCPv6.
+type Rehearsal struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// summary is the result in one sentence. It is empty if no client was compared.
+	Summary string `protobuf:"bytes,1,opt,name=summary,proto3" json:"summary,omitempty"`
+	// client_count is the number of clients that were compared, and affected_count is the number of those
+	// clients that would notice the change.
+	ClientCount   uint64 `protobuf:"varint,2,opt,name=client_count,json=clientCount,proto3" json:"client_count,omitempty"`
+	AffectedCount uint64 `protobuf:"varint,3,opt,name=affected_count,json=affectedCount,proto3" json:"affected_count,omitempty"`
+	// groups lists the first 100 groups of affected clients, the gravest first. group_count is their total
+	// number. A client can be in several groups.
+	Groups     []*AffectedClients `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`
+	GroupCount uint64             `protobuf:"varint,5,opt,name=group_count,json=groupCount,proto3" json:"group_count,omitempty"`
+	// unserved_count is the number of further clients that are not served under either configuration.
+	UnservedCount uint64 `protobuf:"varint,6,opt,name=unserved_count,json=unservedCount,proto3" json:"unserved_count,omitempty"`
+	// not_played counts the known clients without a forecast, by reason.
+	NotPlayed []*UnplayedClients `protobuf:"bytes,7,rep,name=not_played,json=notPlayed,proto3" json:"not_played,omitempty"`
+	// missing_nodes lists the nodes whose messages are missing, each with the reason.
+	MissingNodes []string `protobuf:"bytes,8,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
+	// failure, if set, is the reason why no client was played.
+	Failure       string `protobuf:"bytes,9,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rehearsal) Reset() {
+	*x = Rehearsal{}
+	mi := &file_admin_v1_config_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rehearsal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rehearsal) ProtoMessage() {}
+
+func (x *Rehearsal) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rehearsal.ProtoReflect.Descriptor instead.
+func (*Rehearsal) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Rehearsal) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+func (x *Rehearsal) GetClientCount() uint64 {
+	if x != nil {
+		return x.ClientCount
+	}
+	return 0
+}
+
+func (x *Rehearsal) GetAffectedCount() uint64 {
+	if x != nil {
+		return x.AffectedCount
+	}
+	return 0
+}
+
+func (x *Rehearsal) GetGroups() []*AffectedClients {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *Rehearsal) GetGroupCount() uint64 {
+	if x != nil {
+		return x.GroupCount
+	}
+	return 0
+}
+
+func (x *Rehearsal) GetUnservedCount() uint64 {
+	if x != nil {
+		return x.UnservedCount
+	}
+	return 0
+}
+
+func (x *Rehearsal) GetNotPlayed() []*UnplayedClients {
+	if x != nil {
+		return x.NotPlayed
+	}
+	return nil
+}
+
+func (x *Rehearsal) GetMissingNodes() []string {
+	if x != nil {
+		return x.MissingNodes
+	}
+	return nil
+}
+
+func (x *Rehearsal) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+// AffectedClients are clients that would notice the same difference for the same cause.
+type AffectedClients struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// title describes the group, such as "37 clients get another DNS server".
+	Title       string `protobuf:"bytes,1,opt,name=title,proto3" json:"title,omitempty"`
+	ClientCount uint64 `protobuf:"varint,2,opt,name=client_count,json=clientCount,proto3" json:"client_count,omitempty"`
+	// what is answer, address, or the name of a setting or an option.
+	What string `protobuf:"bytes,3,opt,name=what,proto3" json:"what,omitempty"`
+	// before and after are the values for the example. A value is empty if the example does not get it.
+	Before string `protobuf:"bytes,4,opt,name=before,proto3" json:"before,omitempty"`
+	After  string `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"`
+	// example is the hardware address or the DUID of one client, and example_hostname is the name that this
+	// client has sent.
+	Example         string `protobuf:"bytes,6,opt,name=example,proto3" json:"example,omitempty"`
+	ExampleHostname string `protobuf:"bytes,7,opt,name=example_hostname,json=exampleHostname,proto3" json:"example_hostname,omitempty"`
+	// cause is a keyword, and why describes the cause.
+	Cause string `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
+	Why   string `protobuf:"bytes,9,opt,name=why,proto3" json:"why,omitempty"`
+	// remedy says how to avoid the difference.
+	Remedy string `protobuf:"bytes,10,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// subnet is the subnet of the example, if the example has one.
+	Subnet string `protobuf:"bytes,11,opt,name=subnet,proto3" json:"subnet,omitempty"`
+	// client_class is a class that all clients of the group are in today. It is empty if there is no such class,
+	// and in large groups.
+	ClientClass   string `protobuf:"bytes,12,opt,name=client_class,json=clientClass,proto3" json:"client_class,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AffectedClients) Reset() {
+	*x = AffectedClients{}
+	mi := &file_admin_v1_config_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AffectedClients) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AffectedClients) ProtoMessage() {}
+
+func (x *AffectedClients) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AffectedClients.ProtoReflect.Descriptor instead.
+func (*AffectedClients) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *AffectedClients) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetClientCount() uint64 {
+	if x != nil {
+		return x.ClientCount
+	}
+	return 0
+}
+
+func (x *AffectedClients) GetWhat() string {
+	if x != nil {
+		return x.What
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetExample() string {
+	if x != nil {
+		return x.Example
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetExampleHostname() string {
+	if x != nil {
+		return x.ExampleHostname
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetSubnet() string {
+	if x != nil {
+		return x.Subnet
+	}
+	return ""
+}
+
+func (x *AffectedClients) GetClientClass() string {
+	if x != nil {
+		return x.ClientClass
+	}
+	return ""
+}
+
+// UnplayedClients are known clients for which a rehearsal has no forecast.
+type UnplayedClients struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// reason is no_message, incomplete_message, unknown_link or time_limit.
+	Reason      string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	ClientCount uint64 `protobuf:"varint,2,opt,name=client_count,json=clientCount,proto3" json:"client_count,omitempty"`
+	// text describes the clients and the reason in one sentence.
+	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnplayedClients) Reset() {
+	*x = UnplayedClients{}
+	mi := &file_admin_v1_config_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnplayedClients) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnplayedClients) ProtoMessage() {}
+
+func (x *UnplayedClients) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_config_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnplayedClients.ProtoReflect.Descriptor instead.
+func (*UnplayedClients) Descriptor() ([]byte, []int) {
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UnplayedClients) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *UnplayedClients) GetClientCount() uint64 {
+	if x != nil {
+		return x.ClientCount
+	}
+	return 0
+}
+
+func (x *UnplayedClients) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 type GetConfigRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// revision is the revision to return. 0 means the current revision.
@@ -331,7 +656,7 @@ type GetConfigRequest struct {
 
 func (x *GetConfigRequest) Reset() {
 	*x = GetConfigRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[4]
+	mi := &file_admin_v1_config_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -343,7 +668,7 @@ func (x *GetConfigRequest) String() string {
 func (*GetConfigRequest) ProtoMessage() {}
 
 func (x *GetConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[4]
+	mi := &file_admin_v1_config_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -356,7 +681,7 @@ func (x *GetConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetConfigRequest.ProtoReflect.Descriptor instead.
 func (*GetConfigRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetConfigRequest) GetRevision() uint64 {
@@ -382,7 +707,7 @@ type GetConfigResponse struct {
 
 func (x *GetConfigResponse) Reset() {
 	*x = GetConfigResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[5]
+	mi := &file_admin_v1_config_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -394,7 +719,7 @@ func (x *GetConfigResponse) String() string {
 func (*GetConfigResponse) ProtoMessage() {}
 
 func (x *GetConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[5]
+	mi := &file_admin_v1_config_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -407,7 +732,7 @@ func (x *GetConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetConfigResponse.ProtoReflect.Descriptor instead.
 func (*GetConfigResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetConfigResponse) GetRevision() *Revision {
@@ -432,7 +757,7 @@ type ListRevisionsRequest struct {
 
 func (x *ListRevisionsRequest) Reset() {
 	*x = ListRevisionsRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[6]
+	mi := &file_admin_v1_config_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -444,7 +769,7 @@ func (x *ListRevisionsRequest) String() string {
 func (*ListRevisionsRequest) ProtoMessage() {}
 
 func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[6]
+	mi := &file_admin_v1_config_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -457,7 +782,7 @@ func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListRevisionsRequest) GetPageSize() int32 {
@@ -498,7 +823,7 @@ type ListRevisionsResponse struct {
 
 func (x *ListRevisionsResponse) Reset() {
 	*x = ListRevisionsResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[7]
+	mi := &file_admin_v1_config_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -510,7 +835,7 @@ func (x *ListRevisionsResponse) String() string {
 func (*ListRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[7]
+	mi := &file_admin_v1_config_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -523,7 +848,7 @@ func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListRevisionsResponse) GetRevisions() []*Revision {
@@ -552,13 +877,16 @@ type DiffConfigRequest struct {
 	// rollback_revision, if set, is used instead of source. The response then shows the effect of a rollback to
 	// that revision.
 	RollbackRevision uint64 `protobuf:"varint,5,opt,name=rollback_revision,json=rollbackRevision,proto3" json:"rollback_revision,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// rehearse requests the field rehearsal of the response. The call then takes up to two seconds longer for
+	// 50,000 clients.
+	Rehearse      bool `protobuf:"varint,6,opt,name=rehearse,proto3" json:"rehearse,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiffConfigRequest) Reset() {
 	*x = DiffConfigRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[8]
+	mi := &file_admin_v1_config_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -570,7 +898,7 @@ func (x *DiffConfigRequest) String() string {
 func (*DiffConfigRequest) ProtoMessage() {}
 
 func (x *DiffConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[8]
+	mi := &file_admin_v1_config_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -583,7 +911,7 @@ func (x *DiffConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffConfigRequest.ProtoReflect.Descriptor instead.
 func (*DiffConfigRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DiffConfigRequest) GetSource() string {
@@ -621,6 +949,13 @@ func (x *DiffConfigRequest) GetRollbackRevision() uint64 {
 	return 0
 }
 
+func (x *DiffConfigRequest) GetRehearse() bool {
+	if x != nil {
+		return x.Rehearse
+	}
+	return false
+}
+
 type DiffConfigResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// revision is the revision with which the text was compared.
@@ -636,14 +971,17 @@ type DiffConfigResponse struct {
 	BaseRevision uint64 `protobuf:"varint,6,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`
 	// warnings lists the first 100 plausible mistakes that the change would introduce, each with its place and
 	// remedy. Warnings do not prevent the change.
-	Warnings      []string `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// rehearsal says which clients would notice the change. It is set if the request sets rehearse, and if there
+	// are changes.
+	Rehearsal     *Rehearsal `protobuf:"bytes,16,opt,name=rehearsal,proto3" json:"rehearsal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiffConfigResponse) Reset() {
 	*x = DiffConfigResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[9]
+	mi := &file_admin_v1_config_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -655,7 +993,7 @@ func (x *DiffConfigResponse) String() string {
 func (*DiffConfigResponse) ProtoMessage() {}
 
 func (x *DiffConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[9]
+	mi := &file_admin_v1_config_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -668,7 +1006,7 @@ func (x *DiffConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffConfigResponse.ProtoReflect.Descriptor instead.
 func (*DiffConfigResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DiffConfigResponse) GetRevision() uint64 {
@@ -720,6 +1058,13 @@ func (x *DiffConfigResponse) GetWarnings() []string {
 	return nil
 }
 
+func (x *DiffConfigResponse) GetRehearsal() *Rehearsal {
+	if x != nil {
+		return x.Rehearsal
+	}
+	return nil
+}
+
 type ApplyConfigRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Source string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
@@ -739,7 +1084,7 @@ type ApplyConfigRequest struct {
 
 func (x *ApplyConfigRequest) Reset() {
 	*x = ApplyConfigRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[10]
+	mi := &file_admin_v1_config_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -751,7 +1096,7 @@ func (x *ApplyConfigRequest) String() string {
 func (*ApplyConfigRequest) ProtoMessage() {}
 
 func (x *ApplyConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[10]
+	mi := &file_admin_v1_config_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -764,7 +1109,7 @@ func (x *ApplyConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyConfigRequest.ProtoReflect.Descriptor instead.
 func (*ApplyConfigRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ApplyConfigRequest) GetSource() string {
@@ -829,7 +1174,7 @@ type ApplyConfigResponse struct {
 
 func (x *ApplyConfigResponse) Reset() {
 	*x = ApplyConfigResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[11]
+	mi := &file_admin_v1_config_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -841,7 +1186,7 @@ func (x *ApplyConfigResponse) String() string {
 func (*ApplyConfigResponse) ProtoMessage() {}
 
 func (x *ApplyConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[11]
+	mi := &file_admin_v1_config_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -854,7 +1199,7 @@ func (x *ApplyConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyConfigResponse.ProtoReflect.Descriptor instead.
 func (*ApplyConfigResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ApplyConfigResponse) GetRevision() uint64 {
@@ -888,7 +1233,7 @@ type RollbackConfigRequest struct {
 
 func (x *RollbackConfigRequest) Reset() {
 	*x = RollbackConfigRequest{}
-	mi := &file_admin_v1_config_proto_msgTypes[12]
+	mi := &file_admin_v1_config_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -900,7 +1245,7 @@ func (x *RollbackConfigRequest) String() string {
 func (*RollbackConfigRequest) ProtoMessage() {}
 
 func (x *RollbackConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[12]
+	mi := &file_admin_v1_config_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -913,7 +1258,7 @@ func (x *RollbackConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackConfigRequest.ProtoReflect.Descriptor instead.
 func (*RollbackConfigRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RollbackConfigRequest) GetRevision() uint64 {
@@ -968,7 +1313,7 @@ type RollbackConfigResponse struct {
 
 func (x *RollbackConfigResponse) Reset() {
 	*x = RollbackConfigResponse{}
-	mi := &file_admin_v1_config_proto_msgTypes[13]
+	mi := &file_admin_v1_config_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -980,7 +1325,7 @@ func (x *RollbackConfigResponse) String() string {
 func (*RollbackConfigResponse) ProtoMessage() {}
 
 func (x *RollbackConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_config_proto_msgTypes[13]
+	mi := &file_admin_v1_config_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -993,7 +1338,7 @@ func (x *RollbackConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackConfigResponse.ProtoReflect.Descriptor instead.
 func (*RollbackConfigResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_config_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_config_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RollbackConfigResponse) GetRevision() uint64 {
@@ -1036,7 +1381,37 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\x06author\x18\x05 \x01(\tR\x06author\"U\n" +
 	"\rStrandedLease\x12,\n" +
 	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"D\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xf1\x02\n" +
+	"\tRehearsal\x12\x18\n" +
+	"\asummary\x18\x01 \x01(\tR\asummary\x12!\n" +
+	"\fclient_count\x18\x02 \x01(\x04R\vclientCount\x12%\n" +
+	"\x0eaffected_count\x18\x03 \x01(\x04R\raffectedCount\x128\n" +
+	"\x06groups\x18\x04 \x03(\v2 .port67.admin.v1.AffectedClientsR\x06groups\x12\x1f\n" +
+	"\vgroup_count\x18\x05 \x01(\x04R\n" +
+	"groupCount\x12%\n" +
+	"\x0eunserved_count\x18\x06 \x01(\x04R\runservedCount\x12?\n" +
+	"\n" +
+	"not_played\x18\a \x03(\v2 .port67.admin.v1.UnplayedClientsR\tnotPlayed\x12#\n" +
+	"\rmissing_nodes\x18\b \x03(\tR\fmissingNodes\x12\x18\n" +
+	"\afailure\x18\t \x01(\tR\afailure\"\xcc\x02\n" +
+	"\x0fAffectedClients\x12\x14\n" +
+	"\x05title\x18\x01 \x01(\tR\x05title\x12!\n" +
+	"\fclient_count\x18\x02 \x01(\x04R\vclientCount\x12\x12\n" +
+	"\x04what\x18\x03 \x01(\tR\x04what\x12\x16\n" +
+	"\x06before\x18\x04 \x01(\tR\x06before\x12\x14\n" +
+	"\x05after\x18\x05 \x01(\tR\x05after\x12\x18\n" +
+	"\aexample\x18\x06 \x01(\tR\aexample\x12)\n" +
+	"\x10example_hostname\x18\a \x01(\tR\x0fexampleHostname\x12\x14\n" +
+	"\x05cause\x18\b \x01(\tR\x05cause\x12\x10\n" +
+	"\x03why\x18\t \x01(\tR\x03why\x12\x16\n" +
+	"\x06remedy\x18\n" +
+	" \x01(\tR\x06remedy\x12\x16\n" +
+	"\x06subnet\x18\v \x01(\tR\x06subnet\x12!\n" +
+	"\fclient_class\x18\f \x01(\tR\vclientClass\"`\n" +
+	"\x0fUnplayedClients\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12!\n" +
+	"\fclient_count\x18\x02 \x01(\x04R\vclientCount\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"D\n" +
 	"\x10GetConfigRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x14\n" +
 	"\x05stale\x18\x02 \x01(\bR\x05stale\"J\n" +
@@ -1050,14 +1425,15 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\achanges\x18\x04 \x01(\bR\achanges\"x\n" +
 	"\x15ListRevisionsResponse\x127\n" +
 	"\trevisions\x18\x01 \x03(\v2\x19.port67.admin.v1.RevisionR\trevisions\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xca\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xe6\x01\n" +
 	"\x11DiffConfigRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05stale\x18\x03 \x01(\bR\x05stale\x120\n" +
 	"\x11expected_revision\x18\x04 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12+\n" +
-	"\x11rollback_revision\x18\x05 \x01(\x04R\x10rollbackRevisionB\x14\n" +
-	"\x12_expected_revision\"\xc7\x02\n" +
+	"\x11rollback_revision\x18\x05 \x01(\x04R\x10rollbackRevision\x12\x1a\n" +
+	"\brehearse\x18\x06 \x01(\bR\brehearseB\x14\n" +
+	"\x12_expected_revision\"\x81\x03\n" +
 	"\x12DiffConfigResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x121\n" +
 	"\achanges\x18\x02 \x03(\v2\x17.port67.admin.v1.ChangeR\achanges\x12:\n" +
@@ -1065,7 +1441,8 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\x0estranded_count\x18\x04 \x01(\x04R\rstrandedCount\x12>\n" +
 	"\voverwritten\x18\x05 \x03(\v2\x1c.port67.admin.v1.OverwrittenR\voverwritten\x12#\n" +
 	"\rbase_revision\x18\x06 \x01(\x04R\fbaseRevision\x12\x1a\n" +
-	"\bwarnings\x18\x0f \x03(\tR\bwarnings\"\xff\x01\n" +
+	"\bwarnings\x18\x0f \x03(\tR\bwarnings\x128\n" +
+	"\trehearsal\x18\x10 \x01(\v2\x1a.port67.admin.v1.RehearsalR\trehearsal\"\xff\x01\n" +
 	"\x12ApplyConfigRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x120\n" +
@@ -1109,48 +1486,54 @@ func file_admin_v1_config_proto_rawDescGZIP() []byte {
 	return file_admin_v1_config_proto_rawDescData
 }
 
-var file_admin_v1_config_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_admin_v1_config_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_admin_v1_config_proto_goTypes = []any{
 	(*Revision)(nil),               // 0: port67.admin.v1.Revision
 	(*Change)(nil),                 // 1: port67.admin.v1.Change
 	(*Overwritten)(nil),            // 2: port67.admin.v1.Overwritten
 	(*StrandedLease)(nil),          // 3: port67.admin.v1.StrandedLease
-	(*GetConfigRequest)(nil),       // 4: port67.admin.v1.GetConfigRequest
-	(*GetConfigResponse)(nil),      // 5: port67.admin.v1.GetConfigResponse
-	(*ListRevisionsRequest)(nil),   // 6: port67.admin.v1.ListRevisionsRequest
-	(*ListRevisionsResponse)(nil),  // 7: port67.admin.v1.ListRevisionsResponse
-	(*DiffConfigRequest)(nil),      // 8: port67.admin.v1.DiffConfigRequest
-	(*DiffConfigResponse)(nil),     // 9: port67.admin.v1.DiffConfigResponse
-	(*ApplyConfigRequest)(nil),     // 10: port67.admin.v1.ApplyConfigRequest
-	(*ApplyConfigResponse)(nil),    // 11: port67.admin.v1.ApplyConfigResponse
-	(*RollbackConfigRequest)(nil),  // 12: port67.admin.v1.RollbackConfigRequest
-	(*RollbackConfigResponse)(nil), // 13: port67.admin.v1.RollbackConfigResponse
-	(*timestamppb.Timestamp)(nil),  // 14: google.protobuf.Timestamp
-	(*Lease)(nil),                  // 15: port67.admin.v1.Lease
+	(*Rehearsal)(nil),              // 4: port67.admin.v1.Rehearsal
+	(*AffectedClients)(nil),        // 5: port67.admin.v1.AffectedClients
+	(*UnplayedClients)(nil),        // 6: port67.admin.v1.UnplayedClients
+	(*GetConfigRequest)(nil),       // 7: port67.admin.v1.GetConfigRequest
+	(*GetConfigResponse)(nil),      // 8: port67.admin.v1.GetConfigResponse
+	(*ListRevisionsRequest)(nil),   // 9: port67.admin.v1.ListRevisionsRequest
+	(*ListRevisionsResponse)(nil),  // 10: port67.admin.v1.ListRevisionsResponse
+	(*DiffConfigRequest)(nil),      // 11: port67.admin.v1.DiffConfigRequest
+	(*DiffConfigResponse)(nil),     // 12: port67.admin.v1.DiffConfigResponse
+	(*ApplyConfigRequest)(nil),     // 13: port67.admin.v1.ApplyConfigRequest
+	(*ApplyConfigResponse)(nil),    // 14: port67.admin.v1.ApplyConfigResponse
+	(*RollbackConfigRequest)(nil),  // 15: port67.admin.v1.RollbackConfigRequest
+	(*RollbackConfigResponse)(nil), // 16: port67.admin.v1.RollbackConfigResponse
+	(*timestamppb.Timestamp)(nil),  // 17: google.protobuf.Timestamp
+	(*Lease)(nil),                  // 18: port67.admin.v1.Lease
 }
 var file_admin_v1_config_proto_depIdxs = []int32{
-	14, // 0: port67.admin.v1.Revision.create_time:type_name -> google.protobuf.Timestamp
-	15, // 1: port67.admin.v1.StrandedLease.lease:type_name -> port67.admin.v1.Lease
-	0,  // 2: port67.admin.v1.GetConfigResponse.revision:type_name -> port67.admin.v1.Revision
-	0,  // 3: port67.admin.v1.ListRevisionsResponse.revisions:type_name -> port67.admin.v1.Revision
-	1,  // 4: port67.admin.v1.DiffConfigResponse.changes:type_name -> port67.admin.v1.Change
-	3,  // 5: port67.admin.v1.DiffConfigResponse.stranded:type_name -> port67.admin.v1.StrandedLease
-	2,  // 6: port67.admin.v1.DiffConfigResponse.overwritten:type_name -> port67.admin.v1.Overwritten
-	4,  // 7: port67.admin.v1.ConfigService.GetConfig:input_type -> port67.admin.v1.GetConfigRequest
-	6,  // 8: port67.admin.v1.ConfigService.ListRevisions:input_type -> port67.admin.v1.ListRevisionsRequest
-	8,  // 9: port67.admin.v1.ConfigService.DiffConfig:input_type -> port67.admin.v1.DiffConfigRequest
-	10, // 10: port67.admin.v1.ConfigService.ApplyConfig:input_type -> port67.admin.v1.ApplyConfigRequest
-	12, // 11: port67.admin.v1.ConfigService.RollbackConfig:input_type -> port67.admin.v1.RollbackConfigRequest
-	5,  // 12: port67.admin.v1.ConfigService.GetConfig:output_type -> port67.admin.v1.GetConfigResponse
-	7,  // 13: port67.admin.v1.ConfigService.ListRevisions:output_type -> port67.admin.v1.ListRevisionsResponse
-	9,  // 14: port67.admin.v1.ConfigService.DiffConfig:output_type -> port67.admin.v1.DiffConfigResponse
-	11, // 15: port67.admin.v1.ConfigService.ApplyConfig:output_type -> port67.admin.v1.ApplyConfigResponse
-	13, // 16: port67.admin.v1.ConfigService.RollbackConfig:output_type -> port67.admin.v1.RollbackConfigResponse
-	12, // [12:17] is the sub-list for method output_type
-	7,  // [7:12] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	17, // 0: port67.admin.v1.Revision.create_time:type_name -> google.protobuf.Timestamp
+	18, // 1: port67.admin.v1.StrandedLease.lease:type_name -> port67.admin.v1.Lease
+	5,  // 2: port67.admin.v1.Rehearsal.groups:type_name -> port67.admin.v1.AffectedClients
+	6,  // 3: port67.admin.v1.Rehearsal.not_played:type_name -> port67.admin.v1.UnplayedClients
+	0,  // 4: port67.admin.v1.GetConfigResponse.revision:type_name -> port67.admin.v1.Revision
+	0,  // 5: port67.admin.v1.ListRevisionsResponse.revisions:type_name -> port67.admin.v1.Revision
+	1,  // 6: port67.admin.v1.DiffConfigResponse.changes:type_name -> port67.admin.v1.Change
+	3,  // 7: port67.admin.v1.DiffConfigResponse.stranded:type_name -> port67.admin.v1.StrandedLease
+	2,  // 8: port67.admin.v1.DiffConfigResponse.overwritten:type_name -> port67.admin.v1.Overwritten
+	4,  // 9: port67.admin.v1.DiffConfigResponse.rehearsal:type_name -> port67.admin.v1.Rehearsal
+	7,  // 10: port67.admin.v1.ConfigService.GetConfig:input_type -> port67.admin.v1.GetConfigRequest
+	9,  // 11: port67.admin.v1.ConfigService.ListRevisions:input_type -> port67.admin.v1.ListRevisionsRequest
+	11, // 12: port67.admin.v1.ConfigService.DiffConfig:input_type -> port67.admin.v1.DiffConfigRequest
+	13, // 13: port67.admin.v1.ConfigService.ApplyConfig:input_type -> port67.admin.v1.ApplyConfigRequest
+	15, // 14: port67.admin.v1.ConfigService.RollbackConfig:input_type -> port67.admin.v1.RollbackConfigRequest
+	8,  // 15: port67.admin.v1.ConfigService.GetConfig:output_type -> port67.admin.v1.GetConfigResponse
+	10, // 16: port67.admin.v1.ConfigService.ListRevisions:output_type -> port67.admin.v1.ListRevisionsResponse
+	12, // 17: port67.admin.v1.ConfigService.DiffConfig:output_type -> port67.admin.v1.DiffConfigResponse
+	14, // 18: port67.admin.v1.ConfigService.ApplyConfig:output_type -> port67.admin.v1.ApplyConfigResponse
+	16, // 19: port67.admin.v1.ConfigService.RollbackConfig:output_type -> port67.admin.v1.RollbackConfigResponse
+	15, // [15:20] is the sub-list for method output_type
+	10, // [10:15] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_config_proto_init() }
@@ -1159,16 +1542,16 @@ func file_admin_v1_config_proto_init() {
 		return
 	}
 	file_admin_v1_lease_proto_init()
-	file_admin_v1_config_proto_msgTypes[8].OneofWrappers = []any{}
-	file_admin_v1_config_proto_msgTypes[10].OneofWrappers = []any{}
-	file_admin_v1_config_proto_msgTypes[12].OneofWrappers = []any{}
+	file_admin_v1_config_proto_msgTypes[11].OneofWrappers = []any{}
+	file_admin_v1_config_proto_msgTypes[13].OneofWrappers = []any{}
+	file_admin_v1_config_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_config_proto_rawDesc), len(file_admin_v1_config_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

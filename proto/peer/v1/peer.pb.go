@@ -1953,13 +1953,15 @@ func (x *HistoryEvent) GetEvent() []byte {
 
 // LastMessagesRequest has the fields of lastseen.Query.
 type LastMessagesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Holders       []*LeaseHolder         `protobuf:"bytes,1,rep,name=holders,proto3" json:"holders,omitempty"`
-	Renewals      bool                   `protobuf:"varint,2,opt,name=renewals,proto3" json:"renewals,omitempty"`
-	Hardware      [][]byte               `protobuf:"bytes,3,rep,name=hardware,proto3" json:"hardware,omitempty"`
-	Clients       [][]byte               `protobuf:"bytes,4,rep,name=clients,proto3" json:"clients,omitempty"`
-	Words         []string               `protobuf:"bytes,5,rep,name=words,proto3" json:"words,omitempty"`
-	Address       []byte                 `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"` // 4 or 16 octets, or empty
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Holders  []*LeaseHolder         `protobuf:"bytes,1,rep,name=holders,proto3" json:"holders,omitempty"`
+	Renewals bool                   `protobuf:"varint,2,opt,name=renewals,proto3" json:"renewals,omitempty"`
+	Hardware [][]byte               `protobuf:"bytes,3,rep,name=hardware,proto3" json:"hardware,omitempty"`
+	Clients  [][]byte               `protobuf:"bytes,4,rep,name=clients,proto3" json:"clients,omitempty"`
+	Words    []string               `protobuf:"bytes,5,rep,name=words,proto3" json:"words,omitempty"`
+	Address  []byte                 `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"` // 4 or 16 octets, or empty
+	// page, if set, requests one page of all messages: 0, or next_page of the previous reply.
+	Page          *uint32 `protobuf:"varint,7,opt,name=page,proto3,oneof" json:"page,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2036,6 +2038,13 @@ func (x *LastMessagesRequest) GetAddress() []byte {
 	return nil
 }
 
+func (x *LastMessagesRequest) GetPage() uint32 {
+	if x != nil && x.Page != nil {
+		return *x.Page
+	}
+	return 0
+}
+
 // LeaseHolder is the client of a lease.
 type LeaseHolder struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2090,8 +2099,10 @@ func (x *LeaseHolder) GetHardware() []byte {
 }
 
 type LastMessagesReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Messages      []byte                 `protobuf:"bytes,1,opt,name=messages,proto3" json:"messages,omitempty"` // as lastseen.Encode writes them
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Messages []byte                 `protobuf:"bytes,1,opt,name=messages,proto3" json:"messages,omitempty"` // as lastseen.Encode writes them
+	// next_page is 0 after the last page. It is unset if the node does not know the field page.
+	NextPage      *uint32 `protobuf:"varint,2,opt,name=next_page,json=nextPage,proto3,oneof" json:"next_page,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2131,6 +2142,13 @@ func (x *LastMessagesReply) GetMessages() []byte {
 		return x.Messages
 	}
 	return nil
+}
+
+func (x *LastMessagesReply) GetNextPage() uint32 {
+	if x != nil && x.NextPage != nil {
+		return *x.NextPage
+	}
+	return 0
 }
 
 var File_peer_v1_peer_proto protoreflect.FileDescriptor
@@ -2273,19 +2291,24 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\rclock_seconds\x18\x03 \x01(\x03R\fclockSeconds\x12!\n" +
 	"\fwall_seconds\x18\x04 \x01(\x03R\vwallSeconds\x12\x1a\n" +
 	"\breckoned\x18\x05 \x01(\bR\breckoned\x12\x14\n" +
-	"\x05event\x18\x06 \x01(\fR\x05event\"\xce\x01\n" +
+	"\x05event\x18\x06 \x01(\fR\x05event\"\xf0\x01\n" +
 	"\x13LastMessagesRequest\x125\n" +
 	"\aholders\x18\x01 \x03(\v2\x1b.port67.peer.v1.LeaseHolderR\aholders\x12\x1a\n" +
 	"\brenewals\x18\x02 \x01(\bR\brenewals\x12\x1a\n" +
 	"\bhardware\x18\x03 \x03(\fR\bhardware\x12\x18\n" +
 	"\aclients\x18\x04 \x03(\fR\aclients\x12\x14\n" +
 	"\x05words\x18\x05 \x03(\tR\x05words\x12\x18\n" +
-	"\aaddress\x18\x06 \x01(\fR\aaddress\"A\n" +
+	"\aaddress\x18\x06 \x01(\fR\aaddress\x12\x17\n" +
+	"\x04page\x18\a \x01(\rH\x00R\x04page\x88\x01\x01B\a\n" +
+	"\x05_page\"A\n" +
 	"\vLeaseHolder\x12\x16\n" +
 	"\x06client\x18\x01 \x01(\fR\x06client\x12\x1a\n" +
-	"\bhardware\x18\x02 \x01(\fR\bhardware\"/\n" +
+	"\bhardware\x18\x02 \x01(\fR\bhardware\"_\n" +
 	"\x11LastMessagesReply\x12\x1a\n" +
-	"\bmessages\x18\x01 \x01(\fR\bmessages*\xb2\x01\n" +
+	"\bmessages\x18\x01 \x01(\fR\bmessages\x12 \n" +
+	"\tnext_page\x18\x02 \x01(\rH\x00R\bnextPage\x88\x01\x01B\f\n" +
+	"\n" +
+	"_next_page*\xb2\x01\n" +
 	"\x0fForwardedStatus\x12 \n" +
 	"\x1cFORWARDED_STATUS_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aFORWARDED_STATUS_COMMITTED\x10\x01\x12\x1e\n" +
@@ -2420,6 +2443,8 @@ func file_peer_v1_peer_proto_init() {
 	file_peer_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[9].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[31].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -22,10 +22,10 @@ export class Refused extends Error {
 /** wrong returns a Refused for a field that a form rejects before sending anything. */
 export const wrong = (field, description) => new Refused(0, { message: description, details: [{ field_violations: [{ field, description }] }] });
 
-async function send(method, path, body) {
+async function send(method, path, body, signal) {
   let answer;
   try {
-    answer = await fetch(path, { method, body: body && JSON.stringify(body) });
+    answer = await fetch(path, { method, body: body && JSON.stringify(body), signal });
   } catch {
     throw new Error("This node does not answer. Try again, or open the console of another node.");
   }
@@ -93,7 +93,7 @@ export const known = (path, values) => get(path, values).catch((e) => {
   return get(path, { ...values, stale: true });
 });
 
-export const post = (path, body) => send("POST", path, body);
+export const post = (path, body, signal) => send("POST", path, body, signal);
 export const patch = (path, body) => send("PATCH", path, body);
 export const remove = (path, values = {}) => send("DELETE", path + query(values));
 

@@ -1,6 +1,7 @@
 // The configuration page: edit the configuration, compare it with the active revision, apply it, and roll it back.
 import { known, may, me, post } from "./api.js";
 import { ask, count, el, field, fill, many, problem, table, when, word } from "./dom.js";
+import { rehearsal } from "./rehearsal.js";
 
 export const fileName = "dhcp.yaml";
 
@@ -85,7 +86,7 @@ export async function configuration(place) {
     rollBack: mayChange && ((r) => attempt(() => {
       const told = el("div", { "aria-live": "polite" });
       const compared = post("/v1/config:diff", { rollback_revision: r.revision }).then((diff) => {
-        fill(told, undone(diff), losers(diff));
+        fill(told, undone(diff), losers(diff), rehearsal({ rollback_revision: r.revision }, diff));
         return diff;
       });
       compared.catch(() => {}); // The error is shown when the result is awaited.
@@ -101,8 +102,9 @@ export async function configuration(place) {
   };
 
   const compare = attempt(async () => {
-    const diff = await post("/v1/config:diff", { source: editor.text(), name: fileName });
-    fill(answer, differences(diff));
+    const request = { source: editor.text(), name: fileName };
+    const diff = await post("/v1/config:diff", request);
+    fill(answer, differences(diff), rehearsal(request, diff));
     answer.scrollIntoView({ block: "nearest" });
   });
   const apply = attempt(async () => {
@@ -110,7 +112,7 @@ export async function configuration(place) {
     const diff = await post("/v1/config:diff", { source, name: fileName });
     await ask("Apply this configuration?", [
       el("p", {}, diff.changes.length ? `This applies ${many(diff.changes.length, "change")} to all nodes at once.` : "Nothing would change."),
-      undone(diff), losers(diff),
+      undone(diff), losers(diff), rehearsal({ source, name: fileName }, diff),
       field("comment", { maxlength: 200 }, "Comment"),
     ], "Apply", anew(async (values) => {
       const { revision, unchanged } = await post("/v1/config:apply", {

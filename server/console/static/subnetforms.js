@@ -3,6 +3,7 @@ import { get, post } from "./api.js";
 import { ask, el, field, lines, listed, many, problem, revocable } from "./dom.js";
 import { differences, fileName } from "./configuration.js";
 import { optionFields, optionsOf, optionValues } from "./options.js";
+import { rehearsal } from "./rehearsal.js";
 
 const ownFields = ["routers", "domain-name-servers", "dns-servers"]; // options that the form for a subnet always shows
 
@@ -93,7 +94,8 @@ const withdraw = (place, what, path, request, effect, deleted, restored) => repo
 async function previewOf(draft) {
   const [diff, { revision: now }] = await Promise.all([
     post("/v1/config:diff", { source: draft.source, name: fileName, expected_revision: draft.revision }), get("/v1/config").catch(() => ({}))]);
-  return [linesOf(now?.source ?? "", draft.source), differences(diff), field("comment", { maxlength: 200 }, "Comment")];
+  return [linesOf(now?.source ?? "", draft.source), differences(diff), rehearsal({ source: draft.source, name: fileName }, diff),
+    field("comment", { maxlength: 200 }, "Comment")];
 }
 
 const apply = (draft, more) => post("/v1/config:apply", { source: draft.source, name: fileName, expected_revision: draft.revision, ...more });

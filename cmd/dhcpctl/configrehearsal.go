@@ -1,0 +1,52 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/rehearsal"
+)
+
+// affectedForPeople prints which clients would notice a change. It prints nothing if no client is known.
+func affectedForPeople(w io.Writer, r *adminv1.Rehearsal) {
+	if r.GetFailure() != "" {
+		fmt.Fprintf(w, "\nno client was played: %s\n", r.GetFailure())
+	}
+	if r.GetClientCount()+r.GetUnservedCount() == 0 && len(r.GetNotPlayed())+len(r.GetMissingNodes()) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	if r.GetSummary() != "" {
+		fmt.Fprintln(w, r.GetSummary())
+	}
+	if n := int(r.GetUnservedCount()); n > 0 {
+		fmt.Fprintf(w, "%s no address under either configuration.\n",
+			rehearsal.Counted(n, "client gets", "clients get"))
+	}
+	for _, n := range r.GetNotPlayed() {
+		fmt.Fprintln(w, n.GetText())
+	}
+	for _, node := range r.GetMissingNodes() {
+		fmt.Fprintf(w, "Node %s, so its messages are missing.\n", node)
+	}
+	for i, g := range r.GetGroups() {
+		if i == groupsShown {
+			fmt.Fprintf(w, "\nand %s; -o json lists up to 100\n", count(r.GetGroupCount()-groupsShown, "more group"))
+			break
+		}
+		title, example := g.GetTitle(), g.GetExample()
+		if class := g.GetClientClass(); class != "" {
+			title += " (class " + class + ")"
+		}
+		if name := g.GetExampleHostname(); name != "" {
+			example += " (" + name + ")"
+		}
+		fmt.Fprintf(w, "\n%s\n  example: %s gets %s instead of %s\n  cause:   %s\n", title, example,
+			cmp.Or(g.GetAfter(), "none"), cmp.Or(g.GetBefore(), "none"), g.GetWhy())
+		if g.GetRemedy() != "" {
+			fmt.Fprintf(w, "  remedy:  %s\n", g.GetRemedy())
+		}
+	}
+}

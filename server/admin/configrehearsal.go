@@ -1,0 +1,109 @@
+package admin
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/lastseen"
+	"port67/server/rehearsal"
+	"port67/server/rehearsal/change"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+const (
+	// rehearsalTime is the maximum duration of a rehearsal, including the wait for other rehearsals.
+	rehearsalTime = 20 * time.Second
+	// rehearsalRest is the pause between two batches of clients, in which the processor answers real clients.
+	rehearsalRest = 100 * time.Microsecond
+	// groupsMax is the maximum number of groups of affected clients in a response.
+	groupsMax = 100
+
+	rehearsalsBusy = "this node is busy with other rehearsals; try again, or use another node"
+)
+
+// rehearse returns which clients would notice next. The state is locked only to freeze it. A rehearsal that
+// fails does not fail the call, because the rest of the diff is still right.
+func (s *configs) rehearse(ctx context.Context, next *config.Config) *adminv1.Rehearsal {
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
+	defer cancel()
+	select {
+	case s.rehearsing <- struct{}{}:
+		defer func() { <-s.rehearsing }()
+	case <-ctx.Done():
+		return &adminv1.Rehearsal{Failure: rehearsalsBusy}
+	}
+	list, missing := s.askNodes(ctx, &lastseen.Query{All: true})
+	if ctx.Err() != nil {
+		return &adminv1.Rehearsal{Failure: rehearsalsBusy}
+	}
+	o := change.Options{Config: next, Now: time.Now(), Messages: make([]change.Message, len(list))}
+	for i, m := range list {
+		o.Messages[i] = change.Message{Message: &m.Message, Own: m.own}
+	}
+	if s.explainer != nil {
+		o.Served = s.explainer.Served()
+	}
+	o.Continue = func() bool {
+		time.Sleep(rehearsalRest)
+		return ctx.Err() == nil
+	}
+	var clock lease.Instant
+	o.State = s.cluster.Freeze(func(v storage.View) { clock = v.Clock() })
+	o.At = s.cluster.Wall(clock)
+	result, err := change.Rehearse(o)
+	if err != nil {
+		return &adminv1.Rehearsal{Failure: err.Error()}
+	}
+	out := rehearsalOf(result)
+	out.MissingNodes = missing
+	return out
+}
+
+// rehearsalOf converts a forecast for the API.
+func rehearsalOf(r *change.Result) *adminv1.Rehearsal {
+	all, unchanged := r.Clients()
+	groups, _ := r.Groups()
+	out := &adminv1.Rehearsal{
+		ClientCount: uint64(all), AffectedCount: uint64(all - unchanged), GroupCount: uint64(len(groups)),
+		UnservedCount: uint64(r.Unserved),
+	}
+	if all > 0 {
+		out.Summary = r.Headline()
+	}
+	for _, g := range groups[:min(len(groups), groupsMax)] {
+		one := &adminv1.AffectedClients{
+			Title: g.Title(), ClientCount: uint64(len(g.Clients)), What: g.What, Before: valid(g.Before),
+			After: valid(g.After), Example: g.Example, ExampleHostname: valid(r.Hostnames[g]), Cause: g.Keyword,
+			Why: valid(g.Why), Remedy: valid(g.Remedy), ClientClass: r.Classes[g],
+		}
+		if g.Subnet.IsValid() {
+			one.Subnet = g.Subnet.String()
+		}
+		out.Groups = append(out.Groups, one)
+	}
+	for reason, words := range [len(r.NotPlayed)]struct{ keyword, why string }{
+		change.NoMessage: {"no_message", "the lease is known, but no node has supplied the request for it"},
+		change.IncompleteMessage: {
+			"incomplete_message", "the last message, such as a RELEASE, lacks the options that classes test",
+		},
+		change.UnknownLink: {
+			"unknown_link", "the last message reached another node, on an interface without a subnet",
+		},
+		change.Stopped: {"time_limit", "the rehearsal has reached its time limit of " + rehearsalTime.String()},
+	} {
+		if n := r.NotPlayed[reason]; n > 0 {
+			out.NotPlayed = append(out.NotPlayed, &adminv1.UnplayedClients{
+				Reason: words.keyword, ClientCount: uint64(n),
+				Text: rehearsal.Counted(n, "client was", "clients were") + " not played: " + words.why + ".",
+			})
+		}
+	}
+	return out
+}
+
+// valid replaces invalid UTF-8, which values from clients can contain and protocol buffers refuse.
+func valid(s string) string { return strings.ToValidUTF8(s, "\ufffd") }

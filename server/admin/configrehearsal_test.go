@@ -1,0 +1,106 @@
+package admin_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin"
+	"port67/server/admin/admintest"
+	"port67/server/admin/gate"
+	"port67/server/lastseen"
+	"port67/storage"
+	"port67/storage/lease"
+)
+
+func otherDomain() *adminv1.DiffConfigRequest {
+	return &adminv1.DiffConfigRequest{
+		Source: strings.Replace(admintest.Source, "example.org", "lan.example.org", 1), Rehearse: true,
+	}
+}
+
+func TestDiffConfig_PlaysTheMessagesOfAllNodes(t *testing.T) {
+	c := sample(t)
+	now := c.Wall(lease.Genesis)
+	for _, node := range []string{"n1", "n2"} {
+		c.Receive(node, now, "10.68.0.1", admintest.Relayed(0x31, "10.68.0.1", "\x35\x01", "\x37\x0f", "\x0ctill"))
+	}
+	c.Receive("n2", now, "10.99.0.1", admintest.Relayed(0x32, "10.99.0.1", "\x35\x01"))
+	c.Receive("n3", now, "10.68.0.1", admintest.Relayed(8, "10.68.0.1", "\x35\x01", "\x37\x0f"))
+	c.SetBack("n3")
+	service := adminv1.NewConfigServiceClient(serveRemembering(t, c))
+	resp, err := service.DiffConfig(deadline(t), otherDomain())
+	r := resp.GetRehearsal()
+	if err != nil || len(r.GetGroups()) != 1 || len(r.GetNotPlayed()) != 1 {
+		t.Fatal(r, err)
+	}
+	g, n := r.GetGroups()[0], r.GetNotPlayed()[0]
+	got := fmt.Sprintln(r.GetSummary(), g.GetExample(), g.GetExampleHostname(), g.GetBefore(), g.GetAfter(),
+		r.GetUnservedCount(), n.GetReason(), n.GetClientCount(), r.GetMissingNodes())
+	want := "1 client: 0 keep their address and settings, 1 gets another value of option domain-name. " +
+		"02:67:00:00:00:31 till example.org lan.example.org 1 no_message 2 [n3 runs an earlier release]\n"
+	if got != want {
+		t.Errorf("got  %swant %s", got, want)
+	}
+	for _, req := range []*adminv1.DiffConfigRequest{
+		{Source: otherDomain().GetSource()}, {Source: admintest.Source, Rehearse: true},
+	} {
+		if resp, err := service.DiffConfig(deadline(t), req); err != nil || resp.GetRehearsal() != nil {
+			t.Errorf("rehearse %v: %v, %v; want no rehearsal", req.GetRehearse(), resp.GetRehearsal(), err)
+		}
+	}
+}
+
+// A rehearsal blocks neither changes nor plain diffs, and the next rehearsal begins when it is cancelled.
+func TestDiffConfig_ARehearsalCanBeCancelled(t *testing.T) {
+	c, asked := sample(t), make(chan context.Context)
+	proceed := make(chan struct{})
+	service := adminv1.NewConfigServiceClient(serveWith(t, admin.Options{Cluster: c,
+		LastMessages: func(ctx context.Context, id storage.NodeID, _ *lastseen.Query) ([]lastseen.Message, error) {
+			if id == admintest.Self {
+				asked <- ctx
+				select {
+				case <-ctx.Done():
+				case <-proceed:
+				}
+			}
+			return nil, nil
+		}}))
+	results := [2]chan error{make(chan error), make(chan error)}
+	call := func(ctx context.Context, result chan<- error) {
+		_, err := service.DiffConfig(ctx, otherDomain())
+		result <- err
+	}
+	ctx, cancel := context.WithCancel(deadline(t))
+	go call(ctx, results[0])
+	first := <-asked
+	go call(deadline(t), results[1])
+	if _, err := service.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: admintest.Source + "# a\n"}); err != nil {
+		t.Error(err)
+	}
+	select {
+	case <-asked:
+		t.Fatal("two rehearsals run at the same time")
+	default:
+	}
+	cancel()
+	wantCode(t, <-results[0], codes.Canceled)
+	if <-asked; first.Err() == nil {
+		t.Error("the second rehearsal began before the first was cancelled")
+	}
+	if close(proceed); <-results[1] != nil {
+		t.Error("the second rehearsal failed")
+	}
+}
+
+func TestDiffConfig_NeedsTheRoleThatMaySeeClients(t *testing.T) {
+	diff, _ := gate.NeedOf(adminv1.ConfigService_DiffConfig_FullMethodName)
+	devices, _ := gate.NeedOf(adminv1.DeviceService_FindDevices_FullMethodName)
+	if diff.Role < devices.Role || devices.Anywhere && !diff.Anywhere {
+		t.Errorf("a rehearsal shows clients to %+v, but their last messages need %+v", diff, devices)
+	}
+}

@@ -1,0 +1,298 @@
+// Package change rehearses a change of the configuration. It plays the last message of every known client on
+// two copies of the state, one with each configuration, and compares the answers
+// (design/admin.md#rehearsing-a-change).
+//
+//	change.go   the inputs, the result, and the order in which clients are played
+//	client.go   the known clients, and the messages that stand for them
+//
+// This package is a spine.
+package change
+
+import (
+	"bytes"
+	"net/netip"
+	"slices"
+	"time"
+
+	"port67/server/answering"
+	"port67/server/lastseen"
+	"port67/server/outcome"
+	"port67/server/rehearsal"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/option"
+)
+
+// Options are the inputs of a rehearsal.
+type Options struct {
+	// State has the leases and the current configuration. At is the wall time of its clock.
+	State   storage.Frozen
+	At, Now time.Time
+	// Config is the configuration to rehearse.
+	Config *config.Config
+	// Messages are the last messages that the nodes remember. A client may have several.
+	Messages []Message
+	// Served are the interfaces of the local node.
+	Served []answering.Ingress
+	// Continue is called between short batches of clients. If it returns false, the other clients are not played.
+	Continue func() bool
+}
+
+// Message is a message that a node remembers.
+type Message struct {
+	*lastseen.Message
+	Own bool // the local node has received the message
+}
+
+// Reason says why a client was not played.
+type Reason uint8
+
+// The reasons.
+const (
+	NoMessage         Reason = iota // the client has a lease, but no node remembers its message
+	IncompleteMessage               // the message lacks the options that decide about the client's classes
+	UnknownLink                     // the message arrived on an interface that only another node knows
+	Stopped                         // Options.Continue has returned false
+	reasons
+)
+
+// Result is the forecast. Each known client is counted once: in the Tally, in Unserved or in NotPlayed.
+type Result struct {
+	rehearsal.Tally
+	// Unserved is the number of clients that get nothing under either configuration.
+	Unserved  int
+	NotPlayed [reasons]int
+	// Hostnames has the names that the examples of the groups have sent.
+	Hostnames map[*rehearsal.Group]string
+	// Classes has, for small groups, a class that all clients of the group are in under the current
+	// configuration.
+	Classes map[*rehearsal.Group]string
+}
+
+const (
+	// batch is the number of clients between two calls of Options.Continue. A batch takes a few milliseconds.
+	batch = 128
+	// classifiedMax is the maximum number of clients whose classes are determined, because that is slow.
+	classifiedMax = 1000
+)
+
+// run is a running rehearsal.
+type run struct {
+	Options
+	result Result
+	// old and next have the current and the rehearsed configuration. old is nil if there is no configuration yet.
+	// guide builds the messages for both: it is old, or else next.
+	old, next, guide *rehearsal.Stage
+	definitions      *option.Definitions
+	classes          bool // a class has an effect in one of the configurations
+	devices          map[deviceKey]*device
+	affected         map[string]*client // by the name of the device
+	steps            int
+	stopped          bool
+}
+
+// Rehearse returns which clients would notice o.Config. It fails if the state does not accept o.Config.
+func Rehearse(o Options) (*Result, error) {
+	r := &run{Options: o, definitions: o.Config.Definitions(), affected: make(map[string]*client)}
+	if err := r.setStages(); err != nil {
+		return nil, err
+	}
+	// Clients that need an address ask only after all holders have renewed, as after a real change. Clients that
+	// are away ask last, and do not compete with each other, because they do not all return at once.
+	var displaced, seeking, away []*client
+	for _, c := range r.clients() {
+		switch {
+		case !r.proceed(c):
+		case c.holds || c.informs:
+			if !r.repeat(c) {
+				displaced = append(displaced, c)
+			}
+		case c.seeks():
+			seeking = append(seeking, c)
+		default:
+			away = append(away, c)
+		}
+	}
+	slices.Reverse(seeking) // The clients that asked last are most likely still asking.
+	for i, c := range slices.Concat(displaced, seeking, away) {
+		if r.proceed(c) {
+			r.startOver(c, i >= len(displaced)+len(seeking))
+		}
+	}
+	r.count()
+	r.describeGroups()
+	result := r.result // A copy, so that the result does not keep the states alive.
+	return &result, nil
+}
+
+// setStages makes two private copies of the state.
+func (r *run) setStages() error {
+	var snapshot bytes.Buffer
+	if _, err := r.State.WriteTo(&snapshot); err != nil {
+		return err
+	}
+	stage := func(choose func(current *config.Compiled) *config.Config) (*rehearsal.Stage, error) {
+		state, err := storage.Restore(bytes.NewReader(snapshot.Bytes()))
+		if err != nil {
+			return nil, err
+		}
+		s, err := rehearsal.StageOn(state, choose(storage.ViewOf(state).Config()), r.At)
+		if err == nil {
+			s.Advance(r.Now)
+			c := s.View().Config()
+			r.classes = r.classes || len(c.Named)+len(c.ReservingTemplates) > 0
+		}
+		return s, err
+	}
+	var current *config.Compiled
+	var err error
+	r.next, err = stage(func(c *config.Compiled) *config.Config { current = c; return r.Config })
+	if r.guide = r.next; err != nil || current == nil {
+		return err
+	}
+	r.old, err = stage(func(*config.Compiled) *config.Config { return current.Config })
+	r.guide = r.old
+	return err
+}
+
+// goesOn reports whether the rehearsal continues after one more step.
+func (r *run) goesOn() bool {
+	if r.steps++; r.steps%batch == 0 && !r.stopped {
+		r.stopped = !r.Continue()
+	}
+	return !r.stopped
+}
+
+// proceed reports whether c is played, and otherwise records the reason.
+func (r *run) proceed(c *client) bool {
+	switch {
+	case !r.goesOn():
+		c.device.reason = Stopped
+	case c.bare() && r.classes:
+		c.device.reason = IncompleteMessage
+	case !r.locatable(c):
+		c.device.reason = UnknownLink
+	default:
+		return true
+	}
+	return false
+}
+
+// playOld plays m under the current configuration.
+func (r *run) playOld(m *rehearsal.Message) rehearsal.Answer {
+	if r.old == nil {
+		return rehearsal.Answer{IPv6: m.IsIPv6()}
+	}
+	return r.old.Play(m)
+}
+
+// keeps reports whether a gives the client an address that the client may also renew.
+func keeps(a *rehearsal.Answer) bool { return a.HasAddress() && !a.RunsOut.IsValid() }
+
+// repeat plays the message of a client that holds a lease or needs none. It returns false if the client does
+// not keep its addresses under both configurations, and has to start over.
+func (r *run) repeat(c *client) bool {
+	m := r.message(c)
+	if c.bare() || c.Outcome == outcome.OtherServer {
+		m = r.firstMessage(c)
+	}
+	before, after := r.playOld(&m), r.next.Play(&m)
+	if c.informs || keeps(&before) && keeps(&after) && slices.Equal(before.Leases, after.Leases) {
+		r.add(c, &m, &before, &after)
+		return true
+	}
+	if keeps(&before) {
+		kept := before
+		c.kept = &kept
+	}
+	return false
+}
+
+// startOver plays the DISCOVER or SOLICIT of a client. If the client is away, its offers are withdrawn again.
+func (r *run) startOver(c *client, away bool) {
+	m := r.firstMessage(c)
+	before, after := c.kept, r.next.Play(&m)
+	if away {
+		defer r.next.Withdraw(after.Leases)
+	}
+	if before == nil {
+		offer := r.playOld(&m)
+		if before = &offer; away && r.old != nil {
+			r.old.Withdraw(offer.Leases)
+		}
+		if offer.HasAddress() && after.HasAddress() {
+			if !c.holds { // Only the offer to a holder has the remaining time instead of the lease time.
+				offer.Kind, after.Kind = rehearsal.Grant, rehearsal.Grant
+			}
+			if slices.EqualFunc(offer.Leases, after.Leases, r.interchangeable) {
+				offer.Leases = after.Leases
+			}
+		}
+	}
+	r.add(c, &m, before, &after)
+}
+
+// interchangeable reports whether two offers are equally good for a client that holds neither: they are
+// arbitrary free addresses or prefixes of the same subnet.
+func (r *run) interchangeable(before, after rehearsal.Lease) bool {
+	was, _ := r.old.View().Config().SubnetOf(before.Addr)
+	is, _ := r.next.View().Config().SubnetOf(after.Addr)
+	if before == after || was == nil || is == nil {
+		return before == after
+	}
+	reserved := func(s *config.CompiledSubnet, a netip.Addr) bool { _, ok := s.ReservationAt(a); return ok }
+	return before.Bits == after.Bits && was.Prefix.Overlaps(is.Prefix) && !reserved(was, before.Addr) &&
+		!reserved(is, after.Addr)
+}
+
+// add compares two answers to a client, and counts the client.
+func (r *run) add(c *client, m *rehearsal.Message, before, after *rehearsal.Answer) {
+	served := func(a *rehearsal.Answer) bool { return a.HasAddress() || a.Kind == rehearsal.Information }
+	if c.device.played = true; !served(before) && !served(after) {
+		return
+	}
+	c.device.compared = true
+	found := rehearsal.Compare(before, after, r.definitions)
+	if len(found) == 1 && found[0].What == rehearsal.WhatAnswer && before.HasAddress() != after.HasAddress() {
+		found[0].What = rehearsal.WhatAddress // Silence and a refusal have the same effect.
+	}
+	name := c.name()
+	if len(found) > 0 {
+		r.affected[name] = c
+	}
+	r.result.Add(r.next, &rehearsal.Observation{Client: name, Message: m, Before: before, After: after}, found)
+}
+
+// count counts the devices that are not in the Tally.
+func (r *run) count() {
+	for _, d := range r.devices {
+		switch {
+		case !d.played:
+			r.result.NotPlayed[d.reason]++
+		case !d.compared:
+			r.result.Unserved++
+		}
+	}
+}
+
+// describeGroups finds the host name of each example, and the common class of each small group.
+func (r *run) describeGroups() {
+	groups, _ := r.result.Groups()
+	r.result.Hostnames, r.result.Classes = map[*rehearsal.Group]string{}, map[*rehearsal.Group]string{}
+	left := classifiedMax
+	for _, g := range groups {
+		r.result.Hostnames[g] = r.affected[g.Example].Hostname
+		if len(g.Clients) > left {
+			continue
+		}
+		common := slices.Clone(r.guide.View().Config().Named)
+		for i := 0; i < len(g.Clients) && len(common) > 0; i, left = i+1, left-1 {
+			m := r.firstMessage(r.affected[g.Clients[i]])
+			classes := r.guide.Classes(&m)
+			common = slices.DeleteFunc(common, func(name string) bool { return !slices.Contains(classes, name) })
+		}
+		if len(common) > 0 {
+			r.result.Classes[g] = common[0]
+		}
+	}
+}
