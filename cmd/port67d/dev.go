@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/ops/sandbox"
+	"port67/server/lastseen"
 )
 
 func devCommand() *cobra.Command {
@@ -69,7 +70,7 @@ func serveSample(cmd *cobra.Command, s nodeSettings, sample, served string) (err
 		return err
 	}
 	s.Name, s.Data, s.HistorySize, s.AllowSlowDisk = "dev", filepath.Join(dir, "data"), sizeMin, true
-	s.PeerListen, s.PeerAdvertise = peer, peer.String()
+	s.PeerListen, s.PeerAdvertise, s.LastMessages = peer, peer.String(), lastseen.ClientsDefault
 	s.AdminSocket, s.AdminListen = filepath.Join(dir, "admin.sock"), console.String()
 	file := filepath.Join(dir, "dhcp.yaml")
 	if err := os.WriteFile(file, []byte(sample), 0o600); err != nil {
