@@ -34,6 +34,9 @@ import (
 // Stage is a node with a private state, which answers every client and commits every proposal at once. It
 // probes no addresses and applies no rate limits, because both depend on the moment.
 type Stage struct {
+	// KeepsBookings saves time if no client renews twice: a renewal within the booking does not extend it.
+	KeepsBookings bool
+
 	ports  *ports
 	server *server.Server
 	named  [1]netip.Addr // backing array for the server identifier that the current message names
@@ -137,8 +140,8 @@ func (s *Stage) Play(m *Message) Answer {
 	} else {
 		o = s.server.Serve4(context.Background(), in)
 	}
-	for _, e := range p.extends {
-		p.apply(e)
+	for i := 0; i < len(p.extends) && !s.KeepsBookings; i++ {
+		p.apply(p.extends[i])
 	}
 	a := Answer{IPv6: m.IsIPv6()}
 	if p.reply != nil {

@@ -89,6 +89,9 @@ type run struct {
 	affected         map[string]*client // by the name of the device
 	steps            int
 	stopped          bool
+	// The current message and its answers. They are reused, to spare the garbage collector of the node.
+	m             rehearsal.Message
+	before, after rehearsal.Answer
 }
 
 // Rehearse returns which clients would notice o.Config. It fails if the state does not accept o.Config.
@@ -140,6 +143,7 @@ func (r *run) setStages() error {
 		if err == nil {
 			s.Advance(r.Now)
 			c := s.View().Config()
+			s.KeepsBookings = c.Quotas == nil // An extension also counts the lease under the limits of its classes.
 			r.classes = r.classes || len(c.Named)+len(c.ReservingTemplates) > 0
 		}
 		return s, err
@@ -192,17 +196,18 @@ func keeps(a *rehearsal.Answer) bool { return a.HasAddress() && !a.RunsOut.IsVal
 // repeat plays the message of a client that holds a lease or needs none. It returns false if the client does
 // not keep its addresses under both configurations, and has to start over.
 func (r *run) repeat(c *client) bool {
-	m := r.message(c)
 	if c.bare() || c.Outcome == outcome.OtherServer {
-		m = r.firstMessage(c)
+		r.m = r.firstMessage(c)
+	} else {
+		r.m = r.message(c)
 	}
-	before, after := r.playOld(&m), r.next.Play(&m)
-	if c.informs || keeps(&before) && keeps(&after) && slices.Equal(before.Leases, after.Leases) {
-		r.add(c, &m, &before, &after)
+	r.before, r.after = r.playOld(&r.m), r.next.Play(&r.m)
+	if c.informs || keeps(&r.before) && keeps(&r.after) && slices.Equal(r.before.Leases, r.after.Leases) {
+		r.add(c)
 		return true
 	}
-	if keeps(&before) {
-		kept := before
+	if keeps(&r.before) {
+		kept := r.before
 		c.kept = &kept
 	}
 	return false
@@ -210,26 +215,28 @@ func (r *run) repeat(c *client) bool {
 
 // startOver plays the DISCOVER or SOLICIT of a client. If the client is away, its offers are withdrawn again.
 func (r *run) startOver(c *client, away bool) {
-	m := r.firstMessage(c)
-	before, after := c.kept, r.next.Play(&m)
-	if away {
+	before, after := &r.before, &r.after
+	r.m = r.firstMessage(c)
+	if *after = r.next.Play(&r.m); away {
 		defer r.next.Withdraw(after.Leases)
 	}
-	if before == nil {
-		offer := r.playOld(&m)
-		if before = &offer; away && r.old != nil {
-			r.old.Withdraw(offer.Leases)
+	if c.kept != nil {
+		*before = *c.kept
+		r.add(c)
+		return
+	}
+	if *before = r.playOld(&r.m); away && r.old != nil {
+		r.old.Withdraw(before.Leases)
+	}
+	if before.HasAddress() && after.HasAddress() {
+		if !c.holds { // Only the offer to a holder has the remaining time instead of the lease time.
+			before.Kind, after.Kind = rehearsal.Grant, rehearsal.Grant
 		}
-		if offer.HasAddress() && after.HasAddress() {
-			if !c.holds { // Only the offer to a holder has the remaining time instead of the lease time.
-				offer.Kind, after.Kind = rehearsal.Grant, rehearsal.Grant
-			}
-			if slices.EqualFunc(offer.Leases, after.Leases, r.interchangeable) {
-				offer.Leases = after.Leases
-			}
+		if slices.EqualFunc(before.Leases, after.Leases, r.interchangeable) {
+			before.Leases = after.Leases
 		}
 	}
-	r.add(c, &m, before, &after)
+	r.add(c)
 }
 
 // interchangeable reports whether two offers are equally good for a client that holds neither: they are
@@ -245,8 +252,9 @@ func (r *run) interchangeable(before, after rehearsal.Lease) bool {
 		!reserved(is, after.Addr)
 }
 
-// add compares two answers to a client, and counts the client.
-func (r *run) add(c *client, m *rehearsal.Message, before, after *rehearsal.Answer) {
+// add compares the answers to the current message, and counts its client.
+func (r *run) add(c *client) {
+	m, before, after := &r.m, &r.before, &r.after
 	served := func(a *rehearsal.Answer) bool { return a.HasAddress() || a.Kind == rehearsal.Information }
 	if c.device.played = true; !served(before) && !served(after) {
 		return

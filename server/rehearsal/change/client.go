@@ -1,6 +1,7 @@
 package change
 
 import (
+	"bytes"
 	"cmp"
 	"net/netip"
 	"slices"
@@ -188,6 +189,9 @@ func (r *run) locatable(c *client) bool {
 // the real ID, which the class tests of a rehearsed configuration could otherwise reveal.
 const rehearsedXID = "reh\x00"
 
+// The offset of the options in a DHCPv4 message, and the code and length of the server identifier.
+const optionsAt, serverOption = 240, "\x36\x04"
+
 // message returns the client's last message, and how it arrives.
 func (r *run) message(c *client) rehearsal.Message {
 	m := rehearsal.Message{Payload: c.Payload}
@@ -203,11 +207,18 @@ func (r *run) message(c *client) rehearsal.Message {
 		return m
 	}
 	in.Elsewhere = cmp.Or(in.Elsewhere, netip.AddrFrom4([4]byte{192, 0, 2, 67})) // Any identifier will do.
-	if server, err := netip.ParseAddr(cmp.Or(c.Server, "0.0.0.0")); err == nil && !server.IsUnspecified() {
-		m.Server = string(server.AsSlice())
-	}
 	m.Payload = slices.Clone(c.Payload)
 	copy(m.Payload[4:], rehearsedXID)
+	if c.Server == "" {
+		return m
+	}
+	server, _ := netip.ParseAddr(c.Server)
+	m.Server = string(server.AsSlice())
+	// A holder has already accepted its offer. Without the server identifier, its REQUEST asks to keep the
+	// address, as its next one will. That usually needs no Apply, and so takes half the time (V4-016).
+	if at := bytes.Index(m.Payload[optionsAt:], []byte(serverOption+m.Server)); at >= 0 && c.holds {
+		clear(m.Payload[optionsAt+at+len(serverOption):][:len(m.Server)])
+	}
 	return m
 }
 
