@@ -193,6 +193,21 @@ func (r *run) playOld(m *rehearsal.Message) rehearsal.Answer {
 // keeps reports whether a gives the client an address that the client may also renew.
 func keeps(a *rehearsal.Answer) bool { return a.HasAddress() && !a.RunsOut.IsValid() }
 
+// stranded reports whether the IPv4 address of a is in no pool and is not reserved under the rehearsed
+// configuration. Its holder has to start over in any case, so its renewal need not be played.
+func (r *run) stranded(a *rehearsal.Answer) bool {
+	if !a.HasAddress() || a.IPv6 {
+		return false
+	}
+	sub, known := r.next.View().Config().SubnetOf(a.Leases[0].Addr)
+	if !known {
+		return true
+	}
+	_, pooled := sub.PoolOf(a.Leases[0].Addr)
+	_, reserved := sub.ReservationAt(a.Leases[0].Addr)
+	return !pooled && !reserved
+}
+
 // repeat plays the message of a client that holds a lease or needs none. It returns false if the client does
 // not keep its addresses under both configurations, and has to start over.
 func (r *run) repeat(c *client) bool {
@@ -201,7 +216,9 @@ func (r *run) repeat(c *client) bool {
 	} else {
 		r.m = r.message(c)
 	}
-	r.before, r.after = r.playOld(&r.m), r.next.Play(&r.m)
+	if r.before, r.after = r.playOld(&r.m), (rehearsal.Answer{}); !r.stranded(&r.before) {
+		r.after = r.next.Play(&r.m)
+	}
 	if c.informs || keeps(&r.before) && keeps(&r.after) && slices.Equal(r.before.Leases, r.after.Leases) {
 		r.add(c)
 		return true

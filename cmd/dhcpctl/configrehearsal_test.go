@@ -1,0 +1,37 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"port67/server/admin/admintest"
+)
+
+func TestConfigDiff_ShowsTheClientsThatWouldNotice(t *testing.T) {
+	c, ctl := deviceCluster(t)
+	c.Receive("n1", time.Now(), "10.70.0.1", admintest.Relayed(0x21, "10.70.0.1", "\x35\x01"))
+	c.Receive("n2", time.Now(), "10.71.0.1", admintest.Relayed(0x23, "10.71.0.1", "\x35\x01", "\x0crobot", "\x3ctoy"))
+	c.Receive("n2", time.Now(), "10.99.0.1", admintest.Relayed(0x24, "10.99.0.1", "\x35\x01"))
+	c.SetBack("n3")
+	file := filepath.Join(t.TempDir(), "dhcp.yaml")
+	if err := os.WriteFile(file, []byte(strings.Replace(deviceSite, "deny: [toys]", "", 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const want = `
+2 clients: 1 keeps its address and settings, 1 gets an address for the first time\.
+1 client gets no address under either configuration\.
+(?:.* not played: .*\n)?Node n3 runs an earlier release, so its messages are missing\.
+
+1 client gets an address for the first time \(class toys\)
+  example: 02:67:00:00:00:23 \(robot\) gets 10\.71\.0\.\d+ instead of none
+  cause:   The configuration admits the client`
+	wantMatch(t, "diff", ctl(0, "config", "diff", file), want)
+	wantMatch(t, "JSON", ctl(0, "config", "diff", file, "-o", "json"), `"affected_count": 1,`)
+	wantMatch(t, "dry run", ctl(0, "config", "apply", file, "--dry-run"), want)
+	if got := ctl(0, "config", "apply", file, "--yes"); strings.Contains(got, "robot") {
+		t.Errorf("a real apply has rehearsed:\n%s", got)
+	}
+}
