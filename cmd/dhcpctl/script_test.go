@@ -27,6 +27,7 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Bool("update", false, "rewrite docs/dhcpctl.md and the outputs in the scripts")
+	time.Local = time.UTC // The expected output has times.
 	testscript.Main(m, map[string]func(){"dhcpctl": main})
 }
 
@@ -87,6 +88,7 @@ func TestScripts(t *testing.T) {
 
 // setup starts a server for one script.
 func setup(env *testscript.Env) error {
+	env.Setenv("USER", admintest.User())
 	socket := filepath.Join(env.WorkDir, "admin.sock")
 	cluster, stop, err := serve(socket)
 	if err != nil {

@@ -12,11 +12,12 @@
 //	lease.go history.go importlease.go renew.go  leases: current state, history, import, forced renewal
 //	leaseorder.go leaseend.go         sorted lists of leases with totals; the end of a lease
 //	subnet.go usage.go forecast.go    subnets, their usage history, and usage forecasts
-//	subnetdraft.go subnetedit.go      edits to subnets and pools in the configuration text
+//	subnetdraft.go                    edits to subnets and pools in the configuration text
 //	subnetoption.go                   the DHCP options of those edits
 //	reservation.go reservationkey.go  reservations, and the keys that identify them
+//	reservationfield.go               parsing and searching the fields of a reservation
 //	record.go recordwords.go          reservations outside the configuration file; their audit subjects
-//	recordlist.go recordguard.go      listing and searching those reservations; expected revisions
+//	recordlist.go recordguard.go      listing those reservations; expected revisions
 //	importsheet.go sheetrow.go        import of reservations from a spreadsheet
 //	name.go zone.go                   DNS names; zones on DNS servers, and their keys
 //	config.go overwrite.go            the configuration; protection of other users' changes
@@ -27,12 +28,14 @@
 //	quorum.go                         descriptions of the quorum
 //	impairments.go                    problems that affect clients although all nodes look healthy
 //	unserved.go                       links whose clients get no address: texts and alarms
+//	nodereport.go                     problems that only one node can see, and their way to the other nodes
 //	configrehearsal.go                the clients that would notice a change of the configuration
 //	configwarnings.go                 plausible mistakes in a change of the configuration
 //	event.go eventwords.go watch.go   streams of events, leases and captured messages
 //	receiver.go teller.go             event receivers, and the events that are sent to them
 //	explain.go explain6.go            the predicted result of a message, which explainmessage.go builds
 //	device.go devicemessages.go       the leases, reservations and messages of one device
+//	deviceadvice.go                   what to do about a device
 //	lastmessage.go lastwords.go       the last messages of clients on all nodes; their summaries
 //	explainrecall.go leaseend.go      their use in explanations, and for the ends of leases
 //	doctor.go                         checks for problems that keep clients from being served
@@ -50,6 +53,7 @@ import (
 	"port67/storage/config"
 	"port67/storage/history"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 // Cluster is the interface of the replicated cluster that the services use. Errors come from package storage.
@@ -130,41 +134,7 @@ type Examination struct {
 }
 
 // ClusterStatus is the cluster as one node sees it.
-type ClusterStatus struct {
-	ClusterID    string
-	Self         storage.NodeID
-	Leader       storage.NodeID // empty: none known
-	Term         uint64
-	CommitIndex  uint64
-	AppliedIndex uint64
-	Digest       [32]byte // of the state at AppliedIndex
-	Clock        lease.Instant
-	Level        uint32
-	BucketEpoch  uint64
-	Revision     uint64
-	// LossesBearable is the number of additional voters that can fail without loss of the quorum, or -1 if the
-	// quorum is lost.
-	LossesBearable int
-	// CommitWait is the time for which requests at this node have waited without any commit.
-	CommitWait time.Duration
-	// Unapplied is the number of entries that were in the log when the node started, and that it has not
-	// applied yet.
-	Unapplied uint64
-	Members   []MemberStatus
-}
+type ClusterStatus = membership.Status
 
 // MemberStatus is one member as a node sees it.
-type MemberStatus struct {
-	Node     storage.Node
-	Voter    bool
-	Leader   bool
-	Alive    bool          // responded within the last 3 s
-	LastSeen time.Duration // time since the last contact; 0 for this node
-	Lag      uint64        // entries behind the leader; 0 if unknown
-	Buckets  int
-	// Answered is the number of leases that the member has granted or renewed in the last ten minutes; nil if
-	// unknown.
-	Answered *uint64
-	// Trouble is a readable reason why the member does not serve clients; empty if it serves them.
-	Trouble string
-}
+type MemberStatus = membership.Member

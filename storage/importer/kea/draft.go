@@ -1,7 +1,6 @@
 package kea
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -368,11 +367,10 @@ func (s *subnet) config() config.Subnet {
 }
 
 func (r *reservation) config() config.Reservation {
-	out := config.Reservation{
-		Hardware: r.hardware, ClientID: r.clientID, DUID: r.duid, CircuitID: r.circuitID, RemoteID: r.remoteID,
-		Class: r.class, Address: r.address, Prefix: r.prefix,
-		Hostname: r.hostname, Settings: r.settings.config(),
-	}
+	out := config.Reservation{Settings: r.settings.config()}
+	out.Hardware, out.ClientID, out.DUID = r.hardware, r.clientID, r.duid
+	out.CircuitID, out.RemoteID, out.Class = r.circuitID, r.remoteID, r.class
+	out.Address, out.Prefix, out.Hostname = r.address, r.prefix, r.hostname
 	if len(r.names) > 0 {
 		out.Hostname, out.Hostnames = "", r.names
 	}
@@ -383,9 +381,7 @@ func (r *reservation) config() config.Reservation {
 func (s *settings) config() config.Settings {
 	out := s.Settings
 	out.Options = slices.Clone(s.Options)
-	config.SortOptions(out.Options)
 	out.Options6 = slices.Clone(s.Options6)
-	slices.SortFunc(out.Options6, func(a, b config.Option6) int { return cmp.Compare(a.Code, b.Code) })
 	for _, g := range s.guarded {
 		if g.six != nil {
 			out.Guarded6 = append(out.Guarded6, config.GuardedOption6{Option6: *g.six, Classes: g.Classes})
@@ -393,12 +389,7 @@ func (s *settings) config() config.Settings {
 		}
 		out.Guarded = append(out.Guarded, g.GuardedOption)
 	}
-	slices.SortStableFunc(out.Guarded, func(a, b config.GuardedOption) int {
-		return cmp.Compare(a.Code, b.Code)
-	})
-	slices.SortStableFunc(out.Guarded6, func(a, b config.GuardedOption6) int {
-		return cmp.Compare(a.Code, b.Code)
-	})
+	out.SortOptions()
 	for _, c := range s.byClass {
 		out.ByClass = append(out.ByClass, config.ClassSettings{Classes: c.classes, Settings: c.settings.config()})
 	}

@@ -209,12 +209,53 @@ func (t *translator) suboptionAlone6(s *settings, d *optionEntry, data []optionE
 	s.note(id6(optionVendor6).key(), d.at)
 }
 
+// inheritVendorOptions copies the global enterprise sub-options to each level that sets others. Kea looks up
+// each sub-option separately, but here a level replaces the whole option 17.
+func (t *translator) inheritVendorOptions() {
+	vendor := func(o config.Option6) bool { return o.Code == optionVendor6 }
+	global := slices.IndexFunc(t.draft.Options6, vendor)
+	for _, s := range t.draft.levels() {
+		i := slices.IndexFunc(s.Options6, vendor)
+		if global < 0 || i < 0 || s == &t.draft.settings {
+			continue
+		}
+		for _, outer := range t.draft.Options6[global].Data {
+			own := s.Options6[i].Data
+			same := func(v []byte) bool { return len(v) >= 4 && bytes.HasPrefix(outer, v[:4]) }
+			if k := slices.IndexFunc(own, same); k >= 0 {
+				own[k] = withMissing(own[k], outer)
+			} else {
+				s.add6(optionVendor6, outer)
+			}
+		}
+	}
+}
+
+// withMissing returns the vendor option own, with the sub-options that only outer has.
+func withMissing(own, outer []byte) []byte {
+	var all suboptions
+	for _, b := range [][]byte{own[4:], outer[4:]} {
+		before := len(all)
+		for len(b) > 0 {
+			if len(b) < 4 || len(b) < 4+int(binary.BigEndian.Uint16(b[2:])) {
+				return own // The value does not consist of sub-options.
+			}
+			code, end := binary.BigEndian.Uint16(b), 4+int(binary.BigEndian.Uint16(b[2:]))
+			if !slices.ContainsFunc(all[:before], func(o suboption) bool { return o.code == code }) {
+				all = append(all, suboption{code, b[4:end], true})
+			}
+			b = b[end:]
+		}
+	}
+	slices.SortStableFunc(all, func(a, b suboption) int { return int(a.code) - int(b.code) })
+	return slices.Concat(own[:4], all.octets())
+}
+
 // setting6 removes a setting from s if key names a setting that is specific to DHCPv6.
 func (r *remover) setting6(s *settings, key, rest string, p config.Problem) bool {
 	switch key {
 	case "options6":
-		r.option6(s, rest, p)
-		return true
+		return r.option(s, ofDHCPv6, rest, p)
 	case "always-send6":
 		s.AlwaysSend6 = nil
 	case "never-send6":
@@ -228,38 +269,4 @@ func (r *remover) setting6(s *settings, key, rest string, p config.Problem) bool
 	}
 	r.leave(s, key, p)
 	return true
-}
-
-// option6 removes the DHCPv6 option that path names from s, or all options if they are too large together.
-func (r *remover) option6(s *settings, path string, p config.Problem) {
-	name, tail, nested := strings.Cut(path, "[")
-	about := func(code uint16) bool { return path == "" || option6.Name(code) == name }
-	if nested {
-		number, _, _ := strings.Cut(tail, "]")
-		nth, _ := strconv.Atoi(number)
-		for i := range s.guarded {
-			g := &s.guarded[i]
-			if g.six == nil || !about(g.six.Code) {
-				continue
-			}
-			if nth--; nth < 0 {
-				r.t.omit(g.at, p.Text, "")
-				g.gone, r.inside[s] = true, true
-				return
-			}
-		}
-		return
-	}
-	for _, o := range slices.Clone(s.Options6) {
-		if about(o.Code) {
-			s.drop(func(id optionID) bool { return id == id6(o.Code) })
-			r.leave(s, id6(o.Code).key(), p)
-		}
-	}
-	for i := range s.guarded {
-		if g := &s.guarded[i]; path == "" && g.six != nil {
-			r.t.omit(g.at, p.Text, "")
-			g.gone, r.inside[s] = true, true
-		}
-	}
 }
