@@ -85,8 +85,8 @@ func (s *Store) Find(q *Query) (found []Message) {
 }
 
 // Page returns copies of about size bytes of messages, and the position of the next page, or 0 after the last
-// page. The first page is at position 0. As with All, a client that sends meanwhile may be missed, or returned
-// twice.
+// page. The first page is at position 0. As with All, a client that sends meanwhile may be missed, or be
+// returned twice.
 func (s *Store) Page(position uint32, size int) (found []Message, next uint32) {
 	for i, m := range s.from(int32(min(max(position, firstSlot), math.MaxInt32-1))) {
 		if size <= 0 {

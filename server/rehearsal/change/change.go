@@ -34,7 +34,7 @@ type Options struct {
 	Messages []Message
 	// Served are the interfaces of the local node.
 	Served []answering.Ingress
-	// Continue is called between short batches of clients. If it returns false, the other clients are not played.
+	// Continue is called between short batches of clients. If it returns false, the rest is not played.
 	Continue func() bool
 }
 
@@ -80,7 +80,7 @@ const (
 type run struct {
 	Options
 	result Result
-	// old and next have the current and the rehearsed configuration. old is nil if there is no configuration yet.
+	// old and next have the current and the rehearsed configuration. old is nil without a configuration.
 	// guide builds the messages for both: it is old, or else next.
 	old, next, guide *rehearsal.Stage
 	definitions      *option.Definitions
