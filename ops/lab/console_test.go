@@ -332,7 +332,7 @@ func TestConsole(t *testing.T) {
 	b.do("a pool", chromedp.SetValue("dialog [name=range]", "10.67.0.200-10.67.0.209"))
 	b.press("Preview")
 	b.do("see the difference", chromedp.WaitVisible(`//dialog//ins[contains(text(), "10.67.0.200-10.67.0.209")]`))
-	b.see(" address and settings")
+	b.do("see the clients", chromedp.WaitVisible(`//dialog//p[contains(text(), " address and settings")]`))
 	b.picture("preview")
 	b.press("Cancel")
 	b.do("the form again", chromedp.WaitVisible("dialog [name=range]"))
