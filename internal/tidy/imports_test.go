@@ -172,6 +172,7 @@ var table = []row{
 			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
 		}, nil, "",
 	},
+	{"server/rehearsal/change", spine, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/lastseen", "server/outcome", "server/rehearsal", "storage", "storage/config", "storage/lease", "storage/option"}, nil, ""},
 	{
 		"server/expectation", spine,
 		[]string{
@@ -205,7 +206,7 @@ var table = []row{
 			"client", "server/reservationapi", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
-			"storage/membership", "storage/table", "storage/text", "storage/zone",
+			"storage/membership", "storage/table", "storage/text", "storage/zone", "server/rehearsal", "server/rehearsal/change",
 		},
 		[]string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC",
 	},

@@ -30,6 +30,7 @@
 //	impairments.go                    problems that affect clients although all nodes look healthy
 //	unserved.go                       links whose clients get no address: texts and alarms
 //	nodereport.go                     problems that only one node can see, and their way to the other nodes
+//	configrehearsal.go                the clients that would notice a change of the configuration
 //	configwarnings.go                 plausible mistakes in a change of the configuration
 //	event.go eventwords.go watch.go   streams of events, leases and captured messages
 //	receiver.go teller.go             event receivers, and the events that are sent to them

@@ -123,6 +123,8 @@ type Server struct {
 	alarms    alarms
 	uses      *usageHistory
 	logins    logins
+	// rehearsing is a semaphore that allows one rehearsal at a time.
+	rehearsing chan struct{}
 }
 
 // NewServer opens the listeners; Run serves them. An error names the listener and the remedy, and leaves
@@ -145,8 +147,8 @@ func NewServer(opt Options) (*Server, error) {
 	}
 	s := &Server{
 		opt: opt, group: -1, health: health.NewServer(), watches: make(chan struct{}, watchesMax),
-		followers: make(chan struct{}, subscribersMax),
-		uses:      newUsageHistory(time.Now), logins: newLogins(time.Now, opt.Denied),
+		followers: make(chan struct{}, subscribersMax), rehearsing: make(chan struct{}, 1),
+		uses: newUsageHistory(time.Now), logins: newLogins(time.Now, opt.Denied),
 	}
 	if opt.Socket != "" {
 		if err := s.openSocket(); err != nil {
@@ -343,7 +345,9 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterReservationServiceServer(g, &reservations{backend: b})
 	forecasts := &explanations{backend: b, explainer: s.opt.Explainer}
 	adminv1.RegisterExplainServiceServer(g, forecasts)
-	adminv1.RegisterConfigServiceServer(g, &configs{backend: b})
+	adminv1.RegisterConfigServiceServer(g, &configs{
+		backend: b, explainer: s.opt.Explainer, rehearsing: s.rehearsing,
+	})
 	members := &clusters{
 		backend: b, foreign: s.opt.Foreign, exchanges: s.opt.Exchanges, examine: s.opt.Examine,
 		traffic: s.opt.Traffic, unservedClients: s.opt.UnservedClients, askNode: s.opt.AskNode,

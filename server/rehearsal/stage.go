@@ -35,6 +35,9 @@ import (
 // Stage is a node with a private state, which answers every client and commits every proposal at once. It
 // probes no addresses and applies no rate limits, because both depend on the moment.
 type Stage struct {
+	// KeepsBookings saves time if no client renews twice: a renewal within the booking does not extend it.
+	KeepsBookings bool
+
 	ports  *ports
 	server *server.Server
 	named  [1]netip.Addr // backing array for the server identifier that the current message names
@@ -92,6 +95,19 @@ func (s *Stage) ForgetOffers() {
 	})
 }
 
+// Withdraw withdraws the open offers of some addresses or prefixes.
+func (s *Stage) Withdraw(offered []Lease) {
+	for _, l := range offered {
+		s.server.WithdrawOffer(l.Addr)
+	}
+}
+
+// Classes returns the classes of the sender of m. It has no effect, and is much slower than Play.
+func (s *Stage) Classes(m *Message) []string {
+	_, classes := s.explain(m)
+	return classes
+}
+
 // View returns the private state.
 func (s *Stage) View() storage.View { return storage.ViewOf(s.ports.state) }
 
@@ -125,8 +141,8 @@ func (s *Stage) Play(m *Message) Answer {
 	} else {
 		o = s.server.Serve4(context.Background(), in)
 	}
-	for _, e := range p.extends {
-		p.apply(e)
+	for i := 0; i < len(p.extends) && !s.KeepsBookings; i++ {
+		p.apply(p.extends[i])
 	}
 	a := Answer{IPv6: m.IsIPv6()}
 	if p.reply != nil {
