@@ -241,8 +241,8 @@ func options() []Vector {
 		{Rows: "V4-066", Asks: "121 configured without a default route: the route is added", Steps: then(
 			discover(list(121, 3)).want(offer(), value(121, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
 			Note: "RFC 3442: a client that receives option 121 MUST ignore option 3, so the clients of the other " +
-				"servers have no default route. add-default-to-121: off gives the same result. dhcpctl rehearse " +
-				"names the clients that would gain the route."},
+				"servers have no default route. add-default-to-121: off gives the same result, and the " +
+				"importers set it."},
 		{Rows: "V4-066", Asks: "249 asked for: the routes of option 121, and a default route", Steps: then(discover(list(249)).want(offer(),
 			value(249, 16, 10, 9, 10, 67, 0, 1, 0, 10, 67, 0, 1))),
 			Note: "Old versions of Windows request option 249 instead of 121. With the other servers you must configure the " +

@@ -102,7 +102,6 @@ func usualISC() []Usual {
 		{"next-server and filename are also sent as options on request", more(66, 67)},
 		{"the broadcast address is sent on request, even if it is not configured", more(28)},
 		{"the routes of option 121 are also sent as option 249, which old Windows versions request", more(249)},
-		{"we add a default route to option 121, because clients that get it ignore option 3", defaultRoute},
 		{"option 67 is also copied to the file field", func(d *Difference) bool {
 			return d.What == "boot-file" && d.Theirs == ""
 		}},
@@ -120,12 +119,6 @@ func usualISC() []Usual {
 			return d.What == "option 51" && d.Ours == "[ff ff ff ff]" && d.seconds(d.Theirs) > 1<<28
 		}},
 	}
-}
-
-// defaultRoute matches classless routes to which we have appended the default route.
-func defaultRoute(d *Difference) bool {
-	theirs := strings.TrimSuffix(d.Theirs, "]")
-	return d.What == "option 121" && theirs != "" && strings.HasPrefix(d.Ours, theirs+" 00 ")
 }
 
 // more matches options that only we send.

@@ -35,7 +35,6 @@ func Dnsmasq() *Server {
 			{"routes are also sent in Microsoft's option 249", func(d *Difference) bool {
 				return d.What == "option 249" && d.Theirs == ""
 			}},
-			{"we add a default route to option 121, because clients that get it ignore option 3", defaultRoute},
 			{"a client without a request list gets only the essential options", func(d *Difference) bool {
 				return d.Client.Asks != nil && len(d.Client.Asks) == 0 && d.Ours == ""
 			}},

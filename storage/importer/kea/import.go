@@ -224,6 +224,7 @@ func (t *translator) end(checks []Check) *Imported {
 	if t.out.Config = t.prune(); t.out.TooLarge != nil {
 		return t.out
 	}
+	t.out.Config.PinFormerDefaults() // No other server adds a default route to classless routes.
 	t.reportMembers()
 	if t.six != nil {
 		t.six.reportMembers()
