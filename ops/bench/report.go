@@ -22,7 +22,6 @@ unanswered for 1 s. Peak: the highest number regardless of losses. At twice: the
 the clean rate. Renewals: the clean rate for clients that already have a lease. Delays: the 50th and 99th percentile at
 half the clean rate. Failover: how long no client gets an address after the leader is killed at 80 % of the clean rate.
 Power-on: how long clients wait when 50,000 of them are switched on within one second (median, 99th percentile, maximum).
-50,000 clients wait that are switched on within a second: half of them, all but one in a hundred, and the last one.
 `
 
 // tell prints the results, and also writes them into a page if one is given.
