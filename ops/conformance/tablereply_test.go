@@ -220,7 +220,7 @@ func options() []Vector {
 				"listed under always-send, because the client has said which options it uses."},
 		{Rows: "V4-060", Asks: "broadcast address asked for, but not configured: derived from the subnet",
 			Steps: then(discover(list(1, 28)).want(offer(), valueAddr(28, "10.67.255.255"))),
-			Note: "A client that gets no broadcast address derives the same value from the mask."},
+			Note:  "A client that gets no broadcast address derives the same value from the mask."},
 		{Rows: "V4-060", Asks: "the client's own host name: not repeated", Steps: then(
 			discover(list(1, optHostname), text(optHostname, "laptop")).want(offer(), none(optHostname))),
 			Note: "The client already has the name. We send option 12 only if a name is configured."},

@@ -147,7 +147,7 @@ func (o *opt6) appendItem(b []byte, w string, own netip.Addr) ([]byte, error) {
 	a, isAddress := address6(w)
 	if slices.Contains([]string{"::", "fd00::", "fe80::"}, a.String()) {
 		if w, a = a.String(), own; !own.IsValid() || w == "fe80::" || w == "fd00::" && !own.IsPrivate() {
-			return nil, errors.New("[" + w + "] means an address of dnsmasq that is not in the configuration; "+
+			return nil, errors.New("[" + w + "] means an address of dnsmasq that is not in the configuration; " +
 				"--local finds global addresses")
 		}
 	}
