@@ -195,7 +195,7 @@ func identifiersOf(r *adminv1.Reservation) []string {
 		{"class:", r.GetClass()},
 	} {
 		for _, v := range kind.values {
-			if strings.HasPrefix(v, "duid:") {
+			if strings.HasPrefix(v, reservationapi.DUIDMark) {
 				words = append(words, v)
 				continue
 			}

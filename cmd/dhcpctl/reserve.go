@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage/lease"
 )
 
@@ -124,7 +125,7 @@ const ethernetWords = len("02:67:00:00:00:01")
 func (t *tool) identify(r *adminv1.Reservation, l *adminv1.Lease, by string) error {
 	id, identified := strings.CutPrefix(l.GetClient(), "id:")
 	if l.Iaid != nil { // An IPv6 reservation applies to a machine, regardless of its IAs.
-		id, identified = "duid:"+l.GetDuid(), true
+		id, identified = reservationapi.DUIDMark+l.GetDuid(), true
 	}
 	hardware := l.GetHardwareAddress()
 	if len(hardware) != ethernetWords || strings.HasPrefix(l.GetClient(), "hw:") &&
