@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"net/netip"
@@ -65,22 +66,13 @@ func (d *Description) encode4(relay, own netip.Addr) []byte {
 			info = append4(info, []uint8{lease.SubOptionCircuitID, lease.SubOptionRemoteID, 12}[i], data)
 		}
 	}
-	if d.Asked.Addr.IsValid() {
-		own = d.Asked.Addr
-	}
-	// A DISCOVER begins with its type and the requested address.
-	const ciaddrAt, askedAt, othersAt = 12, optionsAt + 3, optionsAt + 9
-	b := encodeDiscover(&q, info, own)
 	switch {
 	case d.BOOTP:
-		return slices.Delete(b, optionsAt, othersAt)
+		return encodeQuery(&q, 0, info, netip.Addr{})
 	case d.Inform:
-		b[askedAt-1] = byte(dhcp4.Inform)
-		copy(b[ciaddrAt:], own.AsSlice())
-	case d.Asked.Addr.IsValid():
-		return b
+		return encodeQuery(&q, dhcp4.Inform, info, cmp.Or(d.Asked.Addr, own))
 	}
-	return slices.Delete(b, askedAt, othersAt)
+	return encodeQuery(&q, dhcp4.Discover, info, d.Asked.Addr)
 }
 
 // encode6 returns the DHCPv6 message (RFC 9915 §8, §9, §21).

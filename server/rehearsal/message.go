@@ -63,8 +63,8 @@ const (
 	opt6Client, opt6Server, opt6Relayed, opt6Status, opt6Rapid        = 1, 2, 9, 13, 14
 	opt6Temporary, opt6Address                                        = 4, 5
 
-	secsAt, flagsAt, giaddrAt, chaddrAt, cookieAt, optionsAt = 8, 10, 24, 28, 236, 240
-	relayHeader6                                             = 34
+	secsAt, flagsAt, ciaddrAt, giaddrAt, chaddrAt, cookieAt, optionsAt = 8, 10, 12, 24, 28, 236, 240
+	relayHeader6                                                       = 34
 )
 
 // FirstMessage returns the DISCOVER or SOLICIT with which c asks for address a, on the link of a.
@@ -106,7 +106,7 @@ func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
 	}
 	info, _ := q.Options.Get(optRelayInfo)
 	if q.Relayed() || q.CIAddr.IsUnspecified() {
-		out.Payload = encodeDiscover(&q, info, a)
+		out.Payload = encodeQuery(&q, dhcp4.Discover, info, a)
 		return out
 	}
 	if l, ok := s.View().Lease(a); ok && len(info) == 0 { // A renewal bypasses the relay agent.
@@ -126,7 +126,7 @@ func (s *Stage) discover(q *dhcp4.Query, info []byte, a netip.Addr) Message {
 		q.GIAddr = relayOf(s.View().Config(), m.Ingress.Local)
 		m.Ingress.Src = netip.AddrPortFrom(q.GIAddr, 67)
 	}
-	m.Payload = encodeDiscover(q, info, a)
+	m.Payload = encodeQuery(q, dhcp4.Discover, info, a)
 	return m
 }
 
@@ -138,9 +138,10 @@ func relayOf(c *config.Compiled, a netip.Addr) netip.Addr {
 	return a
 }
 
-// encodeDiscover returns a DISCOVER for address a, with the header and the other options of q. The client has
-// been trying for long, so that min-secs does not delay the answer.
-func encodeDiscover(q *dhcp4.Query, info []byte, a netip.Addr) []byte {
+// encodeQuery returns a message of type t, or a BOOTP request if t is 0, with the header and the other
+// options of q. a is the address that the client requests or, in an INFORM, has; it may be invalid. The
+// client has been trying for long, so that min-secs does not delay the answer.
+func encodeQuery(q *dhcp4.Query, t dhcp4.MessageType, info []byte, a netip.Addr) []byte {
 	b := make([]byte, optionsAt, 2*optionsAt)
 	b[0], b[1], b[2], b[3] = 1, q.HType, q.HLen, q.Hops
 	binary.BigEndian.PutUint32(b[4:], q.XID+1)
@@ -149,7 +150,14 @@ func encodeDiscover(q *dhcp4.Query, info []byte, a netip.Addr) []byte {
 	copy(b[giaddrAt:], q.GIAddr.AsSlice())
 	copy(b[chaddrAt:], q.CHAddr[:])
 	copy(b[cookieAt:], []byte{99, 130, 83, 99})
-	b = append4(append4(b, optType, []byte{byte(dhcp4.Discover)}), optAsked, a.AsSlice())
+	if t != 0 {
+		b = append4(b, optType, []byte{byte(t)})
+	}
+	if t == dhcp4.Inform {
+		copy(b[ciaddrAt:], a.AsSlice())
+	} else if a.IsValid() {
+		b = append4(b, optAsked, a.AsSlice())
+	}
 	for _, o := range q.Options.All() {
 		if !slices.Contains([]uint8{optAsked, optType, optServer, optRapid, optRelayInfo}, o.Code) {
 			b = append4(b, o.Code, o.Data)
