@@ -148,17 +148,18 @@ func (j *rehearseJob) importJob() (*importJob, error) {
 		return nil, err
 	}
 	_, command := configfile.Foreign(text.Lenient(b))
-	jobs := []*importJob{keaJob(), iscJob(), microsoftJob(), dnsmasqJob()}
+	ofKea, ofISC := keaJob(), iscJob()
+	jobs := []*importJob{ofKea, ofISC, microsoftJob(), dnsmasqJob()}
 	i := slices.IndexFunc(jobs, func(k *importJob) bool { return strings.Contains(command, " "+k.command+" ") })
 	if i < 0 && strings.Contains(string(b), "subnet6 ") {
-		i = 1
+		i = slices.Index(jobs, ofISC)
 	}
 	if i < 0 {
 		return nil, fmt.Errorf("%s is not a configuration of Kea, ISC dhcpd, dnsmasq or Windows: give the old "+
 			"server's file with --from, and a Port67 configuration with --config", j.from[0])
 	}
 	k := jobs[i]
-	if len(j.from) > 1 && i > 1 {
+	if len(j.from) > 1 && k != ofKea && k != ofISC {
 		return nil, fmt.Errorf("%s: %s has only one configuration file: give --from once", j.from[1], k.server)
 	}
 	k.config, k.beside, k.leases, k.resolve, k.local = j.from[0], j.from[1:], j.leases, j.resolve, j.local
