@@ -160,7 +160,7 @@ var table = []row{
 	{
 		"server/rehearsal", spine,
 		[]string{
-			"server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4",
+			"internal/thousands", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4",
 			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
 		}, nil, "",
 	},
@@ -214,7 +214,7 @@ var table = []row{
 	{
 		"server/keaapi", shell,
 		[]string{
-			"internal/recent", "storage/importer", "storage/importer/kea", "proto/admin/v1", "server/outcome", "storage/config",
+			"server/reservationapi", "internal/recent", "storage/importer", "storage/importer/kea", "proto/admin/v1", "server/outcome", "storage/config",
 			"storage/configfile",
 		},
 		[]string{"google.golang.org/..."}, "gRPC; new reservations are parsed by the Kea importer",
@@ -261,7 +261,7 @@ var table = []row{
 		}, "calls the admin API, prompts for passwords, and parses configuration files to locate their errors",
 	},
 
-	{"storage/importer", codec, []string{"storage/text"}, nil, "the report of every importer"},
+	{"storage/importer", codec, []string{"internal/thousands", "storage/text"}, nil, "the report of every importer"},
 	{
 		"server/reservationapi", codec, []string{"proto/admin/v1", "storage/config", "storage/reservation"}, nil,
 		"reflect finds a field by its name",
@@ -388,6 +388,7 @@ var table = []row{
 	{"internal/progress", shell, nil, []string{"golang.org/x/term"}, "progress display for both programs, on terminals only"},
 	{"internal/beat", shell, nil, nil, "timers on the wall clock"},
 	{"internal/shellword", shell, nil, nil, "quoting for printed commands"},
+	{"internal/thousands", pure, nil, nil, ""},
 	{"internal/recent", pure, nil, nil, ""},
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "the time of each last warning, under a mutex"},
 	{"internal/mutants", machinery, []string{"internal/sim"}, nil, ""},

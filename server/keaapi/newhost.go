@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 )
 
 // reserved returns the reservation that the arguments of a new host describe, without its subnet. It refuses
@@ -67,7 +68,7 @@ func (q *query) identify(r *adminv1.Reservation, name string) error {
 	case "hw-address":
 		r.Hardware = []string{withColons(digits)}
 	case "duid":
-		r.ClientId = []string{"duid:" + digits}
+		r.ClientId = []string{reservationapi.DUIDMark + digits}
 	case "client-id":
 		r.ClientId = []string{digits}
 	case "circuit-id":

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage/config"
 )
 
@@ -71,7 +72,7 @@ func hostsOf(r *adminv1.Reservation, v6 bool) (out []host) {
 		add("hw-address", digitsOf(hw), hw)
 	}
 	for _, id := range r.GetClientId() {
-		if duid, ok := strings.CutPrefix(id, "duid:"); ok {
+		if duid, ok := strings.CutPrefix(id, reservationapi.DUIDMark); ok {
 			add("duid", duid, id)
 		} else if !v6 {
 			add("client-id", id, "id:"+id)

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+
+	"port67/internal/thousands"
 )
 
 const (
@@ -227,11 +228,7 @@ func (t *Tally) Headline() string {
 
 // Counted returns a number with thousands separators, followed by the words that fit it: 4,812 clients.
 func Counted(n int, one, many string) string {
-	s := strconv.Itoa(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s + " " + plural(n, one, many)
+	return thousands.Format(n) + " " + plural(n, one, many)
 }
 
 func plural(n int, one, many string) string {

@@ -3,8 +3,9 @@ package importer
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+
+	"port67/internal/thousands"
 )
 
 // Kind is a category of elements that a report counts, such as subnets or leases.
@@ -122,21 +123,12 @@ func (r *Report) Heading() string {
 		if of == 1 {
 			word = k.String()
 		}
-		parts = append(parts, fmt.Sprintf("%s of %s %s", thousands(came), thousands(of), word))
+		parts = append(parts, fmt.Sprintf("%s of %s %s", thousands.Format(came), thousands.Format(of), word))
 	}
 	if len(parts) == 0 {
 		return ""
 	}
 	return "imported: " + strings.Join(parts, ", ")
-}
-
-// thousands formats a number with thousands separators: 3,998.
-func thousands(n int) string {
-	s := strconv.Itoa(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
 }
 
 // Group holds the entries that have the same verdict and reason, in report order.

@@ -1,0 +1,15 @@
+// Package thousands formats counts for people.
+//
+// This package is pure.
+package thousands
+
+import "strconv"
+
+// Format returns a count with thousands separators: 3,998.
+func Format(n int) string {
+	s := strconv.Itoa(n)
+	for i := len(s) - 3; i > 0; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
