@@ -22,7 +22,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	t := &translator{
 		from: from, out: &importer.Value{Form: importer.Object},
 		rangeTags: make(map[string]bool), hostTags: make(map[string]bool), classes: make(map[string]string),
-		named: make(map[string]bool), ping: true, dns: true,
+		named: make(map[string]bool), seen: make(map[string]bool), ping: true, dns: true,
 	}
 	t.out.Place = importer.Place{File: name, Line: 1, Column: 1}
 	if err := t.read(name, src, "", 0); err != nil {
@@ -83,6 +83,7 @@ type translator struct {
 	opts     []*opt
 	boots    []*opt
 	setters  []tagRule
+	setters6 []tagRule // the rules for DHCPv6 clients
 	denied   []ignoreRule
 	listens  []netip.Addr
 	folders  bool // a line includes a folder of configuration files
@@ -98,6 +99,7 @@ type translator struct {
 	hostTags  map[string]bool // the tags that hosts set
 	classes   map[string]string
 	named     map[string]bool
+	seen      map[string]bool // the configuration files that were read
 }
 
 // ignoreRule is a dhcp-ignore.

@@ -63,9 +63,6 @@ func (t *translator) range6(s *span, list []string) {
 	case constructed || prefix.Addr().IsUnspecified():
 		t.Lose(importer.Range, s.Place, "the prefix comes from an interface, so it is not in the file",
 			"write the range with whole addresses and without constructor, and import the file again")
-	case len(s.only) > 0:
-		t.Lose(importer.Range, s.Place, "tags of DHCPv6 clients are not converted",
-			"add the pool by hand, and restrict it to a class")
 	default:
 		t.place6(s, prefix, advertises)
 	}
@@ -115,8 +112,9 @@ func (t *translator) dhcpv6() *importer.Value {
 	if t.authoritative {
 		out.Add("option-data", optionValue(whole, 7, []byte{255}))
 	}
+	tags := t.tagsOf6(out)
 	for _, s := range t.subnets6 {
-		out.Add("subnet6", t.subnet6(s))
+		out.Add("subnet6", t.subnet6(s, tags))
 	}
 	if len(t.duids) == 0 {
 		at := t.subnets6[0].Place
@@ -134,20 +132,32 @@ func (t *translator) lifetime6(obj *importer.Value, at importer.Place, seconds u
 }
 
 // subnet6 translates an IPv6 subnet with its ranges.
-func (t *translator) subnet6(s *subnet) *importer.Value {
+func (t *translator) subnet6(s *subnet, g *tags6) *importer.Value {
 	v := &importer.Value{Place: s.Place, Form: importer.Object}
 	v.Set("subnet", importer.NewText(s.Place, s.prefix.String()))
 	t.lifetime6(v, s.Place, s.ranges[0].seconds)
-	t.options6(v, s)
+	t.options6(v, s, g)
 	for _, r := range s.ranges {
 		if r.static {
 			continue
 		}
-		for _, part := range (importer.Span{First: r.first, Last: r.last}).Without(s.nobodys) {
+		if g.isLost(r.only) {
+			t.Lose(importer.Range, r.Place, lostTags6, "add the pool by hand, and restrict it to a class")
+			continue
+		}
+		guard, never := g.classes.guard(r.Place, r.only, nil)
+		if never {
+			t.Lose(importer.Range, r.Place, neverTags6, "")
+			continue
+		}
+		for _, part := range t.parts(s, r) {
 			pool := &importer.Value{Place: r.Place, Form: importer.Object}
 			pool.Set("pool", importer.NewText(r.Place, part.First.String()+" - "+part.Last.String()))
 			if r.seconds != s.ranges[0].seconds {
 				t.lifetime6(pool, r.Place, r.seconds)
+			}
+			if guard != "" {
+				pool.Add("client-classes", importer.NewText(r.Place, guard))
 			}
 			v.Add("pools", pool)
 		}

@@ -94,8 +94,10 @@ func (t *translator) value(level *importer.Value, o *opt, guard string, own neti
 		copy(octets[i:], own.AsSlice())
 	}
 	switch {
+	case o.inside == 125 && o.maker != 0:
+		octets = t.joinEnterprises(o)
 	case o.inside != 0:
-		octets = t.joinSuboptions(o)
+		octets = t.joinSuboptions(o, o)
 	case len(octets) == 0:
 		t.Say(o.Place, importer.Imported, "the option is not sent", "") // An empty value suppresses the option.
 		return
@@ -118,16 +120,28 @@ func optionValue(at importer.Place, code uint16, octets []byte) *importer.Value 
 	return v
 }
 
-// joinSuboptions returns the encapsulated options that apply to the same clients, starting with the last
-// line.
-func (t *translator) joinSuboptions(o *opt) []byte {
+// joinEnterprises returns option 125 with all enterprises that apply to the same clients as o.
+func (t *translator) joinEnterprises(o *opt) (out []byte) {
+	done := make(map[uint32]bool)
+	for _, k := range slices.Backward(t.opts) {
+		if k.inside == o.inside && k.maker != 0 && !done[k.maker] && slices.Equal(k.when, o.when) {
+			done[k.maker] = true
+			out = append(out, t.joinSuboptions(k, o)...)
+		}
+	}
+	return out
+}
+
+// joinSuboptions returns the encapsulated options that apply to the same clients as o, starting with the last
+// line. The report attributes the whole option to the line first.
+func (t *translator) joinSuboptions(o, first *opt) []byte {
 	var out []byte
 	for i := len(t.opts) - 1; i >= 0; i-- {
 		k := t.opts[i]
 		if k.inside == o.inside && k.maker == o.maker && k.vendor == o.vendor && slices.Equal(k.when, o.when) {
 			out = append(append(out, k.code, byte(len(k.octets))), k.octets...)
-			k.joined, k.used = k != o, true
-			if k != o {
+			k.joined, k.used = k != first, true
+			if k != first {
 				t.Had(importer.Option, k.Place, true)
 				t.Say(k.Place, importer.Imported, "", "")
 			}

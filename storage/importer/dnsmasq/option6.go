@@ -32,6 +32,7 @@ type opt6 struct {
 	code  uint16
 	value string
 	used  bool // the option applies in at least one subnet
+	lost  bool // its condition could not be converted in at least one subnet
 }
 
 // option6 reads a dhcp-option for DHCPv6.
@@ -59,28 +60,23 @@ func (t *translator) option6(l *line) {
 	}
 }
 
-// options6 adds the options of a subnet. As in dnsmasq, lines with the tag of the range come before lines
-// without tags, and later lines before earlier ones.
-func (t *translator) options6(v *importer.Value, s *subnet) {
+// options6 adds the options of a subnet, in the same order of precedence as options.
+func (t *translator) options6(v *importer.Value, s *subnet, g *tags6) {
 	settled := make(map[uint16]bool)
-	for _, tagged := range []bool{true, false} {
+	for _, rank := range []func(c condition) bool{
+		func(c condition) bool { return len(c) > 0 && !s.setsAny(c) },
+		s.setsAny,
+		func(c condition) bool { return len(c) == 0 },
+	} {
 		for _, o := range slices.Backward(t.opts6) {
-			if len(o.when) > 0 != tagged || settled[o.code] || !s.sets(o.when) {
+			if !rank(o.when) || settled[o.code] {
 				continue
 			}
-			settled[o.code], o.used = true, true
-			octets, err := o.octets(t.own(s))
-			switch {
-			case err != nil:
-				t.Lose(importer.Option, o.Place, err.Error(), "correct the line, or set options6 by hand")
-			case len(octets) == 0:
-				t.Say(o.Place, importer.Imported, "the option is not sent", "")
-			default:
-				value := optionValue(o.Place, o.code, octets)
-				if o.key == "dhcp-option-force" {
-					value.Set("always-send", importer.NewTruth(o.Place, true))
-				}
-				v.Add("option-data", value)
+			if !g.convertible(o.when, s) {
+				o.lost = true
+			} else if guard, never := g.classes.guard(o.Place, o.when, tagsOf(s.ranges[0])); !never {
+				settled[o.code], o.used = guard == "", true
+				t.value6(v, o, guard, t.own(s))
 			}
 		}
 	}
@@ -89,24 +85,38 @@ func (t *translator) options6(v *importer.Value, s *subnet) {
 	}
 }
 
-// sets reports whether all ranges of the subnet set the tags.
-func (s *subnet) sets(tags condition) bool {
-	return !slices.ContainsFunc(tags, func(tag string) bool {
-		return slices.ContainsFunc(s.ranges, func(r *span) bool { return r.set != tag })
-	})
+// value6 adds one value for the clients of a class, or for all clients if guard is empty.
+func (t *translator) value6(level *importer.Value, o *opt6, guard string, own netip.Addr) {
+	octets, err := o.octets(own)
+	switch {
+	case err != nil:
+		t.Lose(importer.Option, o.Place, err.Error(), "correct the line, or set options6 by hand")
+	case len(octets) == 0 && guard != "":
+		t.Lose(importer.Option, o.Place, "an empty value for only some clients is not converted",
+			"set never-send6 in a class")
+	case len(octets) == 0:
+		t.Say(o.Place, importer.Imported, "the option is not sent", "")
+	default:
+		v := optionValue(o.Place, o.code, octets)
+		if o.key == "dhcp-option-force" {
+			v.Set("always-send", importer.NewTruth(o.Place, true))
+		}
+		if guard != "" {
+			v.Add("client-classes", importer.NewText(o.Place, guard))
+		}
+		level.Add("option-data", v)
+	}
 }
 
-// unused6 reports the DHCPv6 options that apply in no subnet.
+// unused6 reports the DHCPv6 options that could not be converted, or that apply in no subnet.
 func (t *translator) unused6() {
 	for _, o := range t.opts6 {
 		switch {
-		case o.used:
-		case len(o.when) > 0:
-			t.Lose(importer.Option, o.Place, "for DHCPv6, only tags that all ranges of a subnet set are converted",
-				"set options6 in a class or a pool")
-		default:
-			t.Lose(importer.Option, o.Place,
-				"no client gets this value: other lines override it, or no DHCPv6 range was imported", "")
+		case o.lost:
+			t.Lose(importer.Option, o.Place, lostTags6, "set options6 in a class or a pool")
+		case !o.used:
+			t.Lose(importer.Option, o.Place, "no client gets this value: other lines override it, no line sets "+
+				"its tags, or no DHCPv6 range was imported", "")
 		}
 	}
 }

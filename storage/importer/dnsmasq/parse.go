@@ -63,8 +63,15 @@ func words(value string) []string {
 // depthMax is the maximum nesting depth of included files.
 const depthMax = 16
 
-// read reads a file and the files that it includes. If the file contains only values, key is their key.
+// read reads a file and the files that it includes. If the file contains only values, key is their key. As
+// in dnsmasq, a configuration file is read only once.
 func (t *translator) read(name string, src []byte, key string, depth int) error {
+	if clean := path.Clean(name); key == "" {
+		if t.seen[clean] {
+			return nil
+		}
+		t.seen[clean] = true
+	}
 	decoded := text.Lenient(src)
 	for i, l := range strings.Split(decoded, "\n") {
 		at := importer.Place{File: name, Line: i + 1, Column: 1}

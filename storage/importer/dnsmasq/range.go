@@ -145,7 +145,7 @@ func (t *translator) subnet(s *subnet) {
 		v.Set("allocator", importer.NewText(importer.Place{}, "iterative"))
 	}
 	tags := tagsOf(s.ranges[0])
-	alike := !slices.ContainsFunc(s.ranges, func(r *span) bool { return r.set != s.ranges[0].set })
+	alike := s.alike()
 	if !alike {
 		tags = nil
 	}
@@ -165,14 +165,31 @@ func (t *translator) subnet(s *subnet) {
 	t.out.Add("subnet4", v)
 }
 
-// pools translates a range, without the addresses of omitted hosts.
+// parts returns the addresses of a range without those of omitted hosts, and without those of earlier ranges
+// for the same clients, because ranges can overlap in dnsmasq.
+func (t *translator) parts(s *subnet, r *span) []importer.Span {
+	taken := slices.Clone(s.nobodys)
+	for _, k := range s.ranges[:slices.Index(s.ranges, r)] {
+		if !k.static && slices.Equal(k.only, r.only) && !k.last.Less(r.first) && !r.last.Less(k.first) {
+			taken = append(taken, importer.Span{First: k.first, Last: k.last})
+		}
+	}
+	if len(taken) > len(s.nobodys) {
+		t.Had(importer.Range, r.Place, true)
+		t.Say(r.Place, importer.Changed,
+			"the range overlaps an earlier range, so their common addresses belong to the earlier range", "")
+	}
+	return importer.Span{First: r.first, Last: r.last}.Without(taken)
+}
+
+// pools translates a range.
 func (t *translator) pools(v *importer.Value, s *subnet, r *span, own netip.Addr, alike bool) {
 	guard, never := t.guard(r.Place, r.only, nil)
 	if never {
 		t.Lose(importer.Range, r.Place, "the range requires a tag that no line sets", "")
 		return
 	}
-	for _, part := range (importer.Span{First: r.first, Last: r.last}).Without(s.nobodys) {
+	for _, part := range t.parts(s, r) {
 		pool := &importer.Value{Place: r.Place, Form: importer.Object}
 		pool.Set("pool", importer.NewText(r.Place, part.First.String()+" - "+part.Last.String()))
 		if r.seconds != s.ranges[0].seconds {

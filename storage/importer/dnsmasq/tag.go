@@ -75,8 +75,15 @@ func (t *translator) guard(at importer.Place, c condition, tags []string) (name 
 	case len(names) == 1:
 		return names[0], false
 	}
-	name = strings.TrimPrefix(strings.Join(names, "-and-"), "not-")
-	return t.addClass(at, name, strings.Join(tests, " and ")), false
+	name = strings.Join(names, "-and-")
+	if rest, not := strings.CutPrefix(name, "not-"); not { // In a guard, the prefix would invert the class.
+		name = "without-" + rest
+	}
+	test := strings.Join(tests, " and ")
+	if t.classes[test] == "" { // No tag has the form of a test.
+		t.classes[test] = t.addClass(at, name, test)
+	}
+	return t.classes[test], false
 }
 
 // classOf returns the class for a tag, and creates it if necessary. It returns "" if no line sets the tag.
@@ -171,14 +178,18 @@ func (t *translator) byClient(l *line) {
 		t.Say(l.Place, importer.Omitted, "the line needs a tag and a value",
 			"correct the line; dnsmasq would also reject it")
 		return
-	case len(list) > 2:
-		t.Say(l.Place, importer.Omitted, "tags of DHCPv6 clients are not converted",
-			"write a class by hand")
+	case len(list) > 2 && (len(list) > 3 || l.key != "dhcp-vendorclass" || !isEnterprise.MatchString(list[1])):
+		t.Say(l.Place, importer.Omitted, "the line has more than a tag and a value",
+			"put a value with commas in quotes")
 		return
 	case l.key == "dhcp-vendorclass":
 		s.test = contains("option[60].hex", value)
+		if len(list) == 3 {
+			t.set6(s, contains("vendor-class["+strings.TrimPrefix(list[1], "enterprise:")+"].data", value))
+		}
 	case l.key == "dhcp-userclass":
 		s.test = contains("option[77].hex", value)
+		t.set6(s, contains("option[15].hex", value))
 	default:
 		s.test = fmt.Sprintf("relay4[%d].hex == 0x%x", sub, octets)
 	}
@@ -252,34 +263,42 @@ func macTest(pattern string) string {
 
 // byOption reads dhcp-match.
 func (t *translator) byOption(l *line) {
+	if strings.Contains(l.value, "option6:") {
+		t.byOption6(l)
+		return
+	}
 	o, err := t.optionOf(l, true)
 	if err != nil || len(o.when) != 1 || o.vendor != "" || o.inside != 0 {
-		why := "only a test of one top-level option that sets one tag can be converted"
+		why := oneOption
 		if err != nil {
 			why = err.Error()
 		}
 		t.Say(l.Place, importer.Omitted, why, "write a class by hand")
 		return
 	}
-	of := fmt.Sprintf("option[%d].hex", o.code)
-	s := tagRule{Place: l.Place, tag: o.when[0]}
+	t.setters = append(t.setters, tagRule{Place: l.Place, tag: o.when[0], test: o.matchTest(uint16(o.code))})
+	t.Say(l.Place, importer.Imported, "", "")
+}
+
+const oneOption = "only a test of one top-level option that sets one tag can be converted"
+
+// matchTest returns the test for whether the client's option with the given code matches the value of o.
+func (o *opt) matchTest(code uint16) string {
+	of := fmt.Sprintf("option[%d].hex", code)
 	switch {
 	case len(o.octets) == 0 && o.pattern == "":
-		s.test = fmt.Sprintf("option[%d].exists", o.code)
+		return fmt.Sprintf("option[%d].exists", code)
 	case o.pattern != "":
-		s.test = masked(of, o.pattern)
+		return masked(of, o.pattern)
 	case o.isText:
-		s.test = contains(of, string(o.octets))
-	default: // Match any of the first four values of this length.
-		var tests []string
-		for i := range 4 {
-			n := len(o.octets)
-			tests = append(tests, fmt.Sprintf("substring(%s, %d, %d) == 0x%x", of, i*n, n, o.octets))
-		}
-		s.test = strings.Join(tests, " or ")
+		return contains(of, string(o.octets))
 	}
-	t.setters = append(t.setters, s)
-	t.Say(l.Place, importer.Imported, "", "")
+	var tests []string
+	for i := range 4 { // Match any of the first four values of this length.
+		n := len(o.octets)
+		tests = append(tests, fmt.Sprintf("substring(%s, %d, %d) == 0x%x", of, i*n, n, o.octets))
+	}
+	return strings.Join(tests, " or ")
 }
 
 // byName reads dhcp-name-match, which matches the host name that a client sends.
@@ -318,7 +337,8 @@ func (t *translator) byTags(l *line) {
 		return
 	}
 	for _, tag := range set {
-		t.setters = append(t.setters, tagRule{Place: l.Place, tag: tag, when: when})
+		rule := tagRule{Place: l.Place, tag: tag, when: when}
+		t.setters, t.setters6 = append(t.setters, rule), append(t.setters6, rule)
 	}
 	t.Say(l.Place, importer.Imported, "", "")
 }
