@@ -16,6 +16,9 @@ func (t *translator) keyword(k *statement, key, value string) {
 		w, known = needless("this file does not enable DNS updates"), true
 	case ddns:
 		w, known = noDDNS(value), true
+	case strings.HasPrefix(key, "ldap-"):
+		w, known = lost("the importer does not read configurations from LDAP",
+			"set ldap-method static and ldap-debug-file, start dhcpd once, and import the file that it writes"), true
 	}
 	if !known {
 		w = keywordResult{importer.Omitted, "the importer does not know this statement",

@@ -94,6 +94,9 @@ func (f *optionForm) definition(at importer.Place) *importer.Value {
 
 // encode encodes a value according to the option's format, as dhcpd does.
 func (t *translator) encode(format string, words []word) ([]byte, error) {
+	if before, _, found := strings.Cut(format, "E"); found {
+		format = before + "X" // The name of a space follows, but the value is given as octets.
+	}
 	var out []byte
 	uniform := len(format) == 2 && strings.ContainsAny(format[1:], "Aa")
 	for again := true; again; {
