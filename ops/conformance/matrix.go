@@ -157,16 +157,17 @@ ISC's test suite forge expects the answers of Kea. Port67 answers differently on
 
 | forge expects | Port67 | reason |
 | --- | --- | --- |
-| the preference option in a REPLY, and on request | only in an ADVERTISE | RFC 8415 §21.7, appendix B |
+| the preference in a REPLY, on request | only if listed in "always-send6" | RFC 8415 §21.7, appendix B |
 | NoBinding for a whole RELEASE | NoBinding only in the IA | RFC 9915 §18.3.7 |
-| one option 125 for each enterprise | one option with all enterprises | equivalent, RFC 3925 §4 |
-| the DHCPv6 vendor options of all matching classes | those of the first class | a level replaces an option |
+| one option 125 per enterprise, in reverse order | one option, sorted by number | equivalent, RFC 3925 §4 |
+| an ACK for a REQUEST of 0.0.0.0 with option 108 | silence | RFC 8925 §3.2, V4-105 |
+| an answer to a unicast DISCOVER from 0.0.0.0 | silence | Linux drops the datagram |
+| the server unicast option, also from a relay agent | never sent | obsolete, V6-095 |
 | an address is free when its lease or quarantine ends | free after its booking | [safety.md](safety.md) |
 | a late renewal gets the whole lease time | the rest of its booking | [safety.md](safety.md) |
 | a lifetime of 0 for a replaced address | a preferred lifetime of 0 | V6-061 |
-| one free address is advertised to several IAs | to one IA | V6-035 |
+| one free address is advertised to several IAs or clients | to one IA | V6-035 |
 | a refusal for a client on an unknown link | silence | V6-036 |
-| an interface-id alone selects a link | an address selects the link | V6-021 |
 | prefixes are delegated from the /64 of a link | the pool is refused | hosts use these addresses |
 | no answer to a unicast SOLICIT | an answer, with "unicast: answer" | V6-002 |
 `

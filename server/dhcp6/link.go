@@ -13,8 +13,9 @@ import (
 func (c *chooser) locate() outcome.Outcome {
 	relayed := len(c.query.Relays) > 0
 	at, says := c.query.linkAddress()
-	var near []*config.CompiledSubnet
+	near := c.byInterfaceID(at)
 	switch {
+	case len(near) > 0:
 	case says:
 		near = c.around(at)
 	case relayed && !c.ingress.Src.Addr().IsLinkLocalUnicast(): // V6-022
@@ -36,11 +37,28 @@ func (c *chooser) locate() outcome.Outcome {
 	}
 	c.subnet = c.among(near)
 	c.link = c.subnet.Link
-	if says && len(c.subnet.Relays) > 0 && !slices.Contains(c.subnet.Relays, at) &&
-		!slices.Contains(c.subnet.Relays, c.ingress.Src.Addr()) {
+	if says && !c.admitsRelay(c.subnet, at) {
 		return outcome.UnknownRelay
 	}
 	return 0
+}
+
+// byInterfaceID returns the subnets that list the interface ID nearest to the client, and that admit the
+// relay agent, whose link address is at (V6-024).
+func (c *chooser) byInterfaceID(at netip.Addr) []*config.CompiledSubnet {
+	for _, r := range slices.Backward(c.query.Relays) {
+		if id, ok := r.Option(optInterfaceID); ok {
+			return slices.DeleteFunc(slices.Clone(c.Config.WithInterfaceID(id)), func(s *config.CompiledSubnet) bool {
+				return !c.admitsRelay(s, at)
+			})
+		}
+	}
+	return nil
+}
+
+// admitsRelay reports whether the relay agent with the link address at may forward messages for s.
+func (c *chooser) admitsRelay(s *config.CompiledSubnet, at netip.Addr) bool {
+	return len(s.Relays) == 0 || slices.Contains(s.Relays, at) || slices.Contains(s.Relays, c.ingress.Src.Addr())
 }
 
 // linkAddress returns the link address from the relay agent nearest to the client that supplies one (V6-021).

@@ -43,7 +43,8 @@ func (d *Decision) options(m *ReplyResult, e *config.Effective) []Option {
 	if d.Rapid {
 		b.list = append(b.list, Option{Code: optRapidCommit})
 	}
-	if m.Type == Advertise && e.Preference > 0 && complete(m) {
+	always := e.Options6 != nil && slices.Contains(e.Options6.AlwaysSend, optPreference)
+	if always || m.Type == Advertise && e.Preference > 0 && complete(m) { // V6-037
 		b.list = append(b.list, Option{optPreference, []byte{e.Preference}})
 	}
 	list, _ := d.query.Option(optORO)

@@ -50,6 +50,7 @@ type Compiled struct {
 	listed        []*CompiledSubnet                // bySubnet without delegating subnets; nil if none delegates
 	withPrefix    []*CompiledReservation           // reservations with a prefix
 	byInterface   map[string][]*CompiledSubnet     // subnets that list the interface, in file order
+	byInterfaceID map[string][]*CompiledSubnet     // subnets that list the interface ID, in file order
 	byRelay       map[netip.Addr][]*CompiledSubnet // subnets that list the relay agent, in file order
 	byLink        map[string]*Link
 	byServiceAddr map[netip.Addr]*CompiledSubnet
@@ -164,6 +165,7 @@ func compile(c *Config) *Compiled {
 		Limits:        all.Limits,
 		RelayTrust:    all.RelayTrust,
 		byInterface:   make(map[string][]*CompiledSubnet),
+		byInterfaceID: make(map[string][]*CompiledSubnet),
 		byRelay:       make(map[netip.Addr][]*CompiledSubnet),
 		byLink:        make(map[string]*Link),
 		byServiceAddr: make(map[netip.Addr]*CompiledSubnet),
@@ -242,6 +244,9 @@ func (c *Compiled) add(sub *Subnet, link *Link, outer *Effective, counts bool, p
 	}
 	for _, name := range sub.Interfaces {
 		c.byInterface[name] = append(c.byInterface[name], s)
+	}
+	for _, id := range sub.InterfaceIDs {
+		c.byInterfaceID[string(id)] = append(c.byInterfaceID[string(id)], s)
 	}
 	for _, a := range sub.Relays {
 		c.byRelay[a] = append(c.byRelay[a], s)

@@ -98,6 +98,7 @@ var (
 	clientIDs     = octets("pairs of hex digits, or text:NAME", ParseClientID, hex.EncodeToString)
 	duids         = octets("pairs of hex digits", ParseDUID, formatDUID)
 	relayValues   = octets("pairs of hex digits, or text:NAME", ParseRelayValue, hex.EncodeToString)
+	interfaceIDs  = octets("pairs of hex digits, or text:NAME", ParseRelayValue, formatInterfaceID)
 	codes         = form[uint8]{kind: "number", parse: parseCode, format: formatCode}
 	enterprises   = form[uint32]{kind: "number", parse: parseEnterprise, format: formatCount}
 
@@ -141,6 +142,14 @@ func (f form[T]) within(bounds, says string, allowed func(T) bool) form[T] {
 // octets is the form of identifiers.
 func octets(kind string, parse func(string) ([]byte, error), format func([]byte) string) form[[]byte] {
 	return form[[]byte]{kind: kind, parse: parse, format: format, quotes: QuotesAlways}
+}
+
+// formatInterfaceID writes an ID as text if it consists of visible ASCII characters, otherwise as hex digits.
+func formatInterfaceID(id []byte) string {
+	if strings.ContainsFunc(string(id), func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return hex.EncodeToString(id)
+	}
+	return "text:" + string(id)
 }
 
 // positive returns f without its zero value, because the model uses zero for "unset". least is the lowest

@@ -159,7 +159,8 @@ func (e *Effective) send(codes []uint8, always bool) {
 }
 
 // guardedUnder returns the guarded options that result from applying s on top of outer: the guarded options
-// of s, then the options of outer that s does not override for all clients.
+// of s, then the options of outer that s does not override for all clients. In option 125, s overrides only
+// the enterprises that it has.
 func guardedUnder(outer []compiledOption, s *Settings) []compiledOption {
 	if len(outer) == 0 && len(s.Guarded) == 0 {
 		return nil
@@ -169,7 +170,12 @@ func guardedUnder(outer []compiledOption, s *Settings) []compiledOption {
 		out = append(out, compiledOption{o.Option, compileGuard(o.Classes)})
 	}
 	for _, o := range outer {
-		if _, overruled := slices.BinarySearchFunc(s.Options, o.Code, byCode); !overruled {
+		i, overruled := slices.BinarySearchFunc(s.Options, o.Code, byCode)
+		if overruled && o.Space == option.Enterprises && s.Options[i].Space == o.Space {
+			o.Data = option.OtherEnterprises(o.Data, s.Options[i].Data)
+			overruled = len(o.Data) == 0
+		}
+		if !overruled {
 			out = append(out, o)
 		}
 	}

@@ -246,3 +246,30 @@ func TestOptions6(t *testing.T) {
 		}
 	}
 }
+
+func TestLevel_IPv6OfLevel4(t *testing.T) {
+	for want, change := range map[string]func(*Subnet){
+		"preference in always-send6": func(s *Subnet) { s.Pools[0].AlwaysSend6 = []uint16{7} },
+		"interface-ids of a subnet":  func(s *Subnet) { s.InterfaceIDs = [][]byte{[]byte("pon-1")} },
+	} {
+		c := floor(t)
+		change(&c.Subnets[1])
+		if level, why := c.Level(); level != 4 || why != want || len(c.Validate()) > 0 {
+			t.Errorf("level %d for %s with the problems %v, want 4 for %s", level, why, c.Validate(), want)
+		}
+	}
+}
+
+func TestValidate_InterfaceIDs(t *testing.T) {
+	c := floor(t)
+	c.Subnets[0].InterfaceIDs = [][]byte{{1}}
+	c.Subnets[1].InterfaceIDs = [][]byte{{1}, {}, {1}}
+	var got []string
+	for _, p := range c.Validate() {
+		got = append(got, p.Path)
+	}
+	want := []string{"subnets[0].interface-ids", "subnets[1].interface-ids[1]", "subnets[1].interface-ids[2]"}
+	if !slices.Equal(got, want) {
+		t.Errorf("problems at %v, want %v", got, want)
+	}
+}

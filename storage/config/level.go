@@ -25,6 +25,9 @@ func (c *Config) Level() (level uint32, why string) {
 			n = requirement{3, why}
 		}
 	}
+	if c.anywhere(func(s *Settings) bool { return slices.Contains(s.AlwaysSend6, optionPreference6) }) {
+		n = requirement{4, "preference in always-send6"}
+	}
 	raiseFor(&n, topKeys, "the cluster", []Config{*c})
 	raiseFor(&n, classKeys, "a class", c.Classes)
 	raiseFor(&n, networkKeys, "a shared network", c.SharedNetworks)

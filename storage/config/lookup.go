@@ -48,6 +48,10 @@ func (c *Compiled) SubnetOf(a netip.Addr) (*CompiledSubnet, bool) {
 // slice.
 func (c *Compiled) OnInterface(name string) []*CompiledSubnet { return c.byInterface[name] }
 
+// WithInterfaceID returns the subnets that list the interface ID of a DHCPv6 relay agent, in file order. The
+// caller must not change the slice.
+func (c *Compiled) WithInterfaceID(id []byte) []*CompiledSubnet { return c.byInterfaceID[string(id)] }
+
 // BehindRelay returns the subnets that name a relay agent, in file order. The caller must not change the
 // slice.
 func (c *Compiled) BehindRelay(giaddr netip.Addr) []*CompiledSubnet { return c.byRelay[giaddr] }

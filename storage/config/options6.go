@@ -1,12 +1,19 @@
 package config
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strconv"
 
 	"port67/storage/option"
 	"port67/storage/option6"
+)
+
+// The DHCPv6 options with rules of their own.
+const (
+	optionPreference6 = 7
+	optionVendor6     = 17
 )
 
 // Option6 is a DHCPv6 option. Data holds its value in wire format, one element per option instance, because
@@ -85,7 +92,10 @@ func (o *EffectiveOptions6) under(s *Settings) *EffectiveOptions6 {
 		out.guarded = append(out.guarded, compiledOption6{g.Option6, compileGuard(g.Classes)})
 	}
 	for _, g := range outer {
-		if _, overruled := slices.BinarySearchFunc(s.Options6, g.Code, byCode6); !overruled {
+		if i, found := slices.BinarySearchFunc(s.Options6, g.Code, byCode6); found {
+			g.Data = g.leftBy(s.Options6[i])
+		}
+		if len(g.Data) > 0 {
 			out.guarded = append(out.guarded, g)
 		}
 	}
@@ -93,11 +103,30 @@ func (o *EffectiveOptions6) under(s *Settings) *EffectiveOptions6 {
 	return out
 }
 
-// overlay6 returns outer with the options of inner added or substituted, sorted by code.
+// leftBy returns the values of o that still apply if an inner level sets the same option: the vendor options
+// of the enterprises that inner does not have.
+func (o Option6) leftBy(inner Option6) [][]byte {
+	if o.Code != optionVendor6 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(o.Data), func(outer []byte) bool {
+		return slices.ContainsFunc(inner.Data, func(own []byte) bool { return byEnterprise(own, outer) == 0 })
+	})
+}
+
+// byEnterprise compares two values of option 17 by their enterprise numbers.
+func byEnterprise(a, b []byte) int { return bytes.Compare(a[:min(len(a), 4)], b[:min(len(b), 4)]) }
+
+// overlay6 returns outer with the options of inner added or substituted, sorted by code. Vendor options are
+// substituted for each enterprise separately.
 func overlay6(outer, inner []Option6) []Option6 {
 	out := slices.Clone(outer)
 	for _, o := range inner {
 		if i, found := slices.BinarySearchFunc(out, o.Code, byCode6); found {
+			if left := out[i].leftBy(o); len(left) > 0 {
+				o.Data = append(left, o.Data...)
+				slices.SortStableFunc(o.Data, byEnterprise)
+			}
 			out[i] = o
 		} else {
 			out = slices.Insert(out, i, o)
@@ -152,6 +181,15 @@ func (v *validator) option6(at string, o Option6) (octets int) {
 		v.problem(at, "%d octets: at most %d", octets, optionOctetsMax)
 	}
 	return octets
+}
+
+// refusedAlways6 returns why an option cannot be in always-send6, or "" if it can. The preference is allowed,
+// although its value is a setting.
+func refusedAlways6(code uint16) string {
+	if code == optionPreference6 {
+		return ""
+	}
+	return option6.Refused(code)
 }
 
 // serverDUIDs checks the DUIDs of the servers that this cluster replaces.

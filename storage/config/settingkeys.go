@@ -394,13 +394,15 @@ var settings = [...]Setting{
 	},
 	{
 		Key{Name: "options6", Source: "RFC 9915 §21", Family: IPv6Only, Since: 3,
-			Text: "DHCPv6 options by name or code, written like `options`. See docs/options.md."},
+			Text: "DHCPv6 options by name or code, written like `options`. See docs/options.md. In " +
+				"`vendor-opts`, a level or class replaces only the options of the enterprises that it lists."},
 		structured("mapping", func(s *Settings) bool { return len(s.Options6) > 0 || len(s.Guarded6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.under(s) }),
 	},
 	{
 		Key{Name: "always-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: 3,
-			Text: "DHCPv6 options that are sent even if the client did not request them."},
+			Text: "DHCPv6 options that are sent even if the client did not request them. If the list has " +
+				"`preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference."},
 		structured("list of options", func(s *Settings) bool { return len(s.AlwaysSend6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.sending(s.AlwaysSend6, true) }),
 	},

@@ -174,3 +174,43 @@ func TestDiff_SubOptionsInWords(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
+
+// A level or class replaces only the enterprises that it lists, also in the values for classes of outer levels.
+func TestEffectiveFor_Enterprises(t *testing.T) {
+	// of gives sub-option 1 of each enterprise the value of the level.
+	of := func(level byte, enterprises ...byte) (s Settings) {
+		four, six := Option{Code: 125, Space: "enterprises"}, Option6{Code: 17}
+		for _, e := range enterprises {
+			four.Data = append(four.Data, 0, 0, 0, e, 3, 1, 1, level)
+			six.Data = append(six.Data, []byte{0, 0, 0, e, 0, 1, 0, 1, level})
+		}
+		return Settings{Options: []Option{four}, Options6: []Option6{six}}
+	}
+	c := &Config{
+		Settings: of('g', 2, 5),
+		Subnets:  []Subnet{{Prefix: prefix("10.67.0.0/16"), Settings: of('s', 3, 5)}},
+		Classes:  []Class{{Name: "a", Settings: of('a', 1, 5)}, {Name: "b", Settings: of('b', 1, 4)}, {Name: "x"}},
+	}
+	guarded := of('x', 3, 6)
+	c.Guarded = []GuardedOption{{Option: guarded.Options[0], Classes: []string{"x"}}}
+	c.Guarded6 = []GuardedOption6{{Option6: guarded.Options6[0], Classes: []string{"x"}}}
+	out := compile(c)
+	sub, _ := out.SubnetOf(addr("10.67.0.1"))
+	for _, tt := range [][2]string{
+		{"a b", "1a 2g 3s 4b 5a"}, {"b", "1b 2g 3s 4b 5s"}, {"x", "2g 3s 5s 6x"}, {"a x", "1a 2g 3s 5a 6x"},
+		{"", "2g 3s 5s"},
+	} {
+		e := out.EffectiveFor(sub, nil, nil, strings.Fields(tt[0]))
+		var four, six []string
+		for data, _ := e.Option(125); len(data) >= 8; data = data[8:] {
+			four = append(four, string([]byte{'0' + data[3], data[7]}))
+		}
+		values, _ := e.Options6.Option(17)
+		for _, data := range values {
+			six = append(six, string([]byte{'0' + data[3], data[8]}))
+		}
+		if strings.Join(four, " ") != tt[1] || strings.Join(six, " ") != tt[1] {
+			t.Errorf("classes %q: option 125 has %v and option 17 has %v, want %s", tt[0], four, six, tt[1])
+		}
+	}
+}

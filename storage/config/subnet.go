@@ -58,7 +58,10 @@ type Subnet struct {
 	Relays []netip.Addr `json:"relays,omitempty"`
 	// Interfaces names the node interfaces whose clients belong to this subnet, regardless of the nodes'
 	// addresses.
-	Interfaces     []string      `json:"interfaces,omitempty"`
+	Interfaces []string `json:"interfaces,omitempty"`
+	// InterfaceIDs lists the interface IDs of DHCPv6 relay agents whose clients belong to this subnet,
+	// regardless of the link address.
+	InterfaceIDs   [][]byte      `json:"interface_ids,omitempty"`
 	ServiceAddress netip.Addr    `json:"service_address,omitzero"`
 	Pools          []Pool        `json:"pools,omitempty"`
 	Exclude        []AddrRange   `json:"exclude,omitempty"`
@@ -106,6 +109,13 @@ var subnetKeys = slices.Concat(
 				"to the subnet of that address. By default, clients belong to the subnet that contains the " +
 				"interface's address."},
 			field: list(words.called("interface"), func(s *Subnet) *[]string { return &s.Interfaces }),
+		},
+		{
+			Key: Key{Name: "interface-ids", Source: "RFC 9915 §21.18", Family: IPv6Only, Since: 4,
+				Text: "Interface IDs of relay agents whose clients belong to this subnet, regardless of the " +
+					"link address: pairs of hex digits, or `text:NAME`. If several agents use the same ID for " +
+					"different links, also set `relays`."},
+			field: list(interfaceIDs, func(s *Subnet) *[][]byte { return &s.InterfaceIDs }),
 		},
 		{
 			Key: Key{Name: "service-address", Source: "RFC 2132 §9.7", Family: IPv4Only,
@@ -356,6 +366,7 @@ func (v *validator) subnet(path string, s *Subnet, prefixOK bool, onLink map[lin
 			v.problem(at, "%s is listed twice: remove one", name)
 		}
 	}
+	v.interfaceIDs(path, s.InterfaceIDs)
 	if prefixOK && v.family != IPv6Only {
 		v.serviceAddress(path+".service-address", s)
 		v.neighbours(path, s, inner)
@@ -370,6 +381,19 @@ func (v *validator) subnet(path string, s *Subnet, prefixOK bool, onLink map[lin
 	}
 	v.reservations(path, s, prefixOK, inner, link, onLink)
 	v.family = AnyFamily
+}
+
+func (v *validator) interfaceIDs(path string, ids [][]byte) {
+	seen := make(map[string]bool)
+	for i, id := range ids {
+		at := path + ".interface-ids[" + strconv.Itoa(i) + "]"
+		if len(id) == 0 || len(id) > 255 {
+			v.problem(at, "%d octets: an interface ID has 1 to 255", len(id))
+		} else if seen[string(id)] {
+			v.problem(at, "is listed twice: remove one")
+		}
+		seen[string(id)] = true
+	}
 }
 
 func (v *validator) serviceAddress(path string, s *Subnet) {

@@ -143,7 +143,7 @@ func (v *validator) settings(path string, s *Settings, outer *Effective) *Effect
 		}
 	}
 	v.options(path+".options6", s.OptionValues6(), outer)
-	checkCodes(v, path+".always-send6", s.AlwaysSend6, nil, option6.Name, option6.Refused)
+	checkCodes(v, path+".always-send6", s.AlwaysSend6, nil, option6.Name, refusedAlways6)
 	checkCodes(v, path+".never-send6", s.NeverSend6, s.AlwaysSend6, option6.Name, option6.Refused)
 	v.byClass(path, s, inner)
 	return inner

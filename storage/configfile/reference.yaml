@@ -705,8 +705,11 @@ reservations-in-subnet: on
 #   to 255. Default: 255. (RFC 9915 §18.3.9)
 # unicast: IPv6 only. Whether to answer clients that send to a node's own address, as older servers allowed:
 #   `answer` or `ignore`. Default: ignore. (RFC 9915 §16)
-# options6: IPv6 only. DHCPv6 options by name or code, written like `options`. See docs/options.md. (RFC 9915 §21)
-# always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. (RFC 9915 §18.3)
+# options6: IPv6 only. DHCPv6 options by name or code, written like `options`. See docs/options.md. In
+#   `vendor-opts`, a level or class replaces only the options of the enterprises that it lists. (RFC 9915 §21)
+# always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. If the list has
+#   `preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference.
+#   (RFC 9915 §18.3)
 # never-send6: IPv6 only. DHCPv6 options that are never sent, even if the client requests them. (RFC 9915 §18.3)
 # server-duids: IPv6 only. DUIDs of the servers that this cluster replaces, so that the cluster answers messages
 #   that are addressed to those servers. New clients get the first DUID. Default: the cluster's own DUID.
@@ -727,6 +730,7 @@ reservations-in-subnet: on
 #     subnets:
 #       - prefix: 2001:db8:67::/64
 #         relays: [2001:db8:67::1]
+#         interface-ids: [text:port-7]
 #         pools:
 #           - 2001:db8:67::/64
 #           - {range: 2001:db8:1000::/36, length: 56, uplink: 0/64, limit: 1000}

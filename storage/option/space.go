@@ -370,6 +370,16 @@ func Merge(space string, outer, inner []byte) (merged []byte, fits bool) {
 	return joinBlocks(below), true
 }
 
+// OtherEnterprises returns the value outer of option 125 without the enterprises that inner has. Both must
+// come from Encode.
+func OtherEnterprises(outer, inner []byte) []byte {
+	above, _ := cutBlocks(outer)
+	below, _ := cutBlocks(inner)
+	return joinBlocks(slices.DeleteFunc(above, func(a block) bool {
+		return slices.ContainsFunc(below, func(b block) bool { return b.enterprise == a.enterprise })
+	}))
+}
+
 // mergeSubOptions is Merge for one space. It returns inner unchanged, in its original order, if either value
 // is not a list of sub-options or if outer adds nothing. Encode emits no Pad, so code 0 is a sub-option.
 func mergeSubOptions(outer, inner []byte) []byte {

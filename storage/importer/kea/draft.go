@@ -178,6 +178,7 @@ type subnet struct {
 	iface        string // the subnet's interface; empty if not set
 	agents       []agent
 	port         *node        // as in network
+	interfaceID  string       // the ID that selects the subnet without a class; empty if not set
 	relays       []netip.Addr // the agents that select the subnet by their address
 	classes      []string
 	exclude      []config.AddrRange
@@ -354,6 +355,9 @@ func (s *subnet) config() config.Subnet {
 	}
 	if s.iface != "" {
 		out.Interfaces = []string{s.iface}
+	}
+	if s.interfaceID != "" {
+		out.InterfaceIDs = [][]byte{[]byte(s.interfaceID)}
 	}
 	for _, p := range s.pools {
 		out.Pools = append(out.Pools, config.Pool{

@@ -285,7 +285,11 @@ func (t *translator) demoteClassOptions() {
 	d.guarded = append(moved, d.guarded...)
 }
 
-// ports converts the selection of DHCPv6 links by interface-id, among the links that share a relay agent.
+// interfaceIDMax is the maximum length of an interface ID.
+const interfaceIDMax = 255
+
+// ports converts the selection of DHCPv6 links by interface-id. Links that share a relay agent get classes,
+// because the first of them also serves all other IDs.
 func (t *translator) ports(list []*link) {
 	byAgent := make(map[netip.Addr][]*link)
 	for _, l := range list {
@@ -304,8 +308,16 @@ func (t *translator) ports(list []*link) {
 			continue
 		}
 		for _, at := range l.ports() {
-			t.omit(at, "the interface-id selects only among subnets that list the same relay agent",
-				"configure the relay agent to send a link address in the subnet, or add relay.ip-addresses")
+			if len(at.text) > interfaceIDMax {
+				t.omit(at, "an interface ID has at most 255 octets here", "configure a shorter ID in the relay agent")
+				continue
+			}
+			for _, s := range l.subnets {
+				if s.port == at || s.port == nil && l.network != nil && l.network.port == at {
+					s.interfaceID = at.text
+				}
+			}
+			t.taken(at)
 		}
 	}
 }

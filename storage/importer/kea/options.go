@@ -310,8 +310,8 @@ func (t *translator) optionData(n *node, s *settings) (optionEntry, bool) {
 			t.taken(n)
 			return d, false
 		}
-		if _, vendor := enterpriseOf(d.in); vendor && always != nil && *always {
-			s.always(t.enterpriseOption())
+		if always != nil && *always {
+			t.alwaysInside(s, &d)
 		}
 	} else if always != nil && *always || never != nil && *never {
 		id, why := t.idOf(d.code)
@@ -330,12 +330,17 @@ func (t *translator) optionData(n *node, s *settings) (optionEntry, bool) {
 	return t.optionValue(n, d, s)
 }
 
-// enterpriseOption returns the option that holds the sub-options of enterprises.
-func (t *translator) enterpriseOption() optionID {
-	if t.ipv6 {
-		return id6(optionVendor6)
+// alwaysInside records always-send for an entry that is not an option here: an enterprise sub-option, or the
+// preference.
+func (t *translator) alwaysInside(s *settings, d *optionEntry) {
+	switch _, vendor := enterpriseOf(d.in); {
+	case vendor && t.ipv6:
+		s.always(id6(optionVendor6))
+	case vendor:
+		s.always(id4(125))
+	case d.in == dhcp6Space && d.code == optionPreference6 && len(d.classes) == 0:
+		s.always(id6(optionPreference6))
 	}
-	return id4(125)
 }
 
 // optionValue reads the value of an entry.

@@ -209,26 +209,49 @@ func (t *translator) suboptionAlone6(s *settings, d *optionEntry, data []optionE
 	s.note(id6(optionVendor6).key(), d.at)
 }
 
-// inheritVendorOptions copies the global enterprise sub-options to each level that sets others. Kea looks up
-// each sub-option separately, but here a level replaces the whole option 17.
+// inheritVendorOptions copies the sub-options of an enterprise to each inner level that sets others of the
+// same enterprise. Kea looks up each sub-option separately, but here a level replaces all of an enterprise.
 func (t *translator) inheritVendorOptions() {
-	vendor := func(o config.Option6) bool { return o.Code == optionVendor6 }
-	global := slices.IndexFunc(t.draft.Options6, vendor)
-	for _, s := range t.draft.levels() {
-		i := slices.IndexFunc(s.Options6, vendor)
-		if global < 0 || i < 0 || s == &t.draft.settings {
-			continue
+	for _, sub := range t.draft.subnets {
+		around := []*settings{&sub.settings}
+		if sub.network != nil {
+			around = append(around, &sub.network.settings)
+			sub.inheritVendor(&sub.network.settings)
 		}
-		for _, outer := range t.draft.Options6[global].Data {
-			own := s.Options6[i].Data
-			same := func(v []byte) bool { return len(v) >= 4 && bytes.HasPrefix(outer, v[:4]) }
-			if k := slices.IndexFunc(own, same); k >= 0 {
-				own[k] = withMissing(own[k], outer)
-			} else {
-				s.add6(optionVendor6, outer)
+		for _, outer := range around {
+			for _, p := range sub.pools {
+				p.inheritVendor(outer)
+			}
+			for _, r := range sub.reservations {
+				r.inheritVendor(outer)
 			}
 		}
 	}
+	for _, s := range t.draft.levels()[1:] {
+		s.inheritVendor(&t.draft.settings)
+	}
+}
+
+// inheritVendor adds to each enterprise in option 17 of s the sub-options that only outer has.
+func (s *settings) inheritVendor(outer *settings) {
+	own := s.vendorOptions()
+	for i := range own {
+		for _, o := range outer.vendorOptions() {
+			if len(own[i]) >= 4 && bytes.HasPrefix(o, own[i][:4]) {
+				own[i] = withMissing(own[i], o)
+			}
+		}
+	}
+}
+
+// vendorOptions returns the unrestricted values of option 17, one for each enterprise.
+func (s *settings) vendorOptions() [][]byte {
+	for _, o := range s.Options6 {
+		if o.Code == optionVendor6 {
+			return o.Data
+		}
+	}
+	return nil
 }
 
 // withMissing returns the vendor option own, with the sub-options that only outer has.

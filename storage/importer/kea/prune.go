@@ -313,6 +313,8 @@ func (r *remover) setting(s *settings, path string, p config.Problem) bool {
 		s.Probe = config.Probe{}
 	case "bootp":
 		s.BOOTP = config.BOOTPSettings{}
+	case "ipv6-only":
+		s.IPv6Only = nil
 	case "min-secs":
 		s.MinSecs = nil
 	case "options":

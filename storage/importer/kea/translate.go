@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"port67/storage/config"
@@ -62,6 +63,39 @@ func (t *translator) root(file, obj *node) {
 		t.inheritVendorOptions()
 		t.demoteClassOptions()
 		t.flattenSuboptions()
+		t.ipv6Only()
+	}
+}
+
+// optionV6Only tells DHCPv4 clients to operate without IPv4 (RFC 8925).
+const optionV6Only = 108
+
+// ipv6Only turns on ipv6-only where Kea offers no address to clients that request option 108: if the option
+// is set in a subnet or shared network. A subnet that admits all clients decides for its whole shared network.
+func (t *translator) ipv6Only() {
+	find := func(s *settings) int {
+		return slices.IndexFunc(s.Options, func(o config.Option) bool { return o.Code == optionV6Only })
+	}
+	turnOn := func(s *settings, at *node, where string) {
+		s.IPv6Only = new(true)
+		s.note("ipv6-only", at.get("option-data"))
+		t.remarkOn(at, at.element, "ipv6-only was turned on for the "+where+": clients that request "+
+			"v6-only-preferred get no address, as in Kea since version 2.7.1")
+	}
+	for _, n := range t.draft.networks {
+		if find(&n.settings) >= 0 {
+			turnOn(&n.settings, n.at, "shared network")
+		}
+	}
+	for _, s := range t.draft.subnets {
+		switch i, n := find(&s.settings), s.network; {
+		case i < 0 || n != nil && n.IPv6Only != nil:
+		case n != nil && len(s.classes) == 0 && n.at.get("subnet4") != nil:
+			n.Options = append(n.Options, s.Options[i])
+			turnOn(&n.settings, s.at, "shared network")
+		default:
+			turnOn(&s.settings, s.at, "subnet")
+		}
 	}
 }
 
