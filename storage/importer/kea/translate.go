@@ -71,7 +71,7 @@ func (t *translator) root(file, obj *node) {
 const optionV6Only = 108
 
 // ipv6Only turns on ipv6-only where Kea offers no address to clients that request option 108: if the option
-// is set in a subnet or shared network. A subnet that admits all clients decides for its whole shared network.
+// is set in a subnet or shared network. A subnet that admits all clients decides for its shared network.
 func (t *translator) ipv6Only() {
 	find := func(s *settings) int {
 		return slices.IndexFunc(s.Options, func(o config.Option) bool { return o.Code == optionV6Only })
