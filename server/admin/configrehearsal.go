@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,13 +37,16 @@ func (s *configs) rehearse(ctx context.Context, next *config.Config) *adminv1.Re
 	case <-ctx.Done():
 		return &adminv1.Rehearsal{Failure: rehearsalsBusy}
 	}
-	list, missing := s.askNodes(ctx, &lastseen.Query{All: true})
+	nodes, missing := s.askEachNode(ctx, &lastseen.Query{All: true})
 	if ctx.Err() != nil {
 		return &adminv1.Rehearsal{Failure: rehearsalsBusy}
 	}
-	o := change.Options{Config: next, Now: time.Now(), Messages: make([]change.Message, len(list))}
-	for i, m := range list {
-		o.Messages[i] = change.Message{Message: &m.Message, Own: m.own}
+	o := change.Options{Config: next, Now: time.Now()}
+	for _, n := range nodes {
+		o.Messages = slices.Grow(o.Messages, len(n.list))
+		for i := range n.list {
+			o.Messages = append(o.Messages, change.Message{Message: &n.list[i], Own: n.own})
+		}
 	}
 	if s.explainer != nil {
 		o.Served = s.explainer.Served()

@@ -33,8 +33,30 @@ type lastMessage struct {
 	own  bool   // this node has received the message
 }
 
-// askNodes asks all nodes at the same time. missing lists the nodes that gave no answer, with the reasons.
+// nodeMessages are the messages that one node has supplied.
+type nodeMessages struct {
+	list []lastseen.Message
+	node string // name
+	own  bool   // the node is this node
+}
+
+// askNodes is like askEachNode, but returns one list.
 func (b backend) askNodes(ctx context.Context, q *lastseen.Query) (found []*lastMessage, missing []string) {
+	nodes, missing := b.askEachNode(ctx, q)
+	for _, n := range nodes {
+		for i := range n.list {
+			m := &lastMessage{Message: n.list[i], node: n.node, own: n.own}
+			if !q.Renewals {
+				m.Details = m.Message.Details()
+			}
+			found = append(found, m)
+		}
+	}
+	return found, missing
+}
+
+// askEachNode asks all nodes at the same time. missing lists the nodes that gave no answer, with the reasons.
+func (b backend) askEachNode(ctx context.Context, q *lastseen.Query) (found []nodeMessages, missing []string) {
 	if b.lastMessages == nil {
 		return nil, nil
 	}
@@ -63,13 +85,7 @@ func (b backend) askNodes(ctx context.Context, q *lastseen.Query) (found []*last
 		if errs[i] != nil {
 			missing = append(missing, n.Name+" "+errs[i].Error())
 		}
-		for j := range lists[i] {
-			m := &lastMessage{Message: lists[i][j], node: n.Name, own: n.ID == st.Self}
-			if !q.Renewals && !q.All {
-				m.Details = m.Message.Details()
-			}
-			found = append(found, m)
-		}
+		found = append(found, nodeMessages{lists[i], n.Name, n.ID == st.Self})
 	}
 	return found, missing
 }

@@ -63,14 +63,14 @@ type Details struct {
 	WantsAddress, WantsPrefix, WantsTemporary bool
 }
 
-// parser holds the memory for parsing one message after another.
-type parser struct {
+// Parser holds the memory for parsing one message after another. The zero Parser is ready for use.
+type Parser struct {
 	v4 dhcp4.Query
 	v6 dhcp6.Query
 }
 
 // parse parses m, and returns its sender. It returns false if m is malformed.
-func (p *parser) parse(m *Message) (Client, bool) {
+func (p *Parser) parse(m *Message) (Client, bool) {
 	if m.IsIPv6() {
 		err := wire6.ParseInto(&p.v6, m.Payload)
 		return ClientOf6(&p.v6), err == nil
@@ -80,9 +80,10 @@ func (p *parser) parse(m *Message) (Client, bool) {
 }
 
 // Details returns what m says about its client. The result is zero if m has no well-formed payload.
-func (m *Message) Details() Details { return new(parser).details(m) }
+func (m *Message) Details() Details { return new(Parser).Details(m) }
 
-func (p *parser) details(m *Message) Details {
+// Details is like Message.Details, and allocates less.
+func (p *Parser) Details(m *Message) Details {
 	switch c, ok := p.parse(m); {
 	case !ok:
 		return Details{}

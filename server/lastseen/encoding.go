@@ -123,7 +123,7 @@ func (s *Store) Save(w io.Writer) error { return encode(w, s.All(), time.UnixMil
 // recorded.
 func (s *Store) Load(r io.Reader) error {
 	defer s.sortLists()
-	var p parser
+	var p Parser
 	return decode(r, time.UnixMilli(0), func(m *Message) {
 		if c, ok := p.parse(m); ok && m.Outcome != 0 {
 			s.record(c, m, true)

@@ -10,8 +10,12 @@ import (
 	"port67/storage/lease"
 )
 
-// foundMax is the maximum number of messages that a search returns.
-const foundMax = 500
+const (
+	// foundMax is the maximum number of messages that a search returns.
+	foundMax = 500
+	// usualLen is the size in bytes of a usual message with its envelope.
+	usualLen = envelopeLen + 300
+)
 
 // Query selects messages. If Holders is set, the messages are looked up. Otherwise all messages are searched
 // for those that match any other field.
@@ -64,10 +68,10 @@ func (s *Store) Find(q *Query) (found []Message) {
 	if len(q.Holders) > 0 {
 		return s.lookUp(q)
 	}
-	var p parser
+	var p Parser
 	exact := false
 	for m := range s.All() {
-		d := p.details(m)
+		d := p.Details(m)
 		is := q.Is(&d)
 		if !is && (exact || !q.occursIn(&d)) {
 			continue
@@ -88,6 +92,13 @@ func (s *Store) Find(q *Query) (found []Message) {
 // page. The first page is at position 0. As with All, a client that sends meanwhile may be missed, or be
 // returned twice.
 func (s *Store) Page(position uint32, size int) (found []Message, next uint32) {
+	if s == nil {
+		return nil, 0
+	}
+	s.mu.Lock()
+	most := min(s.used[newcomers]+s.used[regulars], 1+size/usualLen)
+	s.mu.Unlock()
+	found = make([]Message, 0, most)
 	for i, m := range s.from(int32(min(max(position, firstSlot), math.MaxInt32-1))) {
 		if size <= 0 {
 			return found, uint32(i)

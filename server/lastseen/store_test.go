@@ -44,7 +44,7 @@ func leased(n uint32) *Message {
 }
 
 func clientOf(m *Message) Client {
-	c, _ := new(parser).parse(m)
+	c, _ := new(Parser).parse(m)
 	return c
 }
 

@@ -79,7 +79,8 @@ type Answer struct {
 	// no longer entitled to the address. Stage.StartOver shows what the client gets afterwards.
 	RunsOut netip.Addr
 
-	query []byte // the client's message; set only in the answers of a Stage
+	// The client's message, and the reply that Options point into. They are set only in the answers of a Stage.
+	query, reply []byte
 }
 
 // HasAddress reports whether a offers or grants an address or a prefix.
@@ -90,23 +91,42 @@ var ErrNoAnswer = errors.New("not an answer to a client")
 
 // ParseAnswer reads the UDP payload of a reply. The Answer keeps no reference to b.
 func ParseAnswer(b []byte, ipv6 bool) (Answer, error) {
+	var p parser
+	var a Answer
+	err := p.parse(&a, bytes.Clone(b), ipv6)
+	return a, err
+}
+
+// parser holds the memory for parsing one message after another.
+type parser struct {
+	v4 dhcp4.Query
+	v6 dhcp6.Query
+}
+
+// parse reads the reply b into the empty Answer a, which then points into b. After an error, a is unchanged.
+func (p *parser) parse(a *Answer, b []byte, ipv6 bool) error {
 	if ipv6 {
-		return parseAnswer6(b)
+		return a.parse6(&p.v6, b)
 	}
-	q, err := wire4.ParseReply(b)
-	if err != nil {
-		return Answer{}, err
+	return a.parse4(&p.v4, b)
+}
+
+// parse4 reads a DHCPv4 reply.
+func (a *Answer) parse4(q *dhcp4.Query, b []byte) error {
+	if err := wire4.ParseReplyInto(q, b); err != nil {
+		return err
+	}
+	if q.Type != dhcp4.NAK && q.Type != dhcp4.OfferMsg && q.Type != dhcp4.ACK && q.Type != 0 {
+		return ErrNoAnswer
 	}
 	id, _ := q.Options.Get(optServer)
-	a := Answer{Kind: Information, XID: q.XID, Client: string(q.Hardware()), Server: string(id)}
+	a.Kind, a.XID, a.Client, a.Server = Information, q.XID, string(q.Hardware()), string(id)
 	switch {
 	case q.Type == dhcp4.NAK:
 		a.Kind = Refusal
-		return a, nil
-	case q.Type != dhcp4.OfferMsg && q.Type != dhcp4.ACK && q.Type != 0:
-		return Answer{}, ErrNoAnswer
+		return nil
 	case !q.YIAddr.IsUnspecified():
-		a.Kind, a.Leases, a.LeaseTime = Grant, []Lease{{Addr: q.YIAddr}}, lease.Infinite
+		a.Kind, a.Leases, a.LeaseTime = Grant, append(a.Leases, Lease{Addr: q.YIAddr}), lease.Infinite
 		if q.Type == dhcp4.OfferMsg {
 			a.Kind = Offer
 		}
@@ -118,12 +138,12 @@ func ParseAnswer(b []byte, ipv6 bool) (Answer, error) {
 		a.NextServer = q.SIAddr
 	}
 	a.BootFile, a.ServerName = string(q.File), string(q.SName)
-	a.Options = make([]Option, 0, len(q.Options.All()))
+	a.Options = slices.Grow(a.Options, len(q.Options.All()))
 	for _, o := range q.Options.All() {
 		a.add4(o)
 	}
 	slices.SortFunc(a.Options, byCode)
-	return a, nil
+	return nil
 }
 
 func byCode(a, b Option) int {
@@ -148,8 +168,8 @@ func (a *Answer) add4(o dhcp4.Option) {
 	}
 }
 
-// parseAnswer6 reads a DHCPv6 reply, which may be inside relay messages.
-func parseAnswer6(b []byte) (Answer, error) {
+// parse6 reads a DHCPv6 reply, which may be inside relay messages.
+func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
 	for len(b) >= relayHeader6 && dhcp6.MessageType(b[0]) == dhcp6.RelayReply {
 		code, data, rest, ok := cut6(b[relayHeader6:])
 		for ok && code != opt6Relayed {
@@ -157,16 +177,13 @@ func parseAnswer6(b []byte) (Answer, error) {
 		}
 		b = data
 	}
-	q, err := wire6.Parse(b)
-	if err != nil {
-		return Answer{}, err
+	if err := wire6.ParseInto(q, b); err != nil {
+		return err
 	}
 	if q.Type != dhcp6.Advertise && q.Type != dhcp6.Reply {
-		return Answer{}, ErrNoAnswer
+		return ErrNoAnswer
 	}
-	a := Answer{
-		Kind: Information, IPv6: true, XID: q.XID, Client: string(q.ClientID), Server: string(q.ServerID),
-	}
+	a.Kind, a.IPv6, a.XID, a.Client, a.Server = Information, true, q.XID, string(q.ClientID), string(q.ServerID)
 	for _, ia := range q.IAs {
 		for _, l := range ia.Leases {
 			if t := lease.Seconds(l.Valid); t > 0 {
@@ -186,7 +203,7 @@ func parseAnswer6(b []byte) (Answer, error) {
 	case len(q.IAs) > 0 || asked && !a.Temporary.IsValid() || q.Type == dhcp6.Advertise ||
 		len(status) >= 2 && status[0]|status[1] != 0:
 		a.Kind = Refusal
-		return a, nil
+		return nil
 	}
 	for _, o := range q.Options {
 		switch o.Code {
@@ -196,7 +213,7 @@ func parseAnswer6(b []byte) (Answer, error) {
 		}
 	}
 	slices.SortFunc(a.Options, byCode)
-	return a, nil
+	return nil
 }
 
 // temporaryOf returns the first temporary address in the options b, and whether b has an IA_TA. The server's

@@ -29,6 +29,48 @@ type Difference struct {
 // differences are recognized as harmless if after comes from a Stage, because the client's message is then
 // known.
 func Compare(before, after *Answer, d *option.Definitions) []Difference {
+	return (&Comparer{Definitions: d}).Compare(before, after)
+}
+
+// Comparer compares the answers of many clients. It reuses its memory, and formats an option only when its
+// value differs from the last value, because most clients have the same differences.
+type Comparer struct {
+	Definitions *option.Definitions
+
+	before, after *Answer
+	found         []Difference
+	query         dhcp4.Query // the client's message, for omitted options
+	was, is       lastValues
+}
+
+// lastValues has the last readable value of each option.
+type lastValues map[optionKey]lastValue
+
+type optionKey struct {
+	code uint16
+	ipv6 bool
+}
+
+type lastValue struct{ data, words string }
+
+// of returns the result of optionValue.
+func (l *lastValues) of(d *option.Definitions, ipv6 bool, same []Option) string {
+	if len(same) != 1 {
+		return optionValue(d, ipv6, same)
+	}
+	key := optionKey{same[0].Code, ipv6}
+	last, known := (*l)[key]
+	if !known || last.data != string(same[0].Data) {
+		if last = (lastValue{string(same[0].Data), optionValue(d, ipv6, same)}); *l == nil {
+			*l = lastValues{}
+		}
+		(*l)[key] = last
+	}
+	return last.words
+}
+
+// Compare is like the function Compare. The result is valid until the next call.
+func (c *Comparer) Compare(before, after *Answer) []Difference {
 	switch {
 	case before.Kind == after.Kind && (before.Kind == Silence || before.Kind == Refusal):
 		return nil
@@ -42,7 +84,7 @@ func Compare(before, after *Answer, d *option.Definitions) []Difference {
 	case before.HasAddress() != after.HasAddress():
 		return []Difference{{What: WhatAddress, Before: before.field(WhatAddress), After: after.field(WhatAddress)}}
 	}
-	c := comparison{before: before, after: after, definitions: d}
+	c.before, c.after, c.found = before, after, c.found[:0]
 	c.field(WhatAddress, !slices.Equal(before.Leases, after.Leases), "")
 	if len(c.found) == 0 && after.RunsOut.IsValid() && !before.RunsOut.IsValid() {
 		c.found = append(c.found, Difference{
@@ -86,15 +128,7 @@ func firstCode(a, b []Option) uint16 {
 	return a[0].Code
 }
 
-// comparison collects the differences between two answers.
-type comparison struct {
-	before, after *Answer
-	definitions   *option.Definitions
-	found         []Difference
-	query         *dhcp4.Query // the client's message, once it was needed
-}
-
-func (c *comparison) field(what string, differs bool, harmless string) {
+func (c *Comparer) field(what string, differs bool, harmless string) {
 	switch {
 	case !differs:
 	case harmless != "":
@@ -104,7 +138,7 @@ func (c *comparison) field(what string, differs bool, harmless string) {
 	}
 }
 
-func (c *comparison) harmlessNextServer() string {
+func (c *Comparer) harmlessNextServer() string {
 	b, a := c.before, c.after
 	if b.BootFile == "" && a.BootFile == "" && !a.NextServer.IsValid() &&
 		string(b.NextServer.AsSlice()) == b.Server {
@@ -113,7 +147,7 @@ func (c *comparison) harmlessNextServer() string {
 	return ""
 }
 
-func (c *comparison) harmlessServerName() string {
+func (c *Comparer) harmlessServerName() string {
 	derived := func(a *Answer) bool { return a.ServerName == "" || a.ServerName == a.field(WhatNextServer) }
 	if derived(c.before) && derived(c.after) {
 		return "option 66 repeats the next server"
@@ -122,12 +156,12 @@ func (c *comparison) harmlessServerName() string {
 }
 
 // option compares the instances of one option.
-func (c *comparison) option(code uint16, was, is []Option) {
+func (c *Comparer) option(code uint16, was, is []Option) {
 	if slices.EqualFunc(was, is, func(a, b Option) bool { return bytes.Equal(a.Data, b.Data) }) {
 		return
 	}
 	ipv6 := c.after.IPv6
-	d := Difference{What: optionName(c.definitions, ipv6, code), code: code}
+	d := Difference{What: optionName(c.Definitions, ipv6, code), code: code}
 	switch {
 	case ipv6 && code == 39, !ipv6 && code == 81:
 		d.Harmless = "the option only reports DNS updates"
@@ -140,7 +174,7 @@ func (c *comparison) option(code uint16, was, is []Option) {
 		d.Harmless = harmlessChange(code, was[0].Data, is[0].Data)
 	}
 	if d.Harmless == "" {
-		d.Before, d.After = optionValue(c.definitions, ipv6, was), optionValue(c.definitions, ipv6, is)
+		d.Before, d.After = c.was.of(c.Definitions, ipv6, was), c.is.of(c.Definitions, ipv6, is)
 		if d.Before == d.After {
 			return
 		}
@@ -149,7 +183,7 @@ func (c *comparison) option(code uint16, was, is []Option) {
 }
 
 // harmlessAddition returns why no client notices an additional DHCPv4 option, or "".
-func (c *comparison) harmlessAddition(code uint16) string {
+func (c *Comparer) harmlessAddition(code uint16) string {
 	switch {
 	case code == 1, code == 28:
 		return "the value follows from the subnet"
@@ -171,12 +205,8 @@ func harmlessChange(code uint16, was, is []byte) string {
 }
 
 // harmlessOmission returns why the client does not miss a DHCPv4 option, or "".
-func (c *comparison) harmlessOmission(code uint16, was []byte) string {
-	if c.query == nil {
-		c.query = new(dhcp4.Query)
-		_ = wire4.ParseInto(c.query, c.after.query) // Without a message, the query stays empty.
-	}
-	if c.query.Size == 0 {
+func (c *Comparer) harmlessOmission(code uint16, was []byte) string {
+	if wire4.ParseInto(&c.query, c.after.query) != nil { // Only the answer of a Stage has a message.
 		return ""
 	}
 	sent, _ := c.query.Options.Get(uint8(code))

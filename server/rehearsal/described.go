@@ -10,6 +10,7 @@ import (
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
 	"port67/server/explanation"
+	"port67/server/wire6"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -77,21 +78,21 @@ func (d *Description) encode4(relay, own netip.Addr) []byte {
 
 // encode6 returns the DHCPv6 message (RFC 9915 §8, §9, §21).
 func (d *Description) encode6(relay netip.Addr) []byte {
-	b := append6([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6Client, d.DUID)
+	b := wire6.AppendOption([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6Client, d.DUID)
 	ia := func() []byte { return append(binary.BigEndian.AppendUint32(nil, d.IAID), make([]byte, 8)...) }
 	addresses, prefixes, lifetimes := ia(), ia(), make([]byte, 8)
 	if a := d.Asked.Addr.AsSlice(); d.Asked.Bits > 0 {
-		prefixes = append6(prefixes, 26, slices.Concat(lifetimes, []byte{d.Asked.Bits}, a))
+		prefixes = wire6.AppendOption(prefixes, 26, slices.Concat(lifetimes, []byte{d.Asked.Bits}, a))
 	} else if a != nil {
-		addresses = append6(addresses, 5, slices.Concat(a, lifetimes))
+		addresses = wire6.AppendOption(addresses, 5, slices.Concat(a, lifetimes))
 	}
 	if d.Inform {
 		b[0] = byte(dhcp6.InformationRequest)
-	} else if b = append6(b, uint16(dhcp6.IANA), addresses); d.Delegation {
-		b = append6(b, uint16(dhcp6.IAPD), prefixes)
+	} else if b = wire6.AppendOption(b, uint16(dhcp6.IANA), addresses); d.Delegation {
+		b = wire6.AppendOption(b, uint16(dhcp6.IAPD), prefixes)
 	}
 	for _, o := range d.Options {
-		b = append6(b, o.Code, o.Data)
+		b = wire6.AppendOption(b, o.Code, o.Data)
 	}
 	if !relay.IsValid() {
 		return b
@@ -106,10 +107,10 @@ func (d *Description) encode6(relay netip.Addr) []byte {
 		{53, nil, d.RelayID},
 	} {
 		if len(o.data) > 0 {
-			out = append6(out, o.code, append(o.before, o.data...))
+			out = wire6.AppendOption(out, o.code, append(o.before, o.data...))
 		}
 	}
-	return append6(out, opt6Relayed, b)
+	return wire6.AppendOption(out, opt6Relayed, b)
 }
 
 // Trial is the answer that a message would get, with its reasons.

@@ -10,6 +10,7 @@ import (
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
 	"port67/server/wire4"
+	"port67/server/wire6"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -82,8 +83,8 @@ func (s *Stage) FirstMessage(c Client, a netip.Addr) Message {
 		kind = dhcp6.IAPD
 	}
 	iaid, _ := c.Key.IAID()
-	b := append6([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6Client, []byte(c.Key.DUID()))
-	b = append6(b, uint16(kind), append(binary.BigEndian.AppendUint32(nil, iaid), make([]byte, 8)...))
+	b := wire6.AppendOption([]byte{byte(dhcp6.Solicit), 0, 0, 1}, opt6Client, []byte(c.Key.DUID()))
+	b = wire6.AppendOption(b, uint16(kind), append(binary.BigEndian.AppendUint32(nil, iaid), make([]byte, 8)...))
 	m := Message{Payload: b, Ingress: answering.Ingress{
 		Src: netip.MustParseAddrPort("[fe80::1]:546"), Dst: netip.MustParseAddr("ff02::1:2"),
 		Hardware: string(c.Hardware),
@@ -100,19 +101,19 @@ func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
 		out.Payload = rewrite6(m.Payload, dhcp6.Solicit, nil)
 		return out
 	}
-	q, err := wire4.Parse(m.Payload)
-	if err != nil || q.Type == 0 {
+	q := &s.parser.v4
+	if err := wire4.ParseInto(q, m.Payload); err != nil || q.Type == 0 {
 		return out
 	}
 	info, _ := q.Options.Get(optRelayInfo)
 	if q.Relayed() || q.CIAddr.IsUnspecified() {
-		out.Payload = encodeQuery(&q, dhcp4.Discover, info, a)
+		out.Payload = encodeQuery(q, dhcp4.Discover, info, a)
 		return out
 	}
 	if l, ok := s.View().Lease(a); ok && len(info) == 0 { // A renewal bypasses the relay agent.
 		info = []byte(l.RelayInfo)
 	}
-	return s.discover(&q, info, a)
+	return s.discover(q, info, a)
 }
 
 // discover returns the DISCOVER of the client q on the link of a. It has a relay agent only if info needs
@@ -177,12 +178,6 @@ func append4(b []byte, code uint8, data []byte) []byte {
 	return append(append(b, code, byte(len(data))), data...)
 }
 
-// append6 appends a DHCPv6 option.
-func append6(b []byte, code uint16, data []byte) []byte {
-	b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, code), uint16(len(data)))
-	return append(b, data...)
-}
-
 // cut6 splits the first option off b. It returns false if b has no whole option.
 func cut6(b []byte) (code uint16, data, rest []byte, ok bool) {
 	if len(b) < 4 {
@@ -219,7 +214,7 @@ func rewrite6(b []byte, t dhcp6.MessageType, serverID []byte) []byte {
 		case code == opt6Server:
 			data = serverID
 		}
-		out = append6(out, code, data)
+		out = wire6.AppendOption(out, code, data)
 	}
 	return out
 }

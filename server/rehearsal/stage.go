@@ -40,6 +40,7 @@ type Stage struct {
 
 	ports  *ports
 	server *server.Server
+	parser parser
 	named  [1]netip.Addr // backing array for the server identifier that the current message names
 }
 
@@ -131,10 +132,16 @@ func (s *Stage) Advance(t time.Time) {
 }
 
 // Play advances the clock to the time of m, serves m, and returns the answer. The answer refers to m.Payload.
-func (s *Stage) Play(m *Message) Answer {
+func (s *Stage) Play(m *Message) (a Answer) {
+	s.PlayInto(&a, m)
+	return a
+}
+
+// PlayInto is like Play, but reuses the memory of a, which invalidates all copies of a.
+func (s *Stage) PlayInto(a *Answer, m *Message) {
 	s.Advance(m.Time)
 	p, in := s.ports, s.datagram(m)
-	p.reply, p.extends, p.runsOut = nil, p.extends[:0], netip.Addr{}
+	p.reply, p.extends, p.runsOut = a.reply[:0], p.extends[:0], netip.Addr{}
 	var o outcome.Outcome
 	if m.IsIPv6() {
 		o = s.server.Serve6(context.Background(), in)
@@ -144,12 +151,13 @@ func (s *Stage) Play(m *Message) Answer {
 	for i := 0; i < len(p.extends) && !s.KeepsBookings; i++ {
 		p.apply(p.extends[i])
 	}
-	a := Answer{IPv6: m.IsIPv6()}
-	if p.reply != nil {
-		a, _ = ParseAnswer(p.reply, m.IsIPv6()) // The server's own replies are well-formed.
+	*a = Answer{
+		IPv6: m.IsIPv6(), Leases: a.Leases[:0], Options: a.Options[:0], Outcome: o, RunsOut: p.runsOut,
+		query: m.Payload, reply: p.reply,
 	}
-	a.Outcome, a.RunsOut, a.query = o, p.runsOut, m.Payload
-	return a
+	if len(a.reply) > 0 {
+		_ = s.parser.parse(a, a.reply, a.IPv6) // The server's own replies are well-formed.
+	}
 }
 
 // datagram returns m as the server receives it.
@@ -229,7 +237,7 @@ func (p *ports) Leader() storage.NodeID { return p.self }
 
 // Send4 implements server.Sender4: it records the reply.
 func (p *ports) Send4(_ context.Context, payload []byte, _ answering.Dest) error {
-	p.reply = append([]byte(nil), payload...)
+	p.reply = append(p.reply[:0], payload...)
 	return nil
 }
 

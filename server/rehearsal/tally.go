@@ -187,11 +187,13 @@ func (g *Group) Title() string {
 
 // Headline returns the result in one sentence. Each client is counted once, under its gravest difference.
 func (t *Tally) Headline() string {
-	counts := make(map[string]int)
+	under := make(map[*Group]int) // nil stands for the clients that notice nothing
 	for _, groups := range t.clients {
-		if g := gravest(groups); g != nil {
-			counts[g.phrase()]++
-		}
+		under[gravest(groups)]++
+	}
+	counts := make(map[string]int)
+	for _, g := range t.order {
+		counts[g.phrase()] += under[g]
 	}
 	type part struct {
 		phrase string
@@ -212,7 +214,7 @@ func (t *Tally) Headline() string {
 		parts = append(parts, part{g.phrase(), n})
 	}
 	slices.SortStableFunc(parts, func(a, b part) int { return b.n - a.n })
-	all, same := t.Clients()
+	all, same := len(t.clients), under[nil]
 	kept := Counted(same, "keeps its address", "keep their address")
 	if !t.AddressesOnly {
 		kept += " and settings"

@@ -49,6 +49,9 @@ func parsed(b []byte, op byte) (dhcp4.Query, error) {
 // of q.
 func ParseInto(q *dhcp4.Query, b []byte) error { return parse(q, b, bootRequest) }
 
+// ParseReplyInto is like ParseInto, for a BOOTREPLY.
+func ParseReplyInto(q *dhcp4.Query, b []byte) error { return parse(q, b, bootReply) }
+
 func parse(q *dhcp4.Query, b []byte, op byte) error {
 	if err := parseHeader(q, b, op); err != nil {
 		return err

@@ -19,17 +19,17 @@ func Encode(m *dhcp6.Message, buf []byte) []byte {
 	}
 	buf = binary.BigEndian.AppendUint32(buf, uint32(m.Type)<<24|m.XID&0xffffff)
 	if m.ClientID != nil {
-		buf = appendOption(buf, optClientID, m.ClientID)
+		buf = AppendOption(buf, optClientID, m.ClientID)
 	}
 	if m.ServerID != nil {
-		buf = appendOption(buf, optServerID, m.ServerID)
+		buf = AppendOption(buf, optServerID, m.ServerID)
 	}
 	buf = appendStatus(buf, m.Status)
 	for i := range m.IAs {
 		buf = appendIA(buf, &m.IAs[i])
 	}
 	for _, o := range m.Options {
-		buf = appendOption(buf, o.Code, o.Data)
+		buf = AppendOption(buf, o.Code, o.Data)
 	}
 	for i := range m.Relays {
 		shut(buf, relayed[i])
@@ -42,7 +42,7 @@ func appendRelay(buf []byte, r *dhcp6.ReplyRelay) []byte {
 	buf = append(buf, byte(dhcp6.RelayReply), r.Hops)
 	buf = appendAddr(appendAddr(buf, r.Link), r.Peer)
 	for _, o := range r.Options {
-		buf = appendOption(buf, o.Code, o.Data)
+		buf = AppendOption(buf, o.Code, o.Data)
 	}
 	return buf
 }
@@ -60,7 +60,8 @@ func open(buf []byte, code uint16) []byte {
 // shut writes the length of the option whose value extends from start to the end of buf.
 func shut(buf []byte, start int) { binary.BigEndian.PutUint16(buf[start-2:], uint16(len(buf)-start)) }
 
-func appendOption(buf []byte, code uint16, data []byte) []byte {
+// AppendOption appends an option with its code and length.
+func AppendOption(buf []byte, code uint16, data []byte) []byte {
 	buf = binary.BigEndian.AppendUint16(buf, code)
 	buf = binary.BigEndian.AppendUint16(buf, uint16(len(data)))
 	return append(buf, data...)
@@ -106,7 +107,7 @@ func appendLease(buf []byte, kind dhcp6.Kind, l *dhcp6.Lease) []byte {
 	buf = binary.BigEndian.AppendUint32(buf, l.Valid)
 	buf = appendAddr(append(buf, l.Bits), l.Addr)
 	if l.Excluded != nil {
-		buf = appendOption(buf, optPDExclude, l.Excluded)
+		buf = AppendOption(buf, optPDExclude, l.Excluded)
 	}
 	shut(buf, start)
 	return buf

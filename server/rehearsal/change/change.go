@@ -20,7 +20,6 @@ import (
 	"port67/server/rehearsal"
 	"port67/storage"
 	"port67/storage/config"
-	"port67/storage/option"
 )
 
 // Options are the inputs of a rehearsal.
@@ -83,20 +82,21 @@ type run struct {
 	// old and next have the current and the rehearsed configuration. old is nil without a configuration.
 	// guide builds the messages for both: it is old, or else next.
 	old, next, guide *rehearsal.Stage
-	definitions      *option.Definitions
+	comparer         rehearsal.Comparer
 	classes          bool // a class has an effect in one of the configurations
 	devices          map[deviceKey]*device
-	affected         map[string]*client // by the name of the device
+	affected         []*client // in the order in which they were counted
 	steps            int
 	stopped          bool
 	// The current message and its answers. They are reused, to spare the garbage collector of the node.
 	m             rehearsal.Message
+	payload       []byte
 	before, after rehearsal.Answer
 }
 
 // Rehearse returns which clients would notice o.Config. It fails if the state does not accept o.Config.
 func Rehearse(o Options) (*Result, error) {
-	r := &run{Options: o, definitions: o.Config.Definitions(), affected: make(map[string]*client)}
+	r := &run{Options: o, comparer: rehearsal.Comparer{Definitions: o.Config.Definitions()}}
 	if err := r.setStages(); err != nil {
 		return nil, err
 	}
@@ -182,12 +182,13 @@ func (r *run) proceed(c *client) bool {
 	return false
 }
 
-// playOld plays m under the current configuration.
-func (r *run) playOld(m *rehearsal.Message) rehearsal.Answer {
+// playOld plays the current message under the current configuration.
+func (r *run) playOld() {
 	if r.old == nil {
-		return rehearsal.Answer{IPv6: m.IsIPv6()}
+		r.before = rehearsal.Answer{IPv6: r.m.IsIPv6()}
+	} else {
+		r.old.PlayInto(&r.before, &r.m)
 	}
-	return r.old.Play(m)
 }
 
 // keeps reports whether a gives the client an address that the client may also renew.
@@ -216,8 +217,10 @@ func (r *run) repeat(c *client) bool {
 	} else {
 		r.m = r.message(c)
 	}
-	if r.before, r.after = r.playOld(&r.m), (rehearsal.Answer{}); !r.stranded(&r.before) {
-		r.after = r.next.Play(&r.m)
+	if r.playOld(); r.stranded(&r.before) {
+		r.after = rehearsal.Answer{}
+	} else {
+		r.next.PlayInto(&r.after, &r.m)
 	}
 	if c.informs || keeps(&r.before) && keeps(&r.after) && slices.Equal(r.before.Leases, r.after.Leases) {
 		r.add(c)
@@ -225,7 +228,7 @@ func (r *run) repeat(c *client) bool {
 	}
 	if keeps(&r.before) {
 		kept := r.before
-		c.kept = &kept
+		c.kept, r.before = &kept, rehearsal.Answer{} // The next answer must not reuse the memory.
 	}
 	return false
 }
@@ -234,15 +237,15 @@ func (r *run) repeat(c *client) bool {
 func (r *run) startOver(c *client, away bool) {
 	before, after := &r.before, &r.after
 	r.m = r.firstMessage(c)
-	if *after = r.next.Play(&r.m); away {
+	if r.next.PlayInto(after, &r.m); away {
 		defer r.next.Withdraw(after.Leases)
 	}
 	if c.kept != nil {
-		*before = *c.kept
+		*before, c.kept = *c.kept, nil
 		r.add(c)
 		return
 	}
-	if *before = r.playOld(&r.m); away && r.old != nil {
+	if r.playOld(); away && r.old != nil {
 		r.old.Withdraw(before.Leases)
 	}
 	if before.HasAddress() && after.HasAddress() {
@@ -250,7 +253,7 @@ func (r *run) startOver(c *client, away bool) {
 			before.Kind, after.Kind = rehearsal.Grant, rehearsal.Grant
 		}
 		if slices.EqualFunc(before.Leases, after.Leases, r.interchangeable) {
-			before.Leases = after.Leases
+			copy(before.Leases, after.Leases)
 		}
 	}
 	r.add(c)
@@ -277,15 +280,14 @@ func (r *run) add(c *client) {
 		return
 	}
 	c.device.compared = true
-	found := rehearsal.Compare(before, after, r.definitions)
+	found := r.comparer.Compare(before, after)
 	if len(found) == 1 && found[0].What == rehearsal.WhatAnswer && before.HasAddress() != after.HasAddress() {
 		found[0].What = rehearsal.WhatAddress // Silence and a refusal have the same effect.
 	}
-	name := c.name()
-	if len(found) > 0 {
-		r.affected[name] = c
+	if c.name = c.deviceName(); len(found) > 0 {
+		r.affected = append(r.affected, c)
 	}
-	r.result.Add(r.next, &rehearsal.Observation{Client: name, Message: m, Before: before, After: after}, found)
+	r.result.Add(r.next, &rehearsal.Observation{Client: c.name, Message: m, Before: before, After: after}, found)
 }
 
 // count counts the devices that are not in the Tally.
@@ -300,19 +302,37 @@ func (r *run) count() {
 	}
 }
 
+// named returns the last affected client of the devices that describeGroups needs, by their names.
+func (r *run) named(groups []*rehearsal.Group) map[string]*client {
+	named := make(map[string]*client)
+	for _, g := range groups {
+		if named[g.Example] = nil; len(g.Clients) <= classifiedMax {
+			for _, name := range g.Clients {
+				named[name] = nil
+			}
+		}
+	}
+	for _, c := range r.affected {
+		if _, needed := named[c.name]; needed {
+			named[c.name] = c
+		}
+	}
+	return named
+}
+
 // describeGroups finds the host name of each example, and the common class of each small group.
 func (r *run) describeGroups() {
 	groups, _ := r.result.Groups()
 	r.result.Hostnames, r.result.Classes = map[*rehearsal.Group]string{}, map[*rehearsal.Group]string{}
-	left := classifiedMax
+	left, named := classifiedMax, r.named(groups)
 	for _, g := range groups {
-		r.result.Hostnames[g] = r.affected[g.Example].Hostname
+		r.result.Hostnames[g] = named[g.Example].Hostname
 		if len(g.Clients) > left {
 			continue
 		}
 		common := slices.Clone(r.guide.View().Config().Named)
 		for i := 0; i < len(g.Clients) && len(common) > 0; i, left = i+1, left-1 {
-			m := r.firstMessage(r.affected[g.Clients[i]])
+			m := r.firstMessage(named[g.Clients[i]])
 			classes := r.guide.Classes(&m)
 			common = slices.DeleteFunc(common, func(name string) bool { return !slices.Contains(classes, name) })
 		}

@@ -38,10 +38,41 @@ func keyOf(hardware string, key lease.Key, ipv6 bool) deviceKey {
 // operating system.
 type device struct {
 	leases []holding
+	// first is its first client. Few devices have more, which are in further.
+	first   *client
+	further map[clientKey]*client
 	// played is set if one of its messages was played, and compared if that message is in the Tally.
 	played, compared bool
 	reason           Reason // why it was not played
 }
+
+// client returns the device's client with a key, or nil.
+func (d *device) client(k clientKey) *client {
+	if d.first != nil && d.first.key() == k {
+		return d.first
+	}
+	return d.further[k]
+}
+
+// add adds a client that the device does not have yet.
+func (d *device) add(c *client) {
+	switch {
+	case d.first == nil:
+		d.first = c
+	case d.further == nil:
+		d.further = map[clientKey]*client{c.key(): c}
+	default:
+		d.further[c.key()] = c
+	}
+}
+
+// clientKey identifies a client of a device.
+type clientKey struct {
+	key     lease.Key
+	informs bool
+}
+
+func (c *client) key() clientKey { return clientKey{c.Client, c.informs} }
 
 // holding is a current lease. key is empty if the lease belongs to every client of the device.
 type holding struct {
@@ -54,6 +85,7 @@ type client struct {
 	Message
 	lastseen.Details
 	device *device
+	name   string // of the device; set when the client is counted
 	// addr is the address that the client has, had or requests. It may be invalid.
 	addr netip.Addr
 	// holds is set if the client has a current lease, and informs if the message requests only settings.
@@ -62,8 +94,8 @@ type client struct {
 	kept *rehearsal.Answer
 }
 
-// name returns the name under which the client's device is counted and shown.
-func (c *client) name() string {
+// deviceName returns the name under which the client's device is counted and shown.
+func (c *client) deviceName() string {
 	if c.IsIPv6() || c.Hardware == "" {
 		return c.Client.String()
 	}
@@ -117,15 +149,11 @@ func (r *run) clients() []*client {
 			d.leases = append(d.leases, h)
 		}
 	}
-	type clientKey struct {
-		device  *device
-		key     lease.Key
-		informs bool
-	}
-	at, all := make(map[clientKey]int, len(r.Messages)), make([]*client, 0, len(r.Messages))
+	var parser lastseen.Parser
+	all := make([]*client, 0, len(r.Messages))
 	for _, m := range r.Messages {
 		r.goesOn() // Even a stopped rehearsal counts the clients.
-		c := &client{Message: m, Details: m.Details()}
+		c := &client{Message: m, Details: parser.Details(m.Message)}
 		if c.Client == "" { // The message is damaged, or gets no answer under any configuration.
 			continue
 		}
@@ -136,17 +164,16 @@ func (r *run) clients() []*client {
 				c.holds, c.addr = !c.expired(r.Now), cmp.Or(c.addr, h.addr)
 			}
 		}
-		k := clientKey{c.device, c.Client, c.informs}
-		if i, known := at[k]; !known {
-			at[k], all = len(all), append(all, c)
-		} else if c.Supersedes(all[i].Message.Message) {
-			all[i] = c
+		if known := c.device.client(c.key()); known == nil {
+			c.device.add(c)
+			all = append(all, c)
+		} else if c.Supersedes(known.Message.Message) {
+			*known = *c
 		}
 	}
 	// The answer to a holder's INFORM does not show whether the holder keeps its address.
 	all = slices.DeleteFunc(all, func(c *client) bool {
-		_, requests := at[clientKey{c.device, c.Client, false}]
-		return c.informs && c.holds && !requests
+		return c.informs && c.holds && c.device.client(clientKey{key: c.Client}) == nil
 	})
 	slices.SortFunc(all, func(a, b *client) int {
 		if order := a.Time.Compare(b.Time); order != 0 {
@@ -192,7 +219,7 @@ const rehearsedXID = "reh\x00"
 // The offset of the options in a DHCPv4 message, and the code and length of the server identifier.
 const optionsAt, serverOption = 240, "\x36\x04"
 
-// message returns the client's last message, and how it arrives.
+// message returns the client's last message, and how it arrives. It is valid until the next call.
 func (r *run) message(c *client) rehearsal.Message {
 	m := rehearsal.Message{Payload: c.Payload}
 	in := &m.Ingress
@@ -207,7 +234,8 @@ func (r *run) message(c *client) rehearsal.Message {
 		return m
 	}
 	in.Elsewhere = cmp.Or(in.Elsewhere, netip.AddrFrom4([4]byte{192, 0, 2, 67})) // Any identifier will do.
-	m.Payload = slices.Clone(c.Payload)
+	r.payload = append(r.payload[:0], c.Payload...)
+	m.Payload = r.payload
 	copy(m.Payload[4:], rehearsedXID)
 	if c.Server == "" {
 		return m
