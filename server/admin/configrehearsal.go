@@ -2,6 +2,8 @@ package admin
 
 import (
 	"context"
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -18,8 +20,6 @@ import (
 const (
 	// rehearsalTime is the maximum duration of a rehearsal, including the wait for other rehearsals.
 	rehearsalTime = 20 * time.Second
-	// rehearsalRest is the pause between two batches of clients, in which the processor answers real clients.
-	rehearsalRest = 100 * time.Microsecond
 	// groupsMax is the maximum number of groups of affected clients in a response.
 	groupsMax = 100
 
@@ -51,8 +51,13 @@ func (s *configs) rehearse(ctx context.Context, next *config.Config) *adminv1.Re
 	if s.explainer != nil {
 		o.Served = s.explainer.Served()
 	}
+	turns, err := newNetworkTurns()
+	if err != nil {
+		return &adminv1.Rehearsal{Failure: err.Error()}
+	}
+	defer turns.close()
 	o.Continue = func() bool {
-		time.Sleep(rehearsalRest)
+		turns.give()
 		return ctx.Err() == nil
 	}
 	var clock lease.Instant
@@ -66,6 +71,29 @@ func (s *configs) rehearse(ctx context.Context, next *config.Config) *adminv1.Re
 	out.MissingNodes = missing
 	return out
 }
+
+// networkTurns lets a node with one processor receive messages during a long computation. Go looks at the
+// network only when a processor has nothing to run, and otherwise every 10 ms. runtime.Gosched does not
+// change that, and the shortest sleep takes 1 ms. So the computation waits for a pipe, which Go reports
+// together with all sockets that are ready.
+type networkTurns struct{ r, w *os.File }
+
+func newNetworkTurns() (t networkTurns, err error) {
+	t.r, t.w, err = os.Pipe()
+	return t, err
+}
+
+// give returns after Go has looked at the network. With several processors it returns at once, because
+// another processor does that.
+func (t networkTurns) give() {
+	if runtime.GOMAXPROCS(0) > 1 {
+		return
+	}
+	go func() { _, _ = t.w.Write([]byte{0}) }() // An empty pipe accepts one byte.
+	_, _ = t.r.Read(make([]byte, 1))
+}
+
+func (t networkTurns) close() { _, _ = t.r.Close(), t.w.Close() }
 
 // rehearsalOf converts a forecast for the API.
 func rehearsalOf(r *change.Result) *adminv1.Rehearsal {

@@ -69,8 +69,8 @@ type Result struct {
 }
 
 const (
-	// batch is the number of clients between two calls of Options.Continue. A batch takes a few milliseconds.
-	batch = 128
+	// batch is the number of clients between two calls of Options.Continue. A batch takes about 0.3 ms.
+	batch = 16
 	// classifiedMax is the maximum number of clients whose classes are determined, because that is slow.
 	classifiedMax = 1000
 )
