@@ -380,9 +380,7 @@ func (n *node) traffic() []admin.Traffic {
 func (n *node) exchanges() (e admin.Exchanges) {
 	e.Ended, e.Answered, e.AnswerTime = n.counts.Exchanges()
 	e.Untaken, e.UntakenFor = n.counts.Untaken()
-	if n.listener != nil {
-		e.Contested = n.listener.Contested()
-	}
+	e.Listener = n.listener
 	return e
 }
 

@@ -38,9 +38,9 @@ var siteGroups = []struct {
 	habits         load.Habits
 }{
 	{sitePrinters, 0, load.Habits{}},
-	{2400, 0, load.Habits{Identity: load.ByIdentifier, Vendor: "MSFT 5.0", Asks: []byte{1, 3, 6, 15, 44, 121}}},
-	{200, 0, load.Habits{Vendor: "PXEClient:Arch:00000", Asks: []byte{1, 3, 6, 43, 67}}},
-	{1200, 1, load.Habits{Identity: load.ByIdentifier, Asks: []byte{1, 3, 6, 15, 42}}},
+	{2400, 0, load.Habits{Identity: load.ByIdentifier, Vendor: "MSFT 5.0", Asks: string([]byte{1, 3, 6, 15, 44, 121})}},
+	{200, 0, load.Habits{Vendor: "PXEClient:Arch:00000", Asks: string([]byte{1, 3, 6, 43, 67})}},
+	{1200, 1, load.Habits{Identity: load.ByIdentifier, Asks: string([]byte{1, 3, 6, 15, 42})}},
 	{300, 1, load.Habits{}}, // These clients do not ask for NTP servers.
 	{500, 2, load.Habits{Vendor: "acme-phone"}},
 	{12, 3, load.Habits{Vendor: "acme-cam"}},

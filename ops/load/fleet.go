@@ -175,7 +175,7 @@ func (f *fleet) drain() []outgoing {
 // send is part of world.
 func (f *fleet) send(c *client, r request, unicast bool) {
 	r.identifier, r.hostname = c.shown(r.kind), c.plan.Hostname
-	r.vendor, r.params = c.plan.Vendor, c.plan.Asks
+	r.vendor, r.params = c.plan.Vendor, []byte(c.plan.Asks)
 	c.group.tally.sent(r)
 	p := outgoing{relay: c.relay, hw: c.hw}
 	if unicast && f.unicast && c.server.IsValid() {

@@ -32,8 +32,9 @@ type Habits struct {
 	Hostname string
 	// Vendor is the vendor class that the client sends in option 60. If it is empty, the client sends none.
 	Vendor string
-	// Asks is the client's request list (option 55). The default is the mask, routers, name servers and domain.
-	Asks []byte
+	// Asks is the client's request list (option 55), in raw octets. The default is the mask, routers, name
+	// servers and domain.
+	Asks string
 	// Declines is the number of assigned addresses that the client finds in use. It declines each of them,
 	// and starts again after ten seconds (RFC 2131 §3.1 step 5).
 	Declines int

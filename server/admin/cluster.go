@@ -43,8 +43,9 @@ type Exchanges struct {
 	// period.
 	Untaken    uint64
 	UntakenFor time.Duration
-	// Contested holds the service addresses that the node leaves to other hosts, with their hardware addresses.
-	Contested map[netip.Addr]string
+	// Listener knows the service addresses that the node leaves to other hosts, with their hardware addresses.
+	// It may be nil.
+	Listener interface{ Contested() map[netip.Addr]string }
 }
 
 // clusters implements ClusterService.

@@ -43,7 +43,7 @@ func (s *events) activeAlarms(peers *peerAlarms) map[string]string {
 	}
 	var e Exchanges
 	if s.exchanges != nil {
-		e.Contested = s.exchanges().Contested
+		e.Listener = s.exchanges().Listener
 	}
 	for _, i := range Impairments(s.cluster, e) {
 		alarms[i.Subject] = i.Text

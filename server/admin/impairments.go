@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -73,13 +74,17 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 				"whether another server answers",
 		})
 	}
+	var contested map[netip.Addr]string
+	if e.Listener != nil {
+		contested = e.Listener.Contested()
+	}
 	var troubles []zone.Trouble
 	var receivers []receiver.Receiver
 	c.Read(func(v storage.View) {
 		receivers = v.Receivers()
 		if v.Config() != nil {
 			out = append(out, unservedSubnets(v.Config().Subnets(), st.Members)...)
-			out = append(out, contestedAddresses(v.Config().Subnets(), st.Members, e.Contested)...)
+			out = append(out, contestedAddresses(v.Config().Subnets(), st.Members, contested)...)
 			troubles = slices.DeleteFunc(v.ZoneTroubles(), func(t zone.Trouble) bool {
 				z, ok := v.Config().ZoneOf(t.Zone)
 				return !ok || z.Name != t.Zone
