@@ -54,8 +54,15 @@ func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Re
 
 // recorded converts a record for the API. It must not be called while the state is locked: see backend.wall.
 func (b backend) recorded(r *reservation.Record) *adminv1.Reservation {
-	out := reservationapi.Message(r)
-	out.CreateTime, out.ChangeTime = b.wall(r.Created.At), b.wall(r.Changed.At)
+	return b.dated(reservationapi.Message(r), r)
+}
+
+// dated sets the timestamps of out, which is the message for r, and returns out.
+func (b backend) dated(out *adminv1.Reservation, r *reservation.Record) *adminv1.Reservation {
+	out.CreateTime = b.wall(r.Created.At)
+	if out.ChangeTime = out.CreateTime; r.Changed.At != r.Created.At {
+		out.ChangeTime = b.wall(r.Changed.At)
+	}
 	return out
 }
 

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/reservationapi"
 	"port67/storage/reservation"
 )
 
@@ -52,12 +54,15 @@ func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservat
 	if err != nil {
 		return nil, err
 	}
-	var r reservation.Record // One variable for all records, because it is on the heap.
+	page = slices.Grow(page, max(n-len(page), 0))
+	converter := reservationapi.NewConverter()
+	var r reservation.Record // One variable for all records, so that its texts are located only once.
+	texts := textsOf(&r)
 	for r = range book.From(from) {
 		if only.global || only.prefix.IsValid() && !only.prefix.Contains(r.Spot().Addr) {
 			break
 		}
-		if only.prefix.IsValid() && r.Subnet != only.prefix || !search.inReservation(&r) {
+		if only.prefix.IsValid() && r.Subnet != only.prefix || !search.inTexts(&r, texts) {
 			continue
 		}
 		if len(page) >= n {
@@ -65,7 +70,7 @@ func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservat
 			resp.NextPageToken = encodePage(fmt.Sprintf("%s%v %d", recordsToken, at.Addr, at.Number))
 			break
 		}
-		page = append(page, s.recorded(&r))
+		page = append(page, s.dated(converter.Message(&r), &r))
 	}
 	resp.Reservations = page
 	return resp, nil

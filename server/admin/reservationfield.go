@@ -110,16 +110,30 @@ var textFields = slices.DeleteFunc(slices.Clone(reservationapi.Fields()), func(f
 	return f.Kind != reservationapi.Text
 })
 
-// inReservation reports whether r, as the API shows it, matches the search. There may be very many records,
-// so identifiers are formatted only if the search text could match one.
+// inReservation reports whether r, as the API shows it, matches the search.
 func (s search) inReservation(r *reservation.Record) bool {
+	return len(s) == 0 || s.inTexts(r, textsOf(r))
+}
+
+// textsOf returns pointers to the textFields of r.
+func textsOf(r *reservation.Record) []*string {
+	texts := make([]*string, len(textFields))
+	for i := range textFields {
+		texts[i] = textFields[i].InRecord(r).(*string)
+	}
+	return texts
+}
+
+// inTexts is inReservation for a caller that keeps textsOf(r). There may be very many records, so
+// identifiers are formatted only if the search text could match one.
+func (s search) inTexts(r *reservation.Record, texts []*string) bool {
 	if len(s) == 0 {
 		return true
 	}
 	var room [256]byte
 	all := room[:0] // Each text ends with a NUL, which no text contains.
-	for i := range textFields {
-		all = append(append(all, *textFields[i].InRecord(r).(*string)...), 0)
+	for _, text := range texts {
+		all = append(append(all, *text...), 0)
 	}
 	for _, name := range r.Class {
 		all = append(append(all, name...), 0)

@@ -128,8 +128,10 @@ func Named(name string) Field {
 }
 
 // In returns a pointer to the field in m. Kind gives its type.
-func (f *Field) In(m *adminv1.Reservation) any {
-	return reflect.ValueOf(m).Elem().FieldByIndex(f.message).Addr().Interface()
+func (f *Field) In(m *adminv1.Reservation) any { return f.in(m).Addr().Interface() }
+
+func (f *Field) in(m *adminv1.Reservation) reflect.Value {
+	return reflect.ValueOf(m).Elem().FieldByIndex(f.message)
 }
 
 // InRecord returns a pointer to the field in r.

@@ -46,6 +46,18 @@ func TestFields_StoredOrRefused(t *testing.T) {
 	}
 }
 
+// A message has nothing of the record before it.
+func TestConverter(t *testing.T) {
+	c := NewConverter()
+	for _, want := range [][2]string{{"10.67.0.0/16", "a"}, {"10.67.0.0/16", ""}, {"10.68.0.0/16", "b"}, {"", ""}} {
+		subnet, _ := netip.ParsePrefix(want[0])
+		m := c.Message(&reservation.Record{Subnet: subnet, Name: want[1]})
+		if got := [2]string{m.GetSubnet(), m.GetName()}; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestWhyInFile(t *testing.T) {
 	type request = adminv1.CreateReservationRequest
 	two := []string{"01", "02"}

@@ -2,6 +2,7 @@ package reservationapi
 
 import (
 	"encoding/hex"
+	"net/netip"
 	"slices"
 
 	adminv1 "port67/proto/admin/v1"
@@ -10,15 +11,39 @@ import (
 )
 
 // Message converts r for the API. It omits the timestamps, because they are in cluster time.
-func Message(r *reservation.Record) *adminv1.Reservation {
-	m := &adminv1.Reservation{
-		Number: r.Number, CreatedBy: r.Created.By, ChangedBy: r.Changed.By, RecordRevision: r.Revision,
-	}
-	if r.Subnet.IsValid() {
-		m.Subnet = r.Subnet.String()
-	}
+func Message(r *reservation.Record) *adminv1.Reservation { return NewConverter().Message(r) }
+
+// Converter converts many records. Reflection is slow, so a Converter finds the fields only once, in its own
+// Record, and copies each record there. It is not safe for concurrent use.
+type Converter struct {
+	record reservation.Record
+	values []any  // points to the fields of record, in the order of Fields
+	subnet string // record.Subnet in words
+}
+
+// NewConverter returns a Converter.
+func NewConverter() *Converter {
+	c := &Converter{values: make([]any, len(fields))}
 	for i := range fields {
-		fields[i].show(m, r)
+		c.values[i] = fields[i].InRecord(&c.record)
+	}
+	return c
+}
+
+// Message is like the function Message.
+func (c *Converter) Message(r *reservation.Record) *adminv1.Reservation {
+	if r.Subnet != c.record.Subnet {
+		if c.subnet = ""; r.Subnet.IsValid() {
+			c.subnet = r.Subnet.String()
+		}
+	}
+	c.record = *r
+	m := &adminv1.Reservation{
+		Subnet: c.subnet, Number: r.Number, CreatedBy: r.Created.By, ChangedBy: r.Changed.By,
+		RecordRevision: r.Revision,
+	}
+	for i, v := range c.values {
+		fields[i].show(m, v)
 	}
 	for _, duid := range r.DUID {
 		m.ClientId = append(m.ClientId, DUIDMark+hex.EncodeToString(duid))
@@ -26,33 +51,39 @@ func Message(r *reservation.Record) *adminv1.Reservation {
 	return m
 }
 
-// address is a netip.Addr or a netip.Prefix.
-type address interface {
-	IsValid() bool
-	String() string
-}
-
-// show copies the field from r to m.
-func (f *Field) show(m *adminv1.Reservation, r *reservation.Record) {
-	switch v := f.InRecord(r).(type) {
+// show copies the field to m if it is set. value is the result of InRecord.
+func (f *Field) show(m *adminv1.Reservation, value any) {
+	switch v := value.(type) {
 	case *string:
-		*f.In(m).(*string) = *v
+		if *v != "" {
+			f.in(m).SetString(*v)
+		}
 	case *bool:
-		*f.In(m).(*bool) = *v
+		if *v {
+			f.in(m).SetBool(true)
+		}
 	case *[]string:
-		f.Set(m, slices.Clone(*v)...)
-	case address:
-		if v.IsValid() {
-			*f.In(m).(*string) = v.String()
+		if len(*v) > 0 {
+			f.Set(m, slices.Clone(*v)...)
 		}
 	case *[][]byte:
-		f.Set(m, f.formatAll(*v)...)
+		if len(*v) > 0 {
+			*f.In(m).(*[]string) = f.formatAll(*v)
+		}
 	case *[]reservation.Label:
 		if len(*v) > 0 {
 			m.Labels = make(map[string]string)
 		}
 		for _, l := range *v {
 			m.Labels[l.Key] = l.Value
+		}
+	case *netip.Addr:
+		if v.IsValid() {
+			f.in(m).SetString(v.String())
+		}
+	case *netip.Prefix:
+		if v.IsValid() {
+			f.in(m).SetString(v.String())
 		}
 	}
 }
