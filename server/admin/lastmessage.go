@@ -56,7 +56,8 @@ func (b backend) askNodes(ctx context.Context, q *lastseen.Query) (found []*last
 }
 
 // askEachNode asks all nodes at the same time. missing lists the nodes that gave no answer, with the reasons.
-func (b backend) askEachNode(ctx context.Context, q *lastseen.Query) (found []nodeMessages, missing []string) {
+func (b backend) askEachNode(ctx context.Context, q *lastseen.Query,
+) (found []nodeMessages, missing []string) {
 	if b.lastMessages == nil {
 		return nil, nil
 	}

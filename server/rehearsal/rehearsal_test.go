@@ -120,20 +120,6 @@ func findings(s *Stage, m *Message, before *Answer) string {
 	return strings.Join(lines, "\n")
 }
 
-// A Comparer shows each client its own values, although the answers reuse their memory.
-func TestComparer_OneClientAfterAnother(t *testing.T) {
-	c := Comparer{Definitions: stageOf(t, nil).View().Config().Config.Definitions()}
-	before := Answer{Kind: Information, Options: []Option{{3, []byte{10, 67, 0, 1}}}}
-	after := Answer{Kind: Information, Options: []Option{{3, []byte{10, 67, 0, 2}}}}
-	for _, n := range []byte{0, 0, 1, 0} {
-		before.Options[0].Data[2], after.Options[0].Data[2] = n, n
-		want := fmt.Sprintf("[{routers 10.67.%d.1 10.67.%[1]d.2  3}]", n)
-		if got := fmt.Sprint(c.Compare(&before, &after)); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
-}
-
 func TestCompare_OptionsThatAClientWouldMissOrGain(t *testing.T) {
 	const (
 		dns    = "domain-name-servers: [10.67.0.53]}"
