@@ -16,7 +16,7 @@ import "fmt"
 // not ended.
 type Outcome uint8
 
-// The outcomes. A further outcome goes to the end, so that the other outcomes keep their values.
+// The outcomes, in the order in which docs/outcomes.md describes them.
 const (
 	Offered Outcome = iota + 1
 	Acknowledged
@@ -44,6 +44,8 @@ const (
 
 	Exhausted
 	ExhaustedTold
+	NoOpenPool
+	NoOpenPoolTold
 	AddressesInUse
 	UnknownLink
 	UnknownRelay
@@ -94,9 +96,6 @@ const (
 
 	SendFailed
 	Panicked
-
-	NoOpenPool
-	NoOpenPoolTold
 )
 
 // String returns the keyword of o, in snake case.
@@ -107,17 +106,11 @@ func (o Outcome) String() string {
 	return outcomes[o].word
 }
 
-// All returns all outcomes, in the order in which docs/outcomes.md describes them.
+// All returns all outcomes in their order.
 func All() []Outcome {
 	all := make([]Outcome, 0, len(outcomes)-1)
 	for o := range len(outcomes) - 1 {
-		switch o := Outcome(o + 1); o {
-		case ExhaustedTold:
-			all = append(all, o, NoOpenPool, NoOpenPoolTold)
-		case NoOpenPool, NoOpenPoolTold:
-		default:
-			all = append(all, o)
-		}
+		all = append(all, Outcome(o+1))
 	}
 	return all
 }
