@@ -152,8 +152,10 @@ func (t *unservedTable) current(now time.Time) (out []unservedCounter) {
 		}
 	}
 	t.mu.Unlock()
+	order := outcome.All()
 	slices.SortStableFunc(out, func(a, b unservedCounter) int {
-		return cmp.Or(cmp.Compare(a.Outcome, b.Outcome), cmp.Compare(a.Link, b.Link), a.Addr.Compare(b.Addr))
+		return cmp.Or(slices.Index(order, a.Outcome)-slices.Index(order, b.Outcome), cmp.Compare(a.Link, b.Link),
+			a.Addr.Compare(b.Addr))
 	})
 	return out
 }

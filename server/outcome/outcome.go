@@ -16,7 +16,7 @@ import "fmt"
 // not ended.
 type Outcome uint8
 
-// The outcomes, in the order in which docs/outcomes.md describes them.
+// The outcomes. A further outcome goes to the end, so that the other outcomes keep their values.
 const (
 	Offered Outcome = iota + 1
 	Acknowledged
@@ -44,8 +44,6 @@ const (
 
 	Exhausted
 	ExhaustedTold
-	NoOpenPool
-	NoOpenPoolTold
 	AddressesInUse
 	UnknownLink
 	UnknownRelay
@@ -96,6 +94,9 @@ const (
 
 	SendFailed
 	Panicked
+
+	NoOpenPool
+	NoOpenPoolTold
 )
 
 // String returns the keyword of o, in snake case.
@@ -106,11 +107,17 @@ func (o Outcome) String() string {
 	return outcomes[o].word
 }
 
-// All returns all outcomes in their order.
+// All returns all outcomes, in the order in which docs/outcomes.md describes them.
 func All() []Outcome {
 	all := make([]Outcome, 0, len(outcomes)-1)
 	for o := range len(outcomes) - 1 {
-		all = append(all, Outcome(o+1))
+		switch o := Outcome(o + 1); o {
+		case ExhaustedTold:
+			all = append(all, o, NoOpenPool, NoOpenPoolTold)
+		case NoOpenPool, NoOpenPoolTold:
+		default:
+			all = append(all, o)
+		}
 	}
 	return all
 }

@@ -29,6 +29,13 @@ func TestOutcomes_EachHasAWordAndAnEntry(t *testing.T) {
 	}
 }
 
+// Programs that import this package may have stored the values.
+func TestOutcomes_KeepTheirValues(t *testing.T) {
+	if AddressesInUse != 25 || Panicked != 68 || len(All()) != len(outcomes)-1 {
+		t.Errorf("got %d and %d, want 25 and 68; All has %d outcomes", AddressesInUse, Panicked, len(All()))
+	}
+}
+
 func TestOutcomes_Document(t *testing.T) {
 	const path = "../../docs/outcomes.md"
 	if *update {
