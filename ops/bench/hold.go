@@ -42,20 +42,20 @@ func hold(ctx context.Context, name string, b *testbed, opts options) error {
 	return nil
 }
 
-// idle prints the share of a core that each node uses without clients.
-func idle(ctx context.Context, name string, b *testbed, period time.Duration) error {
-	before, err := cpuTimes(b.nodes)
-	if err != nil {
-		return err
-	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(period):
-	}
-	after, err := cpuTimes(b.nodes)
-	if err != nil {
-		return err
+// idle prints the share of a core that each node uses without clients. It measures the second of two periods,
+// because a new cluster is still busy with its start during the first.
+func idle(ctx context.Context, name string, b *testbed, period time.Duration) (err error) {
+	var before, after []time.Duration
+	for range 2 {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(period):
+		}
+		before = after
+		if after, err = cpuTimes(b.nodes); err != nil {
+			return err
+		}
 	}
 	total := 0.0
 	fmt.Printf("%s: without clients:", name)

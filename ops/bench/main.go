@@ -153,8 +153,14 @@ func run(ctx context.Context, opts options) (err error) {
 		return err
 	}
 	for round := range opts.rounds {
+		var together []subject
 		for _, s := range subjects() {
-			if !opts.wants(s.name) || s.waits && opts.rates || strings.Contains(s.name, limited) && opts.delays {
+			isLimited := strings.Contains(s.name, limited)
+			if !opts.wants(s.name) || s.waits && opts.rates || isLimited && opts.delays {
+				continue
+			}
+			if isLimited && opts.hold == 0 && opts.idle == 0 {
+				together = append(together, s)
 				continue
 			}
 			if _, err := exec.LookPath(s.needs); s.needs != "" && err != nil {
@@ -169,6 +175,9 @@ func run(ctx context.Context, opts options) (err error) {
 			if err := keep(found, opts.keep); err != nil {
 				return err
 			}
+		}
+		if err := errors.Join(compareLimited(ctx, together, opts, found), keep(found, opts.keep)); err != nil {
+			return fmt.Errorf("round %d: %w", round+1, err)
 		}
 	}
 	if opts.hold > 0 || opts.idle > 0 {
@@ -233,10 +242,6 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	}
 	if opts.hold > 0 {
 		return figures{}, errors.Join(hold(ctx, s.name, b, opts), b.stop())
-	}
-	if strings.Contains(s.name, limited) {
-		rate, err := capacity(ctx, s.name, b, opts)
-		return figures{Clean: rate}, errors.Join(err, b.stop())
 	}
 	waited := figures{}
 	if !opts.rates {

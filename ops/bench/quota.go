@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -64,7 +66,7 @@ func limit(n *lab.Node) (group string, err error) {
 		root = "/sys/fs/cgroup"
 		settings = [][2]string{{"cpu.max", fmt.Sprint(quota.Microseconds(), quotaPeriod.Microseconds())}}
 	}
-	group = filepath.Join(root, fmt.Sprintf("port67-bench-%d-%s", os.Getpid(), n.Name))
+	group = filepath.Join(root, fmt.Sprintf("port67-bench-%d", n.PID()))
 	if err := os.Mkdir(group, 0o755); err != nil {
 		return "", err
 	}
@@ -76,36 +78,89 @@ func limit(n *lab.Node) (group string, err error) {
 	return group, nil
 }
 
-// capacity returns the highest rate at which 99 of 100 new clients have their address in time. It raises the
-// rate by half until a rate fails, and then bisects three times.
-func capacity(ctx context.Context, name string, b *testbed, opts options) (int, error) {
-	low, high := 0, 0
-	for rate, bisections := opts.first/2, 0; bisections <= 3 && rate > 0 && rate <= opts.last; {
-		o, err := captured(b, func() (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
-		if err != nil {
-			return 0, err
+// trials is the number of rates that are tried for each limited subject.
+const trials = 14
+
+// staircase looks for a capacity. It raises the rate after each success and lowers it after each failure, so
+// that one disturbed trial does not bound the result, as it would in a bisection.
+type staircase struct {
+	rate   float64
+	failed bool  // a trial has failed
+	around []int // the rates after the first failure
+}
+
+// note records the result of a trial, and chooses the next rate.
+func (s *staircase) note(inTime bool) {
+	const coarse, fine = 1.25, 1.06
+	if s.failed {
+		s.around = append(s.around, int(s.rate))
+	}
+	switch {
+	case inTime && !s.failed:
+		s.rate *= coarse
+	case inTime:
+		s.rate *= fine
+	case !s.failed:
+		s.rate, s.failed = s.rate/math.Sqrt(coarse), true
+	default:
+		s.rate /= fine
+	}
+}
+
+// capacity returns the rate at which half of the trials succeed, or 0 if no trial has failed.
+func (s *staircase) capacity() int {
+	if len(s.around) == 0 {
+		return 0
+	}
+	slices.Sort(s.around)
+	return s.around[len(s.around)/2]
+}
+
+// compareLimited adds the capacities of limited subjects to found. The subjects take turns for each trial,
+// because the speed of a virtual machine can change by a third within a minute.
+func compareLimited(ctx context.Context, list []subject, opts options, found map[string][]figures,
+) (err error) {
+	beds, stairs := make([]*testbed, len(list)), make([]staircase, len(list))
+	for i, s := range list {
+		if beds[i], err = s.start(ctx, opts); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
 		}
-		served := 0
-		for _, took := range o.whole {
-			if took <= inTime {
-				served++
+		defer func() { err = errors.Join(err, beds[i].stop()) }()
+		stairs[i].rate = float64(opts.first / 2)
+	}
+	for range trials {
+		for i, s := range list {
+			ok, err := trial(ctx, s.name, beds[i], int(stairs[i].rate), opts)
+			if err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
 			}
-		}
-		if opts.verbose {
-			fmt.Printf("%-26s rate %6d: %s; %d of %d in time\n", name, rate, o, served, o.clients)
-		}
-		// perfdhcp sends less than the requested rate if it lacks processor time.
-		if sent := rate * int(opts.period/time.Second); 100*served >= 99*o.clients && 100*o.clients >= 97*sent {
-			low = rate
-		} else {
-			high = rate
-		}
-		if rate = low * 3 / 2; high > 0 {
-			rate = (low + high) / 2
-			bisections++
+			stairs[i].note(ok)
 		}
 	}
-	return low, nil
+	for i, s := range list {
+		found[s.name] = append(found[s.name], figures{Clean: stairs[i].capacity()})
+	}
+	return nil
+}
+
+// trial holds a rate, and reports whether 99 of 100 new clients have their address in time.
+func trial(ctx context.Context, name string, b *testbed, rate int, opts options) (bool, error) {
+	o, err := captured(b, func() (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
+	if err != nil {
+		return false, err
+	}
+	served := 0
+	for _, took := range o.whole {
+		if took <= inTime {
+			served++
+		}
+	}
+	if opts.verbose {
+		fmt.Printf("%-26s rate %6d: %s; %d of %d in time\n", name, rate, o, served, o.clients)
+	}
+	// perfdhcp sends less than the requested rate if it lacks processor time.
+	sent := rate * int(opts.period/time.Second)
+	return 100*served >= 99*o.clients && 100*o.clients >= 97*sent, nil
 }
 
 // capacities compares limited clusters with one limited node.

@@ -16,7 +16,7 @@ const (
 	pageEnd   = "<!-- measured: end -->\n"
 )
 
-const legend = `New clients /s: the highest rate at which 99 of 100 clients have their address within half a second.
+const legend = `New clients /s: the rate at which 99 of 100 clients have their address within half a second in half of the trials.
 Clean: the highest number of exchanges completed per second while at most 0.1 % of DISCOVERs and REQUESTs went
 unanswered for 1 s. Peak: the highest number regardless of losses. At twice: the number completed when the load is twice
 the clean rate. Renewals: the clean rate for clients that already have a lease. Delays: the 50th and 99th percentile at
