@@ -1,11 +1,14 @@
 package cluster
 
 import (
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"port67/internal/beat"
+	"port67/internal/bubble"
 	"port67/storage"
 )
 
@@ -18,14 +21,58 @@ func TestG11_IdleLeaderSendsLittle(t *testing.T) {
 		pass(time.Second)
 		term, before := leader.raft.CurrentTerm(), leader.wire.appends.Load()
 		pass(time.Minute)
-		// Each of two followers gets a heartbeat every 90 ms, and a repeated call every 2 s.
-		if got := leader.wire.appends.Load() - before; got > 2*(667+30) {
-			t.Errorf("%d calls in a minute, want at most %d", got, 2*(667+30))
+		// Each of two followers gets a heartbeat every 130 ms, and a repeated call every 2 s.
+		if got := leader.wire.appends.Load() - before; got > 2*(462+30) {
+			t.Errorf("%d calls in a minute, want at most %d", got, 2*(462+30))
 		}
 		if leader.raft.State() != raft.Leader || leader.raft.CurrentTerm() != term {
 			t.Error("the idle leader was deposed")
 		}
 	})
+}
+
+func TestG11_NextEntryOfABusyClusterCarriesTheCommitIndex(t *testing.T) {
+	const entries = 200
+	inVirtualTime(t, func(t *testing.T, c *trio) {
+		leader, others := c.lead()
+		calls := map[bool]int64{}
+		for _, busy := range []bool{false, true} {
+			c.busy.Store(busy)
+			before := leader.wire.appends.Load()
+			for range entries {
+				began := time.Now()
+				if err := leader.apply(storage.Tick{}); err != nil || time.Since(began) > 0 {
+					t.Fatalf("busy %v: a commit takes %v (%v), want no time", busy, time.Since(began), err)
+				}
+				pass(beat.Round)
+			}
+			calls[busy] = int64(leader.wire.appends.Load() - before)
+		}
+		if saved := calls[false] - calls[true]; saved < 2*entries*3/4 {
+			t.Errorf("%d calls instead of %d, want nearly one fewer per entry and follower", calls[true], calls[false])
+		}
+		if pass(beat.Round); others[0].digest() != leader.digest() || others[1].digest() != leader.digest() {
+			t.Error("the followers have not applied the last entry")
+		}
+	})
+}
+
+func TestVerifier_ReportsShareARound(t *testing.T) {
+	for patience, want := range map[time.Duration]int{0: 2, reportsApart: 1} {
+		bubble.Test(t, func(t *testing.T) {
+			rounds := 0
+			v := newVerifier(func() error { rounds++; return nil })
+			go func() { _ = v.run(t.Context()) }()
+			var reports sync.WaitGroup
+			for range 2 {
+				reports.Go(func() { _ = v.verify(t.Context(), patience) })
+				pass(time.Millisecond)
+			}
+			if reports.Wait(); rounds != want {
+				t.Errorf("with a patience of %v, two reports cause %d rounds, want %d", patience, rounds, want)
+			}
+		})
+	}
 }
 
 func TestG11_IdlenessDelaysNothing(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	leaderEvery   = 125 * time.Millisecond // interval between two rounds of leaderLoop
+	startAgain    = 125 * time.Millisecond // interval between two attempts to start a term
 	leaderCallMax = time.Second            // timeout for one of the leader's own proposals
 	// transferAgain is the minimum time between attempts to transfer leadership for lack of disk space.
 	transferAgain = 30 * time.Second
@@ -77,7 +77,7 @@ func (n *Node) startLead(ctx context.Context) (stop func()) {
 func (n *Node) lead(ctx context.Context) {
 	n.members.ForgetReports()
 	for ctx.Err() == nil && !n.startTerm(ctx) {
-		sleep(ctx, leaderEvery)
+		sleep(ctx, startAgain)
 	}
 	if ctx.Err() != nil {
 		return
@@ -86,7 +86,7 @@ func (n *Node) lead(ctx context.Context) {
 	n.leader.setReady(n.id, true)
 	now := time.Now()
 	l := &leaderLoop{n: n, began: now, listening: now, lastRound: now, checked: now}
-	for sleep(ctx, beat.Until(leaderEvery)) {
+	for sleep(ctx, beat.Until(n.timing.ReportInterval)) {
 		l.round(ctx)
 	}
 	n.data.space.setShort(false)

@@ -179,6 +179,9 @@ func (n *Node) loadIdentity(o Options) error {
 	if o.OnOffer != nil {
 		n.peers.onOffer = o.OnOffer
 	}
+	if o.Busy != nil {
+		n.peers.busy = o.Busy
+	}
 	n.certificates = &certificates{
 		localNode: n.localNode, identity: identity, folder: n.data.folder, replica: n.replica, members: n.members,
 		peers: n.peers, inTouch: n.InTouch,
@@ -227,7 +230,7 @@ func (n *Node) guards() transport.Guards {
 	return transport.Guards{
 		Stuck:         n.data.store.Stuck,
 		SlowDisk:      n.timing.DiskSlow,
-		IdleHeartbeat: n.timing.ElectionTimeout * 3 / 10,
+		IdleHeartbeat: n.timing.idleHeartbeat(),
 		Stored:        n.data.store.Stored,
 		Fenced:        func() bool { return !n.fence.IsOpen() },
 		StillLeads:    n.raft.leadsIn,
@@ -256,9 +259,10 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	n.port = trust.NewPort(n.certificates.identity, listener, n.members.Admit)
 	n.openJournal(historyMax)
 	n.addParts()
-	n.proposer.busy = o.Busy
 	network := transport.NewNetwork(n.port.Raft(), n.port.Dial, n.fence.Opened(), n.members, logger)
-	n.raft.transport = transport.New(network, n.guards())
+	guards := n.guards()
+	guards.Busy = o.Busy
+	n.raft.transport = transport.New(network, guards)
 	n.replica.stored = n.data.store.WaitStored
 	n.data.store.SendAhead(n.raft.leadsOthers)
 	if err := n.raft.start(settings, n.replica, watchedLog{n.data.store, n.raft.transport}, n.data.store,
@@ -412,7 +416,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 	for {
 		leader := n.leader.current()
 		if leader.ready {
-			if _, _, index, err := n.reporter.verified(ctx); err == nil {
+			if _, _, index, err := n.reporter.verified(ctx, 0); err == nil {
 				return n.replica.reach(ctx, index)
 			}
 		} else if leader.id != "" && leader.id != n.id {

@@ -177,7 +177,7 @@ func (noObserver) LeaderChanged()               {}
 // Timing holds the timeouts and intervals of a node. The zero value is right for a LAN with common disks.
 type Timing struct {
 	// ElectionTimeout is the time that a follower waits for its leader before it starts an election, and the
-	// time after which an election is repeated. The leader's lease is five sixths of ElectionTimeout.
+	// time after which an election is repeated. It is also the leader's lease.
 	ElectionTimeout time.Duration
 	// ReportInterval is the interval at which a node reports its health to the leader, and gets cluster time.
 	ReportInterval time.Duration
@@ -200,6 +200,10 @@ type Timing struct {
 	// CertificateLife is the validity period of node certificates.
 	CertificateLife time.Duration
 }
+
+// idleHeartbeat returns the interval between two heartbeats while the log does not grow. By default it is a
+// little more than half of ReportInterval, so that one heartbeat lies between the rounds that reports cause.
+func (t Timing) idleHeartbeat() time.Duration { return t.ElectionTimeout * 13 / 30 }
 
 func (t Timing) withDefaults() Timing {
 	or := func(d *time.Duration, normal time.Duration) {

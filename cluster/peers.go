@@ -20,6 +20,7 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
+	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -47,6 +48,7 @@ type peers struct {
 	// onOffer returns the open offers, which are sent first on each new stream of exchanges.
 	onOffer func() []AnswerNotice
 
+	busy        func() bool                       // Options.Busy
 	load        func() Load                       // nil: this node reports none
 	onLoad      func(from storage.NodeID, l Load) // nil: reports are ignored
 	onConnected func(from storage.NodeID, is bool)
@@ -72,6 +74,7 @@ func newPeers(self storage.NodeID, dial transport.Dialer, addr func(storage.Node
 ) *peers {
 	return &peers{
 		self: self, dial: dial, addr: addr, leader: leader, onOffer: func() []AnswerNotice { return nil },
+		busy:  func() bool { return false },
 		links: map[storage.NodeID]*link{}, incoming: map[storage.NodeID]int{}, asking: make(chan struct{}, asksMax),
 	}
 }
@@ -159,7 +162,7 @@ func (p *peers) keep(ctx context.Context, wg *sync.WaitGroup, ids map[storage.No
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
-			l.tell(ctx, func() *peerv1.ExchangesRequest { return p.newBatch(bound()) }, p.onOffer)
+			p.tell(ctx, l, bound)
 		}()
 	}
 	p.mu.Lock()
@@ -213,13 +216,11 @@ func (p *peers) newBatch(bound int64) *peerv1.ExchangesRequest {
 }
 
 // tell sends the queued exchanges until ctx is done, and reconnects when the stream breaks.
-func (l *link) tell(ctx context.Context, newBatch func() *peerv1.ExchangesRequest,
-	onOffer func() []AnswerNotice,
-) {
+func (p *peers) tell(ctx context.Context, l *link, bound func() int64) {
 	for ctx.Err() == nil {
 		stream, err := peerv1.NewPeerClient(l.conn).Tell(ctx)
-		if err == nil && tellFirst(stream, onOffer()) {
-			l.tellOn(ctx, stream, newBatch)
+		if err == nil && tellFirst(stream, p.onOffer()) {
+			p.tellOn(ctx, l, stream, bound)
 		}
 		timer := time.NewTimer(200 * time.Millisecond)
 		select {
@@ -248,7 +249,7 @@ func tellFirst(stream tellStream, earlier []AnswerNotice) bool {
 }
 
 // tellOn sends exchanges on one stream until it breaks.
-func (l *link) tellOn(ctx context.Context, stream tellStream, newBatch func() *peerv1.ExchangesRequest) {
+func (p *peers) tellOn(ctx context.Context, l *link, stream tellStream, bound func() int64) {
 	for {
 		var first AnswerNotice
 		select {
@@ -259,13 +260,14 @@ func (l *link) tellOn(ctx context.Context, stream tellStream, newBatch func() *p
 			_, _ = stream.CloseAndRecv()
 			return
 		}
-		if len(l.tells) < batchMax {
-			select {
-			case <-time.After(tellEvery):
-			case <-ctx.Done():
-			}
+		switch {
+		case len(l.tells) >= batchMax:
+		case p.busy():
+			sleep(ctx, beat.Forward.Until())
+		default:
+			sleep(ctx, tellEvery)
 		}
-		message := newBatch()
+		message := p.newBatch(bound())
 		message.Exchanges = append(message.Exchanges, first.proto())
 		for len(l.tells) > 0 && len(message.Exchanges) < batchMax {
 			message.Exchanges = append(message.Exchanges, (<-l.tells).proto())

@@ -12,6 +12,7 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/logcodec"
 	"port67/cluster/policy"
+	"port67/internal/beat"
 	"port67/storage"
 )
 
@@ -72,7 +73,6 @@ type proposer struct {
 	space       *spaceMonitor       // refuses some commands when the disk fills up
 	observer    Observer
 	serving     func() bool     // a node that does not serve proposes nothing
-	busy        func() bool     // Options.Busy
 	done        <-chan struct{} // closed when queue is no longer read
 	extendAfter time.Duration   // the time for which extensions are collected
 
@@ -150,30 +150,24 @@ func (pr *proposer) await(p *proposal) (storage.Result, error) {
 // Each entry costs every node a sync and some processor time, whatever it contains. When many clients are
 // waiting, fewer and larger entries serve them sooner, so entries start entryEvery apart. The size of the
 // last entry indicates how many clients are waiting: below crowd commands, the interval is proportionally
-// shorter. A cluster that is short of processor time collects commands for busyEntryEvery, unless the last
-// batch was full.
+// shorter.
 const (
-	entryEvery     = 2 * time.Millisecond
-	crowd          = 16
-	busyEntryEvery = 25 * time.Millisecond
+	entryEvery = 2 * time.Millisecond
+	crowd      = 16
 )
 
 // waitNextEntry waits until the next entry may start. The previous entry started at last, and contained the
-// given number of commands.
+// given number of commands. A busy cluster has one entry in each beat.Round, unless the last batch was full.
 func (pr *proposer) waitNextEntry(ctx context.Context, last time.Time, commands int) {
-	pause := entryEvery * time.Duration(min(commands, crowd)) / crowd
-	if commands < batchMax && pr.busy != nil && pr.busy() {
-		pause = busyEntryEvery
+	pause := entryEvery*time.Duration(min(commands, crowd))/crowd - time.Since(last)
+	late := time.Since(last) > beat.Round*3/4 // The commands in the queue have already waited for a round.
+	if commands < batchMax && !late && pr.peers.busy() {
+		if pause = beat.Forward.Until(); pr.leader.current().ready {
+			pause = beat.Commit.Until()
+		}
 	}
-	pause -= time.Since(last)
-	if pause <= 0 {
-		return
-	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
+	if pause > 0 {
+		sleep(ctx, pause)
 	}
 }
 

@@ -40,7 +40,7 @@ func raftConfig(id string, t Timing, logger hclog.Logger, leaderCh chan<- bool) 
 	c.LocalID = raft.ServerID(id)
 	c.HeartbeatTimeout = t.ElectionTimeout
 	c.ElectionTimeout = t.ElectionTimeout
-	c.LeaderLeaseTimeout = t.ElectionTimeout * 5 / 6
+	c.LeaderLeaseTimeout = t.ElectionTimeout
 	c.CommitTimeout = 10 * time.Millisecond
 	c.MaxAppendEntries = transport.CallEntries
 	c.TrailingLogs = trailingLogs

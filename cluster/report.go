@@ -25,6 +25,9 @@ import (
 const (
 	reportMax = time.Second // timeout for one report and its reply
 	verifyMax = time.Second // timeout for one confirmation of leadership
+	// reportsApart is the time for which a report waits for the reports of the other nodes, which are sent at
+	// the same moments. One round of heartbeats then confirms the leadership for all of them.
+	reportsApart = 3 * time.Millisecond
 	// aliveMax is the time after the last contact for which a member is shown to operators as alive.
 	aliveMax = 3 * time.Second
 )
@@ -87,7 +90,7 @@ func (r *reporter) reportOnce(ctx context.Context) {
 		r.answered() // Advance the window even if no other node asks.
 		// A confirmation costs a round of heartbeats, so skip it if a follower's report has caused one.
 		if !r.confirmed.Swap(false) {
-			_, _, _, _ = r.verified(ctx)
+			_, _, _, _ = r.verified(ctx, reportsApart)
 		}
 	case leader.id != "" && leader.id != r.id:
 		first, cancel := context.WithTimeout(ctx, reportMax/2)
@@ -217,8 +220,9 @@ func (r *reporter) boundMillis() int64 {
 
 // verified returns cluster time, the term and the applied index of this node, which must be the leader. It
 // reads the values first, and then waits until a majority confirms the leadership. It also updates this
-// node's own bounds of cluster time.
-func (r *reporter) verified(ctx context.Context) (at ctime.Millis, term, index uint64, err error) {
+// node's own bounds of cluster time. For patience, see verifier.verify.
+func (r *reporter) verified(ctx context.Context, patience time.Duration,
+) (at ctime.Millis, term, index uint64, err error) {
 	if !r.leader.current().ready {
 		return 0, 0, 0, storage.ErrNoLeader
 	}
@@ -228,7 +232,7 @@ func (r *reporter) verified(ctx context.Context) (at ctime.Millis, term, index u
 	if !ok || r.raft.CurrentTerm() != term {
 		return 0, 0, 0, storage.ErrNoLeader
 	}
-	if err := r.verifier.verify(ctx); err != nil {
+	if err := r.verifier.verify(ctx, patience); err != nil {
 		return 0, 0, 0, err
 	}
 	// The confirmation must belong to the term in which the time was read.
@@ -256,19 +260,26 @@ func (r *reporter) leads() error {
 
 // verifier confirms this node's leadership. Callers that arrive during a heartbeat round share the next.
 type verifier struct {
-	asks chan chan error // result channels of the callers that wait for the next round
-	once func() error    // runs one round
+	asks chan verification // of the callers that wait for the next round
+	once func() error      // runs one round
+}
+
+// verification is one call of verify.
+type verification struct {
+	patience time.Duration
+	done     chan error
 }
 
 func newVerifier(once func() error) *verifier {
-	return &verifier{asks: make(chan chan error, 64), once: once}
+	return &verifier{asks: make(chan verification, 64), once: once}
 }
 
-// verify returns nil if this node was leader at some moment after the call.
-func (v *verifier) verify(ctx context.Context) error {
+// verify returns nil if this node was leader at some moment after the call. A call that starts a round
+// first waits for further callers, for the time patience.
+func (v *verifier) verify(ctx context.Context, patience time.Duration) error {
 	done := make(chan error, 1)
 	select {
-	case v.asks <- done:
+	case v.asks <- verification{patience, done}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -282,10 +293,11 @@ func (v *verifier) verify(ctx context.Context) error {
 
 func (v *verifier) run(ctx context.Context) error {
 	for {
-		var round []chan error
+		var round []verification
 		select {
 		case a := <-v.asks:
 			round = append(round, a)
+			time.Sleep(a.patience)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -301,7 +313,7 @@ func (v *verifier) run(ctx context.Context) error {
 			err = storage.ErrNoLeader
 		}
 		for _, a := range round {
-			a <- err
+			a.done <- err
 		}
 	}
 }
@@ -336,7 +348,7 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 		reply.MembersIndex = position.index
 		n.replica.read(func(v storage.View) { reply.Members = members.ListToProto(v.Nodes()) })
 	}
-	if at, term, index, err := n.reporter.verified(ctx); err == nil {
+	if at, term, index, err := n.reporter.verified(ctx, reportsApart); err == nil {
 		reply.Leading, reply.Term, reply.TimeMillis, reply.Applied = true, term, int64(at), index
 		n.reporter.confirmed.Store(true)
 		reply.Health = n.reporter.healthOfOthers()

@@ -44,6 +44,9 @@ type Guards struct {
 	SlowDisk time.Duration
 	// IdleHeartbeat is the interval between two heartbeats while the log does not grow; 0: as in the library.
 	IdleHeartbeat time.Duration
+	// Busy reports whether the cluster is short of processor time, and so has one entry in each beat.Round; nil:
+	// never.
+	Busy func() bool
 	// Stored returns up to which index this node's own disk has the log (G22).
 	Stored func() uint64
 	// Fenced reports that this node must not ask for votes yet.
@@ -157,7 +160,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.guards.Stored())
 	t.noteTransferTime(id, args.Entries)
 	if len(args.Entries) == 0 {
-		if t.hold(id, args) {
+		if t.replaced(id, args) || t.hold(id, args) {
 			*reply = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
 			return nil
 		}
@@ -170,7 +173,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	err := t.callNoted(id, to, args, reply)
 	answered := err == nil && reply.Success
 	t.pace.end(id, answered)
-	if answered && len(args.Entries) < CallEntries { // Otherwise the follower is still catching up.
+	if answered && len(args.Entries) < CallEntries && !t.busy() { // A full call: the follower is catching up.
 		t.pace.rest(id)
 	}
 	return err

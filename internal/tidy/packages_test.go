@@ -75,7 +75,7 @@ var table = []row{
 		[]string{"github.com/hashicorp/raft", "google.golang.org/protobuf/..."}, "Raft's configuration is one of its sources",
 	},
 	{"cluster/fence", shell, []string{"cluster/policy", "proto/peer/v1", "storage"}, []string{"google.golang.org/protobuf/..."}, "high-water marks are protobuf"},
-	{"cluster/transport", shell, []string{"cluster/trust", "storage"}, []string{"github.com/hashicorp/raft", "github.com/hashicorp/go-hclog"}, "Raft's calls, with guards"},
+	{"cluster/transport", shell, []string{"cluster/trust", "internal/beat", "storage"}, []string{"github.com/hashicorp/raft", "github.com/hashicorp/go-hclog"}, "Raft's calls, with guards"},
 	{
 		"cluster/salvage", shell, []string{"cluster/logcodec", "storage", "storage/disk", "storage/lease"},
 		[]string{"github.com/hashicorp/raft"}, "reads Raft's log",
