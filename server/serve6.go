@@ -70,7 +70,7 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 	if s.peers.Overtaken(b.exchange, in.Heard) {
 		return outcome.HandledElsewhere, nil
 	}
-	if query.Type == dhcp6.Solicit && s.congested() {
+	if query.Type == dhcp6.Solicit && s.shed(b.exchange) {
 		return outcome.Overloaded, nil
 	}
 	s.decide6(b, false, false)

@@ -29,6 +29,8 @@ type Datagram struct {
 	// Heard is the kernel's wall-clock time of receipt. It is used only for the packet's age (safety.md P11).
 	// The clock may step, so a packet with a time in the future counts as old.
 	Heard time.Time
+	// Paused is the time after Heard for which the listener did not read on purpose. It is no sign of load.
+	Paused time.Duration
 
 	stoodBy time.Duration // how long the message has already waited for other nodes; set by Sweep
 }

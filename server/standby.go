@@ -52,10 +52,16 @@ type roles struct {
 	handover answering.Handover
 }
 
+// same reports whether the same node answers first for a bucket under r and under other.
+func (r roles) same(other roles, bucket uint8) bool {
+	return r.leader == other.leader && r.handover.Has(bucket) == other.handover.Has(bucket)
+}
+
 // pendingMessage is a message that the node first should answer, according to roles.
 type pendingMessage struct {
 	in       Datagram
 	exchange answering.Exchange
+	bucket   uint8
 	path     answering.Path
 	roles    roles
 	first    storage.NodeID
@@ -95,17 +101,23 @@ func (s *Server) StandBy(in Datagram) bool {
 // Sweep counts the pending messages that other nodes have answered, and returns those that the caller has to
 // serve now. more reports whether any message is still pending. Calls of Sweep must not overlap.
 //
-// Sweep usually examines a message once, when the first node has had its time. It examines all messages if
-// roles have changed, or if a node has turned out to be silent.
+// Sweep usually examines a message once, when the first node has had its time. It also examines the
+// messages whose first node may have changed, and all messages if a node has turned out to be silent.
 func (s *Server) Sweep() (due []Datagram, more bool) {
 	b, now := &s.standby, s.clock.Now()
 	current, silences := s.roles(now), s.peers.Silences()
-	all := current != b.roles || silences != b.silences
+	silenced := silences != b.silences
+	all := current != b.roles || silenced
 	b.roles, b.silences = current, silences
 	var kept []*pendingMessage
 	for _, m := range b.take(all, now) {
+		moved := !m.roles.same(current, m.bucket)
+		if !moved && !silenced && m.young(now) {
+			kept = append(kept, m)
+			continue
+		}
 		progress := s.peers.Progress(m.exchange, m.in.Heard, m.path, m.first, now)
-		if progress == exchange.Pending && m.roles != current {
+		if progress == exchange.Pending && moved {
 			m.roles = current
 			s.assign(m)
 			progress = s.peers.Progress(m.exchange, m.in.Heard, m.path, m.first, now)
@@ -138,6 +150,7 @@ func (s *Server) assign(m *pendingMessage) {
 		b := s.buffers6.Get().(*buffers6)
 		defer s.buffers6.Put(b)
 		if wire6.Skim(&b.query, m.in.Payload) && s.standby.locate(m, exchangeOf6(s.cluster, &b.query)) {
+			m.bucket = dhcp6.Machine(&b.query).Bucket()
 			s.reader.Read(func(v storage.View) { m.first = dhcp6.WaitsFor(v, &b.query, &m.in.Ingress, m.path, turn) })
 		}
 		return
@@ -148,6 +161,7 @@ func (s *Server) assign(m *pendingMessage) {
 		return
 	}
 	if key, _ := b.query.ClientKey(); s.standby.locate(m, exchangeOf(s.cluster, &b.query, key)) {
+		m.bucket = key.Bucket()
 		s.reader.Read(func(v storage.View) { m.first = dhcp4.WaitsFor(v, &b.query, &m.in.Ingress, m.path, turn) })
 	}
 }
@@ -174,15 +188,18 @@ func (b *standby) add(m *pendingMessage) {
 	b.pending = append(b.pending, m)
 }
 
-// take removes all messages, or those whose first node has had its time. After the clock was set back, a
-// message can be from the future, and is removed too.
+// young reports whether the first node has not had its time yet. After the clock was set back, a message can
+// be from the future, and is not young.
+func (m *pendingMessage) young(now time.Time) bool {
+	age := now.Sub(m.in.Heard)
+	return age >= 0 && age < exchange.TakeoverStep
+}
+
+// take removes all messages, or those before the first young one.
 func (b *standby) take(all bool, now time.Time) []*pendingMessage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	end := slices.IndexFunc(b.pending, func(m *pendingMessage) bool {
-		age := now.Sub(m.in.Heard)
-		return age >= 0 && age < exchange.TakeoverStep
-	})
+	end := slices.IndexFunc(b.pending, func(m *pendingMessage) bool { return m.young(now) })
 	if all || end < 0 {
 		end = len(b.pending)
 	}
@@ -220,7 +237,10 @@ func (s *Server) roles(now time.Time) roles {
 // observeDelay records how long a datagram has waited in this node's queues. StandBy has done so already for
 // a datagram that comes from Sweep.
 func (s *Server) observeDelay(in *Datagram, now time.Time) {
-	if in.stoodBy > 0 || !s.canHandOver.Load() || !s.balancer.Observe(s.time.Leader(), in.Heard, now) {
+	if in.stoodBy > 0 || !s.canHandOver.Load() {
+		return
+	}
+	if !s.balancer.Observe(s.time.Leader(), in.Heard.Add(in.Paused), now) {
 		return
 	}
 	if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "busy"}, now); due {
@@ -235,9 +255,16 @@ func (s *Server) Busy() bool { return s.roles(s.clock.Now()).handover > 0 }
 // backlogMax is the wait for the log beyond which a busy cluster makes no more offers.
 const backlogMax = 500 * time.Millisecond
 
-// congested reports whether new clients have to be shed. Each offer causes a proposal. If proposals wait for
-// more than a second, the other nodes make the same proposals, and soon none is committed in time.
-func (s *Server) congested() bool { return s.backlog.Age(s.clock.Now()) > backlogMax && s.Busy() }
+// shed reports whether the new client of x gets no offer. Each offer causes a proposal. If proposals wait for
+// more than a second, the other nodes make the same proposals, and soon none is committed in time. The other
+// nodes wait for the same log, so a notice keeps them from taking x over.
+func (s *Server) shed(x answering.Exchange) bool {
+	if s.backlog.Age(s.clock.Now()) <= backlogMax || !s.Busy() {
+		return false
+	}
+	s.notifier.Handled(x, netip.Addr{})
+	return true
+}
 
 // Load returns this node's load, which is sent with each batch of notices.
 func (s *Server) Load() exchange.Load { return s.balancer.Load() }

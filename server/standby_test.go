@@ -26,13 +26,14 @@ import (
 // watcher is the node n1 of three. n2 leads, and n1 has seen it answer a client of the relay agent.
 type watcher struct {
 	*site
-	tb     testing.TB
-	server *Server
-	now    time.Time
-	leader storage.NodeID
-	waited time.Duration
-	asked  int
-	ended  map[outcome.Outcome]int
+	tb      testing.TB
+	server  *Server
+	now     time.Time
+	leader  storage.NodeID
+	waited  time.Duration
+	asked   int
+	notices int // that this node has sent
+	ended   map[outcome.Outcome]int
 }
 
 func newWatcher(tb testing.TB) *watcher {
@@ -75,6 +76,7 @@ func newWatcher(tb testing.TB) *watcher {
 func (w *watcher) Now() time.Time                                             { return w.now }
 func (w *watcher) Leader() storage.NodeID                                     { return w.leader }
 func (w *watcher) Ask(answering.Exchange, []storage.NodeID)                   { w.asked++ }
+func (w *watcher) Handled(answering.Exchange, netip.Addr)                     { w.notices++ }
 func (w *watcher) Send6(context.Context, []byte, answering.Dest) error        { return nil }
 func (w *watcher) Wait(_ context.Context, d time.Duration, _ <-chan struct{}) { w.waited += d }
 func (w *watcher) Ended(_ answering.Kind, o outcome.Outcome, _ time.Duration) { w.ended[o]++ }
@@ -231,13 +233,28 @@ func TestServe_BusyClusterShedsNewClientsWhileTheLogIsBehind(t *testing.T) {
 		w.server.LoadOf("n2", exchange.Load{Handover: c.handover})
 		w.server.backlog.Enter(w.now.Add(-c.waits))
 		for _, in := range []Datagram{w.datagram("DISCOVER xid=2"), w.solicit(2)} {
-			if o := w.serve(in); o != c.want {
-				t.Errorf("handover %d, a proposal has waited %v: %v, want %v", c.handover, c.waits, o, c.want)
+			notices := w.notices
+			if o := w.serve(in); o != c.want || w.notices != notices+1 {
+				t.Errorf("handover %d, a proposal has waited %v: %v and %d notices, want %v and one", c.handover,
+					c.waits, o, w.notices-notices, c.want)
 			}
 		}
 		if o := w.serve(w.datagram("REQUEST xid=2 sid=10.67.0.2 ip=10.67.1.9")); o != outcome.Acknowledged {
 			t.Errorf("handover %d, a proposal has waited %v: REQUEST ends as %v", c.handover, c.waits, o)
 		}
+	}
+}
+
+func TestStandBy_PauseOfTheListenerIsNoDelay(t *testing.T) {
+	w := newWatcher(t)
+	for i := range 300 {
+		in := w.datagram(fmt.Sprintf("DISCOVER xid=2 cid=01%04x", i))
+		in.Heard, in.Paused = w.now.Add(-43*time.Millisecond), 40*time.Millisecond
+		w.standBy(in)
+		w.now = w.now.Add(2 * time.Millisecond)
+	}
+	if got := w.server.Load().Delay; got != 3*time.Millisecond {
+		t.Errorf("delay of %v, want 3ms", got)
 	}
 }
 

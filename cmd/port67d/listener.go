@@ -31,7 +31,7 @@ type clientListener interface {
 	Addresses6() []netip.Addr
 	Reached() []netip.Addr
 	Changed() <-chan struct{}
-	Hold(wanted []netip.Addr, members ...[]netip.Addr) error
+	HoldAmong(wanted []netip.Addr, members [][]netip.Addr) error
 	Contested() map[netip.Addr]string
 }
 
@@ -48,8 +48,9 @@ func (n *node) openListener(o listen.Options) (l clientListener, err error) {
 	return l, nil
 }
 
-// holdEvery is the interval at which a node compares its service addresses with the state.
-const holdEvery = 125 * time.Millisecond
+// holdEvery is the interval at which a node compares its service addresses with the state. Without
+// service addresses, the node looks at the configuration every lookEvery, when it wakes up anyway.
+const holdEvery, lookEvery = 125 * time.Millisecond, 500 * time.Millisecond
 
 // holdAddresses keeps the service addresses that are assigned to this node on this machine. A node that has
 // lost contact with the leader releases them, because another node has taken them over by then.
@@ -58,11 +59,17 @@ func (n *node) holdAddresses(ctx context.Context) error {
 	for {
 		var mine []netip.Addr
 		var others [][]netip.Addr
-		if n.cluster.InTouch() {
-			n.cluster.Read(func(v storage.View) { mine, others = serviceAddresses(v, n.cluster.Self()) })
-		}
+		every, inTouch := lookEvery, n.cluster.InTouch()
+		n.cluster.Read(func(v storage.View) {
+			if v.Config() == nil || !v.Config().HasServiceAddresses() {
+				return
+			}
+			if every = holdEvery; inTouch {
+				mine, others = serviceAddresses(v, n.cluster.Self())
+			}
+		})
 		trouble := ""
-		if err := n.listener.Hold(mine, others...); err != nil {
+		if err := n.listener.HoldAmong(mine, others); err != nil {
 			trouble = err.Error()
 		}
 		if trouble != told && trouble != "" {
@@ -72,7 +79,7 @@ func (n *node) holdAddresses(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-beat.After(holdEvery):
+		case <-beat.After(every):
 		}
 	}
 }

@@ -174,10 +174,11 @@ var table = []row{
 	},
 	{"server/clock", shell, nil, nil, "the real clock behind the spine's ports"},
 	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each capture; starts no goroutines and never blocks"},
+	{"server/listen/quiet", shell, nil, []string{"golang.org/x/sys/unix"}, "sockets outside of Go's poller"},
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
 	{
 		"server/listen", shell,
-		[]string{"internal/beat", "internal/recent", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
+		[]string{"internal/beat", "internal/recent", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/listen/quiet", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
 		[]string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix", "github.com/mdlayher/packet", "golang.org/x/net/..."},
 		"sockets and interfaces",
 	},

@@ -130,11 +130,14 @@ func (*Link) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnsw
 	return answers, nil
 }
 
+// HoldAmong is the same as Hold.
+func (l *Link) HoldAmong(wanted []netip.Addr, _ [][]netip.Addr) error { return l.Hold(wanted) }
+
 // Contested returns nil, because the virtual link has no service addresses.
 func (*Link) Contested() map[netip.Addr]string { return nil }
 
 // Hold refuses service addresses, because the virtual link has only one node.
-func (*Link) Hold(wanted []netip.Addr, _ ...[]netip.Addr) error {
+func (*Link) Hold(wanted []netip.Addr) error {
 	if len(wanted) > 0 {
 		return errors.New("the virtual link of port67d dev does not support service addresses")
 	}

@@ -6,6 +6,9 @@ import "port67/storage"
 // Handover-1. The leader sets it, and sends it to the followers with its notices about answered clients.
 type Handover uint8
 
+// Has reports whether the leader has handed the bucket over.
+func (h Handover) Has(bucket uint8) bool { return bucket < uint8(h) }
+
 // handoverLevel is the feature level from which a Handover applies. Nodes of earlier releases would wait for
 // the leader while the leader waits for them.
 const handoverLevel = 4
@@ -22,7 +25,7 @@ func CanHandOver(view storage.View) bool {
 func Responder(view storage.View, leader storage.NodeID, h Handover, bucket uint8, p Path, peers Peers,
 ) (id storage.NodeID, leads bool) {
 	id, leads = First(view, leader, bucket, p, peers)
-	if !leads || bucket >= uint8(h) || !CanHandOver(view) {
+	if !leads || !h.Has(bucket) || !CanHandOver(view) {
 		return id, leads
 	}
 	serving, _ := view.Serving()

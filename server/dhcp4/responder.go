@@ -20,7 +20,7 @@ func (c *chooser) ahead(minSecs lease.Seconds) []storage.NodeID {
 	if c.Private || c.self.Waited {
 		return nil
 	}
-	first := c.responder()
+	first := c.responder(c.self.turn())
 	if first == c.self.Node {
 		return nil
 	}
@@ -32,10 +32,10 @@ func (c *chooser) ahead(minSecs lease.Seconds) []storage.NodeID {
 }
 
 // responder returns the node that answers first: the one that the client chose, if any.
-func (c *chooser) responder() storage.NodeID {
-	id, ok := c.chosen()
+func (c *chooser) responder(t answering.Turn) storage.NodeID {
+	id, ok := c.chosen(t.Node)
 	if !ok {
-		id, _ = c.first()
+		id, _ = c.first(t)
 	}
 	return id
 }
@@ -43,16 +43,19 @@ func (c *chooser) responder() storage.NodeID {
 // first returns the node that answers a client that has not chosen a server, and whether it does so as the
 // leader. If addresses are probed, the bucket's owner answers, because each node probes its own share in
 // advance.
-func (c *chooser) first() (id storage.NodeID, leads bool) {
-	leader := c.self.Leader
+func (c *chooser) first(t answering.Turn) (id storage.NodeID, leads bool) {
 	if c.probed() {
-		leader = ""
+		t.Leader = ""
 	}
-	return answering.Responder(c.view, leader, c.self.Handover, c.Key.Bucket(), c.Path, c.self.Peers)
+	return answering.Responder(c.view, t.Leader, t.Handover, c.Key.Bucket(), c.Path, t.Peers)
+}
+
+func (s *Self) turn() answering.Turn {
+	return answering.Turn{Node: s.Node, Leader: s.Leader, Handover: s.Handover, Peers: s.Peers}
 }
 
 // chosen returns the node whose own address the client named as its server, if that node still serves.
-func (c *chooser) chosen() (storage.NodeID, bool) {
+func (c *chooser) chosen(self storage.NodeID) (storage.NodeID, bool) {
 	sid, ok := c.query.ServerID()
 	if !ok || c.query.Type == Discover {
 		return "", false
@@ -61,7 +64,7 @@ func (c *chooser) chosen() (storage.NodeID, bool) {
 		return "", false
 	}
 	if local(c.ingress, sid) {
-		return c.self.Node, true
+		return self, true
 	}
 	id, ok := c.view.OwnerOfAddress(sid)
 	if !ok || c.view.BucketsOf(id) == (lease.BucketSet{}) {
@@ -80,11 +83,8 @@ func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Pa
 		private(q, in) || view.Config() == nil {
 		return ""
 	}
-	c := chooser{
-		view: view, self: &Self{Node: t.Node, Leader: t.Leader, Handover: t.Handover, Peers: t.Peers},
-		Sender: Sender{Key: key, Path: p, Config: view.Config(), query: q, ingress: in},
-	}
-	first := c.responder()
+	c := chooser{view: view, Sender: Sender{Key: key, Path: p, Config: view.Config(), query: q, ingress: in}}
+	first := c.responder(t)
 	if first == t.Node || q.Type == Request && c.otherServer() {
 		return ""
 	}

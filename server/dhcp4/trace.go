@@ -99,8 +99,8 @@ func (t *Trace) decided(c *chooser, d *Decision) {
 	case ByAddress, ByInterface:
 	}
 	t.Denied = d.Classes != nil && d.Config.Denies(d.Classes)
-	if t.First, t.Chosen = c.chosen(); !t.Chosen {
-		t.First, t.Leads = c.first()
+	if t.First, t.Chosen = c.chosen(c.self.Node); !t.Chosen {
+		t.First, t.Leads = c.first(c.self.turn())
 	}
 	if d.place.link == nil {
 		return

@@ -17,10 +17,12 @@ const (
 
 	// A node is busy at a mean queueing delay of busyDelay or more, and has spare capacity below calmDelay.
 	busyDelay, calmDelay = 12 * time.Millisecond, 8 * time.Millisecond
-	// A leader that becomes busy hands over handoverFirst buckets, about the share of two followers. Then it
-	// adjusts by handoverStep. It keeps some buckets, because the handover travels with its notices.
-	handoverFirst, handoverStep, handoverMax = 160, 16, 240
-	// calmIntervals is the number of calm intervals in a row after which the leader takes two steps back.
+	// A leader that becomes busy hands over handoverFirst buckets, which balances three nodes, because the
+	// leader also commits every lease. Then it adjusts by handoverStep. It keeps some buckets, because the
+	// handover travels with its notices.
+	handoverFirst, handoverStep, handoverMax = 192, 8, 240
+	// calmIntervals is the number of calm intervals in a row after which the leader takes a step back. Each
+	// further step is twice as large.
 	calmIntervals = 5
 	// reportIntervals is the number of intervals for which the Load of another node is valid.
 	reportIntervals = 5
@@ -66,7 +68,7 @@ func NewBalancer(self storage.NodeID, interval time.Duration, minimum int) *Bala
 func (b *Balancer) Observe(leader storage.NodeID, heard, now time.Time) (becameBusy bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if elapsed := now.Sub(b.start); elapsed >= b.interval || elapsed < 0 {
+	if now.Sub(b.start) >= b.interval || !b.recent(b.start, now) {
 		before := b.own.Handover
 		b.endInterval(leader == b.self, now)
 		becameBusy = before == 0 && b.own.Handover > 0
@@ -99,8 +101,8 @@ func (b *Balancer) nextHandover(own, followers time.Duration) answering.Handover
 		h = max(h+handoverStep, handoverFirst)
 	case followers >= busyDelay && followers > 2*own:
 		h -= handoverStep
-	case b.calm >= calmIntervals:
-		h, b.calm = h-2*handoverStep, 0
+	case h > 0 && b.calm > 0 && b.calm%calmIntervals == 0:
+		h -= handoverStep << min(b.calm/calmIntervals-1, 5)
 	}
 	return answering.Handover(min(max(h, 0), handoverMax))
 }
@@ -117,9 +119,10 @@ func (b *Balancer) followersDelay(now time.Time) (longest time.Duration) {
 	return longest
 }
 
+// recent reports whether a measurement from the time at is still valid. at can be later than now, because a
+// busy node may stop a goroutine for a while after it has read the clock.
 func (b *Balancer) recent(at, now time.Time) bool {
-	age := now.Sub(at)
-	return age >= 0 && age < reportIntervals*b.interval
+	return now.Sub(at).Abs() < reportIntervals*b.interval
 }
 
 // Load returns this node's report for the other nodes.

@@ -15,20 +15,23 @@ func TestBalancer_Handover(t *testing.T) {
 		own, followers time.Duration
 	}
 	busy, calm := interval{100, 30 * ms, 0}, interval{100, ms, 0}
+	calmFor := func(n int) []interval { return append([]interval{busy}, slices.Repeat([]interval{calm}, n)...) }
 	for name, c := range map[string]struct {
 		intervals []interval
 		want      answering.Handover
 	}{
 		"the leader keeps up":             {[]interval{calm, calm}, 0},
 		"a pause with few clients":        {[]interval{{BalanceMessages - 1, 200 * ms, 0}}, 0},
-		"the leader gets busy":            {[]interval{calm, busy}, 160},
-		"it stays busy":                   {[]interval{busy, busy}, 176},
+		"the leader gets busy":            {[]interval{calm, busy}, 192},
+		"it stays busy":                   {[]interval{busy, busy}, 200},
 		"it keeps some buckets":           {slices.Repeat([]interval{busy}, 20), 240},
-		"followers are a little busier":   {[]interval{busy, {100, 30 * ms, 40 * ms}}, 160},
-		"followers are much busier":       {[]interval{busy, {100, 15 * ms, 40 * ms}}, 144},
-		"it is calm for a moment":         {[]interval{busy, calm, calm, calm, calm}, 160},
-		"it is calm for a second":         {[]interval{busy, calm, calm, calm, calm, calm}, 128},
-		"it is calm for five seconds":     {append([]interval{busy}, slices.Repeat([]interval{calm}, 25)...), 0},
+		"followers are a little busier":   {[]interval{busy, {100, 30 * ms, 40 * ms}}, 192},
+		"followers are much busier":       {[]interval{busy, {100, 15 * ms, 40 * ms}}, 184},
+		"it is calm for a moment":         {calmFor(4), 192},
+		"it is calm for a second":         {calmFor(5), 184},
+		"it is calm for three seconds":    {calmFor(15), 136},
+		"it is calm for five seconds":     {calmFor(25), 0},
+		"it is busy again":                {append(calmFor(15), busy), 192},
 		"nearly no clients come any more": {[]interval{busy, {1, 0, 0}}, 0},
 	} {
 		b, now := NewBalancer("n1", BalanceInterval, BalanceMessages), time.Unix(1_000_000, 0)
@@ -42,6 +45,21 @@ func TestBalancer_Handover(t *testing.T) {
 		b.Observe("n1", now, now)
 		if got := b.Handover("n1", now); got != c.want || b.Load().Handover != c.want {
 			t.Errorf("%s: handover %d, reported %d, want %d", name, got, b.Load().Handover, c.want)
+		}
+	}
+}
+
+// A goroutine that has read the clock may run much later on a busy node. The leader must not take this for a
+// step of the clock, because it would take all clients back at the moment of highest load.
+func TestBalancer_TimesOutOfOrder(t *testing.T) {
+	for before, want := range map[time.Duration]answering.Handover{90 * time.Millisecond: 192, time.Hour: 0} {
+		b, now := NewBalancer("n1", BalanceInterval, 1), time.Unix(1_000_000, 0)
+		b.Observe("n1", now.Add(-time.Second), now)
+		now = now.Add(BalanceInterval)
+		b.Observe("n1", now, now)
+		b.Observe("n1", now.Add(-before), now.Add(-before))
+		if got := b.Load().Handover; got != want || b.Handover("n1", now.Add(-before)) != want {
+			t.Errorf("handover %d after a time from %v ago, want %d", got, before, want)
 		}
 	}
 }

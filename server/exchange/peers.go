@@ -322,13 +322,14 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 }
 
 // late returns the extra time that clients currently wait for a node because of its load. It returns 0 if the
-// node has not answered any client within the last TakeoverStep.
+// node has not answered any client within that time plus TakeoverStep: a busy node also sends notices late.
 func (n *Peers) late(id storage.NodeID) time.Duration {
 	p := n.pace[n.node(id)]
-	if p.waited < int64(lateFrom) || n.clock.Now().UnixNano()-p.at > int64(TakeoverStep) {
+	late := min(time.Duration(p.waited), lateMax)
+	if late < lateFrom || n.clock.Now().UnixNano()-p.at > int64(TakeoverStep+late) {
 		return 0
 	}
-	return min(time.Duration(p.waited), lateMax)
+	return late
 }
 
 // Busy implements answering.Peers.

@@ -296,7 +296,11 @@ func TestPeers_WhoIsLate(t *testing.T) {
 		answer("a", 0) // The node receives messages on this path.
 	}
 	answer("a", 700*time.Millisecond)
-	c.now = c.now.Add(TakeoverStep + 1)
+	// Otherwise all nodes would take over the clients of a busy node whenever its notices are late.
+	if c.now = c.now.Add(TakeoverStep + 700*time.Millisecond); !n.Busy("n2") {
+		t.Error("its notices are as late as its answers, and it no longer counts as busy")
+	}
+	c.now = c.now.Add(1)
 	if got := took("c", 1); got != TakeoverStep {
 		t.Errorf("it has said nothing for a while: the next waits %v, want %v", got, TakeoverStep)
 	}

@@ -66,28 +66,33 @@ func (l *Listener) overheard(r server.OverheardReply) {
 }
 
 // openReplies opens a socket that receives the replies of DHCP and BOOTP servers on all interfaces.
-func openReplies() (*os.File, error) { return openFiltered(etherTypeIPv4, repliesOnly()) }
+func openReplies() (*os.File, error) {
+	fd, err := openFiltered(etherTypeIPv4, repliesOnly())
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), "packets"), nil
+}
 
 // openFiltered opens a packet socket that receives incoming packets of one protocol on all interfaces, if
 // they pass filter. It does not receive packets that this machine sends. The socket is bound after the filter
 // is attached, so no unfiltered packet gets in.
-func openFiltered(etherType uint16, filter []unix.SockFilter) (*os.File, error) {
+func openFiltered(etherType uint16, filter []unix.SockFilter) (fd int, err error) {
 	const kind = unix.SOCK_DGRAM | unix.SOCK_CLOEXEC | unix.SOCK_NONBLOCK
-	fd, err := unix.Socket(unix.AF_PACKET, kind, 0)
+	fd, err = unix.Socket(unix.AF_PACKET, kind, 0)
 	if err != nil {
-		return nil, wrapError("packet socket", err)
+		return -1, wrapError("packet socket", err)
 	}
-	f := os.NewFile(uintptr(fd), "packets")
 	err = unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER,
 		&unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]})
 	if err == nil {
 		err = unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: networkOrder(etherType)})
 	}
 	if err != nil {
-		_ = f.Close()
-		return nil, wrapError("packet socket", err)
+		_ = unix.Close(fd)
+		return -1, wrapError("packet socket", err)
 	}
-	return f, nil
+	return fd, nil
 }
 
 // repliesOnly returns a filter that passes, in full, IPv4 UDP datagrams from port 67 whose first octet is

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -323,7 +324,7 @@ func TestListener_OverflowIsTold(t *testing.T) {
 		return outcome.Offered
 	}})
 	w.must(err)
-	w.must(l.sockets.open[binding{}].conn.SetReadBuffer(1))
+	w.must(setReadBuffer(l, 1))
 	for i := range byte(100) { // Nothing is reading yet.
 		w.send(w.raw, w.discover(i))
 	}
@@ -348,7 +349,7 @@ func TestOpen_SmallReceiveBuffer(t *testing.T) {
 	if text := log.String(); strings.Contains(text, "receive buffer") {
 		t.Errorf("with CAP_NET_ADMIN:\n%s", text)
 	}
-	if err := l.sockets.open[binding{}].conn.SetReadBuffer(1 << 16); err != nil {
+	if err := setReadBuffer(l, 1<<16); err != nil {
 		t.Fatal(err)
 	}
 	l.checkBuffer(l.sockets.open[binding{}].conn)
@@ -388,4 +389,12 @@ func (b *lockedBuffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.b.String()
+}
+
+func setReadBuffer(l *Listener, octets int) error {
+	c, err := l.sockets.open[binding{}].conn.SyscallConn()
+	if err != nil {
+		return err
+	}
+	return control(c, func(fd int) error { return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, octets) })
 }

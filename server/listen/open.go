@@ -172,7 +172,7 @@ func grantedBuffer(conn syscall.Conn) (int, error) {
 
 // checkBuffer warns if the receive buffer is smaller than requested, because a burst of clients would
 // overflow it.
-func (l *Listener) checkBuffer(conn *net.UDPConn) {
+func (l *Listener) checkBuffer(conn syscall.Conn) {
 	octets, err := grantedBuffer(conn)
 	switch {
 	case err != nil:

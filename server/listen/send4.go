@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/server/answering"
+	"port67/server/listen/quiet"
 )
 
 // limitedBroadcast returns the address of all hosts on the link (RFC 919 §7).
@@ -31,24 +32,19 @@ var (
 )
 
 // sendSocket is a socket on which many goroutines send. No sender waits longer than roomWait, and a sender
-// that finds buffer space does not wait behind one that found none. Therefore the first attempt uses Control:
-// Write would queue it behind a waiting sender, regardless of any deadline.
+// that finds buffer space does not wait behind one that found none.
 type sendSocket struct {
-	conn     syscall.RawConn
-	deadline func(time.Time) error // sets the write deadline
-	turn     chan struct{}         // capacity 1; held by the sender that waits on the socket
+	conn syscall.RawConn
+	turn chan struct{} // capacity 1; held by the sender that waits on the socket
 }
 
-// newSendSocket wraps a non-blocking socket in an sendSocket.
-func newSendSocket(s interface {
-	syscall.Conn
-	SetWriteDeadline(time.Time) error
-}) (*sendSocket, error) {
+// newSendSocket wraps a non-blocking socket in a sendSocket.
+func newSendSocket(s syscall.Conn) (*sendSocket, error) {
 	conn, err := s.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
-	return &sendSocket{conn: conn, deadline: s.SetWriteDeadline, turn: make(chan struct{}, 1)}, nil
+	return &sendSocket{conn: conn, turn: make(chan struct{}, 1)}, nil
 }
 
 // send calls try, which sends on fd, until it returns something other than EAGAIN, and returns that result.
@@ -72,20 +68,15 @@ func (o *sendSocket) send(ctx context.Context, try func(fd int) error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := o.deadline(until); err != nil {
-		return err
-	}
-	err := o.conn.Write(func(fd uintptr) bool {
-		sent = try(int(fd))
-		return !errors.Is(sent, unix.EAGAIN)
-	})
-	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded):
+	return control(o.conn, func(fd int) error {
+		for time.Now().Before(until) {
+			quiet.AwaitRoom(fd, time.Until(until))
+			if err := try(fd); !errors.Is(err, unix.EAGAIN) {
+				return err
+			}
+		}
 		return errNoRoom
-	case err != nil:
-		return err
-	}
-	return sent
+	})
 }
 
 // Send4 sends payload to its destination. It blocks only briefly, if the send buffer is full.
@@ -171,7 +162,7 @@ func openRawIP() (*os.File, *sendSocket, error) {
 	if err != nil {
 		return nil, nil, wrapError("raw socket", err)
 	}
-	f := os.NewFile(uintptr(fd), "raw")
+	f := quiet.File(fd, "raw")
 	err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BROADCAST, 1)
 	o, refused := newSendSocket(f)
 	if err = errors.Join(err, refused); err != nil {

@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
-	"os"
 
 	"golang.org/x/sys/unix"
 
 	"port67/server/answering"
+	"port67/server/listen/quiet"
 )
 
 // ip6Len is the length of the IPv6 header.
@@ -33,7 +33,7 @@ func (l *Listener) openRaw6() error {
 	if err != nil {
 		return wrapError("raw IPv6 socket", err)
 	}
-	f := os.NewFile(uintptr(fd), "raw6")
+	f := quiet.File(fd, "raw6")
 	nothing := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}
 	filter := unix.SockFprog{Len: 1, Filter: &nothing}
 	out, err := newSendSocket(f)

@@ -11,6 +11,7 @@ import (
 
 	"port67/internal/recent"
 	"port67/server/dhcp6"
+	"port67/server/listen/quiet"
 )
 
 // sendersMax is the maximum number of remembered senders. It exceeds the number of frames that the kernel
@@ -41,8 +42,10 @@ func (s *senders) open(log *slog.Logger) {
 		return
 	}
 	s.tried = true
-	file, err := openFiltered(unix.ETH_P_IPV6, senderOnly())
+	var file *os.File
+	fd, err := openFiltered(unix.ETH_P_IPV6, senderOnly())
 	if err == nil {
+		file = quiet.File(fd, "senders")
 		s.conn, err = file.SyscallConn()
 	}
 	if err != nil {

@@ -48,10 +48,13 @@ type claim struct {
 	heard time.Time // when the rival last answered
 }
 
-// Hold assigns exactly the wanted service addresses to this machine, except those that another host has. The
-// kernel removes them if Hold is not called for serviceLifetime seconds. members lists the permanent
-// addresses of each other node. Hold must not be called concurrently.
-func (l *Listener) Hold(wanted []netip.Addr, members ...[]netip.Addr) error {
+// Hold is HoldAmong for a caller that knows no other nodes.
+func (l *Listener) Hold(wanted []netip.Addr) error { return l.HoldAmong(wanted, nil) }
+
+// HoldAmong assigns exactly the wanted service addresses to this machine, except those that another host has.
+// The kernel removes them if HoldAmong is not called for serviceLifetime seconds. members lists the permanent
+// addresses of each other node. Calls must not overlap.
+func (l *Listener) HoldAmong(wanted []netip.Addr, members [][]netip.Addr) error {
 	wanted = l.uncontested(wanted, members)
 	var errs []error
 	for _, a := range slices.SortedFunc(maps.Keys(l.holdings), netip.Addr.Compare) {

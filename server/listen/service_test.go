@@ -16,7 +16,7 @@ func TestHold_AsksFirst(t *testing.T) {
 	a, other := netip.MustParseAddr("10.67.0.67"), netip.MustParseAddr("10.67.0.100")
 	hold := func(what string, want bool, members ...[]netip.Addr) {
 		t.Helper()
-		w.must(l.Hold([]netip.Addr{a}, members...))
+		w.must(l.HoldAmong([]netip.Addr{a}, members))
 		all, err := netlink.AddrList(nil, netlink.FAMILY_V4)
 		w.must(err)
 		has := false

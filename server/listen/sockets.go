@@ -5,18 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
 	"time"
+
+	"port67/server/listen/quiet"
 )
 
 // socket is a socket that receives requests.
 type socket struct {
 	binding
 	name      string // of the interface
-	conn      *net.UDPConn
+	conn      *quiet.Conn
 	overflows uint32       // the kernel's last drop count; only the socket's reader uses it
 	joined    map[int]bool // interfaces on which the socket has joined the IPv6 multicast groups
 }
@@ -161,13 +162,17 @@ func (t *table) needsSocket(at binding) bool {
 }
 
 // listenOn opens the socket that new describes, and starts its reader if the listener is running.
-func (l *Listener) listenOn(new *socket) (err error) {
+func (l *Listener) listenOn(new *socket) error {
 	port, addr := l.portFor(new.addr), new.addr
 	if !addr.IsValid() {
 		addr = netip.IPv4Unspecified()
 	}
-	if new.conn, err = openUDP(port, new.name, addr); err != nil {
+	conn, err := openUDP(port, new.name, addr)
+	if err != nil {
 		return err
+	}
+	if new.conn, err = quiet.Take(conn); err != nil {
+		return wrapError("UDP socket", err)
 	}
 	l.checkBuffer(new.conn)
 	l.sockets.open[new.binding] = new

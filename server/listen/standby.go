@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"port67/internal/beat"
 	"port67/server"
 )
 
@@ -21,9 +22,6 @@ const (
 	// readPause is the time for which a reader lets datagrams accumulate. A wake-up costs several times as
 	// much as a datagram that another node answers.
 	readPause = 3 * time.Millisecond
-	// busyReadPause applies while the cluster is busy, whoever answers. It must stay below the delays at which
-	// exchange.Balancer acts.
-	busyReadPause = 8 * time.Millisecond
 	// A reader that is not busy pauses after pauseAfter datagrams in a row for other nodes, provided that the
 	// last two arrived less than readPause apart.
 	pauseAfter = 32
@@ -34,6 +32,7 @@ type pacer struct {
 	streak int       // datagrams in a row that other nodes should answer
 	last   time.Time // arrival of the last datagram
 	dense  bool      // the last two datagrams arrived less than readPause apart
+	until  time.Time // the planned end of the last pause in a busy cluster
 }
 
 // note records a datagram, and whether another node should answer it.
@@ -44,16 +43,24 @@ func (p *pacer) note(heard time.Time, standby bool) {
 	}
 }
 
-// pause sleeps if no client of this node is likely to wait for the reader, or if throughput matters more than
-// a few milliseconds.
-func (p *pacer) pause(s Standby) {
+// paused returns for how long a datagram that arrived at heard has waited for the end of a pause.
+func (p *pacer) paused(heard time.Time) time.Duration {
+	return min(max(p.until.Sub(heard), 0), beat.Round)
+}
+
+// pause returns for how long the reader sleeps. It sleeps if no client of this node is likely to wait for it,
+// or if throughput matters more than delay.
+func (p *pacer) pause(s Standby) time.Duration {
 	switch {
 	case s == nil || !p.dense:
 	case s.Busy():
-		time.Sleep(busyReadPause)
+		pause := beat.Read.Until()
+		p.until = time.Now().Add(pause)
+		return pause
 	case p.streak >= pauseAfter:
-		time.Sleep(readPause)
+		return readPause
 	}
+	return 0
 }
 
 // standBy offers p to the Standby. A captured datagram goes through all steps, so that the capture shows its
@@ -81,7 +88,11 @@ func (l *Listener) standBy(p *packet) (taken bool) {
 func (l *Listener) sweep(ctx context.Context) {
 	for range l.pending {
 		for more := true; more; {
-			time.Sleep(server.SweepEvery)
+			if l.opt.Standby.Busy() {
+				time.Sleep(beat.Read.Until())
+			} else {
+				time.Sleep(server.SweepEvery)
+			}
 			var due []server.Datagram
 			due, more = l.opt.Standby.Sweep()
 			for _, in := range due {

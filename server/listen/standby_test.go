@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/beat"
 	"port67/internal/bubble"
 	"port67/server"
 	"port67/server/outcome"
@@ -44,7 +45,7 @@ func TestPacer_PausesOnlyIfNoClientWaitsOrTheClusterIsBusy(t *testing.T) {
 		"too few of them":        {others[1:], time.Millisecond, false, 0},
 		"then one for this node": {append(others, false), time.Millisecond, false, 0},
 		"far apart":              {others, readPause, true, 0},
-		"a busy cluster":         {[]bool{false, false}, time.Millisecond, true, busyReadPause},
+		"a busy cluster":         {[]bool{false, false}, time.Millisecond, true, beat.Round},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			var p pacer
@@ -52,8 +53,12 @@ func TestPacer_PausesOnlyIfNoClientWaitsOrTheClusterIsBusy(t *testing.T) {
 			for i, standby := range c.standby {
 				p.note(began.Add(time.Duration(i)*c.apart), standby)
 			}
-			if p.pause(&fixedStandby{busy: c.busy}); time.Since(began) != c.want {
-				t.Errorf("%s: pause of %v, want %v", name, time.Since(began), c.want)
+			if got := p.pause(&fixedStandby{busy: c.busy}); got != c.want {
+				t.Errorf("%s: pause of %v, want %v", name, got, c.want)
+			}
+			// Only the pause of a busy cluster is long enough to look like load.
+			if got := p.paused(began.Add(time.Millisecond)); (c.want == beat.Round) != (got == beat.Round-time.Millisecond) {
+				t.Errorf("%s: a datagram has waited %v for the end of the pause", name, got)
 			}
 		})
 	}

@@ -17,6 +17,7 @@ import (
 
 	"port67/server"
 	"port67/server/answering"
+	"port67/server/listen/quiet"
 	"port67/server/outcome"
 	"port67/server/tap"
 	"port67/server/wire4"
@@ -127,7 +128,9 @@ func (l *Listener) read(ctx context.Context, from *socket) error {
 		l.dispatch(b, n, from)
 		l.reading.Unlock()
 		if n < batchMax {
-			b.pacer.pause(l.opt.Standby)
+			if pause := b.pacer.pause(l.opt.Standby); pause > 0 {
+				from.conn.Sleep(pause)
+			}
 		}
 	}
 }
@@ -150,6 +153,7 @@ func (l *Listener) dispatch(b *batch, n int, from *socket) {
 			endExchange(b.packets[i].shown, outcome.RateLimited)
 			continue
 		}
+		b.packets[i].in.Paused = b.pacer.paused(b.packets[i].in.Heard)
 		standby := l.standBy(b.packets[i])
 		b.pacer.note(b.packets[i].in.Heard, standby)
 		if standby {
@@ -260,7 +264,7 @@ func openRaw() (*os.File, *sendSocket, error) {
 	if err != nil {
 		return nil, nil, wrapError("packet socket", err)
 	}
-	f := os.NewFile(uintptr(fd), "packet")
+	f := quiet.File(fd, "packet")
 	o, err := newSendSocket(f)
 	if err != nil {
 		_ = f.Close()

@@ -56,6 +56,9 @@ func (c *Compiled) WithInterfaceID(id []byte) []*CompiledSubnet { return c.byInt
 // slice.
 func (c *Compiled) BehindRelay(giaddr netip.Addr) []*CompiledSubnet { return c.byRelay[giaddr] }
 
+// HasServiceAddresses reports whether any subnet has a service address.
+func (c *Compiled) HasServiceAddresses() bool { return len(c.byServiceAddr) > 0 }
+
 // ServiceAddress returns the subnet that has a as its service address.
 func (c *Compiled) ServiceAddress(a netip.Addr) (*CompiledSubnet, bool) {
 	s, ok := c.byServiceAddr[a]
