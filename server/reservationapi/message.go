@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"net/netip"
 	"slices"
+	"sync"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
@@ -11,7 +12,13 @@ import (
 )
 
 // Message converts r for the API. It omits the timestamps, because they are in cluster time.
-func Message(r *reservation.Record) *adminv1.Reservation { return NewConverter().Message(r) }
+func Message(r *reservation.Record) *adminv1.Reservation {
+	c := converters.Get().(*Converter)
+	defer converters.Put(c)
+	return c.Message(r)
+}
+
+var converters = sync.Pool{New: func() any { return NewConverter() }}
 
 // Converter converts many records. Reflection is slow, so a Converter finds the fields only once, in its own
 // Record, and copies each record there. It is not safe for concurrent use.
