@@ -21,6 +21,7 @@ import (
 
 	"port67/server"
 	"port67/server/answering"
+	"port67/server/listen/quiet"
 	"port67/server/outcome"
 )
 
@@ -396,5 +397,5 @@ func setReadBuffer(l *Listener, octets int) error {
 	if err != nil {
 		return err
 	}
-	return control(c, func(fd int) error { return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, octets) })
+	return quiet.Control(c, func(fd int) error { return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, octets) })
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/server/listen/holder"
+	"port67/server/listen/quiet"
 )
 
 // receiveBuffer is the requested size of the receive buffer in bytes: enough for about 10,000 requests.
@@ -52,7 +53,7 @@ func bindUDP(port uint16, device string, addr netip.Addr, share bool) (*net.UDPC
 		network, options = "udp6", options6() // The socket does not receive IPv4.
 	}
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return control(c, func(fd int) error {
+		return quiet.Control(c, func(fd int) error {
 			err := setOptions(fd, options)
 			if err == nil && share {
 				err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
@@ -93,17 +94,9 @@ func shareElsewhere(conn *net.UDPConn) error {
 	if err != nil {
 		return err
 	}
-	return control(c, func(fd int) error {
+	return quiet.Control(c, func(fd int) error {
 		return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
 	})
-}
-
-// control calls f with the descriptor of c, and returns its error.
-func control(c syscall.RawConn, f func(fd int) error) (err error) {
-	if refused := c.Control(func(fd uintptr) { err = f(int(fd)) }); refused != nil {
-		return refused
-	}
-	return err
 }
 
 // inUse returns an error that names the holder of the port on an interface, or on any interface if device is

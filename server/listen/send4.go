@@ -68,7 +68,7 @@ func (o *sendSocket) send(ctx context.Context, try func(fd int) error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return control(o.conn, func(fd int) error {
+	return quiet.Control(o.conn, func(fd int) error {
 		for time.Now().Before(until) {
 			quiet.AwaitRoom(fd, time.Until(until))
 			if err := try(fd); !errors.Is(err, unix.EAGAIN) {

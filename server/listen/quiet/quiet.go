@@ -50,7 +50,7 @@ func Take(conn *net.UDPConn) (*Conn, error) {
 		return nil, err
 	}
 	var socket int
-	if err = control(raw, func(fd int) (err error) {
+	if err = Control(raw, func(fd int) (err error) {
 		socket, err = unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 		return os.NewSyscallError("fcntl", err)
 	}); err != nil {
@@ -81,8 +81,8 @@ func (c *Conn) unwatched(f func()) {
 }
 
 func (c *Conn) watch(operation int, events uint32) error {
-	return control(c.raw.epoll, func(epoll int) error {
-		return control(c.raw.socket, func(socket int) error {
+	return Control(c.raw.epoll, func(epoll int) error {
+		return Control(c.raw.socket, func(socket int) error {
 			return unix.EpollCtl(epoll, operation, socket, &unix.EpollEvent{Events: events})
 		})
 	})
@@ -120,8 +120,8 @@ func closed(err error) error {
 	return errors.Join(net.ErrClosed, err)
 }
 
-// control calls f with the descriptor of c, and returns its error.
-func control(c syscall.RawConn, f func(fd int) error) (err error) {
+// Control calls f with the descriptor of c, and returns its error.
+func Control(c syscall.RawConn, f func(fd int) error) (err error) {
 	if refused := c.Control(func(fd uintptr) { err = f(int(fd)) }); refused != nil {
 		return refused
 	}

@@ -51,7 +51,7 @@ func watchers(t *testing.T, c syscall.Conn) (count int) {
 	raw, _ := c.SyscallConn()
 	var socket unix.Stat_t
 	files, err := filepath.Glob("/proc/self/fdinfo/*")
-	if err = errors.Join(err, control(raw, func(fd int) error { return unix.Fstat(fd, &socket) })); err != nil {
+	if err = errors.Join(err, Control(raw, func(fd int) error { return unix.Fstat(fd, &socket) })); err != nil {
 		t.Fatal(err)
 	}
 	// An odd event mask includes EPOLLIN.
