@@ -11,7 +11,6 @@ import (
 	"port67/server/dhcp4"
 	"port67/storage"
 	"port67/storage/config"
-	"port67/storage/reservation"
 	"port67/storage/storagetest"
 )
 
@@ -99,7 +98,7 @@ func TestServe4_IdentifierLeftOutBehindARelay(t *testing.T) {
 	s.Read(func(v storage.View) { c = *v.Config().Config })
 	c.Subnets, c.Renewals = slices.Clone(c.Subnets), config.RenewalsCommitted
 	a := netip.MustParseAddr("10.67.1.7")
-	c.Subnets[0].Reservations = []config.Reservation{{Spec: reservation.Spec{CircuitID: [][]byte{[]byte("p7")}, Address: a}}}
+	c.Subnets[0].Reservations = []config.Reservation{{CircuitID: [][]byte{[]byte("p7")}, Address: a}}
 	if err := s.alone.Must(storage.SetConfig{Expected: 1, Config: &c}); err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ func (ChangeReservations) command() {}
 func (c ChangeReservations) level() uint32 {
 	level, r := reservationsLevel, new(config.Reservation)
 	for i := range c.Changes {
-		r.Spec = c.Changes[i].Record.Spec
+		r.Load(&c.Changes[i].Record)
 		level = max(level, r.Level())
 	}
 	return level
@@ -117,7 +117,7 @@ func (s *State) reassignedBy(changes []ReservationChange, records []reservation.
 	for i := range records {
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)
-		same := had && before.Address == n.Address && before.SameClient(&n.Spec)
+		same := had && before.Address == n.Address && config.FromRecord(&before).SameClient(config.FromRecord(n))
 		if !same && !changes[i].Delete {
 			out = append(out, n.Address)
 		}

@@ -17,7 +17,7 @@ func hw(n byte) []byte { return []byte{2, 0x67, 0, 0, 0, n} }
 
 // recordOf returns a record in the office subnet that reserves a for client n.
 func recordOf(n byte, a string) reservation.Record {
-	r := reservation.Record{Spec: reservation.Spec{Hardware: [][]byte{hw(n)}}, Subnet: netip.MustParsePrefix(link)}
+	r := reservation.Record{Subnet: netip.MustParsePrefix(link), Hardware: [][]byte{hw(n)}}
 	if a != "" {
 		r.Address = addr(a)
 	}
@@ -84,7 +84,7 @@ func TestChangeReservations_P5(t *testing.T) {
 func TestChangeReservations_AllOrNone(t *testing.T) {
 	w := newWorld(t, office(printer("10.67.0.100")))
 	w.must(change(recordOf(2, "10.67.0.50")))
-	place := reservation.Record{Spec: reservation.Spec{CircuitID: [][]byte{[]byte("p1")}, Address: addr("10.67.0.51")}, Subnet: netip.MustParsePrefix(link)}
+	place := reservation.Record{Subnet: netip.MustParsePrefix(link), Place: reservation.Place{Circuit: "p1"}, Address: addr("10.67.0.51")}
 	for _, test := range []struct {
 		why string
 		c   ChangeReservations
@@ -97,7 +97,7 @@ func TestChangeReservations_AllOrNone(t *testing.T) {
 		{"network or broadcast", change(recordOf(3, "10.67.0.255"))},
 		{"10.68.0.1 is outside", change(recordOf(3, "10.68.0.1"))},
 		{"hostname: ", change(func() reservation.Record { r := recordOf(3, "10.67.0.61"); r.Hostname = "a b"; return r }())},
-		{"not a subnet of the configuration", change(reservation.Record{Spec: reservation.Spec{Hardware: [][]byte{hw(1)}, Hostname: "x"}, Subnet: netip.MustParsePrefix("10.99.0.0/24")})},
+		{"not a subnet of the configuration", change(reservation.Record{Subnet: netip.MustParsePrefix("10.99.0.0/24"), Hardware: [][]byte{hw(1)}, Hostname: "x"})},
 		{"there is no reservation 7", change(reservation.Record{Number: 7})},
 		{"a device (hardware, client-id, duid) or for a place", change(func() reservation.Record { r := place; r.Hardware = [][]byte{hw(5)}; return r }())},
 		{"changed in the meantime", ChangeReservations{Changes: []ReservationChange{{Record: reservation.Record{Number: 1}, Delete: true, Expected: 67}}}},
@@ -217,11 +217,8 @@ func BenchmarkReservations(b *testing.B) {
 		for range many {
 			n++
 			c.Changes = append(c.Changes, ReservationChange{Choose: true, Record: reservation.Record{
-				Spec: reservation.Spec{
-					Hardware: [][]byte{{2, 0x67, 0, byte(n >> 16), byte(n >> 8), byte(n)}},
-					Hostname: fmt.Sprint("host-", n),
-				},
-				Subnet: netip.MustParsePrefix("10.64.0.0/14"), Name: fmt.Sprint("device ", n),
+				Subnet: netip.MustParsePrefix("10.64.0.0/14"), Hardware: [][]byte{{2, 0x67, 0, byte(n >> 16), byte(n >> 8), byte(n)}},
+				Hostname: fmt.Sprint("host-", n), Name: fmt.Sprint("device ", n),
 			}})
 		}
 		return c

@@ -6,7 +6,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 func TestBind_RFC2131_3_1_DORA_V4_070_V4_077_V4_102_V4_120(t *testing.T) {
@@ -30,7 +29,7 @@ func TestBind_RFC2131_3_1_DORA_V4_070_V4_077_V4_102_V4_120(t *testing.T) {
 // printer adds a reservation of address for hardware address 02:67:00:00:00:01 and a client identifier.
 func printer(address string) func(*config.Config) {
 	return func(c *config.Config) {
-		r := config.Reservation{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, ClientID: [][]byte{{0, 'p'}}}}
+		r := config.Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, ClientID: [][]byte{{0, 'p'}}}
 		if address != "" {
 			r.Address = addr(address)
 		}

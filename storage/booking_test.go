@@ -7,7 +7,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // TestFactor: the factor is 2 while less than 60 % of the pool is in use, 1 at 85 % or more, and linear in
@@ -97,7 +96,7 @@ func TestExtend(t *testing.T) {
 	}{
 		{"not the holder", nil, 2, NotHolder},
 		{"reserved to another (P5)", then(func(c *config.Config) {
-			c.Subnets[0].Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: addr(a)}}}
+			c.Subnets[0].Reservations = []config.Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: addr(a)}}
 		}), 1, Reserved},
 		{"pool removed", then(otherPool), 1, NotInPool},
 		{"V4-158 its reservation is another", then(printer("10.67.0.100")), 1, Moved},

@@ -13,7 +13,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // floor is the link of all IPv6 clients in these tests.
@@ -58,7 +57,7 @@ func poolOf(p netip.Prefix) *config.Pool {
 
 // promises adds a reservation for machine n to a subnet.
 func promises(s *config.CompiledSubnet, n byte, a, prefix string) *config.CompiledSubnet {
-	r := &config.CompiledReservation{Reservation: &config.Reservation{Spec: reservation.Spec{DUID: [][]byte{duid(n)}}}}
+	r := &config.CompiledReservation{Reservation: &config.Reservation{DUID: [][]byte{duid(n)}}}
 	if a != "" {
 		r.Address = addr(a)
 	}

@@ -6,7 +6,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // matched sets how clients are matched.
@@ -173,7 +172,7 @@ func TestBind_W_024_NotForAnybody(t *testing.T) {
 	none.HType, none.CHAddr = 0, ""
 	w.want(InUse, Bind{Client: none, Link: link, Addr: a, Mode: Selecting})
 	w.must(SetConfig{Expected: 1, Config: office(func(c *config.Config) {
-		c.Subnets[0].Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{[]byte(client(5).CHAddr)}, Address: a}}}
+		c.Subnets[0].Reservations = []config.Reservation{{Hardware: [][]byte{[]byte(client(5).CHAddr)}, Address: a}}
 	})})
 	w.want(Reserved, Bind{Client: system(1), Link: link, Addr: a, Mode: Selecting}) // P5
 	w.must(SetConfig{Expected: 2, Config: office()})
@@ -240,7 +239,7 @@ func TestSuitable_W_024_Affinity(t *testing.T) {
 		t.Error("what the machine found in use is offered to it again")
 	}
 	w.must(SetConfig{Expected: 1, Config: office(func(c *config.Config) {
-		c.Subnets[0].Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{[]byte(client(5).CHAddr)}, Address: a}}}
+		c.Subnets[0].Reservations = []config.Reservation{{Hardware: [][]byte{[]byte(client(5).CHAddr)}, Address: a}}
 	})})
 	if suits(again, nil) == a {
 		t.Error("P5: what is reserved to another is offered")
@@ -295,9 +294,9 @@ func TestBind_V4_085_ReservedByIdentifier_P1(t *testing.T) {
 	clone := func(n byte) Client { return showing(n, 255, 'v', 'm') }
 	for _, m := range []config.Match{config.MatchBoth, config.MatchHardware} {
 		w := newWorld(t, office(matched(m), func(c *config.Config) {
-			c.Subnets[0].Reservations = []config.Reservation{{Spec: reservation.Spec{
+			c.Subnets[0].Reservations = []config.Reservation{{
 				ClientID: [][]byte{clone(1).Key.Identifier()}, Address: addr("10.67.0.100"),
-			}}}
+			}}
 		}))
 		if r := w.asks(clone(1)); r.Lease.Addr != addr("10.67.0.100") {
 			t.Errorf("%s: %v, want the reserved address", m, r.Lease.Addr)

@@ -6,7 +6,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // atLevels runs a test below clientLevel and at it. pick returns the result that applies at the level.
@@ -33,7 +32,7 @@ func TestBind_RenumberedLink_P13_P3(t *testing.T) {
 func TestBind_CarriedToAnotherPort_P13_P6_V4_146(t *testing.T) {
 	const a = "10.67.0.50"
 	from := func(mode Mode, c Client) Bind { return Bind{Client: c, Link: link, Addr: addr(a), Mode: mode} }
-	for _, r := range []config.Reservation{{Spec: reservation.Spec{CircuitID: texts("east")}}, {Spec: reservation.Spec{Class: []string{"bots"}}}} {
+	for _, r := range []config.Reservation{{CircuitID: texts("east")}, {Class: []string{"bots"}}} {
 		r.Address = addr(a)
 		atLevels(t, office(reserve(r)), func(w *world, pick func(_, _ Refusal) Refusal) {
 			had := w.must(from(Selecting, at(1, "east", "bots"))).Lease
@@ -48,7 +47,7 @@ func TestBind_CarriedToAnotherPort_P13_P6_V4_146(t *testing.T) {
 	// The address was reserved for another port after the client got it, so the client has not left that port.
 	w := newWorld(t, office())
 	w.must(onPort(selecting(1, "10.67.0.12"), "east", "sw"))
-	then(reserve(config.Reservation{Spec: reservation.Spec{CircuitID: texts("north"), Address: addr("10.67.0.12")}}))(w)
+	then(reserve(config.Reservation{CircuitID: texts("north"), Address: addr("10.67.0.12")}))(w)
 	w.want(Granted, onPort(bindIn(InitReboot, 1, "10.67.0.12"), "west", "sw"))
 }
 
@@ -128,9 +127,9 @@ func takeReserved(c Client) Bind {
 }
 
 func TestBind_V6_NextSystemOnTheCard_P5_P1(t *testing.T) {
-	byDUID := config.Reservation{Spec: reservation.Spec{DUID: [][]byte{duid(1)}}}
-	byCard := config.Reservation{Spec: reservation.Spec{Hardware: texts(client(1).CHAddr)}}
-	byPort := config.Reservation{Spec: reservation.Spec{CircuitID: texts("east")}}
+	byDUID := config.Reservation{DUID: [][]byte{duid(1)}}
+	byCard := config.Reservation{Hardware: texts(client(1).CHAddr)}
+	byPort := config.Reservation{CircuitID: texts("east")}
 	off := rack(byDUID)
 	off.Identity.FirmwareHandover = new(false)
 	beside := onCard(1, 2, 1)
@@ -166,7 +165,7 @@ func TestBind_V6_HardwareInTheDUID_P5_V6_099(t *testing.T) {
 		"\x00\x03\x00\x01" + card: Granted, "\x00\x01\x00\x01time" + card: Granted,
 		"\x00\x02\x00\x01" + card: Reserved, "\x00\x03\x00\x20" + card: Reserved, "\x00\x01\x00\x01" + card: Reserved,
 	} {
-		atLevels(t, rack(config.Reservation{Spec: reservation.Spec{Hardware: texts(card)}}), func(w *world, pick func(_, _ Refusal) Refusal) {
+		atLevels(t, rack(config.Reservation{Hardware: texts(card)}), func(w *world, pick func(_, _ Refusal) Refusal) {
 			c := Client{Key: lease.AddressesKey(1, []byte(id)), HType: 1, CHAddr: client(2).CHAddr}
 			w.want(Reserved, takeReserved(c)) // The card that was seen takes precedence.
 			w.restored().want(pick(Reserved, want), takeReserved(Client{Key: c.Key}))

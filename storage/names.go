@@ -68,7 +68,7 @@ func (s *State) noteDevice(r *reservation.Record) {
 	if !s.namesDevices() {
 		return
 	}
-	for _, k := range r.DeviceKeys() {
+	for _, k := range config.FromRecord(r).DeviceKeys() {
 		for _, l := range (View{s}).LeasesOfDevice(k) {
 			s.noteLease(&l)
 		}

@@ -10,7 +10,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // promise is a model in which clients trust the server's replies and have bad clocks. Cluster time runs 0.5 %
@@ -46,10 +45,10 @@ func promiseConfig(r *rand.Rand) *config.Config {
 		c.Subnets[0].Pools[0].Range = span("10.67.0.10", "10.67.0.16")
 		switch r.Intn(6) {
 		case 0, 1:
-			c.Subnets[0].Reservations = []config.Reservation{{Spec: reservation.Spec{
+			c.Subnets[0].Reservations = []config.Reservation{{
 				Hardware: [][]byte{{2, 0x67, 0, 0, 0, byte(r.Intn(promiseClients))}},
 				Address:  netip.AddrFrom4([4]byte{10, 67, 0, byte(10 + r.Intn(8))}),
-			}}}
+			}}
 		case 2:
 			c.Subnets[0].Pools[0].Range = span("10.67.0.12", "10.67.0.17")
 		}

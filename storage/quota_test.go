@@ -9,7 +9,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // onPort returns b as it arrives through a relay agent that adds circuit and remote.
@@ -116,8 +115,8 @@ func TestBind_W_024_P16_LimitAndTakeover(t *testing.T) {
 func TestBind_P5_LimitSparesReservations(t *testing.T) {
 	w := newWorld(t, office(perCircuit(1), func(c *config.Config) {
 		c.Subnets[0].Reservations = []config.Reservation{
-			{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.100")}},
-			{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}, Address: addr("10.67.0.101")}},
+			{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.100")},
+			{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}, Address: addr("10.67.0.101")},
 		}
 	}))
 	w.must(onPort(selecting(1, "10.67.0.100"), "port", ""))

@@ -9,7 +9,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // at returns client n behind a relay agent on the given circuit, in the classes shown.
@@ -52,7 +51,7 @@ func TestReservation_ByDUID(t *testing.T) {
 		c.Key = lease.ClientIDKey([]byte("\xff" + iaid + duid))
 		return c
 	}
-	w := newWorld(t, office(reserve(config.Reservation{Spec: reservation.Spec{DUID: texts(duid), Address: addr("10.67.0.120")}})))
+	w := newWorld(t, office(reserve(config.Reservation{DUID: texts(duid), Address: addr("10.67.0.120")})))
 	for _, iaid := range []string{"eth0", "eth1"} {
 		c := known(1, iaid, duid)
 		if got := w.choose(c); got != "10.67.0.120" {
@@ -78,12 +77,12 @@ func TestReservation_V4_087_OrderOfIdentifiers(t *testing.T) {
 	c := at(1, "7", "port:37", "bots")
 	c.Key = lease.ClientIDKey([]byte("\x00one"))
 	all := []config.Reservation{
-		{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.101")}},
-		{Spec: reservation.Spec{ClientID: texts("\x00one"), Address: addr("10.67.0.102")}},
-		{Spec: reservation.Spec{RemoteID: texts("sw"), Address: addr("10.67.0.103")}},
-		{Spec: reservation.Spec{CircuitID: texts("7"), Address: addr("10.67.0.104")}},
-		{Spec: reservation.Spec{CircuitID: texts("6", "7"), RemoteID: texts("sw"), Address: addr("10.67.0.105")}},
-		{Spec: reservation.Spec{Class: []string{"bots"}, Address: addr("10.67.0.106")}},
+		{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.101")},
+		{ClientID: texts("\x00one"), Address: addr("10.67.0.102")},
+		{RemoteID: texts("sw"), Address: addr("10.67.0.103")},
+		{CircuitID: texts("7"), Address: addr("10.67.0.104")},
+		{CircuitID: texts("6", "7"), RemoteID: texts("sw"), Address: addr("10.67.0.105")},
+		{Class: []string{"bots"}, Address: addr("10.67.0.106")},
 	}
 	for i := range all {
 		w := newWorld(t, office(reserve(all[:i+1]...)))
@@ -107,12 +106,12 @@ func TestReservation_V4_087_OrderOfIdentifiers(t *testing.T) {
 // TestReservation_V4_087_OnALink: on a link with two subnets, a client gets the reservation with its
 // highest-ranking identifier, from either subnet.
 func TestReservation_V4_087_OnALink(t *testing.T) {
-	w := newWorld(t, office(reserve(config.Reservation{Spec: reservation.Spec{
+	w := newWorld(t, office(reserve(config.Reservation{
 		Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.101"),
-	}}), func(c *config.Config) {
+	}), func(c *config.Config) {
 		c.Subnets = append(c.Subnets, config.Subnet{
 			Prefix:       netip.MustParsePrefix("10.68.0.0/24"),
-			Reservations: []config.Reservation{{Spec: reservation.Spec{CircuitID: texts("7"), Address: addr("10.68.0.9")}}},
+			Reservations: []config.Reservation{{CircuitID: texts("7"), Address: addr("10.68.0.9")}},
 		})
 		c.SharedNetworks = []config.SharedNetwork{{
 			Name: "both", Subnets: []netip.Prefix{c.Subnets[0].Prefix, c.Subnets[1].Prefix},
@@ -136,8 +135,8 @@ func TestReservation_V4_087_Global(t *testing.T) {
 				Prefix: netip.MustParsePrefix("10.68.0.0/24"), Pools: []config.Pool{{Range: span("10.68.0.10", "10.68.0.11")}},
 			})
 			c.Reservations = []config.Reservation{
-				{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.12")}},
-				{Spec: reservation.Spec{CircuitID: texts("7"), Hostname: "x"}},
+				{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.12")},
+				{CircuitID: texts("7"), Hostname: "x"},
 			}
 		}}, change...)...))
 	}
@@ -149,7 +148,7 @@ func TestReservation_V4_087_Global(t *testing.T) {
 		t.Errorf("on another link it is offered %v", r.Lease.Addr)
 	}
 	w.want(Reserved, selecting(2, "10.67.0.12"))
-	w = build(reserve(config.Reservation{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.101")}}))
+	w = build(reserve(config.Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.101")}))
 	if got := w.choose(client(1)); got != "10.67.0.101" {
 		t.Errorf("beside one in the subnet: %s", got)
 	}
@@ -158,16 +157,16 @@ func TestReservation_V4_087_Global(t *testing.T) {
 		t.Error("a reservation that does not count on the link is followed")
 	}
 	w.want(Reserved, selecting(1, "10.67.0.12"))
-	w = build(reserve(config.Reservation{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 3}}, Address: addr("10.67.0.13")}}),
+	w = build(reserve(config.Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 3}}, Address: addr("10.67.0.13")}),
 		func(c *config.Config) { c.ReservationsInSubnet = &no })
 	w.want(Reserved, selecting(3, "10.67.0.13"))
 }
 
 // TestReservation_TwoInterfacesOfOneHost: all identifiers of a device are one client (V4-087).
 func TestReservation_TwoInterfacesOfOneHost(t *testing.T) {
-	w := newWorld(t, office(reserve(config.Reservation{Spec: reservation.Spec{
+	w := newWorld(t, office(reserve(config.Reservation{
 		Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}, {2, 0x67, 0, 0, 0, 2}}, Address: addr("10.67.0.101"),
-	}})))
+	})))
 	w.must(selecting(1, "10.67.0.101"))
 	w.must(selecting(2, "10.67.0.101"))
 	w.want(Reserved, selecting(3, "10.67.0.101"))
@@ -175,8 +174,8 @@ func TestReservation_TwoInterfacesOfOneHost(t *testing.T) {
 
 // places holds reservations of 10.67.0.101 for a circuit, and for a value of a template.
 var places = map[string]config.Reservation{
-	"circuit": {Spec: reservation.Spec{CircuitID: texts("7"), Address: addr("10.67.0.101")}},
-	"class":   {Spec: reservation.Spec{Class: []string{"port:37"}, Address: addr("10.67.0.101")}},
+	"circuit": {CircuitID: texts("7"), Address: addr("10.67.0.101")},
+	"class":   {Class: []string{"port:37"}, Address: addr("10.67.0.101")},
 }
 
 // TestReservation_P1_ASecondDeviceAtAPlace: an address that is reserved for a place stays with the first
@@ -315,7 +314,7 @@ func placesConfig(r *rand.Rand) *config.Config {
 		c.Classes = []config.Class{{Name: "port", Template: "hex(relay.circuit_id)"}}
 		shift := r.Intn(3)
 		for i := range 4 {
-			one := config.Reservation{Spec: reservation.Spec{Address: netip.AddrFrom4([4]byte{10, 67, 0, byte(10 + (i+shift)%6)})}}
+			one := config.Reservation{Address: netip.AddrFrom4([4]byte{10, 67, 0, byte(10 + (i+shift)%6)})}
 			if i%2 == 0 {
 				one.CircuitID = [][]byte{{byte(i + 1)}}
 			} else {

@@ -8,7 +8,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // noon is the wall time of the backups in these tests. Their leases last an hour, and are booked for two.
@@ -255,7 +254,7 @@ func TestWaits_EachPoolByItsOwnLeases(t *testing.T) {
 // backup.
 func TestWaits_P1_WhatTheConfigurationGives(t *testing.T) {
 	long := config.Settings{Lease: config.LeaseTimes{Default: ptrTo(lease.Seconds(5 * hour))}}
-	device := config.Reservation{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}}, Settings: long}
+	device := config.Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Settings: long}
 	for name, change := range map[string]func(*config.Config){
 		"class": func(c *config.Config) { c.Classes = []config.Class{{Name: "phones", Test: "true", Settings: long}} },
 		"by class": func(c *config.Config) {
@@ -344,7 +343,7 @@ func TestRestOfBooking_P1(t *testing.T) {
 	firmware.must(booting)
 	oneDevice := newWorld(t, office(func(c *config.Config) {
 		c.Subnets[0].Reservations = []config.Reservation{
-			{Spec: reservation.Spec{Address: addr(aKnown), CircuitID: [][]byte{[]byte("p1")}, OneDevice: true}},
+			{Address: addr(aKnown), CircuitID: [][]byte{[]byte("p1")}, OneDevice: true},
 		}
 	}))
 	oneDevice.must(atPlace)

@@ -6,7 +6,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // take is a TakeLease of client n for a lease of one hour with half an hour left.
@@ -106,7 +105,7 @@ func TestTakeLease_NeverTakesAway_P3_P6(t *testing.T) {
 func TestTakeLease_ReservedForAnother_P5(t *testing.T) {
 	const a = "10.67.0.100"
 	w := newWorld(t, office(func(c *config.Config) {
-		c.Subnets[0].Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: addr(a)}}}
+		c.Subnets[0].Reservations = []config.Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: addr(a)}}
 	}))
 	w.must(take(1, a))
 	w.want(InUse, selecting(9, a))

@@ -194,16 +194,12 @@ func story() []storage.Entry {
 		one(t+430, storage.Bind{Client: unnamed, Link: link, Addr: addr("10.67.1.50"), Mode: storage.Selecting}),
 		one(t+431, storage.ChangeReservations{Author: "anna", Changes: []storage.ReservationChange{
 			{Record: reservation.Record{
-				Spec: reservation.Spec{
-					Address: addr("10.67.0.101"), Hostname: "printer",
-					Hardware: [][]byte{{2, 0x67, 0, 0, 0, 10}}, ClientID: [][]byte{{1, 2, 3}}, DUID: [][]byte{{0, 3, 0, 1, 2}},
-				},
-				Subnet: netip.MustParsePrefix("10.67.0.0/16"),
-				Name:   "printer 2", Note: "A3", Labels: []reservation.Label{{Key: "rack", Value: "b12"}},
+				Subnet: netip.MustParsePrefix("10.67.0.0/16"), Address: addr("10.67.0.101"), Hostname: "printer",
+				Hardware: [][]byte{{2, 0x67, 0, 0, 0, 10}}, ClientID: [][]byte{{1, 2, 3}}, DUID: [][]byte{{0, 3, 0, 1, 2}},
+				Name: "printer 2", Note: "A3", Labels: []reservation.Label{{Key: "rack", Value: "b12"}},
 			}},
 			{Choose: true, Record: reservation.Record{
-				Spec:   reservation.Spec{CircuitID: [][]byte{[]byte("port 7")}, RemoteID: [][]byte{[]byte("switch")}, RelayID: [][]byte{[]byte("dc")}},
-				Subnet: netip.MustParsePrefix("10.67.0.0/16"),
+				Subnet: netip.MustParsePrefix("10.67.0.0/16"), Place: reservation.Place{Circuit: "port 7", Remote: "switch", Relay: "dc"},
 			}},
 		}}),
 		one(t+432, storage.ChangeReservations{Changes: []storage.ReservationChange{
@@ -236,9 +232,9 @@ func goldenConfig() *config.Config {
 			Pools: []config.Pool{{Range: config.AddrRange{
 				First: netip.MustParseAddr("10.67.1.10"), Last: netip.MustParseAddr("10.67.1.200"),
 			}}},
-			Reservations: []config.Reservation{{Spec: reservation.Spec{
+			Reservations: []config.Reservation{{
 				Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: netip.MustParseAddr("10.67.0.100"),
-			}}},
+			}},
 		}},
 	}
 }

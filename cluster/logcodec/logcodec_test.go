@@ -24,7 +24,6 @@ import (
 	raftlogv1 "port67/proto/raftlog/v1"
 	"port67/storage"
 	"port67/storage/config"
-	"port67/storage/reservation"
 )
 
 // kinds returns one command of every kind, all fields zero.
@@ -102,10 +101,6 @@ func fill(t *testing.T, v reflect.Value, seed *int) {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			fill(t, v.Field(i), seed)
-		}
-		if r, ok := v.Addr().Interface().(*reservation.Record); ok { // Only the file has the rest.
-			r.CircuitID, r.RemoteID, r.RelayID = r.CircuitID[:1], r.RemoteID[:1], r.RelayID[:1]
-			r.Class, r.Prefix, r.Hostnames, r.RARP = nil, netip.Prefix{}, nil, false
 		}
 	default:
 		t.Fatalf("a field of type %s: say how to fill it", v.Type())

@@ -15,7 +15,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // A large configuration that only newer members read is compressed in the log, and is decoded unchanged.
@@ -25,9 +24,9 @@ func TestPack_LargeConfiguration(t *testing.T) {
 	var text strings.Builder
 	for i := range 5000 {
 		a := netip.AddrFrom4([4]byte{10, 67, byte(i >> 8), byte(i)})
-		c.Reservations = append(c.Reservations, config.Reservation{Spec: reservation.Spec{
+		c.Reservations = append(c.Reservations, config.Reservation{
 			Hardware: [][]byte{{2, 0x67, 0, 0, byte(i >> 8), byte(i)}}, Address: a, Hostname: fmt.Sprintf("host-%d", i),
-		}})
+		})
 		fmt.Fprintf(&text, "  - hardware: \"02:67:00:00:%02x:%02x\"\n    address: %s\n", i>>8, i&255, a)
 	}
 	want := storage.Command(storage.SetConfig{Config: c, Source: text.String(), Author: "ada"})

@@ -274,8 +274,7 @@ func (c *cluster) changeReservation(v storage.View) storage.Command {
 	}
 	s, d := c.sites[c.w.chance.IntN(len(c.sites))], c.devices[c.w.chance.IntN(len(c.devices))]
 	change := storage.ReservationChange{Choose: c.w.oneIn(3), Record: reservation.Record{
-		Spec:   reservation.Spec{Hardware: [][]byte{d.hw}},
-		Number: uint64(c.w.chance.IntN(8)), Subnet: s.prefix,
+		Number: uint64(c.w.chance.IntN(8)), Subnet: s.prefix, Hardware: [][]byte{d.hw},
 	}}
 	if _, there := v.Reservations().Get(change.Record.Number); !there {
 		change.Record.Number = 0

@@ -11,7 +11,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // build creates the world of a seed. Each world has its own random mix of features (swarm testing).
@@ -250,7 +249,7 @@ func (c *cluster) reservations(first netip.Addr, relayed bool) (out []config.Res
 		if a = a.Next(); !c.w.oneIn(3) {
 			continue
 		}
-		r := config.Reservation{Spec: reservation.Spec{Address: a}}
+		r := config.Reservation{Address: a}
 		switch {
 		case relayed && i%2 == 0 && c.w.oneIn(2): // Two devices share a circuit.
 			r.CircuitID = [][]byte{circuit(i)}

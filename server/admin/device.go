@@ -91,8 +91,8 @@ type deviceQuery struct {
 	words    string // in lower case
 	unit     unit   // zero if the text is not an address
 	client   clientSelector
-	clientID lease.Key                    // the text as a client identifier without a prefix
-	reserved func(*reservation.Spec) bool // nil if the text is not a reservation key
+	clientID lease.Key                      // the text as a client identifier without a prefix
+	reserved func(*config.Reservation) bool // nil if the text is not a reservation key
 	part     search
 }
 
@@ -185,9 +185,8 @@ func (s *devices) findLeases(ctx context.Context, w *deviceQuery) (found matchSe
 // scopedReservation is a reservation with its scope.
 type scopedReservation struct {
 	scope       scope
-	reservation *reservation.Spec
+	reservation *config.Reservation
 	record      *reservation.Record // nil if the reservation is in the configuration file
-	inFile      *config.Reservation // nil for a record
 }
 
 // apiReservation converts p for the API.
@@ -195,7 +194,7 @@ func (s *devices) apiReservation(c *config.Config, p scopedReservation) *adminv1
 	if p.record != nil {
 		return s.recorded(p.record)
 	}
-	return reservationOf(c, p.scope, p.inFile)
+	return reservationOf(c, p.scope, p.reservation)
 }
 
 // allReservations returns all reservations, both from the configuration file and from records.
@@ -206,7 +205,7 @@ func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] 
 		}
 		for _, l := range (scope{}).lists(now.config) {
 			for i := range *l.list {
-				if r := &(*l.list)[i]; !yield(scopedReservation{l.scope, &r.Spec, nil, r}) {
+				if !yield(scopedReservation{l.scope, &(*l.list)[i], nil}) {
 					return
 				}
 			}
@@ -214,7 +213,7 @@ func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] 
 		var book *reservation.Book
 		s.cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
 		for r := range book.From(reservation.Cursor{}) {
-			if !yield(scopedReservation{scope{prefix: r.Subnet}, &r.Spec, &r, nil}) {
+			if !yield(scopedReservation{scope{prefix: r.Subnet}, config.FromRecord(&r), &r}) {
 				return
 			}
 		}
@@ -223,15 +222,16 @@ func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] 
 
 // findReservations searches all reservations.
 func (s *devices) findReservations(now *configState, w *deviceQuery) (found matchSet[scopedReservation]) {
+	search := newReservationSearch(w.part)
 	for p := range s.allReservations(now) {
 		r := p.reservation
 		is := w.reserved != nil && w.reserved(r) || r.Hostname != "" && isName(w.words, r.Hostname) ||
 			p.record != nil && strings.EqualFold(w.words, p.record.Name)
 		found.take(p, is, func() bool {
 			if p.record != nil {
-				return w.part.inReservation(p.record)
+				return search.inRecord(p.record)
 			}
-			return w.part.inReservation(&reservation.Record{Spec: *r})
+			return search.inFile(r)
 		})
 	}
 	return found
@@ -268,7 +268,7 @@ func leaseIdentifiers(l *lease.Lease) (traits []deviceIdentifier) {
 }
 
 // reservationIdentifiers returns the device identifiers in a reservation.
-func reservationIdentifiers(r *reservation.Spec) (traits []deviceIdentifier) {
+func reservationIdentifiers(r *config.Reservation) (traits []deviceIdentifier) {
 	for _, hw := range r.Hardware {
 		traits = append(traits, deviceIdentifier{byHardware, string(hw)})
 	}

@@ -122,9 +122,9 @@ func crowded(tb testing.TB, leases, records int) *admintest.Cluster {
 		var change storage.ChangeReservations
 		for i := n; i < min(records, n+storage.ReservationChangesMax); i++ {
 			change.Changes = append(change.Changes, storage.ReservationChange{Choose: true, Record: reservation.Record{
-				Spec:   reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, byte(i >> 16), byte(i >> 8), byte(i)}}, Hostname: fmt.Sprint("host-", i)},
-				Subnet: netip.MustParsePrefix("10.80.0.0/14"),
-				Name:   fmt.Sprint("device ", i), Labels: []reservation.Label{{Key: "rack", Value: fmt.Sprint(i % 1000)}},
+				Subnet:   netip.MustParsePrefix("10.80.0.0/14"),
+				Hardware: [][]byte{{2, 0x67, 0, byte(i >> 16), byte(i >> 8), byte(i)}}, Hostname: fmt.Sprint("host-", i),
+				Name: fmt.Sprint("device ", i), Labels: []reservation.Label{{Key: "rack", Value: fmt.Sprint(i % 1000)}},
 			}})
 		}
 		grant(change)

@@ -27,7 +27,8 @@ const problemsMax = 1000
 // recordFrom converts a reservation from the API to a record. If the reservation names no subnet, the subnet
 // of its address is used.
 func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Record, err error) {
-	if r, err = parseReservation(from); err != nil {
+	e, err := parseReservation(from)
+	if err != nil {
 		return r, err
 	}
 	in, err := parseScope("reservation.subnet", from.GetSubnet())
@@ -35,12 +36,12 @@ func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Re
 		return r, err
 	}
 	if in == (scope{}) {
-		sub, ok := c.SubnetOf(r.Address)
+		sub, ok := c.SubnetOf(e.Address)
 		switch {
-		case !r.Address.IsValid():
+		case !e.Address.IsValid():
 			return r, errField("reservation.subnet", "missing: a reservation without an address must name its subnet")
 		case !ok:
-			return r, errField("reservation.address", "%s is in no configured subnet", r.Address)
+			return r, errField("reservation.address", "%s is in no configured subnet", e.Address)
 		}
 		in.prefix = sub.Home().Prefix
 	}
@@ -48,7 +49,8 @@ func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Re
 		return r, errField("reservation", "the reservation belongs in the configuration file, because %s: add "+
 			"it there", why)
 	}
-	r.Subnet = in.prefix
+	r.Number, r.Subnet = from.GetNumber(), in.prefix
+	e.Store(&r)
 	return r, nil
 }
 
@@ -252,8 +254,9 @@ func (s *reservations) findRecord(ctx context.Context, key, in string) (found re
 	if err != nil {
 		return found, false, err
 	}
+	var own config.Reservation
 	for r := range candidates(book, key) {
-		if only.prefix.IsValid() && r.Subnet != only.prefix || !match(&r.Spec) {
+		if own.Load(&r); only.prefix.IsValid() && r.Subnet != only.prefix || !match(&own) {
 			continue
 		}
 		if ok {
@@ -285,16 +288,20 @@ func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 func (s *reservations) updateRecord(ctx context.Context, old reservation.Record,
 	req *adminv1.UpdateReservationRequest,
 ) (*adminv1.Reservation, uint64, error) {
-	change := storage.ReservationChange{Record: old, Expected: req.GetReservation().GetRecordRevision()}
-	r := &change.Record
-	r.Created, r.Changed, r.Revision = reservation.Stamp{}, reservation.Stamp{}, 0 // Apply sets them.
-	if err := setMasked(r, req, true); err != nil {
+	var e reservationapi.Entry
+	e.Load(&old)
+	if err := setMasked(&e, req, true); err != nil {
 		return nil, 0, err
 	}
-	if why := reservationapi.WhyNoRecord(reservationapi.Message(r)); why != "" {
+	if why := reservationapi.WhyNoRecord(e.Message()); why != "" {
 		return nil, 0, errField("update_mask", "the reservation belongs in the configuration file, because %s: "+
 			"delete the reservation, and add it there", why)
 	}
+	change := storage.ReservationChange{
+		Record:   reservation.Record{Number: old.Number, Subnet: old.Subnet},
+		Expected: req.GetReservation().GetRecordRevision(),
+	}
+	e.Store(&change.Record)
 	return s.changeGuarded(ctx, &old, change,
 		recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
 }
@@ -313,20 +320,22 @@ func (s *reservations) changeRecord(ctx context.Context, change storage.Reservat
 	return made[0], nil
 }
 
-// createRecord stores r, the parsed reservation of req, as a new record.
+// createRecord stores e, the parsed reservation of req, as a new record.
 func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateReservationRequest,
-	r reservation.Record,
+	e *reservationapi.Entry,
 ) (*adminv1.CreateReservationResponse, error) {
 	now, err := s.configInForce(ctx)
 	if err != nil {
 		return nil, err
 	}
-	in, err := listFor(now.config, req.GetReservation().GetSubnet(), r.Address)
+	in, err := listFor(now.config, req.GetReservation().GetSubnet(), e.Address)
 	if err != nil {
 		return nil, err
 	}
-	r.Number, r.Subnet = 0, in.scope.prefix
-	change := storage.ReservationChange{Record: r, Choose: req.GetChooseAddress() && !r.Address.IsValid()}
+	change := storage.ReservationChange{
+		Record: reservation.Record{Subnet: in.scope.prefix}, Choose: req.GetChooseAddress() && !e.Address.IsValid(),
+	}
+	e.Store(&change.Record)
 	made, err := s.changeRecord(ctx, change, "", req.GetValidateOnly())
 	return &adminv1.CreateReservationResponse{Reservation: made, Revision: now.revision}, err
 }

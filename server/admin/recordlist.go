@@ -46,7 +46,7 @@ func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservat
 	if err != nil {
 		return nil, err
 	}
-	resp, search := &adminv1.ListReservationsResponse{Revision: revision}, searchFor(req.GetSearch())
+	resp := &adminv1.ListReservationsResponse{Revision: revision}
 	if only.prefix.IsValid() && from == (reservation.Cursor{}) {
 		from.Addr = only.prefix.Addr()
 	}
@@ -55,14 +55,12 @@ func (s *reservations) recordsPage(ctx context.Context, page []*adminv1.Reservat
 		return nil, err
 	}
 	page = slices.Grow(page, max(n-len(page), 0))
-	converter := reservationapi.NewConverter()
-	var r reservation.Record // One variable for all records, so that its texts are located only once.
-	texts := textsOf(&r)
-	for r = range book.From(from) {
+	converter, search := reservationapi.NewConverter(), newReservationSearch(searchFor(req.GetSearch()))
+	for r := range book.From(from) {
 		if only.global || only.prefix.IsValid() && !only.prefix.Contains(r.Spot().Addr) {
 			break
 		}
-		if only.prefix.IsValid() && r.Subnet != only.prefix || !search.inTexts(&r, texts) {
+		if only.prefix.IsValid() && r.Subnet != only.prefix || !search.inRecord(&r) {
 			continue
 		}
 		if len(page) >= n {

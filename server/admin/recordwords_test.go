@@ -14,11 +14,8 @@ import (
 // The subject in the audit trail and the console's history names the reservations and their changes.
 func TestRecordsSubject(t *testing.T) {
 	printer := reservation.Record{
-		Spec: reservation.Spec{
-			Address:  netip.MustParseAddr("10.67.0.100"),
-			Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Hostname: "printer-3",
-		},
-		Number: 7, Subnet: netip.MustParsePrefix("10.67.0.0/16"),
+		Number: 7, Subnet: netip.MustParsePrefix("10.67.0.0/16"), Address: netip.MustParseAddr("10.67.0.100"),
+		Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Hostname: "printer-3",
 	}
 	book := reservation.NewBook()
 	book.Put(printer)

@@ -40,14 +40,14 @@ func (s *reservations) ListReservations(ctx context.Context, req *adminv1.ListRe
 	}) {
 		return nil, errNotFound("subnet", req.GetSubnet(), "not configured")
 	}
-	search := searchFor(req.GetSearch())
 	if from, ok := recordsFrom(req.GetPageToken()); ok {
 		return s.recordsPage(ctx, nil, req, from, now.revision)
 	}
 	var all []configured
+	search := newReservationSearch(searchFor(req.GetSearch()))
 	for _, l := range only.lists(now.config) {
 		for _, r := range reservationsByAddress(*l.list) {
-			if len(search) == 0 || search.inReservation(&reservation.Record{Spec: r.Spec}) {
+			if search.inFile(r) {
 				all = append(all, configured{l.scope, r})
 			}
 		}
@@ -164,7 +164,7 @@ func (p configured) key() string {
 
 // reservationOf converts a reservation in the configuration file for the API.
 func reservationOf(c *config.Config, in scope, r *config.Reservation) *adminv1.Reservation {
-	out := reservationapi.Message(&reservation.Record{Spec: r.Spec})
+	out := (&reservationapi.Entry{Reservation: *r}).Message()
 	out.Subnet, out.Options = in.String(), optionsOf(c, r.Options)
 	return out
 }
@@ -180,11 +180,11 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 	if len(want.GetOptions()) > 0 {
 		return nil, errField("reservation.options", "options can be set only in the configuration file")
 	}
-	record, err := parseReservation(want)
+	entry, err := parseReservation(want)
 	if err != nil {
 		return nil, err
 	}
-	made := config.Reservation{Spec: record.Spec}
+	made := entry.Reservation
 	if len(made.Names()) == 0 {
 		return nil, errField("reservation", "no identifier: give hardware or client_id, or circuit_id, remote_id "+
 			"and relay_id, or class")
@@ -194,11 +194,11 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 	why := reservationapi.WhyInFile(req, level)
 	switch {
 	case why == "":
-		return s.createRecord(ctx, req, record)
+		return s.createRecord(ctx, req, &entry)
 	case req.GetChooseAddress() && !made.Address.IsValid():
 		return nil, errField("choose_address", "the reservation goes into the configuration file, because %s. "+
 			"The cluster cannot choose an address there: give the address", why)
-	case record.Name+record.Note != "" || len(record.Labels) > 0:
+	case entry.Name+entry.Note != "" || len(entry.Labels) > 0:
 		return nil, errField("reservation", "the reservation goes into the configuration file, because %s. "+
 			"The file has no name, note and labels: write a comment in the file instead", why)
 	}
@@ -237,11 +237,11 @@ func (s *reservations) UpdateReservation(ctx context.Context, req *adminv1.Updat
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		one(ctx, req, configfile.Change, func(c *config.Config, in reservationList, i int) error {
 			r := &(*in.list)[i]
-			changed := reservation.Record{Spec: r.Spec}
+			changed := reservationapi.Entry{Reservation: *r}
 			if err := setMasked(&changed, req, false); err != nil {
 				return err
 			}
-			r.Spec = changed.Spec
+			*r = changed.Reservation
 			resp.Reservation = reservationOf(c, in.scope, r)
 			return nil
 		}))
@@ -360,7 +360,7 @@ func findReservation(c *config.Config, key, in string) (found reservationList, i
 	for _, l := range only.lists(c) {
 		for j := range *l.list {
 			switch {
-			case !match(&(*l.list)[j].Spec):
+			case !match(&(*l.list)[j]):
 			case found.list == nil:
 				found, index = l, j
 			case found.list == l.list:

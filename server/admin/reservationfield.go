@@ -15,20 +15,19 @@ import (
 	"port67/storage/text"
 )
 
-// parseReservation reads the number and all fields of a reservation from the API, except its subnet.
-func parseReservation(from *adminv1.Reservation) (r reservation.Record, err error) {
-	r.Number = from.GetNumber()
+// parseReservation reads all fields of a reservation from the API, except its subnet.
+func parseReservation(from *adminv1.Reservation) (e reservationapi.Entry, err error) {
 	for _, f := range reservationapi.Fields() {
-		if err := setField(&r, from, &f); err != nil {
-			return r, err
+		if err := setField(&e, from, &f); err != nil {
+			return e, err
 		}
 	}
-	return r, nil
+	return e, nil
 }
 
 // setMasked copies the fields that the update mask of req names. isRecord is false for a reservation in the
 // configuration file.
-func setMasked(to *reservation.Record, req *adminv1.UpdateReservationRequest, isRecord bool) error {
+func setMasked(to *reservationapi.Entry, req *adminv1.UpdateReservationRequest, isRecord bool) error {
 	var names []string
 	for _, f := range reservationapi.Fields() {
 		if isRecord || !f.RecordOnly {
@@ -49,9 +48,9 @@ func setMasked(to *reservation.Record, req *adminv1.UpdateReservationRequest, is
 }
 
 // setField copies one field of the API's reservation. An empty value unsets the field.
-func setField(to *reservation.Record, from *adminv1.Reservation, f *reservationapi.Field) (err error) {
+func setField(to *reservationapi.Entry, from *adminv1.Reservation, f *reservationapi.Field) (err error) {
 	values, name := f.Values(from), "reservation."+f.Name
-	switch v := f.InRecord(to).(type) {
+	switch v := f.InEntry(to).(type) {
 	case *string:
 		*v = strings.Join(values, "")
 	case *bool:
@@ -76,7 +75,7 @@ func setField(to *reservation.Record, from *adminv1.Reservation, f *reservationa
 			to.DUID = nil
 		}
 		for _, value := range values {
-			if err := addIdentifier(&to.Spec, v, value); err != nil {
+			if err := addIdentifier(&to.Reservation, v, value); err != nil {
 				return errField(name, "%v", err)
 			}
 		}
@@ -85,7 +84,7 @@ func setField(to *reservation.Record, from *adminv1.Reservation, f *reservationa
 }
 
 // addIdentifier parses a value for list, which is a field of s.
-func addIdentifier(s *reservation.Spec, list *[][]byte, value string) (err error) {
+func addIdentifier(s *config.Reservation, list *[][]byte, value string) (err error) {
 	var b []byte
 	switch duid, isDUID := strings.CutPrefix(text.Trim(value), duidPrefix); {
 	case list == &s.Hardware:
@@ -105,34 +104,49 @@ func addIdentifier(s *reservation.Spec, list *[][]byte, value string) (err error
 	return err
 }
 
-// textFields are the fields of a reservation that hold free text. The list is read-only.
-var textFields = slices.DeleteFunc(slices.Clone(reservationapi.Fields()), func(f reservationapi.Field) bool {
-	return f.Kind != reservationapi.Text
-})
-
-// inReservation reports whether r, as the API shows it, matches the search.
-func (s search) inReservation(r *reservation.Record) bool {
-	return len(s) == 0 || s.inTexts(r, textsOf(r))
+// reservationSearch searches many reservations. Like a reservationapi.Converter, it finds the fields only
+// once, and it is not safe for concurrent use.
+type reservationSearch struct {
+	words search
+	entry reservationapi.Entry
+	texts []*string // points to the fields of entry that hold free text
 }
 
-// textsOf returns pointers to the textFields of r.
-func textsOf(r *reservation.Record) []*string {
-	texts := make([]*string, len(textFields))
-	for i := range textFields {
-		texts[i] = textFields[i].InRecord(r).(*string)
+func newReservationSearch(words search) *reservationSearch {
+	s := &reservationSearch{words: words}
+	for _, f := range reservationapi.Fields() {
+		if f.Kind == reservationapi.Text {
+			s.texts = append(s.texts, f.InEntry(&s.entry).(*string))
+		}
 	}
-	return texts
+	return s
 }
 
-// inTexts is inReservation for a caller that keeps textsOf(r). There may be very many records, so
-// identifiers are formatted only if the search text could match one.
-func (s search) inTexts(r *reservation.Record, texts []*string) bool {
-	if len(s) == 0 {
+// inFile reports whether r, as the API shows it, matches the search.
+func (s *reservationSearch) inFile(r *config.Reservation) bool {
+	if len(s.words) == 0 {
 		return true
 	}
+	s.entry = reservationapi.Entry{Reservation: *r}
+	return s.inEntry()
+}
+
+// inRecord is like inFile.
+func (s *reservationSearch) inRecord(r *reservation.Record) bool {
+	if len(s.words) == 0 {
+		return true
+	}
+	s.entry.Load(r)
+	return s.inEntry()
+}
+
+// inEntry searches s.entry. There may be very many records, so identifiers are formatted only if the search
+// text could match one.
+func (s *reservationSearch) inEntry() bool {
+	r := &s.entry
 	var room [256]byte
 	all := room[:0] // Each text ends with a NUL, which no text contains.
-	for _, text := range texts {
+	for _, text := range s.texts {
 		all = append(append(all, *text...), 0)
 	}
 	for _, name := range r.Class {
@@ -141,16 +155,16 @@ func (s search) inTexts(r *reservation.Record, texts []*string) bool {
 	for _, l := range r.Labels {
 		all = append(append(append(append(all, l.Key...), '='), l.Value...), 0)
 	}
-	if !strings.ContainsFunc(s[0], func(c rune) bool { return c > 'f' && c != 'i' && c != 'u' }) {
-		all = appendIdentifiers(all, &r.Spec)
+	if !strings.ContainsFunc(s.words[0], func(c rune) bool { return c > 'f' && c != 'i' && c != 'u' }) {
+		all = appendIdentifiers(all, &r.Reservation)
 	}
 	lower := strings.ToLower(string(all))
-	return slices.ContainsFunc(s, func(words string) bool { return strings.Contains(lower, words) })
+	return slices.ContainsFunc(s.words, func(words string) bool { return strings.Contains(lower, words) })
 }
 
 // appendIdentifiers appends the address, the prefix and the identifiers of s. Their only letters are hex
 // digits and those of duidPrefix.
-func appendIdentifiers(to []byte, s *reservation.Spec) []byte {
+func appendIdentifiers(to []byte, s *config.Reservation) []byte {
 	to = s.Prefix.AppendTo(append(s.Address.AppendTo(to), 0))
 	for _, b := range s.Hardware {
 		to = append(append(to, 0), config.FormatHardware(b)...)

@@ -8,42 +8,41 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/configfile"
-	"port67/storage/reservation"
 )
 
 // matchReservation returns a predicate for the reservations that key identifies. key is an address, a
 // hardware address, id: followed by a client identifier as in the configuration file, or KIND:VALUE for
 // another kind of identifier.
-func matchReservation(key string) (func(*reservation.Spec) bool, error) {
+func matchReservation(key string) (func(*config.Reservation) bool, error) {
 	key = configfile.TrimValue(key)
 	if a, err := netip.ParseAddr(key); err == nil {
-		return func(r *reservation.Spec) bool { return r.Address == a }, nil
+		return func(r *config.Reservation) bool { return r.Address == a }, nil
 	}
 	if p, err := netip.ParsePrefix(key); err == nil {
-		return func(r *reservation.Spec) bool { return r.Prefix == p }, nil
+		return func(r *config.Reservation) bool { return r.Prefix == p }, nil
 	}
 	if hw, ok := parseHardware(key); ok {
-		return func(r *reservation.Spec) bool { return hasValue(r.Hardware, hw) }, nil
+		return func(r *config.Reservation) bool { return hasValue(r.Hardware, hw) }, nil
 	}
 	kind, said, _ := strings.Cut(key, ":")
-	parse, of := config.ParseRelayValue, (func(*reservation.Spec) [][]byte)(nil)
+	parse, of := config.ParseRelayValue, (func(*config.Reservation) [][]byte)(nil)
 	switch kind {
 	case "id", string(config.ByClientID):
-		parse, of = config.ParseClientID, func(r *reservation.Spec) [][]byte { return r.ClientID }
+		parse, of = config.ParseClientID, func(r *config.Reservation) [][]byte { return r.ClientID }
 	case "duid":
-		parse, of = config.ParseDUID, func(r *reservation.Spec) [][]byte { return r.DUID }
+		parse, of = config.ParseDUID, func(r *config.Reservation) [][]byte { return r.DUID }
 	case string(config.ByCircuitID):
-		of = func(r *reservation.Spec) [][]byte { return r.CircuitID }
+		of = func(r *config.Reservation) [][]byte { return r.CircuitID }
 	case string(config.ByRemoteID):
-		of = func(r *reservation.Spec) [][]byte { return r.RemoteID }
+		of = func(r *config.Reservation) [][]byte { return r.RemoteID }
 	case string(config.ByRelayID):
-		of = func(r *reservation.Spec) [][]byte { return r.RelayID }
+		of = func(r *config.Reservation) [][]byte { return r.RelayID }
 	case string(config.ByClass):
-		return func(r *reservation.Spec) bool { return slices.Contains(r.Class, said) }, nil
+		return func(r *config.Reservation) bool { return slices.Contains(r.Class, said) }, nil
 	}
 	if of != nil {
 		if value, err := parse(said); err == nil {
-			return func(r *reservation.Spec) bool { return hasValue(of(r), value) }, nil
+			return func(r *config.Reservation) bool { return hasValue(of(r), value) }, nil
 		}
 	}
 	return nil, errField("key", "%q is not an address (10.67.0.100), hardware address (02:67:00:00:00:01), "+

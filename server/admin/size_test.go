@@ -131,9 +131,9 @@ func BenchmarkListReservations(b *testing.B) {
 		for j := range c.Changes {
 			n := i*len(c.Changes) + j
 			c.Changes[j] = storage.ReservationChange{Choose: true, Record: reservation.Record{
-				Spec:   reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, byte(n >> 16), byte(n >> 8), byte(n)}}, Hostname: fmt.Sprint("host-", n)},
-				Subnet: netip.MustParsePrefix("10.64.0.0/14"),
-				Name:   fmt.Sprint("device ", n), Labels: []reservation.Label{{Key: "rack", Value: fmt.Sprint(n % 1000)}},
+				Subnet:   netip.MustParsePrefix("10.64.0.0/14"),
+				Hardware: [][]byte{{2, 0x67, 0, byte(n >> 16), byte(n >> 8), byte(n)}}, Hostname: fmt.Sprint("host-", n),
+				Name: fmt.Sprint("device ", n), Labels: []reservation.Label{{Key: "rack", Value: fmt.Sprint(n % 1000)}},
 			}}
 		}
 		if r := cluster.Apply(c)[0]; r.Refusal != storage.Granted {

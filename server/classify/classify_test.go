@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"port67/storage/config"
-	"port67/storage/reservation"
 )
 
 // options holds the options of a message by code.
@@ -197,7 +196,7 @@ func TestOf_ReservedClasses(t *testing.T) {
 			{Name: "it", Test: `pkt.relayed`},
 		},
 		Reservations: []config.Reservation{
-			{Spec: reservation.Spec{Class: []string{"port:67652d30", "port:00"}}}, {Spec: reservation.Spec{Class: []string{"other:01"}}}, {Spec: reservation.Spec{Class: []string{"it"}}},
+			{Class: []string{"port:67652d30", "port:00"}}, {Class: []string{"other:01"}}, {Class: []string{"it"}},
 		},
 	}
 	names, errs := compile(t, c).Of(packet(), false)

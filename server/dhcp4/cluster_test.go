@@ -8,7 +8,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // as runs a function with another node as the deciding node of w.
@@ -155,10 +154,8 @@ func TestReply_V4_064_InnermostSettingWins(t *testing.T) {
 		{"subnet", func(c *config.Config) { c.Subnets[2].Options = name("subnet") }},
 		{"pool", func(c *config.Config) { c.Subnets[2].Pools[0].Options = name("pool") }},
 		{"reservation", func(c *config.Config) {
-			c.Subnets[2].Reservations = []config.Reservation{{
-				Spec:     reservation.Spec{Hardware: [][]byte{mac(1)}},
-				Settings: config.Settings{Options: name("reservation")},
-			}}
+			c.Subnets[2].Reservations = []config.Reservation{{Hardware: [][]byte{mac(1)},
+				Settings: config.Settings{Options: name("reservation")}}}
 		}},
 	}
 	for i, l := range levels {

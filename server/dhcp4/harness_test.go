@@ -11,7 +11,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // The network of the tests: three nodes on 10.67.0.0/24, of which n1 is the one that decides.
@@ -54,9 +53,9 @@ func testConfig() *config.Config {
 			{
 				Prefix: netip.MustParsePrefix("10.67.0.0/24"),
 				Pools:  []config.Pool{pool("10.67.0.100", "10.67.0.199")},
-				Reservations: []config.Reservation{{Spec: reservation.Spec{
+				Reservations: []config.Reservation{{
 					Hardware: [][]byte{mac(0x51)}, Address: ip("10.67.0.50"), Hostname: "printer",
-				}}},
+				}},
 			},
 			{
 				Prefix: netip.MustParsePrefix("10.68.0.0/24"), Relays: []netip.Addr{relayG},

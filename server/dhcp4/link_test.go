@@ -7,7 +7,6 @@ import (
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage/config"
-	"port67/storage/reservation"
 )
 
 // subnetOn returns the subnet 10.N.0.0/24 with a pool, modified by say.
@@ -56,7 +55,7 @@ func TestLink_RelayAgentElsewhere(t *testing.T) {
 	runPlaced(t, []config.Subnet{
 		subnetOn(81, func(s *config.Subnet) {
 			s.Relays, s.Classes = []netip.Addr{outside}, []string{config.Known}
-			s.Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{mac(1)}, Address: ip("10.81.0.9")}}}
+			s.Reservations = []config.Reservation{{Hardware: [][]byte{mac(1)}, Address: ip("10.81.0.9")}}
 		}),
 		subnetOn(82, func(s *config.Subnet) { s.Relays = []netip.Addr{outside, inside} }),
 		subnetOn(83, func(s *config.Subnet) { s.Relays = []netip.Addr{outside} }),
@@ -105,7 +104,7 @@ func TestLink_SeveralSubnetsOnOneInterface(t *testing.T) {
 	runPlaced(t, []config.Subnet{
 		subnetOn(81, nil),
 		subnetOn(82, func(s *config.Subnet) {
-			s.Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{mac(2)}, Address: ip("10.82.0.9")}}}
+			s.Reservations = []config.Reservation{{Hardware: [][]byte{mac(2)}, Address: ip("10.82.0.9")}}
 		}),
 		subnetOn(83, nil),
 	}, []placed{

@@ -9,7 +9,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // portClasses puts every relayed client into the class of its circuit, as a template does.
@@ -29,8 +28,8 @@ func placesWorld(t *testing.T) *world {
 	c := testConfig()
 	c.Classes = []config.Class{{Name: "port", Template: "x"}}
 	c.Subnets[1].Reservations = []config.Reservation{
-		{Spec: reservation.Spec{CircuitID: [][]byte{[]byte("a")}, Address: ip("10.68.0.50"), Hostname: "rack-a"}},
-		{Spec: reservation.Spec{Class: []string{"port:62"}, Address: ip("10.68.0.51"), Hostname: "rack-b"}},
+		{CircuitID: [][]byte{[]byte("a")}, Address: ip("10.68.0.50"), Hostname: "rack-a"},
+		{Class: []string{"port:62"}, Address: ip("10.68.0.51"), Hostname: "rack-b"},
 	}
 	w := newWorld(t, c)
 	w.self.Classes = portClasses{}
@@ -109,7 +108,7 @@ func TestReservation_ClassMakesKnown(t *testing.T) {
 	w := placesWorld(t)
 	w.reconfigure(func(c *config.Config) {
 		c.Classes = []config.Class{{Name: "port", Template: "x"}}
-		c.Reservations = []config.Reservation{{Spec: reservation.Spec{Class: []string{"port:62"}}}}
+		c.Reservations = []config.Reservation{{Class: []string{"port:62"}}}
 		c.Subnets[1].Pools[0].Classes = []string{config.Known}
 	})
 	for circuit, want := range map[string]outcome.Outcome{"a": outcome.NoOpenPool, "b": 0} {

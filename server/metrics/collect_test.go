@@ -8,7 +8,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // office returns the state of a cluster with two nodes and a pool of ten addresses. One address is bound, one
@@ -46,9 +45,9 @@ func office(t *testing.T) *storage.State {
 		Pools: []config.Pool{{
 			Range: config.AddrRange{First: addr("10.67.0.10"), Last: addr("10.67.0.19")},
 		}},
-		Reservations: []config.Reservation{{Spec: reservation.Spec{
+		Reservations: []config.Reservation{{
 			Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: addr("10.67.0.15"),
-		}}},
+		}},
 	}}}})
 	for n, a := range []string{"10.67.0.11", "10.67.0.12"} {
 		must(storage.Bind{

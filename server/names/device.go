@@ -80,7 +80,7 @@ func AffectedBy(v storage.View, r *reservation.Record) (out []netip.Addr) {
 		return nil
 	}
 	all, _ := v.LeasesHaving(lease.ByName, config.FirstLabel(r.Hostname), netip.Addr{}, sameNameMax)
-	for _, k := range r.DeviceKeys() {
+	for _, k := range config.FromRecord(r).DeviceKeys() {
 		all = append(all, v.LeasesOfDevice(k)...)
 	}
 	if r.Address.IsValid() {

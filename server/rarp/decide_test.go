@@ -11,7 +11,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 const n1, n2, n3, n4 storage.NodeID = "n1", "n2", "n3", "n4"
@@ -51,7 +50,7 @@ func configured(t *testing.T) *world {
 func testConfig() *config.Config {
 	prefix := netip.MustParsePrefix
 	reserved := func(last byte, addr string, rarp bool) config.Reservation {
-		return config.Reservation{Spec: reservation.Spec{Hardware: [][]byte{mac(last)}, Address: ip(addr), RARP: rarp}}
+		return config.Reservation{Hardware: [][]byte{mac(last)}, Address: ip(addr), RARP: rarp}
 	}
 	return &config.Config{
 		SharedNetworks: []config.SharedNetwork{{

@@ -3,7 +3,7 @@
 // (design/configuration.md#fields-of-a-reservation).
 //
 //	field.go    the fields, derived from the keys of the configuration
-//	message.go  a record → the API's message
+//	message.go  a record or a reservation of the configuration → the API's message
 //	home.go     whether a reservation becomes a record or a part of the configuration file
 //
 // This package is a codec.
@@ -21,6 +21,25 @@ import (
 	"port67/storage/reservation"
 )
 
+// Entry has a value for each Field, wherever the reservation is stored.
+type Entry struct {
+	config.Reservation
+	Name, Note string
+	Labels     []reservation.Label
+}
+
+// Load replaces e by the content of a record.
+func (e *Entry) Load(from *reservation.Record) {
+	e.Reservation.Load(from)
+	e.Name, e.Note, e.Labels = from.Name, from.Note, from.Labels
+}
+
+// Store is the inverse of Load. WhyNoRecord must have accepted e.
+func (e *Entry) Store(to *reservation.Record) {
+	e.Reservation.Store(to)
+	to.Name, to.Note, to.Labels = e.Name, e.Note, e.Labels
+}
+
 // Field is a field of a reservation. The console receives it as JSON.
 type Field struct {
 	Name       string `json:"name"`      // in the API, in field masks and in Terraform
@@ -32,7 +51,7 @@ type Field struct {
 	Single     bool   `json:"-"`         // a record can have only one value
 	RecordOnly bool   `json:"-"`         // the configuration file has no key for the field
 
-	message, record []int // the indexes of the field in adminv1.Reservation and reservation.Record
+	message, entry []int // the indexes of the field in adminv1.Reservation and in Entry
 }
 
 // Kind is the type of a field.
@@ -78,20 +97,20 @@ var fields = func() (out []Field) {
 	), []string{"address", "prefix"}, nil)
 }()
 
-// linked finds f in the message and in the record, where circuit_id is CircuitId and CircuitID. It panics at
+// linked finds f in the message and in Entry, where circuit_id is CircuitId and CircuitID. It panics at
 // the start of the program if one of them lacks the field.
 func (f Field) linked() Field {
 	same := func(name string) bool { return strings.EqualFold(name, strings.ReplaceAll(f.Name, "_", "")) }
 	m, inMessage := reflect.TypeFor[adminv1.Reservation]().FieldByNameFunc(same)
-	r, inRecord := reflect.TypeFor[reservation.Record]().FieldByNameFunc(same)
-	if !inMessage || !inRecord {
-		panic("the field " + f.Name + " must be both in reservation.Spec and in reservation.proto")
+	r, inEntry := reflect.TypeFor[Entry]().FieldByNameFunc(same)
+	if !inMessage || !inEntry {
+		panic("the field " + f.Name + " must be both in reservation.Shared and in reservation.proto")
 	}
 	kinds := map[string]Kind{
 		"string": Text, "bool": Switch, "[]string": Names, "[][]uint8": Octets, "[]reservation.Label": Labels,
 	}
 	f.Kind, f.Heading = cmp.Or(f.Kind, kinds[r.Type.String()], Address), cmp.Or(f.Heading, f.Name)
-	f.message, f.record = m.Index, r.Index
+	f.message, f.entry = m.Index, r.Index
 	return f
 }
 
@@ -100,7 +119,9 @@ func Fields() []Field { return fields }
 
 // Columns returns Fields and the subnet, in the order of a spreadsheet.
 func Columns() []Field {
-	return ordered(append(slices.Clone(fields), Field{Name: "subnet"}.linked()),
+	m, _ := reflect.TypeFor[adminv1.Reservation]().FieldByName("Subnet")
+	subnet := Field{Name: "subnet", Heading: "subnet", Kind: Address, message: m.Index}
+	return ordered(append(slices.Clone(fields), subnet),
 		[]string{"address", "prefix", "hostname"}, []string{"rarp", "subnet", "name", "note", "labels"})
 }
 
@@ -134,9 +155,9 @@ func (f *Field) in(m *adminv1.Reservation) reflect.Value {
 	return reflect.ValueOf(m).Elem().FieldByIndex(f.message)
 }
 
-// InRecord returns a pointer to the field in r.
-func (f *Field) InRecord(r *reservation.Record) any {
-	return reflect.ValueOf(r).Elem().FieldByIndex(f.record).Addr().Interface()
+// InEntry returns a pointer to the field in e. f must be one of Fields.
+func (f *Field) InEntry(e *Entry) any {
+	return reflect.ValueOf(e).Elem().FieldByIndex(f.entry).Addr().Interface()
 }
 
 // Values returns the values of the field in m, which may be nil. A switch that is on has the value yes, and

@@ -13,9 +13,9 @@ import (
 // Each field reaches the API. A record either stores the field, or the field is marked and refused.
 func TestFields_StoredOrRefused(t *testing.T) {
 	for _, f := range Fields() {
-		r := reservation.Record{Subnet: netip.MustParsePrefix("10.67.0.0/16")}
+		var e, back Entry
 		want := []string{"x"}
-		switch v := f.InRecord(&r).(type) {
+		switch v := f.InEntry(&e).(type) {
 		case *string:
 			*v = "x"
 		case *[]string:
@@ -33,15 +33,18 @@ func TestFields_StoredOrRefused(t *testing.T) {
 		default:
 			t.Fatalf("%s has the type %T, which Kind does not know", f.Name, v)
 		}
-		if got := f.Values(Message(&r)); !slices.Equal(got, want) {
+		if got := f.Values(e.Message()); !slices.Equal(got, want) {
 			t.Errorf("%s is %q in the API, want %q", f.Name, got, want)
 		}
-		back, err := reservation.Parse(r.Append(nil))
-		if stored := err == nil && reflect.DeepEqual(back, r); stored == f.FileOnly {
+		var written reservation.Record
+		e.Store(&written)
+		r, err := reservation.Parse(written.Append(nil))
+		back.Load(&r)
+		if stored := err == nil && reflect.DeepEqual(back, e); stored == f.FileOnly {
 			t.Errorf("%s: stored in a record is %v, and so is FileOnly: see Record.stored", f.Name, stored)
 		}
-		if why, field := r.Wrong(); (why != "" && field == "") != f.FileOnly {
-			t.Errorf("%s: FileOnly is %v, but Wrong returns %q", f.Name, f.FileOnly, why)
+		if why := WhyNoRecord(e.Message()); (why != "") != f.FileOnly {
+			t.Errorf("%s: FileOnly is %v, but WhyNoRecord returns %q", f.Name, f.FileOnly, why)
 		}
 	}
 }

@@ -18,47 +18,60 @@ func Message(r *reservation.Record) *adminv1.Reservation {
 	return c.Message(r)
 }
 
+// Message converts e for the API, without a subnet.
+func (e *Entry) Message() *adminv1.Reservation {
+	c := converters.Get().(*Converter)
+	defer converters.Put(c)
+	c.entry = *e
+	return c.fill(new(adminv1.Reservation))
+}
+
 var converters = sync.Pool{New: func() any { return NewConverter() }}
 
 // Converter converts many records. Reflection is slow, so a Converter finds the fields only once, in its own
-// Record, and copies each record there. It is not safe for concurrent use.
+// Entry, and loads each record there. It is not safe for concurrent use.
 type Converter struct {
-	record reservation.Record
-	values []any  // points to the fields of record, in the order of Fields
-	subnet string // record.Subnet in words
+	entry  Entry
+	values []any // points to the fields of entry, in the order of Fields
+	subnet netip.Prefix
+	words  string // subnet as text
 }
 
 // NewConverter returns a Converter.
 func NewConverter() *Converter {
 	c := &Converter{values: make([]any, len(fields))}
 	for i := range fields {
-		c.values[i] = fields[i].InRecord(&c.record)
+		c.values[i] = fields[i].InEntry(&c.entry)
 	}
 	return c
 }
 
 // Message is like the function Message.
 func (c *Converter) Message(r *reservation.Record) *adminv1.Reservation {
-	if r.Subnet != c.record.Subnet {
-		if c.subnet = ""; r.Subnet.IsValid() {
-			c.subnet = r.Subnet.String()
+	if r.Subnet != c.subnet {
+		if c.subnet, c.words = r.Subnet, ""; r.Subnet.IsValid() {
+			c.words = r.Subnet.String()
 		}
 	}
-	c.record = *r
-	m := &adminv1.Reservation{
-		Subnet: c.subnet, Number: r.Number, CreatedBy: r.Created.By, ChangedBy: r.Changed.By,
+	c.entry.Load(r)
+	return c.fill(&adminv1.Reservation{
+		Subnet: c.words, Number: r.Number, CreatedBy: r.Created.By, ChangedBy: r.Changed.By,
 		RecordRevision: r.Revision,
-	}
+	})
+}
+
+// fill copies the fields of c.entry to m, and returns m.
+func (c *Converter) fill(m *adminv1.Reservation) *adminv1.Reservation {
 	for i, v := range c.values {
 		fields[i].show(m, v)
 	}
-	for _, duid := range r.DUID {
+	for _, duid := range c.entry.DUID {
 		m.ClientId = append(m.ClientId, DUIDMark+hex.EncodeToString(duid))
 	}
 	return m
 }
 
-// show copies the field to m if it is set. value is the result of InRecord.
+// show copies the field to m if it is set. value is the result of InEntry.
 func (f *Field) show(m *adminv1.Reservation, value any) {
 	switch v := value.(type) {
 	case *string:

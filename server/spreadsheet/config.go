@@ -8,7 +8,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
 	"port67/storage/config"
-	"port67/storage/reservation"
 )
 
 // Take removes the device reservations from an imported configuration and returns them for Write, because
@@ -19,11 +18,11 @@ func Take(c *config.Config, about map[netip.Addr]config.About) (out []*adminv1.R
 		s := &c.Subnets[i]
 		s.Reservations = slices.DeleteFunc(s.Reservations, func(r config.Reservation) bool {
 			settings, err := json.Marshal(r.Settings)
-			made := reservationapi.Message(&reservation.Record{
-				Subnet: s.Prefix, Spec: r.Spec, Name: about[r.Address].Name, Note: about[r.Address].Note,
-			})
+			e := reservationapi.Entry{Reservation: r, Name: about[r.Address].Name, Note: about[r.Address].Note}
+			made := e.Message()
+			made.Subnet = s.Prefix.String()
 			if err != nil || string(settings) != "{}" || reservationapi.WhyNoRecord(made) != "" ||
-				len(r.Hostnames)+len(r.RelayIdentities()) > 0 || !r.Address.IsValid() {
+				len(r.Hostnames)+len(r.CircuitID)+len(r.RemoteID)+len(r.RelayID) > 0 || !r.Address.IsValid() {
 				return false
 			}
 			out = append(out, made)

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"port67/storage/config"
-	"port67/storage/reservation"
 )
 
 func TestTake(t *testing.T) {
@@ -13,9 +12,9 @@ func TestTake(t *testing.T) {
 	c := &config.Config{Subnets: []config.Subnet{{
 		Prefix: netip.MustParsePrefix("10.67.0.0/16"),
 		Reservations: []config.Reservation{
-			{Spec: reservation.Spec{Address: a, Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Hostname: "prn-1"}},
-			{Spec: reservation.Spec{Address: b, Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}}, Settings: config.Settings{Options: []config.Option{{Code: 6}}}},
-			{Spec: reservation.Spec{Class: []string{"phones"}, Address: netip.MustParseAddr("10.67.0.7")}},
+			{Address: a, Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Hostname: "prn-1"},
+			{Address: b, Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}, Settings: config.Settings{Options: []config.Option{{Code: 6}}}},
+			{Class: []string{"phones"}, Address: netip.MustParseAddr("10.67.0.7")},
 		},
 	}}}
 	out := Take(c, map[netip.Addr]config.About{a: {Name: "Printer", Note: "Floor 3"}})

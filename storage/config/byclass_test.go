@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // By-class settings override the general settings of their level. Inner levels, classes and reservations
@@ -120,9 +119,7 @@ func TestLevel_NamesWhatNeedsIt(t *testing.T) {
 		"by-class": func(c *Config) {
 			c.Subnets[0].Pools[0].ByClass = []ClassSettings{{Classes: []string{"pxe"}, Settings: Settings{BootFile: "a"}}}
 		},
-		"a reservation by duid": func(c *Config) {
-			c.Reservations = []Reservation{{Spec: reservation.Spec{DUID: [][]byte{{0, 3, 0, 1}}}}}
-		},
+		"a reservation by duid": func(c *Config) { c.Reservations = []Reservation{{DUID: [][]byte{{0, 3, 0, 1}}}} },
 		"a sub-option 0": func(c *Config) {
 			c.OptionSpaces = []OptionSpace{{Name: "junos", Options: []OptionDefinition{{Name: "image", Type: []string{"text"}}}}}
 		},

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 func ptr[T any](v T) *T { return &v }
@@ -47,13 +46,11 @@ func office(t *testing.T) *Config {
 				Exclude: []AddrRange{span(t, "10.67.1.5-10.67.1.9")},
 				Reservations: []Reservation{
 					{
-						Spec: reservation.Spec{
-							Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, ClientID: [][]byte{{1, 2, 0x67, 0, 0, 0, 1}},
-							Address: addr("10.67.1.100"), Hostname: "printer",
-						},
+						Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, ClientID: [][]byte{{1, 2, 0x67, 0, 0, 0, 1}},
+						Address: addr("10.67.1.100"), Hostname: "printer",
 						Settings: Settings{Options: []Option{{Code: 7, Data: []byte{10, 67, 0, 9}}}},
 					},
-					{Spec: reservation.Spec{ClientID: [][]byte{[]byte("\x00scanner")}, Address: addr("10.67.0.101")}},
+					{ClientID: [][]byte{[]byte("\x00scanner")}, Address: addr("10.67.0.101")},
 				},
 			},
 			{Prefix: prefix("10.68.0.0/22")},
@@ -178,7 +175,7 @@ func TestCompile_NoticesSettingsAtEveryLevel(t *testing.T) {
 	} {
 		c := office(t)
 		c.Classes = []Class{{Name: "c", Test: "true"}}
-		c.Reservations = []Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}}}}
+		c.Reservations = []Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}}}
 		if out := compiled(t, c); out.Patient || out.Pressure || out.Probes() {
 			t.Fatal("something was noticed that is not there")
 		}
@@ -276,8 +273,8 @@ func TestCompile_RP_007_OnlyReservationsThatSayRARP(t *testing.T) {
 	}
 	conf.Subnets[0].Reservations[0].RARP = true
 	conf.Subnets[2].Reservations = []Reservation{
-		{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.69.0.9"), RARP: true}},
-		{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}, Address: addr("10.69.0.10")}},
+		{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.69.0.9"), RARP: true},
+		{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}, Address: addr("10.69.0.10")},
 	}
 	c := compiled(t, conf)
 	if !c.HasRARP() {

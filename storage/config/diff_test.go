@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 func TestDiff_Words(t *testing.T) {
@@ -99,7 +98,7 @@ func TestDiff_StrandedLeases(t *testing.T) {
 		}},
 		{"reserved to another", func(c *Config) {
 			c.Subnets[0].Reservations = append(c.Subnets[0].Reservations,
-				Reservation{Spec: reservation.Spec{ClientID: [][]byte{[]byte("other")}, Address: addr("10.67.2.7")}})
+				Reservation{ClientID: [][]byte{[]byte("other")}, Address: addr("10.67.2.7")})
 		}, []string{"10.67.2.7: it is reserved for another client"}},
 		{"pool kept for known clients", func(c *Config) { c.Subnets[0].Pools[1].Classes = []string{"known"} }, []string{
 			"10.67.2.7: its pool 10.67.2.0-10.67.2.9 is not open to unknown clients",

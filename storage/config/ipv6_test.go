@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"port67/storage/reservation"
 )
 
 // rangeOf reads an IPv4 or IPv6 range.
@@ -62,7 +60,7 @@ func TestLevel_IPv6(t *testing.T) {
 func TestValidate_IPv6(t *testing.T) {
 	pool := func(s string, length uint8) Pool { return Pool{Range: rangeOf(t, s), Length: length} }
 	reserve := func(p string) Reservation {
-		return Reservation{Spec: reservation.Spec{DUID: [][]byte{[]byte(p)}, Prefix: prefix(p)}}
+		return Reservation{DUID: [][]byte{[]byte(p)}, Prefix: prefix(p)}
 	}
 	for name, tt := range map[string]struct {
 		change func(four, six *Subnet)
@@ -111,10 +109,10 @@ func TestValidate_IPv6(t *testing.T) {
 			"subnets[1].pools[0].range: 2001:db8:67::/65 overlaps the subnet",
 		}},
 		"reservations": {func(four, six *Subnet) {
-			four.Reservations = []Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.5")}}}
+			four.Reservations = []Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.67.0.5")}}
 			six.Reservations = []Reservation{
-				{Spec: reservation.Spec{Hardware: four.Reservations[0].Hardware, Address: addr("2001:db8:67::5"), Prefix: prefix("2001:db8:1000::/56")}},
-				{Spec: reservation.Spec{ClientID: [][]byte{{1, 2}}, Address: addr("2001:db8:67::")}}, reserve("2001:db8:2000::/56"), reserve("2001:db8:1000::/48"), reserve("2001:db8:1fff::1/56"),
+				{Hardware: four.Reservations[0].Hardware, Address: addr("2001:db8:67::5"), Prefix: prefix("2001:db8:1000::/56")},
+				{ClientID: [][]byte{{1, 2}}, Address: addr("2001:db8:67::")}, reserve("2001:db8:2000::/56"), reserve("2001:db8:1000::/48"), reserve("2001:db8:1fff::1/56"),
 			}
 		}, []string{
 			"subnets[1].reservations[1].client-id: for IPv4 only", "subnets[1].reservations[1].address: 2001:db8:67:: is the network",
@@ -157,7 +155,7 @@ func TestCompile_IPv6(t *testing.T) {
 	c := floor(t)
 	six := &c.Subnets[1]
 	six.Exclude = []AddrRange{rangeOf(t, "2001:db8:1000::/40")}
-	six.Reservations = []Reservation{{Spec: reservation.Spec{DUID: [][]byte{{0, 4, 1}}, Address: addr("2001:db8:67::5"), Prefix: prefix("2001:db8:1fff:ff00::/60")}}}
+	six.Reservations = []Reservation{{DUID: [][]byte{{0, 4, 1}}, Address: addr("2001:db8:67::5"), Prefix: prefix("2001:db8:1fff:ff00::/60")}}
 	c.Subnets = append(c.Subnets, Subnet{Prefix: prefix("2001:db8:1000:67::/64")}) // inside the prefix pool
 	if problems := c.Validate(); len(problems) > 0 {
 		t.Fatal(problems)

@@ -4,13 +4,11 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-
-	"port67/storage/reservation"
 )
 
 func TestWarnings_IdentityInAReservation(t *testing.T) {
-	r := Reservation{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}}}
-	plain := Reservation{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}}}
+	r := Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}}
+	plain := Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}}
 	r.Identity.Match = MatchHardware
 	c := &Config{
 		Subnets:      []Subnet{{Prefix: netip.MustParsePrefix("10.67.0.0/24"), Reservations: []Reservation{plain, r}}},

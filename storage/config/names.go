@@ -169,7 +169,7 @@ func (c *Compiled) DevicesCalled(label string) []lease.Key {
 	out := slices.Clip(c.names.called[label])
 	if c.hasRecords() {
 		for _, r := range c.records.Called(label) {
-			out = append(out, r.DeviceKeys()...)
+			out = append(out, FromRecord(&r).DeviceKeys()...)
 		}
 	}
 	return out

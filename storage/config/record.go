@@ -44,19 +44,21 @@ func (s *CompiledSubnet) recordAt(a netip.Addr) *CompiledReservation {
 }
 
 // FromRecord converts r to a reservation of the configuration.
-//
-// Deprecated: Use r.Spec.
-func FromRecord(r *reservation.Record) *Reservation { return &Reservation{Spec: r.Spec} }
+func FromRecord(r *reservation.Record) *Reservation {
+	own := new(Reservation)
+	own.Load(r)
+	return own
+}
 
 // recorded compiles a record as if it were a reservation in s.
 func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
-	own := &Reservation{Spec: r.Spec}
+	own := FromRecord(r)
 	if s.byAddr[r.Address] != nil {
 		own.Address = netip.Addr{} // The configuration has since reserved it for another client.
 	}
 	return &CompiledReservation{
 		Reservation: own, Record: r.Number, Subnet: s, Keys: own.Keys(), Effective: s.Effective, layer: noSettings,
-		places: own.RelayIdentities(),
+		places: own.places(),
 	}
 }
 
@@ -121,7 +123,8 @@ func (c *Compiled) stepsWithRecords() []step {
 
 // ReservedBesides returns the reservation in the configuration that matches a client of r on l, or nil.
 func (l *Link) ReservedBesides(r *reservation.Record) *CompiledReservation {
-	keys, places := r.Keys(), r.RelayIdentities()
+	own := FromRecord(r)
+	keys, places := own.Keys(), own.places()
 	for _, s := range l.Subnets {
 		for _, k := range keys {
 			if o := s.index.byKey[k]; o != nil {
@@ -165,9 +168,6 @@ func WhyNoHostname(name string) string {
 func (r *CompiledReservation) Is(o *CompiledReservation) bool {
 	return r == o || r != nil && o != nil && r.Record != 0 && r.Record == o.Record
 }
-
-// SameClient reports whether r and o are for the same device, or for the same place.
-func (r *Reservation) SameClient(o *Reservation) bool { return r.Spec.SameClient(&o.Spec) }
 
 // Reassigned returns, in no particular order, the addresses (for prefixes, the first address) whose
 // reservation differs between c and old or exists in only one of them. A record applies to an address that

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"encoding/hex"
 	"net/netip"
 	"slices"
@@ -10,14 +11,44 @@ import (
 	"port67/storage/reservation"
 )
 
-// Reservation is a reservation in the configuration, which can also have settings.
+// Reservation is an address or settings reserved for a client. It matches clients in one of three ways
+// (design/clients.md#reservations):
+//
+//	a device   Hardware, ClientID and DUID: a client matches if it sends any of them, and all of them are
+//	           one client
+//	a place    CircuitID, RemoteID and RelayID: option 82 must match each field that is set; if a field has
+//	           several values, one of them must match
+//	a class    Class: the clients of any of these classes, or of these values of templates
+//
+// Each device at a place or in a class is a separate client. It gets the address once no earlier device can
+// use the address any more.
 type Reservation struct {
-	reservation.Spec
+	Hardware  [][]byte   `json:"hardware,omitempty"`   // htype 1
+	ClientID  [][]byte   `json:"client_id,omitempty"`  // option 61, type octet included
+	DUID      [][]byte   `json:"duid,omitempty"`       // in a ClientID, after any IAID (RFC 4361 §6.1)
+	CircuitID [][]byte   `json:"circuit_id,omitempty"` // RFC 3046 §3.1
+	RemoteID  [][]byte   `json:"remote_id,omitempty"`  // RFC 3046 §3.2
+	RelayID   [][]byte   `json:"relay_id,omitempty"`   // RFC 6925 §4
+	Class     []string   `json:"class,omitempty"`
+	Address   netip.Addr `json:"address,omitzero"`
+	// Prefix is delegated to the client, if it is a router (RFC 9915 §6.3).
+	Prefix   netip.Prefix `json:"prefix,omitzero"`
+	Hostname string       `json:"hostname,omitempty"`
+	// Hostnames replaces Hostname for a device with several names, such as a laptop that uses a different
+	// name when it is docked. The list has one name for each entry of Hardware, followed by one for each
+	// entry of ClientID.
+	Hostnames []string `json:"hostnames,omitempty"`
+	// RARP enables answers to RARP requests for Hardware (RFC 903).
+	RARP bool `json:"rarp,omitempty"`
+	// OneDevice is true if only one device is ever connected at the place, so that a new device gets the
+	// address of its predecessor at once.
+	OneDevice bool `json:"one_device,omitempty"`
+	reservation.Shared
 	Settings
 }
 
-// reservationKeys is the table of the fields of reservation.Spec. Besides the file, it drives the API and all
-// its clients (design/configuration.md#fields-of-a-reservation).
+// reservationKeys is the table of the fields of Reservation. Besides the file, it drives the API and all its
+// clients (design/configuration.md#fields-of-a-reservation).
 var reservationKeys = []Entry[Reservation]{
 	{
 		Key: Key{Name: "hardware", Text: "The Ethernet address of the device, as in `02:67:00:00:00:01`. " +
@@ -89,6 +120,29 @@ var reservationKeys = []Entry[Reservation]{
 	inheriting(func(r *Reservation) *Settings { return &r.Settings }),
 }
 
+// Load replaces r by the reservation in a record.
+func (r *Reservation) Load(from *reservation.Record) {
+	one := func(value string) [][]byte {
+		if value == "" {
+			return nil
+		}
+		return [][]byte{[]byte(value)}
+	}
+	*r = Reservation{Shared: from.Shared}
+	r.Address, r.Hostname, r.OneDevice = from.Address, from.Hostname, from.OneDevice
+	r.Hardware, r.ClientID, r.DUID = from.Hardware, from.ClientID, from.DUID
+	r.CircuitID, r.RemoteID, r.RelayID = one(from.Place.Circuit), one(from.Place.Remote), one(from.Place.Relay)
+}
+
+// Store is the inverse of Load. The caller has checked that a record can hold r.
+func (r *Reservation) Store(to *reservation.Record) {
+	to.Shared, to.Address, to.Hostname, to.OneDevice = r.Shared, r.Address, r.Hostname, r.OneDevice
+	to.Hardware, to.ClientID, to.DUID, to.Place = r.Hardware, r.ClientID, r.DUID, reservation.RelayIdentity{}
+	if places := r.places(); len(places) > 0 {
+		to.Place = places[0]
+	}
+}
+
 // compileReservations compiles the global reservations and determines the look-up steps. The subnets must
 // already be compiled.
 func (c *Compiled) compileReservations() {
@@ -121,8 +175,7 @@ func (c *Compiled) compileReservation(r *Reservation, s *CompiledSubnet, outer *
 ) *CompiledReservation {
 	own := layerOf(&r.Settings)
 	out := &CompiledReservation{
-		Reservation: r, Subnet: s, Keys: r.Keys(), Effective: outer.with(own), layer: own,
-		places: r.RelayIdentities(),
+		Reservation: r, Subnet: s, Keys: r.Keys(), Effective: outer.with(own), layer: own, places: r.places(),
 	}
 	for _, one := range r.steps() {
 		if !slices.Contains(c.used, one) {
@@ -142,6 +195,58 @@ func (c *Compiled) compileReservation(r *Reservation, s *CompiledSubnet, outer *
 	return out
 }
 
+// Keys returns the Keys of the device that r is for, hardware addresses first. All of them are one client.
+func (r *Reservation) Keys() []lease.Key {
+	var keys []lease.Key
+	for _, hw := range r.Hardware {
+		keys = append(keys, lease.HardwareKey(htypeEthernet, hw))
+	}
+	for _, id := range r.ClientID {
+		keys = append(keys, lease.ClientIDKey(id))
+	}
+	return keys
+}
+
+// DeviceKeys returns the Keys of r, followed by the keys of its DUIDs.
+func (r *Reservation) DeviceKeys() []lease.Key {
+	keys := r.Keys()
+	for _, duid := range r.DUID {
+		keys = append(keys, lease.DUIDKey(duid))
+	}
+	return keys
+}
+
+// places returns the places that r is for: every combination of its circuit-ids, remote-ids and relay-ids.
+func (r *Reservation) places() (out []reservation.RelayIdentity) {
+	if len(r.CircuitID)+len(r.RemoteID)+len(r.RelayID) == 0 {
+		return nil
+	}
+	for _, circuit := range orEmpty(r.CircuitID) {
+		for _, remote := range orEmpty(r.RemoteID) {
+			for _, relay := range orEmpty(r.RelayID) {
+				out = append(out, reservation.RelayIdentity{
+					Circuit: string(circuit), Remote: string(remote), Relay: string(relay),
+				})
+			}
+		}
+	}
+	return out
+}
+
+// orEmpty returns values, or one empty value if there are none.
+func orEmpty(values [][]byte) [][]byte {
+	if len(values) == 0 {
+		return [][]byte{nil}
+	}
+	return values
+}
+
+// SameClient reports whether r and o are for the same device, or for the same place.
+func (r *Reservation) SameClient(o *Reservation) bool {
+	return slices.Equal(r.Keys(), o.Keys()) && slices.EqualFunc(r.DUID, o.DUID, bytes.Equal) &&
+		slices.Equal(r.places(), o.places()) && r.OneDevice == o.OneDevice
+}
+
 // Names describes the identifiers of r, each of which matches a client on its own. The values that make up a
 // place form one identifier.
 func (r *Reservation) Names() []string {
@@ -152,7 +257,7 @@ func (r *Reservation) Names() []string {
 	for _, d := range r.DUID {
 		out = append(out, "duid "+hex.EncodeToString(d))
 	}
-	for _, p := range r.RelayIdentities() {
+	for _, p := range r.places() {
 		out = append(out, placeWords(p))
 	}
 	for _, name := range r.Class {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 func texts(values ...string) (out [][]byte) {
@@ -21,14 +20,14 @@ func rack(t *testing.T) *Config {
 	c := office(t)
 	c.Classes = append(c.Classes, Class{Name: "port", Template: "hex(relay.circuit_id)"}, Class{Name: "bots", Test: "true"})
 	c.Subnets[0].Reservations = append(c.Subnets[0].Reservations,
-		Reservation{Spec: reservation.Spec{CircuitID: texts("7"), Address: addr("10.67.0.107")}},
-		Reservation{Spec: reservation.Spec{CircuitID: texts("7", "8"), RemoteID: texts("sw"), Address: addr("10.67.0.108")}},
-		Reservation{Spec: reservation.Spec{RelayID: texts("hall"), Hostname: "hall"}},
-		Reservation{Spec: reservation.Spec{Class: []string{"port:39", "bots"}, Address: addr("10.67.0.109")}},
+		Reservation{CircuitID: texts("7"), Address: addr("10.67.0.107")},
+		Reservation{CircuitID: texts("7", "8"), RemoteID: texts("sw"), Address: addr("10.67.0.108")},
+		Reservation{RelayID: texts("hall"), Hostname: "hall"},
+		Reservation{Class: []string{"port:39", "bots"}, Address: addr("10.67.0.109")},
 	)
 	c.Reservations = []Reservation{
-		{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 1, 1}, {2, 0x67, 0, 0, 1, 2}}, Address: addr("10.67.1.7")}},
-		{Spec: reservation.Spec{RemoteID: texts("sw"), Hostname: "sw"}},
+		{Hardware: [][]byte{{2, 0x67, 0, 0, 1, 1}, {2, 0x67, 0, 0, 1, 2}}, Address: addr("10.67.1.7")},
+		{RemoteID: texts("sw"), Hostname: "sw"},
 	}
 	return c
 }

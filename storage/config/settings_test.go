@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"port67/storage/reservation"
 )
 
 func TestSettings_DefaultsCanBeRead(t *testing.T) {
@@ -136,7 +134,7 @@ func TestKeys_Family(t *testing.T) {
 	s := &c.Subnets[0]
 	s.ServiceAddress, s.EarlyReuse, s.EchoClientID, s.RapidCommit = addr("10.67.0.1"), true, &on, &on
 	s.Pools = []Pool{{Settings: Settings{Probe: Probe{ARP: &on}}}}
-	s.Reservations = []Reservation{{Spec: reservation.Spec{RARP: true}}}
+	s.Reservations = []Reservation{{RARP: true}}
 	var got []string
 	for _, p := range c.Validate() {
 		if strings.HasPrefix(p.Text, "for IPv4 only") {

@@ -11,13 +11,10 @@ import (
 // Logs, snapshots and digests contain the JSON of reservations, so its names and their order must not change.
 func TestReservation_StoredForm(t *testing.T) {
 	c := &Config{Reservations: []Reservation{{
-		Spec: reservation.Spec{
-			Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, ClientID: [][]byte{{0, 'p'}}, DUID: [][]byte{{0, 3, 0, 1}},
-			CircuitID: [][]byte{{1}, {2}}, RemoteID: [][]byte{{3}}, RelayID: [][]byte{{4}}, Class: []string{"pxe"},
-			Address: addr("10.67.0.12"), Prefix: prefix("2001:db8::/56"), Hostname: "a", Hostnames: []string{"b", "c"},
-			RARP: true, OneDevice: true,
-		},
-		Settings: Settings{BootFile: "x.efi"},
+		Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, ClientID: [][]byte{{0, 'p'}}, DUID: [][]byte{{0, 3, 0, 1}},
+		CircuitID: [][]byte{{1}, {2}}, RemoteID: [][]byte{{3}}, RelayID: [][]byte{{4}}, Class: []string{"pxe"},
+		Address: addr("10.67.0.12"), Prefix: prefix("2001:db8::/56"), Hostname: "a", Hostnames: []string{"b", "c"},
+		RARP: true, OneDevice: true, Settings: Settings{BootFile: "x.efi"},
 	}}}
 	const want = `{"reservations":[{"hardware":["AmcAAAAB"],"client_id":["AHA="],"duid":["AAMAAQ=="],` +
 		`"circuit_id":["AQ==","Ag=="],"remote_id":["Aw=="],"relay_id":["BA=="],"class":["pxe"],` +
@@ -37,13 +34,10 @@ func TestRecord_StoredForm(t *testing.T) {
 		"0709" + "040a43000010" + "040a43000c" + "0206026700000001" + "06026700000002" + "01020070" + "010400030001" +
 			"01" + "0163" + "0172" + "0179" + "0168" + "016e" + "0174" + "03616461" + "03626f62" + "8601" + "8801" +
 			"02" + "0161" + "0131" + "0162" + "00": {
-			Spec: reservation.Spec{
-				Address:  addr("10.67.0.12"),
-				Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}, {2, 0x67, 0, 0, 0, 2}}, ClientID: [][]byte{{0, 'p'}},
-				DUID: [][]byte{{0, 3, 0, 1}}, CircuitID: [][]byte{[]byte("c")}, RemoteID: [][]byte{[]byte("r")}, RelayID: [][]byte{[]byte("y")},
-				OneDevice: true, Hostname: "h",
-			},
-			Number: 7, Revision: 9, Subnet: prefix("10.67.0.0/16"), Name: "n", Note: "t",
+			Number: 7, Revision: 9, Subnet: prefix("10.67.0.0/16"), Address: addr("10.67.0.12"),
+			Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}, {2, 0x67, 0, 0, 0, 2}}, ClientID: [][]byte{{0, 'p'}},
+			DUID: [][]byte{{0, 3, 0, 1}}, Place: reservation.Place{Circuit: "c", Remote: "r", Relay: "y"},
+			OneDevice: true, Hostname: "h", Name: "n", Note: "t",
 			Labels:  []reservation.Label{{Key: "a", Value: "1"}, {Key: "b"}},
 			Created: reservation.Stamp{At: 67, By: "ada"}, Changed: reservation.Stamp{At: 68, By: "bob"},
 		},

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 func TestValidate_Problems(t *testing.T) {
@@ -67,7 +66,7 @@ func TestValidate_Problems(t *testing.T) {
 		{"RP-007 RARP", func(c *Config) {
 			r := c.Subnets[0].Reservations
 			r[0].RARP, r[1].RARP = true, true // The second has no Ethernet address.
-			r = append(r, Reservation{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, RARP: true}})
+			r = append(r, Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, RARP: true})
 			c.Subnets[0].Reservations = r
 		}, []string{
 			"subnets[0].reservations[1].rarp: RARP maps an Ethernet address", "subnets[0].reservations[2].rarp: RARP maps an Ethernet address",
@@ -164,7 +163,7 @@ func TestValidate_Problems(t *testing.T) {
 			c.Subnets[2].Options = []Option{{Code: 3, Data: []byte{10, 69, 0, 21}}}
 			c.Subnets[2].Pools = []Pool{{Range: AddrRange{addr("10.69.0.10"), addr("10.69.0.99")}}}
 			c.Subnets[2].Exclude = []AddrRange{{addr("10.69.0.20"), addr("10.69.0.20")}}
-			c.Subnets[2].Reservations = []Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{2, 3, 4, 5, 6, 7}}, Address: addr("10.69.0.21")}}}
+			c.Subnets[2].Reservations = []Reservation{{Hardware: [][]byte{{2, 3, 4, 5, 6, 7}}, Address: addr("10.69.0.21")}}
 		}, nil},
 		{"pools", func(c *Config) {
 			c.Subnets[2].Pools = []Pool{
@@ -191,11 +190,11 @@ func TestValidate_Problems(t *testing.T) {
 		{"reservations", func(c *Config) {
 			mac := []byte{2, 0x67, 0, 0, 0, 9}
 			c.Subnets[1].Reservations = []Reservation{
-				{Spec: reservation.Spec{Address: addr("10.68.0.9")}},
-				{Spec: reservation.Spec{Hardware: [][]byte{mac}, ClientID: [][]byte{{1}}, Address: addr("10.68.0.9"), Hostname: "a b"}},
-				{Spec: reservation.Spec{Hardware: [][]byte{mac[:5]}, Address: addr("10.69.0.9")}},
-				{Spec: reservation.Spec{Hardware: [][]byte{mac}, Address: addr("10.68.3.255")}},
-				{Spec: reservation.Spec{ClientID: [][]byte{[]byte("\x00scanner")}}},
+				{Address: addr("10.68.0.9")},
+				{Hardware: [][]byte{mac}, ClientID: [][]byte{{1}}, Address: addr("10.68.0.9"), Hostname: "a b"},
+				{Hardware: [][]byte{mac[:5]}, Address: addr("10.69.0.9")},
+				{Hardware: [][]byte{mac}, Address: addr("10.68.3.255")},
+				{ClientID: [][]byte{[]byte("\x00scanner")}},
 			}
 		}, []string{
 			"subnets[1].reservations[0]: no identifier", "subnets[1].reservations[1].client-id: 1 octets",
@@ -229,7 +228,7 @@ func TestValidate_Problems(t *testing.T) {
 // A client may have reservations on several links, and the same identifier may be used on each link.
 func TestValidate_SameClientOnTwoLinks(t *testing.T) {
 	c := office(t)
-	c.Subnets[2].Reservations = []Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.69.0.9")}}}
+	c.Subnets[2].Reservations = []Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Address: addr("10.69.0.9")}}
 	if p := c.Validate(); len(p) > 0 {
 		t.Errorf("%v, want no problem", p)
 	}

@@ -11,7 +11,6 @@ import (
 	"pgregory.net/rapid"
 
 	"port67/storage/config"
-	"port67/storage/reservation"
 )
 
 // clone returns a copy that can be changed.
@@ -217,7 +216,7 @@ func TestEdit_Delete(t *testing.T) {
 func TestEdit_NeverMeansSomethingElse(t *testing.T) {
 	old := decode(t, "t1: 40%\nsubnets: [{prefix: 10.67.0.0/16}]\n")
 	updated := clone(t, old)
-	updated.Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}}}}
+	updated.Reservations = []config.Reservation{{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}}}
 	got, err := Edit{Subnet: Global, Kind: Add}.Rewrite("t1: 30%\nsubnets: [{prefix: 10.67.0.0/16}]\n", old, updated)
 	want, _ := Encode(updated)
 	if err != nil || got != string(want) {
@@ -373,7 +372,7 @@ func anyEdit(t *rapid.T, c *config.Config) (*config.Config, Edit) {
 		e.Kind = Add
 	}
 	if e.Kind == Add {
-		r := config.Reservation{Spec: reservation.Spec{Hardware: [][]byte{{6, 7, 6, 7, 6, 7}}, Hostname: "new"}}
+		r := config.Reservation{Hardware: [][]byte{{6, 7, 6, 7, 6, 7}}, Hostname: "new"}
 		if rapid.Bool().Draw(t, "with settings") {
 			r.Settings = anySettings(t)
 		}

@@ -14,7 +14,6 @@ import (
 
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 var comparer = cmp.Options{cmpopts.EquateComparable(netip.Addr{}, netip.AddrPort{}, netip.Prefix{}), cmpopts.EquateEmpty()}
@@ -135,7 +134,7 @@ func anyConfig(t *rapid.T) *config.Config {
 	scope := rapid.SampledFrom([]config.ReservationScope{{}, {ReservationsGlobal: new(bool)}, {ReservationsInSubnet: new(bool)}})
 	c.ReservationScope = scope.Draw(t, "scope")
 	c.Reservations = rapid.SampledFrom([][]config.Reservation{
-		nil, {{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 9, 9, 9, 9}}}}, {Spec: reservation.Spec{Hostname: "x", RemoteID: [][]byte{{9}}}}},
+		nil, {{Hardware: [][]byte{{2, 0x67, 9, 9, 9, 9}}}, {Hostname: "x", RemoteID: [][]byte{{9}}}},
 	}).Draw(t, "global")
 	if rapid.Bool().Draw(t, "order") {
 		c.ReservationIdentifiers = config.Identifiers()

@@ -119,7 +119,7 @@ func TestAppend_EveryCommand(t *testing.T) {
 		{"configuration", 900, storage.SetConfig{Author: "ann", Comment: "more room"}, storage.Result{Revision: 7},
 			[]Event{{What: Configured, Revision: 7, Author: "ann", Comment: "more room"}}},
 		{"reservations", 900, storage.ChangeReservations{Author: "ann", Changes: []storage.ReservationChange{
-			{Record: reservation.Record{Spec: reservation.Spec{Hostname: "printer"}}}, {Record: reservation.Record{Number: 4}},
+			{Record: reservation.Record{Hostname: "printer"}}, {Record: reservation.Record{Number: 4}},
 			{Record: reservation.Record{Number: 5}, Delete: true},
 		}}, storage.Result{Reserved: []storage.ReservationResult{{Number: 6, Address: address}, {Number: 4}, {Number: 5, Address: address}}},
 			[]Event{

@@ -129,7 +129,7 @@ func (b *Book) Put(r Record) {
 	if r.Address.IsValid() {
 		b.taken.Set(r.Address, true)
 	}
-	b.places[r.place().Kinds()]++
+	b.places[r.Place.Kinds()]++
 	b.size.Add(1)
 }
 
@@ -154,7 +154,7 @@ func (b *Book) remove(number uint64) {
 	if r.Address.IsValid() {
 		b.taken.Set(r.Address, false)
 	}
-	b.places[r.place().Kinds()]--
+	b.places[r.Place.Kinds()]--
 	b.size.Add(-1)
 }
 

@@ -15,9 +15,6 @@ var errDamaged = errors.New("reservation: damaged")
 // they are unset, so that a further field does not change the encoding of existing records.
 const storedAlways = 19
 
-// single is a list with at most one value. It is encoded as that value.
-type single [][]byte
-
 // Append appends the canonical encoding of r, which Parse reads. Snapshots and digests use this encoding.
 func (r *Record) Append(b []byte) []byte {
 	end := 0
@@ -44,8 +41,6 @@ func appendField(b []byte, field any) []byte {
 		return append(b, 0)
 	case *string:
 		return appendText(b, *v)
-	case *single:
-		return appendText(b, orEmpty(*v)[0])
 	case *netip.Addr:
 		return appendText(b, v.AsSlice())
 	case *netip.Prefix:
@@ -100,10 +95,6 @@ func (p *parser) field(field any) {
 		*v = p.octet() == 1
 	case *string:
 		*v = p.text()
-	case *single:
-		if value := p.take(p.uvarint()); len(value) > 0 {
-			*v = single{value}
-		}
 	case *netip.Addr:
 		*v = p.addr()
 	case *netip.Prefix:

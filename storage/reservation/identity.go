@@ -1,46 +1,21 @@
 package reservation
 
-import (
-	"port67/storage/lease"
-)
-
 // HardwareType is the hardware type of the addresses in reservations: Ethernet (RFC 1700, ARP parameters).
 const HardwareType = 1
 
-// Keys returns the Keys of the device that s is for, hardware addresses first. All of them are one client.
-func (s *Spec) Keys() []lease.Key {
-	var keys []lease.Key
-	for _, hw := range s.Hardware {
-		keys = append(keys, lease.HardwareKey(HardwareType, hw))
-	}
-	for _, id := range s.ClientID {
-		keys = append(keys, lease.ClientIDKey(id))
-	}
-	return keys
-}
-
-// DeviceKeys returns the Keys of s, followed by the keys of its DUIDs.
-func (s *Spec) DeviceKeys() []lease.Key {
-	keys := s.Keys()
-	for _, duid := range s.DUID {
-		keys = append(keys, lease.DUIDKey(duid))
-	}
-	return keys
-}
-
-// KnownBy returns the first field that identifies the client of s. If there is none, it returns FieldHardware
+// KnownBy returns the first field that identifies the client of r. If there is none, it returns FieldHardware
 // as the field to fill in, because most clients are identified by their hardware address.
-func (s *Spec) KnownBy() Field {
+func (r *Record) KnownBy() Field {
 	switch {
-	case len(s.Hardware) > 0:
+	case len(r.Hardware) > 0:
 		return FieldHardware
-	case len(s.ClientID)+len(s.DUID) > 0:
+	case len(r.ClientID)+len(r.DUID) > 0:
 		return FieldClientID
-	case len(s.CircuitID) > 0:
+	case r.Place.Circuit != "":
 		return FieldCircuitID
-	case len(s.RemoteID) > 0:
+	case r.Place.Remote != "":
 		return FieldRemoteID
-	case len(s.RelayID) > 0:
+	case r.Place.Relay != "":
 		return FieldRelayID
 	}
 	return FieldHardware
@@ -55,41 +30,10 @@ type RelayIdentity struct{ Circuit, Remote, Relay string }
 // Deprecated: Use RelayIdentity.
 type Place = RelayIdentity
 
-// RelayIdentities returns the places that s is for: every combination of its circuit-ids, remote-ids and
-// relay-ids.
-func (s *Spec) RelayIdentities() (out []RelayIdentity) {
-	if len(s.CircuitID)+len(s.RemoteID)+len(s.RelayID) == 0 {
-		return nil
-	}
-	for _, circuit := range orEmpty(s.CircuitID) {
-		for _, remote := range orEmpty(s.RemoteID) {
-			for _, relay := range orEmpty(s.RelayID) {
-				out = append(out, RelayIdentity{string(circuit), string(remote), string(relay)})
-			}
-		}
-	}
-	return out
-}
-
-// place returns the only place of a record, or the zero value if the record is for a device.
-func (r *Record) place() RelayIdentity {
-	return RelayIdentity{
-		string(orEmpty(r.CircuitID)[0]), string(orEmpty(r.RemoteID)[0]), string(orEmpty(r.RelayID)[0]),
-	}
-}
-
-// orEmpty returns values, or one empty value if there are none.
-func orEmpty(values [][]byte) [][]byte {
-	if len(values) == 0 {
-		return [][]byte{nil}
-	}
-	return values
-}
-
 // Identities returns the identities of r's clients. Each identity alone is enough to find r.
 func (r *Record) Identities() (out []string) {
-	if p := r.place(); p != (RelayIdentity{}) {
-		return []string{p.Identity()}
+	if r.Place != (RelayIdentity{}) {
+		return []string{r.Place.Identity()}
 	}
 	for _, b := range r.Hardware {
 		out = append(out, HardwareIdentity(b))

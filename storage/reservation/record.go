@@ -1,9 +1,9 @@
-// Package reservation defines the fields of a reservation, and holds the reservations that are stored outside
-// the configuration. These are records of the replicated state and are changed individually, so thousands can
-// be added and removed without rewriting the configuration.
+// Package reservation holds the reservations that are stored outside the configuration. These are records of
+// the replicated state and are changed individually, so thousands can be added and removed without rewriting
+// the configuration.
 //
-//	record.go    the fields of a reservation and of a record; their stored order; validation
-//	identity.go  the clients that a reservation is for
+//	record.go    the fields of a record; their stored order; validation
+//	identity.go  the clients that a record is for
 //	book.go      all records, indexed by address and by client
 //	diff.go      the differences between two books
 //	encode.go    the encoding of a record, for the log, snapshots and digests
@@ -12,7 +12,6 @@
 package reservation
 
 import (
-	"bytes"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -22,47 +21,24 @@ import (
 	"port67/storage/lease"
 )
 
-// Spec holds the fields that reservations in the configuration and records share. Each field has an entry in
-// config.Keys. A reservation matches clients in one of three ways (design/clients.md#reservations):
-//
-//	a device   Hardware, ClientID and DUID: a client matches if it sends any of them, and all of them are
-//	           one client
-//	a place    CircuitID, RemoteID and RelayID: option 82 must match each field that is set; if a field has
-//	           several values, one of them must match
-//	a class    Class: the clients of any of these classes, or of these values of templates
-//
-// Each device at a place or in a class is a separate client. It gets the address once no earlier device can
-// use the address any more.
-type Spec struct {
-	Hardware  [][]byte   `json:"hardware,omitempty"`   // htype 1
-	ClientID  [][]byte   `json:"client_id,omitempty"`  // option 61, type octet included
-	DUID      [][]byte   `json:"duid,omitempty"`       // in a ClientID, after any IAID (RFC 4361 §6.1)
-	CircuitID [][]byte   `json:"circuit_id,omitempty"` // RFC 3046 §3.1
-	RemoteID  [][]byte   `json:"remote_id,omitempty"`  // RFC 3046 §3.2
-	RelayID   [][]byte   `json:"relay_id,omitempty"`   // RFC 6925 §4
-	Class     []string   `json:"class,omitempty"`
-	Address   netip.Addr `json:"address,omitzero"`
-	// Prefix is delegated to the client, if it is a router (RFC 9915 §6.3).
-	Prefix   netip.Prefix `json:"prefix,omitzero"`
-	Hostname string       `json:"hostname,omitempty"`
-	// Hostnames replaces Hostname for a device with several names, such as a laptop that uses a different
-	// name when it is docked. The list has one name for each entry of Hardware, followed by one for each
-	// entry of ClientID.
-	Hostnames []string `json:"hostnames,omitempty"`
-	// RARP enables answers to RARP requests for Hardware (RFC 903).
-	RARP bool `json:"rarp,omitempty"`
-	// OneDevice is true if only one device is ever connected at the place, so that a new device gets the
-	// address of its predecessor at once.
-	OneDevice bool `json:"one_device,omitempty"`
-}
+// Shared is embedded in both Record and config.Reservation. A further field of reservations goes here, so
+// that it is declared once. The fields that both types have themselves cannot move here, because programs
+// name them in literals (design/configuration.md#fields-of-a-reservation).
+type Shared struct{}
 
-// Record reserves an address or a name for a device, or for any device at a place.
+// Record reserves an address or a name for a device, or for any device at a place. It is the stored form of
+// a config.Reservation, which explains the fields.
 type Record struct {
 	// Number is assigned by the log, and is never reused.
 	Number uint64
 	Subnet netip.Prefix // the record applies on this subnet's link
-	// Spec has no Class, Prefix, Hostnames or RARP here, and at most one value for each part of a place.
-	Spec
+
+	Address                  netip.Addr
+	Hardware, ClientID, DUID [][]byte
+	Place                    RelayIdentity
+	OneDevice                bool
+	Hostname                 string
+	Shared
 
 	Name   string // Name, Note and Labels are only for people
 	Note   string
@@ -79,7 +55,7 @@ type Record struct {
 func (r *Record) stored() [storedAlways]any {
 	return [...]any{
 		&r.Number, &r.Revision, &r.Subnet, &r.Address, &r.Hardware, &r.ClientID, &r.DUID, &r.OneDevice,
-		(*single)(&r.CircuitID), (*single)(&r.RemoteID), (*single)(&r.RelayID), &r.Hostname, &r.Name, &r.Note,
+		&r.Place.Circuit, &r.Place.Remote, &r.Place.Relay, &r.Hostname, &r.Name, &r.Note,
 		&r.Created.By, &r.Changed.By, &r.Created.At, &r.Changed.At, &r.Labels,
 	}
 }
@@ -126,20 +102,16 @@ const (
 // Wrong validates r on its own. It returns the problem with its remedy, and the field concerned. why is empty
 // if r is valid.
 func (r *Record) Wrong() (why string, field Field) {
-	device := len(r.Hardware)+len(r.ClientID)+len(r.DUID) > 0
-	places := max(len(r.CircuitID), len(r.RemoteID), len(r.RelayID))
+	device, place := len(r.Hardware)+len(r.ClientID)+len(r.DUID) > 0, r.Place != RelayIdentity{}
 	switch {
 	case !r.Subnet.IsValid() || r.Subnet != r.Subnet.Masked():
 		return "the subnet is missing: specify the prefix of a configured subnet", FieldSubnet
 	case r.Address.IsValid() && !r.Subnet.Contains(r.Address):
 		return fmt.Sprintf("%v is outside %v", r.Address, r.Subnet), FieldAddress
-	case len(r.Class)+len(r.Hostnames) > 0 || r.Prefix.IsValid() || r.RARP || places > 1:
-		return "a class, a prefix, rarp, several host names and several places are supported only in the " +
-			"configuration file: add the reservation there", ""
-	case !device && places == 0:
+	case !device && !place:
 		return "no identifier: specify hardware, client-id or duid, or circuit-id, " +
 			"remote-id or relay-id", FieldClient
-	case device && places > 0:
+	case device && place:
 		return "a reservation is either for a device (hardware, client-id, duid) or for a place (circuit-id, " +
 			"remote-id, relay-id): create two reservations", FieldClient
 	case !r.Address.IsValid() && r.Hostname == "":
@@ -177,7 +149,7 @@ func (r *Record) wrongValues() (string, Field) {
 			}
 		}
 	}
-	p := r.place()
+	p := r.Place
 	for _, v := range []struct {
 		field Field
 		value string
@@ -222,9 +194,3 @@ func (r *Record) wrongWords() (string, Field) {
 const whyNoText = "the text is not valid UTF-8, or contains a NUL character"
 
 func isText(words string) bool { return utf8.ValidString(words) && !strings.ContainsRune(words, 0) }
-
-// SameClient reports whether s and o are for the same device, or for the same place.
-func (s *Spec) SameClient(o *Spec) bool {
-	return slices.Equal(s.Keys(), o.Keys()) && slices.EqualFunc(s.DUID, o.DUID, bytes.Equal) &&
-		slices.Equal(s.RelayIdentities(), o.RelayIdentities()) && s.OneDevice == o.OneDevice
-}

@@ -11,11 +11,8 @@ import (
 func TestRecord_Wrong(t *testing.T) {
 	device := func() Record {
 		return Record{
-			Spec: Spec{
-				Address:  netip.MustParseAddr("10.67.0.12"),
-				Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}},
-			},
-			Subnet: netip.MustParsePrefix("10.67.0.0/16"), Name: "Printer", Note: "by the lift",
+			Subnet: netip.MustParsePrefix("10.67.0.0/16"), Address: netip.MustParseAddr("10.67.0.12"),
+			Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}}, Name: "Printer", Note: "by the lift",
 			Labels: []Label{{"rack", "b12"}, {"room", ""}},
 		}
 	}
@@ -33,14 +30,12 @@ func TestRecord_Wrong(t *testing.T) {
 		{FieldAddress, "is outside", func(r *Record) { r.Address = netip.MustParseAddr("10.68.0.1") }},
 		{FieldAddress, "neither an address nor", func(r *Record) { r.Address = netip.Addr{} }},
 		{FieldClient, "no identifier", func(r *Record) { r.Hardware = nil }},
-		{FieldClient, "create two reservations", func(r *Record) { r.CircuitID = [][]byte{[]byte("ge-0")} }},
+		{FieldClient, "create two reservations", func(r *Record) { r.Place.Circuit = "ge-0" }},
 		{FieldHardware, "5 octets", func(r *Record) { r.Hardware[0] = r.Hardware[0][:5] }},
 		{FieldHardware, "is listed twice", func(r *Record) { r.Hardware = append(r.Hardware, r.Hardware[0]) }},
 		{FieldClientID, "client-id has 1 octets", func(r *Record) { r.ClientID = [][]byte{{1}} }},
 		{FieldClientID, "duid has 1 octets", func(r *Record) { r.DUID = [][]byte{{1}} }},
-		{FieldRemoteID, "255 octets", func(r *Record) { r.Hardware, r.RemoteID = nil, [][]byte{[]byte(long[:256])} }},
-		{"", "only in the configuration file", func(r *Record) { r.RARP = true }},
-		{"", "only in the configuration file", func(r *Record) { r.Hardware, r.RelayID = nil, [][]byte{{1}, {2}} }},
+		{FieldRemoteID, "255 octets", func(r *Record) { r.Hardware, r.Place.Remote = nil, long[:256] }},
 		{FieldOneDevice, "a place", func(r *Record) { r.OneDevice = true }},
 		{FieldName, "at most 255", func(r *Record) { r.Name = long[:256] }},
 		{FieldNote, "at most 4096", func(r *Record) { r.Note = long }},

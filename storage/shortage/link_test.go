@@ -8,7 +8,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 	"port67/storage/storagetest"
 )
 
@@ -52,7 +51,7 @@ func TestOnLink(t *testing.T) {
 		"all are reserved": {func(c *config.Config) {
 			for n := range byte(4) {
 				c.Subnets[0].Reservations = append(c.Subnets[0].Reservations,
-					config.Reservation{Spec: reservation.Spec{Hardware: [][]byte{[]byte(client(n).CHAddr)}, Address: address(n)}})
+					config.Reservation{Hardware: [][]byte{[]byte(client(n).CHAddr)}, Address: address(n)})
 			}
 		}, func(*storagetest.Alone) {}, "are reserved or excluded"},
 		"recovery": {nil, func(a *storagetest.Alone) {

@@ -9,7 +9,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 	"port67/storage/storagetest"
 )
 
@@ -156,7 +155,7 @@ func TestOf_EarlyReuse(t *testing.T) {
 func TestOf_ReservedAddressDeclined(t *testing.T) {
 	a := site(t, func(c *config.Config) {
 		c.Subnets[0].Pools = nil
-		c.Subnets[0].Reservations = []config.Reservation{{Spec: reservation.Spec{Hardware: [][]byte{{0x02, 0x67, 0, 0, 0, 0}}, Address: address(0)}}}
+		c.Subnets[0].Reservations = []config.Reservation{{Hardware: [][]byte{{0x02, 0x67, 0, 0, 0, 0}}, Address: address(0)}}
 	})
 	wants(t, look(t, a, netip.Addr{}), "no pools", "eserve an address")
 	must(t, a, bind(0), decline(0))

@@ -22,11 +22,8 @@ import (
 func (w *world) reserve(number uint64, addr, hostname string) {
 	w.t.Helper()
 	r := w.apply(storage.ChangeReservations{Changes: []storage.ReservationChange{{Delete: hostname == "", Record: reservation.Record{
-		Spec: reservation.Spec{
-			Address:  netip.MustParseAddr(addr),
-			Hardware: [][]byte{{2, 0x67, 1, 0, 0, 1}}, Hostname: hostname,
-		},
-		Number: number, Subnet: netip.MustParsePrefix("10.67.0.0/16"),
+		Number: number, Subnet: netip.MustParsePrefix("10.67.0.0/16"), Address: netip.MustParseAddr(addr),
+		Hardware: [][]byte{{2, 0x67, 1, 0, 0, 1}}, Hostname: hostname,
 	}}}})
 	if r.Refusal != storage.Granted {
 		w.t.Fatal(r.Detail)

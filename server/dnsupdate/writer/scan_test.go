@@ -23,14 +23,13 @@ func TestScan_Reserved(t *testing.T) {
 	}
 	want := map[netip.Addr]bool{netip.MustParseAddr("10.67.0.9"): true}
 	conf := storage.SetConfig{Config: &config.Config{Subnets: []config.Subnet{{Prefix: net, Reservations: []config.Reservation{
-		{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: netip.MustParseAddr("10.67.0.9")}},
+		{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: netip.MustParseAddr("10.67.0.9")},
 	}}}}}
 	var c storage.ChangeReservations
 	for i := range beside {
 		want[address(i)] = true
 		c.Changes = append(c.Changes, storage.ReservationChange{Record: reservation.Record{
-			Spec:   reservation.Spec{Address: address(i), Hardware: [][]byte{{2, 0x67, 1, 0, byte(i >> 8), byte(i)}}, Hostname: fmt.Sprint("host-", i)},
-			Subnet: net,
+			Subnet: net, Address: address(i), Hardware: [][]byte{{2, 0x67, 1, 0, byte(i >> 8), byte(i)}}, Hostname: fmt.Sprint("host-", i),
 		}})
 	}
 	if err := alone.Must(storage.SetLevel{Level: storage.Level}, conf, c); err != nil {

@@ -83,12 +83,12 @@ func TestAddresses_ReservedNameOfADevice(t *testing.T) {
 	}
 	s.bind(1, "2001:db8:67::1", "own-choice")
 	rises("a reservation", func() {
-		s.reserve(reservation.Record{Spec: reservation.Spec{Address: netip.MustParseAddr("10.67.0.21"), Hardware: [][]byte{card(1)}, Hostname: "nas"}, Subnet: four})
+		s.reserve(reservation.Record{Subnet: four, Address: netip.MustParseAddr("10.67.0.21"), Hardware: [][]byte{card(1)}, Hostname: "nas"})
 	})
-	s.reserve(reservation.Record{Spec: reservation.Spec{Hardware: [][]byte{card(2)}, Hostname: "camera"}, Subnet: four})
+	s.reserve(reservation.Record{Subnet: four, Hardware: [][]byte{card(2)}, Hostname: "camera"})
 	s.bind(2, "10.67.1.2", "")
 	rises("a lease without a name", func() { s.bind(2, "2001:db8:67::2", "") })
-	s.reserve(reservation.Record{Spec: reservation.Spec{Address: netip.MustParseAddr("2001:db8:67::3"), DUID: [][]byte{{0, 3, 0, 1, 3}}, Hostname: "mail"}, Subnet: six})
+	s.reserve(reservation.Record{Subnet: six, Address: netip.MustParseAddr("2001:db8:67::3"), DUID: [][]byte{{0, 3, 0, 1, 3}}, Hostname: "mail"})
 	s.bind(3, "2001:db8:67::3", "")
 	s.bind(3, "10.67.1.3", "mail")
 	s.bind(4, "2001:db8:67::4", "nas")

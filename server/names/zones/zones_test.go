@@ -16,7 +16,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 	"port67/storage/storagetest"
 )
 
@@ -39,7 +38,7 @@ func newSite(t *testing.T) site {
 			{
 				Prefix: netip.MustParsePrefix("10.67.0.0/22"), Pools: pool("10.67.1.0", "10.67.1.255"),
 				Reservations: []config.Reservation{
-					{Spec: reservation.Spec{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: netip.MustParseAddr("10.67.0.9"), Hostname: "db-1"}},
+					{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 9}}, Address: netip.MustParseAddr("10.67.0.9"), Hostname: "db-1"},
 				},
 			},
 			{

@@ -371,10 +371,11 @@ func (s *subnet) config() config.Subnet {
 }
 
 func (r *reservation) config() config.Reservation {
-	out := config.Reservation{Settings: r.settings.config()}
-	out.Hardware, out.ClientID, out.DUID = r.hardware, r.clientID, r.duid
-	out.CircuitID, out.RemoteID, out.Class = r.circuitID, r.remoteID, r.class
-	out.Address, out.Prefix, out.Hostname = r.address, r.prefix, r.hostname
+	out := config.Reservation{
+		Hardware: r.hardware, ClientID: r.clientID, DUID: r.duid, CircuitID: r.circuitID, RemoteID: r.remoteID,
+		Class: r.class, Address: r.address, Prefix: r.prefix,
+		Hostname: r.hostname, Settings: r.settings.config(),
+	}
 	if len(r.names) > 0 {
 		out.Hostname, out.Hostnames = "", r.names
 	}
