@@ -75,25 +75,29 @@ func (k *importJob) now() int64 {
 	return k.at.Unix()
 }
 
+// readSources returns all configuration files, beginning with the given one, and the files with DUIDs.
+func (k *importJob) readSources(name string, src []byte) (files, duids []kea.File, err error) {
+	all := []kea.File{{Name: name, Text: src}}
+	for _, file := range slices.Concat(k.beside, k.duids) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, nil, err
+		}
+		all = append(all, kea.File{Name: file, Text: text})
+	}
+	n := 1 + len(k.beside)
+	return all[:n:n], all[n:], nil
+}
+
 // keaJob returns an import from Kea.
 func keaJob() *importJob {
 	k := &importJob{server: "Kea", command: "kea", readLeases: readMemfile}
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
-		from := kea.Sources{Files: []kea.File{{Name: name, Text: src}}, Open: os.ReadFile}
-		for _, file := range k.beside {
-			other, err := os.ReadFile(file)
-			if err != nil {
-				return nil, err
-			}
-			from.Files = append(from.Files, kea.File{Name: file, Text: other})
+		files, duids, err := k.readSources(name, src)
+		if err != nil {
+			return nil, err
 		}
-		for _, file := range k.duids {
-			duid, err := os.ReadFile(file)
-			if err != nil {
-				return nil, err
-			}
-			from.ServerDUIDs = append(from.ServerDUIDs, kea.File{Name: file, Text: duid})
-		}
+		from := kea.Sources{Files: files, ServerDUIDs: duids, Open: os.ReadFile}
 		return kea.ImportFrom(from, classify.Accept)
 	}
 	return k
@@ -139,25 +143,13 @@ until they rebind.`,
 func iscJob() *importJob {
 	k := &importJob{server: "ISC dhcpd", command: "isc", readLeases: readISCLeases}
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
-		from := isc.Sources{
-			Files: []kea.File{{Name: name, Text: src}}, Open: os.ReadFile, Leases: make(map[string][]byte),
+		files, duids, err := k.readSources(name, src)
+		if err != nil {
+			return nil, err
 		}
-		for _, file := range k.beside {
-			other, err := os.ReadFile(file)
-			if err != nil {
-				return nil, err
-			}
-			from.Files = append(from.Files, kea.File{Name: file, Text: other})
-		}
+		from := isc.Sources{Files: files, ServerDUIDs: duids, Open: os.ReadFile, Leases: make(map[string][]byte)}
 		if k.resolve {
 			from.Lookup = lookup
-		}
-		for _, file := range k.duids {
-			kept, err := os.ReadFile(file)
-			if err != nil {
-				return nil, err
-			}
-			from.ServerDUIDs = append(from.ServerDUIDs, kea.File{Name: file, Text: kept})
 		}
 		for _, file := range k.leases {
 			kept, err := os.ReadFile(file)
