@@ -73,6 +73,31 @@ func (e *editor) separator(to int) (comma bool, end int) {
 	return comma, end
 }
 
+// inLines reports whether every element of a list has a line of its own.
+func (e *editor) inLines(l *piece) bool {
+	return !slices.ContainsFunc(l.parts, func(p part) bool {
+		_, end := e.separator(p.value.to)
+		return !e.alone(p.from) || end != lineEnd(e.text, p.value.from)
+	})
+}
+
+// reorder moves the elements of a list that is inLines, each with the comment behind it. order names the
+// elements as they stand, and wanted as they must stand.
+func (e *editor) reorder(l *piece, order, wanted []string) {
+	text := e.text
+	remark := func(v piece) (from, to int) {
+		to = textEnd(text, v.to)
+		return v.to + strings.IndexByte(strings.Split(text[v.to:to], "#")[0], ',') + 1, to
+	}
+	for i, p := range slices.Backward(l.parts) {
+		v := l.parts[slices.Index(order, wanted[i])].value
+		from, to := remark(v)
+		at, end := remark(p.value)
+		e.put(at, end, text[from:to])
+		e.put(p.value.from, p.value.to, text[v.from:v.to])
+	}
+}
+
 // drop removes pair or element i from the value of owner.
 func (e *editor) drop(owner *part, i int) {
 	switch {
@@ -95,7 +120,7 @@ func (e *editor) dropPair(m *piece, i int) {
 		e.put(p.from, m.parts[1].from, "") // The next key moves up to the dash.
 	default: // There are comments between the two keys.
 		dash := strings.TrimRight(e.text[:p.from], " ")
-		e.put(len(dash), len(strings.TrimRight(e.text[:end], "\r\n")), "")
+		e.put(len(dash), textEnd(e.text, p.value.to), "")
 	}
 }
 
@@ -126,7 +151,7 @@ func (e *editor) dropFlow(l *piece, i int) {
 			floor = lineEnd(e.text, l.parts[i-1].value.to)
 		}
 		e.put(e.comment(lineBegin(e.text, item.from), floor, len(e.text)), end, "")
-	case last && i > 0:
+	case last && i > 0 && !strings.Contains(e.text[l.parts[i-1].value.to:item.from], "#"):
 		e.put(l.parts[i-1].value.to, item.value.to, "")
 	case last, strings.Contains(e.text[item.value.to:l.parts[i+1].from], "#"):
 		e.put(item.from, end, "")
@@ -204,3 +229,6 @@ func (e *editor) alone(i int) bool {
 
 // column returns the distance of byte i from the start of its line.
 func column(text string, i int) int { return i - lineBegin(text, i) }
+
+// textEnd returns the end of the line that contains byte i, before its line ending.
+func textEnd(text string, i int) int { return len(strings.TrimRight(text[:lineEnd(text, i)], "\r\n")) }

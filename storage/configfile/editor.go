@@ -60,16 +60,19 @@ func (e *editor) set(at path, value, was string, order []string) bool {
 	case !exists:
 		e.insert(&owner.value, at.last(), value, order)
 	case v.kind == aList && value[0] == '[' && e.setElements(at, value, was):
+	case v.kind == aScalar && strings.IndexByte("|>", e.text[v.from]) >= 0: // A comment can follow the header.
+		e.put(v.from, v.to, value+strings.TrimLeft(e.text[v.from:textEnd(e.text, v.from)], "|>+-123456789"))
 	case v.kind == aScalar || v.flow:
 		e.put(v.from, v.to, sameQuotes(e.text[v.from:v.to], value))
 	default:
-		e.put(p.after, v.to, " "+value)
+		e.put(textEnd(e.text, p.after), textEnd(e.text, v.to), "")
+		e.put(p.after, p.after, " "+value)
 	}
 	return true
 }
 
-// setElements is set for a list. It appends and removes elements, so that the other elements keep their
-// comments. It returns false if that would give another order, because the order of servers has a meaning.
+// setElements is set for a list. It appends, removes and moves elements, so that they keep their comments.
+// It returns false if the list must be written anew.
 func (e *editor) setElements(at path, value, was string) bool {
 	list, _ := e.find(at)
 	old, wanted := elements(was), elements(value)
@@ -81,7 +84,9 @@ func (e *editor) setElements(at path, value, was string) bool {
 	}
 	kept := slices.DeleteFunc(slices.Clone(old), func(s string) bool { return !slices.Contains(wanted, s) })
 	added := slices.DeleteFunc(slices.Clone(wanted), func(s string) bool { return slices.Contains(old, s) })
-	if len(old) == 0 || len(wanted) == 0 || !slices.Equal(append(kept, added...), wanted) {
+	order := append(kept, added...)
+	moves := !slices.Equal(order, wanted)
+	if len(old) == 0 || len(wanted) == 0 || len(order) != len(wanted) || moves && !e.inLines(&list.value) {
 		return false
 	}
 	for _, element := range added {
@@ -93,6 +98,10 @@ func (e *editor) setElements(at path, value, was string) bool {
 			list.after = list.value.from // A comment above the first element can be about the whole list.
 			e.drop(&list, i)
 		}
+	}
+	if moves {
+		list, _ = e.find(at)
+		e.reorder(&list.value, order, wanted)
 	}
 	return true
 }

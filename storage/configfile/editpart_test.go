@@ -47,3 +47,42 @@ func TestPart_Set(t *testing.T) {
 		}
 	}
 }
+
+// A comment stays with its value or key, and goes only with the value that it follows.
+func TestPart_SetKeepsComments(t *testing.T) {
+	const (
+		head  = "subnets:\n  - prefix: 10.67.0.0/24\n    "
+		block = "relays: # all\n      - 10.0.0.1 # east\n      - 10.0.0.2 # west"
+		lines = "relays: [\n      10.0.0.1, # east\n      10.0.0.2 # west\n    ]"
+	)
+	for name, c := range map[string]struct{ before, key, value, after string }{
+		"another order": {
+			block, "relays", "[10.0.0.2, 10.0.0.1]", "relays: # all\n      - 10.0.0.2 # west\n      - 10.0.0.1 # east",
+		},
+		"another first element": {
+			block, "relays", "[10.0.0.3, 10.0.0.2]", "relays: # all\n      - 10.0.0.3\n      - 10.0.0.2 # west",
+		},
+		"another first element in brackets": {
+			lines, "relays", "[10.0.0.3, 10.0.0.2]", "relays: [\n      10.0.0.3,\n      10.0.0.2 # west\n    ]",
+		},
+		"another order in one line": {
+			"relays: [10.0.0.1, 10.0.0.2] # all", "relays", "[10.0.0.2, 10.0.0.1]", "relays: [10.0.0.2, 10.0.0.1] # all",
+		},
+		"one value for a list": {block, "relays", "10.0.0.3", "relays: 10.0.0.3 # all"},
+		"the last element before a bracket": {
+			"relays: [10.0.0.1, # east\n      10.0.0.2]", "relays", "[10.0.0.1]", "relays: [10.0.0.1, # east\n      ]",
+		},
+		"the last key before a brace": {
+			"lease: {min: 1h, # short\n      max: 2h}", "lease.max", "", "lease: {min: 1h, # short\n      }",
+		},
+		"a folded text": {"note: >- # for all\n      Old", "note", "New", "note: New # for all"},
+	} {
+		for _, ending := range []string{"\n", "\r\n"} {
+			text := func(s string) string { return strings.ReplaceAll(head+s+"\n", "\n", ending) }
+			got, ok := Part{Pool: Whole}.Set(text(c.before), c.key, c.value)
+			if _, problems := Decode("", []byte(got)); !ok || got != text(c.after) || problems != nil {
+				t.Errorf("%s: got %v, %v,\n%q, want\n%q", name, ok, problems, got, text(c.after))
+			}
+		}
+	}
+}
