@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,7 +18,7 @@ import (
 // arguments that it cannot store.
 func (q *query) reserved() (*adminv1.Reservation, error) {
 	r := &adminv1.Reservation{}
-	for name := range q.arguments {
+	for _, name := range slices.Sorted(maps.Keys(q.arguments)) {
 		var err error
 		switch name {
 		case "subnet-id", "option-data", "next-server", "server-hostname", "boot-file-name":
@@ -30,7 +31,8 @@ func (q *query) reserved() (*adminv1.Reservation, error) {
 		case "prefixes":
 			r.Prefix, err = q.only(name)
 		case "hostname":
-			r.Hostname, _ = q.arguments[name].(string)
+			full, _ := q.arguments[name].(string)
+			r.Hostname = strings.TrimSuffix(full, ".") // The dot only stops Kea from adding its suffix.
 		case "hw-address", "duid", "client-id", "circuit-id":
 			err = q.identify(r, name)
 		default:
@@ -68,9 +70,9 @@ func (q *query) identify(r *adminv1.Reservation, name string) error {
 	case "hw-address":
 		r.Hardware = []string{withColons(digits)}
 	case "duid":
-		r.ClientId = []string{reservationapi.DUIDMark + digits}
+		r.ClientId = append(r.ClientId, reservationapi.DUIDMark+digits)
 	case "client-id":
-		r.ClientId = []string{digits}
+		r.ClientId = append(r.ClientId, digits)
 	case "circuit-id":
 		r.CircuitId = []string{digits}
 	}
@@ -140,8 +142,12 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 		return answer{}, errors.New("reservation: a reservation with its own settings cannot be updated: " +
 			"use reservation-del and reservation-add, or dhcpctl config apply")
 	}
+	key, err := s.keyOf(ctx, &hosts[i])
+	if err != nil {
+		return answer{}, err
+	}
 	_, err = s.reservations.UpdateReservation(ctx, &adminv1.UpdateReservationRequest{
-		Key: hosts[i].key, Subnet: in, Reservation: r, Comment: q.name,
+		Key: key, Subnet: in, Reservation: r, Comment: q.name,
 		UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"address", "hostname", "prefix"}},
 	})
 	return answer{Text: "Host updated."}, err

@@ -319,10 +319,33 @@ func (s *server) deleteReservation(ctx context.Context, q *query) (answer, error
 		return answer{}, fmt.Errorf("the reservation of %s has several identifiers: delete it by its "+
 			"ip-address, or remove one identifier with dhcpctl reservation update", h.key)
 	}
+	key, err := s.keyOf(ctx, h)
+	if err != nil {
+		return answer{}, err
+	}
 	_, err = s.reservations.DeleteReservation(ctx, &adminv1.DeleteReservationRequest{
-		Key: cmp.Or(h.GetAddress(), h.key), Subnet: h.GetSubnet(), Comment: "reservation-del",
+		Key: key, Subnet: h.GetSubnet(), Comment: "reservation-del",
 	})
 	return answer{Text: "Host deleted."}, err
+}
+
+// keyOf returns the key with which the admin API finds h. A host in the configuration can share its address
+// or its identifier with a record, which the API finds first. So a dry run tests each key.
+func (s *server) keyOf(ctx context.Context, h *host) (string, error) {
+	first := cmp.Or(h.GetAddress(), h.key)
+	if h.GetNumber() != 0 {
+		return first, nil
+	}
+	for _, key := range [...]string{first, h.key} {
+		found, err := s.reservations.DeleteReservation(ctx, &adminv1.DeleteReservationRequest{
+			Key: key, Subnet: h.GetSubnet(), ValidateOnly: true,
+		})
+		if err != nil || found.GetReservation().GetNumber() == 0 {
+			return key, err
+		}
+	}
+	return "", fmt.Errorf("%s is reserved both in and outside the configuration file: first delete the "+
+		"reservation outside the file, with dhcpctl reservation delete", first)
 }
 
 // hostAdded is Kea's text for a new reservation.

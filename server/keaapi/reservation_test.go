@@ -144,12 +144,7 @@ func TestReservations_SettingsOfTheirOwn(t *testing.T) {
 // (design/configuration.md#record-or-file).
 func TestReservations_AddedToTheFile(t *testing.T) {
 	n := serve(t)
-	for _, name := range []string{"n1", "n2", "n3"} {
-		for range storage.Level - 1 {
-			n.cluster.Upgrade(name)
-		}
-	}
-	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
+	n.raise()
 	const door = `"hw-address":"02:67:00:00:00:02"`
 	for _, c := range []struct{ command, host, want string }{
 		{"reservation-add", door + `,"ip-address":"10.67.0.102"`, "Host added."},
@@ -161,4 +156,72 @@ func TestReservations_AddedToTheFile(t *testing.T) {
 			t.Errorf("%s %s: got %q, want %q", c.command, c.host, got.Text, c.want)
 		}
 	}
+}
+
+// A configuration can reserve the address or the device of a record. A command for the host in the
+// configuration must then leave the record alone.
+func TestReservations_BesideARecord(t *testing.T) {
+	n := serve(t)
+	n.raise()
+	const subnet, old = `"subnet-id":172195840`, "02:67:00:00:00:0c"
+	client, configs := adminv1.NewReservationServiceClient(n.root), adminv1.NewConfigServiceClient(n.root)
+	_, err := client.CreateReservation(t.Context(), &adminv1.CreateReservationRequest{
+		Reservation: &adminv1.Reservation{Address: "10.67.0.103", Hardware: []string{old}, Hostname: "record"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ address, hardware, command, want, left string }{
+		{"10.67.0.103", "02:67:00:00:00:0d", "reservation-del", "Host deleted.", "record"},
+		{"10.67.0.104", old, "reservation-del", "Host deleted.", "record"},
+		{"10.67.0.104", old, "reservation-update", "Host updated.", "renamed record"},
+		{"10.67.0.103", old, "reservation-del", "reserved both in and outside", "file record"},
+	} {
+		_, err := configs.ApplyConfig(t.Context(), &adminv1.ApplyConfigRequest{Source: "subnets:\n" +
+			"  - prefix: 10.67.0.0/16\n    reservations:\n" +
+			"      - {address: " + c.address + ", hardware: '" + c.hardware + "', hostname: file}\n"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		arguments := `{` + subnet + `,"identifier-type":"hw-address","identifier":"` + c.hardware + `"}`
+		if c.command == "reservation-update" {
+			arguments = `{"reservation":{` + subnet + `,"hw-address":"` + c.hardware + `","hostname":"renamed"}}`
+		}
+		got := n.ask(t, "dhcp4", c.command, arguments)
+		list, err := client.ListReservations(t.Context(), &adminv1.ListReservationsRequest{})
+		var left []string
+		for _, r := range list.GetReservations() {
+			left = append(left, r.GetHostname())
+		}
+		if err != nil || !strings.Contains(got.Text, c.want) || strings.Join(left, " ") != c.left {
+			t.Fatalf("%v: got %q, and %q are left (%v)", c, got.Text, left, err)
+		}
+	}
+}
+
+// Kea marks a host name as fully qualified with a final dot. No identifier of a new host is dropped.
+func TestReservations_FinalDotAndTwoIdentifiers(t *testing.T) {
+	n := serve(t)
+	n.raise()
+	got := n.ask(t, "dhcp4", "reservation-add", `{"reservation":{"subnet-id":172195840,"client-id":"01:02",`+
+		`"duid":"00:03:00:01:02","ip-address":"10.67.0.102","hostname":"door.example.org."}}`)
+	if got.Result != 0 {
+		t.Fatalf("got %v", got)
+	}
+	words := n.ask(t, "dhcp4", "reservation-get-by-address", `{"ip-address":"10.67.0.102"}`).words(t)
+	for _, want := range []string{`"hostname":"door.example.org"`, `"client-id":"0102"`, `"duid":"00:03:00:01:02"`} {
+		if !strings.Contains(words, want) {
+			t.Errorf("got %s, want %s", words, want)
+		}
+	}
+}
+
+// raise brings the cluster to the highest feature level.
+func (n *node) raise() {
+	for _, name := range []string{"n1", "n2", "n3"} {
+		for range storage.Level - 1 {
+			n.cluster.Upgrade(name)
+		}
+	}
+	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
 }
