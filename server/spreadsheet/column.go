@@ -128,7 +128,7 @@ func columnsOf(cells []string) []Column {
 		all[plain] = true
 		windows = windows || plain == "scopeid" || plain == "addressstate" || plain == "uniqueid" ||
 			all["clientid"] && all["ipaddress"]
-		infoblox = infoblox || strings.HasPrefix(plain, "header") && strings.HasSuffix(plain, "fixedaddress")
+		infoblox = infoblox || isInfoblox(plain)
 	}
 	has := make(map[string]bool)
 	for i, cell := range cells {

@@ -2,11 +2,12 @@
 // Infoblox and similar programs. For each row it returns the reservation or the row's problems. It does not
 // check whether the cluster would accept the reservation.
 //
-//	read.go    a file → its columns and rows
-//	column.go  a heading → the kind of its column
-//	cell.go    a cell → its value
-//	write.go   reservations → a table that Read accepts
-//	config.go  the configuration of another server → reservations
+//	read.go      a file → its columns and rows
+//	column.go    a heading → the kind of its column
+//	cell.go      a cell → its value
+//	infoblox.go  a row of Infoblox → cells in our notation
+//	write.go     reservations → a table that Read accepts
+//	config.go    the configuration of another server → reservations
 //
 // This package is a codec.
 package spreadsheet
@@ -53,7 +54,8 @@ type header struct {
 	separator rune
 	number    int // the row number of the headings; 0 if there are none
 	columns   []Column
-	known     int // the number of recognized columns
+	known     int  // the number of recognized columns
+	infoblox  bool // the rows are fixed addresses of Infoblox
 }
 
 // Read reads a table of devices. It returns an error if the file is not such a table.
@@ -128,6 +130,7 @@ func headOf(words string, named rune) (best header, err error) {
 				}
 				client = client || isClient(c.Field)
 				address = address || c.Field == fieldAddress
+				h.infoblox = h.infoblox || isInfoblox(plainHeading(c.Name))
 			}
 			if (client || address && h.known > 1) && h.known > best.known {
 				best = h
@@ -219,13 +222,17 @@ func (h *header) isOther(r *table.Row) bool {
 // read parses a row.
 func (h *header) read(r *table.Row) Row {
 	out := Row{Number: r.Number, Reservation: &adminv1.Reservation{}}
+	cells := r.Cells
+	if h.infoblox {
+		cells, out.Problems = fromInfoblox(h.columns, cells)
+	}
 	for i, c := range h.columns {
 		switch {
 		case c.Field == "":
-		case i >= len(r.Cells) || r.Cells[i] == "":
+		case i >= len(cells) || cells[i] == "":
 			out.markSet(c.Field)
 		default:
-			if err := out.take(&c, table.Unguard(r.Cells[i])); err != nil {
+			if err := out.take(&c, table.Unguard(cells[i])); err != nil {
 				out.Problems = append(out.Problems, Problem{c.Name, err.Error()})
 			}
 		}
