@@ -80,8 +80,21 @@ func reservationFlags(flags *pflag.FlagSet, r *adminv1.Reservation) {
 			flags.StringArrayVar(v, flagOf(f), nil, help+repeatable)
 		case *map[string]string:
 			flags.StringToStringVar(v, flagOf(f), nil, help+repeatable)
+			flag := flags.Lookup(flagOf(f))
+			flag.Value = clearable{flag.Value}
 		}
 	}
+}
+
+// clearable is a flag for labels that also accepts an empty value, which adds no label.
+type clearable struct{ pflag.Value }
+
+// Set implements pflag.Value.
+func (c clearable) Set(value string) error {
+	if value == "" {
+		return nil
+	}
+	return c.Value.Set(value)
 }
 
 // flagOf returns the name of the flag for a field.
