@@ -165,6 +165,29 @@ func (s *reservations) withRefusedField(err error, r storage.Result, changes []s
 	return beside
 }
 
+// freeOfRecords returns an error if a reservation in the configuration file, changed from was to now, gets
+// the address or a client of a record. The file takes precedence, so the record would lose its effect.
+func (b backend) freeOfRecords(subnet netip.Prefix, was, now *config.Reservation) (err error) {
+	const remedy = "outside the configuration file: change or delete that reservation first"
+	had := was.Identities()
+	added := slices.DeleteFunc(now.Identities(), func(id string) bool { return slices.Contains(had, id) })
+	b.cluster.Read(func(v storage.View) {
+		if o, ok := v.Reservations().At(now.Address); ok && now.Address != was.Address {
+			err = errField("reservation.address", "%v is already reserved %s", o.Address, remedy)
+		}
+		sub, known := v.Config().Subnet(subnet)
+		for _, id := range added {
+			for _, o := range v.Reservations().Having(id) {
+				if in, ok := v.Config().Subnet(o.Subnet); ok && known && in.Link == sub.Link {
+					err = errField("reservation."+string(o.KnownBy()),
+						"the client already has the reservation for %s on this link, %s", displayName(&o), remedy)
+				}
+			}
+		}
+	})
+	return err
+}
+
 // mayChange returns an error unless the caller may change both the old and the new subnet of each record.
 func mayChange(ctx context.Context, book *reservation.Book, changes []storage.ReservationChange) error {
 	for i := range changes {

@@ -212,6 +212,9 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 			if err := allowed(ctx, in.scope.prefix); err != nil {
 				return configfile.Edit{}, err
 			}
+			if err := s.freeOfRecords(in.scope.prefix, &config.Reservation{}, &made); err != nil {
+				return configfile.Edit{}, err
+			}
 			*in.list = append(*in.list, made)
 			resp.Reservation = reservationOf(c, in.scope, &made)
 			return in.edit(c, len(*in.list)-1, configfile.Add), nil
@@ -239,6 +242,9 @@ func (s *reservations) UpdateReservation(ctx context.Context, req *adminv1.Updat
 			r := &(*in.list)[i]
 			changed := reservationapi.Entry{Reservation: *r}
 			if err := setMasked(&changed, req, false); err != nil {
+				return err
+			}
+			if err := s.freeOfRecords(in.scope.prefix, r, &changed.Reservation); err != nil {
 				return err
 			}
 			*r = changed.Reservation

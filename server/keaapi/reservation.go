@@ -384,11 +384,15 @@ func (s *server) addReservation(ctx context.Context, q *query) (answer, error) {
 			"settings: specify a subnet-id, or write the reservation into the configuration (dhcpctl "+
 			"config apply)", own)
 	case own != "":
-		return answer{Text: hostAdded}, s.configure(ctx, said, in)
+		r.Hostname = "" // configure converts the name in its own way.
 	}
 	r.Subnet = in
 	_, err = s.reservations.CreateReservation(ctx, &adminv1.CreateReservationRequest{
 		Reservation: r, Comment: "reservation-add", // design/configuration.md#record-or-file
+		ValidateOnly: own != "", // The API cannot write the settings, but it checks the host against the records.
 	})
+	if err == nil && own != "" {
+		err = s.configure(ctx, said, in)
+	}
 	return answer{Text: hostAdded}, err
 }

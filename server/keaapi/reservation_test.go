@@ -225,3 +225,32 @@ func (n *node) raise() {
 	}
 	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
 }
+
+// A host cannot take the address or the device of a record, which would lose its effect.
+func TestReservations_DuplicateOfARecord(t *testing.T) {
+	n := serve(t)
+	n.raise()
+	client := adminv1.NewReservationServiceClient(n.root)
+	for _, r := range []*adminv1.Reservation{
+		{Address: "10.67.0.103", Hardware: []string{"02:67:00:00:00:0c"}},
+		{Address: "10.67.0.105", CircuitId: []string{"07"}},
+	} {
+		if _, err := client.CreateReservation(t.Context(), &adminv1.CreateReservationRequest{Reservation: r}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const other = `"hw-address":"02:67:00:00:00:0d"`
+	for _, c := range []struct{ command, host, want string }{
+		{"reservation-add", other + `,"ip-address":"10.67.0.103"`, "10.67.0.103 is already reserved"},
+		{"reservation-add", other + `,"ip-address":"10.67.0.103","boot-file-name":"x"`, "is already reserved"},
+		{"reservation-add", `"hw-address":"02:67:00:00:00:0C","ip-address":"10.67.0.104"`, "client already has"},
+		{"reservation-add", `"circuit-id":"07","ip-address":"10.67.0.104"`, "client already has"},
+		{"reservation-add", other + `,"ip-address":"10.67.0.104"`, "Host added."},
+		{"reservation-update", other + `,"ip-address":"10.67.0.103"`, "10.67.0.103 is already reserved"},
+	} {
+		got := n.ask(t, "dhcp4", c.command, `{"reservation":{"subnet-id":172195840,`+c.host+`}}`)
+		if !strings.Contains(got.Text, c.want) {
+			t.Errorf("%s %s: got %q, want %q", c.command, c.host, got.Text, c.want)
+		}
+	}
+}

@@ -121,6 +121,15 @@ func (c *Compiled) stepsWithRecords() []step {
 	})
 }
 
+// Identities returns the keys under which records for the same clients as r are indexed.
+func (r *Reservation) Identities() []string {
+	all := (&reservation.Record{Hardware: r.Hardware, ClientID: r.ClientID, DUID: r.DUID}).Identities()
+	for _, p := range r.places() {
+		all = append(all, p.Identity())
+	}
+	return all
+}
+
 // ReservedBesides returns the reservation in the configuration that matches a client of r on l, or nil.
 func (l *Link) ReservedBesides(r *reservation.Record) *CompiledReservation {
 	own := FromRecord(r)
