@@ -42,7 +42,10 @@ func (e *editor) find(at path) (part, bool) {
 		if i < 0 {
 			return part{}, false
 		}
-		found = found.value.parts[i]
+		if found = found.value.parts[i]; found.value.bare { // Without braces, it cannot get a second key.
+			e.put(found.from, found.value.to, "{"+e.text[found.from:found.value.to]+"}")
+			return e.find(at)
+		}
 	}
 	return found, true
 }

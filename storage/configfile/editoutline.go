@@ -10,6 +10,7 @@ import (
 type piece struct {
 	kind     pieceKind
 	flow     bool // in brackets
+	bare     bool // a mapping without braces in a flow list, as in [range: 10.0.0.1-10.0.0.9]
 	from, to int
 	parts    []part // of a list or a mapping
 }
@@ -301,14 +302,14 @@ func (o *outliner) brackets() (piece, bool) {
 			return p, true
 		}
 		e := part{from: o.at, after: o.at}
-		if p.kind == aMapping {
-			if !o.flowKey(&e) {
-				return p, false
-			}
-			o.skip()
-		}
-		if e.value, ok = o.flowValue(e.after); !ok {
+		pair := o.flowKey(&e)
+		o.skip()
+		if e.value, ok = o.flowValue(e.after); !ok || p.kind == aMapping && !pair {
 			return p, false
+		}
+		if pair && p.kind == aList {
+			bare := piece{kind: aMapping, flow: true, bare: true, from: e.from, to: e.value.to, parts: []part{e}}
+			e = part{from: e.from, after: e.from, value: bare}
 		}
 		p.parts = append(p.parts, e)
 		o.skip()
@@ -321,26 +322,26 @@ func (o *outliner) brackets() (piece, bool) {
 	return p, false
 }
 
-// flowKey reads a key and its colon in a flow mapping.
+// flowKey reads a key and its colon in a flow collection. It returns false if no key begins here.
 func (o *outliner) flowKey(e *part) bool {
-	i := o.at
+	i, key := o.at, ""
 	if c := o.s[i]; c == '"' || c == '\'' {
 		if i = quoteEnd(o.s, i); i < 0 {
 			return false
 		}
-		e.key = o.s[o.at+1 : i-1]
+		key = o.s[o.at+1 : i-1]
 		i = len(o.s) - len(strings.TrimLeft(o.s[i:], " "))
 	} else {
-		for i < len(o.s) && strings.IndexByte(",[]{}\n", o.s[i]) < 0 && !(o.s[i] == ':' && o.blankAt(i+1)) {
+		for i < len(o.s) && strings.IndexByte(",[]{}#\n", o.s[i]) < 0 && !(o.s[i] == ':' && o.blankAt(i+1)) {
 			i++
 		}
-		e.key = strings.TrimSpace(o.s[o.at:i])
+		key = strings.TrimSpace(o.s[o.at:i])
 	}
 	if i == len(o.s) || o.s[i] != ':' {
 		return false
 	}
 	o.at = i + 1
-	e.after = o.at
+	e.key, e.after = key, o.at
 	return true
 }
 

@@ -24,6 +24,7 @@ func TestPart_Set(t *testing.T) {
 		"a pool with keys":     {pool, "note", "b", "    pools:\n      - range: 10.67.0.5\n        name: a\n", "    pools:\n      - range: 10.67.0.5\n        name: a\n        note: b\n"},
 		"the range":            {pool, "range", "10.67.0.6", "    pools: [10.67.0.5] # few\n", "    pools: [10.67.0.6] # few\n"},
 		"the range, with keys": {pool, "range", "10.67.0.6", "    pools: [{name: a, range: 10.67.0.5}]\n", "    pools: [{name: a, range: 10.67.0.6}]\n"},
+		"a key without braces": {pool, "name", "a", "    pools: [range: 10.67.0.5] # few\n", "    pools: [{range: 10.67.0.5, name: a}] # few\n"},
 		"a time":               {Whole, "lease.default", "8h", "    lease:\n      max: 24h # a day\n      default: 1h # short\n", "    lease:\n      max: 24h # a day\n      default: 8h # short\n"},
 		"a time in brackets":   {Whole, "lease.default", "8h", "    lease: {max: 24h}\n", "    lease: {max: 24h, default: 8h}\n"},
 		"the first time":       {Whole, "lease.default", "8h", "", "    lease: {default: 8h}\n"},
@@ -74,6 +75,10 @@ func TestPart_SetKeepsComments(t *testing.T) {
 		},
 		"the last key before a brace": {
 			"lease: {min: 1h, # short\n      max: 2h}", "lease.max", "", "lease: {min: 1h, # short\n      }",
+		},
+		"a pool without braces": {
+			"pools: [range: 10.67.0.1-10.67.0.9, # to: 9\n      10.67.0.20-10.67.0.29 # to: 29\n    ]", "note", "New",
+			"note: New\n    pools: [range: 10.67.0.1-10.67.0.9, # to: 9\n      10.67.0.20-10.67.0.29 # to: 29\n    ]",
 		},
 		"a folded text": {"note: >- # for all\n      Old", "note", "New", "note: New # for all"},
 	} {
