@@ -74,9 +74,9 @@ func TestDraftSubnet(t *testing.T) {
 			t.Errorf("%s: got %v,\n%s\nwant\n%s", name, err, got.GetSource(), c.after)
 		}
 	}
-	_, err := in(t, "subnets: [prefix: 10.67.0.0/16]\n").DraftSubnet(deadline(t), req)
+	_, err := in(t, "subnets: [{prefix: 10.67.0.0/16, options}]\n").DraftSubnet(deadline(t), req)
 	if got := precondition(wantCode(t, err, codes.FailedPrecondition)); got != "TEXT" {
-		t.Errorf("a mapping without braces: got %q, want TEXT", got)
+		t.Errorf("a key without a colon: got %q, want TEXT", got)
 	}
 }
 
