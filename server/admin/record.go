@@ -31,19 +31,9 @@ func recordFrom(c *config.Compiled, from *adminv1.Reservation) (r reservation.Re
 	if err != nil {
 		return r, err
 	}
-	in, err := parseScope("reservation.subnet", from.GetSubnet())
+	in, err := scopeFor(c, from.GetSubnet(), e.Address)
 	if err != nil {
 		return r, err
-	}
-	if in == (scope{}) {
-		sub, ok := c.SubnetOf(e.Address)
-		switch {
-		case !e.Address.IsValid():
-			return r, errField("reservation.subnet", "missing: a reservation without an address must name its subnet")
-		case !ok:
-			return r, errField("reservation.address", "%s is in no configured subnet", e.Address)
-		}
-		in.prefix = sub.Home().Prefix
 	}
 	if why := reservationapi.WhyNoRecord(from); why != "" {
 		return r, errField("reservation", "the reservation belongs in the configuration file, because %s: add "+
@@ -345,18 +335,13 @@ func (s *reservations) changeRecord(ctx context.Context, change storage.Reservat
 
 // createRecord stores e, the parsed reservation of req, as a new record.
 func (s *reservations) createRecord(ctx context.Context, req *adminv1.CreateReservationRequest,
-	e *reservationapi.Entry,
+	e *reservationapi.Entry, in scope, now *configState,
 ) (*adminv1.CreateReservationResponse, error) {
-	now, err := s.configInForce(ctx)
-	if err != nil {
-		return nil, err
-	}
-	in, err := listFor(now.config, req.GetReservation().GetSubnet(), e.Address)
-	if err != nil {
+	if _, err := in.listIn(now.config); err != nil {
 		return nil, err
 	}
 	change := storage.ReservationChange{
-		Record: reservation.Record{Subnet: in.scope.prefix}, Choose: req.GetChooseAddress() && !e.Address.IsValid(),
+		Record: reservation.Record{Subnet: in.prefix}, Choose: req.GetChooseAddress() && !e.Address.IsValid(),
 	}
 	e.Store(&change.Record)
 	made, err := s.changeRecord(ctx, change, "", req.GetValidateOnly())

@@ -189,12 +189,20 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 		return nil, errField("reservation", "no identifier: give hardware or client_id, or circuit_id, remote_id "+
 			"and relay_id, or class")
 	}
+	now, err := s.configInForce(ctx)
+	if err != nil {
+		return nil, err
+	}
+	at, err := scopeFor(now.compiled, want.GetSubnet(), made.Address)
+	if err != nil {
+		return nil, err
+	}
 	var level uint32
 	s.cluster.Read(func(v storage.View) { level = v.Level() })
 	why := reservationapi.WhyInFile(req, level)
 	switch {
 	case why == "":
-		return s.createRecord(ctx, req, &entry)
+		return s.createRecord(ctx, req, &entry, at, &now)
 	case req.GetChooseAddress() && !made.Address.IsValid():
 		return nil, errField("choose_address", "the reservation goes into the configuration file, because %s. "+
 			"The cluster cannot choose an address there: give the address", why)
@@ -205,7 +213,7 @@ func (s *reservations) CreateReservation(ctx context.Context, req *adminv1.Creat
 	resp := &adminv1.CreateReservationResponse{FileReason: why}
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		func(c *config.Config) (configfile.Edit, error) {
-			in, err := listFor(c, want.GetSubnet(), made.Address)
+			in, err := at.listIn(c)
 			if err != nil {
 				return configfile.Edit{}, err
 			}
@@ -329,28 +337,27 @@ func (b backend) edit(ctx context.Context, expected *uint64, comment string, val
 	})
 }
 
-// listFor returns the list for a new reservation, chosen by the named subnet or else by the address.
-func listFor(c *config.Config, in string, a netip.Addr) (none reservationList, err error) {
-	if in == "" && !a.IsValid() {
-		return none, errField("reservation.subnet", "missing: a reservation without an address must name its "+
+// scopeFor returns the scope of a new reservation: the subnet that it names, or else that of its address.
+func scopeFor(c *config.Compiled, named string, a netip.Addr) (scope, error) {
+	sub, ok := c.SubnetOf(a)
+	switch {
+	case named != "":
+		return parseScope("reservation.subnet", named)
+	case !a.IsValid():
+		return scope{}, errField("reservation.subnet", "missing: a reservation without an address must name its "+
 			"subnet, or global")
+	case !ok:
+		return scope{}, errField("reservation.address", "%s is in no configured subnet", a)
 	}
-	want, err := parseScope("reservation.subnet", in)
-	if err != nil {
-		return none, err
+	return scope{prefix: sub.Home().Prefix}, nil
+}
+
+// listIn returns the reservation list of c for scope s, which is not the zero scope.
+func (s scope) listIn(c *config.Config) (none reservationList, err error) {
+	if found := s.lists(c); len(found) > 0 {
+		return found[0], nil
 	}
-	if in == "" {
-		i := slices.IndexFunc(c.Subnets, func(s config.Subnet) bool { return s.Prefix.Contains(a) })
-		if i < 0 {
-			return none, errField("reservation.address", "%s is in no configured subnet", a)
-		}
-		want.prefix = c.Subnets[i].Prefix
-	}
-	found := want.lists(c)
-	if len(found) == 0 {
-		return none, errNotFound("subnet", in, "not configured: add it to the configuration first")
-	}
-	return found[0], nil
+	return none, errNotFound("subnet", s.String(), "not configured: add it to the configuration first")
 }
 
 // findReservation finds the only reservation that matches key, in all scopes or in the given scope.
