@@ -28,7 +28,7 @@ type Entry struct {
 	Labels     []reservation.Label
 }
 
-// Load replaces e by the content of a record.
+// Load replaces the fields of e by those of a record.
 func (e *Entry) Load(from *reservation.Record) {
 	e.Reservation.Load(from)
 	e.Name, e.Note, e.Labels = from.Name, from.Note, from.Labels

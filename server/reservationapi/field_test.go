@@ -46,6 +46,9 @@ func TestFields_StoredOrRefused(t *testing.T) {
 		if why := WhyNoRecord(e.Message()); (why != "") != f.FileOnly {
 			t.Errorf("%s: FileOnly is %v, but WhyNoRecord returns %q", f.Name, f.FileOnly, why)
 		}
+		if e.Load(&reservation.Record{}); !reflect.DeepEqual(e, Entry{}) {
+			t.Errorf("%s keeps its value when an empty record is loaded", f.Name)
+		}
 	}
 }
 
