@@ -208,7 +208,7 @@ func TestPlanReservations_InParts(t *testing.T) {
 // BenchmarkReservations measures the time to add one reservation to 200,000, and the memory per reservation.
 func BenchmarkReservations(b *testing.B) {
 	c := &config.Config{Subnets: []config.Subnet{{
-		Prefix: netip.MustParsePrefix("10.64.0.0/14"), Pools: []config.Pool{{Range: span("10.64.0.10", "10.67.255.200")}},
+		Prefix: netip.MustParsePrefix("10.64.0.0/10"), Pools: []config.Pool{{Range: span("10.64.0.10", "10.127.255.200")}},
 	}}}
 	w := newWorld(b, c)
 	n := 0
@@ -217,7 +217,7 @@ func BenchmarkReservations(b *testing.B) {
 		for range many {
 			n++
 			c.Changes = append(c.Changes, ReservationChange{Choose: true, Record: reservation.Record{
-				Subnet: netip.MustParsePrefix("10.64.0.0/14"), Hardware: [][]byte{{2, 0x67, 0, byte(n >> 16), byte(n >> 8), byte(n)}},
+				Subnet: netip.MustParsePrefix("10.64.0.0/10"), Hardware: [][]byte{{2, 0x67, 0, byte(n >> 16), byte(n >> 8), byte(n)}},
 				Hostname: fmt.Sprint("host-", n), Name: fmt.Sprint("device ", n),
 			}})
 		}
