@@ -197,7 +197,8 @@ func (s *devices) apiReservation(c *config.Config, p scopedReservation) *adminv1
 	return reservationOf(c, p.scope, p.reservation)
 }
 
-// allReservations returns all reservations, both from the configuration file and from records.
+// allReservations returns all reservations, both from the configuration file and from records. It loads each
+// record into the same config.Reservation, because that type is large.
 func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] {
 	return func(yield func(scopedReservation) bool) {
 		if now.config == nil {
@@ -212,8 +213,9 @@ func (s *devices) allReservations(now *configState) iter.Seq[scopedReservation] 
 		}
 		var book *reservation.Book
 		s.cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
+		own := new(config.Reservation)
 		for r := range book.From(reservation.Cursor{}) {
-			if !yield(scopedReservation{scope{prefix: r.Subnet}, config.FromRecord(&r), &r}) {
+			if own.Load(&r); !yield(scopedReservation{scope{prefix: r.Subnet}, own, &r}) {
 				return
 			}
 		}
@@ -233,6 +235,11 @@ func (s *devices) findReservations(now *configState, w *deviceQuery) (found matc
 			}
 			return search.inFile(r)
 		})
+	}
+	for i, p := range found.list {
+		if p.record != nil { // allReservations has overwritten p.reservation since.
+			found.list[i].reservation = config.FromRecord(p.record)
+		}
 	}
 	return found
 }

@@ -72,6 +72,27 @@ func TestFindDevices(t *testing.T) {
 	wantCode(t, err, codes.InvalidArgument)
 }
 
+// A search finds the device of the record that matches, although further records follow.
+func TestFindDevices_Records(t *testing.T) {
+	c := sample(t)
+	raise(c)
+	conn := serve(t, c)
+	for _, n := range []string{"1", "2"} {
+		_, err := adminv1.NewReservationServiceClient(conn).CreateReservation(deadline(t),
+			&adminv1.CreateReservationRequest{Reservation: &adminv1.Reservation{
+				Address: "10.67.0.20" + n, Hardware: []string{"02:67:00:00:02:0" + n}, Name: "door " + n,
+			}})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	resp, err := adminv1.NewDeviceServiceClient(conn).FindDevices(deadline(t),
+		&adminv1.FindDevicesRequest{Search: "door 1"})
+	if got := resp.GetDevices(); err != nil || len(got) != 1 || got[0].GetKey() != "02:67:00:00:02:01" {
+		t.Errorf("got %v, %v, want the device of door 1", got, err)
+	}
+}
+
 // For a device whose lease was deleted, the last event comes from the journal.
 func TestFindDevices_Deleted(t *testing.T) {
 	c := sample(t)
