@@ -332,7 +332,8 @@ func (o *outliner) flowKey(e *part) bool {
 		key = o.s[o.at+1 : i-1]
 		i = len(o.s) - len(strings.TrimLeft(o.s[i:], " "))
 	} else {
-		for i < len(o.s) && strings.IndexByte(",[]{}#\n", o.s[i]) < 0 && !(o.s[i] == ':' && o.blankAt(i+1)) {
+		for i < len(o.s) && strings.IndexByte(",[]{}\n", o.s[i]) < 0 &&
+			!(o.s[i] == ':' && o.blankAt(i+1)) && !(o.s[i] == '#' && o.blankAt(i-1)) {
 			i++
 		}
 		key = strings.TrimSpace(o.s[o.at:i])

@@ -25,6 +25,7 @@ func TestPart_Set(t *testing.T) {
 		"the range":            {pool, "range", "10.67.0.6", "    pools: [10.67.0.5] # few\n", "    pools: [10.67.0.6] # few\n"},
 		"the range, with keys": {pool, "range", "10.67.0.6", "    pools: [{name: a, range: 10.67.0.5}]\n", "    pools: [{name: a, range: 10.67.0.6}]\n"},
 		"a key without braces": {pool, "name", "a", "    pools: [range: 10.67.0.5] # few\n", "    pools: [{range: 10.67.0.5, name: a}] # few\n"},
+		"a key with a hash":    {Whole, "name", "a", "    options: {a#b: 1}\n", "    name: a\n    options: {a#b: 1}\n"},
 		"a time":               {Whole, "lease.default", "8h", "    lease:\n      max: 24h # a day\n      default: 1h # short\n", "    lease:\n      max: 24h # a day\n      default: 8h # short\n"},
 		"a time in brackets":   {Whole, "lease.default", "8h", "    lease: {max: 24h}\n", "    lease: {max: 24h, default: 8h}\n"},
 		"the first time":       {Whole, "lease.default", "8h", "", "    lease: {default: 8h}\n"},
