@@ -319,4 +319,5 @@ func (c *Compiled) addRARP(r *CompiledReservation) {
 	}
 }
 
-const htypeEthernet = reservation.HardwareType
+// htypeEthernet is the hardware type of the addresses in reservations (RFC 1700, ARP parameters).
+const htypeEthernet = 1

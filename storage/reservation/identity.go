@@ -1,8 +1,5 @@
 package reservation
 
-// HardwareType is the hardware type of the addresses in reservations: Ethernet (RFC 1700, ARP parameters).
-const HardwareType = 1
-
 // KnownBy returns the first field that identifies the client of r. If there is none, it returns FieldHardware
 // as the field to fill in, because most clients are identified by their hardware address.
 func (r *Record) KnownBy() Field {
