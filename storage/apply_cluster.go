@@ -25,7 +25,12 @@ import (
 //	   sends none; names in the zones of DNS servers; reservations outside the configuration
 //	4  the bookings in a backup still hold after a restore, and each pool has its own recovery; the state has
 //	   the wall time of a recent entry
-const Level uint32 = 4
+//	5  a lease is firm or revocable; a forced deletion waits for every member; a lease records that two
+//	   machines use it; a restored cluster judges its backup when it first serves
+const Level uint32 = 5
+
+// promiseLevel is the feature level from which the log stores whether a lease is firm or revocable.
+const promiseLevel = 5
 
 // MinLevel returns the feature level that a member needs to read c, or the maximum uint32 for an unknown
 // kind.
