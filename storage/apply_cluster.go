@@ -306,7 +306,7 @@ func (s *State) setLevel(level uint32) Result {
 				cmp.Or(n.Name, string(n.ID)), n.Level))
 		}
 	}
-	s.level = level
+	s.raiseLevel(level)
 	s.recompile()
 	s.settled.changed()
 	return Result{}

@@ -370,6 +370,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	}
 	span := c.timeToTell(k, e, b.AskedLease)
 	if !runsOut {
+		s.stateTerms(k.subnet, &l)
 		s.raise(&l, span, k.pool)
 	}
 	l.Told = min(span, now.Until(l.Booked))

@@ -151,6 +151,7 @@ func (s *State) extend(c Extend) Result {
 		l.Counted = q.limitedClasses()
 	}
 	l.Class, l.XID = q.reservedClass(), exchange(e, c.XID)
+	s.stateTerms(sub, &l)
 	s.raise(&l, span, t.pool)
 	s.leases.Put(l)
 	return Result{Lease: l, Told: l.Told, Known: true}

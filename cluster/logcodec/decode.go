@@ -369,7 +369,9 @@ func (d *decoder) result(m *raftlogv1.Result) storage.Result {
 		CHAddr: string(l.Chaddr), Hostname: string(l.Hostname), RelayInfo: string(l.RelayInfo),
 		BOOTP: l.Bootp, Counted: string(l.Counted), Class: string(l.Class), Firmware: l.Firmware,
 		Varies: l.Varies, Unnamed: l.Unnamed, Restored: lease.Restored(d.octet("restored", l.Restored)),
-		XID: l.Xid, ReleaseXID: l.ReleaseXid,
+		XID: l.Xid, ReleaseXID: l.ReleaseXid, Terms: lease.Terms(d.octet("terms", l.Terms)),
+		FirmUntil: lease.Instant(l.FirmUntil), SharedUntil: lease.Instant(l.SharedUntil),
+		Earlier: lease.Machines(l.Earlier),
 	}
 	for _, one := range m.Reserved {
 		d.check("ReservationResult", one)

@@ -282,7 +282,9 @@ func encodeResult(r storage.Result) (*raftlogv1.Result, error) {
 			RelayInfo: []byte(r.Lease.RelayInfo), Bootp: r.Lease.BOOTP,
 			Counted: []byte(r.Lease.Counted), Class: []byte(r.Lease.Class), Firmware: r.Lease.Firmware,
 			Varies: r.Lease.Varies, Unnamed: r.Lease.Unnamed, Restored: uint32(r.Lease.Restored),
-			Xid: r.Lease.XID, ReleaseXid: r.Lease.ReleaseXID,
+			Xid: r.Lease.XID, ReleaseXid: r.Lease.ReleaseXID, Terms: uint32(r.Lease.Terms),
+			FirmUntil: int64(r.Lease.FirmUntil), SharedUntil: int64(r.Lease.SharedUntil),
+			Earlier: []byte(r.Lease.Earlier),
 		},
 	}
 	for _, one := range r.Reserved {

@@ -11,6 +11,8 @@ type Identity struct {
 	Match Match `json:"match,omitempty"`
 	// FirmwareHandover passes the address of a machine's firmware to the system that it boots (W-024).
 	FirmwareHandover *bool `json:"firmware_handover,omitempty"`
+	// CardHandover passes a reserved IPv6 lease to any DUID on the same network card (V6-040).
+	CardHandover *bool `json:"card_handover,omitempty"`
 	// OneLease marks the leases of a client as released when it is bound elsewhere (V4-086).
 	OneLease *bool `json:"one_lease_per_client,omitempty"`
 }
@@ -40,6 +42,7 @@ func Matches() []string {
 type EffectiveIdentity struct {
 	Match                      Match
 	FirmwareHandover, OneLease bool
+	CardHandover               bool
 }
 
 // identity checks i.

@@ -336,11 +336,20 @@ var settings = [...]Setting{
 			Levels: AtTop | InNetwork | InSubnet,
 			Text: "Pass the lease of a machine's PXE, HTTP boot or iPXE firmware on to its operating " +
 				"system, if the operating system has no address of its own. In DHCPv6, also pass a reserved " +
-				"address or prefix on to each system that starts on the same network card. Turn this off if " +
-				"hosts share a hardware address, and either keep their firmware's address without asking " +
-				"again or match the same DHCPv6 reservation."},
+				"address or prefix on to a new IAID with the same DUID and network card. Turn this off if " +
+				"hosts share a hardware address, and keep their firmware's address without asking again."},
 		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
 			return &s.Identity.FirmwareHandover, &e.Identity.FirmwareHandover
+		}),
+	},
+	{
+		Key{Name: "identity.card-handover", Default: "off", Since: 5,
+			Levels: AtTop | InNetwork | InSubnet,
+			Text: "Pass a reserved IPv6 address or prefix on to each system that starts on the same network card, " +
+				"even if it has another DUID, for example from an installer to the installed system. These leases " +
+				"are revocable. Leave this off if guests or containers send from their host's hardware address."},
+		onOff(func(s *Settings, e *Effective) (**bool, *bool) {
+			return &s.Identity.CardHandover, &e.Identity.CardHandover
 		}),
 	},
 	{

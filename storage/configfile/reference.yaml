@@ -143,14 +143,17 @@ bootp:
 #   `distinct-by-mac`: both identifier and hardware address. Cloned machines with the same identifier each get an
 #   address, and a machine with a new network card is a new client.
 # firmware-handover: Pass the lease of a machine's PXE, HTTP boot or iPXE firmware on to its operating system, if
-#   the operating system has no address of its own. In DHCPv6, also pass a reserved address or prefix on to each
-#   system that starts on the same network card. Turn this off if hosts share a hardware address, and either keep
-#   their firmware's address without asking again or match the same DHCPv6 reservation. Levels: top, shared network,
-#   subnet. Default: on.
+#   the operating system has no address of its own. In DHCPv6, also pass a reserved address or prefix on to a new
+#   IAID with the same DUID and network card. Turn this off if hosts share a hardware address, and keep their
+#   firmware's address without asking again. Levels: top, shared network, subnet. Default: on.
+# card-handover: Pass a reserved IPv6 address or prefix on to each system that starts on the same network card, even
+#   if it has another DUID, for example from an installer to the installed system. These leases are revocable. Leave
+#   this off if guests or containers send from their host's hardware address. Levels: top, shared network, subnet.
+#   Default: off.
 # one-lease-per-client: When a client is bound in a new subnet, release its addresses in other subnets. If the
 #   subnets are on two links, both links need this setting. The old addresses stay booked until their bookings end,
 #   except with `early-reuse`. Levels: top, shared network, subnet. Default: off.
-identity: {match: strict, firmware-handover: on, one-lease-per-client: off}
+identity: {match: strict, firmware-handover: on, card-handover: off, one-lease-per-client: off}
 
 # The DNS names of clients.
 #

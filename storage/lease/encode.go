@@ -34,8 +34,14 @@ func (l *Lease) Append(b []byte) []byte {
 	if l.ReleaseXID != 0 {
 		b = binary.BigEndian.AppendUint32(b, l.ReleaseXID)
 	}
-	if l.Restored != NotRestored {
-		b = append(b, byte(l.Restored))
+	if more := l.moreFlags(); more != 0 {
+		b = append(b, more)
+	}
+	if l.FirmUntil != 0 {
+		b = binary.AppendVarint(b, int64(l.FirmUntil))
+	}
+	if l.Earlier != "" {
+		b = binary.AppendVarint(appendText(b, l.Earlier), int64(l.SharedUntil))
 	}
 	return b
 }
@@ -49,8 +55,26 @@ const (
 	flagPrefix   = 16 // the length of the prefix follows
 	flagReleased = 32 // the ReleaseXID follows
 	flagUnnamed  = 64
-	flagRestored = 128 // Restored follows
+	flagMore     = 128 // a second byte of flags follows
 )
+
+// The second byte of flags has Restored in its lowest two bits, and Terms in the next two.
+const (
+	termsShift  = 2
+	flagFirm    = 16 // FirmUntil follows
+	flagEarlier = 32 // Earlier and SharedUntil follow
+)
+
+func (l *Lease) moreFlags() uint8 {
+	f := uint8(l.Restored) | uint8(l.Terms)<<termsShift
+	if l.FirmUntil != 0 {
+		f |= flagFirm
+	}
+	if l.Earlier != "" {
+		f |= flagEarlier
+	}
+	return f
+}
 
 func (l *Lease) flags() (f uint8) {
 	if l.BOOTP {
@@ -74,8 +98,8 @@ func (l *Lease) flags() (f uint8) {
 	if l.Unnamed {
 		f |= flagUnnamed
 	}
-	if l.Restored != NotRestored {
-		f |= flagRestored
+	if l.moreFlags() != 0 {
+		f |= flagMore
 	}
 	return f
 }
@@ -112,8 +136,7 @@ func (p *parser) lease() (l Lease) {
 		p.fail(errStatus)
 	}
 	for _, i := range [...]*Instant{&l.Booked, &l.Reusable, &l.Withheld, &l.Start, &l.Last} {
-		v := p.uvarint()
-		*i = Instant(v>>1) ^ -Instant(v&1) // the zigzag encoding of binary.AppendVarint
+		*i = p.instant()
 	}
 	told := p.uvarint()
 	if told > uint64(Infinite) {
@@ -136,12 +159,31 @@ func (p *parser) lease() (l Lease) {
 	if flags&flagReleased != 0 {
 		l.ReleaseXID = p.xid()
 	}
-	if flags&flagRestored != 0 {
-		if l.Restored = Restored(p.octet()); l.Restored != Uncertain && l.Restored != Certain {
-			p.fail(errFlags)
-		}
+	if flags&flagMore != 0 {
+		p.more(&l)
 	}
 	return l
+}
+
+// more reads the second byte of flags, and the fields that it announces.
+func (p *parser) more(l *Lease) {
+	flags := p.octet()
+	l.Restored, l.Terms = Restored(flags&3), Terms(flags>>termsShift&3)
+	if flags&flagFirm != 0 {
+		l.FirmUntil = p.instant()
+	}
+	if flags&flagEarlier != 0 {
+		l.Earlier, l.SharedUntil = Machines(p.text()), p.instant()
+	}
+	if flags == 0 || flags != l.moreFlags() || l.Restored > Certain || l.Terms > Revocable {
+		p.fail(errFlags)
+	}
+}
+
+// instant reads the zigzag encoding of binary.AppendVarint.
+func (p *parser) instant() Instant {
+	v := p.uvarint()
+	return Instant(v>>1) ^ -Instant(v&1)
 }
 
 var (

@@ -50,6 +50,17 @@ const (
 	Certain Restored = 2
 )
 
+// Terms states whether the address of a lease can go to another client before its booking ends (safety.md §3).
+type Terms uint8
+
+// The values of Terms. The numbers are stored in snapshots and are never reused.
+const (
+	// Unstated marks a lease from below feature level 5, for which the current settings decide.
+	Unstated  Terms = 0
+	Firm      Terms = 1
+	Revocable Terms = 2
+)
+
 // Lease is an address or delegated prefix together with its current or last holder. An expired lease is kept
 // until another client gets the address, so that its client can get the address back (RFC 2131 §4.3.1).
 type Lease struct {
@@ -61,6 +72,7 @@ type Lease struct {
 	Status Status
 
 	Restored Restored
+	Terms    Terms
 
 	// Booked is B, the end of the booking. Until then the log keeps the address for Client alone.
 	Booked Instant
@@ -72,6 +84,11 @@ type Lease struct {
 	// hold of an Offered lease, the quarantine of a Declined lease, or the time for which early-reuse does not
 	// trust a RELEASE. It is 0 if the address is not withheld.
 	Withheld Instant
+	// FirmUntil is set in a Revocable lease that was Firm before. Until then, the earlier promise holds.
+	FirmUntil Instant
+	// SharedUntil is set once two machines have proved that both use the address. It is the time until which the
+	// first machine in Earlier may do so.
+	SharedUntil Instant
 
 	Start Instant // when Client got the address
 	Last  Instant // time of the last message from Client that went through the log
@@ -105,6 +122,8 @@ type Lease struct {
 	// Class is the class through which the client had its reservation when it last showed its place. It is empty
 	// if the client matched in another way or had no reservation.
 	Class string
+	// Earlier lists the other identities under which the address was granted during this booking.
+	Earlier Machines
 }
 
 // Hardware returns the Key of the hardware address, or the zero Key if there is none.
@@ -162,5 +181,6 @@ func (l *Lease) StatusAt(now Instant) Status {
 	return l.Status
 }
 
-// GivenBack reports whether the client released the address and only its booking keeps it from other clients.
+// GivenBack reports whether the client released the address, and only a booking that is not firm keeps it from
+// other clients.
 func (l *Lease) GivenBack() bool { return l.Status == Released && l.Withheld == 0 }

@@ -22,6 +22,7 @@ type Table struct {
 	hardware clientIndex // see client.go
 	due      *index      // the held leases, by the time at which they become free
 	declined *btree.BTreeG[netip.Addr]
+	shared   *btree.BTreeG[netip.Addr] // the leases that have a SharedUntil
 
 	// The IPv6 indexes: the units in each set, and the past leases by the time at which they became free.
 	// Apart can share them, because only changes to the Table modify them.
@@ -80,6 +81,7 @@ func NewTable() *Table {
 	return &Table{
 		leases: newRecords(), clients: newNames(), hardware: newNames(), due: newIndex(),
 		declined: btree.NewBTreeGOptions(netip.Addr.Less, btree.Options{NoLocks: true}),
+		shared:   btree.NewBTreeGOptions(netip.Addr.Less, btree.Options{NoLocks: true}),
 		units:    make(regionRoots[[sets]tally]), owner: new(owner), past: newIndex(), pastMost: pastMost,
 	}
 }
@@ -225,8 +227,8 @@ func (t *Table) Delete(a netip.Addr) {
 	t.counts.remove(&old)
 }
 
-// move updates the indexes of due and declined leases, and the count varies, for l, which replaces old. A
-// lease without a status stands for none. Unchanged values cost nothing.
+// move updates the indexes of due, declined and shared leases, and the count varies, for l, which replaces
+// old. A lease without a status stands for none. Unchanged values cost nothing.
 func (t *Table) move(old, l *Lease) {
 	was, is := t.sets(old).in(held), t.sets(l).in(held)
 	if was != is || old.FreeFrom() != l.FreeFrom() {
@@ -243,11 +245,17 @@ func (t *Table) move(old, l *Lease) {
 	if old.Varies {
 		t.varies--
 	}
-	switch was, is := old.Status == Declined, l.Status == Declined; {
+	follow(t.declined, l.Addr, old.Status == Declined, l.Status == Declined)
+	follow(t.shared, l.Addr, old.SharedUntil != 0, l.SharedUntil != 0)
+}
+
+// follow adds a to set or removes it, if its membership has changed.
+func follow(set *btree.BTreeG[netip.Addr], a netip.Addr, was, is bool) {
+	switch {
 	case was && !is:
-		t.declined.Delete(l.Addr)
+		set.Delete(a)
 	case is && !was:
-		t.declined.Set(l.Addr)
+		set.Set(a)
 	}
 }
 

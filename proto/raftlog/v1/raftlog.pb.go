@@ -4101,6 +4101,10 @@ type Lease struct {
 	ReleaseXid    uint32                 `protobuf:"varint,20,opt,name=release_xid,json=releaseXid,proto3" json:"release_xid,omitempty"`
 	Unnamed       bool                   `protobuf:"varint,21,opt,name=unnamed,proto3" json:"unnamed,omitempty"`
 	Restored      uint32                 `protobuf:"varint,22,opt,name=restored,proto3" json:"restored,omitempty"`
+	Terms         uint32                 `protobuf:"varint,23,opt,name=terms,proto3" json:"terms,omitempty"`
+	FirmUntil     int64                  `protobuf:"varint,24,opt,name=firm_until,json=firmUntil,proto3" json:"firm_until,omitempty"`
+	SharedUntil   int64                  `protobuf:"varint,25,opt,name=shared_until,json=sharedUntil,proto3" json:"shared_until,omitempty"`
+	Earlier       []byte                 `protobuf:"bytes,26,opt,name=earlier,proto3" json:"earlier,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4287,6 +4291,34 @@ func (x *Lease) GetRestored() uint32 {
 		return x.Restored
 	}
 	return 0
+}
+
+func (x *Lease) GetTerms() uint32 {
+	if x != nil {
+		return x.Terms
+	}
+	return 0
+}
+
+func (x *Lease) GetFirmUntil() int64 {
+	if x != nil {
+		return x.FirmUntil
+	}
+	return 0
+}
+
+func (x *Lease) GetSharedUntil() int64 {
+	if x != nil {
+		return x.SharedUntil
+	}
+	return 0
+}
+
+func (x *Lease) GetEarlier() []byte {
+	if x != nil {
+		return x.Earlier
+	}
+	return nil
 }
 
 var File_raftlog_v1_raftlog_proto protoreflect.FileDescriptor
@@ -4604,7 +4636,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\breserved\x18\t \x03(\v2$.port67.raftlog.v1.ReservationResultR\breserved\"E\n" +
 	"\x11ReservationResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xa5\x04\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\x97\x05\n" +
 	"\x05Lease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\fR\x06client\x12\x16\n" +
@@ -4630,7 +4662,12 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\vrelease_xid\x18\x14 \x01(\rR\n" +
 	"releaseXid\x12\x18\n" +
 	"\aunnamed\x18\x15 \x01(\bR\aunnamed\x12\x1a\n" +
-	"\brestored\x18\x16 \x01(\rR\brestoredB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
+	"\brestored\x18\x16 \x01(\rR\brestored\x12\x14\n" +
+	"\x05terms\x18\x17 \x01(\rR\x05terms\x12\x1d\n" +
+	"\n" +
+	"firm_until\x18\x18 \x01(\x03R\tfirmUntil\x12!\n" +
+	"\fshared_until\x18\x19 \x01(\x03R\vsharedUntil\x12\x18\n" +
+	"\aearlier\x18\x1a \x01(\fR\aearlierB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
 
 var (
 	file_raftlog_v1_raftlog_proto_rawDescOnce sync.Once

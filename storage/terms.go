@@ -1,0 +1,81 @@
+package storage
+
+import (
+	"net/netip"
+
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// A lease is firm or revocable, and the log stores which at each grant. A firm booking is a promise: no other
+// client gets the address before R, so any node and any young backup may repeat it. A revocable lease can go
+// to another client before R, so only the log grants it to a client that boots (safety.md §3).
+
+// termsFor returns the terms on which the current settings grant l, a lease in sub.
+func termsFor(sub *config.CompiledSubnet, l *lease.Lease) lease.Terms {
+	if sub.EarlyReuse || l.Firmware {
+		return lease.Revocable
+	}
+	r, reserved := sub.ReservationAt(l.Addr)
+	if reserved && (r.OneDevice || l.Addr.Is6() && sub.Link.Identity.CardHandover) {
+		return lease.Revocable
+	}
+	return lease.Firm
+}
+
+// stateTerms stores the terms of l before its booking is raised. A firm promise that was made earlier stays
+// in force until it ends, because a node or a backup may know of nothing later.
+func (s *State) stateTerms(sub *config.CompiledSubnet, l *lease.Lease) {
+	if s.level < promiseLevel {
+		return
+	}
+	until := firmUntil(l)
+	l.Terms, l.FirmUntil = termsFor(sub, l), 0
+	if l.Terms == lease.Revocable && until > s.clock {
+		l.FirmUntil = until
+	}
+}
+
+// firmUntil returns the end of the last firm promise for the address of l.
+func firmUntil(l *lease.Lease) lease.Instant {
+	if l.Terms == lease.Firm {
+		return l.Reusable
+	}
+	return l.FirmUntil
+}
+
+// revocable reports whether the log may give the address of l, in sub, to another client before R, so that an
+// outdated copy of l does not prove who has the address. Below promiseLevel the current settings decide.
+func revocable(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	if l.Terms == lease.Unstated {
+		return termsFor(sub, l) == lease.Revocable
+	}
+	return l.Terms == lease.Revocable
+}
+
+// Firm reports whether a node may still repeat a promise for the address of l from an outdated copy of the
+// state. It is true for every running booking below feature level 5.
+func (v View) Firm(l *lease.Lease) bool {
+	return firmUntil(l) > v.s.clock || l.Terms == lease.Unstated && l.Reusable > v.s.clock
+}
+
+// raiseLevel sets the feature level. On the way to promiseLevel it stores the terms of all running bookings,
+// which the settings have decided until now.
+func (s *State) raiseLevel(level uint32) {
+	migrates := s.level < promiseLevel && level >= promiseLevel && s.config != nil
+	s.level = level
+	if !migrates {
+		return
+	}
+	for record := range s.leases.Freeze().Records(netip.Addr{}) {
+		l, _ := lease.ParseLease(record)
+		if l.Reusable <= s.clock {
+			continue
+		}
+		l.Terms = lease.Firm
+		if sub, ok := s.config.SubnetOf(l.Addr); ok {
+			l.Terms = termsFor(sub, &l)
+		}
+		s.leases.Put(l)
+	}
+}
